@@ -1,12 +1,16 @@
-import type { Pod, Stored } from '@berth/api';
+import { cordonHoldersAnnotation, drillCordonAnnotation, type Pod, type Stored } from '@berth/api';
 import { ApiFailure, type JsonClient } from './json-client.ts';
 
+/** A cordon without listed holders belongs to the user, so it outlasts the node's maintenances. */
 export async function cordon(client: JsonClient, name: string): Promise<void> {
   await client.json({
     method: 'PATCH',
     path: `/api/v1/nodes/${encodeURIComponent(name)}`,
     contentType: 'application/merge-patch+json',
-    body: { spec: { unschedulable: true } },
+    body: {
+      metadata: { annotations: { [cordonHoldersAnnotation]: null, [drillCordonAnnotation]: null } },
+      spec: { unschedulable: true },
+    },
   });
 }
 

@@ -1,81 +1,72 @@
-import { isFinalPhase, type Pod, type Stored } from '@berth/api';
+import { currentMaintenanceStatus, isFinalPhase, type NodeMaintenance, type Pod, type Stored } from '@berth/api';
 import type { Performed } from './driver.ts';
+import { beginMaintenances, type MaintainedNodes } from './maintenances.ts';
 import { controllerOf } from './observer.ts';
 import { counted, type Finding } from './report.ts';
 import type { Target } from './scenario.ts';
 
 /** The nodes of one drain, in some cluster. */
-export interface DrainedNodes {
-  /** All pods that are on the nodes now. */
-  pods(): readonly Stored<Pod>[];
-  /** Changes only the nodes that were not cordoned before the drain. */
-  cordon(isCordoned: boolean): Promise<void>;
-  /** Resolves to the reason if the eviction fails. Never rejects. */
-  evict(pod: { readonly namespace: string; readonly name: string }): Promise<string | undefined>;
-  sleep(durationMs: number): Promise<void>;
+export interface DrainedNodes extends MaintainedNodes {
+  /** The only pods that may be evicted. Asked once the nodes are cordoned, and may throw. Default: all. */
+  podUIDs?(nodeName: string): readonly string[];
 }
 
 interface Drain {
   readonly subject: string;
-  readonly nodes: DrainedNodes;
-  /** The latest reason for which an eviction was rejected. */
-  rejection: string;
+  unfinished(): readonly NodeMaintenance[];
 }
-
-/** How often `kubectl drain` retries an eviction that a budget rejects. */
-const retryMs = 5_000;
 
 /** Whether a drain or the loss of its node removes this pod. */
 export function isMovable(pod: Stored<Pod>): boolean {
   return controllerOf(pod)?.kind !== 'DaemonSet' && !isFinalPhase(pod.status?.phase);
 }
 
-/** Cordons nodes and evicts their pods in the background, as `kubectl drain --ignore-daemonsets --force` does. */
+/** Requests drains like that of `kubectl drain --ignore-daemonsets --force`, and reports those that do not finish. */
 export class Drains {
   readonly #active = new Set<Drain>();
 
   get isBusy(): boolean {
-    return this.#active.values().some((drain) => this.#remaining(drain).length > 0);
+    return this.#active.values().some((drain) => drain.unfinished().length > 0);
   }
 
   /** One for each drain that has not finished. */
   get findings(): readonly Finding[] {
-    return [...this.#active].flatMap((drain): readonly Finding[] => {
-      const { rejection, subject } = drain;
-      const lasting = this.#remaining(drain).length;
-      const message = `${subject} still has ${counted(lasting, 'pod')}${rejection === '' ? '' : `: ${rejection}`}`;
-      return lasting === 0 ? [] : [{ check: 'write', severity: 'failure', subject, message, lasting }];
+    return [...this.#active].flatMap(({ subject, unfinished }): readonly Finding[] => {
+      if (unfinished().length === 0) return [];
+      const pods = unfinished().flatMap(({ status }) => status?.pods ?? []);
+      const blocked = pods.find(({ message }) => message !== undefined);
+      const why = blocked === undefined ? '' : `: ${blocked.namespace}/${blocked.name}: ${blocked.message}`;
+      const message = `${subject} still has ${pods.length === 0 ? 'pods' : counted(pods.length, 'pod')}${why}`;
+      return [{ check: 'write', severity: 'failure', subject, message, lasting: Math.max(1, pods.length) }];
     });
   }
 
   async start({ kind, name }: Target, detail: string, nodes: DrainedNodes): Promise<Performed> {
-    const drain = { subject: `the drained ${kind} ${name}`, nodes, rejection: '' };
-    await nodes.cordon(true).catch(async (error: unknown) => {
-      await nodes.cordon(false).catch(() => undefined);
+    // All nodes are cordoned before the first eviction, so that no pod moves from one of them to another.
+    const { end, maintenances } = await beginMaintenances(nodes, 'Cordon');
+    const draining: string[] = [];
+    try {
+      for (const [nodeName, maintenance] of maintenances) {
+        const podUIDs = nodes.podUIDs?.(nodeName);
+        if (podUIDs?.length === 0) continue;
+        const options = { unmanagedPods: 'Evict', keepFinishedPods: true, ...(podUIDs && { podUIDs }) };
+        await nodes.api.patch(maintenance, { action: 'Drain', drain: options });
+        draining.push(maintenance);
+      }
+    } catch (error) {
+      await end().catch(() => undefined);
       throw error;
-    });
+    }
+    const unfinished = () =>
+      draining
+        .flatMap((each) => nodes.api.get(each) ?? [])
+        .filter((each) => currentMaintenanceStatus(each).phase !== 'Drained');
+    const drain = { subject: `the drained ${kind} ${name}`, unfinished };
     this.#active.add(drain);
-    void this.#evict(drain);
     const heal = (): Promise<void> => {
       this.#active.delete(drain);
-      return nodes.cordon(false);
+      return end();
     };
     return { effects: [{ kind: 'fault', subject: `${kind} ${name} drained`, detail }], heal };
-  }
-
-  #remaining(drain: Drain): readonly Stored<Pod>[] {
-    return this.#active.has(drain) ? drain.nodes.pods().filter(isMovable) : [];
-  }
-
-  async #evict(drain: Drain): Promise<void> {
-    for (let pods = this.#remaining(drain); pods.length > 0; pods = this.#remaining(drain)) {
-      for (const { metadata } of pods.filter((pod) => pod.metadata.deletionTimestamp === undefined)) {
-        if (!this.#active.has(drain)) return;
-        const { name, namespace = '' } = metadata;
-        const rejection = await drain.nodes.evict({ namespace, name });
-        if (rejection !== undefined) drain.rejection = `${namespace}/${name}: ${rejection}`;
-      }
-      await drain.nodes.sleep(retryMs);
-    }
   }
 }

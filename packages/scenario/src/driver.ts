@@ -1,7 +1,7 @@
 import type { ApiObject, Stored } from '@berth/api';
 import type { Action } from './scenario.ts';
 
-/** The resources that checks need. A driver reports their objects, and may report others. */
+/** The resources that checks and drains need. A driver reports their objects, and may report others. */
 export const observedResources: readonly string[] = [
   'nodes',
   'deployments.apps',
@@ -12,6 +12,7 @@ export const observedResources: readonly string[] = [
   'pods',
   'endpointslices.discovery.k8s.io',
   'poddisruptionbudgets.policy',
+  'nodemaintenances.berth.dev',
 ];
 
 /** What a driver has seen. */

@@ -10,6 +10,7 @@ export {
   type StepEffect,
 } from './driver.ts';
 export { Field, ScenarioError } from './field-reader.ts';
+export { beginMaintenances, type MaintainedNodes, type MaintenanceApi } from './maintenances.ts';
 export { controllerOf, Observer, podControllers } from './observer.ts';
 export { parseDrill, readScenario } from './parse-scenario.ts';
 export {

@@ -2,7 +2,7 @@ export { type Build, buildOf, ownBuild, sourceCommit } from './build.ts';
 export { BuildDirectory } from './build-directory.ts';
 export { hostReboot, type RebootOptions } from './host-reboot.ts';
 export { MachineTasks } from './machine-tasks.ts';
-export { cancelled, nextState } from './next-state.ts';
+export { cancelled, leavesCordon, type MaintenanceFacts, nextState } from './next-state.ts';
 export { ownProcess, upgradeObstacle } from './own-process.ts';
 export { describePackage, downloadPackage, isDigest, packagesPath, savePackage } from './package-file.ts';
 export { finalVersion, isBlocked, planUpgrade, type UpgradePlan } from './upgrade-plan.ts';

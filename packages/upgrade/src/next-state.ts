@@ -1,9 +1,18 @@
 import { holdsSlot, type Machine, type Reboot, type Upgrade, type UpgradeState } from './upgrade-state.ts';
 
-export interface Observation {
-  readonly machines: readonly Machine[];
+/** What the NodeMaintenance objects say about the reboots. */
+export interface MaintenanceFacts {
   /** The nodes that are cordoned and have no pods left to evict. */
   readonly drained: ReadonlySet<string>;
+  /** Why the reboot gets no disruption slot. */
+  slotObstacle?(reboot: Reboot): string | undefined;
+  drainFailure?(reboot: Reboot): string | undefined;
+  /** Whether only users and other maintenances hold the node's cordon. Default: `wasCordoned`. */
+  isKeptCordoned?(reboot: Reboot): boolean;
+}
+
+export interface Observation extends MaintenanceFacts {
+  readonly machines: readonly Machine[];
   readonly nowMs: number;
 }
 
@@ -15,6 +24,12 @@ const drainMs = 10 * 60_000;
 const rebootMs = 20 * 60_000;
 /** A node that still asks for a reboot after one is not rebooted again for this long. */
 const rebootRecordMs = 3_600_000;
+const lostNodeError = 'the node did not return within 20 minutes, and stays cordoned';
+
+/** Whether the reboot has failed in such a way that a user must uncordon its node. */
+export function leavesCordon({ error }: Reboot): boolean {
+  return error === lostNodeError;
+}
 
 /** Decides the next step of the upgrade and of the reboots. Every leader reaches the same result from the stored state. */
 export function nextState(state: UpgradeState, observation: Observation): UpgradeState {
@@ -27,7 +42,7 @@ export function nextState(state: UpgradeState, observation: Observation): Upgrad
       .map(({ name }): Reboot => ({ id: `${nowMs}`, node: name, phase: 'waiting', sinceMs: nowMs })),
   ];
   const collected = state.upgrade && collectResults(state.upgrade, machines, nowMs);
-  const started = startReboots({ ...state, reboots, upgrade: collected }, machines, nowMs);
+  const started = startReboots({ ...state, reboots, upgrade: collected }, machines, observation);
   const rebooting = started.filter(holdsSlot).flatMap(({ node }) => machines.get(`node/${node}`) ?? []);
   const upgrade = collected && startWave(collected, machines, { rebooting, slots: state.slots, nowMs });
   return { ...state, reboots: started, upgrade };
@@ -96,7 +111,8 @@ function startWave(upgrade: Upgrade, machines: Machines, { rebooting, slots, now
 }
 
 /** Returns undefined if the record is no longer needed. */
-function advanceReboot(reboot: Reboot, node: Machine | undefined, { drained, nowMs }: Observation): Reboot | undefined {
+function advanceReboot(reboot: Reboot, node: Machine | undefined, observation: Observation): Reboot | undefined {
+  const { drained, drainFailure, isKeptCordoned, nowMs, slotObstacle } = observation;
   if (node === undefined) return undefined;
   const ageMs = nowMs - reboot.sinceMs;
   const enter = (phase: Reboot['phase'], error?: string): Reboot => ({
@@ -109,17 +125,18 @@ function advanceReboot(reboot: Reboot, node: Machine | undefined, { drained, now
   switch (reboot.phase) {
     case 'draining':
       if (drained.has(reboot.node)) return enter('rebooting');
+      // Another maintenance was admitted first.
+      if (slotObstacle?.(reboot) !== undefined) return { ...enter('waiting'), hasMaintenance: false };
+      if (drainFailure?.(reboot) !== undefined) return enter('uncordoning', drainFailure(reboot));
       return ageMs > drainMs
         ? enter('uncordoning', 'the node still had pods after 10 minutes: check their PodDisruptionBudgets')
         : reboot;
     case 'rebooting':
       if (task?.state === 'failed') return enter('uncordoning', task.message);
       if (task?.state === 'done' && node.isReady) return enter('uncordoning');
-      return ageMs > rebootMs
-        ? enter('failed', 'the node did not return within 20 minutes, and stays cordoned')
-        : reboot;
+      return ageMs > rebootMs ? enter('failed', lostNodeError) : reboot;
     case 'uncordoning':
-      if (node.isCordoned === true && reboot.wasCordoned !== true) return reboot;
+      if (node.isCordoned === true && (isKeptCordoned?.(reboot) ?? reboot.wasCordoned) !== true) return reboot;
       return enter(reboot.error === undefined ? 'done' : 'failed');
     case 'done':
       return ageMs > rebootRecordMs ? undefined : reboot;
@@ -128,12 +145,16 @@ function advanceReboot(reboot: Reboot, node: Machine | undefined, { drained, now
   }
 }
 
-function startReboots({ reboots, slots, upgrade }: UpgradeState, machines: Machines, nowMs: number): readonly Reboot[] {
+function startReboots(
+  { reboots, slots, upgrade }: UpgradeState,
+  machines: Machines,
+  { nowMs, slotObstacle }: Observation,
+): readonly Reboot[] {
   const servers = [...machines.values()].filter(({ role }) => role === 'server');
   if (reboots.some(({ error }) => error !== undefined) || servers.some(({ isReady }) => !isReady)) return reboots;
   const keys = [...(upgrade?.active ?? []), ...reboots.filter(holdsSlot).map(({ node }) => `node/${node}`)];
   const busy = keys.flatMap((key) => machines.get(key) ?? []);
-  return reboots.map((reboot) => {
+  return reboots.map(({ waitsFor: _waitsFor, ...reboot }) => {
     const node = machines.get(`node/${reboot.node}`);
     if (reboot.phase !== 'waiting' || node?.isReady !== true || busy.length >= slots) return reboot;
     // Two servers must never be down at once.
@@ -143,7 +164,15 @@ function startReboots({ reboots, slots, upgrade }: UpgradeState, machines: Machi
       other.zone !== node.zone ||
       (other.hostsServer === true && node.hostsServer === true);
     if (busy.some(conflicts)) return reboot;
+    const waitsFor = slotObstacle?.(reboot);
+    if (waitsFor !== undefined) return { ...reboot, waitsFor };
     busy.push(node);
-    return { ...reboot, phase: 'draining', sinceMs: nowMs, wasCordoned: node.isCordoned === true };
+    return {
+      ...reboot,
+      phase: 'draining',
+      sinceMs: nowMs,
+      wasCordoned: node.isCordoned === true,
+      hasMaintenance: true,
+    };
   });
 }

@@ -89,8 +89,12 @@ export interface Reboot {
   /** `uncordoning` is the last phase of every reboot, except one whose node did not return. */
   readonly phase: 'waiting' | 'draining' | 'rebooting' | 'uncordoning' | 'done' | 'failed';
   readonly sinceMs: number;
-  /** The node was cordoned before, so it stays cordoned. */
+  /** The node was cordoned before, so a leader of an earlier release leaves it cordoned. */
   readonly wasCordoned?: boolean;
+  /** Absent if a leader of an earlier release began the reboot, and cordoned the node without a NodeMaintenance. */
+  readonly hasMaintenance?: boolean;
+  /** The maintenance for which a waiting reboot waits, as a sentence. */
+  readonly waitsFor?: string | undefined;
   readonly error?: string;
   readonly isCancelled?: boolean;
 }

@@ -5,7 +5,7 @@ import type { DrainFlags } from './node-drain.ts';
 import type { NodeRemovalFlags } from './node-removal.ts';
 import type { ObjectCommands } from './object-commands.ts';
 
-/** `berth node add|drain|remove`. */
+/** `berth node add|drain|cordon|uncordon|remove`. */
 export function nodeCommand(node: Command, { terminal, withClient, world }: ObjectCommands): void {
   node.description('manage the machines that run pods');
   nodeAddCommand(node, { terminal, withClient, world });
@@ -19,6 +19,18 @@ export function nodeCommand(node: Command, { terminal, withClient, world }: Obje
       withClient(async (client) =>
         (await import('./node-drain.ts')).drainNode({ client, terminal, world }, name, flags),
       ),
+    );
+  node
+    .command('cordon <name>')
+    .description('keep new pods off a node until you uncordon it, also after its reboot or drill')
+    .action(async (name: string) =>
+      withClient(async (client) => (await import('./node-cordon.ts')).cordonNode(client, terminal, name)),
+    );
+  node
+    .command('uncordon <name>')
+    .description('end the drain or cordon of a node, so that it accepts pods again')
+    .action(async (name: string) =>
+      withClient(async (client) => (await import('./node-cordon.ts')).uncordonNode(client, terminal, name)),
     );
   node
     .command('remove <name>')

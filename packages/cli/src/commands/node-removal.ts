@@ -1,10 +1,10 @@
-import { volumesOnlyOn } from '@berth/client';
+import { podsToMove, startDrain, volumesOnlyOn } from '@berth/client';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
 import type { JoinToken } from '../client/token.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { evictPods } from './node-drain.ts';
+import { followDrain } from './drain-progress.ts';
 
 export interface NodeRemovalFlags {
   readonly drain: boolean;
@@ -30,7 +30,12 @@ export async function removeNode(
       'After the removal their data is unreachable, and pods that use them stay Pending. Volumes with a standby copy fail over to it.';
     if (!(await confirmed(terminal, warning, yes === true))) return 1;
   }
-  if (drain) await evictPods({ client, terminal, world }, name, timeout, 'was not removed');
+  if (drain) {
+    const pods = await podsToMove(client, name);
+    await startDrain(client, name, { moveVolumes: false, unmanagedPods: 'Evict' });
+    const followed = { nodeName: name, pods, timeoutSeconds: timeout, outcome: 'was not removed' };
+    await followDrain({ client, terminal, world }, followed);
+  }
   await client.json({ method: 'POST', path: `/berth/v1/nodes/${node}/remove` });
   terminal.line(`${name} was removed: all servers now reject its agent, which stops its pods and waits to join again`);
   const tokens = (await client.json<{ readonly items: readonly JoinToken[] }>({ path: '/berth/v1/tokens' })).items;

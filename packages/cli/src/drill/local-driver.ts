@@ -1,4 +1,5 @@
-import { type Node, type Pod, type Stored, unreachable } from '@berth/api';
+import { type NodeMaintenance, type Pod, resources, type Stored, unreachable } from '@berth/api';
+import { deleteMaintenance, maintenancesPath } from '@berth/client';
 import {
   type Action,
   counted,
@@ -23,6 +24,7 @@ import { type ClusterPlan, type HostPlan, serversOf, zoneName } from '../dev/clu
 import { runningProcess } from '../dev/cluster-state.ts';
 import { type DevContext, kill, killContainer, link, silence, start, stateOf } from '../dev/dev-cluster.ts';
 import type { Terminal } from '../terminal/terminal.ts';
+import { ifStatus } from '../volume/volume-access.ts';
 import { writeObjects } from './object-steps.ts';
 import { WatchedCluster } from './watched-cluster.ts';
 
@@ -194,23 +196,23 @@ export class LocalDriver implements Driver {
   #drain(target: Target): Promise<Performed> {
     const client = this.#client;
     const hosts = this.#hostsOf(target).filter(({ role }) => role === 'node');
-    const names = nodeNamesOf(hosts);
-    const schedulable = this.#watched
-      .of<Node>('nodes')
-      .filter(({ metadata, spec }) => names.includes(metadata.name) && spec.unschedulable !== true);
+    const maintenances = () => this.#watched.of<NodeMaintenance>(resources.nodeMaintenances.resource);
     return this.drains.start(target, this.#sizeOf(hosts), {
-      pods: () => this.#watched.podsOn(names),
-      async cordon(unschedulable) {
-        const patch = { method: 'PATCH', contentType: 'application/merge-patch+json' } as const;
-        for (const { metadata } of schedulable)
-          await client.json({ ...patch, path: `/api/v1/nodes/${metadata.name}`, body: { spec: { unschedulable } } });
+      names: nodeNamesOf(hosts),
+      prefix: `drill-${this.#options.dev.world.random.uuid().slice(0, 8)}`,
+      spec: { requester: 'User', reason: 'berth drill --on local' },
+      time: this.#time,
+      api: {
+        get: (name) => maintenances().find(({ metadata }) => metadata.name === name),
+        async create(body) {
+          await client.json({ method: 'POST', path: maintenancesPath, body }).catch(ifStatus(409));
+        },
+        async patch(name, spec) {
+          const path = `${maintenancesPath}/${name}`;
+          await client.json({ method: 'PATCH', path, contentType: 'application/merge-patch+json', body: { spec } });
+        },
+        delete: (name) => deleteMaintenance(client, name),
       },
-      evict: (metadata) => {
-        const path = `/api/v1/namespaces/${metadata.namespace}/pods/${metadata.name}/eviction`;
-        const body = { apiVersion: 'policy/v1', kind: 'Eviction', metadata };
-        return this.#options.client.json({ method: 'POST', path, body }).then(() => undefined, messageOf);
-      },
-      sleep: this.#time.sleep,
     });
   }
 

@@ -52,9 +52,10 @@ export function upgradeText({ upgrade }: UpgradeStatus, { key, report }: Machine
   return (report?.task?.id === upgrade.id && report.task.state === 'running' && report.task.message) || 'upgrading';
 }
 
-export function rebootText({ error, isCancelled, phase }: Reboot): string {
+export function rebootText({ error, isCancelled, phase, waitsFor }: Reboot): string {
   if (phase === 'failed') return `reboot failed: ${error}`;
   if (phase === 'done') return isCancelled ? 'reboot cancelled' : 'rebooted';
+  if (phase === 'waiting' && waitsFor !== undefined) return `waiting to reboot: ${waitsFor}`;
   return phase === 'waiting' ? 'waiting to reboot' : phase;
 }
 

@@ -131,9 +131,7 @@ export function startUpgrades(
   stack.defer(() => closing.abort());
   record.follow(step, (err) => log.debug({ err }, 'cannot follow the upgrade; retrying'));
   stack.use(
-    whileLeader(store, () =>
-      startUpgradeLoop({ record: new UpgradeRecord(store, world), cache, registry, reports, machines, world, log }),
-    ),
+    whileLeader(store, (fence) => startUpgradeLoop({ store, fence, cache, registry, reports, machines, world, log })),
   );
   return stack;
 }

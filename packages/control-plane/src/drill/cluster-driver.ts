@@ -10,9 +10,11 @@ import {
 import {
   type Action,
   type BoundedScenario,
+  beginMaintenances,
   counted,
   Drains,
   type Driver,
+  type MaintainedNodes,
   type Observation,
   observedResources,
   type Performed,
@@ -25,8 +27,9 @@ import {
   waitInRealTime,
 } from '@berth/scenario';
 import { messageOf } from '@berth/world';
+import { maintenanceApi } from '../coordination/maintenance-api.ts';
 import { nodesOfTarget, permittedScenario, whyIneligible } from './drill-guards.ts';
-import { type DrillCore, drillWriteContext, leaderName, setCordon } from './drill-writes.ts';
+import { type DrillCore, drillWriteContext, leaderName } from './drill-writes.ts';
 
 /** The servers and agents of a real cluster. */
 export interface DrillPorts {
@@ -200,26 +203,35 @@ export class ClusterDriver implements Driver {
   }
 
   #drain(target: Target): Promise<Performed> {
-    const core = this.#core;
     const names = this.#eligibleNodes(target);
-    const { uid } = this.#driven.drill.metadata;
-    // A pod that arrives later, for example by its `nodeName`, may belong to a namespace that has not opted in.
-    const present = new Set(this.#podsOn(names).map(({ metadata }) => metadata.uid));
     return this.drains.start(target, this.#sizeOf(names), {
-      pods: () => this.#podsOn(names).filter(({ metadata }) => present.has(metadata.uid)),
-      async cordon(isCordoned) {
-        const writes = names.map((name) => setCordon(core, name, uid, isCordoned));
-        // The leader uncordons what is left when the drill has ended.
-        await (isCordoned ? Promise.all(writes) : Promise.allSettled(writes));
-      },
-      evict: (pod) => core.registry.evict(pod, {}, drillWriteContext).then(() => undefined, messageOf),
-      sleep: this.#time.sleep,
+      ...this.#maintained(names),
+      // A pod that arrives later, for example by its `nodeName`, may belong to a namespace that has not opted in.
+      podUIDs: (name) => this.#podsOn(this.#eligibleNodes({ kind: 'node', name })).map(({ metadata }) => metadata.uid),
     });
+  }
+
+  /** A drill disrupts nodes only while nothing else does. */
+  #maintained(names: readonly string[]): MaintainedNodes {
+    const { name, uid } = this.#driven.drill.metadata;
+    const api = maintenanceApi(this.#core, drillWriteContext);
+    return {
+      names,
+      prefix: `drill-${uid.slice(0, 8)}-${++this.#faultCount}`,
+      metadata: { ownerReferences: [{ apiVersion: drills.apiVersion, kind: drills.kind, name, uid }] },
+      spec: { requester: 'Drill', reason: `drill ${name}`, slots: 1 },
+      // The controller deletes what is left when the drill has ended.
+      api: { ...api, delete: (maintenance) => api.delete(maintenance).catch(() => undefined) },
+      time: this.#time,
+    };
   }
 
   async #silence(target: Target, forMs: number): Promise<Performed> {
     await this.#awaitAgents(nodesOfTarget(this.#core.cache, target));
     const names = this.#eligibleNodes(target);
+    const slots = await beginMaintenances(this.#maintained(names), 'Reserve');
+    // Pods may have arrived during the wait.
+    this.#eligibleNodes(target);
     const durationMs = Math.max(1, Math.round(Math.min(forMs, this.#endMs - this.nowMs())));
     const faults = names.map((name) => this.#fault('Silence', name, { durationMs }));
     const subject = `${target.kind} ${target.name} silenced`;
@@ -230,6 +242,10 @@ export class ClusterDriver implements Driver {
       for (const name of names) this.#readyFromMs.set(name, this.nowMs() + returnLimitMs);
       // If the write fails, the agents end the silence at their deadline.
       await this.#setActive(faults, false).catch(() => undefined);
+      // The nodes are disrupted until they are ready again. An aborted drill does not wait for that.
+      const isBack = () => names.flatMap((name) => this.#core.cache.of(nodes).get(name) ?? []).every(isNodeReady);
+      await this.wait(returnLimitMs, isBack).catch(() => undefined);
+      await slots.end();
     };
     return { effects, heal };
   }

@@ -1,24 +1,17 @@
-import {
-  type Drill,
-  type DrillStatus,
-  drillCordonAnnotation,
-  isDrillFinished,
-  resources,
-  type Stored,
-} from '@berth/api';
+import { type Drill, type DrillStatus, isDrillFinished, resources, type Stored } from '@berth/api';
 import { messageOf } from '@berth/world';
 import type { DrillPorts } from './cluster-driver.ts';
 import { runDrill } from './drill-run.ts';
-import { type DrillCore, finished, setCordon, writeStatus } from './drill-writes.ts';
+import { type DrillCore, finished, writeStatus } from './drill-writes.ts';
 
-const { drills, nodes } = resources;
+const { drills } = resources;
 
 /** The leader aborts a drill whose runner on another server has not written its status for this long. */
 const runnerSilenceMsMax = 15_000;
 const retryMs = 1_000;
 
 /**
- * On the leader, starts new drills, aborts those that have lost their runner, and uncordons what ended drills have left.
+ * On the leader, starts new drills and aborts those that have lost their runner.
  * A run outlives the leadership of its server, because a drill may move it. Only real servers open this loop.
  */
 export class DrillLoop implements AsyncDisposable {
@@ -37,9 +30,8 @@ export class DrillLoop implements AsyncDisposable {
     this.#ports = ports;
     this.#following.use(core.store.onLeadership(() => this.#schedule(0)));
     this.#following.use(
-      core.cache.onChange(({ after, resource }) => {
-        const isCordon = resource === nodes.resource && after?.metadata.annotations?.[drillCordonAnnotation];
-        if (resource === drills.resource || isCordon) this.#schedule(0);
+      core.cache.onChange(({ resource }) => {
+        if (resource === drills.resource) this.#schedule(0);
       }),
     );
   }
@@ -82,11 +74,6 @@ export class DrillLoop implements AsyncDisposable {
       const message = this.#isOwn(drill) ? undefined : this.#whyAbandoned(drill);
       const result: DrillStatus = { phase: 'Aborted', grade: 'F', message: `aborted: ${message}` };
       if (message !== undefined) await writeStatus(core, drill, 'Running', finished(world, result));
-    }
-    for (const { metadata } of cache.of(nodes).list()) {
-      const uid = metadata.annotations?.[drillCordonAnnotation];
-      if (uid !== undefined && !open.some((drill) => drill.metadata.uid === uid))
-        await setCordon(core, metadata.name, uid, false);
     }
     for (const drill of open.filter((each) => !running.includes(each) && !this.#isOwn(each))) {
       const other = running[0] ?? open.find((each) => this.#isOwn(each));

@@ -1,4 +1,4 @@
-import { type Drill, type DrillStatus, drillCordonAnnotation, formatTime, resources, type Stored } from '@berth/api';
+import { type Drill, type DrillStatus, formatTime, resources, type Stored } from '@berth/api';
 import type { ObjectCache, Registry, WriteContext } from '@berth/registry';
 import type { MemberAddress, Store } from '@berth/store';
 import type { World } from '@berth/world';
@@ -43,26 +43,6 @@ export function finished({ clock }: World, result: DrillStatus): (status: DrillS
     ...result,
     finishedAt: formatTime(clock.wallMs()),
   });
-}
-
-/** Cordons a node for a drill, or uncordons it. A node that was cordoned for another reason is left alone. */
-export async function setCordon(core: DrillCore, name: string, drillUid: string, isCordoned: boolean): Promise<void> {
-  await core.registry.modify(
-    resources.nodes,
-    { name },
-    'object',
-    (node) => {
-      const { [drillCordonAnnotation]: owner, ...others } = node.metadata.annotations ?? {};
-      if (isCordoned ? node.spec.unschedulable === true : owner !== drillUid) return undefined;
-      const annotations = isCordoned ? { ...others, [drillCordonAnnotation]: drillUid } : others;
-      return {
-        ...node,
-        metadata: { ...node.metadata, annotations },
-        spec: { ...node.spec, unschedulable: isCordoned },
-      };
-    },
-    drillWriteContext,
-  );
 }
 
 /** The name of the leader, as far as this server knows. */

@@ -1,4 +1,5 @@
-import { cordon, evict, isUnmanaged, podsToMove, volumesOnlyOn } from '@berth/client';
+import type { DrainItem } from '@berth/api';
+import { drainStatus, isUnmanaged, podsToMove, startDrain, stopDrain, volumesOnlyOn } from '@berth/client';
 import { counted } from '@berth/scenario';
 import { type ReactElement, useState } from 'react';
 import { jsonClient } from '../cluster/json-client.ts';
@@ -12,16 +13,17 @@ import { Confirmation, ConsequenceList } from './confirmation.tsx';
 
 const pollIntervalMs = 1_000;
 
-/** Drains a node as `berth node drain` does. The page sends the evictions, so closing the dialog stops them. */
+/** Drains a node as `berth node drain` does. The drain continues after the dialog is closed. */
 export function DrainDialog({ object, onClose }: ActionDialogProps): ReactElement {
   const { name } = object.metadata;
-  const [isStarted, setStarted] = useState(false);
+  // The number of pods on the node when the drain began.
+  const [podCount, setPodCount] = useState<number>();
   return (
     <Dialog title={`Drain node ${name}`} onClose={onClose}>
-      {isStarted ? (
-        <Draining name={name} onClose={onClose} />
+      {podCount !== undefined ? (
+        <Draining name={name} podCount={podCount} onClose={onClose} />
       ) : (
-        <Preview name={name} onClose={onClose} onStart={() => setStarted(true)} />
+        <Preview name={name} onClose={onClose} onStart={setPodCount} />
       )}
     </Dialog>
   );
@@ -32,7 +34,7 @@ interface DrainProps {
   onClose(): void;
 }
 
-function Preview({ name, onClose, onStart }: DrainProps & { onStart(): void }): ReactElement {
+function Preview({ name, onClose, onStart }: DrainProps & { onStart(podCount: number): void }): ReactElement {
   const plan = usePlan({ steps: [{ drain: { node: name } }] });
   const check = useTask(name, async (signal) => {
     const client = jsonClient({ signal });
@@ -53,14 +55,24 @@ function Preview({ name, onClose, onStart }: DrainProps & { onStart(): void }): 
               : { text: staying, names: volumes },
           ]),
     ];
-    return { consequences, needsName: pods.some(isUnmanaged) || consequences.some(({ isDataLoss }) => isDataLoss) };
+    return {
+      pods,
+      consequences,
+      needsName: pods.some(isUnmanaged) || consequences.some(({ isDataLoss }) => isDataLoss),
+    };
   });
+  const start = async (): Promise<void> => {
+    const pods = check.kind === 'done' ? check.value.pods : [];
+    const unmanagedPods = pods.some(isUnmanaged) ? 'Evict' : 'Block';
+    await startDrain(jsonClient({}), name, { moveVolumes: false, unmanagedPods });
+    onStart(pods.length);
+  };
   return (
     <Confirmation
       label="Drain"
       isReady={check.kind === 'done'}
       nameToType={check.kind === 'done' && check.value.needsName ? name : undefined}
-      act={async () => onStart()}
+      act={start}
       onCancel={onClose}
     >
       <div role="status">
@@ -74,32 +86,32 @@ function Preview({ name, onClose, onStart }: DrainProps & { onStart(): void }): 
   );
 }
 
-interface Progress {
-  readonly total: number;
-  /** The pods that are still on the node, each with the reason. */
-  readonly remaining: readonly Consequence[];
-}
-
-function Draining({ name, onClose }: DrainProps): ReactElement {
-  const [progress, setProgress] = useState<Progress>();
-  const [isStopped, setStopped] = useState(false);
-  const drain = useTask(isStopped ? undefined : name, (signal) => drainNode(name, setProgress, signal));
-  const isRunning = !isStopped && drain.kind === 'running';
-  const { remaining = [], total = 0 } = progress ?? {};
-  const evicted = `${total - remaining.length} of ${counted(total, 'pod')}`;
+function Draining({ name, onClose, podCount }: DrainProps & { readonly podCount: number }): ReactElement {
+  const [pods, setPods] = useState<readonly DrainItem[]>();
+  const [isStopping, setStopping] = useState(false);
+  const drain = useTask(isStopping ? undefined : name, (signal) => followDrain(name, setPods, signal));
+  const stop = useTask(isStopping ? name : undefined, () => stopDrain(jsonClient({}), name));
+  const isRunning = (isStopping ? stop : drain).kind === 'running';
+  const remaining = (pods ?? []).map((pod) => ({
+    text: `${pod.namespace}/${pod.name}: ${pod.message ?? pod.state.toLowerCase()}`,
+  }));
+  const total = Math.max(podCount, remaining.length);
+  const removed = total - (pods?.length ?? total);
+  const evicted = `${removed} of ${counted(total, 'pod')}`;
   return (
     <div className="action-form">
       <p role="status">
-        {isRunning && `Draining: ${evicted} removed. Keep this dialog open.`}
-        {isStopped && `The drain was stopped after ${evicted}. The node stays cordoned.`}
+        {isRunning && `Draining: ${evicted} removed. The drain continues if you close this dialog.`}
+        {stop.kind === 'failed' && `The drain was not stopped: ${stop.message}`}
+        {stop.kind === 'done' && `The drain was stopped after ${evicted}. The node stays cordoned.`}
         {drain.kind === 'done' && `${name} is drained. Uncordon it to let it run pods again.`}
-        {drain.kind === 'failed' && `The drain failed after ${evicted}: ${drain.message}`}
+        {drain.kind === 'failed' && `Cannot follow the drain after ${evicted}: ${drain.message}`}
       </p>
-      {isRunning && <progress aria-label="Removed pods" max={Math.max(1, total)} value={total - remaining.length} />}
+      {isRunning && <progress aria-label="Removed pods" max={Math.max(1, total)} value={removed} />}
       {remaining.length > 0 && <ConsequenceList consequences={remaining} />}
       <div className="together">
         {/* biome-ignore lint/a11y/noAutofocus: the button that had the focus in this dialog is gone. */}
-        <button type="button" autoFocus onClick={isRunning ? () => setStopped(true) : onClose}>
+        <button type="button" autoFocus onClick={isRunning ? () => setStopping(true) : onClose}>
           {isRunning ? 'Stop draining' : 'Done'}
         </button>
       </div>
@@ -107,20 +119,14 @@ function Draining({ name, onClose }: DrainProps): ReactElement {
   );
 }
 
-async function drainNode(name: string, report: (progress: Progress) => void, signal: AbortSignal): Promise<void> {
-  const client = jsonClient({ signal });
-  await cordon(client, name);
-  const seen = new Set<string>();
-  for (;;) {
-    const pods = await podsToMove(client, name);
-    const remaining: Consequence[] = [];
-    for (const pod of pods) {
-      seen.add(pod.metadata.uid);
-      const blocker = pod.metadata.deletionTimestamp === undefined ? await evict(client, pod) : undefined;
-      remaining.push({ text: `${qualified(pod)}: ${blocker ?? 'terminating'}` });
-    }
-    report({ total: seen.size, remaining });
-    if (pods.length === 0) return;
-    await pause(pollIntervalMs, signal);
+async function followDrain(
+  name: string,
+  report: (pods: readonly DrainItem[]) => void,
+  signal: AbortSignal,
+): Promise<void> {
+  for (const client = jsonClient({ signal }); ; await pause(pollIntervalMs, signal)) {
+    const { phase, pods = [] } = await drainStatus(client, name);
+    if (phase === 'Draining' || phase === 'Drained') report(pods);
+    if (phase === 'Drained') return;
   }
 }

@@ -1,0 +1,29 @@
+import { cordonHoldersAnnotation, cordonHoldersOf, type Node, type NodeMaintenance, type Stored } from '@berth/api';
+import { cordon, deleteMaintenance, maintenancesPath } from '@berth/client';
+import type { ApiClient } from '../client/api-client.ts';
+import type { Terminal } from '../terminal/terminal.ts';
+import { ifStatus, itemsOf } from '../volume/volume-access.ts';
+
+/** `berth node cordon`. Unlike `kubectl cordon`, it also has an effect on a node that a maintenance has cordoned. */
+export async function cordonNode(client: ApiClient, terminal: Terminal, name: string): Promise<number> {
+  await cordon(client, name);
+  terminal.line(`${name} is cordoned`);
+  return 0;
+}
+
+/** `berth node uncordon`. A node that is rebooting never becomes schedulable in between. */
+export async function uncordonNode(client: ApiClient, terminal: Terminal, name: string): Promise<number> {
+  // A server of an earlier release has no maintenances.
+  const all = (await itemsOf<Stored<NodeMaintenance>>(client, maintenancesPath).catch(ifStatus(404))) ?? [];
+  const own = all.filter(({ spec }) => spec.nodeName === name);
+  for (const { metadata, spec } of own) if (spec.requester === 'User') await deleteMaintenance(client, metadata.name);
+  const path = `/api/v1/nodes/${encodeURIComponent(name)}`;
+  const holders = cordonHoldersOf(await client.json<Node>({ path }));
+  const kept = own.filter(({ metadata, spec }) => spec.requester !== 'User' && holders.includes(metadata.uid));
+  const annotations = { [cordonHoldersAnnotation]: kept.map(({ metadata }) => metadata.uid).join(',') || null };
+  const body = { metadata: { annotations }, spec: { unschedulable: kept.length > 0 } };
+  await client.json({ method: 'PATCH', path, contentType: 'application/merge-patch+json', body });
+  const requester = kept[0]?.spec.requester.toLowerCase();
+  terminal.line(requester ? `${name} stays cordoned until its ${requester} ends` : `${name} is uncordoned`);
+  return 0;
+}

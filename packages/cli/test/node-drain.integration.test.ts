@@ -1,0 +1,112 @@
+import type { Node, NodeMaintenance } from '@berth/api';
+import { ApiFailure, deleteMaintenance, type JsonClient, maintenancesPath, startDrain } from '@berth/client';
+import { eventually } from '@berth/testing';
+import { realWorld } from '@berth/world';
+import { afterAll, expect, test } from 'vitest';
+import { cordonNode, uncordonNode } from '../src/commands/node-cordon.ts';
+import { type DrainFlags, drainNode } from '../src/commands/node-drain.ts';
+import { removeNode } from '../src/commands/node-removal.ts';
+import { openCluster, recordingTerminal } from './cluster-fixture.ts';
+
+const cluster = await openCluster();
+afterAll(() => cluster[Symbol.asyncDispose]());
+const { client } = cluster;
+const pods = '/api/v1/namespaces/default/pods';
+const budgets = '/apis/policy/v1/namespaces/default/poddisruptionbudgets';
+const post = <T>(path: string, body: object) => client.json<T>({ method: 'POST', path, body });
+const patch = (path: string, body: object) =>
+  client.json({ method: 'PATCH', path, contentType: 'application/merge-patch+json', body });
+
+/** A node with a running pod of the same name, which has no controller. */
+async function nodeWithPod(name: string, budgetCount = 0) {
+  const labels = { app: name };
+  await post('/api/v1/nodes', { metadata: { name } });
+  const containers = [{ name: 'a', image: 'a:1' }];
+  const spec = { nodeName: name, containers, terminationGracePeriodSeconds: 0, tolerations: [{ operator: 'Exists' }] };
+  await eventually(() => post(pods, { metadata: { name, labels }, spec }));
+  await patch(`${pods}/${name}/status`, { status: { phase: 'Running' } });
+  for (let at = 1; at <= budgetCount; at++)
+    await post(budgets, {
+      metadata: { name: `${name}-${at}` },
+      spec: { minAvailable: 1, selector: { matchLabels: labels } },
+    });
+  const terminal = recordingTerminal();
+  const defaults = { force: true, moveVolumes: false, timeout: 60 };
+  const node = () => client.json<Node>({ path: `/api/v1/nodes/${name}` });
+  return {
+    terminal,
+    node,
+    drain: (flags: Partial<DrainFlags> = {}) =>
+      drainNode({ client, terminal, world: realWorld }, name, { ...defaults, ...flags }),
+    remove: (timeout: number, world = realWorld) => removeNode(client, terminal, world, name, { drain: true, timeout }),
+    maintenance: () => client.json<NodeMaintenance>({ path: `${maintenancesPath}/drain-${name}` }),
+    isCordoned: async () => (await node()).spec.unschedulable === true,
+  };
+}
+
+test('a drain needs --force for a pod without a controller, can be repeated, and ends with an uncordon', async () => {
+  const { drain, isCordoned, maintenance, terminal } = await nodeWithPod('a');
+  await expect(drain({ force: false })).rejects.toThrow('nothing was changed, because no controller would recreate');
+  await expect(maintenance()).rejects.toThrow('not found');
+  expect([await drain(), terminal.take().out]).toEqual([0, ['a is cordoned', 'default/a evicted', 'a is drained']]);
+  expect([await drain(), terminal.take().out]).toEqual([0, ['a is cordoned', 'a is drained']]);
+  await uncordonNode(client, terminal, 'a');
+  expect([await isCordoned(), terminal.take().out]).toEqual([false, ['a is uncordoned']]);
+  await expect(maintenance()).rejects.toThrow('not found');
+});
+
+test('a timeout stops the evictions and keeps the node, and a second command continues', async () => {
+  const { isCordoned, maintenance, remove, terminal } = await nodeWithPod('b', 1);
+  // The time passes when the command has had a chance to see the rejection.
+  let nowMs = 0;
+  const sleep = async (): Promise<void> => {
+    await expect.poll(async () => (await maintenance()).status?.message).toContain('disruption budget');
+    nowMs += 6_000;
+  };
+  const world = {
+    ...realWorld,
+    clock: { ...realWorld.clock, monotonicMs: () => nowMs },
+    timers: { ...realWorld.timers, sleep },
+  };
+  await expect(remove(5, world)).rejects.toThrow(
+    /^b is cordoned but was not removed, because it still has pods after 5 s: default\/b: .*disruption budget/,
+  );
+  expect([await isCordoned(), (await maintenance()).spec.action, terminal.take().out]).toEqual([true, 'Cordon', []]);
+  await client.json({ method: 'DELETE', path: `${budgets}/b-1` });
+  await remove(60);
+  expect(terminal.take().out).toEqual(['default/b evicted', expect.stringContaining('b was removed')]);
+});
+
+test('a node is not removed if an eviction is denied, or if it is uncordoned meanwhile', async () => {
+  const { isCordoned, maintenance, remove } = await nodeWithPod('c', 2);
+  await expect(remove(60)).rejects.toThrow(/^c is cordoned but was not removed: .*more than one PodDisruptionBudget/);
+  await client.json({ method: 'DELETE', path: `${budgets}/c-2` });
+  const outcome = remove(60).catch(String);
+  await expect.poll(async () => (await maintenance()).spec.action).toBe('Drain');
+  await patch('/api/v1/nodes/c', { spec: { unschedulable: null } });
+  expect([await outcome, await isCordoned()]).toEqual([expect.stringContaining('the node was uncordoned'), false]);
+});
+
+test('a cordon during a maintenance outlasts it', async () => {
+  const { drain, isCordoned, node, terminal } = await nodeWithPod('d');
+  const holders = async () => (await node()).metadata.annotations?.['berth.dev/cordoned-by'];
+  await drain();
+  await cordonNode(client, terminal, 'd');
+  await expect.poll(holders).toBeDefined();
+  await deleteMaintenance(client, 'drain-d');
+  await expect.poll(holders).toBeUndefined();
+  expect(await isCordoned()).toBe(true);
+});
+
+test('against a server without the kind, the error names a command that works', async () => {
+  await nodeWithPod('e');
+  const earlier: JsonClient = {
+    json: (request) =>
+      request.path.startsWith(maintenancesPath)
+        ? Promise.reject(new ApiFailure(404, 'NotFound', ''))
+        : client.json(request),
+  };
+  await expect(startDrain(earlier, 'e', { moveVolumes: false, unmanagedPods: 'Block' })).rejects.toThrow(
+    'Upgrade all servers, or run "kubectl drain e"',
+  );
+});

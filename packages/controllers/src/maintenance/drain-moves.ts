@@ -1,0 +1,54 @@
+import { currentMaintenanceStatus, type DrainItem, moveFromAnnotation, movingCondition, resources } from '@berth/api';
+import { findCondition } from '../conditions.ts';
+import type { View, Write } from '../controller.ts';
+import { objectKey } from '../object-key.ts';
+import { controllerOf, isDeleting } from '../ownership.ts';
+import { claimedVolume } from '../volume-copy/claimed-volume.ts';
+import { isItemOf } from './drain-evictions.ts';
+import type { Maintenance } from './maintenance-state.ts';
+
+const { persistentVolumeClaims } = resources;
+
+export type Moves = { readonly claims: readonly DrainItem[] } & (
+  | { readonly kind: 'done' }
+  | { readonly kind: 'moving'; readonly message: string; readonly writes: readonly Write[] }
+  | { readonly kind: 'failed'; readonly message: string }
+);
+
+/** Requests the moves of the node's volumes, one at a time. The move controller carries them out. */
+export function moves(maintenance: Maintenance, view: View): Moves {
+  const { drain, nodeName } = maintenance.spec;
+  if (drain?.moveVolumes !== true) return { kind: 'done', claims: [] };
+  const known = currentMaintenanceStatus(maintenance).claims ?? [];
+  const members = view
+    .of(persistentVolumeClaims)
+    .list()
+    // An ephemeral volume is deleted with its pod.
+    .filter((claim) => !isDeleting(claim) && controllerOf(claim)?.kind !== 'Pod')
+    .flatMap((claim) => claimedVolume(claim, view) ?? [])
+    .map(({ claim, location }) => ({ claim, on: location.nodeName, item: known.find((each) => isItemOf(each, claim)) }))
+    .filter(({ item, on }) => on === nodeName || item !== undefined);
+  const remaining = members.filter(({ on }) => on === nodeName);
+  const current = remaining.find(({ item }) => item?.state === 'Moving') ?? remaining[0];
+  const claims = members.map(({ claim, on }): DrainItem => {
+    const { name, namespace = '' } = claim.metadata;
+    if (on !== nodeName) return { namespace, name, state: 'Moved', message: `the volume is on node ${on}` };
+    return { namespace, name, state: claim === current?.claim ? 'Moving' : 'Pending' };
+  });
+  if (current === undefined) return { kind: 'done', claims };
+  const { claim, item } = current;
+  const condition = findCondition(claim.status?.conditions, movingCondition);
+  const title = `claim ${objectKey(claim)}`;
+  const isWaiting = condition?.status === 'True' && condition.reason === 'Waiting';
+  const message = `${title}: ${isWaiting ? condition.message : 'its volume is moving'}`;
+  if (claim.metadata.annotations?.[moveFromAnnotation] === nodeName)
+    return { kind: 'moving', claims, message, writes: [] };
+  if (item?.state === 'Moving') {
+    const why = condition?.status === 'False' ? condition.message : 'the request was cancelled';
+    return { kind: 'failed', claims, message: `${title}: ${why}` };
+  }
+  const annotations = { ...claim.metadata.annotations, [moveFromAnnotation]: nodeName };
+  const object = { ...claim, metadata: { ...claim.metadata, annotations } };
+  const writes = [{ kind: 'update', resource: persistentVolumeClaims.resource, object }] as const;
+  return { kind: 'moving', claims, message, writes };
+}

@@ -1,0 +1,28 @@
+import { cordonHoldersOf, resources, userCordonHolder, withCordonHolders } from '@berth/api';
+import type { Plan, View } from '../controller.ts';
+import { sameValue } from '../semantic-equality.ts';
+import { endWrite, isAdmitted, isOpenDrill, type Maintenance, maintenancesOf } from './maintenance-state.ts';
+
+const { nodes } = resources;
+
+export function needsCordon(maintenance: Maintenance): boolean {
+  return isAdmitted(maintenance) && maintenance.spec.action !== 'Reserve';
+}
+
+/** Keeps the node cordoned for as long as a maintenance or a user holds its cordon. */
+export function cordonPlan(nodeName: string, view: View): Plan {
+  const node = view.of(nodes).get(nodeName);
+  if (node === undefined) return { writes: [] };
+  const isCordoned = node.spec.unschedulable === true;
+  const before = cordonHoldersOf(node);
+  const active = maintenancesOf(nodeName, view).filter(needsCordon);
+  const ended = active.filter(
+    ({ metadata, spec }) => !isCordoned && spec.requester === 'User' && before.includes(metadata.uid),
+  );
+  if (ended.length > 0) return { writes: ended.map((each) => endWrite(each, `node ${nodeName} was uncordoned`)) };
+  // A drill of an earlier release holds its cordon without a maintenance.
+  const kept = before.filter((holder) => holder === userCordonHolder || (isCordoned && isOpenDrill(holder, view)));
+  const holders = [...kept, ...active.map(({ metadata }) => metadata.uid)];
+  if (sameValue(holders, before) && isCordoned === holders.length > 0) return { writes: [] };
+  return { writes: [{ kind: 'update', resource: nodes.resource, object: withCordonHolders(node, holders) }] };
+}

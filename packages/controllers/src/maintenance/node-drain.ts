@@ -1,0 +1,55 @@
+import { cordonHoldersOf, currentMaintenanceStatus, type DrainItem, formatTime, resources } from '@berth/api';
+import type { Now, Plan, View, Write, WriteRejection } from '../controller.ts';
+import { controllerOf } from '../ownership.ts';
+import { evictions, isItemOf } from './drain-evictions.ts';
+import { moves } from './drain-moves.ts';
+import { isAdmitted, type Maintenance, type Progress, progressWrites } from './maintenance-state.ts';
+
+/** Claims and volumes are polled, and rejected evictions become due again. */
+const recheckMs = 1_000;
+/** A longer message of a webhook is cut, so that the status stays small. */
+const messageLengthMax = 500;
+
+/** Carries out the action of an admitted maintenance, and reports its progress. */
+export function drainPlan(maintenance: Maintenance, view: View, now: Now): Plan {
+  const { action, nodeName } = maintenance.spec;
+  const node = view.of(resources.nodes).get(nodeName);
+  const { phase } = currentMaintenanceStatus(maintenance);
+  // A pod that an administrator starts on a drained node, for example to debug it, stays.
+  if (!isAdmitted(maintenance) || phase === 'Drained' || phase === 'Failed') return { writes: [] };
+  const report = (progress: Progress): Plan => ({ writes: progressWrites(maintenance, progress, now) });
+  if (action === 'Reserve') return report({ phase: 'Reserved' });
+  if (node?.spec.unschedulable !== true || !cordonHoldersOf(node).includes(maintenance.metadata.uid))
+    return { writes: [] };
+  if (action === 'Cordon') return report({ phase: 'Cordoned' });
+  const moved = moves(maintenance, view);
+  const { claims } = moved;
+  if (moved.kind === 'failed') return report({ phase: 'Failed', message: moved.message, claims });
+  // Pods run while their volumes are copied. But a move waits for pods that would not be recreated.
+  const evicted = evictions(maintenance, (pod) => moved.kind === 'done' || controllerOf(pod) === undefined, view, now);
+  const { pods } = evicted;
+  if (moved.kind === 'done' && pods.length === 0) return report({ phase: 'Drained', claims });
+  const { message, writes } = moved.kind === 'moving' ? moved : { message: summaryOf(pods), writes: [] };
+  // A move is requested before the status says so. Otherwise an interruption would look like its cancellation.
+  const status = progressWrites(maintenance, { phase: 'Draining', message, pods, claims }, now);
+  return { writes: [...writes, ...status, ...evicted.writes], requeueAfterMs: recheckMs };
+}
+
+/** A rejected eviction is repeated later. A rejected cordon or request for a move fails the maintenance. */
+export function rejectionWrites(maintenance: Maintenance, rejection: WriteRejection, now: Now): readonly Write[] {
+  const { reason, write } = rejection;
+  const message = rejection.message.slice(0, messageLengthMax);
+  if (write.kind === 'update') return progressWrites(maintenance, { phase: 'Failed', message }, now);
+  const { claims = [], phase, pods: before = [] } = currentMaintenanceStatus(maintenance);
+  if (write.kind !== 'evict' || phase !== 'Draining') return [];
+  const state = reason === 'TooManyRequests' ? 'Blocked' : 'Denied';
+  const rejectedAt = formatTime(now.wallMs);
+  const pods = before.map((item) => (isItemOf(item, write.object) ? { ...item, state, message, rejectedAt } : item));
+  return progressWrites(maintenance, { phase, message: summaryOf(pods), pods, claims }, now);
+}
+
+function summaryOf(pods: readonly DrainItem[]): string {
+  const blocked = pods.find(({ message }) => message !== undefined);
+  if (blocked !== undefined) return `${blocked.namespace}/${blocked.name}: ${blocked.message}`;
+  return `${pods.length} ${pods.length === 1 ? 'pod is' : 'pods are'} still terminating`;
+}

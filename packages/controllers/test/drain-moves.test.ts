@@ -1,0 +1,43 @@
+import { resources } from '@berth/api';
+import { expect, test } from 'vitest';
+import { nodeMaintenanceController } from '../src/index.ts';
+import { CopyingCluster } from './copying-cluster.ts';
+import { Loops } from './loops.ts';
+
+const { nodeMaintenances } = resources;
+
+function drainWithVolumes() {
+  const cluster = new CopyingCluster(['data', 'wal']);
+  cluster.run(2);
+  const loops = new Loops(cluster, [nodeMaintenanceController]);
+  const spec = { nodeName: 'a1', requester: 'User', action: 'Drain', drain: { moveVolumes: true } };
+  cluster.create(nodeMaintenances.resource, { metadata: { name: 'drain' }, spec });
+  const run = (seconds: number): void => {
+    for (let second = 0; second < seconds; second++) {
+      loops.wakeDue();
+      loops.settle();
+      cluster.run(1);
+    }
+  };
+  return { cluster, loops, run, status: () => cluster.of(nodeMaintenances).get('drain')?.status };
+}
+
+test('a drain moves the volumes, and then plans nothing', () => {
+  const { cluster, loops, run, status } = drainWithVolumes();
+  run(30);
+  expect(status()).toMatchObject({ phase: 'Drained', claims: [{ state: 'Moved' }, { state: 'Moved' }] });
+  expect([cluster.nodeOf('data'), cluster.nodeOf('wal'), loops.resyncWrites()]).toEqual(['a2', 'a2', []]);
+});
+
+test('the pod keeps running while its volume is copied, and after the move is cancelled', () => {
+  const { cluster, run, status } = drainWithVolumes();
+  const pod = cluster.at('pods', 'default/db');
+  cluster.failing = 'first';
+  run(10);
+  expect(status()).toMatchObject({ phase: 'Draining', claims: [{ state: 'Moving' }, { state: 'Pending' }] });
+  cluster.annotate({ 'move-from': undefined });
+  cluster.failing = undefined;
+  run(30);
+  expect(status()).toMatchObject({ phase: 'Failed', message: 'claim default/data: the request was cancelled' });
+  expect(cluster.at('pods', 'default/db')).toEqual(pod);
+});
