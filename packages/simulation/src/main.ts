@@ -19,6 +19,7 @@ usage: npm run sim -- --cluster [OPTION]
   --minutes M       search for this long instead
   --keep-going      continue the search after a failure
   --short           draw short scenarios, as the tests do
+  --operations      add overlapping node maintenances to each scenario
   --hashes FILE     write the hash of every seed to this file
   --verify FILE     run the seeds of such a file again, in reverse order, and compare their hashes
   --seed N          run one seed twice, and check that both hashes are equal
@@ -69,7 +70,11 @@ async function runCluster(values: ReturnType<typeof parse>['values'], from: numb
   // It imports the whole product, which takes seconds without the compile cache.
   enableCompileCache();
   const commands = await import('./commands/cluster-command.ts');
-  const options = { traces: values.trace === true, isShort: values.short === true };
+  const options = {
+    traces: values.trace === true,
+    isShort: values.short === true,
+    hasOperations: values.operations === true,
+  };
   if (values.hours !== undefined || values.directed === true)
     throw new UsageError('--hours and --directed cannot be used with --cluster');
   if (values.seed !== undefined) return commands.runClusterSeed(wholeNumber('--seed', values.seed), options);
@@ -106,6 +111,7 @@ function parse() {
         hashes: { type: 'string' },
         verify: { type: 'string' },
         replay: { type: 'string', multiple: true },
+        operations: { type: 'boolean' },
         short: { type: 'boolean' },
         trace: { type: 'boolean' },
       },

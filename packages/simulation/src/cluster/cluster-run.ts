@@ -7,6 +7,7 @@ import { detectEscapes } from './escape-detector.ts';
 import { FaultInjector } from './fault-injector.ts';
 import { Cluster } from './hosts/cluster.ts';
 import { convergenceProblems, type Expectation, isBlocked, leftovers } from './invariants/convergence.ts';
+import { cordonProblems } from './invariants/maintenance-checks.ts';
 import { describeChange, Observer } from './invariants/observer.ts';
 import { settledProblems } from './invariants/settled-state.ts';
 import { appOf, isActive } from './invariants/stored-state.ts';
@@ -192,7 +193,10 @@ class ClusterRun {
     await this.#until(when, () => {
       const [problem] = this.#user.pending > 0 ? [unacknowledged] : convergenceProblems(this.#expectation);
       const [unsettled] = problem === undefined ? settledProblems(this.#expectation) : [problem];
-      const [found] = unsettled === undefined ? more() : [unsettled];
+      const [found] =
+        unsettled === undefined
+          ? [...cordonProblems(this.observer.state, this.#user.cordoned), ...more()]
+          : [unsettled];
       if (found !== undefined) troubledMs = virtual.nowMs;
       const isQuiet = virtual.nowMs - Math.max(troubledMs, this.#lastWriteMs) >= quietMs;
       return found === undefined && isQuiet ? [] : [found ?? { invariant: 14, message: 'the writes do not end' }];

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
-import { ApiError, type ApiObject, type Kind, resources } from '@berth/api';
+import { ApiError, type ApiObject, cordonHoldersAnnotation, type Kind, resources } from '@berth/api';
 import type { Registry, WriteContext } from '@berth/registry';
+import type { StoreStatus } from '@berth/store';
 import { SeededRandom } from '@berth/world';
 import type { Cluster } from './hosts/cluster.ts';
 import type { Observer } from './invariants/observer.ts';
@@ -26,6 +27,8 @@ export class User {
   readonly #queues = new Map<string, Promise<void>>();
   /** The changes that are not acknowledged yet. */
   pending = 0;
+  /** The nodes that should be cordoned when no maintenance is left. */
+  readonly cordoned: Set<string> = new Set();
 
   constructor(cluster: Cluster, observer: Observer) {
     this.#cluster = cluster;
@@ -74,14 +77,32 @@ export class User {
       else if (change.kind === 'delete')
         await this.#deleteWorkload(change.workload, change.foreground ? 'Foreground' : 'Background');
       else if (change.kind === 'orphan') await this.#orphan(change.workload);
+      else if (change.kind === 'maintain') await this.#maintain(change);
       else if ('node' in change) await this.#cordon(change.node, { isCordoned: change.kind === 'cordon' });
       else await this.#disrupt(change);
     }, subjectOf(change));
   }
 
   async #cordon(name: string, { isCordoned }: { readonly isCordoned: boolean }): Promise<void> {
-    const patch = { type: 'merge', value: { spec: { unschedulable: isCordoned || null } } } as const;
+    // As `berth node cordon` and `kubectl uncordon` do.
+    const metadata = isCordoned ? { annotations: { [cordonHoldersAnnotation]: null } } : {};
+    const patch = { type: 'merge', value: { metadata, spec: { unschedulable: isCordoned || null } } } as const;
     await this.#request((registry) => registry.patch(resources.nodes, { name }, 'object', patch, context));
+    if (isCordoned) this.cordoned.add(name);
+    else this.cordoned.delete(name);
+  }
+
+  async #maintain({ forMs, kind: _kind, name, node, ...spec }: Change & { readonly kind: 'maintain' }): Promise<void> {
+    const { nodeMaintenances } = resources;
+    const object = { metadata: { name }, spec: { ...spec, nodeName: node, drain: { keepFinishedPods: true } } };
+    await this.#request(async (registry, { leadership }) => {
+      if (spec.requester === 'User') return registry.create(nodeMaintenances, undefined, object, context);
+      if (leadership.kind !== 'leader') throw new ApiError('ServiceUnavailable', 'only the leader starts reboots');
+      const fenced = { ...context, cause: 'controller:upgrade', fence: leadership.fence };
+      return registry.create(nodeMaintenances, undefined, object, fenced);
+    }, 409);
+    await this.#cluster.environment.virtual.timers.sleep(forMs);
+    await this.#request((registry) => registry.delete(nodeMaintenances, { name }, {}, context), 404);
   }
 
   #enqueue(work: () => Promise<void>, subject = ''): void {
@@ -157,13 +178,18 @@ export class User {
   }
 
   /** Retries until the request succeeds or fails with one of the accepted HTTP codes. Rejects if it is invalid. */
-  async #request(send: (registry: Registry) => Promise<unknown>, ...accepted: readonly number[]): Promise<void> {
+  async #request(
+    send: (registry: Registry, status: StoreStatus) => Promise<unknown>,
+    ...accepted: readonly number[]
+  ): Promise<void> {
     const { timers } = this.#cluster.environment.virtual;
     const abandoned: Promise<unknown>[] = [];
     for (; ; await timers.sleep(retryMs)) {
       const { process, running } = this.#random.pick(this.#cluster.servers);
       if (process === undefined || running?.core.cache.synced !== true) continue;
-      const response = process.later(1, () => send(running.core.registry)).then(() => 'done');
+      const response = process
+        .later(1, () => send(running.core.registry, running.core.store.status()))
+        .then(() => 'done');
       const outcome: unknown = await Promise.race([response, timers.sleep(timeoutMs)]).catch((error: unknown) => error);
       if (outcome === undefined) abandoned.push(endOf(response, process.died));
       if (outcome === 'done' || (outcome instanceof ApiError && accepted.includes(outcome.code))) break;
@@ -177,6 +203,7 @@ export class User {
 
 function subjectOf(change: Change): string {
   if ('workload' in change) return change.workload.name;
+  if (change.kind === 'maintain') return change.name;
   return 'node' in change ? change.node : `pod ${change.pick}`;
 }
 

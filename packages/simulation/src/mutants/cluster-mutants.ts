@@ -86,5 +86,30 @@ const plantedBugs: readonly Mutant[] = [
   ]),
 ];
 
+/** Bugs that released versions had in overlapping operations. */
+const operationBugs: readonly Mutant[] = [
+  mutant('O1', "a maintenance takes the cordon of another one for the user's, so the node stays cordoned", [
+    'controllers/src/maintenance/node-cordon.ts',
+    'const holders = [...kept, ',
+    'const wasCordoned = isCordoned && active.some(({ metadata }) => !before.includes(metadata.uid));\nconst holders = [...(wasCordoned ? [userCordonHolder] : kept), ',
+  ]),
+  mutant('O2', "the end of a maintenance removes the user's cordon", [
+    'controllers/src/maintenance/node-cordon.ts',
+    'holder === userCordonHolder ||',
+    '(holder === userCordonHolder && active.length === 0) ||',
+  ]),
+  mutant('O3', 'two zones are disrupted at once', [
+    'controllers/src/maintenance/disruption-slots.ts',
+    'if (otherZone !== undefined)',
+    'if (false)',
+  ]),
+].map((each) => ({ ...each, needsOperations: true }));
+
 /** The bugs that the simulation of the whole cluster must find. */
-export const clusterMutants: readonly Mutant[] = [...formerBugs, ...plantedBugs, ...blindMutants, ...freshMutants];
+export const clusterMutants: readonly Mutant[] = [
+  ...formerBugs,
+  ...plantedBugs,
+  ...blindMutants,
+  ...freshMutants,
+  ...operationBugs,
+];

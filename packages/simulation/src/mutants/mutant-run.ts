@@ -70,6 +70,7 @@ export async function runClusterMutants({
   for (const mutant of chosen) {
     const { failed, lines } = await run(mutant, simulation, [
       '--cluster',
+      ...(mutant.needsOperations ? ['--operations'] : []),
       '--from',
       String(from),
       '--search',

@@ -15,6 +15,8 @@ export interface Mutant {
   readonly bug: string;
   /** By what it should be caught: random search, a script, or both. */
   readonly expected: 'search' | 'script' | 'both';
+  /** The search of the whole cluster needs `--operations` to reach the bug. */
+  readonly needsOperations?: true;
   readonly patches: readonly Patch[];
 }
 

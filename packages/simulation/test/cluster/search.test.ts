@@ -35,6 +35,11 @@ test.concurrent('ten seeds keep all invariants, and another process repeats thei
   expect(code).toBe(1);
 });
 
+test.concurrent('overlapping maintenances keep all invariants', { timeout }, async () => {
+  const search = await simulate('--short', '--operations', '--search', '2');
+  expect(search).toEqual({ code: 0, output: expect.stringContaining('2 seeds from 1, 0 failures') });
+});
+
 test.concurrent('the scenarios that found bugs keep all invariants', { timeout }, async () => {
   const files = readdirSync(regressions).map((name) => join(regressions, name));
   const { code, output } = await simulate(...files.flatMap((file) => ['--replay', file]));

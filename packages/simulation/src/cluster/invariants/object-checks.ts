@@ -12,6 +12,7 @@ import type { ObjectChange } from '@berth/registry';
 import { type Settings, templateQuota } from '../scenario/scenario.ts';
 import { DeletionChecks } from './deletion-checks.ts';
 import type { FaultHistory } from './fault-history.ts';
+import { checkSlots } from './maintenance-checks.ts';
 import { NodeChecks } from './node-checks.ts';
 import { obstacleOf } from './placement.ts';
 import { PodCountChecks } from './pod-count-checks.ts';
@@ -91,6 +92,7 @@ export class ObjectChecks {
     const pair = <T>(): [T | undefined, T | undefined] => [before as T | undefined, after as T | undefined];
     if (resource === resources.pods.resource) this.#checkPod(key, ...pair<StoredPod>());
     if (resource === resources.nodes.resource) this.#checkNode(key, ...pair<Stored<Node>>());
+    if (resource === resources.nodeMaintenances.resource) checkSlots(this.#state, this.#fail);
     if (resource === resources.services.resource) this.#checkServices();
     if (resource === resources.replicaSets.resource) this.#checkSurge(...pair<Stored<ReplicaSet>>());
     if (resource === resources.deployments.resource && after !== undefined)

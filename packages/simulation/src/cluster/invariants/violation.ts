@@ -17,6 +17,7 @@ export const invariantNames = {
   14: 'no write at rest',
   15: 'same result as without faults',
   16: 'nothing remains after deletion',
+  17: 'no wrong cordon or disruption slot',
 } as const;
 
 export type Invariant = keyof typeof invariantNames;

@@ -1,4 +1,5 @@
 import { SeededRandom } from '@berth/world';
+import { drawOperations } from './operation-generation.ts';
 import {
   type Fault,
   gatewayPort,
@@ -12,6 +13,11 @@ import {
 } from './scenario.ts';
 import { drawChanges } from './workload-generation.ts';
 
+export interface ScenarioOptions {
+  readonly isShort?: boolean;
+  readonly hasOperations?: boolean;
+}
+
 /**
  * Draws a topology, timings, workloads and a subset of the kinds of faults. A short scenario has 6 s of steps on at
  * most three servers and three nodes.
@@ -19,7 +25,10 @@ import { drawChanges } from './workload-generation.ts';
  * Faults suspend the checks that depend on timely reactions. So two seeds in five are busy instead: they have more
  * changes, room for their pods, and no fault that stops a host or cuts a connection.
  */
-export function generateScenario(seed: number, { isShort = false }: { readonly isShort?: boolean } = {}): Scenario {
+export function generateScenario(
+  seed: number,
+  { hasOperations = false, isShort = false }: ScenarioOptions = {},
+): Scenario {
   const random = new SeededRandom(seed, 'cluster scenario');
   const isBusy = random.chance(0.4);
   const drawn = { ...drawSettings(random), ...(isBusy && drawRoomySettings(random)) };
@@ -31,6 +40,7 @@ export function generateScenario(seed: number, { isShort = false }: { readonly i
     ...drawChanges(random, settings, { durationMs, isBusy }),
     ...(isBusy ? drawContainerFaults(random, durationMs) : drawFaults(random, settings, durationMs)),
     ...(random.chance(isBusy ? 0.55 : 0.15) ? drawStoreFaults(random, settings, durationMs) : []),
+    ...(hasOperations ? drawOperations(seed, settings, durationMs) : []),
   ];
   return { seed, settings, steps: steps.sort((a, b) => a.atMs - b.atMs) };
 }

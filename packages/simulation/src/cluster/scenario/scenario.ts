@@ -93,6 +93,16 @@ export type Change =
   /** Deletes the workload without its dependents, and creates it again, so that it adopts them. */
   | { readonly kind: 'orphan'; readonly workload: Workload }
   | { readonly kind: 'cordon' | 'uncordon'; readonly node: string }
+  /** Creates a NodeMaintenance as its requester would, and deletes it after `forMs`. */
+  | {
+      readonly kind: 'maintain';
+      readonly name: string;
+      readonly node: string;
+      readonly requester: 'User' | 'Reboot';
+      readonly action: 'Reserve' | 'Cordon' | 'Drain';
+      readonly slots?: number;
+      readonly forMs: number;
+    }
   /** `pick` selects one of the pods that exist at that time, or of the workload `app`. */
   | { readonly kind: PodChange; readonly pick: number; readonly app?: string };
 
