@@ -79,7 +79,7 @@ export async function followRequest(
   context: VolumeContext,
   claim: ClaimName,
   key: string,
-  timeoutMs = Number.POSITIVE_INFINITY,
+  timeoutMs: number = Number.POSITIVE_INFINITY,
 ): Promise<void> {
   const { terminal, world } = context;
   const client = context.client.withRetries(world);
