@@ -22,6 +22,15 @@ function drainWithVolumes() {
   return { cluster, loops, run, status: () => cluster.of(nodeMaintenances).get('drain')?.status };
 }
 
+test('an admitted drain does nothing before its node is cordoned', () => {
+  const { cluster } = drainWithVolumes();
+  const planOf = (key: string) => nodeMaintenanceController.reconcile(cluster, key, cluster.now);
+  cluster.apply(planOf('slots'));
+  expect(planOf('drain/drain').writes).toEqual([]);
+  cluster.apply(planOf('cordon/a1'));
+  expect(planOf('drain/drain').writes).not.toEqual([]);
+});
+
 test('a drain moves the volumes, and then plans nothing', () => {
   const { cluster, loops, run, status } = drainWithVolumes();
   run(30);

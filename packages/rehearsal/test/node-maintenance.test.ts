@@ -96,13 +96,14 @@ test('pods of DaemonSets stay, and finished or unlisted pods stay on request', a
   });
   await cluster.wait(120);
   const left = () => cluster.podsOn('node-1').map((name) => name.split('-')[0]);
+  const [daemon] = cluster.podsOn('node-1');
   const web = cluster.list(pods).findLast(({ spec }) => spec.nodeName === 'node-1');
   await cluster.maintain('a', 'node-1', { drain: { podUIDs: [web?.metadata.uid] } });
   expect(left()).toEqual(['daemon', 'job', 'web']);
   await cluster.maintain('b', 'node-1', { drain: { keepFinishedPods: true } });
   expect(left()).toEqual(['daemon', 'job']);
   await cluster.maintain('c', 'node-1');
-  expect([left(), cluster.progress['c']]).toEqual([['daemon'], 'Drained']);
+  expect([cluster.podsOn('node-1'), cluster.progress['c']]).toEqual([[daemon], 'Drained']);
 });
 
 test('a pod that is started on a drained node stays until the drain is repeated', async () => {
