@@ -111,6 +111,7 @@ const sampleBodies: Readonly<Record<string, object>> = {
     },
   },
   BackupTarget: { spec: { url: '/backups', secretName: 'backups' } },
+  NodeMaintenance: { spec: { nodeName: 'node-1' } },
   Drill: { spec: { steps: [{ wait: '1s' }] } },
   HealthReport: { spec: { subject: { kind: 'Deployment', name: 'web' }, state: 'Warning' } },
   RuntimeClass: { handler: 'runc' },
