@@ -39,7 +39,7 @@ test('a launched process runs in the root directory and writes to its log', asyn
 });
 
 test('a process that ignores SIGTERM is killed', async () => {
-  const launched = launch(script('deaf', 'trap "" TERM; echo up; while :; do sleep 1000; done'));
+  const launched = launch(script('deaf', 'trap "" TERM; echo up; exec sleep 1000'));
   await printed('deaf');
   await terminate(launched, 50, realWorld);
   expect(isAlive(launched)).toBe(false);

@@ -189,7 +189,7 @@ test('recover makes the most up-to-date survivor a single-server cluster with al
   expect(out.join('\n')).toMatch(
     /s1 will become the only member of its cluster|s2 will become the only member of its cluster/,
   );
-  const survivor = out.join('\n').includes(`${servers.dataDir('s1')} becomes`) ? 's1' : 's2';
+  const survivor = out.join('\n').includes(`${servers.dataDir('s1')} will become`) ? 's1' : 's2';
   const server = await servers.start(survivor);
   await server.ready();
   using client = servers.client(survivor);

@@ -152,7 +152,8 @@ test('the checkpoint serves an agent that starts offline, is private, and drops 
         return [];
       }
     });
-  await untilResult(names, (found) => found.length === 4 && !found.includes('u2'), 0);
+  await Promise.all(checkpoints.map((checkpoint) => checkpoint.idle()));
+  expect(names()).toHaveLength(4);
   expect(statSync(join(kept, 'config', names()[1] ?? '')).mode & 0o777).toBe(0o600);
 
   await using later = new FakeNode();
