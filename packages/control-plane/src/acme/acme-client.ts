@@ -54,9 +54,13 @@ interface AcmeObject extends Problem {
     readonly type: string;
     readonly url: string;
     readonly token: string;
+    readonly status?: string;
     readonly error?: Problem;
   }[];
 }
+
+/** By URL. */
+type Authorizations = ReadonlyMap<string, AcmeObject>;
 
 interface Reply {
   readonly status: number;
@@ -69,6 +73,8 @@ interface Reply {
 const responseBytesMax = 1_048_576;
 /** An authority may reject any nonce. After this many rejections in a row, the order fails. */
 const nonceAttemptsMax = 20;
+/** An account can have several valid authorizations for a host. After this many orders that reuse one, the order fails. */
+const orderAttemptsMax = 5;
 const pollMs = { first: 100, longest: 10_000 };
 
 /** An ACME client (RFC 8555) for one order with HTTP-01 challenges. */
@@ -92,20 +98,37 @@ export class AcmeClient {
     // The authority returns the existing account if it knows the key.
     const account = { termsOfServiceAgreed: true, ...(email !== undefined && { contact: [`mailto:${email}`] }) };
     this.#accountUrl = (await this.#post(this.#directory.newAccount, account)).headers.location;
-    const identifiers = hosts.map((value) => ({ type: 'dns', value }));
-    const { body: order, headers } = await this.#post(this.#directory.newOrder, { identifiers });
-    await this.#authorize(order.authorizations ?? [], publish);
+    const { body: order, headers, authorizations } = await this.#unvalidatedOrder(hosts);
+    await this.#authorize(authorizations, publish);
     await this.#awaitStatus(headers.location, 'ready');
     await this.#post(order.finalize, { csr: signingRequest.toString('base64url') });
     const { certificate } = await this.#awaitStatus(headers.location, 'valid');
     return (await this.#post(certificate)).text;
   }
 
-  async #authorize(urls: readonly string[], publish: PublishChallenges): Promise<void> {
+  /**
+   * All namespaces share the account, so an authorization that the authority reuses may be the result of another
+   * namespace's challenge. It is deactivated (RFC 8555, section 7.5.2), and the order is placed again.
+   */
+  async #unvalidatedOrder(hosts: readonly string[]): Promise<Reply & { readonly authorizations: Authorizations }> {
+    const identifiers = hosts.map((value) => ({ type: 'dns', value }));
+    for (let attempt = 0; attempt < orderAttemptsMax; attempt += 1) {
+      const order = await this.#post(this.#directory.newOrder, { identifiers });
+      const authorizations = new Map<string, AcmeObject>();
+      for (const url of order.body.authorizations ?? []) authorizations.set(url, (await this.#post(url)).body);
+      const reused = [...authorizations].filter(
+        ([, { challenges = [], status }]) =>
+          status === 'valid' || challenges.some((each) => each.status === 'processing'),
+      );
+      if (reused.length === 0) return { ...order, authorizations };
+      for (const [url] of reused) await this.#post(url, { status: 'deactivated' });
+    }
+    throw new AcmeError('the authority keeps reusing authorizations, but each order needs a validation of its own');
+  }
+
+  async #authorize(authorizations: Authorizations, publish: PublishChallenges): Promise<void> {
     const pending: { readonly authorization: string; readonly url: string; readonly token: string }[] = [];
-    for (const authorization of urls) {
-      const { challenges = [], identifier, status } = (await this.#post(authorization)).body;
-      if (status === 'valid') continue;
+    for (const [authorization, { challenges = [], identifier }] of authorizations) {
       const challenge = challenges.find(({ token, type }) => type === 'http-01' && /^[\w-]{1,253}$/.test(token));
       if (challenge === undefined)
         throw new AcmeError(`the authority offers no HTTP-01 challenge for ${identifier?.value}`);

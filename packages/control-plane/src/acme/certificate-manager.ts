@@ -57,6 +57,8 @@ export class CertificateManager implements AsyncDisposable {
   readonly #listening: Disposable;
   /** By namespace. */
   readonly #orders = new Map<string, Promise<void>>();
+  /** The hosts of running orders. The authority may give two orders for one host the same pending authorization. */
+  readonly #orderedHosts = new Set<string>();
   readonly #challenges = new Map<string, PendingChallenge>();
   #cleanup: Promise<void> | undefined;
   #next: { readonly timer: Disposable; readonly atMs: number } | undefined;
@@ -123,7 +125,10 @@ export class CertificateManager implements AsyncDisposable {
   }
 
   #start(order: Order): void {
+    if (order.hosts.some((host) => this.#orderedHosts.has(host))) return;
+    for (const host of order.hosts) this.#orderedHosts.add(host);
     const work = this.#guarded(this.#attempt(order)).finally(() => {
+      for (const host of order.hosts) this.#orderedHosts.delete(host);
       this.#orders.delete(order.namespace);
       this.#checkAfter(settleMs);
     });

@@ -112,6 +112,20 @@ async function addIngress(name: string): Promise<void> {
   expect(code).toBe(201);
 }
 
+async function addGateway(namespace: string, name: string, hostname: string): Promise<void> {
+  const tls = { certificateRefs: [{ name }] };
+  const listeners = [
+    { name: 'http', port: 80, protocol: 'HTTP' },
+    { name: 'https', port: 443, protocol: 'HTTPS', hostname, tls },
+  ];
+  await server.call('POST', `/apis/gateway.networking.k8s.io/v1/namespaces/${namespace}/gateways`, {
+    apiVersion: 'gateway.networking.k8s.io/v1',
+    kind: 'Gateway',
+    metadata: { name, annotations: { 'kubernetes.io/tls-acme': 'true' } },
+    spec: { gatewayClassName: 'berth', listeners },
+  });
+}
+
 const eventsOf = (name: string): readonly EventReport[] => events.filter(({ about }) => about.name === name);
 
 async function nthEvent(name: string, count: number): Promise<string> {
@@ -189,16 +203,14 @@ test('a failure is a health problem, and its delay outlasts a change of leader',
 
 test("a failed validation is reported with the authority's reason", async () => {
   // The name points to the ports of the Ingresses, which must not serve the token of a Gateway.
-  const tls = { certificateRefs: [{ name: 'edge' }] };
-  const listeners = [
-    { name: 'http', port: 80, protocol: 'HTTP' },
-    { name: 'https', port: 443, protocol: 'HTTPS', hostname: 'edge.example.test', tls },
-  ];
-  await server.call('POST', '/apis/gateway.networking.k8s.io/v1/namespaces/default/gateways', {
-    apiVersion: 'gateway.networking.k8s.io/v1',
-    kind: 'Gateway',
-    metadata: { name: 'edge', annotations: { 'kubernetes.io/tls-acme': 'true' } },
-    spec: { gatewayClassName: 'berth', listeners },
-  });
+  await addGateway('default', 'edge', 'edge.example.test');
   expect(await nthEvent('edge', 1)).toMatch(/^CertificateFailed: .*the validation of edge.example.test failed: .*404/);
+});
+
+test("a namespace that takes over a host cannot use the previous owner's authorization", async () => {
+  await server.call('DELETE', '/apis/networking.k8s.io/v1/namespaces/default/ingresses/later');
+  await server.call('DELETE', '/apis/gateway.networking.k8s.io/v1/namespaces/default/gateways/edge');
+  await server.call('POST', '/api/v1/namespaces', { metadata: { name: 'other' } });
+  await addGateway('other', 'successor', 'later.example.test');
+  expect(await nthEvent('successor', 1)).toMatch(/^CertificateFailed: .*the validation of later.example.test failed/);
 });

@@ -17,7 +17,7 @@ export interface Pebble extends AsyncDisposable {
   readonly root: string;
 }
 
-/** Starts the ACME test server. Every name resolves to 127.0.0.1, and a fifth of all nonces are rejected. */
+/** Starts the ACME test server. Every name resolves to 127.0.0.1, authorizations are reused, and a fifth of all nonces are rejected. */
 export async function startPebble(httpPort: number): Promise<Pebble> {
   await using stack = new AsyncDisposableStack();
   const { path } = stack.use(await temporaryDirectory('pebble'));
@@ -33,7 +33,7 @@ export async function startPebble(httpPort: number): Promise<Pebble> {
   await writeFile(config, JSON.stringify({ pebble }));
   const start = async (program: string, flags: Readonly<Record<string, string | undefined>>): Promise<void> => {
     const args = Object.entries(flags).map(([name, value]) => `-${name}=${value}`);
-    const env = { ...process.env, PEBBLE_VA_NOSLEEP: '1', PEBBLE_WFE_NONCEREJECT: '20', PEBBLE_AUTHZREUSE: '0' };
+    const env = { ...process.env, PEBBLE_VA_NOSLEEP: '1', PEBBLE_WFE_NONCEREJECT: '20', PEBBLE_AUTHZREUSE: '100' };
     const child = spawn(program, args, { env, stdio: 'ignore' });
     await once(child, 'spawn');
     const exited = once(child, 'exit');

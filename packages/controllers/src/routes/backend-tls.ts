@@ -25,7 +25,10 @@ export function backendPolicies(view: RouteView): BackendPolicies {
     const conflict = { reason: 'Conflicted', message: 'an older BackendTLSPolicy has the same target' };
     const own = compilePolicy(view, policy);
     const compiled = targets.every((target) => byTarget.has(target)) ? { ...own, rejection: conflict } : own;
-    for (const target of targets) byTarget.set(target, [...(byTarget.get(target) ?? []), compiled]);
+    for (const target of targets) {
+      if (!byTarget.has(target)) byTarget.set(target, []);
+      byTarget.get(target)?.push(compiled);
+    }
     return compiled;
   });
   return {

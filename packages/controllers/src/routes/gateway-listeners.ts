@@ -56,6 +56,9 @@ export interface CompiledGateway {
   readonly requests: readonly CertificateRequest[];
 }
 
+/** An accepted listener for each `PORT` and each `PORT HOST`. */
+type TakenPorts = Map<string, GatewayListener>;
+
 const routeKindsByProtocol: ReadonlyMap<string, readonly string[]> = new Map([
   ['HTTP', ['HTTPRoute', 'GRPCRoute']],
   ['HTTPS', ['HTTPRoute', 'GRPCRoute']],
@@ -82,9 +85,12 @@ export function compileGateways(view: RouteView, table: TableDraft): readonly Co
     const gatewayClass = classes.get(object.spec.gatewayClassName);
     if (gatewayClass === undefined) return [];
     const listeners: Listener[] = [];
+    const taken: TakenPorts = new Map();
     const ownerOf = (owner: ListenerOwner['object'], rejection: Fault | undefined): ListenerOwner => {
       const specs = rejection === undefined ? owner.spec.listeners : [];
-      const own = specs.map((spec) => listenerOf(view, table, owner, spec, listeners));
+      const own = specs.map((spec) => listenerOf(view, table, owner, spec, taken));
+      for (const { spec } of own.filter((listener) => listener.rejection === undefined))
+        taken.set(`${spec.port}`, spec).set(`${spec.port} ${spec.hostname ?? everyHost}`, spec);
       listeners.push(...own);
       return { object: owner, rejection, listeners: own };
     };
@@ -93,7 +99,14 @@ export function compileGateways(view: RouteView, table: TableDraft): readonly Co
       ownerOf(set, setRejection(view, object, gateway.rejection, set)),
     );
     const key = objectKey(object);
-    const requests = listeners.flatMap((listener) => requestOf(view, key, listener, listeners) ?? []);
+    const hasPort80 = taken.get('80')?.protocol === 'HTTP';
+    const byHost = Map.groupBy(
+      listeners.filter(({ rejection }) => rejection === undefined),
+      ({ host }) => host,
+    );
+    const requests = hasPort80
+      ? listeners.flatMap((each) => requestOf(view, key, each, byHost.get(each.host)?.[0]) ?? [])
+      : [];
     return { key, gateway, sets, listeners, requests };
   });
 }
@@ -126,11 +139,11 @@ function listenerOf(
   table: TableDraft,
   owner: Listener['owner'],
   spec: GatewayListener,
-  earlier: readonly Listener[],
+  earlier: TakenPorts,
 ): Listener {
   const supported = routeKindsByProtocol.get(spec.protocol);
   const rivals = [
-    ...earlier.filter((other) => other.rejection === undefined).map((other) => other.spec),
+    ...[`${spec.port}`, `${spec.port} ${spec.hostname ?? everyHost}`].flatMap((key) => earlier.get(key) ?? []),
     ...owner.spec.listeners.filter((other) => other !== spec && routeKindsByProtocol.has(other.protocol)),
   ];
   const unsupported = { reason: 'UnsupportedProtocol', message: `protocol ${spec.protocol} is not HTTP, HTTPS or TLS` };
@@ -198,15 +211,13 @@ function requestOf(
   view: RouteView,
   gateway: string,
   { host, owner, rejection, spec }: Listener,
-  all: readonly Listener[],
+  first: Listener | undefined,
 ): CertificateRequest | undefined {
   const [reference] = spec.tls?.certificateRefs ?? [];
   if (rejection !== undefined || !terminatesTls(spec) || !requestsCertificates(view, owner)) return undefined;
   if (reference === undefined || !isCoreKind(reference, 'Secret') || listenerObstacle(view, owner, spec))
     return undefined;
   // A ListenerSet must not get a certificate for a host that an earlier listener of another namespace has.
-  const first = all.find((other) => other.host === host && other.rejection === undefined);
   if (first === undefined || namespaceOf(first.owner) !== namespaceOf(owner)) return undefined;
-  const hasPort80 = all.some((other) => other.isServed && other.spec.port === 80 && other.spec.protocol === 'HTTP');
-  return hasPort80 ? { about: owner, secretName: reference.name, hosts: [host], gateway } : undefined;
+  return { about: owner, secretName: reference.name, hosts: [host], gateway };
 }

@@ -107,6 +107,7 @@ export function addGateway(table: TableDraft, { key, listeners }: CompiledGatewa
     // Listener isolation: a host belongs to the most specific listener that matches it.
     const ownerOf = (host: HostPattern): Listener | undefined =>
       byHost.get(coveringPatterns(host).find((pattern) => byHost.has(pattern)) ?? '');
+    const isOpen = onPort.some(({ isServed }) => isServed);
     for (const listener of onPort) {
       const isPlain = listener.spec.protocol === 'HTTP';
       if (listener.isServed)
@@ -116,7 +117,7 @@ export function addGateway(table: TableDraft, { key, listeners }: CompiledGatewa
       );
       for (const { rules } of attached) for (const [routeKey, route] of rules.routes) table[routeKey] = route;
       if (listener.spec.protocol === 'TLS') addStreams(table, frontend, listener, attached);
-      else if (onPort.some(({ isServed }) => isServed)) addHosts(table, frontend, listener, attached);
+      else if (isOpen) addHosts(table, frontend, listener, attached);
     }
   }
 }

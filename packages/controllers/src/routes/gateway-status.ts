@@ -196,10 +196,11 @@ function listenerStatus({ at, compilation }: StatusContext, listener: Listener, 
   const { isServed, kinds, owner, rejection, spec, unresolved } = listener;
   const conflict = rejection?.reason.endsWith('Conflict') === true ? rejection : undefined;
   const invalid = { reason: 'Invalid', message: (rejection ?? unresolved)?.message ?? '' };
+  const refusal = compilation.refusedCertificates.get(owner)?.get(listener.host);
   const verdicts = [
     unless('Accepted', rejection),
     unless('Programmed', conflict ?? (isServed ? waiting && { ...waiting, reason: 'Pending' } : invalid)),
-    unless('ResolvedRefs', unresolved),
+    { ...unless('ResolvedRefs', unresolved), ...(refusal !== undefined && { message: refusal }) },
     {
       type: 'Conflicted',
       status: conflict ? 'True' : 'False',
@@ -248,11 +249,13 @@ function routeWrites(
 
 /** The ancestors of a policy are the Gateways whose routes lead to its Services. */
 function policyWrites({ at, compilation: { policies, routes } }: StatusContext): readonly Write[] {
-  const users = routes.filter(({ rules }) => (rules?.policies.size ?? 0) > 0);
+  const users = Map.groupBy(
+    routes.flatMap(({ parents, rules }) => [...(rules?.policies ?? [])].map((policy) => ({ policy, parents }))),
+    ({ policy }) => policy,
+  );
   return policies.flatMap((compiled) => {
     const { policy, rejection, unresolved } = compiled;
-    const gateways = users
-      .filter(({ rules }) => rules?.policies.has(compiled))
+    const gateways = (users.get(compiled) ?? [])
       .flatMap(({ parents }) => parents.filter((parent) => parent.rejection === undefined))
       .map(({ gateway }) => gateway.gateway.object);
     const verdicts = [unless('Accepted', rejection), unless('ResolvedRefs', unresolved)];

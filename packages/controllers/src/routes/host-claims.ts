@@ -12,7 +12,7 @@ export interface HostClaimant {
   readonly namespace: string;
   readonly hosts: readonly HostPattern[];
   /** The namespaces that may use these hosts too. `*` means all. */
-  readonly sharedWith: readonly string[];
+  readonly sharedWith: ReadonlySet<string>;
 }
 
 export interface HostClaims {
@@ -20,26 +20,41 @@ export interface HostClaims {
   readonly record: Readonly<Record<string, string>>;
   owns(namespace: string, host: HostPattern): boolean;
   mayUse(namespace: string, host: HostPattern): boolean;
+  /** Whether the host has no owner, and the namespace could take it. */
+  isFreeFor(namespace: string, host: HostPattern): boolean;
 }
 
 /** A namespace keeps a host while one of its Ingresses names it. A free host goes to the first of `claimants`. */
 export function hostClaims(view: RouteView, claimants: readonly HostClaimant[]): HostClaims {
-  const recorded = new Map(Object.entries(systemConfigMap(view, hostClaimsName)?.data ?? {}));
-  const claims = claimants.flatMap(({ hosts, ...claimant }) => hosts.map((host) => ({ ...claimant, host })));
+  const recorded = systemConfigMap(view, hostClaimsName)?.data ?? {};
   const owners = new Map<HostPattern, string>();
-  const shares = new Set(
-    claims.flatMap(({ host, namespace, sharedWith }) => sharedWith.map((guest) => `${host} ${namespace} ${guest}`)),
+  const shares = Map.groupBy(
+    claimants
+      .filter(({ sharedWith }) => sharedWith.size > 0)
+      .flatMap(({ hosts, namespace, sharedWith }) =>
+        hosts.map((host) => ({ key: `${host} ${namespace}`, sharedWith })),
+      ),
+    ({ key }) => key,
   );
+  const verdicts = new Map<string, boolean>();
   const isOpenTo = (namespace: string, host: HostPattern | undefined): boolean => {
     const owner = owners.get(host ?? '') ?? namespace;
-    return owner === namespace || shares.has(`${host} ${owner} ${namespace}`) || shares.has(`${host} ${owner} *`);
+    if (owner === namespace) return true;
+    const isShared =
+      verdicts.get(`${host} ${namespace}`) ??
+      (shares.get(`${host} ${owner}`) ?? []).some(({ sharedWith }) => sharedWith.has(namespace) || sharedWith.has('*'));
+    verdicts.set(`${host} ${namespace}`, isShared);
+    return isShared;
   };
-  for (const { host, namespace } of claims)
-    if (recorded.get(recordKey(host)) === namespace) owners.set(host, namespace);
   // An exact name would take traffic from the wildcard that covers it.
-  for (const { host, namespace } of claims)
-    if (!owners.has(host) && isOpenTo(namespace, ingressWildcardOf(host))) owners.set(host, namespace);
+  const isFreeFor = (namespace: string, host: HostPattern): boolean =>
+    !owners.has(host) && isOpenTo(namespace, ingressWildcardOf(host));
+  for (const { hosts, namespace } of claimants)
+    for (const host of hosts) if (recorded[recordKey(host)] === namespace) owners.set(host, namespace);
+  for (const { hosts, namespace } of claimants)
+    for (const host of hosts) if (isFreeFor(namespace, host)) owners.set(host, namespace);
   return {
+    isFreeFor,
     record: Object.fromEntries([...owners].map(([host, namespace]) => [recordKey(host), namespace])),
     owns: (namespace, host) => owners.get(host) === namespace,
     mayUse: (namespace, host) => owners.has(host) && isOpenTo(namespace, host),

@@ -52,8 +52,8 @@ export function compileIngresses(view: RouteView, table: TableDraft): CompiledIn
     .map((report) => ({ report, paths: ingressPaths(view, report) }));
   const claimants = compiled.map(({ paths, report: { ingress } }) => ({
     namespace: namespaceOf(ingress),
-    hosts: [...new Set([...paths, ...tlsHosts(ingress)].map(({ host }) => host))],
-    sharedWith: ingress.metadata.annotations?.[shareHostsAnnotation]?.split(',').map((name) => name.trim()) ?? [],
+    hosts: [...new Set([...paths, ...tlsHosts(view, ingress)].map(({ host }) => host))],
+    sharedWith: new Set(ingress.metadata.annotations?.[shareHostsAnnotation]?.split(',').map((name) => name.trim())),
   }));
   const claims = hostClaims(view, claimants);
   if (reports.length === 0) return { reports, claims, requests: [] };
@@ -84,11 +84,23 @@ function ownIngresses(view: RouteView): readonly Stored<Ingress>[] {
   });
 }
 
-/** A TLS entry without hosts applies to the hosts of the rules. */
-function tlsHosts(ingress: Ingress): readonly { readonly host: HostPattern; readonly secretName: string }[] {
-  return (ingress.spec?.tls ?? []).flatMap(({ hosts = [], secretName = '' }) =>
-    (hosts.length > 0 ? hosts : ruleHosts(ingress)).map((host) => ({ host, secretName })),
-  );
+/** A TLS entry without hosts applies to the hosts of the rules. Of several, only the first and the first valid one count. */
+function tlsHosts(
+  view: RouteView,
+  ingress: Stored<Ingress>,
+): readonly { readonly host: HostPattern; readonly secretName: string }[] {
+  const entries = ingress.spec?.tls ?? [];
+  const general = entries.filter(({ hosts = [] }) => hosts.length === 0);
+  const effective = [
+    general.find(({ secretName }) => secretName) ?? general[0],
+    general.find(
+      ({ secretName = '' }) => typeof addCertificate(view, {}, `${namespaceOf(ingress)}/${secretName}`) === 'string',
+    ),
+  ];
+  return entries.flatMap((entry) => {
+    const { hosts = [], secretName = '' } = entry;
+    return (effective.includes(entry) ? ruleHosts(ingress) : hosts).map((host) => ({ host, secretName }));
+  });
 }
 
 /** The warning does not name the owner: readers of one namespace must not learn the names of another. */
@@ -114,7 +126,7 @@ function addCertificates(
 ): readonly CertificateRequest[] {
   const entries = reports
     .filter(({ errors, options }) => errors.size === 0 && !options.isPassthrough)
-    .flatMap((report) => usableHosts(claims, report, tlsHosts(report.ingress)).map((tls) => ({ ...tls, report })))
+    .flatMap((report) => usableHosts(claims, report, tlsHosts(view, report.ingress)).map((tls) => ({ ...tls, report })))
     .sort((left, right) => ownerFirst(claims, left, right));
   const requests: CertificateRequest[] = [];
   const withoutSecret = entries.filter(({ secretName }) => secretName === '');
@@ -185,7 +197,7 @@ function addHost(table: TableDraft, host: HostPattern, paths: readonly IngressPa
       plain.push(redirect());
       continue;
     }
-    const isListed = tlsHosts(ingress).length > 0 || Object.hasOwn(table, tlsKey(host));
+    const isListed = (ingress.spec?.tls ?? []).length > 0 || Object.hasOwn(table, tlsKey(host));
     const redirects = options.sslRedirect === 'withCertificate' && isListed && hasTls(table, host);
     secure.push(rule);
     plain.push(errors.size === 0 && (redirects || options.sslRedirect === 'always') ? redirect() : rule);

@@ -54,11 +54,12 @@ export function ingressPaths(view: RouteView, report: IngressReport): readonly I
   const paths = rules.flatMap(({ host, http }) =>
     (http?.paths ?? []).flatMap((path) => rulePath(view, report, host || everyHost, path) ?? []),
   );
+  const withPaths = new Set(paths.map(({ host }) => host));
   for (const host of ruleHosts(report.ingress)) {
     if (defaultBackend !== undefined)
       paths.push({ report, host, match: everyPath, rank: -1, route: routeTo(view, report, host, defaultBackend) });
     // A host without paths still belongs to this Ingress.
-    else if (!paths.some((path) => path.host === host))
+    else if (!withPaths.has(host))
       paths.push({ report, host, match: everyPath, rank: -3, route: { action: { type: 'respond', status: 404 } } });
     if (appRoot !== undefined) {
       const action: RouteAction = { type: 'redirect', status: 302, path: { type: 'full', value: appRoot } };

@@ -11,6 +11,7 @@ import {
   type RouteTarget,
   resources,
   type Secret,
+  type Service,
   type ServicePort,
   type Stored,
 } from '@berth/api';
@@ -101,6 +102,19 @@ export function hasCertificate(pem: string): boolean {
   return pemBlocks(pem).some(({ label }) => label === 'CERTIFICATE');
 }
 
+const portIndexes = new WeakMap<Service, ReadonlyMap<number | string | undefined, ServicePort>>();
+
+/** By number and by name. */
+function tcpPortsOf(service: Service): ReadonlyMap<number | string | undefined, ServicePort> {
+  const known = portIndexes.get(service);
+  if (known !== undefined) return known;
+  const index = new Map<number | string | undefined, ServicePort>();
+  for (const port of service.spec.ports ?? [])
+    if ((port.protocol ?? 'TCP') === 'TCP') index.set(port.port, port).set(port.name, port);
+  portIndexes.set(service, index);
+  return index;
+}
+
 /** Finds a TCP port of a Service by its number or name. */
 export function servicePort(view: RouteView, serviceKey: string, port: number | string): ServicePort | Fault {
   const reason = 'BackendNotFound';
@@ -108,9 +122,7 @@ export function servicePort(view: RouteView, serviceKey: string, port: number | 
   if (service === undefined) return { reason, message: `Service ${serviceKey} does not exist` };
   if (service.spec.type === 'ExternalName')
     return { reason, message: `Service ${serviceKey} has the type ExternalName, which cannot be a backend` };
-  const found = service.spec.ports?.find(
-    ({ name, port: number, protocol = 'TCP' }) => protocol === 'TCP' && (number === port || name === port),
-  );
+  const found = tcpPortsOf(service).get(port);
   return found ?? { reason, message: `Service ${serviceKey} has no TCP port ${port}` };
 }
 

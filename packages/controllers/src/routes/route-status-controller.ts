@@ -3,6 +3,7 @@ import { routeFaults } from '@berth/proxy';
 import type { Controller, EventDraft, Now, View, Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { sameValue } from '../semantic-equality.ts';
+import { listenerClaimsName } from './certificate-owners.ts';
 import { gatewayStatusWrites, type ProxyReach, type StatusContext } from './gateway-status.ts';
 import { hostClaimsName } from './host-claims.ts';
 import type { IngressReport } from './ingress-paths.ts';
@@ -35,7 +36,11 @@ export function routeStatusController(reachOf: (view: View, gateway: string | un
     const ordered = statuses
       .filter((write) => 'resource' in write && served.has(write.resource))
       .sort((left, right) => versionOf(right) - versionOf(left));
-    return [...claimWrites(context), ...ordered];
+    return [
+      ...claimWrites(view, hostClaimsName, compilation.ingresses.claims.record),
+      ...claimWrites(view, listenerClaimsName, compilation.owners.record),
+      ...ordered,
+    ];
   };
   return {
     name: 'route-status',
@@ -67,13 +72,12 @@ function uidOf(write: Write): string | undefined {
   return 'object' in write ? write.object.metadata.uid : undefined;
 }
 
-function claimWrites({ compilation, view }: StatusContext): readonly Write[] {
-  const { record: data } = compilation.ingresses.claims;
-  const stored = systemConfigMap(view, hostClaimsName);
+function claimWrites(view: View, name: string, data: Readonly<Record<string, string>>): readonly Write[] {
+  const stored = systemConfigMap(view, name);
   const { apiVersion, kind, resource } = configMaps;
   if (sameValue(stored?.data ?? {}, data)) return [];
   if (stored !== undefined) return [{ kind: 'update', resource, object: { ...stored, ...{ data } } }];
-  const object = { apiVersion, kind, metadata: { namespace: systemNamespace, name: hostClaimsName }, data };
+  const object = { apiVersion, kind, metadata: { namespace: systemNamespace, name }, data };
   return [{ kind: 'create', resource, object }];
 }
 
@@ -86,9 +90,11 @@ function ingressWrites({ compilation, reachOf, rejections, view }: StatusContext
     .filter((ingress) => !own.has(ingress) && ingress.metadata.annotations?.[stateAnnotation] !== undefined);
   const reach = reports.length === 0 ? { addresses: [] } : reachOf(undefined);
   return [
-    ...reports.flatMap((report) =>
-      reportWrites({ ...report, warnings: new Set([...rejections(report.ingress), ...report.warnings]) }, reach),
-    ),
+    ...reports.flatMap((report) => {
+      const refusals = compilation.refusedCertificates.get(report.ingress)?.values() ?? [];
+      const warnings = new Set([...rejections(report.ingress), ...refusals, ...report.warnings]);
+      return reportWrites({ ...report, warnings }, reach);
+    }),
     ...released.map((ingress) => ingressWrite(ingress, undefined, [])),
   ];
 }

@@ -51,6 +51,11 @@ export class RouteCluster extends FakeCluster {
     this.settle();
   }
 
+  replaceSpec(resource: string, key: string, spec: object): void {
+    this.edit(resource, key, () => ({ spec }));
+    this.settle();
+  }
+
   settle(): void {
     this.#loops.settle();
   }
