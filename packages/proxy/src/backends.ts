@@ -121,7 +121,7 @@ function streamRules(route: ProxyRoute): string[] {
   ];
 }
 
-function httpRules(route: ProxyRoute, target: RouteTarget, auth: readonly string[]): string[] {
+export function httpRules(route: ProxyRoute, target: RouteTarget, auth: readonly string[]): string[] {
   const { timeoutMs } = route;
   return [
     ...(timeoutMs === undefined ? [] : [`timeout server ${Math.min(timeoutMs || timeoutMsMax, timeoutMsMax)}`]),

@@ -76,9 +76,10 @@ function tlsOptions(
 ): string {
   const wildcards = certified.filter(({ host }) => host.startsWith('*')).sort((a, b) => a.host.length - b.host.length);
   const names = new Map([...wildcards, ...certified].map(({ host, certificateFile }) => [host, certificateFile]));
-  for (const { host } of hosts) {
-    const covering = wildcards.findLast((each) => each.host !== '*' && host.endsWith(each.host.slice(1)));
-    if (covering !== undefined && !names.has(host)) names.set(host, covering.certificateFile);
+  const bySuffix = new Map(wildcards.map(({ host, certificateFile }) => [host.slice(1), certificateFile]));
+  for (const { host } of wildcards.length === 0 ? [] : hosts) {
+    const suffix = [...host.matchAll(/\./g)].map(({ index }) => host.slice(index)).find((each) => bySuffix.has(each));
+    if (suffix !== undefined && !names.has(host)) names.set(host, bySuffix.get(suffix));
   }
   const lines = [...names].map(([host, file]) => `${file} ${host === '*' ? 'default.invalid' : host}\n`);
   // All Ingresses share a frontend, where one tenant's wildcard certificate must not become the default.
@@ -185,10 +186,11 @@ function challengeRules(out: ConfigWriter, { challenges }: FrontendInput): strin
 function misdirectionRules(out: ConfigWriter, { hosts, tlsHosts }: FrontendInput): string[] {
   const listeners = [...new Set([...hosts, ...tlsHosts].flatMap(({ listener }) => listener ?? []))];
   if (tlsHosts.length === 0 || listeners.length < 2) return [];
+  const numbers = new Map(listeners.map((listener, at) => [listener, at]));
   const numbered = (list: readonly (ProxyHost | ProxyTlsHost)[]): HostValue[] =>
     list.map((each) => ({
       ...each,
-      value: each.listener === undefined ? 'any' : `l${listeners.indexOf(each.listener)}`,
+      value: each.listener === undefined ? 'any' : `l${numbers.get(each.listener)}`,
     }));
   return [
     'set-var(txn.sni) ssl_fc_sni,lower if { so_id 1 }',

@@ -1,4 +1,6 @@
-export { type ProxyEntries, routeFaults } from './entry-faults.ts';
+export { routeLines, ruleLines, sizeLines } from './config-cost.ts';
+export { pemOf } from './config-text.ts';
+export { type ProxyEntries, routeFaults, ruleFault } from './entry-faults.ts';
 export { configFileName, configText, type ProxyPlan, proxyPlan, rejectedEntries, structureOf } from './proxy-plan.ts';
 export { type ProxySettings, parseBuild } from './proxy-settings.ts';
 export { deletionCommands, serverCommands } from './server-commands.ts';

@@ -5,8 +5,8 @@ import { pemOf, word } from './config-text.ts';
 import { type ConfigFile, type ConfigLine, ConfigWriter } from './config-writer.ts';
 import { type ProxyEntries, routeFaults, ruleFault } from './entry-faults.ts';
 import { type CertifiedHost, writeFrontend } from './frontends.ts';
+import { isConditional } from './path-lookups.ts';
 import { isAtLeast, type ProxySettings } from './proxy-settings.ts';
-import { isConditional } from './route-selection.ts';
 
 export const configFileName = 'haproxy.cfg';
 

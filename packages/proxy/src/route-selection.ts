@@ -1,7 +1,8 @@
-import type { HostPattern, ProxyRule, ValueMatch } from '@berth/api';
+import type { HostPattern, PathMatch, ProxyRule, ValueMatch } from '@berth/api';
 import type { Shares } from './backends.ts';
-import { hexOf, namedFetch, normalizedPath, normalizedPrefix, regex } from './config-text.ts';
+import { hexOf, namedFetch, regex } from './config-text.ts';
 import type { ConfigLine, ConfigWriter } from './config-writer.ts';
+import { isConditional, lookupPath, pathLookups } from './path-lookups.ts';
 
 export interface HostValue {
   readonly host: HostPattern;
@@ -48,6 +49,8 @@ function firstFound(variable: string, expressions: readonly string[]): string[] 
 /**
  * Sets `txn.route` to the name of a backend. Two map lookups by host and path decide most requests, however many routes
  * there are. Where further conditions or weights apply, the maps return the name of a choice, which rules then resolve.
+ * A choice by conditions is `choice:HOST:POSITION:DESTINATION`: the conditional rules of the host before that position
+ * are tried, and the destination applies if none matches. Each rule is therefore written once for its host.
  */
 export class RouteSelection {
   readonly #out: ConfigWriter;
@@ -68,25 +71,18 @@ export class RouteSelection {
 
   /** `id` is the value of `txn.vhost` for this host. */
   addHost(id: string, rules: readonly ProxyRule[]): void {
-    const paths = rules.map(({ path: { type, value } }) => {
-      return { type, path: type === 'prefix' ? `${normalizedPrefix(value)}/` : normalizedPath(value) };
-    });
-    const choices = new Map<string, string>();
-    for (const { type, path } of [{ type: 'prefix', path: '/' }, ...paths]) {
-      const map = type === 'exact' ? this.#exact : this.#prefixes;
-      if (type === 'regex' || map.has(id + path)) continue;
-      const covered = type === 'exact' ? `${path}/` : path;
-      const candidates: number[] = [];
-      for (const [index, other] of paths.entries()) {
-        const mayMatch =
-          other.type === 'regex' ||
-          (other.type === 'prefix' ? covered.startsWith(other.path) : type === 'exact' && other.path === path);
-        if (mayMatch) candidates.push(index);
-        if (mayMatch && !isConditional(rules[index])) break;
-      }
-      const choice = choices.get(candidates.join()) ?? this.#choice(candidates.flatMap((index) => rules[index] ?? []));
-      choices.set(candidates.join(), choice);
-      map.set(id + path, choice);
+    for (const { type, path, certain, conditional } of pathLookups(rules)) {
+      const route = rules[certain]?.route;
+      const destination = route === undefined ? 'unmatched' : this.destination(route);
+      const value = conditional < certain ? `choice:${id}:${certain}:${destination}` : destination;
+      (type === 'exact' ? this.#exact : this.#prefixes).set(id + path, value);
+    }
+    if (rules.some(isConditional)) this.#conditions.push({ text: `acl ${id} var(txn.route) -m beg choice:${id}:` });
+    for (const [position, rule] of rules.entries()) {
+      if (!isConditional(rule)) continue;
+      const conditions = `${id} { var(txn.route),field(3,:) -m int gt ${position} }${this.#aclsOf(rule)}`;
+      const text = `${this.#phase} set-var(txn.route) str(${this.destination(rule.route)}) if ${conditions}`;
+      this.#conditions.push({ text, owner: rule.route });
     }
   }
 
@@ -119,23 +115,16 @@ export class RouteSelection {
 
   /** Writes the rules that resolve choices into the current section. They must be its last rules. */
   writeChoices(): void {
-    const lines = [...this.#conditions, ...this.#weights];
+    const text = `${this.#phase} set-var(txn.route) var(txn.route),field(4,:) if { var(txn.route) -m beg choice: }`;
+    const lines: ConfigLine[] = [
+      ...this.#conditions,
+      ...(this.#conditions.length > 0 ? [{ text }] : []),
+      ...this.#weights,
+    ];
     if (lines.length > 0 && this.#phase === 'http-request')
       this.#out.add(['http-request allow unless { var(txn.route) -m beg choice }']);
     for (const { text, owner } of lines) this.#out.add([text], owner);
     this.#out.add(['use_backend %[var(txn.route)]']);
-  }
-
-  #choice(rules: readonly ProxyRule[]): string {
-    const [first] = rules;
-    if (first === undefined) return 'unmatched';
-    if (!isConditional(first)) return this.destination(first.route);
-    const choice = this.#out.name('choice');
-    for (const rule of rules) {
-      const text = this.#resolve(choice, this.destination(rule.route), this.#aclsOf(rule));
-      this.#conditions.push({ text, owner: rule.route });
-    }
-    return choice;
   }
 
   #resolve(choice: string, destination: string, conditions: string): string {
@@ -157,15 +146,16 @@ export class RouteSelection {
   }
 }
 
-export function isConditional(rule: ProxyRule | undefined): boolean {
-  const { path, method, headers = [], query = [] } = rule ?? {};
-  return path?.type === 'regex' || method !== undefined || headers.length + query.length > 0;
+function pathCriterion(path: PathMatch): string {
+  if (path.type === 'regex') return `var(txn.path) -m reg -- ${regex(path.value, 'whole', path)}`;
+  const hex = hexOf(lookupPath(path));
+  return path.type === 'exact' ? `var(txn.path) -m bin ${hex}` : `var(txn.path),concat(/),hex -m beg ${hex}`;
 }
 
 function criteriaOf({ path, method, headers = [], query = [] }: ProxyRule): string[] {
   return [
     ...(method === undefined ? [] : [`method,hex -m str ${hexOf(method)}`]),
-    ...(path.type === 'regex' ? [`var(txn.path) -m reg -- ${regex(path.value, 'whole', path)}`] : []),
+    pathCriterion(path),
     ...headers.map((match) => `${namedFetch('req.fhdr', match.name)} ${comparison(match)}`),
     ...query.map((match) => `${namedFetch('urlp', match.name, ',url_dec(1)')} ${comparison(match)}`),
   ];

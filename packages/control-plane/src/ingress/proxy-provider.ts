@@ -9,6 +9,7 @@ import {
   proxyNodes,
   proxySection,
   type RouteTable,
+  type RouteTableEntry,
   resources,
   type ServicePortReference,
 } from '@berth/api';
@@ -25,15 +26,22 @@ export function proxyProvider({ routeTable, routeInputs }: RouteCompiler): OpenS
   const inputs = new Set([...routeInputs, services.resource]);
   return ({ cache }) => {
     let table: RouteTable | undefined;
+    /** Kept while the table, the Services and the endpoints stay the same. */
+    let built: { readonly table: RouteTable; readonly entries: ReadonlyMap<string, ProxySectionEntry> } | undefined;
     /** By Service and port. A change of a Service's slices empties its map, so only those are read again. */
-    const endpoints = new Map<string, Map<number, ProxyEndpoints>>();
-    const concerns = ({ resource, before, after }: ObjectChange): boolean => {
+    let endpoints = new Map<string, Map<number, ProxyEndpoints>>();
+    const concerns = ({ resource, key: changed, before, after }: ObjectChange): boolean => {
       if (resource === endpointSlices.resource) {
         const keys = [before, after].map(
           (slice) => `${slice?.metadata.namespace}/${slice?.metadata.labels?.[serviceNameLabel]}`,
         );
         for (const key of keys) endpoints.get(key)?.clear();
+        if (keys.some((key) => endpoints.has(key))) built = undefined;
         if (table === undefined || keys.some((key) => endpoints.has(key))) return true;
+      }
+      if (resource === services.resource) {
+        endpoints.get(changed)?.clear();
+        built = undefined;
       }
       if (resource === nodes.resource) {
         const [was, is] = [before, after].map((node) => node && (node.metadata.labels?.[proxyNodeLabel] ?? ''));
@@ -41,12 +49,11 @@ export function proxyProvider({ routeTable, routeInputs }: RouteCompiler): OpenS
       }
       if (!inputs.has(resource)) return false;
       table = undefined;
-      endpoints.clear();
       return true;
     };
-    const endpointsOf = (service: ServicePortReference): ProxyEndpoints => {
+    const endpointsOf = (earlier: typeof endpoints, service: ServicePortReference): ProxyEndpoints => {
       const key = `${service.namespace}/${service.name}`;
-      const ports = endpoints.get(key) ?? new Map<number, ProxyEndpoints>();
+      const ports = endpoints.get(key) ?? earlier.get(key) ?? new Map<number, ProxyEndpoints>();
       const entry = ports.get(service.port) ?? {
         kind: 'endpoints',
         service,
@@ -61,7 +68,12 @@ export function proxyProvider({ routeTable, routeInputs }: RouteCompiler): OpenS
       concerns,
       build() {
         table ??= routeTable(cache);
-        const entries = sectionEntries(cache, table, endpointsOf);
+        if (built?.table !== table) {
+          const earlier = endpoints;
+          endpoints = new Map();
+          built = { table, entries: sectionEntries(cache, table, (service) => endpointsOf(earlier, service)) };
+        }
+        const { entries } = built;
         const names = new Set(proxyNodes(cache.of(nodes).list()).map(({ metadata }) => metadata.name));
         return (nodeName) => (names.has(nodeName) ? entries : noEntries);
       },
@@ -74,10 +86,12 @@ function sectionEntries(
   table: RouteTable,
   endpointsOf: (service: ServicePortReference) => ProxyEndpoints,
 ): ReadonlyMap<string, ProxySectionEntry> {
-  const entries = new Map<string, ProxySectionEntry>(Object.entries(table));
+  const entries = new Map<string, ProxySectionEntry>();
   const listening = proxyServices(cache);
   // The keys of the table begin with a letter.
-  for (const [key, entry] of Object.entries(table)) {
+  for (const key of Object.keys(table)) {
+    const entry = table[key] as RouteTableEntry;
+    entries.set(key, entry);
     if (entry.kind === 'frontend') {
       const servicePort = listening.get(entry.gateway)?.spec.ports?.find(({ port }) => port === entry.port);
       const port = servicePort === undefined ? undefined : listenPortOf(servicePort);

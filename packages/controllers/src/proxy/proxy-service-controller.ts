@@ -1,4 +1,11 @@
-import { type RouteTable, resources, type Service, type ServicePort, type Stored } from '@berth/api';
+import {
+  type ProxyFrontend,
+  type RouteTable,
+  resources,
+  type Service,
+  type ServicePort,
+  type Stored,
+} from '@berth/api';
 import type { Controller, NewObject, Plan, View, Write } from '../controller.ts';
 import { objectKey, splitKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
@@ -27,6 +34,7 @@ const allServices = '*proxy-services';
  * the proxies listen for each frontend. Other fields are left as an administrator sets them.
  */
 export function proxyServiceController({ routeTable, routeInputs }: RouteCompiler): Controller {
+  const frontendsOf = new WeakMap<RouteTable, readonly ProxyFrontend[]>();
   return {
     name: 'proxy-service',
     watches: [...new Set([...routeInputs, 'services', 'namespaces'])].map((resource) => ({
@@ -35,7 +43,9 @@ export function proxyServiceController({ routeTable, routeInputs }: RouteCompile
     })),
     reconcile(view): Plan {
       if (view.of(resources.namespaces).get(proxyNamespace) === undefined) return { writes: [] };
-      const frontends = Object.values(routeTable(view)).filter((entry) => entry.kind === 'frontend');
+      const table = routeTable(view);
+      const frontends = frontendsOf.get(table) ?? Object.values(table).filter((entry) => entry.kind === 'frontend');
+      frontendsOf.set(table, frontends);
       const wanted = Map.groupBy(frontends, ({ gateway }) => gateway);
       const existing = proxyServices(view);
       const all = allProxyServices(view);

@@ -1,6 +1,7 @@
 import { type BackendTlsPolicy, gatewayResources, type RouteTarget, resources, type Stored } from '@berth/api';
 import { isCoreKind } from './gateway-references.ts';
-import { type Fault, hasCertificate, namespaceOf, oldestFirst, type RouteView } from './route-inputs.ts';
+import { type Fault, hasCertificate, namespaceOf, oldestFirst } from './route-inputs.ts';
+import type { StepView } from './step-cache.ts';
 
 export interface CompiledPolicy {
   readonly policy: Stored<BackendTlsPolicy>;
@@ -16,9 +17,9 @@ export interface BackendPolicies {
   of(serviceKey: string, portName: string | undefined): readonly CompiledPolicy[];
 }
 
-export function backendPolicies(view: RouteView): BackendPolicies {
+export function backendPolicies(view: StepView, namespace: string): BackendPolicies {
   const byTarget = new Map<string, CompiledPolicy[]>();
-  const all = oldestFirst<BackendTlsPolicy>(view, gatewayResources.backendTlsPolicies).map((policy) => {
+  const all = oldestFirst<BackendTlsPolicy>(view, gatewayResources.backendTlsPolicies, namespace).map((policy) => {
     const targets = (policy.spec.targetRefs ?? [])
       .filter((reference) => isCoreKind(reference, 'Service'))
       .map(({ name, sectionName = '*' }) => `${namespaceOf(policy)}/${name} ${sectionName}`);
@@ -37,7 +38,7 @@ export function backendPolicies(view: RouteView): BackendPolicies {
   };
 }
 
-function compilePolicy(view: RouteView, policy: Stored<BackendTlsPolicy>): CompiledPolicy {
+function compilePolicy(view: StepView, policy: Stored<BackendTlsPolicy>): CompiledPolicy {
   const { caCertificateRefs = [], hostname = '', subjectAltNames = [] } = policy.spec.validation ?? {};
   if (caCertificateRefs.length === 0 || subjectAltNames.length > 0) {
     const message = 'wellKnownCACertificates and subjectAltNames are not supported; use caCertificateRefs and hostname';
@@ -46,13 +47,21 @@ function compilePolicy(view: RouteView, policy: Stored<BackendTlsPolicy>): Compi
   const results = caCertificateRefs.map((reference): string | Fault => {
     if (!isCoreKind(reference, 'ConfigMap'))
       return { reason: 'InvalidKind', message: 'caCertificateRefs must name ConfigMaps' };
-    const pem = view.of(resources.configMaps).get(`${namespaceOf(policy)}/${reference.name}`)?.data?.['ca.crt'] ?? '';
+    const pem = view.result(caBundle, `${namespaceOf(policy)}/${reference.name}`);
     const message = `ConfigMap ${reference.name} must exist and have a PEM certificate in ca.crt`;
-    return hasCertificate(pem) ? pem : { reason: 'InvalidCACertificateRef', message };
+    return pem ?? { reason: 'InvalidCACertificateRef', message };
   });
-  const caPem = results.filter((result) => typeof result === 'string').join('\n');
+  // Unlike `join`, concatenation does not copy the bundles for each policy.
+  const caPem = results
+    .filter((result) => typeof result === 'string')
+    .reduce((all, pem) => (all === '' ? pem : `${all}\n${pem}`), '');
   const unresolved = results.find((result) => typeof result === 'object');
   if (caPem !== '') return { policy, tls: { serverName: hostname, caPem }, rejection: undefined, unresolved };
   const rejection = { reason: 'NoValidCACertificate', message: 'no CA certificate is valid' };
   return { policy, tls: undefined, rejection, unresolved };
+}
+
+function caBundle(view: StepView, key: string): string | undefined {
+  const pem = view.of(resources.configMaps).get(key)?.data?.['ca.crt'] ?? '';
+  return hasCertificate(pem) ? pem : undefined;
 }

@@ -6,9 +6,9 @@ import {
   gatewayResources,
   type HostPattern,
   type ListenerSet,
+  type RouteTable,
   type Stored,
 } from '@berth/api';
-import { objectKey } from '../object-key.ts';
 import { type CertificateRequest, orderObstacle, requestsCertificates } from './certificate-requests.ts';
 import { allowsNamespace, isCoreKind, parentKey, permittedKey, referencedParent } from './gateway-references.ts';
 import { everyHost } from './host-patterns.ts';
@@ -22,6 +22,7 @@ import {
   type RouteView,
   type TableDraft,
 } from './route-inputs.ts';
+import type { StepView } from './step-cache.ts';
 
 export interface Listener {
   readonly owner: Stored<Gateway | ListenerSet>;
@@ -54,6 +55,9 @@ export interface CompiledGateway {
   /** Those of the Gateway, then those of its ListenerSets. */
   readonly listeners: readonly Listener[];
   readonly requests: readonly CertificateRequest[];
+  /** The Gateway and its ListenerSets, by `parentKey`. */
+  readonly owners: ReadonlyMap<string, ListenerOwner>;
+  readonly certificates: RouteTable;
 }
 
 /** An accepted listener for each `PORT` and each `PORT HOST`. */
@@ -76,39 +80,55 @@ export function classRejection({ spec }: GatewayClass): Fault | undefined {
   return { reason: 'InvalidParameters', message: 'the GatewayClass has a parametersRef, but Berth has no parameters' };
 }
 
-/** Decides on the listeners of all Gateways of the built-in controller, and adds their certificates to the table. */
-export function compileGateways(view: RouteView, table: TableDraft): readonly CompiledGateway[] {
-  const classes = new Map(ownGatewayClasses(view).map((each) => [each.metadata.name, each]));
-  const allSets = oldestFirst<ListenerSet>(view, gatewayResources.listenerSets);
-  const setsByParent = Map.groupBy(allSets, (set) => referencedParent(set, set.spec.parentRef));
-  return oldestFirst<Gateway>(view, gatewayResources.gateways).flatMap((object) => {
-    const gatewayClass = classes.get(object.spec.gatewayClassName);
-    if (gatewayClass === undefined) return [];
-    const listeners: Listener[] = [];
-    const taken: TakenPorts = new Map();
-    const ownerOf = (owner: ListenerOwner['object'], rejection: Fault | undefined): ListenerOwner => {
-      const specs = rejection === undefined ? owner.spec.listeners : [];
-      const own = specs.map((spec) => listenerOf(view, table, owner, spec, taken));
-      for (const { spec } of own.filter((listener) => listener.rejection === undefined))
-        taken.set(`${spec.port}`, spec).set(`${spec.port} ${spec.hostname ?? everyHost}`, spec);
-      listeners.push(...own);
-      return { object: owner, rejection, listeners: own };
-    };
-    const gateway = ownerOf(object, classRejection(gatewayClass) ?? gatewayRejection(object));
-    const sets = (setsByParent.get(parentKey(object)) ?? []).map((set) =>
-      ownerOf(set, setRejection(view, object, gateway.rejection, set)),
-    );
-    const key = objectKey(object);
-    const hasPort80 = taken.get('80')?.protocol === 'HTTP';
-    const byHost = Map.groupBy(
-      listeners.filter(({ rejection }) => rejection === undefined),
-      ({ host }) => host,
-    );
-    const requests = hasPort80
-      ? listeners.flatMap((each) => requestOf(view, key, each, byHost.get(each.host)?.[0]) ?? [])
-      : [];
-    return { key, gateway, sets, listeners, requests };
-  });
+function setsByParent(view: StepView): ReadonlyMap<string, readonly Stored<ListenerSet>[]> {
+  const sets = oldestFirst<ListenerSet>(view, gatewayResources.listenerSets);
+  return Map.groupBy(sets, (set) => referencedParent(set, set.spec.parentRef));
+}
+
+/** A step of its own, so that a change of a ListenerSet recompiles only its Gateway. */
+function setsOf(view: StepView, parent: string): readonly Stored<ListenerSet>[] {
+  return view.result(setsByParent).get(parent) ?? [];
+}
+
+/** The Gateway with this `parentKey`, or the Gateway of the ListenerSet with it. */
+export function gatewayOf(view: StepView, parent: string): CompiledGateway | undefined {
+  const [kind, key = ''] = parent.split(/ (.*)/s);
+  if (kind !== 'ListenerSet') return kind === 'Gateway' ? view.result(compileGateway, key) : undefined;
+  const set = view.of(gatewayResources.listenerSets).get(key) as Stored<ListenerSet> | undefined;
+  const gateway = set && referencedParent(set, set.spec.parentRef);
+  return gateway?.startsWith('Gateway ') ? gatewayOf(view, gateway) : undefined;
+}
+
+/** Decides on the listeners of a Gateway. Undefined unless it belongs to the built-in controller. */
+export function compileGateway(view: StepView, key: string): CompiledGateway | undefined {
+  const object = view.of(gatewayResources.gateways).get(key) as Stored<Gateway> | undefined;
+  const gatewayClass = ownGatewayClasses(view).find(({ metadata }) => metadata.name === object?.spec.gatewayClassName);
+  if (object === undefined || gatewayClass === undefined) return undefined;
+  const table: TableDraft = {};
+  const listeners: Listener[] = [];
+  const taken: TakenPorts = new Map();
+  const ownerOf = (owner: ListenerOwner['object'], rejection: Fault | undefined): ListenerOwner => {
+    const specs = rejection === undefined ? owner.spec.listeners : [];
+    const own = specs.map((spec) => listenerOf(view, table, owner, spec, taken));
+    for (const { spec } of own.filter((listener) => listener.rejection === undefined))
+      taken.set(`${spec.port}`, spec).set(`${spec.port} ${spec.hostname ?? everyHost}`, spec);
+    listeners.push(...own);
+    return { object: owner, rejection, listeners: own };
+  };
+  const gateway = ownerOf(object, classRejection(gatewayClass) ?? gatewayRejection(object));
+  const sets = view
+    .result(setsOf, parentKey(object))
+    .map((set) => ownerOf(set, setRejection(view, object, gateway.rejection, set)));
+  const hasPort80 = taken.get('80')?.protocol === 'HTTP';
+  const byHost = Map.groupBy(
+    listeners.filter(({ rejection }) => rejection === undefined),
+    ({ host }) => host,
+  );
+  const requests = hasPort80
+    ? listeners.flatMap((each) => requestOf(view, key, each, byHost.get(each.host)?.[0]) ?? [])
+    : [];
+  const owners = new Map([gateway, ...sets].map((owner) => [parentKey(owner.object), owner]));
+  return { key, gateway, sets, listeners, requests, owners, certificates: table };
 }
 
 function gatewayRejection({ spec }: Gateway): Fault | undefined {
@@ -123,7 +143,7 @@ function gatewayRejection({ spec }: Gateway): Fault | undefined {
 }
 
 function setRejection(
-  view: RouteView,
+  view: StepView,
   gateway: Stored<Gateway>,
   rejection: Fault | undefined,
   set: Stored<ListenerSet>,
@@ -135,7 +155,7 @@ function setRejection(
 
 /** `earlier` has the listeners of the owners that take precedence. */
 function listenerOf(
-  view: RouteView,
+  view: StepView,
   table: TableDraft,
   owner: Listener['owner'],
   spec: GatewayListener,
@@ -184,7 +204,7 @@ function conflictOf(spec: GatewayListener, rivals: readonly GatewayListener[]): 
 }
 
 function certificateOf(
-  view: RouteView,
+  view: StepView,
   table: TableDraft,
   owner: Listener['owner'],
   spec: GatewayListener,
@@ -200,7 +220,7 @@ function certificateOf(
   return { ...certificate, message: `${certificate.message}; ${obstacle}` };
 }
 
-function listenerObstacle(view: RouteView, owner: Listener['owner'], spec: GatewayListener): string | undefined {
+function listenerObstacle(view: StepView, owner: Listener['owner'], spec: GatewayListener): string | undefined {
   const { namespace = namespaceOf(owner) } = spec.tls?.certificateRefs?.[0] ?? {};
   // A ReferenceGrant allows reading a Secret, not writing it.
   if (namespace !== namespaceOf(owner)) return 'ACME writes only Secrets in the namespace of the listener';
@@ -208,7 +228,7 @@ function listenerObstacle(view: RouteView, owner: Listener['owner'], spec: Gatew
 }
 
 function requestOf(
-  view: RouteView,
+  view: StepView,
   gateway: string,
   { host, owner, rejection, spec }: Listener,
   first: Listener | undefined,

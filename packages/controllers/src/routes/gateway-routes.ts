@@ -1,11 +1,12 @@
 import { type GatewayReference, type GatewayRoute, gatewayResources, type HostPattern, type Stored } from '@berth/api';
 import type { Resource } from '../controller.ts';
-import type { BackendPolicies } from './backend-tls.ts';
-import type { CompiledGateway, Listener, ListenerOwner } from './gateway-listeners.ts';
-import { allowsNamespace, parentKey, referencedParent } from './gateway-references.ts';
-import { type CompiledRules, compileRules, type RankedRule } from './gateway-rules.ts';
-import { coveringPatterns, intersection } from './host-patterns.ts';
-import { comparePrecedence, type Fault, frontendKey, type RouteView, type TableDraft } from './route-inputs.ts';
+import { type CompiledGateway, gatewayOf, type Listener, type ListenerOwner } from './gateway-listeners.ts';
+import { allowsNamespace, referencedParent } from './gateway-references.ts';
+import { type CompiledRules, closedRules, compileRules } from './gateway-rules.ts';
+import { intersection } from './host-patterns.ts';
+import type { Fault } from './route-inputs.ts';
+import { type Metered, metered, type RouteMeter } from './route-meter.ts';
+import type { StepView } from './step-cache.ts';
 
 export interface RouteParent {
   readonly reference: GatewayReference;
@@ -21,59 +22,106 @@ export interface CompiledRoute {
   readonly parents: readonly RouteParent[];
   /** Undefined without such a parent. */
   readonly rules: CompiledRules | undefined;
+  /** The listeners that accept the route, with the hosts that they have in common with it. */
+  readonly hosts: ReadonlyMap<Listener, readonly HostPattern[]>;
 }
 
-/** The routes of each listener, the oldest first, with the hosts that they have in common. */
-export type Attachments = ReadonlyMap<Listener, ReadonlyMap<CompiledRules, readonly HostPattern[]>>;
+export const routeResources: readonly Resource[] = [
+  gatewayResources.httpRoutes,
+  gatewayResources.grpcRoutes,
+  gatewayResources.tlsRoutes,
+];
+/** The entries of a host in the maps of a frontend. */
+const hostLines = 4;
+const comparisonsPerStep = 2;
 
-const routeResources = [gatewayResources.httpRoutes, gatewayResources.grpcRoutes, gatewayResources.tlsRoutes];
+/** `key` is the resource, a space, and the key of the object. */
+function routeAt(view: StepView, key: string): Pick<CompiledRoute, 'resource' | 'route'> {
+  const [resource = '', objectKey = ''] = key.split(' ');
+  return { resource, route: view.of(resource).get(objectKey) as Stored<GatewayRoute> };
+}
 
-/** Attaches all routes to the listeners that accept them. */
-export function attachRoutes(
-  view: RouteView,
-  gateways: readonly CompiledGateway[],
-  policies: BackendPolicies,
-): { readonly routes: readonly CompiledRoute[]; readonly attachments: Attachments } {
-  const owners = new Map(
-    gateways.flatMap((gateway) =>
-      [gateway.gateway, ...gateway.sets].map((owner) => [parentKey(owner.object), { gateway, owner }] as const),
-    ),
-  );
-  const attachments = new Map<Listener, Map<CompiledRules, readonly HostPattern[]>>();
-  const all = routeResources
-    .flatMap((resource) =>
-      view
-        .of(resource)
-        .list()
-        .map((route: Stored<GatewayRoute>) => ({ resource, route })),
-    )
-    .sort((left, right) => comparePrecedence(left.route, right.route));
-  const routes = all.map(({ resource, route }): CompiledRoute => {
-    const { hostnames = [], parentRefs = [] } = route.spec ?? {};
-    const own = parentRefs.flatMap((reference) => {
-      const found = owners.get(referencedParent(route, reference));
-      return found === undefined ? [] : [{ ...found, reference }];
-    });
-    if (own.length === 0) return { resource, route, parents: [], rules: undefined };
-    const rules = compileRules(view, policies, route);
-    const isUnusable = rules.invalid.length > 0 && rules.invalid.length === route.spec?.rules?.length;
-    const parents = own.map(({ gateway, owner, reference }): RouteParent => {
-      const listeners = listenersFor(view, owner, route, reference);
-      if ('reason' in listeners) return { reference, gateway, rejection: listeners };
-      for (const listener of listeners) {
-        const attached = attachments.get(listener) ?? new Map<CompiledRules, readonly HostPattern[]>();
-        attachments.set(listener, attached.set(rules, intersection(listener.host, hostnames)));
-      }
-      const rejection = isUnusable ? { reason: 'UnsupportedValue', message: rules.invalid.join('; ') } : undefined;
-      return { reference, gateway, rejection };
-    });
-    return { resource, route, parents, rules };
+/** The parents that belong to the built-in controller. */
+export function ownParents(
+  view: StepView,
+  route: Stored<GatewayRoute>,
+): readonly (RouteParent & { readonly owner: ListenerOwner })[] {
+  return (route.spec?.parentRefs ?? []).flatMap((reference) => {
+    const parent = referencedParent(route, reference);
+    const gateway = view.result(gatewayOf, parent);
+    const owner = gateway?.owners.get(parent);
+    return gateway === undefined || owner === undefined ? [] : [{ reference, gateway, owner, rejection: undefined }];
   });
-  return { routes, attachments };
+}
+
+/** A step of its own, so that a change of a Gateway does not compile the rules of its routes again. */
+function rulesOf(view: StepView, key: string): Metered<CompiledRules> {
+  return metered((meter) => compileRules(view, meter, routeAt(view, key).route));
+}
+
+function closedRulesOf(view: StepView, key: string): ReturnType<typeof closedRules> {
+  return closedRules(routeAt(view, key).route);
+}
+
+/** Compiles a route of the built-in controller, and attaches it to the listeners that accept it. */
+export function compileRoute(view: StepView, key: string): Metered<CompiledRoute> {
+  const { resource, route } = routeAt(view, key);
+  const compiled = view.result(rulesOf, key);
+  if ('excess' in compiled) return compiled;
+  const { cost, value: rules } = compiled;
+  const isUnusable = rules.invalid.length > 0 && rules.invalid.length === route.spec?.rules?.length;
+  return metered((meter) => {
+    meter.charge(cost);
+    const attached = { resource, route, rules, ...attach(view, meter, route) };
+    chargeHosts(meter, attached.hosts, rules);
+    return isUnusable ? rejectedRoute(attached, rules.invalid.join('; ')) : attached;
+  });
+}
+
+/** A route that is over a limit keeps its paths, which respond with 503. */
+export function closedRoute(view: StepView, key: string): CompiledRoute {
+  const { resource, route } = routeAt(view, key);
+  const [each, common] = view.result(closedRulesOf, key);
+  const attached = metered((meter) => attach(view, meter, route));
+  // Only a TLSRoute can have this many host names, and it has no paths to protect.
+  if ('excess' in attached)
+    return { resource, route, rules: common, parents: ownParents(view, route), hosts: new Map() };
+  const isLarge = 'excess' in metered((meter) => chargeHosts(meter, attached.value.hosts, each));
+  return { resource, route, rules: isLarge ? common : each, ...attached.value };
+}
+
+export function rejectedRoute(compiled: CompiledRoute, message: string): CompiledRoute {
+  const rejection = { reason: 'UnsupportedValue', message };
+  return {
+    ...compiled,
+    parents: compiled.parents.map((each) => ({ ...each, rejection: each.rejection ?? rejection })),
+  };
+}
+
+function attach(
+  view: StepView,
+  meter: RouteMeter,
+  route: Stored<GatewayRoute>,
+): Pick<CompiledRoute, 'hosts' | 'parents'> {
+  const { hostnames = [] } = route.spec ?? {};
+  const hosts = new Map<Listener, readonly HostPattern[]>();
+  const parents = ownParents(view, route).map(({ gateway, owner, reference }): RouteParent => {
+    meter.charge({ steps: Math.ceil((owner.listeners.length * Math.max(hostnames.length, 1)) / comparisonsPerStep) });
+    const listeners = listenersFor(view, owner, route, reference);
+    if ('reason' in listeners) return { reference, gateway, rejection: listeners };
+    for (const listener of listeners) hosts.set(listener, intersection(listener.host, hostnames));
+    return { reference, gateway, rejection: undefined };
+  });
+  return { hosts, parents };
+}
+
+function chargeHosts(meter: RouteMeter, hosts: CompiledRoute['hosts'], { hostCost }: CompiledRules): void {
+  for (const { length } of hosts.values())
+    meter.charge({ lines: length * (hostLines + hostCost.lines), steps: length * hostCost.steps });
 }
 
 function listenersFor(
-  view: RouteView,
+  view: StepView,
   owner: ListenerOwner,
   route: Stored<GatewayRoute>,
   { port, sectionName }: GatewayReference,
@@ -96,70 +144,4 @@ function listenersFor(
     reason: 'NoMatchingListenerHostname',
     message: 'no listener has a hostname that matches those of the route',
   };
-}
-
-/** Adds the ports, hosts and routes of a Gateway to the table. */
-export function addGateway(table: TableDraft, { key, listeners }: CompiledGateway, attachments: Attachments): void {
-  const accepted = listeners.filter(({ rejection }) => rejection === undefined);
-  for (const [port, onPort] of Map.groupBy(accepted, ({ spec }) => spec.port)) {
-    const frontend = frontendKey(key, port);
-    const byHost = new Map(onPort.map((listener) => [listener.host, listener]));
-    // Listener isolation: a host belongs to the most specific listener that matches it.
-    const ownerOf = (host: HostPattern): Listener | undefined =>
-      byHost.get(coveringPatterns(host).find((pattern) => byHost.has(pattern)) ?? '');
-    const isOpen = onPort.some(({ isServed }) => isServed);
-    for (const listener of onPort) {
-      const isPlain = listener.spec.protocol === 'HTTP';
-      if (listener.isServed)
-        table[frontend] = { kind: 'frontend', gateway: key, port, protocol: isPlain ? 'http' : 'tls' };
-      const attached = [...(listener.isServed ? (attachments.get(listener) ?? []) : [])].flatMap(([rules, hosts]) =>
-        hosts.filter((host) => ownerOf(host) === listener).map((host) => ({ host, rules })),
-      );
-      for (const { rules } of attached) for (const [routeKey, route] of rules.routes) table[routeKey] = route;
-      if (listener.spec.protocol === 'TLS') addStreams(table, frontend, listener, attached);
-      else if (isOpen) addHosts(table, frontend, listener, attached);
-    }
-  }
-}
-
-interface AttachedHost {
-  readonly host: HostPattern;
-  readonly rules: CompiledRules;
-}
-
-function addStreams(
-  table: TableDraft,
-  frontend: string,
-  { certificate }: Listener,
-  attached: readonly AttachedHost[],
-): void {
-  for (const { host, rules } of attached)
-    for (const route of rules.routes.keys())
-      table[`tls ${frontend} ${host}`] ??= {
-        kind: 'tlsHost',
-        frontend,
-        host,
-        route,
-        ...(certificate && { certificate }),
-      };
-}
-
-function addHosts(table: TableDraft, frontend: string, owner: Listener, attached: readonly AttachedHost[]): void {
-  // The hostname identifies a listener on its port.
-  const { certificate, host: listener } = owner;
-  if (certificate !== undefined)
-    table[`tls ${frontend} ${listener}`] = { kind: 'tlsHost', frontend, host: listener, certificate, listener };
-  const byHost = Map.groupBy(attached, ({ host }) => host);
-  const rulesOf = (host: HostPattern): readonly RankedRule[] =>
-    (byHost.get(host) ?? []).flatMap(({ rules }) => rules.rules).sort(compareRanks);
-  for (const host of new Set([listener, ...byHost.keys()])) {
-    // Routes with a more specific hostname come first. A request that none of them matches tries the others.
-    const rules = [...new Set(coveringPatterns(host).flatMap(rulesOf))].map(({ rule }) => rule);
-    table[`host ${frontend} ${host}`] = { kind: 'host', frontend, host, listener, rules };
-  }
-}
-
-/** The sort is stable, so equal ranks keep the order of age and position. */
-function compareRanks(left: RankedRule, right: RankedRule): number {
-  return left.rank.map((value, at) => (right.rank[at] ?? 0) - value).find((difference) => difference !== 0) ?? 0;
 }

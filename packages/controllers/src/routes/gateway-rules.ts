@@ -6,7 +6,6 @@ import {
   type GatewayRouteMatch,
   type GatewayRouteRule,
   type GatewayValueMatch,
-  linearPattern,
   type PathMatch,
   type PathRewrite,
   type ProxyRoute,
@@ -17,10 +16,14 @@ import {
   type Stored,
   type ValueMatch,
 } from '@berth/api';
+import { ruleFault, ruleLines } from '@berth/proxy';
 import { objectKey } from '../object-key.ts';
-import type { BackendPolicies, CompiledPolicy } from './backend-tls.ts';
+import { backendPolicies, type CompiledPolicy } from './backend-tls.ts';
 import { isCoreKind, permittedKey } from './gateway-references.ts';
-import { type Fault, namespaceOf, protocolOf, type RouteView, servicePort } from './route-inputs.ts';
+import { coveringMatch, literalStart, patternError, patternSteps } from './path-patterns.ts';
+import { type Fault, namespaceOf, protocolOf, servicePort } from './route-inputs.ts';
+import { type RouteCost, RouteMeter } from './route-meter.ts';
+import type { StepView } from './step-cache.ts';
 
 /** Of the rules that match a request, the one with the highest rank wins. Ranks are compared element by element. */
 export interface RankedRule {
@@ -33,6 +36,10 @@ export interface CompiledRules {
   /** The table entries, by key. */
   readonly routes: ReadonlyMap<string, ProxyRoute>;
   readonly rules: readonly RankedRule[];
+  /** What the rules cost on each host that has them. */
+  readonly hostCost: RouteCost;
+  /** Why the proxy rejects rules. It responds to their requests with status 500. */
+  readonly rejected: readonly string[];
   /** A message for each rule that cannot be served. */
   readonly invalid: readonly string[];
   readonly unresolved: readonly Fault[];
@@ -41,9 +48,9 @@ export interface CompiledRules {
 }
 
 interface RuleContext {
-  readonly view: RouteView;
+  readonly view: StepView;
   readonly route: Stored<GatewayRoute>;
-  readonly backendPolicies: BackendPolicies;
+  readonly meter: RouteMeter;
   readonly unresolved: Fault[];
   readonly policies: Set<CompiledPolicy>;
 }
@@ -52,28 +59,93 @@ const backendFilters: ReadonlySet<string> = new Set(['RequestHeaderModifier', 'R
 const ruleFilters: ReadonlySet<string> = new Set([...backendFilters, 'RequestRedirect', 'URLRewrite', 'CORS']);
 const failing: RouteAction = { type: 'respond', status: 500 };
 
-export function compileRules(
-  view: RouteView,
-  backendPolicies: BackendPolicies,
-  route: Stored<GatewayRoute>,
-): CompiledRules {
-  const context: RuleContext = { view, route, backendPolicies, unresolved: [], policies: new Set() };
+export function compileRules(view: StepView, meter: RouteMeter, route: Stored<GatewayRoute>): CompiledRules {
+  const context: RuleContext = { view, route, meter, unresolved: [], policies: new Set() };
   const source = { kind: route.kind, namespace: namespaceOf(route), name: route.metadata.name };
   const routes = new Map<string, ProxyRoute>();
   const rules: RankedRule[] = [];
   const invalid: string[] = [];
+  const rejected = new Set<string>();
   for (const [index, rule] of (route.spec?.rules ?? []).entries()) {
     const key = `route ${route.kind} ${objectKey(route)} ${index}`;
-    const matches = (rule.matches?.length ? rule.matches : [{}]).map((match) => rankedRule(key, match));
-    const patternError = matches.map(regexError).find((error) => error !== undefined);
-    const error = patternError ?? unsupportedPart(rule);
+    const matches = matchesOf(key, rule);
+    const regexError = matches
+      .flatMap(patternsOf)
+      .map((pattern) => patternError(meter, pattern))
+      .find((error) => error !== undefined);
+    const error = regexError ?? unsupportedPart(rule);
     if (error !== undefined) invalid.push(`spec.rules[${index}]: ${error}`);
-    if (patternError !== undefined) continue;
+    if (regexError !== undefined) continue;
     // A filter may protect the backend, so the requests of an unsupported rule fail, and reach no other rule.
-    routes.set(key, { kind: 'route', source, ...(error === undefined ? stepsOf(context, rule) : { action: failing }) });
+    const entry: ProxyRoute = {
+      kind: 'route',
+      source,
+      ...(error === undefined ? stepsOf(context, rule) : { action: failing }),
+    };
+    for (const fault of [meter.chargeRoute(entry), ...matches.map((match) => ruleFault(match.rule))])
+      if (fault !== undefined) rejected.add(fault);
+    routes.set(key, entry);
     rules.push(...matches);
   }
-  return { routes, rules, invalid, unresolved: context.unresolved, policies: context.policies };
+  const { policies, unresolved } = context;
+  return { routes, rules, hostCost: hostCostOf(rules), rejected: [...rejected], invalid, unresolved, policies };
+}
+
+/**
+ * The rules of a route that is over a limit. They match at least the same requests, and respond with 503. The second
+ * form is a single rule for the prefix that all paths have in common.
+ */
+export function closedRules(route: Stored<GatewayRoute>): readonly [each: CompiledRules, common: CompiledRules] {
+  const key = `route ${route.kind} ${objectKey(route)} unavailable`;
+  const source = { kind: route.kind, namespace: namespaceOf(route), name: route.metadata.name };
+  const entry: ProxyRoute = { kind: 'route', source, action: { type: 'respond', status: 503 } };
+  const closed = (rules: readonly RankedRule[]): CompiledRules => {
+    const routes = new Map(rules.map(({ rule }) => [rule.route, entry]));
+    return {
+      routes,
+      rules,
+      hostCost: hostCostOf(rules),
+      rejected: [],
+      invalid: [],
+      unresolved: [],
+      policies: new Set(),
+    };
+  };
+  const meter = new RouteMeter();
+  const matches = (route.spec?.rules ?? []).flatMap((rule, index) => matchesOf(`${key} ${index}`, rule));
+  const exact = (list: readonly ValueMatch[] = []) => list.filter(({ type }) => type === 'exact');
+  const each = matches.map(({ rank, rule }) => ({
+    rank,
+    rule: { ...rule, path: coveringMatch(meter, rule.path), headers: exact(rule.headers), query: exact(rule.query) },
+  }));
+  const path: PathMatch = { type: 'prefix', value: commonPrefix(matches.map(({ rule }) => rule.path)) };
+  const highest = matches.toSorted(compareRanks).slice(0, 1);
+  return [closed(each), closed(highest.map(({ rank }) => ({ rank, rule: { route: key, path } })))];
+}
+
+function commonPrefix(paths: readonly PathMatch[]): string {
+  const starts = paths.map(({ type, value }) => (type === 'regex' ? literalStart(value) : `${value}/`)).sort();
+  const [first = '', last = ''] = [starts[0], starts.at(-1)];
+  let length = 0;
+  while (length < first.length && first[length] === last[length]) length += 1;
+  return /^\/.*(?=\/)/.exec(first.slice(0, length))?.[0] ?? '/';
+}
+
+/** The sort is stable, so equal ranks keep the order of age and position. */
+export function compareRanks(left: RankedRule, right: RankedRule): number {
+  return left.rank.map((value, at) => (right.rank[at] ?? 0) - value).find((difference) => difference !== 0) ?? 0;
+}
+
+function matchesOf(key: string, { matches }: GatewayRouteRule): readonly RankedRule[] {
+  return (matches?.length ? matches : [{}]).map((match) => rankedRule(key, match));
+}
+
+/** The agents check each copy of a regular expression. */
+function hostCostOf(rules: readonly RankedRule[]): RouteCost {
+  return {
+    lines: rules.reduce((sum, { rule }) => sum + ruleLines(rule), 0),
+    steps: rules.flatMap(patternsOf).reduce((sum, pattern) => sum + patternSteps(pattern), 0),
+  };
 }
 
 function unsupportedPart(rule: GatewayRouteRule): string | undefined {
@@ -88,13 +160,8 @@ function unsupportedPart(rule: GatewayRouteRule): string | undefined {
   return field && `${field} is not supported`;
 }
 
-function regexError({ rule: { headers = [], path, query = [] } }: RankedRule): string | undefined {
-  for (const { type, value } of [path, ...headers, ...query]) {
-    const compiled = type === 'regex' ? linearPattern(value) : {};
-    if ('error' in compiled)
-      return `${JSON.stringify(value)} is not a regular expression in RE2 syntax: ${compiled.error}`;
-  }
-  return undefined;
+function patternsOf({ rule: { headers = [], path, query = [] } }: RankedRule): readonly string[] {
+  return [path, ...headers, ...query].filter(({ type }) => type === 'regex').map(({ value }) => value);
 }
 
 function rankedRule(route: string, match: GatewayRouteMatch): RankedRule {
@@ -196,7 +263,7 @@ function timeoutOf({ kind }: GatewayRoute, { timeouts = {} }: GatewayRouteRule):
 }
 
 function targetOf(context: RuleContext, reference: GatewayBackendReference): RouteTarget {
-  const { backendPolicies, policies, route, unresolved, view } = context;
+  const { meter, policies, route, unresolved, view } = context;
   const { filters, name, namespace = namespaceOf(route), weight = 1 } = reference;
   const key = isCoreKind(reference, 'Service')
     ? permittedKey(view, route, 'Service', reference)
@@ -208,7 +275,8 @@ function targetOf(context: RuleContext, reference: GatewayBackendReference): Rou
   }
   const service = { namespace, name, port: port.port };
   if (route.kind === 'TLSRoute') return { weight, service };
-  const applicable = backendPolicies.of(`${namespace}/${name}`, port.name);
+  const applicable = view.result(backendPolicies, namespace).of(`${namespace}/${name}`, port.name);
+  meter.charge({ steps: applicable.length });
   for (const policy of applicable) policies.add(policy);
   const tls = applicable[0]?.tls;
   if (applicable.length > 0 && tls === undefined) return { weight };

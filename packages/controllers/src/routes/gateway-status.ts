@@ -73,8 +73,6 @@ export interface StatusContext {
   readonly compilation: Compilation;
   /** RFC 3339. */
   readonly at: string;
-  /** Why the proxy rejects rules of an Ingress or route. */
-  rejections(object: AnyObject): readonly string[];
   reachOf(gateway: string | undefined): ProxyReach;
 }
 
@@ -210,7 +208,7 @@ function listenerStatus({ at, compilation }: StatusContext, listener: Listener, 
   return {
     name: spec.name,
     supportedKinds: kinds.map((kind) => ({ group: gatewayGroup, kind })),
-    attachedRoutes: compilation.attachments.get(listener)?.size ?? 0,
+    attachedRoutes: compilation.attachments.get(listener)?.length ?? 0,
     conditions: dated(at, owner, owner.status?.listeners?.find(({ name }) => name === spec.name)?.conditions, verdicts),
   };
 }
@@ -231,11 +229,9 @@ function ownEntries(
   return sameValue(own, entries) ? undefined : [...before.filter((entry) => !own.includes(entry)), ...entries];
 }
 
-function routeWrites(
-  { at, rejections }: StatusContext,
-  { parents, resource, route, rules }: CompiledRoute,
-): readonly Write[] {
-  const invalid = [...(rules?.invalid ?? []), ...rejections(route)];
+function routeWrites({ at, compilation }: StatusContext, compiled: CompiledRoute): readonly Write[] {
+  const { parents, resource, route, rules } = compiled;
+  const invalid = [rules?.invalid ?? [], rules?.rejected ?? [], compilation.omissions.get(compiled) ?? []].flat();
   const message = `Dropped Rule ${invalid.join('; ')}`;
   const partly: Verdict = { type: 'PartiallyInvalid', status: 'True', reason: 'UnsupportedValue', message };
   const wanted = parents.map(({ reference, rejection }) => {

@@ -61,6 +61,13 @@ export function hostClaims(view: RouteView, claimants: readonly HostClaimant[]):
   };
 }
 
+/** The namespaces that the record names for these hosts, and for the wildcards that cover them. */
+export function recordedOwners(view: RouteView, hosts: readonly HostPattern[]): ReadonlySet<string> {
+  const recorded = systemConfigMap(view, hostClaimsName)?.data ?? {};
+  const keys = hosts.flatMap((host) => [host, ingressWildcardOf(host) ?? host]).map(recordKey);
+  return new Set(keys.filter((key) => Object.hasOwn(recorded, key)).flatMap((key) => recorded[key] ?? []));
+}
+
 /** A ConfigMap key cannot contain `*`, and a host name cannot contain `_`. */
 function recordKey(host: HostPattern): string {
   return host.replace('*', '_');

@@ -1,35 +1,42 @@
-import {
-  type HostPattern,
-  type HTTPIngressPath,
-  type Ingress,
-  type IngressBackend,
-  linearPattern,
-  type PathMatch,
-  type ProxyRoute,
-  type RouteAction,
-  type Stored,
+import type {
+  HostPattern,
+  HTTPIngressPath,
+  Ingress,
+  IngressBackend,
+  PathMatch,
+  PathRewrite,
+  ProxyRoute,
+  RouteAction,
+  Stored,
 } from '@berth/api';
 import { everyHost, isWildcard } from './host-patterns.ts';
 import type { IngressOptions } from './ingress-annotations.ts';
 import { namespaceOf, protocolOf, type RouteView, servicePort } from './route-inputs.ts';
+import type { RouteMeter } from './route-meter.ts';
 
-/** An Ingress of the built-in controller, with what is wrong with it. */
-export interface IngressReport {
+/** An Ingress while it is being compiled. */
+export interface IngressDraft {
   readonly ingress: Stored<Ingress>;
   readonly options: IngressOptions;
+  readonly meter: RouteMeter;
   /** Any error keeps the whole Ingress from being served. */
   readonly errors: Set<string>;
   readonly warnings: Set<string>;
 }
 
+export type RouteSteps = Omit<ProxyRoute, 'kind' | 'source'>;
+
 /** One path of one host. */
 export interface IngressPath {
-  readonly report: IngressReport;
   readonly host: HostPattern;
   readonly match: PathMatch;
+  /** The regular expression as the user wrote it. */
+  readonly pattern?: string;
   /** Of the paths that match a request, the one with the highest rank wins. */
   readonly rank: number;
-  readonly route: Omit<ProxyRoute, 'kind' | 'source'>;
+  /** Paths with the same name share a route, so that its source ranges and other lists are not repeated. */
+  readonly routeName: string;
+  route(): RouteSteps;
 }
 
 export const unavailable: RouteAction = { type: 'respond', status: 503 };
@@ -47,78 +54,76 @@ function wwwAliasOf(host: HostPattern): HostPattern {
   return host.startsWith('www.') ? host.slice('www.'.length) : `www.${host}`;
 }
 
-/** Adds the problems that it finds to the report. */
-export function ingressPaths(view: RouteView, report: IngressReport): readonly IngressPath[] {
-  const { defaultBackend, rules = [] } = report.ingress.spec ?? {};
-  const { appRoot, redirectsWww } = report.options;
+/** Takes linear time. Making a route adds the problems that it finds to the draft. */
+export function ingressPaths(view: RouteView, draft: IngressDraft): readonly IngressPath[] {
+  const { defaultBackend, rules = [] } = draft.ingress.spec ?? {};
+  const { appRoot, auth, redirectsWww } = draft.options;
+  const dependsOnHost = `${auth?.url} ${auth?.signInUrl}`.includes('$host');
+  const to = (host: HostPattern, backend: IngressBackend): Destination => {
+    const { name = '', port } = backend.service ?? {};
+    const routeName = `${name}:${port?.name || port?.number}${dependsOnHost ? ` ${host}` : ''}`;
+    return { host, routeName, route: () => routeTo(view, draft, host, backend) };
+  };
   const paths = rules.flatMap(({ host, http }) =>
-    (http?.paths ?? []).flatMap((path) => rulePath(view, report, host || everyHost, path) ?? []),
+    (http?.paths ?? []).map((path) => rulePath(draft.options, to(host || everyHost, path.backend), path)),
   );
+  const add = (host: HostPattern, rank: number, routeName: string, action: RouteAction, match = everyPath): void =>
+    void paths.push({ host, match, rank, routeName, route: () => ({ action }) });
   const withPaths = new Set(paths.map(({ host }) => host));
-  for (const host of ruleHosts(report.ingress)) {
-    if (defaultBackend !== undefined)
-      paths.push({ report, host, match: everyPath, rank: -1, route: routeTo(view, report, host, defaultBackend) });
+  for (const host of ruleHosts(draft.ingress)) {
+    if (defaultBackend !== undefined) paths.push({ ...to(host, defaultBackend), match: everyPath, rank: -1 });
     // A host without paths still belongs to this Ingress.
-    else if (!withPaths.has(host))
-      paths.push({ report, host, match: everyPath, rank: -3, route: { action: { type: 'respond', status: 404 } } });
+    else if (!withPaths.has(host)) add(host, -3, 'unmatched', { type: 'respond', status: 404 });
     if (appRoot !== undefined) {
       const action: RouteAction = { type: 'redirect', status: 302, path: { type: 'full', value: appRoot } };
-      paths.push({ report, host, match: { type: 'exact', value: '/' }, rank: exactRank + 1, route: { action } });
+      add(host, exactRank + 1, 'app-root', action, { type: 'exact', value: '/' });
     }
-    if (redirectsWww && !isWildcard(host)) {
-      const action: RouteAction = { type: 'redirect', status: 308, host };
-      paths.push({ report, host: wwwAliasOf(host), match: everyPath, rank: -2, route: { action } });
-    }
+    if (redirectsWww && !isWildcard(host))
+      add(wwwAliasOf(host), -2, `www ${host}`, { type: 'redirect', status: 308, host });
   }
   return paths;
 }
 
+type Destination = Pick<IngressPath, 'host' | 'route' | 'routeName'>;
+
 function rulePath(
-  view: RouteView,
-  report: IngressReport,
-  host: HostPattern,
-  { backend, path, pathType }: HTTPIngressPath,
-): IngressPath | undefined {
-  const { rewriteTarget, usesRegex } = report.options;
+  { rewriteTarget, usesRegex }: IngressOptions,
+  destination: Destination,
+  { path, pathType }: HTTPIngressPath,
+): IngressPath {
   const value = path || '/';
-  const route = routeTo(view, report, host, backend);
+  const rewriting = (name: string, rewrite: (target: string) => PathRewrite): Destination => ({
+    host: destination.host,
+    routeName: `${destination.routeName} ${name}`,
+    route() {
+      const route = destination.route();
+      return rewriteTarget === undefined
+        ? route
+        : { ...route, rewrite: { ...route.rewrite, path: rewrite(rewriteTarget) } };
+    },
+  });
   if (pathType === 'Exact') {
-    const rewrite = { ...route.rewrite, path: { type: 'full', value: withoutGroups(rewriteTarget ?? '') } } as const;
-    const match: PathMatch = { type: 'exact', value };
-    return { report, host, match, rank: exactRank, route: rewriteTarget === undefined ? route : { ...route, rewrite } };
+    const exact = rewriting('exact', (target) => ({ type: 'full', value: withoutGroups(target) }));
+    return { ...exact, match: { type: 'exact', value }, rank: exactRank };
   }
   const rank = value.replace(/\/$/, '').length;
-  if (!usesRegex) return { report, host, match: { type: 'prefix', value }, rank, route };
-  const compiled = linearPattern(value);
-  if ('error' in compiled) {
-    report.errors.add(`path ${JSON.stringify(value)} is not a regular expression in RE2 syntax: ${compiled.error}`);
-    return undefined;
-  }
+  if (!usesRegex) return { ...destination, match: { type: 'prefix', value }, rank };
   // As in ingress-nginx, the expression matches the beginning of the path, in any case.
   const pattern = `(?:${value}).*`;
-  const match: PathMatch = { type: 'regex', value: pattern, ignoreCase: true };
-  if (rewriteTarget === undefined) return { report, host, match, rank, route };
-  const rewrite = {
-    ...route.rewrite,
-    path: { type: 'regex', pattern, ignoreCase: true, value: rewriteTarget },
-  } as const;
-  return { report, host, match, rank, route: { ...route, rewrite } };
+  // Each expression has its own route, because the proxy gives up the route of one that HAProxy rejects.
+  const own = rewriting(`regex ${value}`, (target) => ({ type: 'regex', pattern, ignoreCase: true, value: target }));
+  return { ...own, match: { type: 'regex', value: pattern, ignoreCase: true }, pattern: value, rank };
 }
 
 function withoutGroups(target: string): string {
   return target.replaceAll(/\$\d/g, '') || '/';
 }
 
-function routeTo(
-  view: RouteView,
-  report: IngressReport,
-  host: HostPattern,
-  backend: IngressBackend,
-): IngressPath['route'] {
-  const { auth, backendProtocol, redirect, route, upstreamHost } = report.options;
+function routeTo(view: RouteView, draft: IngressDraft, host: HostPattern, backend: IngressBackend): RouteSteps {
+  const { auth, backendProtocol, redirect, route, upstreamHost } = draft.options;
   const withHost = (url: string): string => {
     if (url.includes('$host') && isWildcard(host))
-      report.errors.add('$host in auth-url or auth-signin requires rules with exact host names');
+      draft.errors.add('$host in auth-url or auth-signin requires rules with exact host names');
     return url.replaceAll('$host', host);
   };
   return {
@@ -129,13 +134,13 @@ function routeTo(
       auth: { ...auth, url: withHost(auth.url), ...(auth.signInUrl && { signInUrl: withHost(auth.signInUrl) }) },
     }),
     ...(upstreamHost !== undefined && { rewrite: { host: upstreamHost } }),
-    action: redirect ?? forwardTo(view, report, backend),
+    action: redirect ?? forwardTo(view, draft, backend),
   };
 }
 
 function forwardTo(
   view: RouteView,
-  { ingress, options, warnings }: IngressReport,
+  { ingress, options, warnings }: IngressDraft,
   { service }: IngressBackend,
 ): RouteAction {
   if (service === undefined) {

@@ -1,27 +1,31 @@
-import { acmeObjectNames, type PendingChallenge, type RouteTable } from '@berth/api';
+import { acmeObjectNames, gatewayResources, type PendingChallenge, type RouteTable, resources } from '@berth/api';
 import type { AnyObject } from '../controller.ts';
+import { objectKey } from '../object-key.ts';
 import { backendPolicies, type CompiledPolicy } from './backend-tls.ts';
 import { type CertificateOwners, certificateOwners } from './certificate-owners.ts';
 import { type CertificateRequest, mergedRequests } from './certificate-requests.ts';
-import { type CompiledGateway, compileGateways } from './gateway-listeners.ts';
-import { type Attachments, addGateway, attachRoutes, type CompiledRoute } from './gateway-routes.ts';
-import { type CompiledIngresses, compileIngresses } from './ingress-compiler.ts';
+import { type CompiledGateway, compileGateway } from './gateway-listeners.ts';
+import { type MergedGateways, mergeGateways } from './gateway-merge.ts';
+import { type CompiledRoute, routeResources } from './gateway-routes.ts';
+import { type MergedIngresses, mergeIngresses } from './ingress-merge.ts';
+import { namespaceFragment } from './namespace-fragment.ts';
 import {
   certificatePrefix,
   frontendKey,
   namespaceOf,
+  oldestFirst,
   type RouteView,
   systemConfigMap,
   type TableDraft,
 } from './route-inputs.ts';
+import { StepPass, type StepView } from './step-cache.ts';
 
 /** The route table, and everything that the statuses are made from. */
-export interface Compilation {
+export interface Compilation extends MergedGateways {
   readonly table: RouteTable;
-  readonly ingresses: CompiledIngresses;
+  readonly ingresses: MergedIngresses;
   readonly gateways: readonly CompiledGateway[];
   readonly routes: readonly CompiledRoute[];
-  readonly attachments: Attachments;
   readonly policies: readonly CompiledPolicy[];
   readonly owners: CertificateOwners;
   readonly requests: readonly CertificateRequest[];
@@ -29,21 +33,45 @@ export interface Compilation {
   readonly refusedCertificates: ReadonlyMap<AnyObject, ReadonlyMap<string, string>>;
 }
 
-/** Compiles the Ingresses and Gateway API objects of the built-in controller. An invalid object affects only itself. */
+/**
+ * Compiles the Ingresses and Gateway API objects of the built-in controller. An invalid object affects only itself. The
+ * result is the same value until an object changes that the compiler has read.
+ */
 export function compileRoutes(view: RouteView): Compilation {
+  const pass = new StepPass(view);
+  const compilation = pass.result(mergeFragments);
+  pass.dropUnused();
+  return compilation;
+}
+
+function mergeFragments(view: StepView): Compilation {
+  const namespacesOf = (...kinds: readonly string[]): readonly string[] => [
+    ...new Set(kinds.flatMap((resource) => view.of(resource).list().map(namespaceOf))),
+  ];
+  const fragments = namespacesOf(resources.ingresses.resource, ...routeResources).map((namespace) =>
+    view.result(namespaceFragment, namespace),
+  );
+  const gateways = oldestFirst(view, gatewayResources.gateways).flatMap(
+    (gateway) => view.result(compileGateway, objectKey(gateway)) ?? [],
+  );
+  const policies = namespacesOf(gatewayResources.backendTlsPolicies).flatMap(
+    (namespace) => view.result(backendPolicies, namespace).all,
+  );
+  const routes = fragments.flatMap((fragment) => fragment.routes);
   const table: TableDraft = {};
-  const ingresses = compileIngresses(view, table);
-  const gateways = compileGateways(view, table);
-  const policies = backendPolicies(view);
-  const { attachments, routes } = attachRoutes(view, gateways, policies);
-  for (const gateway of gateways) addGateway(table, gateway, attachments);
+  const ingresses = mergeIngresses(
+    view,
+    table,
+    fragments.flatMap((fragment) => fragment.ingresses),
+  );
+  const merged = mergeGateways(table, gateways, routes);
   addChallenges(view, table);
   const owners = certificateOwners(view, ingresses.claims, gateways);
   const certificates = permittedRequests(
     owners,
     [ingresses, ...gateways].flatMap(({ requests }) => requests),
   );
-  return { table, ingresses, gateways, routes, attachments, policies: policies.all, owners, ...certificates };
+  return { table, ingresses, gateways, routes, policies, owners, ...merged, ...certificates };
 }
 
 function permittedRequests(

@@ -2,6 +2,7 @@ import {
   type ApiObject,
   type ConfigMap,
   gatewayResources,
+  type Kind,
   type NetworkSettings,
   networkSettings,
   networkSettingsKey,
@@ -15,14 +16,19 @@ import {
   type ServicePort,
   type Stored,
 } from '@berth/api';
-import type { AnyObject, Resource, View } from '../controller.ts';
+import type { AnyObject, KindView, Resource } from '../controller.ts';
 import { compareAge, compareText, objectKey } from '../object-key.ts';
 
 /** Identifies the built-in ingress in an IngressClass and in a GatewayClass. */
 export const controllerName = 'berth.dev/ingress';
 export const systemNamespace = 'kube-system';
 
-export type RouteView = Pick<View, 'of'>;
+export interface RouteView {
+  of<T extends ApiObject>(kind: Kind<T>): ObjectReader<T>;
+  of(resource: Resource): ObjectReader<ApiObject>;
+}
+
+type ObjectReader<T extends ApiObject> = Pick<KindView<T>, 'get' | 'list'>;
 
 /** The route table while it is being built. */
 export type TableDraft = Record<string, RouteTableEntry>;
@@ -50,8 +56,12 @@ export function ingressMode(view: RouteView): NetworkSettings['ingress'] {
 }
 
 /** The objects of a resource in the order of precedence: the oldest first, then by namespace and name. */
-export function oldestFirst<T extends ApiObject>(view: RouteView, resource: Resource): readonly Stored<T>[] {
-  return view.of(resource).list().toSorted(comparePrecedence) as Stored<T>[];
+export function oldestFirst<T extends ApiObject>(
+  view: RouteView,
+  resource: Resource,
+  namespace?: string,
+): readonly Stored<T>[] {
+  return view.of(resource).list(namespace).toSorted(comparePrecedence) as Stored<T>[];
 }
 
 export function comparePrecedence(left: AnyObject, right: AnyObject): number {

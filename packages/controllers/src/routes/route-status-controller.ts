@@ -1,12 +1,10 @@
-import { formatTime, type Ingress, type RouteTable, resources, type Stored } from '@berth/api';
-import { routeFaults } from '@berth/proxy';
+import { formatTime, type Ingress, resources, type Stored } from '@berth/api';
 import type { Controller, EventDraft, Now, View, Write } from '../controller.ts';
-import { objectKey } from '../object-key.ts';
 import { sameValue } from '../semantic-equality.ts';
 import { listenerClaimsName } from './certificate-owners.ts';
 import { gatewayStatusWrites, type ProxyReach, type StatusContext } from './gateway-status.ts';
 import { hostClaimsName } from './host-claims.ts';
-import type { IngressReport } from './ingress-paths.ts';
+import type { IngressReport } from './ingress-merge.ts';
 import { compileRoutes } from './route-compiler.ts';
 import { routeInputs, systemConfigMap, systemNamespace } from './route-inputs.ts';
 
@@ -22,11 +20,9 @@ const problemsMax = 10;
 export function routeStatusController(reachOf: (view: View, gateway: string | undefined) => ProxyReach): Controller {
   const writesOf = (view: View, now: Now): readonly Write[] => {
     const compilation = compileRoutes(view);
-    const rejections = proxyRejections(compilation.table);
     const context = {
       view,
       compilation,
-      rejections,
       at: formatTime(now.wallMs),
       reachOf: reachOf.bind(undefined, view),
     };
@@ -52,18 +48,6 @@ export function routeStatusController(reachOf: (view: View, gateway: string | un
   };
 }
 
-/** The proxy validates the table again, and answers a route that it rejects with status 500. */
-function proxyRejections(table: RouteTable): StatusContext['rejections'] {
-  const messages = new Map<string, Set<string>>();
-  for (const [key, message] of routeFaults(table)) {
-    const entry = table[key];
-    if (entry?.kind !== 'route') continue;
-    const source = `${entry.source.kind} ${entry.source.namespace}/${entry.source.name}`;
-    messages.set(source, (messages.get(source) ?? new Set<string>()).add(message));
-  }
-  return (object) => [...(messages.get(`${object.kind} ${objectKey(object)}`) ?? [])];
-}
-
 function versionOf(write: Write): number {
   return 'object' in write ? Number(write.object.metadata.resourceVersion) : 0;
 }
@@ -81,7 +65,7 @@ function claimWrites(view: View, name: string, data: Readonly<Record<string, str
   return [{ kind: 'create', resource, object }];
 }
 
-function ingressWrites({ compilation, reachOf, rejections, view }: StatusContext): readonly Write[] {
+function ingressWrites({ compilation, reachOf, view }: StatusContext): readonly Write[] {
   const { reports } = compilation.ingresses;
   const own = new Set(reports.map(({ ingress }) => ingress));
   const released = view
@@ -92,7 +76,7 @@ function ingressWrites({ compilation, reachOf, rejections, view }: StatusContext
   return [
     ...reports.flatMap((report) => {
       const refusals = compilation.refusedCertificates.get(report.ingress)?.values() ?? [];
-      const warnings = new Set([...rejections(report.ingress), ...refusals, ...report.warnings]);
+      const warnings = [...new Set([...refusals, ...report.warnings])];
       return reportWrites({ ...report, warnings }, reach);
     }),
     ...released.map((ingress) => ingressWrite(ingress, undefined, [])),
@@ -103,7 +87,7 @@ function reportWrites(
   { errors, ingress, warnings }: IngressReport,
   { addresses, problem }: ProxyReach,
 ): readonly Write[] {
-  const state = errors.size > 0 ? 'NotServed' : addresses.length === 0 ? 'Pending' : 'Served';
+  const state = errors.length > 0 ? 'NotServed' : addresses.length === 0 ? 'Pending' : 'Served';
   const problems = [...errors, ...(problem === undefined ? [] : [problem]), ...warnings].slice(0, problemsMax);
   const text = [state, ...problems].join('\n');
   const ips = state === 'Served' ? addresses : [];

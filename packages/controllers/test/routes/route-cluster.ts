@@ -1,4 +1,5 @@
 import {
+  type ApiObject,
   customKinds,
   gatewayDefinitions,
   type Kind,
@@ -9,6 +10,7 @@ import {
   type ProxyTlsHost,
   pemText,
 } from '@berth/api';
+import type { KindView } from '../../src/controller.ts';
 import { ingressClassController } from '../../src/routes/default-classes.ts';
 import type { ProxyReach } from '../../src/routes/gateway-status.ts';
 import { routeTable } from '../../src/routes/route-compiler.ts';
@@ -27,11 +29,22 @@ export interface RequestDetails {
 /** A cluster with the route controllers. It answers requests from the route table, by the rules of the table's types. */
 export class RouteCluster extends FakeCluster {
   reach: ProxyReach = { addresses: ['192.0.2.1'] };
+  readonly #indexes = new Map<string, KindView<ApiObject>>();
   readonly #loops = new Loops(this, [ingressClassController, routeStatusController(() => this.reach)]);
 
   constructor(ingress = 'on') {
     super();
     this.add('ConfigMap', 'kube-system/berth-network', { data: { overlay: 'on', policies: 'enforce', ingress } });
+  }
+
+  /** Returns the same index each time, as a server's cache does, so that the compiler reuses its results. */
+  override of<T extends ApiObject>(kind: Kind<T>): KindView<T>;
+  override of(resource: string): KindView<ApiObject>;
+  override of<T extends ApiObject>(kind: Kind<T> | string): KindView<T> {
+    const resource = typeof kind === 'string' ? kind : kind.resource;
+    const index = this.#indexes.get(resource) ?? super.of<ApiObject>(resource);
+    this.#indexes.set(resource, index);
+    return index as unknown as KindView<T>;
   }
 
   override kinds(): readonly Kind[] {

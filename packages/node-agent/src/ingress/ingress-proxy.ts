@@ -16,6 +16,7 @@ import {
 import { messageOf, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
 import { type HaproxyOptions, HaproxyProcess, structureId, type Worker } from './haproxy-process.ts';
+import { keyFaults } from './key-faults.ts';
 import type { ProxyNetwork } from './proxy-network.ts';
 import { type TrafficInstruments, TrafficMeter } from './traffic-meter.ts';
 
@@ -209,7 +210,8 @@ export class IngressProxy implements AsyncDisposable {
   #plan(entries: ProxyEntries, settings: ProxySettings): ProxyPlan {
     for (const [key, { content }] of this.#rejected)
       if (content !== contentOf(entries, key)) this.#rejected.delete(key);
-    return proxyPlan(entries, settings, new Map([...this.#rejected].map(([key, { reason }]) => [key, reason])));
+    const rejected = [...this.#rejected].map(([key, { reason }]) => [key, reason] as const);
+    return proxyPlan(entries, settings, new Map([...keyFaults(entries), ...rejected]));
   }
 
   /** Leaves out the entries that HAProxy refuses, and returns the plan that it accepted. */

@@ -127,3 +127,14 @@ test('requests and errors are counted by pod and revision, across a reload', asy
     value: 6,
   });
 });
+
+test('certificates with a wrong key are all found before HAProxy checks the configuration', async () => {
+  await using own = await ProxyLab.open();
+  const wrong = { ...(await own.certificate('a.test')), keyPem: (await own.certificate('b.test')).keyPem };
+  const hosts = Array.from({ length: 40 }, (_, at) => ({
+    [`certificate-${at}`]: wrong,
+    [`tls-${at}`]: { kind: 'tlsHost', frontend: 'tls', host: `h${at}.test`, certificate: `certificate-${at}` },
+  }));
+  await own.serve(Object.assign({}, ...hosts));
+  expect(JSON.stringify(own.warnings).match(/the key does not belong to the certificate/g)).toHaveLength(40);
+});

@@ -1,0 +1,29 @@
+import { deepEqual } from '@berth/api';
+import { type AnyObject, reviewedResources, reviewRouteObject } from '@berth/controllers';
+import type { AdmissionStep, ObjectCache } from '@berth/registry';
+
+/** The status of the object has further problems. */
+const warningsMax = 5;
+
+/**
+ * Rejects an Ingress or Gateway API object that is over a limit of the built-in ingress, and warns about one that will
+ * not be served. Concurrent writes can pass the limit of a namespace together; the compiler enforces it in any case.
+ */
+export function routeAdmission(cache: Pick<ObjectCache, 'of'>): AdmissionStep {
+  return {
+    name: 'route-limits',
+    appliesTo: ({ resource }, operation) =>
+      reviewedResources.includes(resource) && (operation === 'create' || operation === 'update'),
+    admit(draft, { before, context, kind }, errors) {
+      // The finalizers of an object that is over a limit can still be removed.
+      if (before !== undefined && deepEqual(contentOf(before), contentOf(draft as AnyObject))) return;
+      const review = reviewRouteObject(cache, kind.resource, draft as AnyObject);
+      if ('excess' in review) errors.forbidden('spec', review.excess);
+      else for (const warning of review.warnings.slice(0, warningsMax)) context.warn?.(warning);
+    },
+  };
+}
+
+function contentOf({ metadata, spec }: AnyObject & { readonly spec?: unknown }): unknown {
+  return [spec, metadata.annotations ?? {}];
+}

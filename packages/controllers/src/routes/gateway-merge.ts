@@ -1,0 +1,143 @@
+import type { HostPattern } from '@berth/api';
+import type { CompiledGateway, Listener } from './gateway-listeners.ts';
+import type { CompiledRoute } from './gateway-routes.ts';
+import { compareRanks } from './gateway-rules.ts';
+import { coveringPatterns } from './host-patterns.ts';
+import { comparePrecedence, frontendKey, namespaceOf, type TableDraft } from './route-inputs.ts';
+import { namespaceExcess, noCost, type RouteCost, sumOf } from './route-meter.ts';
+
+export interface MergedGateways {
+  /** The routes of each listener, the oldest first. */
+  readonly attachments: ReadonlyMap<Listener, readonly CompiledRoute[]>;
+  /** Why a host of a route lacks the rules of less specific host names. */
+  readonly omissions: ReadonlyMap<CompiledRoute, string>;
+}
+
+interface Merge extends MergedGateways {
+  readonly table: TableDraft;
+  readonly omissions: Map<CompiledRoute, string>;
+  /** By namespace: the cost of the rules that its hosts have copied from less specific host names. */
+  readonly copied: Map<string, RouteCost>;
+}
+
+/** Adds the Gateways, with the routes of all namespaces, to the table. */
+export function mergeGateways(
+  table: TableDraft,
+  gateways: readonly CompiledGateway[],
+  routes: readonly CompiledRoute[],
+): MergedGateways {
+  const attachments = new Map(
+    gateways.flatMap(({ listeners }) => listeners.map((each) => [each, [] as CompiledRoute[]])),
+  );
+  for (const route of routes.toSorted((left, right) => comparePrecedence(left.route, right.route)))
+    for (const listener of route.hosts.keys()) attachments.get(listener)?.push(route);
+  const merge: Merge = { table, attachments, omissions: new Map(), copied: new Map() };
+  for (const gateway of gateways) addGateway(merge, gateway);
+  return { attachments, omissions: merge.omissions };
+}
+
+/** Adds the ports, hosts and routes of a Gateway to the table. */
+function addGateway(merge: Merge, { certificates, key, listeners }: CompiledGateway): void {
+  const { attachments, table } = merge;
+  Object.assign(table, certificates);
+  const accepted = listeners.filter(({ rejection }) => rejection === undefined);
+  for (const [port, onPort] of Map.groupBy(accepted, ({ spec }) => spec.port)) {
+    const frontend = frontendKey(key, port);
+    const byHost = new Map(onPort.map((listener) => [listener.host, listener]));
+    // Listener isolation: a host belongs to the most specific listener that matches it.
+    const ownerOf = (host: HostPattern): Listener | undefined =>
+      byHost.get(coveringPatterns(host).find((pattern) => byHost.has(pattern)) ?? '');
+    const isOpen = onPort.some(({ isServed }) => isServed);
+    for (const listener of onPort) {
+      const isPlain = listener.spec.protocol === 'HTTP';
+      if (listener.isServed)
+        table[frontend] = { kind: 'frontend', gateway: key, port, protocol: isPlain ? 'http' : 'tls' };
+      const attached = (listener.isServed ? (attachments.get(listener) ?? []) : []).flatMap((source) =>
+        (source.hosts.get(listener) ?? [])
+          .filter((host) => ownerOf(host) === listener)
+          .map((host) => ({ host, source })),
+      );
+      for (const { source } of attached)
+        for (const [routeKey, route] of source.rules?.routes ?? []) table[routeKey] = route;
+      if (listener.spec.protocol === 'TLS') addStreams(table, frontend, listener, attached);
+      else if (isOpen) addHosts(merge, frontend, listener, attached);
+    }
+  }
+}
+
+interface AttachedHost {
+  readonly host: HostPattern;
+  readonly source: CompiledRoute;
+}
+
+function addStreams(
+  table: TableDraft,
+  frontend: string,
+  { certificate }: Listener,
+  attached: readonly AttachedHost[],
+): void {
+  for (const { host, source } of attached)
+    for (const route of source.rules?.routes.keys() ?? [])
+      table[`tls ${frontend} ${host}`] ??= {
+        kind: 'tlsHost',
+        frontend,
+        host,
+        route,
+        ...(certificate && { certificate }),
+      };
+}
+
+function addHosts(merge: Merge, frontend: string, owner: Listener, attached: readonly AttachedHost[]): void {
+  const { table } = merge;
+  // The hostname identifies a listener on its port.
+  const { certificate, host: listener } = owner;
+  if (certificate !== undefined)
+    table[`tls ${frontend} ${listener}`] = { kind: 'tlsHost', frontend, host: listener, certificate, listener };
+  const byHost = new Map(
+    Map.groupBy(attached, ({ host }) => host)
+      .entries()
+      .map(([host, own]) => {
+        const sources = own.map(({ source }) => source);
+        const ranked = sources.flatMap(({ rules }) => rules?.rules ?? []).sort(compareRanks);
+        return [host, { sources, ranked, cost: sumOf(sources.map(({ rules }) => rules?.hostCost ?? noCost)) }] as const;
+      }),
+  );
+  table[`host ${frontend} ${listener}`] = { kind: 'host', frontend, host: listener, listener, rules: [] };
+  for (const [host, own] of byHost) {
+    // Routes with a more specific hostname come first. A request that none of them matches tries the others.
+    const others = coveringPatterns(host)
+      .slice(1)
+      .flatMap((pattern) => byHost.get(pattern) ?? []);
+    const groups = mayCopy(
+      merge,
+      host,
+      own.sources,
+      others.map(({ cost }) => cost),
+    )
+      ? [own, ...others]
+      : [own];
+    const rules = [...new Set(groups.flatMap(({ ranked }) => ranked))].map(({ rule }) => rule);
+    table[`host ${frontend} ${host}`] = { kind: 'host', frontend, host, listener, rules };
+  }
+}
+
+/**
+ * The copies count for the namespace of the host's oldest route, against a second budget of the usual size. Beyond it,
+ * the host keeps its own rules, so neither many hosts nor many wildcard rules stop another namespace's route.
+ */
+function mayCopy(
+  { copied, omissions }: Merge,
+  host: HostPattern,
+  sources: readonly CompiledRoute[],
+  costs: readonly RouteCost[],
+): boolean {
+  const namespace = namespaceOf((sources[0] as CompiledRoute).route);
+  const total = sumOf([copied.get(namespace) ?? noCost, ...costs]);
+  if (namespaceExcess(total) === undefined) {
+    copied.set(namespace, total);
+    return true;
+  }
+  const message = `of routes with wildcard host names on host ${host}: their copies for all hosts exceed the limit of the namespace; give those routes exact host names`;
+  for (const source of sources) omissions.set(source, message);
+  return false;
+}

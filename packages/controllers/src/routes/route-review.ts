@@ -1,0 +1,85 @@
+import { gatewayResources, type Kind, resources } from '@berth/api';
+import type { AnyObject, Resource } from '../controller.ts';
+import { objectKey } from '../object-key.ts';
+import { gatewayOf } from './gateway-listeners.ts';
+import { parentKey } from './gateway-references.ts';
+import { type CompiledRoute, routeResources } from './gateway-routes.ts';
+import { hostClaims, recordedOwners } from './host-claims.ts';
+import type { CompiledIngress } from './ingress-compiler.ts';
+import { ingressReport } from './ingress-merge.ts';
+import { namespaceFragment, withinBudget } from './namespace-fragment.ts';
+import { namespaceOf, type RouteView } from './route-inputs.ts';
+import { StepPass, type StepView } from './step-cache.ts';
+
+/** The resources whose objects `reviewRouteObject` judges. */
+export const reviewedResources: readonly Resource[] = [
+  resources.ingresses.resource,
+  ...routeResources,
+  gatewayResources.gateways,
+  gatewayResources.listenerSets,
+  gatewayResources.backendTlsPolicies,
+];
+
+export type RouteReview = { readonly excess: string } | { readonly warnings: readonly string[] };
+
+/**
+ * Compiles the object's namespace as it would be after the write. Missing Services and Secrets cause no warning,
+ * because they often follow in the same set of manifests.
+ */
+export function reviewRouteObject(stored: RouteView, resource: Resource, object: AnyObject): RouteReview {
+  const namespace = namespaceOf(object);
+  const before = new StepPass(stored).result(withinBudget, namespace);
+  const view = new StepPass(stored, viewWith(stored, resource, object));
+  const { excesses, ingresses, routes } = view.result(withinBudget, namespace);
+  const ownId = `${resource} ${objectKey(object)}`;
+  const own = excesses.get(ownId);
+  if (own !== undefined) return { excess: own };
+  for (const [id, excess] of excesses)
+    if (!before.excesses.has(id)) return { excess: `with this object, ${id} would not be served: ${excess}` };
+  const ingress = ingresses.find((each) => each.ingress === object);
+  if (ingress !== undefined) return { warnings: ingressWarnings(new StepPass(stored), ingress) };
+  const route = routes.find((each) => each.route === object);
+  return { warnings: route === undefined ? listenerWarnings(view, object) : routeWarnings(route) };
+}
+
+function viewWith(view: RouteView, resource: Resource, object: AnyObject): RouteView {
+  const [key, stored] = [objectKey(object), view.of(resource)];
+  const replaced = stored.get(key);
+  const changed = {
+    get: (wanted: string) => (wanted === key ? object : stored.get(wanted)),
+    list: (namespace?: string) =>
+      namespace === undefined || namespace === namespaceOf(object)
+        ? [...stored.list(namespace).filter((each) => each !== replaced), object]
+        : stored.list(namespace),
+  };
+  const of = (kind: Kind | Resource) => {
+    const wanted = typeof kind === 'string' ? kind : kind.resource;
+    return wanted === resource ? changed : view.of(wanted);
+  };
+  return { of: of as RouteView['of'] };
+}
+
+function ingressWarnings(view: StepView, compiled: CompiledIngress): readonly string[] {
+  const rivals = [...recordedOwners(view, compiled.hosts)]
+    .filter((namespace) => namespace !== compiled.namespace)
+    .flatMap((namespace) => view.result(namespaceFragment, namespace).ingresses);
+  const { errors, warnings } = ingressReport(hostClaims(view, [...rivals, compiled]), { ...compiled, warnings: [] });
+  return [...errors.map((error) => `the Ingress will not be served: ${error}`), ...warnings];
+}
+
+function routeWarnings({ parents, rules }: CompiledRoute): readonly string[] {
+  const rejections = parents.flatMap(({ reference, rejection }) =>
+    rejection === undefined ? [] : `parent ${reference.name} will not serve the route: ${rejection.message}`,
+  );
+  if (rejections.length === parents.length) return rejections;
+  const faults = [...(rules?.invalid ?? []), ...(rules?.rejected ?? [])];
+  return [...rejections, ...faults.map((fault) => `a rule will not be served: ${fault}`)];
+}
+
+function listenerWarnings(view: StepView, object: AnyObject): readonly string[] {
+  const owner = gatewayOf(view, parentKey(object))?.owners.get(parentKey(object));
+  if (owner?.rejection !== undefined) return [`the ${object.kind} will not be served: ${owner.rejection.message}`];
+  return (owner?.listeners ?? []).flatMap(({ rejection, spec }) =>
+    rejection === undefined ? [] : `listener ${spec.name} will not be served: ${rejection.message}`,
+  );
+}
