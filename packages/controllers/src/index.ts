@@ -13,6 +13,7 @@ export { listenPortOf, proxyServices } from './proxy/proxy-services.ts';
 export type { CertificateRequest } from './routes/certificate-requests.ts';
 export { certificateRequests, routeTable, servedCertificates } from './routes/route-compiler.ts';
 export { routeInputs } from './routes/route-inputs.ts';
+export { reviewedResources, reviewRouteObject } from './routes/route-review.ts';
 export { type ControllerSettings, defaultTimings, type NodeLossSettings } from './settings.ts';
 export { claimSharing } from './volume/claim-sharing.ts';
 export { localProvisioningError, newLocalVolume } from './volume/local-provisioning.ts';

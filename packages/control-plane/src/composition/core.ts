@@ -28,6 +28,7 @@ import { dnsSettingsAdmission } from '../gateway/dns-settings.ts';
 import { AdmissionFailures } from '../health/admission-failures.ts';
 import { healthReportTimes } from '../health/health-report-times.ts';
 import { type Outbound, refusingOutbound } from '../http/outbound-port.ts';
+import { routeAdmission } from '../ingress/route-admission.ts';
 import type { ClusterSettings } from '../join/join-messages.ts';
 import { createEventRecorder, type EventRecorder } from '../loops/event-recorder.ts';
 import { loopMetrics as createLoopMetrics, type LoopMetrics } from '../loops/loop-metrics.ts';
@@ -117,6 +118,7 @@ export function openCore(store: Store, world: World, ports: CorePorts): Core & A
       drillAdmission({ cache, authorize, newest }),
       serviceAddressOwners({ cache, newest, authorize, servers: () => serverList(store, self), podCidr, serviceCidr }),
       dnsSettingsAdmission(clusterDomain),
+      routeAdmission(cache),
       policyWarnings,
       deviceTaints(world.clock),
       healthReportTimes(world.clock),
