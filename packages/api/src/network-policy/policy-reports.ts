@@ -48,6 +48,8 @@ export interface ReachReport {
 export interface PolicyStatusReport {
   readonly mode: PolicyMode;
   readonly policyCount: number;
+  /** The policies, as `namespace/name`, that allow nothing because they are over a limit. Absent if there are none. */
+  readonly overLimit?: readonly { readonly policy: string; readonly message: string }[];
   /** The nodes that run pods of namespaces with policies. */
   readonly nodes: readonly ReportedNode[];
   readonly denied: readonly (DeniedFlow & { readonly sourceName?: string; readonly destinationName?: string })[];

@@ -9,6 +9,7 @@ import {
 import { labelSelectorTerms } from '../selector/label-selector-match.ts';
 import { parseNetwork } from '../text/ip-number.ts';
 import { cidrContains, parseIpv4 } from '../text/ipv4.ts';
+import { namedPortLookUpsMax, PolicyBudget, policyExcesses, writtenRules } from './policy-budget.ts';
 import type { PolicyPod } from './policy-pod.ts';
 import {
   type PolicyDirection,
@@ -34,11 +35,14 @@ export interface PolicyCluster {
   podsOn(nodeName: string): readonly PolicyPod[];
 }
 
-/**
- * Each pair of a peer and a port name in an egress rule needs a lookup of its own. Beyond this many in one policy, port
- * names allow nothing, so that one policy cannot occupy a server.
- */
-const namedPortLookUpsMax = 1000;
+/** Up to this many selectors of a rule have a group each, which other rules share. More of them form a single group. */
+const separateSelectorsMax = 8;
+
+interface SelectingPolicy {
+  readonly policy: NetworkPolicy;
+  readonly pods: LabelRequirements;
+  readonly isOverLimit: boolean;
+}
 
 /** The pods that one peer of a rule selects. */
 interface PeerQuery {
@@ -51,7 +55,8 @@ interface PeerQuery {
 }
 
 interface PeerGroup {
-  readonly query: PeerQuery;
+  /** A member matches any of them. */
+  readonly queries: readonly PeerQuery[];
   /** By the number of the named port, or under 0 if the query names none. */
   readonly members: ReadonlyMap<number, { readonly group: string; readonly entries: readonly PeersPair[] }>;
   /** The nodes whose sections have used it. */
@@ -65,6 +70,8 @@ interface SectionDraft {
   readonly entries: Map<string, PolicySectionEntry>;
   /** The groups whose entries are already in the section. */
   readonly groups: Set<string>;
+  /** By namespace: the copies of policies for pods that give different numbers to their port names. */
+  readonly variants: Map<string, PolicyBudget>;
 }
 
 /**
@@ -74,6 +81,7 @@ interface SectionDraft {
 export class PolicyResolver {
   readonly #cluster: PolicyCluster;
   readonly #groups = new Map<string, PeerGroup>();
+  readonly #policies = new Map<string, readonly SelectingPolicy[]>();
 
   constructor(cluster: PolicyCluster) {
     this.#cluster = cluster;
@@ -82,8 +90,13 @@ export class PolicyResolver {
   /** Call with the states of a pod before and after a change. Returns the nodes whose sections may have changed. */
   podChanged(states: readonly PolicyPod[]): ReadonlySet<string> {
     const affected = new Set(states.map(({ nodeName }) => nodeName));
-    for (const [key, { nodes, query }] of this.#groups) {
-      if (!states.some((pod) => this.#coversNamespace(query, pod.namespace) && isMember(query, pod))) continue;
+    for (const [key, { nodes, queries }] of this.#groups) {
+      if (
+        !states.some((pod) =>
+          queries.some((query) => this.#coversNamespace(query, pod.namespace) && isMember(query, pod)),
+        )
+      )
+        continue;
       this.#groups.delete(key);
       for (const nodeName of nodes) affected.add(nodeName);
     }
@@ -91,48 +104,63 @@ export class PolicyResolver {
   }
 
   sectionOf(nodeName: string): PolicySection {
-    const draft: SectionDraft = { nodeName, entries: new Map(), groups: new Set() };
+    const draft: SectionDraft = { nodeName, entries: new Map(), groups: new Set(), variants: new Map() };
     if (this.#cluster.policies().length === 0) return draft.entries;
     draft.entries.set('mode', { kind: 'mode', mode: this.#cluster.mode() });
     for (const pod of this.#cluster.podsOn(nodeName)) {
-      const selecting = this.#cluster
-        .policies(pod.namespace)
-        .filter(({ spec }) => matchesLabels(labelSelectorTerms(spec?.podSelector), pod.labels));
-      const [ingress = [], egress = []] = policyDirections.map((direction) =>
-        selecting
-          .filter(({ spec }) => spec?.policyTypes?.some((type) => type.toLowerCase() === direction))
-          .map((policy) => this.#addRules(draft, policy, direction, pod)),
-      );
+      const selecting = this.#policiesOf(pod.namespace).filter(({ pods }) => matchesLabels(pods, pod.labels));
+      const [ingress = [], egress = []] = policyDirections.map((direction) => {
+        const keys = selecting
+          .filter(({ policy }) => policy.spec?.policyTypes?.some((type) => type.toLowerCase() === direction))
+          .map(({ isOverLimit, policy }) =>
+            isOverLimit ? addNoRules(draft) : this.#addRules(draft, policy, direction, pod),
+          );
+        return [...new Set(keys)];
+      });
       draft.entries.set(`pod/${pod.uid}`, { kind: 'pod', uid: pod.uid, address: pod.address, ingress, egress });
     }
     return draft.entries;
   }
 
+  #policiesOf(namespace: string): readonly SelectingPolicy[] {
+    const known = this.#policies.get(namespace);
+    if (known !== undefined) return known;
+    const stored = this.#cluster.policies(namespace);
+    const excesses = policyExcesses(stored);
+    const policies = stored.map((policy) => ({
+      policy,
+      pods: labelSelectorTerms(policy.spec?.podSelector),
+      isOverLimit: excesses.has(policy),
+    }));
+    this.#policies.set(namespace, policies);
+    return policies;
+  }
+
   /** Returns the key of the entry. Pods share it unless they give different numbers to the policy's port names. */
-  #addRules(
-    draft: SectionDraft,
-    { metadata, spec }: NetworkPolicy,
-    direction: PolicyDirection,
-    pod: PolicyPod,
-  ): string {
-    const written =
-      direction === 'ingress'
-        ? (spec?.ingress ?? []).map(({ from = [], ports = [] }) => ({ peers: from, ports }))
-        : (spec?.egress ?? []).map(({ to = [], ports = [] }) => ({ peers: to, ports }));
+  #addRules(draft: SectionDraft, policy: NetworkPolicy, direction: PolicyDirection, pod: PolicyPod): string {
+    const written = writtenRules(policy, direction);
     const ownPorts = (ports: readonly NetworkPolicyPort[]): readonly PortRange[] =>
       direction === 'ingress' ? ports.flatMap((port) => namedRanges(port, pod)) : [];
     const numbers = written.flatMap(({ ports }) => ports.map((port) => ownPorts([port]).map(({ first }) => first)));
     const variant = numbers.some(({ length }) => length > 0) ? `/${numbers.join(';')}` : '';
-    const key = `rules/${pod.namespace}/${metadata.name}/${direction}${variant}`;
+    const name = `${pod.namespace}/${policy.metadata.name}/${direction}`;
+    const key = `rules/${name}${variant}`;
     if (draft.entries.has(key)) return key;
+    if (variant !== '') {
+      const budget = draft.variants.get(pod.namespace) ?? new PolicyBudget();
+      draft.variants.set(pod.namespace, budget);
+      // Beyond the budget, port names allow nothing.
+      if (budget.add(policy) !== undefined) return this.#addRules(draft, policy, direction, { ...pod, namedPorts: [] });
+    }
     let lookUpsLeft = namedPortLookUpsMax;
-    const rules = written.flatMap(({ peers, ports }): readonly ResolvedRule[] => {
+    const rules = written.flatMap(({ peers, ports }, at): readonly ResolvedRule[] => {
       const resolvedPeers = () =>
-        peers.length === 0 ? {} : { peers: peers.map((peer) => this.#peerOf(draft, peer, pod.namespace)) };
+        peers.length === 0 ? {} : { peers: this.#peersOf(draft, `${name}/${at}`, peers, pod.namespace) };
       if (ports.length === 0) return [resolvedPeers()];
       const ranges = [...ports.flatMap(numberedRanges), ...ownPorts(ports)];
       const numbered = ranges.length === 0 ? [] : [{ ...resolvedPeers(), ports: ranges }];
       const named = direction === 'egress' ? ports.filter(({ port }) => typeof port === 'string') : [];
+      if (named.length === 0) return numbered;
       const queries = (peers.length === 0 ? [undefined] : peers).map((peer) => queryOf(peer, pod.namespace));
       lookUpsLeft -= named.length * queries.length;
       if (lookUpsLeft < 0) return numbered;
@@ -145,12 +173,16 @@ export class PolicyResolver {
     return key;
   }
 
-  #peerOf(draft: SectionDraft, peer: NetworkPolicyPeer, policyNamespace: string): ResolvedPeer {
-    if (peer.ipBlock !== undefined)
-      return { kind: 'block', cidr: peer.ipBlock.cidr, except: peer.ipBlock.except ?? [] };
-    const query = queryOf(peer, policyNamespace);
-    this.#addGroup(draft, query);
-    return { kind: 'group', group: queryText(query) };
+  #peersOf(draft: SectionDraft, rule: string, peers: readonly NetworkPolicyPeer[], namespace: string): ResolvedPeer[] {
+    const queries = peers.filter(({ ipBlock }) => ipBlock === undefined).map((peer) => queryOf(peer, namespace));
+    const groups = queries.length > separateSelectorsMax ? new Map([[rule, queries]]) : Map.groupBy(queries, queryText);
+    for (const [group, own] of groups) this.#addGroup(draft, group, own);
+    return [
+      ...groups.keys().map((group): ResolvedPeer => ({ kind: 'group', group })),
+      ...peers.flatMap(({ ipBlock }): ResolvedPeer[] =>
+        ipBlock ? [{ kind: 'block', cidr: ipBlock.cidr, except: ipBlock.except ?? [] }] : [],
+      ),
+    ];
   }
 
   /** In an egress rule, each destination pod gives its own number to a port name. */
@@ -160,7 +192,8 @@ export class PolicyResolver {
     { port, protocol = 'TCP' }: NetworkPolicyPort,
   ): ResolvedRule[] {
     if (typeof port !== 'string') return [];
-    const { members } = this.#addGroup(draft, { ...query, port: { name: port, protocol } });
+    const named = { ...query, port: { name: port, protocol } };
+    const { members } = this.#addGroup(draft, queryText(named), [named]);
     return [...members]
       .sort(([left], [right]) => left - right)
       .map(([number, { group }]) => ({
@@ -169,9 +202,8 @@ export class PolicyResolver {
       }));
   }
 
-  #addGroup(draft: SectionDraft, query: PeerQuery): PeerGroup {
-    const key = queryText(query);
-    const group = this.#groups.get(key) ?? this.#lookUp(key, query);
+  #addGroup(draft: SectionDraft, key: string, queries: readonly PeerQuery[]): PeerGroup {
+    const group = this.#groups.get(key) ?? this.#lookUp(key, queries);
     this.#groups.set(key, group);
     if (draft.groups.has(key)) return group;
     draft.groups.add(key);
@@ -180,21 +212,30 @@ export class PolicyResolver {
     return group;
   }
 
-  #lookUp(key: string, query: PeerQuery): PeerGroup {
-    const { namespaces, port } = query;
-    const candidates = typeof namespaces === 'string' ? [namespaces] : this.#cluster.namespaces();
-    const labels = Object.fromEntries(
-      query.pods.flatMap(({ key: label, operator, values }) => (operator === '=' ? [[label, values[0] ?? '']] : [])),
-    );
-    const found = candidates
-      .filter((namespace) => this.#coversNamespace(query, namespace))
-      .flatMap((namespace) => this.#cluster.podsIn(namespace, labels))
-      .filter((pod) => isMember(query, pod))
-      .flatMap((pod) =>
-        port === undefined
-          ? [{ pod, number: 0 }]
-          : namedRanges({ port: port.name, protocol: port.protocol }, pod).map(({ first }) => ({ pod, number: first })),
+  #membersOf(queries: readonly PeerQuery[]): readonly PolicyPod[] {
+    const members = new Map<string, PolicyPod>();
+    const labelsOf = ({ pods }: PeerQuery): Labels =>
+      Object.fromEntries(
+        pods.flatMap(({ key, operator, values }) => (operator === '=' ? [[key, values[0] ?? '']] : [])),
       );
+    // Queries with the same candidates read them once.
+    for (const alike of Map.groupBy(queries, (query) => JSON.stringify([query.namespaces, labelsOf(query)])).values()) {
+      const first = alike[0] as PeerQuery;
+      const candidates = typeof first.namespaces === 'string' ? [first.namespaces] : this.#cluster.namespaces();
+      for (const namespace of candidates.filter((each) => this.#coversNamespace(first, each)))
+        for (const pod of this.#cluster.podsIn(namespace, labelsOf(first)))
+          if (alike.some((query) => isMember(query, pod))) members.set(`${pod.uid} ${pod.address}`, pod);
+    }
+    return [...members.values()];
+  }
+
+  #lookUp(key: string, queries: readonly PeerQuery[]): PeerGroup {
+    const port = queries[0]?.port;
+    const found = this.#membersOf(queries).flatMap((pod) =>
+      port === undefined
+        ? [{ pod, number: 0 }]
+        : namedRanges({ port: port.name, protocol: port.protocol }, pod).map(({ first }) => ({ pod, number: first })),
+    );
     const members = [...Map.groupBy(found, ({ number }) => number)].map(([number, withNumber]) => {
       const group = number === 0 ? key : `${key}=${number}`;
       const entries = [...Map.groupBy(withNumber, ({ pod }) => pod.nodeName)].map(([nodeName, onNode]): PeersPair => {
@@ -203,7 +244,7 @@ export class PolicyResolver {
       });
       return [number, { group, entries }] as const;
     });
-    return { query, members: new Map(members), nodes: new Set() };
+    return { queries, members: new Map(members), nodes: new Set() };
   }
 
   #coversNamespace({ namespaces }: PeerQuery, namespace: string): boolean {
@@ -211,6 +252,12 @@ export class PolicyResolver {
       ? namespaces === namespace
       : matchesLabels(namespaces, this.#cluster.namespaceLabels(namespace));
   }
+}
+
+/** All policies that are over the limit share this entry, which isolates their pods and allows nothing. */
+function addNoRules({ entries }: SectionDraft): string {
+  entries.set('rules/none', { kind: 'rules', rules: [] });
+  return 'rules/none';
 }
 
 /** Without selectors, the query covers the pods of all namespaces. */

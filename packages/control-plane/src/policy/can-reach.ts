@@ -1,6 +1,7 @@
 import {
   badRequest,
   type ConnectionEnd,
+  enforcedPolicies,
   isIpv4,
   type Pod,
   type PolicyDirection,
@@ -44,9 +45,10 @@ export async function canReach(request: PolicyRequest, question: ReachQuestion):
     throw badRequest(`protocol: expected TCP, UDP or SCTP, got ${JSON.stringify(protocol)}`);
   const { source, sourcePod } = await sourceOf(request, question.from);
   const { service, targets } = await destinationOf(request, question, source);
+  const policies = enforcedPolicies(ends.cluster.policies());
   const verdictOf = async ({ end, port }: Target, direction: PolicyDirection): Promise<ReportedVerdict> => {
     if (!(await viewer.seesPoliciesOf(direction === 'egress' ? source : end))) return { kind: 'hidden' };
-    return policyVerdict(ends.cluster.policies(), { source, destination: end, protocol, port }, direction);
+    return policyVerdict(policies, { source, destination: end, protocol, port }, direction);
   };
   const reported: ReachReport['targets'][number][] = [];
   for (const target of targets) {

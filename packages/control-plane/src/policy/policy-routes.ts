@@ -1,4 +1,11 @@
-import { canReachPath, type PolicyStatusReport, policyStatusPath, resources, unauthorized } from '@berth/api';
+import {
+  canReachPath,
+  type PolicyStatusReport,
+  policyExcesses,
+  policyStatusPath,
+  resources,
+  unauthorized,
+} from '@berth/api';
 import type { FastifyInstance, FastifyRequest } from 'fastify';
 import { stateOf } from '../http/request-state.ts';
 import type { HandlerDependencies } from '../rest/handler-dependencies.ts';
@@ -76,5 +83,17 @@ async function policyStatus({ agents, ends, viewer }: PolicyRequest, wanted: str
     denied.push({ ...flow, ...(sourceName && { sourceName }), ...(destinationName && { destinationName }) });
   }
   const policyCount = namespaces.reduce((count, name) => count + cluster.policies(name).length, 0);
-  return { mode: cluster.mode(), policyCount, nodes: answers.map(({ node }) => node), denied };
+  const overLimit = namespaces.flatMap((name) =>
+    [...policyExcesses(cluster.policies(name))].map(([{ metadata }, message]) => ({
+      policy: `${name}/${metadata.name}`,
+      message,
+    })),
+  );
+  return {
+    mode: cluster.mode(),
+    policyCount,
+    ...(overLimit.length > 0 && { overLimit }),
+    nodes: answers.map(({ node }) => node),
+    denied,
+  };
 }

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
+import { canReachPath, policyStatusPath } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { Answer } from '../server/running-server.ts';
 import { openTeamCluster, type TeamCluster } from './team-cluster.ts';
@@ -108,4 +109,56 @@ test('the author of an object that will not be served gets a warning', async () 
   expect(await warningsOf(`/apis/${gatewayApi}/namespaces/a/gateways`, gateway)).toContain(
     'listener db will not be served',
   );
+});
+
+const policies = (namespace: string): string => `${networking}/namespaces/${namespace}/networkpolicies`;
+const withPorts = (count: number): object => ({
+  podSelector: {},
+  policyTypes: ['Ingress'],
+  ingress: [{ ports: times(count, (at) => ({ protocol: 'TCP', port: at + 1 })) }],
+});
+
+test('a namespace has a budget for its network policies, in which 10,000 blocks fit', async () => {
+  const from = blocks(10_000).map((cidr) => ({ ipBlock: { cidr } }));
+  await cluster.create(policies('full'), { metadata: { name: 'country' }, spec: { ingress: [{ from }] } });
+  await cluster.create(policies('full'), { metadata: { name: 'first' }, spec: withPorts(2_000) });
+  const second = { metadata: { name: 'second' }, spec: withPorts(2_000) };
+  expect(await post(policies('full'), second)).toMatchObject({
+    status: 422,
+    body: {
+      message: expect.stringContaining('need 4003 rules, ports and peers with selectors, but the limit is 4000'),
+    },
+  });
+  await expect(cluster.patch(`${policies('full')}/country`, { spec: second.spec })).rejects.toThrow('422');
+  expect((await post(policies('b'), second)).status).toBe(201);
+});
+
+test('a stored policy over the limit is reported, allows nothing, and can be deleted', async () => {
+  const metadata = {
+    namespace: 'a',
+    name: 'old',
+    uid: 'old',
+    creationTimestamp: '2026-01-01T00:00:00Z',
+    finalizers: ['example.com/keep'],
+  };
+  const old = { kind: 'NetworkPolicy', apiVersion: 'networking.k8s.io/v1', metadata, spec: withPorts(4_000) };
+  const key = '/registry/networkpolicies.networking.k8s.io/a/old';
+  await cluster.store.txn({ compare: [], success: [{ kind: 'put', key, value: Buffer.from(JSON.stringify(old)) }] });
+  const read = async (path: string) => (await cluster.admin.send(path, {})).body;
+  expect(await read(policyStatusPath)).toMatchObject({ overLimit: [{ policy: 'a/old' }] });
+  await cluster.create('/api/v1/nodes', { metadata: { name: 'n1' }, spec: { podCIDR: '10.244.9.0/24' } });
+  const pods = '/api/v1/namespaces/a/pods';
+  await cluster.create(pods, {
+    metadata: { name: 'web' },
+    spec: { nodeName: 'n1', containers: [{ name: 'a', image: 'a' }] },
+  });
+  await cluster.patch(`${pods}/web/status`, {
+    status: { phase: 'Running', podIP: '10.244.9.2', podIPs: [{ ip: '10.244.9.2' }] },
+  });
+  expect(await read(`${canReachPath}?from=192.0.2.1&to=pod/a/web&port=80`)).toMatchObject({
+    targets: [{ ingress: { kind: 'denied' } }],
+  });
+  await cluster.admin.send(`${policies('a')}/old`, { method: 'DELETE' });
+  await cluster.patch(`${policies('a')}/old`, { metadata: { finalizers: null } });
+  expect(await read(`${policies('a')}/old`)).toMatchObject({ code: 404 });
 });

@@ -123,7 +123,7 @@ class TableDraft implements Ruleset {
     const field = direction === 'ingress' ? source : destination;
     const rules = (entry?.kind === 'rules' ? entry.rules : []).flatMap(({ peers, ports }) => {
       const verdict = ports === undefined ? 'accept' : `jump ${this.#portsChain(ports)}`;
-      return peers === undefined ? [verdict] : peers.map((peer) => `${field} @${this.#setOf(peer)} ${verdict}`);
+      return peers === undefined ? [verdict] : this.#setsOf(peers).map((set) => `${field} @${set} ${verdict}`);
     });
     this.chains.set(name, { rules: [...new Set(rules)] });
     return name;
@@ -136,14 +136,19 @@ class TableDraft implements Ruleset {
     return name;
   }
 
-  #setOf(peer: ResolvedPeer): string {
-    const name = peer.kind === 'group' ? `pods-${hashOf(peer.group)}` : `block-${hashOf(peer.cidr, ...peer.except)}`;
-    if (this.sets.has(name)) return name;
-    const set =
-      peer.kind === 'group'
-        ? plainSet('ipv4_addr', this.#addressesOfGroups.get(peer.group) ?? [])
-        : plainSet('ipv4_addr; flags interval', blockRanges(peer.cidr, peer.except));
-    this.sets.set(name, set);
+  /** All blocks of a rule form one set, because the time to load a table grows with the square of its sets. */
+  #setsOf(peers: readonly ResolvedPeer[]): readonly string[] {
+    const groups = peers.flatMap((peer) => (peer.kind === 'group' ? this.#groupSet(peer.group) : []));
+    if (groups.length === peers.length) return groups;
+    const blocks = blockSets.get(peers) ?? blockSet(peers);
+    blockSets.set(peers, blocks);
+    this.sets.set(blocks.name, blocks.set);
+    return [...groups, blocks.name];
+  }
+
+  #groupSet(group: string): string {
+    const name = `pods-${hashOf(group)}`;
+    if (!this.sets.has(name)) this.sets.set(name, plainSet('ipv4_addr', this.#addressesOfGroups.get(group) ?? []));
     return name;
   }
 
@@ -206,8 +211,20 @@ function merged(ranges: readonly Range[]): readonly Range[] {
   return result;
 }
 
+/** The table is computed again for each change of a pod, while the rules stay the same. */
+const blockSets = new WeakMap<readonly ResolvedPeer[], ReturnType<typeof blockSet>>();
+
+/** The name depends on the content, so a changed set is replaced, and its intervals are never edited. */
+function blockSet(peers: readonly ResolvedPeer[]): { readonly name: string; readonly set: NamedSet } {
+  const ranges = merged(peers.flatMap((peer) => (peer.kind === 'block' ? blockRanges(peer.cidr, peer.except) : [])));
+  const elements = ranges.map(([first, last]) =>
+    first === last ? formatIpv4(first) : `${formatIpv4(first)}-${formatIpv4(last)}`,
+  );
+  return { name: `blocks-${hashOf(elements.join())}`, set: plainSet('ipv4_addr; flags interval', elements) };
+}
+
 /** The addresses of a block without its exceptions. Empty for an IPv6 block, because pods have no IPv6 address. */
-function blockRanges(cidr: string, except: readonly string[]): readonly string[] {
+function blockRanges(cidr: string, except: readonly string[]): readonly Range[] {
   const rangeOf = (text: string): readonly Range[] => {
     const network = parseNetwork(text);
     if (network?.bits !== 32) return [];
@@ -221,9 +238,7 @@ function blockRanges(cidr: string, except: readonly string[]): readonly string[]
     ranges.push([next, Math.min(first - 1, block[1])]);
     next = Math.max(next, last + 1);
   }
-  return [...ranges, [next, block[1]] as const]
-    .filter(([first, last]) => first <= last)
-    .map(([first, last]) => (first === last ? formatIpv4(first) : `${formatIpv4(first)}-${formatIpv4(last)}`));
+  return [...ranges, [next, block[1]] as const].filter(([first, last]) => first <= last);
 }
 
 /** Long enough that a tenant cannot construct a selector with the name of another tenant's set. */

@@ -107,6 +107,20 @@ describe('network policies in the kernel', () => {
     for (const enforcer of [n1, n2]) await enforcer[Symbol.asyncDispose]();
   });
 
+  test('10,000 blocks are enforced, and a policy over the limit closes only its own pods', async () => {
+    const allowing = (target: string, count: number): NetworkPolicy => {
+      const cidrs = Array.from({ length: count }, (_, at) => `11.${at >> 8}.${at % 256}.0/25`);
+      const from = [...cidrs, `${c.address}/32`].map((cidr) => ({ ipBlock: { cidr } }));
+      return aPolicy('x', target, { podSelector: { matchLabels: { name: target } }, ingress: [{ from }] });
+    };
+    cluster.pods = cluster.pods.map((pod) => ({ ...pod, namespace: 'x' }));
+    await apply(allowing(a.uid, 50_000), allowing(b.uid, 10_000));
+    const ids = await lab.send([packet(c, a), packet(d, b)]);
+    await expectArrival(packet(c, b), b.uid, true);
+    const arrived = lab.arrived([a.uid, b.uid]);
+    expect(ids.filter((id) => arrived.has(id))).toEqual([]);
+  });
+
   test(`the kernel agrees with the evaluator on random policies and packets (seed ${seed})`, async () => {
     const random = new RandomObjects(dice(seed));
     let resolver = new PolicyResolver(cluster);
