@@ -585,6 +585,7 @@ export {
   siteNetworkPath,
   sitePaths,
 } from './network/site-network.ts';
+export { enforcedPolicies, policyExcesses } from './network-policy/policy-budget.ts';
 export {
   type ConnectionEnd,
   type NearestRule,

@@ -14,13 +14,14 @@ export async function showPolicyStatus(
   return 0;
 }
 
-function statusLines({ denied, mode, nodes, policyCount }: PolicyStatusReport): readonly string[] {
+function statusLines({ denied, mode, nodes, overLimit = [], policyCount }: PolicyStatusReport): readonly string[] {
   const applied = nodes.filter(({ state }) => state === 'applied');
   const summary = [
     mode === 'enforce'
       ? 'Mode:      enforce'
       : 'Mode:      audit (denied traffic is counted but not dropped; to drop it: berth network set policies=enforce)',
     `Policies:  ${policyCount}, applied on ${applied.length} of ${nodes.length} nodes`,
+    ...overLimit.map(({ message, policy }) => `Warning:   ${policy} isolates its pods and allows nothing: ${message}`),
     ...nodes
       .filter(({ problem, state }) => state !== 'applied' || problem)
       .map((node) => `Warning:   ${policyNodeText(node)}`),

@@ -32,6 +32,7 @@ import { routeAdmission } from '../ingress/route-admission.ts';
 import type { ClusterSettings } from '../join/join-messages.ts';
 import { createEventRecorder, type EventRecorder } from '../loops/event-recorder.ts';
 import { loopMetrics as createLoopMetrics, type LoopMetrics } from '../loops/loop-metrics.ts';
+import { policyAdmission } from '../policy/policy-admission.ts';
 import { PolicyWarnings } from '../policy/policy-warnings.ts';
 import { reviewKinds } from '../rest/objects/review-handlers.ts';
 import { nodeCapacity } from '../scheduling/binding-reservations.ts';
@@ -119,6 +120,7 @@ export function openCore(store: Store, world: World, ports: CorePorts): Core & A
       serviceAddressOwners({ cache, newest, authorize, servers: () => serverList(store, self), podCidr, serviceCidr }),
       dnsSettingsAdmission(clusterDomain),
       routeAdmission(cache),
+      policyAdmission(cache),
       policyWarnings,
       deviceTaints(world.clock),
       healthReportTimes(world.clock),
