@@ -78,3 +78,18 @@ test('a Gateway whose port another Service has gets its cluster IP', () => {
     problem: expect.stringContaining('Port 80 '),
   });
 });
+
+test('a rejected Service is reported on its Gateway, and the other Gateways get theirs', () => {
+  const { cluster, targets } = clusterWith([ready()]);
+  cluster.create('gateways.gateway.networking.k8s.io', { metadata: { namespace: 'b', name: 'g' } });
+  const table = { b: frontend(81, 'b/g'), a: frontend(82, 'a/g') };
+  const controller = proxyServiceController({ routeTable: () => table, routeInputs: [] });
+  for (const write of controller.reconcile(cluster, '', cluster.now).writes.slice(0, 1))
+    cluster.apply(
+      controller.rejected?.(cluster, '', cluster.now, { write, reason: 'Forbidden', message: 'denied' }) ?? {
+        writes: [],
+      },
+    );
+  expect([targets('b/g'), targets('a/g')]).toEqual([undefined, [10_001]]);
+  expect(cluster.events).toMatchObject([{ about: { metadata: { namespace: 'b' } }, message: 'denied' }]);
+});

@@ -43,6 +43,9 @@ core.register_action("authenticate", { "http-req" }, function(txn, socket_name, 
 end, 2)
 `;
 
+/** Marks an authentication request. A client that sends it only makes its own request fail. */
+const subrequestHeader = 'x-berth-auth-request';
+
 /** The variables of nginx that sign-in URLs commonly contain. */
 const variables: Readonly<Record<string, string>> = {
   $host: '%[var(txn.host)]',
@@ -86,6 +89,8 @@ export function authRules(
     ? ''
     : `${literal(signInUrl?.includes('?') ? '&rd=' : '?rd=')}%[req.fhdr(x-original-url),url_enc]`;
   return [
+    // An authentication URL that leads back to a protected route would otherwise start requests without end.
+    `http-request deny deny_status 500 if { req.fhdr(${subrequestHeader}) -m found }`,
     'http-request set-header x-original-url %[req.fhdr(x-forwarded-proto)]://%[req.fhdr(host)]%[pathq]',
     'http-request set-header x-original-method %[method]',
     'http-request set-header x-forwarded-method %[method]',
@@ -121,6 +126,7 @@ export function writeAuthBackend(out: ConfigWriter, key: string, auth: ExternalA
     `http-request set-uri ${withVariables(path).replaceAll('%[pathq', '%[req.fhdr(x-forwarded-uri)')}`,
     `http-request set-header host ${authority}`,
     'http-request del-header x-berth-auth',
+    `http-request set-header ${subrequestHeader} 1`,
     `server resolved 0.0.0.0:${port}${isTls ? ` ssl sni str(${host}) verify ${verification}` : ''}`,
   ];
   out.section(`backend ${name}`, lines, key);

@@ -2,6 +2,7 @@ import type { ProxyEndpoint, ProxyRoute, RouteSource, RouteTarget, ServicePortRe
 import { authRules, writeAuthBackend } from './auth-rules.ts';
 import { pemOf } from './config-text.ts';
 import type { ConfigWriter } from './config-writer.ts';
+import type { NamespaceShares } from './namespace-shares.ts';
 import type { ProxySettings } from './proxy-settings.ts';
 import { accessRules, corsRules, headerRules, pathRules, redirectRules } from './route-rules.ts';
 
@@ -22,6 +23,7 @@ export type Shares = readonly { readonly backend: string; readonly weight: numbe
 export interface BackendInput {
   readonly settings: ProxySettings;
   readonly authSocket: string;
+  readonly namespaceShares: NamespaceShares;
   /** Undefined if the route is missing or faulty. */
   route(key: string): ProxyRoute | undefined;
   endpoints(service: ServicePortReference): readonly ProxyEndpoint[];
@@ -71,17 +73,21 @@ export class Backends {
     return targets.map((target) => {
       const backend = this.#out.name('route');
       const rules = mode === 'tcp' ? streamRules(route) : httpRules(route, target, auth);
-      this.#out.section(`backend ${backend}`, rules, key);
+      this.#out.section(`backend ${backend}`, [...this.#input.namespaceShares.rules(route, mode), ...rules], key);
       this.#addServers(backend, key, route, target);
       return { backend, weight: target.weight };
     });
   }
 
-  #authRules(key: string, { auth }: ProxyRoute): readonly string[] {
+  #authRules(key: string, route: ProxyRoute): readonly string[] {
+    const { auth } = route;
     if (auth === undefined) return [];
     this.#usesAuth = true;
-    const { authSocket, settings } = this.#input;
-    return authRules(auth, authSocket, writeAuthBackend(this.#out, key, auth, settings));
+    const { authSocket, namespaceShares, settings } = this.#input;
+    const backend = writeAuthBackend(this.#out, key, auth, settings);
+    // The authentication request needs a connection of its own.
+    this.#out.add(namespaceShares.rules(route, 'http'), key);
+    return authRules(auth, authSocket, backend);
   }
 
   #addServers(backend: string, key: string, { source }: ProxyRoute, target: RouteTarget): void {

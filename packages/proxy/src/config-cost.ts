@@ -5,9 +5,9 @@ import { isConditional } from './path-lookups.ts';
 
 /** Long text counts as several lines. */
 const lineLength = 200;
-/** The heading, the server options and the choice by weight. */
-const backendLines = 3;
-const authBackendLines = 12;
+/** The heading, the namespace's share, the server options and the choice by weight. */
+const backendLines = 5;
+const authBackendLines = 13;
 
 /** The size of an entry in lines. The time does not depend on the length of its texts. */
 export function sizeLines(entry: object): number {

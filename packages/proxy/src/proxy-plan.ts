@@ -5,6 +5,7 @@ import { pemOf, word } from './config-text.ts';
 import { type ConfigFile, type ConfigLine, ConfigWriter } from './config-writer.ts';
 import { type ProxyEntries, routeFaults, ruleFault } from './entry-faults.ts';
 import { type CertifiedHost, writeFrontend } from './frontends.ts';
+import { NamespaceShares } from './namespace-shares.ts';
 import { isConditional } from './path-lookups.ts';
 import { isAtLeast, type ProxySettings } from './proxy-settings.ts';
 
@@ -86,6 +87,7 @@ function backendsOf(out: ConfigWriter, of: Entries, settings: ProxySettings, aut
   return new Backends(out, {
     settings,
     authSocket,
+    namespaceShares: new NamespaceShares(out, [...routes.values()], settings),
     route: (key) => routes.get(key),
     endpoints: (service) => endpoints.get(keyOf(service)) ?? [],
   });

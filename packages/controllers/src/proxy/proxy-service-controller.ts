@@ -1,4 +1,5 @@
 import {
+  gatewayResources,
   type ProxyFrontend,
   type RouteTable,
   resources,
@@ -35,7 +36,7 @@ const allServices = '*proxy-services';
  */
 export function proxyServiceController({ routeTable, routeInputs }: RouteCompiler): Controller {
   const frontendsOf = new WeakMap<RouteTable, readonly ProxyFrontend[]>();
-  return {
+  const controller: Controller = {
     name: 'proxy-service',
     watches: [...new Set([...routeInputs, 'services', 'namespaces'])].map((resource) => ({
       resource,
@@ -80,7 +81,24 @@ export function proxyServiceController({ routeTable, routeInputs }: RouteCompile
         );
       return { writes: [...deletions, ...writes] };
     },
+    // A rejected write aborts the plan. The others follow in reverse, so that the newest Gateways are tried first.
+    rejected(view, key, now, { message, write }): Plan {
+      const gateway = gatewayOf(write);
+      const about = view.of(gatewayResources.gateways).get(gateway ?? '');
+      const events: Write[] = about
+        ? [{ kind: 'event', about, type: 'Warning', reason: 'ServiceRejected', message }]
+        : [];
+      const others = controller
+        .reconcile(view, key, now)
+        .writes.filter((other) => other.kind !== write.kind || gatewayOf(other) !== gateway);
+      return { writes: [...events, ...others.reverse()] };
+    },
   };
+  return controller;
+}
+
+function gatewayOf(write: Write): string | undefined {
+  return 'object' in write ? write.object.metadata.annotations?.[gatewayAnnotation] : undefined;
 }
 
 function serviceWrites(

@@ -12,6 +12,7 @@ import {
 import { type CertificateRequest, orderObstacle, requestsCertificates } from './certificate-requests.ts';
 import { allowsNamespace, isCoreKind, parentKey, permittedKey, referencedParent } from './gateway-references.ts';
 import { everyHost } from './host-patterns.ts';
+import { isTakenAsNodePort } from './node-ports.ts';
 import {
   addCertificate,
   controllerName,
@@ -109,7 +110,7 @@ export function compileGateway(view: StepView, key: string): CompiledGateway | u
   const taken: TakenPorts = new Map();
   const ownerOf = (owner: ListenerOwner['object'], rejection: Fault | undefined): ListenerOwner => {
     const specs = rejection === undefined ? owner.spec.listeners : [];
-    const own = specs.map((spec) => listenerOf(view, table, owner, spec, taken));
+    const own = specs.map((spec) => listenerOf(view, { key, table, taken }, owner, spec));
     for (const { spec } of own.filter((listener) => listener.rejection === undefined))
       taken.set(`${spec.port}`, spec).set(`${spec.port} ${spec.hostname ?? everyHost}`, spec);
     listeners.push(...own);
@@ -153,21 +154,32 @@ function setRejection(
   return rejection && { reason: 'ParentNotAccepted', message: 'the Gateway is not accepted' };
 }
 
-/** `earlier` has the listeners of the owners that take precedence. */
+interface GatewayDraft {
+  readonly key: string;
+  readonly table: TableDraft;
+  /** The listeners of the owners that take precedence. */
+  readonly taken: TakenPorts;
+}
+
+function portFault(view: StepView, gateway: string, { port }: GatewayListener): Fault | undefined {
+  if (!view.result(isTakenAsNodePort, `${gateway} ${port}`)) return undefined;
+  return { reason: 'PortUnavailable', message: `port ${port} is the node port of a Service; choose another port` };
+}
+
 function listenerOf(
   view: StepView,
-  table: TableDraft,
+  { key: gateway, table, taken }: GatewayDraft,
   owner: Listener['owner'],
   spec: GatewayListener,
-  earlier: TakenPorts,
 ): Listener {
   const supported = routeKindsByProtocol.get(spec.protocol);
   const rivals = [
-    ...[`${spec.port}`, `${spec.port} ${spec.hostname ?? everyHost}`].flatMap((key) => earlier.get(key) ?? []),
+    ...[`${spec.port}`, `${spec.port} ${spec.hostname ?? everyHost}`].flatMap((key) => taken.get(key) ?? []),
     ...owner.spec.listeners.filter((other) => other !== spec && routeKindsByProtocol.has(other.protocol)),
   ];
   const unsupported = { reason: 'UnsupportedProtocol', message: `protocol ${spec.protocol} is not HTTP, HTTPS or TLS` };
-  const rejection = conflictOf(spec, rivals) ?? (supported === undefined ? unsupported : undefined);
+  const rejection =
+    conflictOf(spec, rivals) ?? (supported === undefined ? unsupported : portFault(view, gateway, spec));
   const named = spec.allowedRoutes?.kinds ?? [];
   const valid = named.filter(({ group = gatewayGroup, kind }) => group === gatewayGroup && supported?.includes(kind));
   const invalidKinds = {

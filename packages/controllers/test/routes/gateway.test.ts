@@ -190,3 +190,14 @@ test('listeners request certificates for Secrets of their own namespace, and onl
   }[];
   expect(challenges.map(({ frontend = '' }) => table[frontend])).toMatchObject([{ gateway, port: 80 }]);
 });
+
+test("a listener on a node port is unavailable, unless the Gateway's Service already has the port", () => {
+  const cluster = clusterWith([http, { ...http, name: 'high', port: 30_080 }]);
+  const accepted = () => statusOf(cluster)?.listeners?.map(({ conditions }) => reasons(conditions)[0]);
+  cluster.add('Service', 'b/open', { spec: { ports: [{ port: 80, nodePort: 30_080 }] } });
+  expect(accepted()).toEqual(['Accepted', 'PortUnavailable']);
+  expect(Object.values(routeTable(cluster)).filter(({ kind }) => kind === 'frontend')).toMatchObject([{ port: 80 }]);
+  const metadata = { annotations: { 'berth.dev/gateway': gateway } };
+  cluster.add('Service', 'kube-system/edge', { metadata, spec: { ports: [{ port: 30_080 }] } });
+  expect(accepted()).toEqual(['Accepted', 'Accepted']);
+});
