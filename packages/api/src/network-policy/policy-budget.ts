@@ -11,7 +11,7 @@ interface PolicyCost {
 }
 
 /** For one namespace. A policy beyond it is rejected; if it is already stored, it allows nothing. */
-const policyCostMax: PolicyCost = { policies: 1_000, entries: 4_000, values: 50_000 };
+const policyCostMax = { policies: 1_000, entries: 4_000, values: 50_000 };
 const units: Readonly<Record<keyof PolicyCost, string>> = {
   policies: 'policies',
   entries: 'rules, ports and peers with selectors',

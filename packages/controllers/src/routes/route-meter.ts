@@ -9,9 +9,9 @@ export interface RouteCost {
 }
 
 /** For one Ingress or route. A larger one is rejected; if it is already stored, its paths respond with 503. */
-const objectCostMax: RouteCost = { lines: 50_000, steps: 30_000 };
+const objectCostMax = { lines: 50_000, steps: 30_000 };
 /** For all Ingresses and routes of a namespace. The oldest objects that fit are served. */
-const namespaceCostMax: RouteCost = { lines: 200_000, steps: 150_000 };
+const namespaceCostMax = { lines: 200_000, steps: 150_000 };
 
 export const noCost: RouteCost = { lines: 0, steps: 0 };
 

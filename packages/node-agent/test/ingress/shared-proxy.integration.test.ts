@@ -1,10 +1,12 @@
 // Requires: haproxy
 
+import { once } from 'node:events';
 import { Agent, type ServerResponse } from 'node:http';
+import { connect, createServer } from 'node:tls';
 import { proxyPlan } from '@berth/proxy';
 import { until } from '@berth/testing';
 import { expect, test } from 'vitest';
-import { type Entries, ProxyLab, route, site } from './proxy-lab.ts';
+import { type Entries, endpoints, ProxyLab, route, site } from './proxy-lab.ts';
 
 /** Starts HAProxy with 20 connections, and with a route of a second namespace. */
 async function startSmallProxy(lab: ProxyLab, entries: Entries): Promise<void> {
@@ -50,4 +52,29 @@ test('the open requests of one namespace take at most half of the connections', 
   await Promise.all(waiting);
   // The ten connections are now idle, and do not count.
   expect([...statuses, await statusOf('shop.test')]).toEqual([503, 200, 200]);
+});
+
+test('TLS streams count towards the share of their namespace', async () => {
+  await using lab = await ProxyLab.open();
+  const { chainPem: cert, keyPem: key } = await lab.certificate('db.test');
+  await startSmallProxy(lab, {
+    tls: { kind: 'frontend', port: 443, protocol: 'tls' },
+    tlsBinding: { kind: 'binding', frontend: 'tls', port: lab.tlsPort },
+    name: { kind: 'tlsHost', frontend: 'tls', host: 'db.test', route: 'db' },
+    db: route('db'),
+    pods: endpoints('db', [
+      await lab.listen(createServer({ cert, key }, (socket) => socket.on('error', () => undefined))),
+    ]),
+  });
+  using stack = new DisposableStack();
+  const open = (): Promise<unknown> => {
+    const socket = connect({ host: '127.0.0.1', port: lab.tlsPort, servername: 'db.test', ca: cert });
+    return once(
+      stack.adopt(socket, () => socket.destroy()),
+      'secureConnect',
+    );
+  };
+  await Promise.all(Array.from({ length: 10 }, open));
+  await expect(open()).rejects.toMatchObject({ code: 'ECONNRESET' });
+  expect((await lab.get('blog.test', '/')).status).toBe(200);
 });
