@@ -114,7 +114,7 @@ export type * from './batch/v1/job.ts';
 export type * from './batch/v1/job-spec.ts';
 export type * from './batch/v1/pod-failure-policy.ts';
 export type * from './batch/v1/success-policy.ts';
-export { type Backup, type BackupStatus, isBackupFinished } from './berth/v1/backup.ts';
+export { type Backup, type BackupStatus, inconsistencyOf, isBackupFinished } from './berth/v1/backup.ts';
 export { type BackupRetention, type BackupSchedule, nextBackupTime } from './berth/v1/backup-schedule.ts';
 export {
   type BackupTarget,
@@ -123,6 +123,7 @@ export {
   targetLocation,
   targetUrlError,
 } from './berth/v1/backup-target.ts';
+export type { BackupVolume } from './berth/v1/backup-volume.ts';
 export {
   activeDrillFaults,
   type Drill,
@@ -136,8 +137,17 @@ export {
 } from './berth/v1/drill.ts';
 export { type HealthReport, healthReportExpiryMs } from './berth/v1/health-report.ts';
 export {
+  isRestoreFinished,
+  isRestoreRetrying,
+  type Restore,
+  type RestoreClaim,
+  type RestoreClaimStatus,
+  type RestoreStatus,
+} from './berth/v1/restore.ts';
+export {
   type BackupContents,
   type StoredBackup,
+  storedBackupNote,
   storedBackups,
   type VerificationEvent,
 } from './berth/v1/stored-backup.ts';
@@ -168,6 +178,7 @@ export {
   awaitsRestore,
   backupExcludeAnnotation,
   backupHooksOf,
+  backupPauseSecondsOf,
   lastBackupAnnotation,
   lastBackupBytesAnnotation,
   lastBackupErrorAnnotation,
@@ -177,9 +188,11 @@ export {
   restoredAnnotation,
   restoreErrorAnnotation,
   restoreFromAnnotation,
+  restoreIncompleteAnnotation,
   restoreProgressAnnotation,
   restoreSourceOf,
   restoringAnnotation,
+  resumeFailedCondition,
   withoutVolumeState,
 } from './core/v1/backup-annotations.ts';
 export type { Binding } from './core/v1/binding.ts';
@@ -192,6 +205,7 @@ export {
   movingCondition,
   type StandbyRequest,
   standbyCondition,
+  standbyGroupCondition,
   standbyRequestOf,
   standbyTimeMs,
 } from './core/v1/claim-requests.ts';
@@ -322,13 +336,16 @@ export {
   type CopyAttempt,
   copyLocations,
   hasSucceeded,
+  refreshTarget,
   standbyLocations,
+  type VolumeCheck,
   type VolumeCopies,
   type VolumeMove,
   type VolumeStandby,
   volumeCopiesAnnotation,
   volumeCopiesOf,
   volumeLock,
+  withRefreshAttempt,
   withVolumeCopies,
 } from './core/v1/volume-copies.ts';
 export type { EmptyDirVolumeSource, HostPathVolumeSource } from './core/v1/volume-local.ts';
@@ -708,12 +725,15 @@ export {
 export { type Restoration, writeRestoration } from './restore/restoration.ts';
 export { findObject, patchForRestore, type RestoreClient } from './restore/restore-client.ts';
 export { planRestoration, restoreObstacle } from './restore/restore-plan.ts';
+export { requestRestore, restoresPath } from './restore/restore-request.ts';
+export { restoreTaskOf, restoreTaskSource } from './restore/restore-tasks.ts';
 export type * from './scheduling/v1/priority-class.ts';
 export { systemPriorities } from './scheduling/v1/priority-class.ts';
 export { base64Decode, base64Encode } from './schema/base64.ts';
 export { deepEqual } from './schema/deep-equal.ts';
 export { applyDefaults } from './schema/defaulting.ts';
 export { duplicateFields, endOfString, fieldProblemsInOrder } from './schema/duplicate-fields.ts';
+export { given } from './schema/field-builder.ts';
 export { validateFields } from './schema/field-validation.ts';
 export { type Int64, int64Of, parseExactJson, secondsToMs } from './schema/int64.ts';
 export type { Draft, Message } from './schema/message.ts';
@@ -750,12 +770,24 @@ export {
   localVolumeLocation,
 } from './storage/v1/local-volume.ts';
 export type * from './storage/v1/storage-class.ts';
+export {
+  type AssignedTask,
+  isResticTask,
+  type NodeTask,
+  nodeTaskPath,
+  nodeTasksSection,
+  type ResticTask,
+  resticSupportId,
+  type TaskSource,
+} from './storage/v1/task-source.ts';
 export type * from './storage/v1/volume-attachment.ts';
 export type * from './storage/v1/volume-attributes-class.ts';
 export { attachmentName, volumeReferences } from './storage/v1/volume-references.ts';
 export {
+  type CheckTask,
   type CopyTask,
   type FenceTask,
+  type ReleaseTask,
   type RemovalTask,
   type VolumeDirectory,
   type VolumeTask,

@@ -1,4 +1,4 @@
-// Requires: root, restic
+// Requires: root, restic, rsync
 
 import { existsSync } from 'node:fs';
 import { chmod, mkdir, readFile, rename, stat, writeFile } from 'node:fs/promises';
@@ -222,7 +222,7 @@ test('a backup that loses its leader runs its post hook and is repeated; retenti
   await writeFile(`${log}.go`, '');
   await stopping;
   await startServer('s1');
-  expect(await finished('first')).toMatchObject({ phase: 'Completed', attempts: 2 });
+  expect(await finished('first')).toMatchObject({ phase: 'Completed', attempts: 1 });
   expect(await readFile(log, 'utf8')).toBe('pre\npost\npre\npost\n');
   nodes.running.pop();
 
@@ -290,7 +290,7 @@ test('a new namespace with an old name sees no backup of its predecessor', async
     '--add',
     'namespace-uid=earlier',
   ]);
-  expect(stdout).toContain('modified tags on 1 snapshots');
+  expect(stdout).toMatch(/modified (?:tags on )?1 snapshots/);
   expect(
     (await team.json<{ items: StoredBackup[] }>({ path: storedPath('shop') })).items.map(({ name }) => name),
   ).toEqual(['all']);

@@ -3,16 +3,16 @@ import { formatTime } from '@berth/api';
 import { ownBuild, ownProcess, upgradeObstacle } from '@berth/upgrade';
 import type { World } from '@berth/world';
 import { type AdminKubeconfig, manageAdminKubeconfig } from './authn/admin-kubeconfig.ts';
-import { BackupLoop } from './backup/backup-loop.ts';
 import { nodeTasks } from './backup/node-tasks.ts';
 import { announceServer, type ServerRecord } from './cluster/server-records.ts';
 import { openConfiguredStore } from './composition/configured-store.ts';
 import { startLeaderLoops } from './composition/leader-loops.ts';
 import { openApi } from './composition/server-api.ts';
-import { openBackups } from './composition/server-backups.ts';
+import { openBackups, startTargetTasks } from './composition/server-backups.ts';
 import { openServerContext, type ServerContext, type ServerEnvironment } from './composition/server-context.ts';
 import { checkAgainstStore } from './composition/server-data-directory.ts';
 import { writeMarker } from './composition/server-marker.ts';
+import { startNodeTasks } from './composition/server-node-tasks.ts';
 import { openNodes } from './composition/server-nodes.ts';
 import type { ServerReadiness } from './composition/server-readiness.ts';
 import { openState, type ServerState } from './composition/server-state.ts';
@@ -52,6 +52,7 @@ export async function startServer(options: ServerOptions, environment: ServerEnv
     state,
     environment.runOnNode ?? nodeTasks(nodes.openStream, context.world.timers),
   );
+  starting.use(startNodeTasks(state, nodes, backups, environment));
   const upgrades = await openUpgrades(context, state, nodes);
   const api = await openApi(context, state, nodes, { backups, upgrades }, starting);
   await api.listen(options.listen.host, options.listen.port);
@@ -65,7 +66,7 @@ export async function startServer(options: ServerOptions, environment: ServerEnv
   );
   starting.use(startSnapshotSchedule(context, state.group, nodes.monitor));
   starting.use(startLeaderLoops(context, state, nodes));
-  starting.use(whileLeader(state.store, (fence) => new BackupLoop(backups, fence)));
+  starting.use(whileLeader(state.store, (fence) => startTargetTasks(backups, fence)));
   starting.use(startUpgrades(context, state, nodes, upgrades));
   starting.defer(() => state.abdicate());
   const url = `https://${state.self.apiAddress}`;

@@ -1,4 +1,6 @@
 import { autoscalerController } from './autoscaler/autoscaler-controller.ts';
+import { backupController } from './backup/backup-controller.ts';
+import { backupScheduleController } from './backup/backup-schedule-controller.ts';
 import { certificateRequestExpiryController, podCertificateExpiryController } from './certificate-request-expiry.ts';
 import { configRolloutController } from './config-rollout.ts';
 import type { Controller } from './controller.ts';
@@ -38,6 +40,7 @@ import { proxyServiceController } from './proxy/proxy-service-controller.ts';
 import { replicationControllerOwner } from './replica-set/replica-owner.ts';
 import { replicaSetController } from './replica-set/replica-set-controller.ts';
 import { resourceQuotaController } from './resource-quota.ts';
+import { restoreController } from './restore/restore-controller.ts';
 import { defaultRolesController } from './roles/default-roles-controller.ts';
 import { roleAggregationController } from './roles/role-aggregation-controller.ts';
 import { ingressClassController } from './routes/default-classes.ts';
@@ -54,6 +57,9 @@ import { volumeController } from './volume/volume-controller.ts';
 import { copyCleanupController } from './volume-copy/copy-cleanup-controller.ts';
 import { volumeMoveController } from './volume-copy/move-controller.ts';
 import { standbyController } from './volume-copy/standby-controller.ts';
+
+/** They need a backup target, which a fork does not have. */
+export const backupControllers: readonly Controller[] = [backupController, backupScheduleController];
 
 /** All controllers of a cluster. The order does not matter: they interact only through the store. */
 export function allControllers(settings: ControllerSettings): readonly Controller[] {
@@ -96,6 +102,8 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     claimController,
     volumeController,
     attachmentController,
+    ...backupControllers,
+    restoreController,
     volumeMoveController,
     standbyController,
     copyCleanupController,

@@ -1,29 +1,25 @@
-import type { RequestListener } from 'node:http';
 import { join } from 'node:path';
 import { messageOf, type World } from '@berth/world';
 import type { AgentOptions } from './agent-options.ts';
-import type { RunningPod } from './backup/backup-hooks.ts';
-import { serveVolumeTask } from './backup/task-endpoint.ts';
+import type { RunningPod } from './backup/volume-tasks.ts';
 import { VolumeTasks } from './backup/volume-tasks.ts';
 import type { Log } from './logging/log.ts';
 import type { NodeWork } from './node-work.ts';
 import { isMember, isRunningMember } from './pod-model/observed-container.ts';
 import { DirectoryQuota } from './volume/directory-quota.ts';
 
-/** The endpoint through which servers back up and restore the volumes of this node. */
-export function backupEndpoint(options: AgentOptions, work: NodeWork, world: World, log: Log): RequestListener {
-  const { commands, directories, engine } = work.host;
+/** Backs up and restores the volumes of this node. */
+export function openVolumeTasks(options: AgentOptions, work: NodeWork, world: World, log: Log): VolumeTasks {
+  const { commands, directories } = work.host;
   const { dataDir, machinePid, runtimeDir } = options;
   const quota = new DirectoryQuota(commands);
   const enter = {
     command: ['nsenter', '--target', String(machinePid), '--mount', '--'],
     filePrefix: commands.filePrefix,
   };
-  const tasks = new VolumeTasks({
-    engine,
+  return new VolumeTasks({
+    captures: work.captures,
     directories,
-    dataDir,
-    log,
     disk: work.storage.disk,
     runningPods: () => runningPods(work),
     removeTree: (path) => work.storage.access.run('remove', path),
@@ -41,7 +37,6 @@ export function backupEndpoint(options: AgentOptions, work: NodeWork, world: Wor
       ...(machinePid === undefined ? {} : { enter }),
     },
   });
-  return (request, response) => void serveVolumeTask(tasks, world.timers, request, response);
 }
 
 function runningPods({ containers, podManager }: NodeWork): readonly RunningPod[] {
@@ -50,8 +45,6 @@ function runningPods({ containers, podManager }: NodeWork): readonly RunningPod[
       .ofPod(pod.metadata.uid ?? '')
       .filter(isMember)
       .filter(isRunningMember);
-    return running.length === 0
-      ? []
-      : [{ pod, containers: new Map(running.map(({ id, identity }) => [identity.container, id])) }];
+    return running.length === 0 ? [] : [{ pod }];
   });
 }

@@ -1,6 +1,8 @@
 import {
   backupExcludeAnnotation,
   backupHookError,
+  backupPauseAnnotation,
+  backupPauseSecondsMax,
   hookTimeoutAnnotation,
   hookTimeoutSecondsMax,
   lastBackupAnnotation,
@@ -12,6 +14,7 @@ import {
   restoredAnnotation,
   restoreErrorAnnotation,
   restoreFromAnnotation,
+  restoreIncompleteAnnotation,
   restoreProgressAnnotation,
   restoringAnnotation,
 } from '../core/v1/backup-annotations.ts';
@@ -36,12 +39,20 @@ export const backupRules: readonly AnnotationRule[] = [
     preBackupPrefix,
     'Runs in the container [before a backup](backup-restore.md#consistent-databases) copies the volumes of the pod.',
   ),
-  hook(postBackupPrefix, 'Runs in the container after the copy, also if the backup fails or is interrupted.'),
+  hook(postBackupPrefix, 'Runs in the container after the local copy, also if the backup fails or is interrupted.'),
   {
     key: hookTimeoutAnnotation,
     kinds: ['Pod'],
     schema: integer(1, hookTimeoutSecondsMax),
     effect: 'Limits the duration of each backup hook. The default is 300.',
+    ...byWriter,
+  },
+  {
+    key: backupPauseAnnotation,
+    kinds: ['Pod'],
+    schema: integer(0, backupPauseSecondsMax),
+    effect:
+      'Limits how long a backup [pauses the containers](volume-captures.md). The default is 5, and 0 never pauses.',
     ...byWriter,
   },
   {
@@ -58,6 +69,11 @@ export const backupRules: readonly AnnotationRule[] = [
   state(restoreFromAnnotation, claim, 'The data in a backup that the claim waits for, signed by a server.'),
   state(restoreProgressAnnotation, claim, 'The progress of that restore.'),
   state(restoreErrorAnnotation, claim, 'Why the last restore failed.'),
+  state(
+    restoreIncompleteAnnotation,
+    ['any kind'],
+    'A restore has created the object, and completes it when it is repeated.',
+  ),
   state(restoringAnnotation, volume, 'No pod can mount the volume until it is filled from a backup.'),
   state(restoredAnnotation, volume, 'Identifies the last completed restore.'),
 ];

@@ -63,6 +63,7 @@ export type ProblemCode =
   | 'PodUnschedulable'
   | 'ContainerFailing'
   | 'PodNotReady'
+  | 'PodResumeFailed'
   | 'PodFailed'
   | 'PodNodeLost'
   | 'PodStuckTerminating'
@@ -71,6 +72,8 @@ export type ProblemCode =
   | 'BackupFailed'
   | 'BackupOverdue'
   | 'StandbyStale'
+  | 'StandbyInconsistent'
+  | 'StandbyIncomplete'
   | 'Reported'
   | 'ReportExpired';
 
@@ -177,6 +180,10 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
     'A pod has not been ready for 2 minutes, or for 20 seconds if it has a warning event and has not started.',
     'Run "berth describe pod NAME" and read its events.',
   ),
+  PodResumeFailed: critical(
+    'A post-backup hook, or the end of a pause, keeps failing. The agent retries every 10 seconds.',
+    'Remove the cause in the message, or replace the pod with "berth delete pod NAME".',
+  ),
   PodFailed: warning('A pod without a controller failed.', 'Read its logs. Delete the pod to clear this problem.'),
   PodNodeLost: warning(
     'A pod is on a node that is not reachable.',
@@ -205,6 +212,14 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   StandbyStale: warning(
     "A claim's standby copy is older than twice its interval, or no node can take it.",
     'Repair the cause in the message. If a refresh takes too long, raise berth.dev/standby-interval.',
+  ),
+  StandbyInconsistent: warning(
+    'A claim allows a pause, but its standby copy is not consistent.',
+    'Repair the cause in the message. If the pause is too short, raise berth.dev/standby-pause.',
+  ),
+  StandbyIncomplete: warning(
+    'A claim cannot fail over as requested, because another claim of its pods cannot.',
+    'Give all claims of a pod the same standby annotations, and wait for their copies.',
   ),
   Reported: warning(
     'A HealthReport states a problem. The report chooses the severity.',

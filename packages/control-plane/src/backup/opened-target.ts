@@ -1,6 +1,7 @@
 import { createHmac } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import {
+  type Backup,
   type BackupTarget,
   clusterBackupNamespace,
   mayUseTarget,
@@ -9,7 +10,7 @@ import {
   targetLocation,
 } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
-import { Repository, type RepositoryAccess, ResticError, type ResticHost } from '@berth/restic';
+import { Repository, type RepositoryAccess, ResticError, type ResticHost, SpaceReserve } from '@berth/restic';
 import { type CatalogEntry, catalogUrl, entriesOf, type SavedVolume, volumesUrl } from './backup-catalog.ts';
 
 /** A backup target with its password and credentials. Its operations stop when the signal is aborted. */
@@ -18,13 +19,16 @@ export class OpenedTarget {
   readonly access: RepositoryAccess;
   /** The repository `cluster`. Only servers get its password. */
   readonly catalog: Repository;
+  /** Only a directory has one. */
+  readonly reserve: SpaceReserve | undefined;
   readonly #host: ResticHost;
   readonly #signal: AbortSignal;
 
   constructor(name: string, access: RepositoryAccess, host: ResticHost, signal: AbortSignal) {
     this.name = name;
     this.access = access;
-    this.catalog = new Repository(host, { ...access, url: catalogUrl(access.url) }, signal);
+    this.reserve = this.isDirectory ? new SpaceReserve(`${access.url}/berth-reserve`) : undefined;
+    this.catalog = new Repository(host, { ...access, url: catalogUrl(access.url) }, signal, this.reserve);
     this.#host = host;
     this.#signal = signal;
   }
@@ -68,7 +72,12 @@ export class OpenedTarget {
 
   /** The repository of a namespace's volumes, opened with the target's password. */
   volumes(namespace: string): Repository {
-    return new Repository(this.#host, { ...this.access, url: volumesUrl(this.access.url, namespace) }, this.#signal);
+    return new Repository(
+      this.#host,
+      { ...this.access, url: volumesUrl(this.access.url, namespace) },
+      this.#signal,
+      this.reserve,
+    );
   }
 
   /** What a node gets: a second password, which opens the volumes of this namespace and nothing else. */
@@ -141,6 +150,15 @@ export function findTarget(cache: Pick<ObjectCache, 'of'>, name: string, namespa
   if (namespace !== undefined && !mayUseTarget(target, namespace))
     throw new Error(
       `the namespace ${namespace} may not use the backup target ${name}: an administrator can add it to spec.namespaces`,
+    );
+  return target;
+}
+
+export function findWritableTarget(cache: Pick<ObjectCache, 'of'>, { metadata, spec }: Backup): BackupTarget {
+  const target = findTarget(cache, spec.target, metadata.namespace);
+  if (target.spec.readOnly === true)
+    throw new Error(
+      `the backup target ${spec.target} is read-only: "berth backup target enable --name ${spec.target}" allows backups`,
     );
   return target;
 }

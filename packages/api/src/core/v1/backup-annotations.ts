@@ -6,6 +6,9 @@ import { volumePlacementAnnotation, volumePlacementOf } from './volume-placement
 export const preBackupPrefix = 'pre-backup.berth.dev/';
 export const postBackupPrefix = 'post-backup.berth.dev/';
 export const hookTimeoutAnnotation = 'berth.dev/backup-hook-timeout-seconds';
+export const backupPauseAnnotation = 'berth.dev/backup-pause-seconds';
+/** True while a post hook or the end of a pause keeps failing. */
+export const resumeFailedCondition = 'berth.dev/ResumeFailed';
 /** On a claim. */
 export const backupExcludeAnnotation = 'berth.dev/exclude-from-backup';
 export const lastBackupAnnotation = 'berth.dev/last-backup';
@@ -15,6 +18,8 @@ export const lastBackupErrorAnnotation = 'berth.dev/last-backup-error';
 export const restoreFromAnnotation = 'berth.dev/restore-from';
 export const restoreProgressAnnotation = 'berth.dev/restore-progress';
 export const restoreErrorAnnotation = 'berth.dev/restore-error';
+/** On an object that a restore has created but not completed: the UID of the original. */
+export const restoreIncompleteAnnotation = 'berth.dev/restore-incomplete';
 /** On a volume: the `RestoreSource` that it is being filled from. No pod can mount it meanwhile. */
 export const restoringAnnotation = 'berth.dev/restoring';
 /** On a volume: the `id` of the last completed restore. */
@@ -22,6 +27,8 @@ export const restoredAnnotation = 'berth.dev/restored';
 
 export const hookTimeoutSecondsMax = 3_600;
 const hookTimeoutSecondsDefault = 300;
+export const backupPauseSecondsMax = 60;
+const backupPauseSecondsDefault = 5;
 
 interface Annotated {
   readonly metadata: ObjectMeta;
@@ -54,6 +61,15 @@ export function backupHooksOf({ metadata: { annotations = {} } }: Annotated): re
     post: jsonAnnotation(annotations[postBackupPrefix + container], isCommand),
     timeoutMs,
   }));
+}
+
+/** How long a backup may pause pods that share volumes: the shortest time that any of them allows. */
+export function backupPauseSecondsOf(pods: readonly Annotated[]): number {
+  const allowed = pods.map(({ metadata }) => {
+    const seconds = Number.parseInt(metadata.annotations?.[backupPauseAnnotation] ?? '', 10);
+    return seconds >= 0 ? seconds : backupPauseSecondsDefault;
+  });
+  return pods.length === 0 ? backupPauseSecondsDefault : Math.min(backupPauseSecondsMax, ...allowed);
 }
 
 export function backupHookError(text: string): string | undefined {
