@@ -1,4 +1,12 @@
-import { type RouteTable, resources, type Service, type ServicePort, type Stored } from '@berth/api';
+import {
+  gatewayResources,
+  type ProxyFrontend,
+  type RouteTable,
+  resources,
+  type Service,
+  type ServicePort,
+  type Stored,
+} from '@berth/api';
 import type { Controller, NewObject, Plan, View, Write } from '../controller.ts';
 import { objectKey, splitKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
@@ -27,7 +35,8 @@ const allServices = '*proxy-services';
  * the proxies listen for each frontend. Other fields are left as an administrator sets them.
  */
 export function proxyServiceController({ routeTable, routeInputs }: RouteCompiler): Controller {
-  return {
+  const frontendsOf = new WeakMap<RouteTable, readonly ProxyFrontend[]>();
+  const controller: Controller = {
     name: 'proxy-service',
     watches: [...new Set([...routeInputs, 'services', 'namespaces'])].map((resource) => ({
       resource,
@@ -35,7 +44,9 @@ export function proxyServiceController({ routeTable, routeInputs }: RouteCompile
     })),
     reconcile(view): Plan {
       if (view.of(resources.namespaces).get(proxyNamespace) === undefined) return { writes: [] };
-      const frontends = Object.values(routeTable(view)).filter((entry) => entry.kind === 'frontend');
+      const table = routeTable(view);
+      const frontends = frontendsOf.get(table) ?? Object.values(table).filter((entry) => entry.kind === 'frontend');
+      frontendsOf.set(table, frontends);
       const wanted = Map.groupBy(frontends, ({ gateway }) => gateway);
       const existing = proxyServices(view);
       const all = allProxyServices(view);
@@ -70,7 +81,24 @@ export function proxyServiceController({ routeTable, routeInputs }: RouteCompile
         );
       return { writes: [...deletions, ...writes] };
     },
+    // A rejected write aborts the plan. The others follow in reverse, so that the newest Gateways are tried first.
+    rejected(view, key, now, { message, write }): Plan {
+      const gateway = gatewayOf(write);
+      const about = view.of(gatewayResources.gateways).get(gateway ?? '');
+      const events: Write[] = about
+        ? [{ kind: 'event', about, type: 'Warning', reason: 'ServiceRejected', message }]
+        : [];
+      const others = controller
+        .reconcile(view, key, now)
+        .writes.filter((other) => other.kind !== write.kind || gatewayOf(other) !== gateway);
+      return { writes: [...events, ...others.reverse()] };
+    },
   };
+  return controller;
+}
+
+function gatewayOf(write: Write): string | undefined {
+  return 'object' in write ? write.object.metadata.annotations?.[gatewayAnnotation] : undefined;
 }
 
 function serviceWrites(

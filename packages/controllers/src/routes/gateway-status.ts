@@ -73,8 +73,6 @@ export interface StatusContext {
   readonly compilation: Compilation;
   /** RFC 3339. */
   readonly at: string;
-  /** Why the proxy rejects rules of an Ingress or route. */
-  rejections(object: AnyObject): readonly string[];
   reachOf(gateway: string | undefined): ProxyReach;
 }
 
@@ -196,10 +194,11 @@ function listenerStatus({ at, compilation }: StatusContext, listener: Listener, 
   const { isServed, kinds, owner, rejection, spec, unresolved } = listener;
   const conflict = rejection?.reason.endsWith('Conflict') === true ? rejection : undefined;
   const invalid = { reason: 'Invalid', message: (rejection ?? unresolved)?.message ?? '' };
+  const refusal = compilation.refusedCertificates.get(owner)?.get(listener.host);
   const verdicts = [
     unless('Accepted', rejection),
     unless('Programmed', conflict ?? (isServed ? waiting && { ...waiting, reason: 'Pending' } : invalid)),
-    unless('ResolvedRefs', unresolved),
+    { ...unless('ResolvedRefs', unresolved), ...(refusal !== undefined && { message: refusal }) },
     {
       type: 'Conflicted',
       status: conflict ? 'True' : 'False',
@@ -209,7 +208,7 @@ function listenerStatus({ at, compilation }: StatusContext, listener: Listener, 
   return {
     name: spec.name,
     supportedKinds: kinds.map((kind) => ({ group: gatewayGroup, kind })),
-    attachedRoutes: compilation.attachments.get(listener)?.size ?? 0,
+    attachedRoutes: compilation.attachments.get(listener)?.length ?? 0,
     conditions: dated(at, owner, owner.status?.listeners?.find(({ name }) => name === spec.name)?.conditions, verdicts),
   };
 }
@@ -230,11 +229,9 @@ function ownEntries(
   return sameValue(own, entries) ? undefined : [...before.filter((entry) => !own.includes(entry)), ...entries];
 }
 
-function routeWrites(
-  { at, rejections }: StatusContext,
-  { parents, resource, route, rules }: CompiledRoute,
-): readonly Write[] {
-  const invalid = [...(rules?.invalid ?? []), ...rejections(route)];
+function routeWrites({ at, compilation }: StatusContext, compiled: CompiledRoute): readonly Write[] {
+  const { parents, resource, route, rules } = compiled;
+  const invalid = [rules?.invalid ?? [], rules?.rejected ?? [], compilation.omissions.get(compiled) ?? []].flat();
   const message = `Dropped Rule ${invalid.join('; ')}`;
   const partly: Verdict = { type: 'PartiallyInvalid', status: 'True', reason: 'UnsupportedValue', message };
   const wanted = parents.map(({ reference, rejection }) => {
@@ -248,11 +245,13 @@ function routeWrites(
 
 /** The ancestors of a policy are the Gateways whose routes lead to its Services. */
 function policyWrites({ at, compilation: { policies, routes } }: StatusContext): readonly Write[] {
-  const users = routes.filter(({ rules }) => (rules?.policies.size ?? 0) > 0);
+  const users = Map.groupBy(
+    routes.flatMap(({ parents, rules }) => [...(rules?.policies ?? [])].map((policy) => ({ policy, parents }))),
+    ({ policy }) => policy,
+  );
   return policies.flatMap((compiled) => {
     const { policy, rejection, unresolved } = compiled;
-    const gateways = users
-      .filter(({ rules }) => rules?.policies.has(compiled))
+    const gateways = (users.get(compiled) ?? [])
       .flatMap(({ parents }) => parents.filter((parent) => parent.rejection === undefined))
       .map(({ gateway }) => gateway.gateway.object);
     const verdicts = [unless('Accepted', rejection), unless('ResolvedRefs', unresolved)];

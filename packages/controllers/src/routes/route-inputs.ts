@@ -2,6 +2,7 @@ import {
   type ApiObject,
   type ConfigMap,
   gatewayResources,
+  type Kind,
   type NetworkSettings,
   networkSettings,
   networkSettingsKey,
@@ -11,17 +12,23 @@ import {
   type RouteTarget,
   resources,
   type Secret,
+  type Service,
   type ServicePort,
   type Stored,
 } from '@berth/api';
-import type { AnyObject, Resource, View } from '../controller.ts';
+import type { AnyObject, KindView, Resource } from '../controller.ts';
 import { compareAge, compareText, objectKey } from '../object-key.ts';
 
 /** Identifies the built-in ingress in an IngressClass and in a GatewayClass. */
 export const controllerName = 'berth.dev/ingress';
 export const systemNamespace = 'kube-system';
 
-export type RouteView = Pick<View, 'of'>;
+export interface RouteView {
+  of<T extends ApiObject>(kind: Kind<T>): ObjectReader<T>;
+  of(resource: Resource): ObjectReader<ApiObject>;
+}
+
+type ObjectReader<T extends ApiObject> = Pick<KindView<T>, 'get' | 'list'>;
 
 /** The route table while it is being built. */
 export type TableDraft = Record<string, RouteTableEntry>;
@@ -49,8 +56,12 @@ export function ingressMode(view: RouteView): NetworkSettings['ingress'] {
 }
 
 /** The objects of a resource in the order of precedence: the oldest first, then by namespace and name. */
-export function oldestFirst<T extends ApiObject>(view: RouteView, resource: Resource): readonly Stored<T>[] {
-  return view.of(resource).list().toSorted(comparePrecedence) as Stored<T>[];
+export function oldestFirst<T extends ApiObject>(
+  view: RouteView,
+  resource: Resource,
+  namespace?: string,
+): readonly Stored<T>[] {
+  return view.of(resource).list(namespace).toSorted(comparePrecedence) as Stored<T>[];
 }
 
 export function comparePrecedence(left: AnyObject, right: AnyObject): number {
@@ -101,6 +112,19 @@ export function hasCertificate(pem: string): boolean {
   return pemBlocks(pem).some(({ label }) => label === 'CERTIFICATE');
 }
 
+const portIndexes = new WeakMap<Service, ReadonlyMap<number | string | undefined, ServicePort>>();
+
+/** By number and by name. */
+function tcpPortsOf(service: Service): ReadonlyMap<number | string | undefined, ServicePort> {
+  const known = portIndexes.get(service);
+  if (known !== undefined) return known;
+  const index = new Map<number | string | undefined, ServicePort>();
+  for (const port of service.spec.ports ?? [])
+    if ((port.protocol ?? 'TCP') === 'TCP') index.set(port.port, port).set(port.name, port);
+  portIndexes.set(service, index);
+  return index;
+}
+
 /** Finds a TCP port of a Service by its number or name. */
 export function servicePort(view: RouteView, serviceKey: string, port: number | string): ServicePort | Fault {
   const reason = 'BackendNotFound';
@@ -108,9 +132,7 @@ export function servicePort(view: RouteView, serviceKey: string, port: number | 
   if (service === undefined) return { reason, message: `Service ${serviceKey} does not exist` };
   if (service.spec.type === 'ExternalName')
     return { reason, message: `Service ${serviceKey} has the type ExternalName, which cannot be a backend` };
-  const found = service.spec.ports?.find(
-    ({ name, port: number, protocol = 'TCP' }) => protocol === 'TCP' && (number === port || name === port),
-  );
+  const found = tcpPortsOf(service).get(port);
   return found ?? { reason, message: `Service ${serviceKey} has no TCP port ${port}` };
 }
 
