@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { undefinedIfMissing, writeFileAtomically } from './host/atomic-file.ts';
+import { writeFileAtomically } from '@berth/world';
+import { undefinedIfMissing } from './host/missing-file.ts';
 
 /** The information that an agent stores in its data directory for a later cleanup. */
 export interface NodeRecord {

@@ -14,9 +14,7 @@ import {
 } from '@berth/upgrade';
 import { serverIdentityError } from '../authn/grpc-credentials.ts';
 import { serverList } from '../cluster/server-list.ts';
-import { whileLeader } from '../loops/while-leader.ts';
 import { clusterMachines } from '../upgrade/cluster-machines.ts';
-import { startUpgradeLoop } from '../upgrade/upgrade-loop.ts';
 import { assertSupported, UpgradeRecord } from '../upgrade/upgrade-record.ts';
 import type { UpgradeContext } from '../upgrade/upgrade-routes.ts';
 import type { ServerContext } from './server-context.ts';
@@ -78,9 +76,8 @@ export async function openUpgrades(
 /** Runs this server's own upgrade task, and the upgrade loop while it is the leader. */
 export function startUpgrades(
   { certificate, log, options, trust, world }: ServerContext,
-  { cache, readiness, registry, self, store }: ServerState,
-  { feeds: { reports } }: ServerNodes,
-  { directory, machines, record }: UpgradeContext,
+  { readiness, self, store }: ServerState,
+  { directory, record }: UpgradeContext,
 ): AsyncDisposable {
   const stack = new AsyncDisposableStack();
   const closing = new AbortController();
@@ -130,8 +127,5 @@ export function startUpgrades(
   stack.use(tasks);
   stack.defer(() => closing.abort());
   record.follow(step, (err) => log.debug({ err }, 'cannot follow the upgrade; retrying'));
-  stack.use(
-    whileLeader(store, (fence) => startUpgradeLoop({ store, fence, cache, registry, reports, machines, world, log })),
-  );
   return stack;
 }

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { backupPauseSecondsOf, checkDnsSubdomain, type Pod, podClaims, unreachable } from '@berth/api';
 import { byteSize, type CopiedVolume, Repository, type ResticHost, type VolumeTask } from '@berth/restic';
 import { KeyedMutex } from '../concurrency/keyed-mutex.ts';
-import { undefinedIfMissing } from '../host/atomic-file.ts';
+import { undefinedIfMissing } from '../host/missing-file.ts';
 import type { VolumeCaptures } from '../volume/capture/volume-captures.ts';
 import type { PodDirectories } from '../volume/pod-directories.ts';
 import type { VolumeDisk } from '../volume/volume-disk.ts';

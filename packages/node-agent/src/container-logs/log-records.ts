@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { writeFileAtomically } from '../host/atomic-file.ts';
+import { writeFileAtomically } from '@berth/world';
 import { listNames, makeDirectory, readText, removeFile } from '../volume/files/agent-files.ts';
 import { removeTree } from '../volume/files/remove-tree.ts';
 import type { PodDirectories } from '../volume/pod-directories.ts';

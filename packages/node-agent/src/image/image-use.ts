@@ -1,7 +1,6 @@
 import { readFile } from 'node:fs/promises';
-import type { World } from '@berth/world';
+import { type World, writeFileAtomically } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
-import { writeFileAtomically } from '../host/atomic-file.ts';
 import type { Log } from '../logging/log.ts';
 
 /** Records in a file when this node's pods last used each image. Only these images may be garbage-collected. */

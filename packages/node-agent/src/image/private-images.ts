@@ -1,8 +1,8 @@
 import { createHash } from 'node:crypto';
+import { writeFileAtomically } from '@berth/world';
 import { KeyedMutex } from '../concurrency/keyed-mutex.ts';
 import type { Engine, RegistryCredentials } from '../engine/engine.ts';
 import { EngineError, messageOf } from '../engine/engine-error.ts';
-import { writeFileAtomically } from '../host/atomic-file.ts';
 import type { Log } from '../logging/log.ts';
 import { readText } from '../volume/files/agent-files.ts';
 

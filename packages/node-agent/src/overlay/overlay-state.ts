@@ -3,7 +3,7 @@ import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { OverlayKeyRole } from '@berth/api';
 import { writeFileAtomically } from '@berth/world';
-import { undefinedIfMissing } from '../host/atomic-file.ts';
+import { undefinedIfMissing } from '../host/missing-file.ts';
 import type { PathChoice } from './path-prober.ts';
 
 /** In base64, as WireGuard writes keys. */

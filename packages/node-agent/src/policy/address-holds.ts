@@ -1,8 +1,7 @@
 import { mkdir, readFile } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { isIpv4 } from '@berth/api';
-import type { World } from '@berth/world';
-import { writeFileAtomically } from '../host/atomic-file.ts';
+import { type World, writeFileAtomically } from '@berth/world';
 
 /** Several times as long as a node can miss updates before the servers declare it lost. */
 export const addressHoldMs = 30_000;

@@ -1,6 +1,6 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
-import { unfinishedSuffix, writeFileAtomically } from '../host/atomic-file.ts';
+import { unfinishedSuffix, writeFileAtomically } from '@berth/world';
 import { listNames, readText, removeFile } from '../volume/files/agent-files.ts';
 
 /** What the sandbox of a pod would have been created with, and Docker cannot change on a spare one. */

@@ -1,6 +1,6 @@
 import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { unfinishedSuffix, writeFileAtomically } from '../host/atomic-file.ts';
+import { unfinishedSuffix, writeFileAtomically } from '@berth/world';
 
 export type CheckpointKind = 'pods' | 'config' | 'node' | 'network' | 'sections';
 

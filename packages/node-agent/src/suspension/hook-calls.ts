@@ -2,7 +2,7 @@ import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { messageOf, writeFileAtomically } from '@berth/world';
 import type { Engine } from '../engine/engine.ts';
-import { undefinedIfMissing } from '../host/atomic-file.ts';
+import { undefinedIfMissing } from '../host/missing-file.ts';
 
 export interface HookCall {
   /** `pod NAME, container NAME`. */

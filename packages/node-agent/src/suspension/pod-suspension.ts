@@ -4,7 +4,7 @@ import { backupHooksOf, type Pod } from '@berth/api';
 import { messageOf, type World } from '@berth/world';
 import { KeyedMutex } from '../concurrency/keyed-mutex.ts';
 import type { Engine } from '../engine/engine.ts';
-import { undefinedIfMissing } from '../host/atomic-file.ts';
+import { undefinedIfMissing } from '../host/missing-file.ts';
 import type { Log } from '../logging/log.ts';
 import { type HookCall, PostHookRecords, runHook } from './hook-calls.ts';
 import { PauseGate } from './pause-gate.ts';

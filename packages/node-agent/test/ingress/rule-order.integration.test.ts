@@ -21,17 +21,15 @@ function matchesGet({ method = 'GET', path: { type, value } }: ProxyRule, path: 
 test('of random rules, the first one that matches wins', async () => {
   await using lab = await ProxyLab.open();
   const statuses = [500, 501, 502, 503, 504, 505, 506, 507];
-  const hosts = fc
-    .sample(fc.tuple(...statuses.map(() => match)), 50)
-    .map((matches) =>
-      matches.map(
-        ({ method, path }, at): ProxyRule => ({
-          path,
-          route: `${statuses[at]}`,
-          ...(at % 3 !== 2 && method && { method }),
-        }),
-      ),
-    );
+  const hosts = fc.sample(fc.tuple(...statuses.map(() => match)), 50).map((matches) =>
+    matches.map(
+      ({ method, path }, at): ProxyRule => ({
+        path,
+        route: `${statuses[at]}`,
+        ...(at % 3 !== 2 && method && { method }),
+      }),
+    ),
+  );
   const routes = statuses.map((status) => ({ [status]: route([], { action: { type: 'respond', status } }) }));
   await lab.serve(Object.assign({}, ...routes, ...hosts.map((rules, at) => host(`h${at}.test`, rules))));
   for (const [at, rules] of hosts.entries()) {

@@ -1,7 +1,6 @@
 import { join } from 'node:path';
 import { type FenceTask, isFinalPhase, type Pod, podClaims } from '@berth/api';
-import { messageOf } from '@berth/world';
-import { writeFileAtomically } from '../../host/atomic-file.ts';
+import { messageOf, writeFileAtomically } from '@berth/world';
 import type { Log } from '../../logging/log.ts';
 import { listNames, makeDirectory, readText, removeFile } from '../files/agent-files.ts';
 

@@ -5,7 +5,7 @@ import { type agentV1, registrationV1 } from '@berth/wire';
 import type * as csiV1 from '@berth/wire/csi';
 import { onDemand, type World } from '@berth/world';
 import { messageOf } from '../../engine/engine-error.ts';
-import { undefinedIfMissing } from '../../host/atomic-file.ts';
+import { undefinedIfMissing } from '../../host/missing-file.ts';
 import type { Log } from '../../logging/log.ts';
 import { callDriver, clientAt } from './driver-call.ts';
 

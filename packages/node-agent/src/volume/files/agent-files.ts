@@ -1,7 +1,7 @@
 import { constants } from 'node:fs';
 import { chmod, mkdir, open, readdir, readFile, rmdir, unlink } from 'node:fs/promises';
 import { dirname } from 'node:path';
-import { undefinedIfMissing } from '../../host/atomic-file.ts';
+import { undefinedIfMissing } from '../../host/missing-file.ts';
 import { ignoring } from './open-path.ts';
 
 // These functions take paths. Use them only for entries of directories that no pod can write, such as `pods/UID`.
