@@ -8,7 +8,7 @@ import { announceServer, type ServerRecord } from './cluster/server-records.ts';
 import { openConfiguredStore } from './composition/configured-store.ts';
 import { startLeaderLoops } from './composition/leader-loops.ts';
 import { openApi } from './composition/server-api.ts';
-import { openBackups, startTargetTasks } from './composition/server-backups.ts';
+import { openBackups } from './composition/server-backups.ts';
 import { openServerContext, type ServerContext, type ServerEnvironment } from './composition/server-context.ts';
 import { checkAgainstStore } from './composition/server-data-directory.ts';
 import { writeMarker } from './composition/server-marker.ts';
@@ -18,7 +18,6 @@ import type { ServerReadiness } from './composition/server-readiness.ts';
 import { openState, type ServerState } from './composition/server-state.ts';
 import { openUpgrades, startUpgrades } from './composition/server-upgrades.ts';
 import { startSnapshotSchedule } from './composition/snapshot-schedule.ts';
-import { whileLeader } from './loops/while-leader.ts';
 import { openMetricsListener } from './metrics/metrics-listener.ts';
 import { serverVersion } from './rest/server-version.ts';
 import type { ServerOptions } from './server-options.ts';
@@ -65,9 +64,8 @@ export async function startServer(options: ServerOptions, environment: ServerEnv
     }),
   );
   starting.use(startSnapshotSchedule(context, state.group, nodes.monitor));
-  starting.use(startLeaderLoops(context, state, nodes));
-  starting.use(whileLeader(state.store, (fence) => startTargetTasks(backups, fence)));
-  starting.use(startUpgrades(context, state, nodes, upgrades));
+  starting.use(startLeaderLoops(context, state, nodes, { backups, upgrades }));
+  starting.use(startUpgrades(context, state, upgrades));
   starting.defer(() => state.abdicate());
   const url = `https://${state.self.apiAddress}`;
   const kubeconfig = await openKubeconfig(context, state, url);

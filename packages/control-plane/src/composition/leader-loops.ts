@@ -1,8 +1,13 @@
 import { defaultTimings } from '@berth/controllers';
+import type { Fence } from '@berth/store';
 import { CertificateManager } from '../acme/certificate-manager.ts';
+import type { BackupContext } from '../backup/backup-context.ts';
+import { startTargetTasks } from '../composition/server-backups.ts';
 import { whileLeader } from '../loops/while-leader.ts';
 import { PlacementQuestions } from '../scheduling/placement-questions.ts';
 import { RebalanceLoop } from '../scheduling/rebalance-loop.ts';
+import { startUpgradeLoop } from '../upgrade/upgrade-loop.ts';
+import type { UpgradeContext } from '../upgrade/upgrade-routes.ts';
 import { startCoreLoops } from './core-loops.ts';
 import type { ServerContext } from './server-context.ts';
 import { startDrills } from './server-drills.ts';
@@ -15,39 +20,58 @@ import type { ServerState } from './server-state.ts';
  */
 const outageGraceFactor = 3;
 
+interface Operations {
+  readonly backups: BackupContext;
+  readonly upgrades: UpgradeContext;
+}
+
+type LeaderTask = (fence: Fence) => AsyncDisposable;
+
+/** The leader's work besides the controllers and the scheduler. Each task starts anew in every term. */
+function leaderTasks(
+  { log, options, world }: ServerContext,
+  { cache, events, outbound, registry, store }: ServerState,
+  { feeds: { reports } }: ServerNodes,
+  { backups, upgrades: { machines } }: Operations,
+): readonly LeaderTask[] {
+  const shared = { cache, outbound, registry, world, log, recordEvent: events.record };
+  const { rebalanceEveryMs: everyMs, schedulers } = options;
+  const tasks: LeaderTask[] = [
+    (fence) => new CertificateManager({ ...shared, fence }),
+    (fence) => startTargetTasks(backups, fence),
+    (fence) => startUpgradeLoop({ ...shared, store, reports, machines, fence }),
+  ];
+  if (everyMs === undefined) return tasks;
+  const questions = new PlacementQuestions({ cache, schedulers, timers: world.timers });
+  return [...tasks, (fence) => new RebalanceLoop({ ...shared, everyMs, questions, fence })];
+}
+
 /**
  * Runs the leader's work on a real server. Forks never call this, so tasks that use the network or the disk start here.
- * Everything restarts when the CA bundle changes, because it is published in every namespace.
+ * The controllers restart when the CA bundle changes, because it is published in every namespace.
  */
-export function startLeaderLoops(context: ServerContext, state: ServerState, nodes: ServerNodes): AsyncDisposable {
+export function startLeaderLoops(
+  context: ServerContext,
+  state: ServerState,
+  nodes: ServerNodes,
+  operations: Operations,
+): AsyncDisposable {
   const { options, trust, world } = context;
   const { newLeaderGraceMs = defaultTimings.newLeaderGraceMs } = options.timings;
   const agentsExpectedFromMs = world.clock.monotonicMs() + (outageGraceFactor - 1) * newLeaderGraceMs;
-  const start = (): AsyncDisposable => {
-    const tasks = new AsyncDisposableStack();
-    tasks.use(
-      startCoreLoops(state, {
-        sessions: nodes.directory,
-        usage: nodes.usage,
-        schedulers: options.schedulers,
-        timings: options.timings,
-        engine: 'on-demand',
-        agentsExpectedFromMs,
-      }),
-    );
-    const { cache, events, outbound, registry, store } = state;
-    const acme = { cache, outbound, registry, world, log: context.log, recordEvent: events.record };
-    tasks.use(whileLeader(store, (fence) => new CertificateManager({ ...acme, fence })));
-    const { rebalanceEveryMs: everyMs, schedulers } = options;
-    if (everyMs !== undefined) {
-      const questions = new PlacementQuestions({ cache, schedulers, timers: world.timers });
-      tasks.use(whileLeader(store, (fence) => new RebalanceLoop({ ...acme, everyMs, questions, fence })));
-    }
-    return tasks;
-  };
-  // A running drill must outlast a restart of the other tasks.
-  const drills = startDrills(state, nodes);
+  const start = (): AsyncDisposable =>
+    startCoreLoops(state, {
+      sessions: nodes.directory,
+      usage: nodes.usage,
+      schedulers: options.schedulers,
+      timings: options.timings,
+      engine: 'on-demand',
+      agentsExpectedFromMs,
+    });
+  const tasks = new AsyncDisposableStack();
+  tasks.use(startDrills(state, nodes));
   let loops = start();
+  for (const task of leaderTasks(context, state, nodes, operations)) tasks.use(whileLeader(state.store, task));
   let last = trust.trusted;
   const following = trust.onChange(async () => {
     if (trust.trusted === last) return;
@@ -58,7 +82,7 @@ export function startLeaderLoops(context: ServerContext, state: ServerState, nod
   return {
     async [Symbol.asyncDispose]() {
       following[Symbol.dispose]();
-      await drills[Symbol.asyncDispose]();
+      await tasks.disposeAsync();
       await loops[Symbol.asyncDispose]();
     },
   };

@@ -73,7 +73,7 @@ export async function openUpgrades(
   };
 }
 
-/** Runs this server's own upgrade task, and the upgrade loop while it is the leader. */
+/** Runs this server's own upgrade task. */
 export function startUpgrades(
   { certificate, log, options, trust, world }: ServerContext,
   { readiness, self, store }: ServerState,
