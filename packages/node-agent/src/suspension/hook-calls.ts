@@ -1,8 +1,7 @@
-import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
-import { messageOf, writeFileAtomically } from '@berth/world';
+import { messageOf } from '@berth/world';
 import type { Engine } from '../engine/engine.ts';
-import { undefinedIfMissing } from '../host/missing-file.ts';
+import { hostRecordFiles, type RecordFiles } from '../volume/files/record-files.ts';
 
 export interface HookCall {
   /** `pod NAME, container NAME`. */
@@ -30,20 +29,22 @@ export async function runHook(engine: Pick<Engine, 'exec'>, phase: 'pre' | 'post
 /** The post hooks that have not succeeded yet, as one file for each container. The agent and its watchdogs share them. */
 export class PostHookRecords {
   readonly #directory: string;
+  readonly #files: RecordFiles;
 
-  constructor(directory: string) {
+  constructor(directory: string, files: RecordFiles = hostRecordFiles) {
+    this.#files = files;
     this.#directory = directory;
   }
 
   async list(): Promise<readonly HookCall[]> {
-    const names = (await readdir(this.#directory).catch(undefinedIfMissing)) ?? [];
+    const names = await this.#files.list(this.#directory);
     const paths = names.filter((name) => name.endsWith('.json')).map((name) => join(this.#directory, name));
-    return (await Promise.all(paths.map(readCall))).filter((call) => call !== undefined);
+    return (await Promise.all(paths.map((path) => readCall(this.#files, path)))).filter((call) => call !== undefined);
   }
 
   async add(call: HookCall): Promise<void> {
-    await mkdir(this.#directory, { recursive: true, mode: 0o700 });
-    await writeFileAtomically(this.#pathOf(call), JSON.stringify(call));
+    await this.#files.makeDirectory(this.#directory);
+    await this.#files.write(this.#pathOf(call), JSON.stringify(call));
   }
 
   /** Runs the hook unless another process has done so. Its record stays if it fails. */
@@ -54,11 +55,11 @@ export class PostHookRecords {
   }
 
   async remove(call: HookCall): Promise<void> {
-    if (await this.#has(call)) await rm(this.#pathOf(call), { force: true });
+    if (await this.#has(call)) await this.#files.remove(this.#pathOf(call));
   }
 
   async #has(call: HookCall): Promise<boolean> {
-    const recorded = await readCall(this.#pathOf(call));
+    const recorded = await readCall(this.#files, this.#pathOf(call));
     return recorded !== undefined && recorded.recordedAtMs === call.recordedAtMs;
   }
 
@@ -67,8 +68,8 @@ export class PostHookRecords {
   }
 }
 
-async function readCall(path: string): Promise<HookCall | undefined> {
-  const text = await readFile(path, 'utf8').catch(undefinedIfMissing);
+async function readCall(files: RecordFiles, path: string): Promise<HookCall | undefined> {
+  const text = await files.read(path);
   try {
     return JSON.parse(text ?? '') as HookCall;
   } catch {

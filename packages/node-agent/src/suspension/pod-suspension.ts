@@ -1,11 +1,10 @@
-import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { backupHooksOf, type Pod } from '@berth/api';
 import { messageOf, type World } from '@berth/world';
 import { KeyedMutex } from '../concurrency/keyed-mutex.ts';
 import type { Engine } from '../engine/engine.ts';
-import { undefinedIfMissing } from '../host/missing-file.ts';
 import type { Log } from '../logging/log.ts';
+import { hostRecordFiles, type RecordFiles } from '../volume/files/record-files.ts';
 import { type HookCall, PostHookRecords, runHook } from './hook-calls.ts';
 import { PauseGate } from './pause-gate.ts';
 import type { Watchdog } from './watchdog.ts';
@@ -21,6 +20,8 @@ export interface PodSuspensionOptions {
   readonly hookDirectory: string;
   /** Has a file for each container that may be paused. */
   readonly pausedDirectory: string;
+  /** Default: the files of this machine. */
+  readonly files?: RecordFiles;
   startWatchdog(): Promise<Watchdog>;
   /** Called when `failureOf` changes. */
   onChange(uid: string): void;
@@ -63,6 +64,7 @@ const betweenHooksMs = 300_000;
 export class PodSuspension implements Disposable {
   readonly gate: PauseGate;
   readonly #options: PodSuspensionOptions;
+  readonly #files: RecordFiles;
   readonly #records: PostHookRecords;
   readonly #mutex = new KeyedMutex();
   readonly #failures = new Map<string, string>();
@@ -71,7 +73,8 @@ export class PodSuspension implements Disposable {
 
   constructor(options: PodSuspensionOptions) {
     this.#options = options;
-    this.#records = new PostHookRecords(options.hookDirectory);
+    this.#files = options.files ?? hostRecordFiles;
+    this.#records = new PostHookRecords(options.hookDirectory, this.#files);
     this.gate = new PauseGate(options.world);
   }
 
@@ -172,8 +175,8 @@ export class PodSuspension implements Disposable {
   ): Promise<Pause> {
     const { engine, pausedDirectory, world } = this.#options;
     const containerIds = this.#containerIds(uids);
-    await mkdir(pausedDirectory, { recursive: true, mode: 0o700 });
-    for (const id of containerIds) await writeFile(join(pausedDirectory, id), '');
+    await this.#files.makeDirectory(pausedDirectory);
+    for (const id of containerIds) await this.#files.createEmpty(join(pausedDirectory, id));
     using held = new DisposableStack();
     held.use(await this.gate.close(containerIds));
     await watchdog.order({ kind: 'resume', containerIds, afterMs: limitMs + resumeGraceMs });
@@ -198,7 +201,7 @@ export class PodSuspension implements Disposable {
   /** Resolves with whether the container was still paused. */
   async #resume(containerId: string): Promise<boolean> {
     const wasPaused = await this.#options.engine.setPaused(containerId, 'running');
-    await rm(join(this.#options.pausedDirectory, containerId), { force: true });
+    await this.#files.remove(join(this.#options.pausedDirectory, containerId));
     return wasPaused;
   }
 
@@ -242,7 +245,7 @@ export class PodSuspension implements Disposable {
   }
 
   async #pausedIds(): Promise<readonly string[]> {
-    return (await readdir(this.#options.pausedDirectory).catch(undefinedIfMissing)) ?? [];
+    return await this.#files.list(this.#options.pausedDirectory);
   }
 
   #containerIds(uids: readonly string[]): readonly string[] {

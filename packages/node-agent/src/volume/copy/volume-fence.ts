@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { type FenceTask, isFinalPhase, type Pod, podClaims } from '@berth/api';
-import { messageOf, writeFileAtomically } from '@berth/world';
+import { messageOf } from '@berth/world';
 import type { Log } from '../../logging/log.ts';
-import { listNames, makeDirectory, readText, removeFile } from '../files/agent-files.ts';
+import { hostRecordFiles, type RecordFiles } from '../files/record-files.ts';
 
 /** `tick` must be called at this interval. */
 export const fenceTickMs = 1_000;
@@ -35,6 +35,8 @@ done
 export interface VolumeFenceOptions {
   /** On tmpfs, because uptimes start again with the machine. */
   readonly directory: string;
+  /** Default: the files of this machine. */
+  readonly files?: RecordFiles;
   /** Whether the agent has a session with a server that reaches the leader. */
   hasContact(): boolean;
   /** As in `/proc/uptime`. */
@@ -53,6 +55,7 @@ export interface VolumeFenceOptions {
  */
 export class VolumeFence {
   readonly #options: VolumeFenceOptions;
+  readonly #files: RecordFiles;
   /** The uptime at which each lease expires, by the directory of its volume. */
   readonly #expiries = new Map<string, number>();
   /** The leases that have been found expired since their last renewal. */
@@ -63,13 +66,14 @@ export class VolumeFence {
 
   constructor(options: VolumeFenceOptions) {
     this.#options = options;
+    this.#files = options.files ?? hostRecordFiles;
   }
 
   /** Reads the leases of an earlier agent, so that a restart does not extend them. */
   async load(): Promise<void> {
     const { directory } = this.#options;
-    for (const name of (await listNames(directory)).filter((each) => each.endsWith(suffix))) {
-      const killAt = Number.parseInt((await readText(join(directory, name))) ?? '', 10) || 0;
+    for (const name of (await this.#files.list(directory)).filter((each) => each.endsWith(suffix))) {
+      const killAt = Number.parseInt((await this.#files.read(join(directory, name))) ?? '', 10) || 0;
       this.#expiries.set(name.slice(0, -suffix.length), killAt - killDelaySeconds);
     }
   }
@@ -80,7 +84,7 @@ export class VolumeFence {
     for (const name of this.#expiries.keys()) {
       if (tasks.some(({ directory }) => directory === name)) continue;
       this.#expiries.delete(name);
-      void this.#enqueue(() => removeFile(join(this.#options.directory, name + suffix)));
+      void this.#enqueue(() => this.#files.remove(join(this.#options.directory, name + suffix)));
     }
     for (const { directory, seconds } of tasks)
       this.#expiries.set(directory, Math.min(this.#expiries.get(directory) ?? Number.POSITIVE_INFINITY, now + seconds));
@@ -136,13 +140,13 @@ export class VolumeFence {
 
   async #save(): Promise<void> {
     const { containersOf, directory, ensureWatchdog } = this.#options;
-    await makeDirectory(directory, 0o700);
+    await this.#files.makeDirectory(directory);
     for (const task of this.#tasks) {
       const killAt = Math.floor(this.#expiries.get(task.directory) ?? 0) + killDelaySeconds;
       const line = [killAt, ...this.#podsOf(task).flatMap(({ metadata }) => containersOf(metadata.uid ?? ''))].join(
         ' ',
       );
-      await writeFileAtomically(join(directory, task.directory + suffix), `${line}\n`);
+      await this.#files.write(join(directory, task.directory + suffix), `${line}\n`);
     }
     if (this.#tasks.length > 0) ensureWatchdog();
   }
