@@ -1,6 +1,5 @@
-import { randomUUID } from 'node:crypto';
 import type { agentV1 } from '@berth/wire';
-import type { Timers } from '@berth/world';
+import { type Random, realWorld, type Timers } from '@berth/world';
 import type { Capture, VolumeCaptures } from '../capture/volume-captures.ts';
 import type { CopyResult } from './copy-records.ts';
 
@@ -23,6 +22,7 @@ export function describeCapture({ consistency, method }: Capture): CaptureDescri
 export interface RefreshCapturesOptions {
   readonly captures: Pick<VolumeCaptures, 'take'>;
   readonly timers: Timers;
+  readonly random?: Random;
   /** Aborted when the agent stops. */
   readonly signal: AbortSignal;
 }
@@ -73,13 +73,13 @@ export class RefreshCaptures {
   }
 
   #take({ directories, pauseSeconds, refreshId }: agentV1.VolumeCapture): HeldCapture {
-    const { captures, signal } = this.#options;
+    const { captures, random = realWorld.random, signal } = this.#options;
     signal.throwIfAborted();
     for (const [id, earlier] of this.#held)
       if (earlier.directories.some((name) => directories.includes(name))) this.#abandon(id, earlier);
     const stop = new AbortController();
     const capture = this.#removals.then(() => captures.take({ directories, pauseSeconds, signal: stop.signal }));
-    const held = { captureId: randomUUID(), capture, directories, unread: new Set(directories), stop, readers: 0 };
+    const held = { captureId: random.uuid(), capture, directories, unread: new Set(directories), stop, readers: 0 };
     this.#held.set(refreshId, held);
     return held;
   }
