@@ -123,6 +123,15 @@ test('the claims of a pod are one task, which keeps its ID under a new leader', 
   expect([first().status?.phase, condition('Consistent')?.status]).toEqual(['Completed', 'True']);
 });
 
+test('the claims of a pod that waits for its node are one task too', () => {
+  for (const name of ['data', 'wal']) claim('shop', name);
+  const volumes = ['data', 'wal'].map((name) => ({ name, persistentVolumeClaim: { claimName: name } }));
+  cluster.create('pods', { metadata: { name: 'db', namespace: 'shop' }, spec: { volumes } });
+  reports['backup shop'] = { state: 'running' };
+  create('shop', 'one');
+  expect(backupTaskSource.tasks(first())).toMatchObject([{ task: { volumes: [{ claim: 'data' }, { claim: 'wal' }] } }]);
+});
+
 test('hooks that hang delay neither the volumes of other namespaces, nor the state, nor the next scheduled backup', () => {
   for (const name of ['a', 'b', 'c', 'shop']) claim(name);
   for (const name of ['a', 'b', 'c']) reports[`backup ${name}`] = { state: 'running' };

@@ -46,8 +46,9 @@ export function sharingPods(view: Objects, claims: readonly LocalClaim[]): reado
   let groups = claims.map((each) => [each]);
   for (const pod of view.of(resources.pods).list(claims[0]?.claim.metadata.namespace)) {
     const names = isFinalPhase(pod.status?.phase) ? [] : podClaims(pod).map(({ name }) => name);
-    const isUsed = ({ claim, nodeName }: LocalClaim) =>
-      nodeName === pod.spec.nodeName && names.includes(claim.metadata.name);
+    // A pod that waits for its node can start between two captures.
+    const node = pod.spec.nodeName ?? claims.find(({ claim }) => names.includes(claim.metadata.name))?.nodeName;
+    const isUsed = ({ claim, nodeName }: LocalClaim) => nodeName === node && names.includes(claim.metadata.name);
     const used = names.length < 2 ? [] : groups.filter((group) => group.some(isUsed));
     if (used.length > 1) groups = [...groups.filter((group) => !used.includes(group)), used.flat()];
   }
