@@ -1,5 +1,8 @@
 // The parts from which the cluster simulation assembles an agent. The package exports them as `agentParts`.
+
+export { KeyedMutex } from './concurrency/keyed-mutex.ts';
 export { StartLimiter } from './concurrency/start-limiter.ts';
+export { type TaskContext, TaskRunner } from './concurrency/task-runner.ts';
 export type { ContainerRecord } from './engine/container-record.ts';
 export type { ContainerSpec } from './engine/container-spec.ts';
 export type { Engine } from './engine/engine.ts';
@@ -12,12 +15,14 @@ export { type NodeFacts, nodeStatus } from './node/node-status.ts';
 export { configHash } from './pod-model/config-hash.ts';
 export { containerName, identityLabels, parseIdentity } from './pod-model/container-identity.ts';
 export { ContainerTable } from './pod-model/container-table.ts';
+export { isMember, isRunningMember } from './pod-model/observed-container.ts';
 export { type PodPorts, PodStepError } from './pod-model/pod-ports.ts';
 export { openPodRuntime } from './pod-runtime.ts';
 export { ConfigStore } from './pod-spec/config-store.ts';
 export { resourceSettings } from './pod-spec/resource-settings.ts';
 export { HostHealthChecker } from './probe/health-check.ts';
 export { LifecycleHooks } from './probe/lifecycle-hooks.ts';
+export { pauseAwareChecker } from './probe/pause-aware-checker.ts';
 export { type LinkedMachine, openServerLink } from './server-link.ts';
 export type { CheckpointStore } from './session/checkpoint.ts';
 export { EndpointDrain } from './session/endpoint-drain.ts';
@@ -25,3 +30,14 @@ export { KnownServers } from './session/known-servers.ts';
 export { NodeSections } from './session/node-sections.ts';
 export { ReportQueue } from './session/report-queue.ts';
 export { SessionClient } from './session/session-client.ts';
+export { PostHookRecords } from './suspension/hook-calls.ts';
+export { PodSuspension } from './suspension/pod-suspension.ts';
+export type { Watchdog, WatchdogOrder } from './suspension/watchdog.ts';
+export { type CaptureRequest, CaptureRun } from './volume/capture/capture-run.ts';
+export type { LocalCopy } from './volume/capture/local-copy.ts';
+export type { Capture } from './volume/capture/volume-captures.ts';
+export type { CopyResult } from './volume/copy/copy-records.ts';
+export { FailoverSource, type FailoverSourceOptions } from './volume/copy/failover-source.ts';
+export { describeCapture, RefreshCaptures } from './volume/copy/refresh-captures.ts';
+export { fenceTickMs, VolumeFence } from './volume/copy/volume-fence.ts';
+export type { RecordFiles } from './volume/files/record-files.ts';

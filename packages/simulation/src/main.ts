@@ -19,7 +19,7 @@ usage: npm run sim -- --cluster [OPTION]
   --minutes M       search for this long instead
   --keep-going      continue the search after a failure
   --short           draw short scenarios, as the tests do
-  --operations      add overlapping node maintenances to each scenario
+  --operations      add a database and overlapping operations to each scenario
   --hashes FILE     write the hash of every seed to this file
   --verify FILE     run the seeds of such a file again, in reverse order, and compare their hashes
   --seed N          run one seed twice, and check that both hashes are equal

@@ -9,12 +9,15 @@ import { Cluster } from './hosts/cluster.ts';
 import { convergenceProblems, type Expectation, isBlocked, leftovers } from './invariants/convergence.ts';
 import { cordonProblems } from './invariants/maintenance-checks.ts';
 import { describeChange, Observer } from './invariants/observer.ts';
+import { operationProblems } from './invariants/operation-checks.ts';
 import { settledProblems } from './invariants/settled-state.ts';
 import { appOf, isActive } from './invariants/stored-state.ts';
 import type { Problem, Violation } from './invariants/violation.ts';
+import { VolumeChecks } from './invariants/volume-checks.ts';
 import { Network } from './machine/network.ts';
-import { type Fault, namespaces, plainSettings, type Scenario } from './scenario/scenario.ts';
+import { type Fault, hasDatabase, namespaces, plainSettings, type Scenario } from './scenario/scenario.ts';
 import { User } from './user.ts';
+import { isRefresh } from './volumes/database.ts';
 
 export interface ClusterResult {
   readonly violation: Violation | undefined;
@@ -97,12 +100,13 @@ class ClusterRun {
     this.virtual = virtual;
     this.observer = observer;
     this.#scenario = scenario;
-    this.#cluster = new Cluster({ virtual, network, scenario, observer });
+    const volumes = hasDatabase(scenario) ? new VolumeChecks(observer, network).world : undefined;
+    this.#cluster = new Cluster({ virtual, network, scenario, observer, volumes });
     this.#user = new User(this.#cluster, observer);
     this.#faults = new FaultInjector(this.#cluster, observer);
     observer.watch(this.#cluster);
     observer.onCommit((changes) => {
-      if (changes.length > 0) this.#lastWriteMs = virtual.nowMs;
+      if (!changes.every(isRefresh)) this.#lastWriteMs = virtual.nowMs;
     });
   }
 
@@ -122,13 +126,17 @@ class ClusterRun {
     if (this.#faults.lostNodes.size > 0 && lostPodLifetimeMs < convergenceMs) await this.#runFor(lostPodLifetimeMs);
     if (this.#faults.hasLasting) await this.#converge('with a lasting fault');
     this.#faults.heal();
-    await this.#converge('after all faults have ended', () => this.#laggingServers());
+    await this.#converge('after all faults have ended', () => [
+      ...this.#laggingServers(),
+      ...operationProblems(this.#expectation),
+    ]);
     await this.#rest();
     this.outcome = this.#describeOutcome();
     observer.objects.isTearingDown = true;
     this.#user.deleteNamespaces();
     createConcurrently(this.#cluster, observer, 'open');
-    const before = { namespaces, keys, agentTimers: idleAgentTimers };
+    const fenceTimers = hasDatabase(this.#scenario) ? 1 : 0;
+    const before = { namespaces, keys, agentTimers: idleAgentTimers + fenceTimers };
     await this.#until('after the deletion of the namespaces', () => leftovers(this.#expectation, before));
     // Node.js keeps every signal from `AbortSignal.any` that has a listener, and with it the whole run.
     for (const node of this.#cluster.nodes) node.kill();
@@ -231,7 +239,7 @@ class ClusterRun {
     const isWaiting = this.#user.workloads.some((workload) => isBlocked(this.#expectation, workload));
     using _watching = observer.onCommit((changes) => {
       // A workload that waited for quota may be in a back-off, which a new leader does not continue.
-      const change = changes.find((each) => !isWaiting && !isSessionReport(each));
+      const change = changes.find((each) => !isWaiting && !isSessionReport(each) && !isRefresh(each));
       if (change !== undefined)
         observer.fail(
           14,

@@ -3,7 +3,8 @@ import { agentParts } from '@berth/node-agent';
 import type { Cluster } from './hosts/cluster.ts';
 import type { ClusterHost } from './hosts/environment.ts';
 import type { Observer } from './invariants/observer.ts';
-import type { Fault } from './scenario/scenario.ts';
+import { databaseHost, type Fault } from './scenario/scenario.ts';
+import { databaseVolumes } from './volumes/database.ts';
 
 /** Begins and ends faults. Several faults may act on one host at a time. */
 export class FaultInjector {
@@ -26,7 +27,9 @@ export class FaultInjector {
   /** Without `forMs`, the fault lasts until `heal`. */
   inject(fault: Fault, forMs: number | undefined): void {
     const leader = (this.#cluster.leader ?? this.#cluster.servers[0])?.host.name ?? '';
-    const names = 'hosts' in fault ? fault.hosts.map((name) => (name === 'leader' ? leader : name)) : [];
+    const [data] = databaseVolumes(this.#observer.state);
+    const aliases: Record<string, string> = { leader, [databaseHost]: data?.location.nodeName ?? 'node-1' };
+    const names = 'hosts' in fault ? fault.hosts.map((name) => aliases[name] ?? name) : [];
     const description = (): string => `${JSON.stringify(fault)} on [${names}]`;
     const undo = new DisposableStack();
     this.#observer.note(() => `FAULT ${description()}`);

@@ -1,5 +1,12 @@
 import { once } from 'node:events';
-import { ApiError, type ApiObject, cordonHoldersAnnotation, type Kind, resources } from '@berth/api';
+import {
+  ApiError,
+  type ApiObject,
+  cordonHoldersAnnotation,
+  type Kind,
+  moveFromAnnotation,
+  resources,
+} from '@berth/api';
 import type { Registry, WriteContext } from '@berth/registry';
 import type { StoreStatus } from '@berth/store';
 import { SeededRandom } from '@berth/world';
@@ -8,12 +15,21 @@ import type { Observer } from './invariants/observer.ts';
 import { claimKeyOf } from './invariants/placement.ts';
 import { appOf, isActive, isDeleting } from './invariants/stored-state.ts';
 import { type Manifest, manifest, manifestsOf, trafficLabel, userFinalizer } from './scenario/manifests.ts';
-import { type Change, namespaces, templateQuota, type Workload } from './scenario/scenario.ts';
+import {
+  type Change,
+  namespaces,
+  type PodChange,
+  templateQuota,
+  type VolumeOperation,
+  type Workload,
+} from './scenario/scenario.ts';
+import { backupTarget, moveCancellation, operationRequest } from './volumes/operation-requests.ts';
 
 const context: WriteContext = { requester: { user: 'admin', groups: ['system:masters'] }, cause: 'user:admin' };
 const adoptedKinds = [resources.pods, resources.replicaSets, resources.controllerRevisions];
 const timeoutMs = 3_000;
 const retryMs = 200;
+const moveWaitMs = 5_000;
 /** The time that the owner of a finalizer takes for its work. */
 const finalizationMs = 1_000;
 
@@ -78,6 +94,7 @@ export class User {
         await this.#deleteWorkload(change.workload, change.foreground ? 'Foreground' : 'Background');
       else if (change.kind === 'orphan') await this.#orphan(change.workload);
       else if (change.kind === 'maintain') await this.#maintain(change);
+      else if (change.kind === 'operate') await this.#operate(change);
       else if ('node' in change) await this.#cordon(change.node, { isCordoned: change.kind === 'cordon' });
       else await this.#disrupt(change);
     }, subjectOf(change));
@@ -92,9 +109,19 @@ export class User {
     else this.cordoned.delete(name);
   }
 
-  async #maintain({ forMs, kind: _kind, name, node, ...spec }: Change & { readonly kind: 'maintain' }): Promise<void> {
+  async #maintain({
+    forMs,
+    kind: _kind,
+    moveVolumes,
+    name,
+    node,
+    ...spec
+  }: Change & { readonly kind: 'maintain' }): Promise<void> {
     const { nodeMaintenances } = resources;
-    const object = { metadata: { name }, spec: { ...spec, nodeName: node, drain: { keepFinishedPods: true } } };
+    const object = {
+      metadata: { name },
+      spec: { ...spec, nodeName: node, drain: { keepFinishedPods: true, ...(moveVolumes && { moveVolumes }) } },
+    };
     await this.#request(async (registry, { leadership }) => {
       if (spec.requester === 'User') return registry.create(nodeMaintenances, undefined, object, context);
       if (leadership.kind !== 'leader') throw new ApiError('ServiceUnavailable', 'only the leader starts reboots');
@@ -103,6 +130,28 @@ export class User {
     }, 409);
     await this.#cluster.environment.virtual.timers.sleep(forMs);
     await this.#request((registry) => registry.delete(nodeMaintenances, { name }, {}, context), 404);
+    if (moveVolumes) await this.#cancelMovesFrom(node);
+  }
+
+  /** A move outlasts its drain, and waits for as long as no node can take the volume. */
+  async #cancelMovesFrom(node: string): Promise<void> {
+    const claims = resources.persistentVolumeClaims;
+    const patch = { type: 'merge', value: { metadata: { annotations: { [moveFromAnnotation]: null } } } } as const;
+    await this.#cluster.environment.virtual.timers.sleep(moveWaitMs);
+    for (const { metadata } of this.#observer.state.of(claims).list())
+      if (metadata.annotations?.[moveFromAnnotation] === node)
+        await this.#request((registry) => registry.patch(claims, metadata, 'object', patch, context), 404);
+  }
+
+  async #operate(change: VolumeOperation): Promise<void> {
+    if (change.operation === 'backup') await this.#apply(backupTarget);
+    const send = operationRequest(change, this.#cluster, this.#observer.state);
+    if (send === undefined) return;
+    await this.#request((registry) => send(registry, context), 409);
+    if (change.operation !== 'move') return;
+    // A move waits for as long as its target is cordoned or full, so the user cancels it at some time.
+    await this.#cluster.environment.virtual.timers.sleep(1_000 + 100 * change.pick);
+    await this.#request((registry) => moveCancellation(change)(registry, context));
   }
 
   #enqueue(work: () => Promise<void>, subject = ''): void {
@@ -152,7 +201,7 @@ export class User {
     while (!holds()) await this.#cluster.environment.virtual.timers.sleep(retryMs);
   }
 
-  async #disrupt({ app, kind, pick }: Extract<Change, { pick: number }>): Promise<void> {
+  async #disrupt({ app, kind, pick }: Extract<Change, { kind: PodChange }>): Promise<void> {
     const pods = this.#observer.state.pods.filter((pod) => (app === undefined ? isActive(pod) : appOf(pod) === app));
     const pod = pods[pick % pods.length];
     if (pod === undefined) return;
@@ -203,7 +252,7 @@ export class User {
 
 function subjectOf(change: Change): string {
   if ('workload' in change) return change.workload.name;
-  if (change.kind === 'maintain') return change.name;
+  if (change.kind === 'maintain' || change.kind === 'operate') return change.name;
   return 'node' in change ? change.node : `pod ${change.pick}`;
 }
 

@@ -103,6 +103,54 @@ const operationBugs: readonly Mutant[] = [
     'if (otherZone !== undefined)',
     'if (false)',
   ]),
+  mutant(
+    'O4',
+    'each claim is copied in its own pause, and the copies are called consistent',
+    [
+      'node-agent/src/volume/copy/refresh-captures.ts',
+      'const held = this.#held.get(request.refreshId) ??',
+      'request = { ...request, refreshId: request.refreshId + directory, directories: [directory] };\nconst held = this.#held.get(request.refreshId) ??',
+    ],
+    ['controllers/src/volume-copy/standby-refresh.ts', 'captures.size === 1 && ', ''],
+  ),
+  mutant('O5', 'a claim fails over without a claim of its pod that has no standby copy', [
+    'controllers/src/volume-copy/standby-group.ts',
+    'const volumes = companionsOf(own, view);',
+    'const volumes = companionsOf(own, view).filter(({ claim }) => standbyRequestOf(claim) !== undefined);',
+  ]),
+  mutant(
+    'O6',
+    'backups and standby copies share no lock, and a post hook that meets a pause is dropped',
+    // As before the fix, a backup relies on its hooks alone, and the pause of a standby copy includes a transfer.
+    ['api/src/core/v1/backup-annotations.ts', 'backupPauseSecondsDefault = 5', 'backupPauseSecondsDefault = 0'],
+    [
+      'node-agent/src/suspension/pod-suspension.ts',
+      '.then(work);',
+      '.then(work).then(() => world.timers.sleep(2_000));',
+    ],
+    ['node-agent/src/suspension/pod-suspension.ts', 'this.#mutex.run(uid, () => lock(rest))', 'lock(rest)'],
+    ['node-agent/src/suspension/pod-suspension.ts', 'if ((ownerOf(id) ?? uid) === uid)', 'if (!ownerOf(id))'],
+    [
+      'node-agent/src/suspension/hook-calls.ts',
+      "await runHook(engine, 'post', call);",
+      "await runHook(engine, 'post', call).catch(async (error) => { if (/is paused/.test(error.message)) await this.remove(call); throw error; });",
+    ],
+  ),
+  mutant('O7', 'a failed post hook is not retried', [
+    'node-agent/src/suspension/hook-calls.ts',
+    "await runHook(engine, 'post', call);",
+    "await runHook(engine, 'post', call).finally(() => this.remove(call));",
+  ]),
+  mutant('O8', 'an inconsistent standby copy replaces the last consistent one', [
+    'controllers/src/volume-copy/standby-refresh.ts',
+    '&& hasGoodCopy(members))',
+    '&& false)',
+  ]),
+  mutant('O9', 'a backup captures the claims of a pending pod separately', [
+    'controllers/src/backup/backup-claims.ts',
+    'nodeName === node &&',
+    'nodeName === pod.spec.nodeName &&',
+  ]),
 ].map((each) => ({ ...each, needsOperations: true }));
 
 /** The bugs that the simulation of the whole cluster must find. */

@@ -35,7 +35,7 @@ test.concurrent('ten seeds keep all invariants, and another process repeats thei
   expect(code).toBe(1);
 });
 
-test.concurrent('overlapping maintenances keep all invariants', { timeout }, async () => {
+test.concurrent('overlapping operations keep all invariants', { timeout }, async () => {
   const search = await simulate('--short', '--operations', '--search', '2');
   expect(search).toEqual({ code: 0, output: expect.stringContaining('2 seeds from 1, 0 failures') });
 });

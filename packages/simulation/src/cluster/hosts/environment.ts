@@ -4,6 +4,7 @@ import type { VirtualWorld } from '@berth/world';
 import type { Host, SimProcess } from '../machine/host.ts';
 import type { Network } from '../machine/network.ts';
 import type { Scenario } from '../scenario/scenario.ts';
+import type { VolumeWorld } from '../volumes/volume-world.ts';
 
 export const clusterSettings = {
   podCidr: '10.244.0.0/16',
@@ -35,6 +36,8 @@ export interface Environment {
   readonly network: Network;
   readonly scenario: Scenario;
   readonly observer: HostObserver;
+  /** Absent unless the scenario has a database. */
+  readonly volumes?: VolumeWorld | undefined;
 }
 
 /** A machine with the process of a server or an agent. */

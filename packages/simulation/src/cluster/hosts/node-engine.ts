@@ -34,6 +34,10 @@ export class NodeEngine {
   readonly failingProbes: Set<string> = new Set();
   /** The UIDs of the pods that are in a crash loop. */
   readonly crashingPods: Set<string> = new Set();
+  /** The IDs of the containers that are paused. */
+  readonly paused: Set<string> = new Set();
+  /** The containers that a pre hook has stopped, by ID, with the state of their post hook. */
+  readonly frozen: Map<string, 'due' | 'failed'> = new Map();
   /** How often each probe of each container has run. */
   readonly #probeRuns = new Map<string, number>();
 
@@ -61,6 +65,11 @@ export class NodeEngine {
 
   get containers(): readonly Container[] {
     return this.#engine.records;
+  }
+
+  /** The process of everything that ends only with a loss of power. */
+  get kernel(): SimProcess {
+    return this.#kernel;
   }
 
   killContainer(id: string): void {
@@ -106,8 +115,15 @@ export class NodeEngine {
         stopping(id, { isKilled: true });
         return engine.remove(id);
       },
+      setPaused: (id, state) =>
+        this.#kernel.later(this.#environment.scenario.settings.engineMs, () => {
+          const changes = this.#running(id) !== undefined && this.paused.has(id) !== (state === 'paused');
+          if (changes) this.paused[state === 'paused' ? 'add' : 'delete'](id);
+          return changes;
+        }),
       exec: async (id, request) => {
         await engine.exec(id, request);
+        if (this.paused.has(id)) throw new agentParts.EngineError('conflict', `container ${id} is paused`);
         return { kind: 'exited', exitCode: this.#passes(id, request.command) ? 0 : 1, output: '' };
       },
       watch: (labels, watcher, signal) =>
@@ -132,10 +148,18 @@ export class NodeEngine {
   }
 
   #passes(id: string, [probe, flaky]: readonly string[]): boolean {
+    if (probe === 'freeze' || probe === 'thaw') return this.#runHook(id, probe, flaky);
     if (probe === 'ready' && !this.#isServing(id)) return false;
     const runs = (this.#probeRuns.get(`${id} ${probe}`) ?? 0) + 1;
     this.#probeRuns.set(`${id} ${probe}`, runs);
     return flaky === undefined || runs % flakyEvery !== 0;
+  }
+
+  #runHook(id: string, hook: 'freeze' | 'thaw', kind: string | undefined): boolean {
+    if (hook === 'freeze') this.frozen.set(id, 'due');
+    else if (kind === 'flaky' && this.frozen.get(id) === 'due') this.frozen.set(id, 'failed');
+    else this.frozen.delete(id);
+    return this.frozen.get(id) !== 'failed';
   }
 
   #isServing(id: string): boolean {

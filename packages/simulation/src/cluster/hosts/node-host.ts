@@ -2,6 +2,8 @@ import * as api from '@berth/api';
 import { agentParts } from '@berth/node-agent';
 import { type Host, SimProcess } from '../machine/host.ts';
 import { simulatedRpc } from '../machine/rpc-client.ts';
+import { NodeDisk } from '../volumes/node-disk.ts';
+import { VolumeAgent } from '../volumes/volume-agent.ts';
 import { type ClusterHost, clusterSettings, type Environment, logOf } from './environment.ts';
 import { NodeEngine } from './node-engine.ts';
 import { MemoryCheckpoint, ModelNetwork, modelComposer, modelFiles } from './node-model.ts';
@@ -28,6 +30,7 @@ export class NodeHost implements ClusterHost {
   readonly checkpoint: MemoryCheckpoint;
   /** The UIDs of the pods that have files on the disk. */
   readonly podDirectories: Set<string> = new Set();
+  readonly #disk: NodeDisk | undefined;
   readonly #environment: Environment;
   readonly #identity: agentParts.NodeIdentity;
   #starts = 0;
@@ -39,6 +42,7 @@ export class NodeHost implements ClusterHost {
     this.host = host;
     this.#environment = environment;
     this.engine = new NodeEngine(environment, host);
+    this.#disk = environment.volumes && new NodeDisk(environment.volumes, host.name, this.engine);
     this.checkpoint = new MemoryCheckpoint((key) => environment.observer.configReceived(host.name, key));
     const keys = { privateKey: '', certificate: '', caCertificate: '' };
     this.#identity = { ...keys, nodeName: host.name, clusterId: 'simulated', servers, settings: clusterSettings };
@@ -59,6 +63,7 @@ export class NodeHost implements ClusterHost {
 
   losePower(): void {
     this.engine.losePower();
+    this.#disk?.losePower();
     this.checkpoint.entries.clear();
   }
 
@@ -83,7 +88,12 @@ export class NodeHost implements ClusterHost {
     const sections = new agentParts.NodeSections({ reports, world, log });
     for (const section of allSections) sections.subscribe(section, resolved);
     const drain = new agentParts.EndpointDrain({ nodeName: scope.nodeName, reports, world });
-    const checker = new agentParts.HostHealthChecker(engine, world);
+    const disk = this.#disk;
+    const volumes: VolumeAgent | undefined =
+      disk && new VolumeAgent({ disk, process, engine, containers, sections, session, log, pods: () => podManager });
+    const plainChecker = new agentParts.HostHealthChecker(engine, world);
+    const checker = volumes ? agentParts.pauseAwareChecker(plainChecker, volumes.suspension.gate) : plainChecker;
+    const files = modelFiles(config, reports, this.podDirectories, disk);
     const { podManager } = agentParts.openPodRuntime({
       ...{ facts, reports, checker, world },
       metrics: agentParts.agentInstruments(),
@@ -91,7 +101,8 @@ export class NodeHost implements ClusterHost {
         ...{ engine, containers, scope, network, events, world, log },
         ...idlePorts,
         served: drain,
-        files: modelFiles(config, reports, this.podDirectories),
+        files,
+        resumeFailureOf: (uid) => volumes?.suspension.failureOf(uid),
         composer: modelComposer(scope),
         images: {
           async ensure(_pod, { spec: { image = '' } }) {
@@ -102,6 +113,7 @@ export class NodeHost implements ClusterHost {
         starts: new agentParts.StartLimiter(2),
       }),
     });
+    if (volumes !== undefined) await volumes.start();
     const health = () => ({ engineResponds: containers.isHealthy, problems: {}, images: [] });
     containers.subscribe({
       onChange: ignore,
@@ -120,7 +132,10 @@ export class NodeHost implements ClusterHost {
           drain.applied(table);
           podManager.networkChanged();
         },
-        onRemoveFolder: ({ name, uid }) => reports.folder({ name, uid, gone: true }),
+        onRemoveFolder({ folder, name, uid }) {
+          disk?.directories.delete(folder);
+          reports.folder({ name, uid, gone: true });
+        },
         leftovers: () => process.later(1, () => [...this.podDirectories]),
       },
     };

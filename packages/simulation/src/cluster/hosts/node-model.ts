@@ -1,6 +1,7 @@
 import { type Node, type Pod, parseCidr, podClaims } from '@berth/api';
 import { agentParts } from '@berth/node-agent';
 import type { agentV1 } from '@berth/wire';
+import type { NodeDisk } from '../volumes/node-disk.ts';
 
 const { AddressPool, configHash, containerName, identityLabels, PodStepError, resourceSettings } = agentParts;
 
@@ -65,11 +66,12 @@ export class ModelNetwork {
   async attach(): Promise<void> {}
 }
 
-/** Volumes hold no data here. A pod waits for its Secrets and claims, and its directory stays until it is released. */
+/** A pod waits for its Secrets and claims, and its directory stays until it is released. */
 export function modelFiles(
   config: agentParts.ConfigStore,
   reports: agentParts.ReportQueue,
   directories: Set<string>,
+  disk: NodeDisk | undefined,
 ): PodPorts['files'] {
   const missing = (what: string): Error => new PodStepError('FailedMount', `${what} not found`);
   return {
@@ -84,14 +86,18 @@ export function modelFiles(
         const name = config.get('PersistentVolumeClaim', namespace, claim.name)?.spec?.volumeName ?? '';
         const volume = config.get('PersistentVolume', '', name);
         if (volume === undefined) throw missing(`the volume of claim ${claim.name}`);
+        disk?.mount(uid, volume);
         reports.folder({ name, uid: volume.metadata.uid ?? '', gone: false });
       }
       return undefined;
     },
     writeIdentity: async () => undefined,
     readTermination: async () => '',
-    unmount: async () => undefined,
-    release: async (uid) => void directories.delete(uid),
+    unmount: async (uid) => void disk?.mounts.delete(uid),
+    async release(uid) {
+      disk?.mounts.delete(uid);
+      directories.delete(uid);
+    },
   };
 }
 

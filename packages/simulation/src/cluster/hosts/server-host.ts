@@ -25,6 +25,7 @@ import { type Host, orderedDelivery, SimProcess } from '../machine/host.ts';
 import { simulatedRpc } from '../machine/rpc-client.ts';
 import type { ServerCall } from '../machine/rpc-server.ts';
 import { gatewayPort, peerPort } from '../scenario/scenario.ts';
+import { startServerTasks } from '../volumes/server-tasks.ts';
 import { type ClusterHost, clusterSettings, type Environment, logOf } from './environment.ts';
 import { faultyStore, type StoreFaults } from './faulty-store.ts';
 
@@ -104,7 +105,7 @@ export class ServerHost implements ClusterHost {
   }
 
   async #open(process: SimProcess): Promise<void> {
-    const { network, observer, scenario } = this.#environment;
+    const { network, observer, scenario, volumes } = this.#environment;
     const { world } = process;
     const rpc = simulatedRpc(network, process);
     const embedded = await this.#openStore(process, rpc);
@@ -113,7 +114,7 @@ export class ServerHost implements ClusterHost {
     const self = { memberId: embedded.memberId, ...this.addresses };
     const log = logOf(self.name, observer) as unknown as GatewayCoreOptions['log'];
     const core = openCore(store, world, { self, settings: clusterSettings, signer: placeholderSigner(caBundle), log });
-    const { directory, usage } = await openGatewayCore(
+    const { directory, gateway, usage } = await openGatewayCore(
       {
         ...core,
         members: embedded.members,
@@ -126,6 +127,7 @@ export class ServerHost implements ClusterHost {
       },
       new AsyncDisposableStack(),
     );
+    if (volumes !== undefined) startServerTasks(volumes, process, core, gateway.feeds.reports);
     startCoreLoops(core, {
       sessions: directory,
       usage,

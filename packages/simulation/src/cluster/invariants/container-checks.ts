@@ -47,6 +47,8 @@ export interface ContainerCheckPorts {
   readonly fail: Fail;
   /** The UIDs of the pods that were deleted by force, or while their node was lost. */
   readonly abandoned: ReadonlySet<string>;
+  /** The UIDs of the pods that their agent has evicted for a failover. */
+  readonly fenced: ReadonlySet<string>;
   nodes(): readonly NodeHost[];
   nowMs(): number;
 }
@@ -85,6 +87,7 @@ export class ContainerChecks {
     const [was, is] = [before, pod].map((each) => conditionOf(each, 'ContainersReady')?.status);
     const mayFail =
       pod.spec.restartPolicy === 'Never' ||
+      this.#ports.fenced.has(uid) ||
       faults.hasOccurred('fail-probe', 'kill-container', 'crash-loop', 'power-loss', 'engine-down', 'skew');
     if (was === 'True' && is !== 'True' && isActive(pod) && !mayFail)
       fail(8, `pod ${name} became unready, although neither a container nor a probe has failed`);
@@ -130,7 +133,7 @@ export class ContainerChecks {
     const { fail, faults, nodes, nowMs, state } = this.#ports;
     const identity = agentParts.parseIdentity(container.labels);
     const pod = identity?.role === 'container' ? state.podWithUid(identity.uid) : undefined;
-    if (pod === undefined) return;
+    if (pod === undefined || this.#ports.fenced.has(pod.metadata.uid)) return;
     if (isActive(pod)) fail(8, `${node} stopped ${container.name}, although its pod should run`);
     if (this.#ports.abandoned.has(pod.metadata.uid)) return;
     const sinceMs = nowMs() - (this.#pods.get(pod.metadata.uid)?.deletedMs ?? Number.NEGATIVE_INFINITY);

@@ -1,5 +1,6 @@
 import { type Node, resources, type Stored } from '@berth/api';
 import type { Settings } from '../scenario/scenario.ts';
+import { isFailingOver } from '../volumes/database.ts';
 import type { FaultHistory } from './fault-history.ts';
 import { claimKeyOf, isDaemon } from './placement.ts';
 import { conditionOf, isDeleting, isDisconnected, type StoredPod, type StoredState } from './stored-state.ts';
@@ -46,6 +47,8 @@ export class NodeChecks {
     const isBinding = before.spec.nodeName === undefined;
     if (isBinding && isClosed(node) && !isDaemon(before) && this.#faults.isKnown(this.#closedMs.get(name)))
       this.#fail(3, `${pod} was bound to ${name}, which is cordoned or tainted`);
+    // A failover removes the pods of a lost node. The volume checks verify that they no longer write.
+    if (after === undefined && isFailingOver(this.#state, before)) return;
     const isSilent = isDisconnected(before) && conditionOf(node, 'Ready')?.status === 'Unknown';
     const mayWrite = claimKeyOf(before) !== undefined && before.status?.phase === 'Running';
     if (after === undefined && isSilent && mayWrite && !this.#faults.isReachable(name))

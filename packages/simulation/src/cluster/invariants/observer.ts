@@ -23,6 +23,8 @@ export class Observer implements HostObserver {
   readonly faults: FaultHistory;
   readonly objects: ObjectChecks;
   readonly hash: TraceHash = new TraceHash();
+  /** The UIDs of the pods that their agent has evicted for a failover. */
+  readonly fencedPods: Set<string> = new Set();
   readonly #virtual: VirtualWorld;
   readonly #store: StoreChecks;
   readonly #listeners = new Set<(changes: readonly ObjectChange[]) => void>();
@@ -43,7 +45,15 @@ export class Observer implements HostObserver {
     const { fail, faults, state } = this;
     this.objects = new ObjectChecks(state, settings, faults, fail, nowMs);
     const nodes = () => this.#cluster?.nodes ?? [];
-    this.#containers = new ContainerChecks({ state, faults, fail, nowMs, nodes, abandoned: this.objects.abandoned });
+    this.#containers = new ContainerChecks({
+      state,
+      faults,
+      fail,
+      nowMs,
+      nodes,
+      abandoned: this.objects.abandoned,
+      fenced: this.fencedPods,
+    });
     this.#store = new StoreChecks(this.state, this.fail, (...commit) => this.#committed(...commit));
   }
 
@@ -124,7 +134,8 @@ export class Observer implements HostObserver {
     this.note(() => `${host} ${level}: ${message} ${details()}`);
     // The product logs the errors that it expects as warnings, and never expects an error of the language itself.
     const bug = Object.values(fields).find((value) => value instanceof TypeError || value instanceof RangeError);
-    if (level === 'error' || bug !== undefined)
+    // Faults and other operations can fail a backup, which is an error for the administrator.
+    if ((level === 'error' && message !== 'a backup has finished') || bug !== undefined)
       this.fail(10, `${host} logged "${message}": ${bug === undefined ? details() : inspect(bug)}`);
   }
 

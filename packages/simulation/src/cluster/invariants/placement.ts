@@ -1,4 +1,4 @@
-import { localVolumeLocation, type Node, podClaims, resources, type Stored } from '@berth/api';
+import { localVolumeLocation, type Node, type PersistentVolume, podClaims, resources, type Stored } from '@berth/api';
 import { appOf, cpuMillisOf, isDeleting, isFinished, type StoredPod, type StoredState } from './stored-state.ts';
 
 /**
@@ -26,8 +26,10 @@ export function obstacleOf(
   const isSibling = (other: StoredPod): boolean => appOf(other) === appOf(pod) && (strict || !isDeleting(other));
   if (pod.spec.affinity?.podAntiAffinity !== undefined && others.some(isSibling))
     return 'the anti-affinity forbids another replica';
-  const volumeNode = volumeNodeOf(state, pod);
-  return volumeNode !== undefined && volumeNode !== name ? `the volume is on ${volumeNode}` : undefined;
+  const volumeNode = volumesOf(state, pod)
+    .map((volume) => localVolumeLocation(volume)?.nodeName ?? name)
+    .find((each) => each !== name);
+  return volumeNode && `the volume is on ${volumeNode}`;
 }
 
 export function isDaemon({ metadata }: StoredPod): boolean {
@@ -50,8 +52,9 @@ export function claimKeyOf(pod: StoredPod): string | undefined {
   return claim === undefined ? undefined : `${pod.metadata.namespace}/${claim.name}`;
 }
 
-function volumeNodeOf(state: StoredState, pod: StoredPod): string | undefined {
-  const claim = state.of(resources.persistentVolumeClaims).get(claimKeyOf(pod) ?? '');
-  const volume = state.of(resources.persistentVolumes).get(claim?.spec?.volumeName ?? '');
-  return volume === undefined ? undefined : localVolumeLocation(volume)?.nodeName;
+function volumesOf(state: StoredState, pod: StoredPod): readonly PersistentVolume[] {
+  return podClaims(pod).flatMap(({ name }) => {
+    const claim = state.of(resources.persistentVolumeClaims).get(`${pod.metadata.namespace}/${name}`);
+    return state.of(resources.persistentVolumes).get(claim?.spec?.volumeName ?? '') ?? [];
+  });
 }

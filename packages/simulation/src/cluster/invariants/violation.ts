@@ -18,6 +18,10 @@ export const invariantNames = {
   15: 'same result as without faults',
   16: 'nothing remains after deletion',
   17: 'no wrong cordon or disruption slot',
+  18: 'the claims of a pod stay together',
+  19: 'the last good copy exists',
+  20: 'no pod stays suspended, and operations end',
+  21: 'what is reported healthy is healthy',
 } as const;
 
 export type Invariant = keyof typeof invariantNames;

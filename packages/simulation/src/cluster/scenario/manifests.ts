@@ -1,5 +1,5 @@
 import { hostnameLabel, type Kind, resources, zoneLabel } from '@berth/api';
-import type { Workload } from './scenario.ts';
+import type { Database, Workload } from './scenario.ts';
 
 export interface Manifest {
   readonly kind: Kind;
@@ -68,9 +68,37 @@ function claimSpec(accessMode: string): object {
   return { accessModes: [accessMode], resources: { requests: { storage: '1Gi' } } };
 }
 
+function claimsOf(database: Database | undefined): readonly { readonly name: string; readonly annotations?: object }[] {
+  if (database === undefined) return [{ name: 'data' }];
+  const { failover, pauseSeconds } = database;
+  const annotations = {
+    'berth.dev/standby-interval': '10s',
+    'berth.dev/standby-pause': pauseSeconds && `${pauseSeconds}s`,
+    'berth.dev/failover-after': failover === 'manual' ? undefined : '30s',
+  };
+  return [
+    { name: 'data', annotations },
+    { name: 'wal', ...(failover !== 'incomplete' && { annotations }) },
+  ];
+}
+
+/** The simulated engine reads the commands. */
+function hooksOf({ database }: Workload): object | undefined {
+  return (
+    database?.hooks && {
+      'pre-backup.berth.dev/main': JSON.stringify(['freeze']),
+      'post-backup.berth.dev/main': JSON.stringify(['thaw', database.hooks]),
+      'berth.dev/backup-hook-timeout-seconds': '5',
+    }
+  );
+}
+
 function specOf(workload: Workload): object {
   const { bounds, claim, deletesClaims, deletesScaledClaims, name, parallel, recreate, replicas } = workload;
-  const template = { metadata: { labels: { app: name, [trafficLabel]: 'on' } }, spec: podSpec(workload) };
+  const template = {
+    metadata: { labels: { app: name, [trafficLabel]: 'on' }, annotations: hooksOf(workload) },
+    spec: podSpec(workload),
+  };
   const selected = { selector: { matchLabels: { app: name } }, template, minReadySeconds: workload.minReadySeconds };
   const policy = (deletes: true | undefined): string => (deletes ? 'Delete' : 'Retain');
   const specs: Record<Workload['kind'], object> = {
@@ -80,7 +108,8 @@ function specOf(workload: Workload): object {
       replicas,
       serviceName: name,
       podManagementPolicy: parallel ? 'Parallel' : 'OrderedReady',
-      volumeClaimTemplates: claim && [{ metadata: { name: 'data' }, spec: claimSpec(claim) }],
+      volumeClaimTemplates:
+        claim && claimsOf(workload.database).map((metadata) => ({ metadata, spec: claimSpec(claim) })),
       persistentVolumeClaimRetentionPolicy: {
         whenDeleted: policy(deletesClaims),
         whenScaled: policy(deletesScaledClaims),
@@ -124,7 +153,7 @@ function podSpec(workload: Workload): object {
     resources: { requests: { cpu: `${cpuMillis}m` } },
     ports: [{ containerPort: 80, hostPort }],
     ...probesOf(workload),
-    volumeMounts: claim && [{ name: 'data', mountPath: '/data' }],
+    volumeMounts: claim && claimsOf(workload.database).map((each) => ({ name: each.name, mountPath: `/${each.name}` })),
   };
   const apart = { topologyKey: hostnameLabel, labelSelector: { matchLabels: { app: name } } };
   return {

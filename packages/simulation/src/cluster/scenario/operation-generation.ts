@@ -1,5 +1,15 @@
 import { SeededRandom } from '@berth/world';
-import { hostNames, type Settings, type Step } from './scenario.ts';
+import {
+  type Change,
+  type Database,
+  databaseHost,
+  databaseName,
+  type Fault,
+  hostNames,
+  type Settings,
+  type Step,
+  type VolumeOperation,
+} from './scenario.ts';
 
 /** Draws overlapping maintenances. They have their own random numbers, so the other steps of a seed stay the same. */
 export function drawOperations(seed: number, { nodes }: Settings, durationMs: number): Step[] {
@@ -25,4 +35,58 @@ export function drawOperations(seed: number, { nodes }: Settings, durationMs: nu
     return { atMs: random.between(0, durationMs), change: { kind, node: drawNode() } };
   });
   return [...maintenances, ...cordons];
+}
+
+/** By this time, the database usually has its first standby copies. */
+const protectedMs = 5_000;
+
+/** Draws a database, overlapping operations on its claims, and faults of its node. */
+export function drawDatabase(seed: number, { nodes }: Settings, durationMs: number): Step[] {
+  const random = new SeededRandom(seed, 'database');
+  const database: Database = {
+    failover: random.pick(['automatic', 'automatic', 'manual', 'incomplete'] as const),
+    ...(random.chance(0.85) && { pauseSeconds: random.pick([1, 5]) }),
+    ...(random.chance(0.7) && { hooks: random.pick(['reliable', 'reliable', 'reliable', 'flaky'] as const) }),
+  };
+  const workload = {
+    ...databaseName,
+    ...({ kind: 'StatefulSet', replicas: 1, version: 1, cpuMillis: 0, claim: 'ReadWriteOnce' } as const),
+    ...(random.chance(0.5) && ({ probe: true } as const)),
+    database,
+  };
+  const steps: Step[] = [{ atMs: 0, change: { kind: 'apply', workload } }];
+  const add = (change: Change, atMs = random.between(2_000, protectedMs + durationMs)): void =>
+    void steps.push({ atMs, change });
+  const operate = (operation: VolumeOperation['operation'], atMs?: number): void =>
+    add({ kind: 'operate', operation, name: `${operation}-${steps.length}`, pick: random.between(0, 99) }, atMs);
+  const lateMs = (): number => protectedMs + random.between(0, durationMs);
+  operate('backup', random.between(1_000, protectedMs));
+  for (let left = random.between(2, 7); left > 0; left--)
+    operate(random.pick(['backup', 'backup', 'move', 'move', 'restore', 'failover'] as const));
+  if (random.chance(0.5)) operate('restore', lateMs());
+  if (random.chance(0.3)) add({ kind: 'delete-pod', app: databaseName.name, pick: 0 });
+  if (random.chance(0.4)) {
+    const drain = {
+      kind: 'maintain',
+      name: 'evacuation',
+      requester: 'User',
+      action: 'Drain',
+      moveVolumes: true,
+    } as const;
+    add({ ...drain, node: random.pick(hostNames('node', nodes)), forMs: random.between(1_000, 10_000) });
+  }
+  const hosts = [databaseHost];
+  const faults: Fault[] = [
+    ...(['power-loss', 'kill', 'pause', 'engine-down'] as const).map((kind) => ({ kind, hosts })),
+    { kind: 'cut', hosts, from: 'all' },
+  ];
+  if (random.chance(0.5)) steps.push({ atMs: lateMs(), fault: random.pick(faults), forMs: random.between(200, 4_000) });
+  if (random.chance(0.5)) {
+    const atMs = lateMs();
+    // An automatic failover begins after about 35 s, so the node returns shortly before, during or after it.
+    if (database.failover === 'manual') steps.push({ atMs, fault: { kind: 'power-loss', hosts }, forMs: 15_000 });
+    else steps.push({ atMs, fault: random.pick(faults), forMs: random.between(28_000, 45_000) });
+    if (database.failover === 'manual' || random.chance(0.5)) operate('failover', atMs + random.between(5_000, 12_000));
+  }
+  return steps;
 }

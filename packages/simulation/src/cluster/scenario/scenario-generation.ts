@@ -1,5 +1,5 @@
 import { SeededRandom } from '@berth/world';
-import { drawOperations } from './operation-generation.ts';
+import { drawDatabase, drawOperations } from './operation-generation.ts';
 import {
   type Fault,
   gatewayPort,
@@ -41,6 +41,7 @@ export function generateScenario(
     ...(isBusy ? drawContainerFaults(random, durationMs) : drawFaults(random, settings, durationMs)),
     ...(random.chance(isBusy ? 0.55 : 0.15) ? drawStoreFaults(random, settings, durationMs) : []),
     ...(hasOperations ? drawOperations(seed, settings, durationMs) : []),
+    ...(hasOperations ? drawDatabase(seed, settings, durationMs) : []),
   ];
   return { seed, settings, steps: steps.sort((a, b) => a.atMs - b.atMs) };
 }

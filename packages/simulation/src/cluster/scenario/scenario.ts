@@ -84,10 +84,39 @@ export interface Workload {
   readonly zone?: string;
   /** Its Secret has a finalizer, which the user removes at the end. */
   readonly finalizer?: true;
+  readonly database?: Database;
+}
+
+/** The pod of a database writes to two claims, and needs both from the same instant. */
+export interface Database {
+  /** With `incomplete`, only the first claim asks for a standby copy and for automatic failover. */
+  readonly failover: 'automatic' | 'manual' | 'incomplete';
+  readonly pauseSeconds?: number;
+  /** The pre hook stops the writes until the post hook has run. A `flaky` post hook fails at its first attempt. */
+  readonly hooks?: 'reliable' | 'flaky';
+}
+
+export const databaseName = { namespace: 'open', name: 'database' } as const;
+export const databaseClaims = ['data-database-0', 'wal-database-0'] as const;
+/** In a fault, the node that has the database's data when the fault begins. */
+export const databaseHost = 'node-of-database';
+
+/** Only such a run has the contents of volumes, and the tasks that work on them. */
+export function hasDatabase({ steps }: Scenario): boolean {
+  return steps.some((step) => 'change' in step && step.change.kind === 'apply' && step.change.workload.database);
+}
+
+/** An operation on the claims of the database. `pick` selects the claim, the node or the backup. */
+export interface VolumeOperation {
+  readonly kind: 'operate';
+  readonly operation: 'move' | 'failover' | 'backup' | 'restore';
+  readonly name: string;
+  readonly pick: number;
 }
 
 /** What the user does. The user retries until a server acknowledges it, and keeps the order for each workload and node. */
 export type Change =
+  | VolumeOperation
   | { readonly kind: 'apply'; readonly workload: Workload }
   | { readonly kind: 'delete'; readonly workload: Workload; readonly foreground?: true }
   /** Deletes the workload without its dependents, and creates it again, so that it adopts them. */
@@ -101,6 +130,7 @@ export type Change =
       readonly requester: 'User' | 'Reboot';
       readonly action: 'Reserve' | 'Cordon' | 'Drain';
       readonly slots?: number;
+      readonly moveVolumes?: true;
       readonly forMs: number;
     }
   /** `pick` selects one of the pods that exist at that time, or of the workload `app`. */

@@ -1,0 +1,69 @@
+import { failoverFromAnnotation, type Kind, moveToAnnotation, type RestoreSource, resources } from '@berth/api';
+import type { Registry, WriteContext } from '@berth/registry';
+import type { Cluster } from '../hosts/cluster.ts';
+import type { StoredState } from '../invariants/stored-state.ts';
+import { type Manifest, manifest } from '../scenario/manifests.ts';
+import { databaseClaims, databaseName, type VolumeOperation } from '../scenario/scenario.ts';
+import { consistentCopies, databaseVolumes } from './database.ts';
+import { signature } from './server-tasks.ts';
+
+type Request = (registry: Registry, context: WriteContext) => Promise<unknown>;
+
+const { namespace } = databaseName;
+const target = 'default';
+
+export const backupTarget: Manifest = manifest(resources.backupTargets as Kind, undefined, target, {
+  spec: { url: '/backups', secretName: 'backups' },
+});
+
+/** The write with which the CLI starts the operation. Undefined if the user cannot ask for it now. */
+export function operationRequest(change: VolumeOperation, { nodes }: Cluster, state: StoredState): Request | undefined {
+  const { name, operation, pick } = change;
+  if (operation === 'backup') return creation(resources.backups as Kind, name, { target, verify: pick % 4 === 0 });
+  if (operation === 'restore') return restoreRequest(change, state);
+  const volumes = databaseVolumes(state);
+  const chosen = volumes[pick % volumes.length];
+  if (chosen === undefined) return undefined;
+  const { nodeName } = chosen.location;
+  const others = nodes.filter(({ host }) => host.name !== nodeName);
+  if (operation === 'move') return annotate(pick, moveToAnnotation, others[(pick >> 1) % others.length]?.host.name);
+  // Without a fence, the user has to make sure that the node is switched off.
+  const isOff = nodes.some(({ host }) => host.name === nodeName && !host.isUp);
+  return isOff || chosen.standby?.fence?.isConfirmed ? annotate(pick, failoverFromAnnotation, nodeName) : undefined;
+}
+
+export function moveCancellation({ pick }: VolumeOperation): Request {
+  return annotate(pick, moveToAnnotation, undefined);
+}
+
+function annotate(pick: number, key: string, value: string | undefined): Request {
+  const claim = { namespace, name: databaseClaims[pick % databaseClaims.length] ?? '' };
+  const patch = { type: 'merge', value: { metadata: { annotations: { [key]: value ?? null } } } } as const;
+  return (registry, context) => registry.patch(resources.persistentVolumeClaims, claim, 'object', patch, context);
+}
+
+function restoreRequest({ name, pick }: VolumeOperation, state: StoredState): Request | undefined {
+  const backups = state
+    .of(resources.backups)
+    .list()
+    .filter((each) => consistentCopies(each).length > 0);
+  const backup = backups[pick % backups.length];
+  if (backup === undefined) return undefined;
+  const claims = consistentCopies(backup).map(({ claim, claimUid, directory = '', snapshot = '' }) => {
+    const source: RestoreSource = {
+      ...{ target, namespace, snapshot, directory, signature },
+      id: `${name}-${claim}`,
+      backup: backup.metadata.name,
+      backupUid: backup.metadata.uid,
+      bytes: 1,
+      replaces: claimUid,
+    };
+    return { name: claim, source: JSON.stringify(source) };
+  });
+  return creation(resources.restores as Kind, name, { claims });
+}
+
+function creation(kind: Kind, name: string, spec: object): Request {
+  return (registry, context) =>
+    registry.create(kind, namespace, manifest(kind, namespace, name, { spec }).value, context);
+}

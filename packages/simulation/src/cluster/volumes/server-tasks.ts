@@ -1,0 +1,75 @@
+import type { Backup, ResticTask } from '@berth/api';
+import {
+  type BackupContext,
+  type Core,
+  ObjectWriter,
+  recordVolumeTasks,
+  TargetTaskRunner,
+  taskWithCredentials,
+  whileLeader,
+} from '@berth/control-plane';
+import { claimsToBackUp, type TargetResult, type TargetTask } from '@berth/controllers';
+import type { SimProcess } from '../machine/host.ts';
+import { copyDelay, type VolumeWorld } from './volume-world.ts';
+
+/** The modelled target gives every source this signature. */
+export const signature = 'simulated';
+
+const requester = { user: 'system:berth:backup', groups: ['system:masters'] };
+
+/** The part of the context that the checks of tasks and the writer use. The rest needs restic and a disk. */
+function contextOf(core: Core): BackupContext {
+  const target = { nodeAccess: () => ({}), signature: () => signature };
+  return { dependencies: { ...core, catchUp: core.newest }, open: () => target } as unknown as BackupContext;
+}
+
+/** Rejects unless the product would give the node the credentials for this task. */
+export function checkTask(core: Core, node: string, id: string): Promise<unknown> {
+  return taskWithCredentials(contextOf(core), node, id);
+}
+
+/** Records the reports of the nodes' tasks, and runs the leader's tasks of backups against the modelled target. */
+export function startServerTasks(
+  volumes: VolumeWorld,
+  process: SimProcess,
+  core: Core,
+  reports: Parameters<typeof recordVolumeTasks>[1],
+): void {
+  const { dependencies } = contextOf(core);
+  volumes.servers.set(process.host.name, { process, core });
+  const direct: Parameters<typeof recordVolumeTasks>[0]['direct'] = {
+    isOnlyTransport: false,
+    async run({ id, nodeName, task }, signal) {
+      await checkTask(core, nodeName, id);
+      signal.throwIfAborted();
+      return await volumes.callAgent(process, nodeName, ({ restic }) => restic.run(task as ResticTask, signal));
+    },
+  };
+  recordVolumeTasks({ ...core, direct }, reports);
+  whileLeader(
+    core.store,
+    (fence) =>
+      new TargetTaskRunner({
+        ...dependencies,
+        writer: new ObjectWriter(dependencies, { requester, cause: 'controller:backup', fence }),
+        openPort: () => ({
+          run: (backup, task, signal) => copyDelay(process, signal).then(() => targetResult(core, backup, task)),
+          [Symbol.asyncDispose]: async () => undefined,
+        }),
+      }),
+  );
+}
+
+function targetResult(
+  { cache }: Core,
+  { metadata: { namespace = '' }, status }: Backup,
+  { kind }: TargetTask,
+): TargetResult {
+  if (kind === 'open') {
+    const claims = claimsToBackUp(cache, namespace).map(({ claim }) => claim.metadata);
+    return { volumes: claims.map(({ name, uid }) => ({ namespace, claim: name, claimUid: uid, state: 'Waiting' })) };
+  }
+  if (kind !== 'store') return {};
+  const copied = (status?.volumes ?? []).filter(({ state }) => state === 'Copied');
+  return { stored: `${copied.length} volumes`, volumes: copied.map((each) => ({ ...each, state: 'Stored' })) };
+}

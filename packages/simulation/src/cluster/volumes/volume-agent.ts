@@ -1,0 +1,144 @@
+import { isResticTask, type NodeTask, nodeTasksSection, resticSupportId } from '@berth/api';
+import { agentParts } from '@berth/node-agent';
+import type { SimProcess } from '../machine/host.ts';
+import { type ModelCapture, modelWatchdog, takeCapture } from './model-captures.ts';
+import { confirmTask, ModelRestic } from './model-restic.ts';
+import { receiveCopy, removeCopy } from './model-rsync.ts';
+import { type NodeDisk, recordDirectories } from './node-disk.ts';
+
+export interface VolumeAgentPorts {
+  readonly disk: NodeDisk;
+  readonly process: SimProcess;
+  readonly engine: agentParts.Engine;
+  readonly containers: agentParts.ContainerTable;
+  readonly sections: agentParts.NodeSections;
+  readonly session: agentParts.SessionClient;
+  readonly log: agentParts.Log;
+  /** Available from `start` on. */
+  pods(): ReturnType<typeof agentParts.openPodRuntime>['podManager'];
+}
+
+type SourceOptions = agentParts.FailoverSourceOptions;
+
+/** Connects the product's task runner, suspension, captures and fence of one agent process to the modelled disk. */
+export class VolumeAgent {
+  readonly ports: VolumeAgentPorts;
+  readonly suspension: agentParts.PodSuspension;
+  readonly refreshes: agentParts.RefreshCaptures;
+  readonly restic: ModelRestic = new ModelRestic(this);
+  readonly #fence: agentParts.VolumeFence;
+  readonly #source: agentParts.FailoverSource;
+
+  constructor(ports: VolumeAgentPorts) {
+    const { containers, disk, engine, log, pods, process, session } = ports;
+    const { world } = process;
+    const files = disk.recordsOf(process);
+    const membersOf = (uid: string) => containers.ofPod(uid).filter(agentParts.isMember);
+    this.ports = ports;
+    this.suspension = new agentParts.PodSuspension({
+      ...{ engine, files, world, log },
+      podOf: (uid) => pods().find(uid)?.pod,
+      containersOf: (uid) =>
+        new Map(
+          membersOf(uid)
+            .filter(agentParts.isRunningMember)
+            .map(({ id, identity }) => [identity.container, id]),
+        ),
+      ownerOf: (id) => (containers.get(id)?.state.kind === 'running' ? containers.get(id)?.identity.uid : undefined),
+      hookDirectory: recordDirectories.hooks,
+      pausedDirectory: recordDirectories.paused,
+      startWatchdog: () => process.later(50, () => modelWatchdog(ports)),
+      onChange: (uid) => pods().containersChanged(uid),
+    });
+    // A killed agent aborts nothing.
+    this.refreshes = new agentParts.RefreshCaptures({ ...world, captures: this, signal: new AbortController().signal });
+    const control: Pick<SourceOptions, 'containersOf' | 'evict' | 'pods'> = {
+      pods: () => pods().pods(),
+      containersOf: (uid) => membersOf(uid).map(({ id }) => id),
+      evict(uid, message) {
+        disk.world.observer.fenced(disk.node, uid);
+        pods().evict(uid, message);
+      },
+    };
+    this.#fence = new agentParts.VolumeFence({
+      ...{ ...control, files, log },
+      directory: recordDirectories.leases,
+      hasContact: () => session.healthyAddress !== undefined,
+      uptimeSeconds: () => disk.uptimeSeconds,
+      ensureWatchdog: () => undefined,
+    });
+    this.#source = new agentParts.FailoverSource({ ...control, ...kernelView(ports), timers: world.timers });
+  }
+
+  take(request: agentParts.CaptureRequest): Promise<ModelCapture> {
+    return takeCapture(this.ports, this.suspension, request);
+  }
+
+  /** Call before the first session opens. */
+  async start(): Promise<void> {
+    const { containers, disk, process, sections } = this.ports;
+    const { timers } = process.world;
+    void this.suspension.recover();
+    await this.#fence.load();
+    const runner = new agentParts.TaskRunner<NodeTask>({
+      run: (task, context) => this.#run(task, context),
+      resourceOf(task) {
+        if (isResticTask(task)) return task.kind === 'stage' ? task.kind : JSON.stringify(task);
+        return task.kind === 'check' || task.kind === 'release' ? `${task.kind}/${task.directory}` : task.directory;
+      },
+      report: (reports) => sections.report(nodeTasksSection, { ...reports, [resticSupportId]: { state: 'done' } }),
+      timers,
+    });
+    timers.every(agentParts.fenceTickMs, () => this.#fence.tick());
+    sections.subscribe(nodeTasksSection, (tasks) => {
+      this.#fence.assign([...tasks.values()].filter((task) => task.kind === 'fence'));
+      runner.assign(tasks);
+    });
+    containers.subscribe({ onChange: () => this.#fence.enforce(), onHealth: () => undefined });
+    disk.world.agents.set(disk.node, this);
+  }
+
+  async #run(task: NodeTask, context: agentParts.TaskContext): Promise<unknown> {
+    const { ports } = this;
+    switch (task.kind) {
+      case 'copy':
+        return await receiveCopy(ports, task, context);
+      case 'remove':
+        return await removeCopy(ports, task, context);
+      case 'fence':
+        return await this.#fence.arm();
+      case 'check':
+        return ports.containers.isHealthy ? {} : { fault: 'the container engine is not responding' };
+      case 'release':
+        return await this.#source.release(task, context.signal);
+      default:
+        if (!isResticTask(task)) throw new Error(`the task ${JSON.stringify(task)} is not simulated`);
+        await confirmTask(ports, context);
+        return await this.restic.run(task, context.signal);
+    }
+  }
+}
+
+/** The processes and mounts of the node. The position of a container in the last list is its process ID. */
+function kernelView({
+  containers,
+  disk,
+}: VolumeAgentPorts): Omit<SourceOptions, 'containersOf' | 'evict' | 'pods' | 'timers'> {
+  const mountTable = (uid: string, point: string): string =>
+    (disk.mounts.get(uid) ?? []).map(({ name }) => `0 0 0:0 /${name} ${point}/${name}\n`).join('');
+  let listed = disk.writers;
+  return {
+    commands: {
+      readMountTable: async () =>
+        [...disk.mounts.keys()].map((uid) => mountTable(uid, `/run/pods/${uid}/volumes`)).join(''),
+    },
+    directories: { inMemory: '/run' } as SourceOptions['directories'],
+    disk: { require: async () => undefined },
+    engineResponds: () => containers.isHealthy,
+    async processes() {
+      listed = disk.writers;
+      return listed.map(({ id, uid }, pid) => ({ pid, containerIds: [id], mountTable: mountTable(uid, '') }));
+    },
+    kill: (pid) => disk.engine.killContainer(listed[pid]?.id ?? ''),
+  };
+}
