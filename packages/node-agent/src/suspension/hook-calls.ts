@@ -1,7 +1,7 @@
 import { join } from 'node:path';
 import { messageOf } from '@berth/world';
 import type { Engine } from '../engine/engine.ts';
-import { hostRecordFiles, type RecordFiles } from '../volume/files/record-files.ts';
+import { hostRecordFiles, type RecordFiles } from '../host/record-files.ts';
 
 export interface HookCall {
   /** `pod NAME, container NAME`. */

@@ -1,8 +1,8 @@
 import { join } from 'node:path';
 import { type FenceTask, isFinalPhase, type Pod, podClaims } from '@berth/api';
 import { messageOf } from '@berth/world';
+import { hostRecordFiles, type RecordFiles } from '../../host/record-files.ts';
 import type { Log } from '../../logging/log.ts';
-import { hostRecordFiles, type RecordFiles } from '../files/record-files.ts';
 
 /** `tick` must be called at this interval. */
 export const fenceTickMs = 1_000;

@@ -1,5 +1,6 @@
+import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { writeFileAtomically } from '@berth/world';
-import { listNames, makeDirectory, readText, removeFile, writeInPlace } from './agent-files.ts';
+import { undefinedIfMissing } from './missing-file.ts';
 
 /** The small files that an agent shares with its watchdogs and its successors. A missing file is not an error. */
 export interface RecordFiles {
@@ -13,10 +14,10 @@ export interface RecordFiles {
 }
 
 export const hostRecordFiles: RecordFiles = {
-  makeDirectory: (path) => makeDirectory(path, 0o700),
-  list: listNames,
-  read: readText,
+  makeDirectory: (path) => mkdir(path, { recursive: true, mode: 0o700 }),
+  list: async (directory) => (await readdir(directory).catch(undefinedIfMissing)) ?? [],
+  read: (path) => readFile(path, 'utf8').catch(undefinedIfMissing),
   write: (path, text) => writeFileAtomically(path, text),
-  createEmpty: (path) => writeInPlace(path, new Uint8Array(), 0o600),
-  remove: removeFile,
+  createEmpty: (path) => writeFile(path, ''),
+  remove: (path) => rm(path, { force: true }),
 };
