@@ -21,7 +21,12 @@ const tcpKeepAliveMs = 30_000;
 export function listeningApp(options: ApiServerOptions, limits: ServerLimits): FastifyInstance {
   const app = createApp(options, limits);
   // With HTTP/2 offered, Node reads these from the server for its HTTP/1 connections.
-  Object.assign(app.server, { headersTimeout: requestTimeoutMs, requestTimeout: 0, maxHeaderSize: headerBytesMax });
+  Object.assign(app.server, {
+    headersTimeout: requestTimeoutMs,
+    keepAliveTimeout: keepAliveMs,
+    requestTimeout: 0,
+    maxHeaderSize: headerBytesMax,
+  });
   app.addHook('onRequest', (request, reply, done) => {
     // An empty Content-Type means none, but Fastify would respond with 415.
     if (request.headers['content-type'] === '') delete request.headers['content-type'];
@@ -80,7 +85,6 @@ function createApp(options: ApiServerOptions, limits: ServerLimits): FastifyInst
     forceCloseConnections: true,
     // Node's limit would also abort uploads through a proxy; see `limitBodyTime`.
     requestTimeout: 0,
-    keepAliveTimeout: keepAliveMs,
     exposeHeadRoutes: false,
     // No route has a schema. Without this, Fastify would load its schema compilers.
     schemaController: { compilersFactory: { buildValidator: noSchemas, buildSerializer: noSchemas } },

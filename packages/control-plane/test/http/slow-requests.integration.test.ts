@@ -95,3 +95,12 @@ test.each([false, true])('the URL and the headers may have 1 MiB together (HTTP/
   expect(await codeOf(1_000_000)).toBe(200);
   expect(await codeOf(1_049_000)).toBe(431);
 });
+
+test("a server that offers HTTP/2 keeps an idle HTTP/1 connection longer than the 90 s of Go's clients", async () => {
+  await using server = await openTlsServer({}, { http2: true });
+  const { address, admin, ca } = server;
+  const headers = { connection: 'keep-alive' };
+  const call = request({ ...address, ...admin, ca, path: `${objects}/configmaps`, headers, agent: false }).end();
+  const [response] = (await once(call, 'response')) as [IncomingMessage];
+  expect(response.resume().headers['keep-alive']).toBe('timeout=120');
+});
