@@ -773,6 +773,24 @@ export {
 } from './selector/label-requirement.ts';
 export { labelSelectorTerms } from './selector/label-selector-match.ts';
 export { selecting, selectorKeys } from './selector/selector-keys.ts';
+export { snapshotDefinitions } from './snapshot/snapshot-definitions.ts';
+export {
+  snapshotGroup,
+  snapshotResources,
+  type VolumeSnapshot,
+  type VolumeSnapshotClass,
+  type VolumeSnapshotContent,
+} from './snapshot/snapshot-objects.ts';
+export {
+  awaitsClone,
+  type CloneRecord,
+  type CloneTask,
+  cloneRecordOf,
+  isSnapshotDirectory,
+  type SnapshotTask,
+  snapshotDirectory,
+  withCloneRecord,
+} from './storage/v1/clone-record.ts';
 export type * from './storage/v1/csi-driver.ts';
 export type * from './storage/v1/csi-node.ts';
 export type * from './storage/v1/csi-storage-capacity.ts';

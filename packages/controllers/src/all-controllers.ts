@@ -49,6 +49,9 @@ import { routeTable } from './routes/route-compiler.ts';
 import { routeInputs } from './routes/route-inputs.ts';
 import { routeStatusController } from './routes/route-status-controller.ts';
 import type { ControllerSettings } from './settings.ts';
+import { localSources } from './snapshot/claim-filling.ts';
+import { snapshotContentController } from './snapshot/content-controller.ts';
+import { snapshotController } from './snapshot/snapshot-controller.ts';
 import { statefulSetController } from './stateful-set/stateful-set-controller.ts';
 import { attachmentController } from './volume/attachment-controller.ts';
 import { claimController } from './volume/claim-controller.ts';
@@ -101,7 +104,7 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     podGarbageCollector(settings),
     defaultClassController,
     ephemeralClaimController,
-    claimController,
+    claimController(localSources),
     volumeController,
     attachmentController,
     ...backupControllers,
@@ -109,6 +112,8 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     volumeMoveController,
     standbyController,
     copyCleanupController,
+    snapshotController,
+    snapshotContentController,
     endpointSliceController,
     endpointsObjectController,
     endpointMirroringController,

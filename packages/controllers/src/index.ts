@@ -22,8 +22,9 @@ export { certificateRequests, routeTable, servedCertificates } from './routes/ro
 export { routeInputs } from './routes/route-inputs.ts';
 export { reviewedResources, reviewRouteObject } from './routes/route-review.ts';
 export { type ControllerSettings, defaultTimings, type NodeLossSettings } from './settings.ts';
+export { cloneTaskSources } from './snapshot/clone-tasks.ts';
 export { claimSharing } from './volume/claim-sharing.ts';
-export { localProvisioningError, newLocalVolume } from './volume/local-provisioning.ts';
+export { dataSourceOf, localProvisioningError, newLocalVolume } from './volume/local-provisioning.ts';
 export { isProvisionedExternally } from './volume/pending-claim.ts';
 export { boundStatus, volumeStatus, withClaim, withVolume } from './volume/volume-binding.ts';
 export { classOf, findVolume, freeVolumes } from './volume/volume-matching.ts';

@@ -5,6 +5,7 @@ import {
   type Stored,
   volumeFinalizer,
 } from '@berth/api';
+import { localSources } from '../src/snapshot/claim-filling.ts';
 import { claimController } from '../src/volume/claim-controller.ts';
 import { ephemeralClaimController } from '../src/volume/ephemeral-claims.ts';
 import { volumeController } from '../src/volume/volume-controller.ts';
@@ -56,7 +57,7 @@ export function storageClass(name: string, rest: object = {}): Readonly<Record<s
 
 /** A cluster with the claim and volume controllers. */
 export class VolumeCluster extends FakeCluster {
-  readonly loops: Loops = new Loops(this, [claimController, volumeController, ephemeralClaimController]);
+  readonly loops: Loops = new Loops(this, [claimController(localSources), volumeController, ephemeralClaimController]);
 
   /** Creates objects, runs the loops until they converge, and checks that nothing is left to do. */
   have(...objects: readonly Readonly<Record<string, unknown>>[]): void {

@@ -4,6 +4,7 @@ import {
   nodeTaskPath,
   type ResticTask,
   resticSupportId,
+  type SnapshotTask,
   type VolumeTask,
 } from '@berth/api';
 import type { VolumeTask as TaskWithCredentials } from '@berth/restic';
@@ -27,7 +28,7 @@ export interface ResticTaskOptions {
 /** Adds the tasks of backups and restores to those of copies. */
 export function withResticTasks(
   options: ResticTaskOptions,
-  copies: TaskRunnerOptions<VolumeTask>,
+  copies: TaskRunnerOptions<VolumeTask | SnapshotTask>,
 ): TaskRunnerOptions<NodeTask> {
   return {
     ...copies,

@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
-import { nodeTasksSection, unreachable, type VolumeTask, volumeTasksSection } from '@berth/api';
+import { nodeTasksSection, type SnapshotTask, unreachable, type VolumeTask, volumeTasksSection } from '@berth/api';
 import type { ChannelEnd } from '@berth/wire';
 import type { World } from '@berth/world';
 import { TaskRunner, type TaskRunnerOptions } from './concurrency/task-runner.ts';
@@ -13,6 +13,7 @@ import type { NodeWork } from './node-work.ts';
 import { isMember } from './pod-model/observed-container.ts';
 import type { SessionClient } from './session/session-client.ts';
 import { upgradeConnection } from './tunnel/server-stream.ts';
+import { VolumeClones } from './volume/capture/volume-clones.ts';
 import { CopyReceiver, type SourceRequest } from './volume/copy/copy-receiver.ts';
 import { CopySender } from './volume/copy/copy-sender.ts';
 import { FailoverSource } from './volume/copy/failover-source.ts';
@@ -35,7 +36,7 @@ export interface VolumeCopies extends AsyncDisposable {
   readonly sender: CopySender;
 }
 
-/** Starts this node's part in volume moves and standby copies. Call it before the first session opens. */
+/** Starts this node's part in volume moves, snapshots and standby copies. Call it before the first session opens. */
 export async function openVolumeCopies(options: VolumeCopiesOptions): Promise<VolumeCopies> {
   const { log, work, world } = options;
   const { containers, host, sections, storage } = work;
@@ -68,8 +69,10 @@ export async function openVolumeCopies(options: VolumeCopiesOptions): Promise<Vo
     kill: killProcess,
     timers,
   });
-  const copies: TaskRunnerOptions<VolumeTask> = {
+  const clones = createClones(work);
+  const copies: TaskRunnerOptions<VolumeTask | SnapshotTask> = {
     run(task, context) {
+      if (task.kind === 'clone' || task.kind === 'remove-snapshot') return clones.run(task, context.signal);
       if (task.kind === 'copy') return receiver.copy(task, context);
       if (task.kind === 'remove') return receiver.remove(task, context);
       if (task.kind === 'check') return source.check(task);
@@ -101,6 +104,11 @@ export async function openVolumeCopies(options: VolumeCopiesOptions): Promise<Vo
       stack.dispose();
     },
   };
+}
+
+function createClones({ captures, host, storage: { access, disk } }: NodeWork): VolumeClones {
+  const quota = new DirectoryQuota(host.commands);
+  return new VolumeClones({ ...host, captures, disk, quota, removeTree: (path) => access.run('remove', path) });
 }
 
 function podControl({ containers, podManager }: NodeWork): Pick<VolumeFenceOptions, 'containersOf' | 'evict' | 'pods'> {

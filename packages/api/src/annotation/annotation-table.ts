@@ -240,6 +240,7 @@ const storageRules: readonly AnnotationRule[] = [
   ),
   ...volumeCopyRules,
   state('berth.dev/anonymous-volume', claim, "The service and path of a stack's anonymous volume."),
+  state('folder.berth.dev/clone', volume, 'The copy that fills the volume. A VolumeSnapshotContent has it too.'),
   state('folder.berth.dev/made', volume, 'The directory was created, and is never replaced by an empty one.'),
   state('pv.kubernetes.io/provisioned-by', volume, 'The provisioner that created the volume.'),
   state('pv.kubernetes.io/bound-by-controller', [...claim, ...volume], 'The controller chose the binding.'),

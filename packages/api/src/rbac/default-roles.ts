@@ -8,6 +8,8 @@ import {
   namespacePlanRules,
   nodeImageRules,
   plainRules,
+  snapshotEditRules,
+  snapshotViewRules,
   viewRules,
 } from './default-rules.ts';
 import type { ClusterRole } from './v1/cluster-role.ts';
@@ -51,6 +53,8 @@ export const defaultClusterRoles: readonly ClusterRole[] = [
   aggregatedRole('view', partOf('edit')),
   role('berth:gateway-editor', gatewayEditRules, partOf('edit')),
   role('berth:gateway-viewer', gatewayViewRules, partOf('view')),
+  role('berth:snapshot-editor', snapshotEditRules, partOf('edit')),
+  role('berth:snapshot-viewer', snapshotViewRules, partOf('view')),
   role('berth:namespace-planner', namespacePlanRules, partOf('edit')),
   role('berth:node-images', nodeImageRules, partOf('edit')),
   role('system:aggregate-to-admin', adminRules, partOf('admin')),

@@ -196,3 +196,6 @@ const gatewayPlurals = [
 ];
 export const gatewayViewRules: readonly PolicyRule[] = [on(gatewayGroup, gatewayPlurals, read)];
 export const gatewayEditRules: readonly PolicyRule[] = [on(gatewayGroup, gatewayPlurals, write)];
+
+export const snapshotViewRules: readonly PolicyRule[] = [on('snapshot.storage.k8s.io', ['volumesnapshots'], read)];
+export const snapshotEditRules: readonly PolicyRule[] = [on('snapshot.storage.k8s.io', ['volumesnapshots'], write)];

@@ -13,10 +13,12 @@ export async function claimRestoration(client: RestoreClient, plain: Restoration
   }
   if (present !== undefined) return plain;
   const path = `/api/v1/persistentvolumes/${volumeName}`;
+  const replacement =
+    specOf(past)['dataSourceRef'] === undefined ? 'a new, empty volume' : 'a new volume from its data source';
   const unbound = (why: string): Restoration => ({
     ...plain,
     desired: withSpec(desired, { volumeName: undefined }),
-    note: `the claim gets a new, empty volume: ${why}`,
+    note: `the claim gets ${replacement}: ${why}`,
   });
   const waitsForAdministrator = `the claim stays Pending until an administrator removes spec.claimRef.uid from volume ${volumeName}; if that volume is gone, delete the claim and create it again`;
   let volume: PersistentVolume | undefined;

@@ -1,4 +1,4 @@
-import { type ComparedObject, kindOf, managingOwner, specOf } from '@berth/api';
+import { type ComparedObject, kindOf, managingOwner, specOf, type VolumeSnapshot } from '@berth/api';
 import { discover, pathOf, type ResourceInfo, type Target } from '@berth/client';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 
@@ -81,12 +81,19 @@ function skipReason(object: ComparedObject, all: readonly PastObject[]): string 
   if (managingOwner(object) !== undefined && !dataKinds.has(kind)) return 'its controller creates it again if needed';
   if (kind === 'Lease') return 'its holder acquires it again';
   if (kind === 'Backup' || kind === 'Restore') return 'it would run again';
+  if (kind === 'VolumeSnapshot' && isLocalSnapshot(object as ComparedObject & VolumeSnapshot))
+    return 'it would be taken again, with other data';
   if (kind === 'HealthReport') return 'its health check reports again';
   const { phase } = (object['status'] ?? {}) as { readonly phase?: string };
   if (kind === 'Pod' && (phase === 'Succeeded' || phase === 'Failed')) return 'it had finished and would run again';
   const selects = ({ past }: PastObject): boolean =>
     kindOf(past) === 'Service' && past.metadata.name === name && specOf(past)['selector'] !== undefined;
   return kind === 'Endpoints' && all.some(selects) ? byControlPlane : undefined;
+}
+
+/** An installed snapshot controller, which other drivers need, would have added a finalizer. */
+function isLocalSnapshot({ metadata: { finalizers = [] }, spec }: VolumeSnapshot): boolean {
+  return spec?.source?.persistentVolumeClaimName !== undefined && finalizers.length === 0;
 }
 
 async function objectsOf(past: ApiClient, resource: ResourceInfo, namespace: string): Promise<ComparedObject[]> {

@@ -1,5 +1,6 @@
 import {
   type ApiObject,
+  awaitsClone,
   awaitsRestore,
   type BackupTarget,
   backupExcludeAnnotation,
@@ -174,7 +175,10 @@ function isEphemeral({ metadata }: PersistentVolumeClaim): boolean {
 /** Whether the volume was left out on purpose, or had no data of its own. */
 function isDispensable(claim: PersistentVolumeClaim, volume: PersistentVolume): boolean {
   const { annotations, deletionTimestamp } = claim.metadata;
-  const isEmpty = volume.metadata.annotations?.[directoryCreatedAnnotation] === undefined || awaitsRestore(volume);
+  const isEmpty =
+    volume.metadata.annotations?.[directoryCreatedAnnotation] === undefined ||
+    awaitsRestore(volume) ||
+    awaitsClone(volume);
   return (
     isEmpty ||
     isEphemeral(claim) ||

@@ -15,7 +15,7 @@ export async function taskWithCredentials(context: BackupContext, nodeName: stri
   // A restarted agent finds tasks in its checkpoint that may have been withdrawn since.
   await catchUp();
   for (const { check, source } of resticTaskSources)
-    for (const object of cache.of(source.kind).list()) {
+    for (const object of cache.of(source.kind.resource).list()) {
       const assigned = source.tasks(object).find((each) => each.id === id && each.nodeName === nodeName);
       if (assigned === undefined) continue;
       try {

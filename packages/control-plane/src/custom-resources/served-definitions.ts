@@ -7,13 +7,17 @@ import {
   networkSettings,
   networkSettingsKey,
   resources,
+  snapshotDefinitions,
+  snapshotGroup,
   type WebhookConverter,
 } from '@berth/api';
 import type { KindDirectory, ObjectCache } from '@berth/registry';
 import type { Logger } from 'pino';
 
 const { configMaps, customResourceDefinitions } = resources;
-const builtIn = new Map(gatewayDefinitions.map((definition) => [definition.metadata.name ?? '', definition]));
+const builtIn = new Map(
+  [...gatewayDefinitions, ...snapshotDefinitions].map((definition) => [definition.metadata.name ?? '', definition]),
+);
 
 export interface ServedDefinitionsOptions {
   readonly cache: ObjectCache;
@@ -33,7 +37,7 @@ interface Served {
  * are served until its last object is deleted.
  *
  * A kind of Gateway API without an established CRD is served from its built-in definition, if the network setting
- * `ingress` is `on` or objects of the kind exist.
+ * `ingress` is `on` or objects of the kind exist. The kinds of snapshots always are.
  */
 export function serveDefinitions(options: ServedDefinitionsOptions): Disposable {
   const { cache, kinds, log } = options;
@@ -42,6 +46,7 @@ export function serveDefinitions(options: ServedDefinitionsOptions): Disposable 
     const stored = cache.of(customResourceDefinitions).get(name);
     if (stored !== undefined && isEstablished(stored)) return stored;
     if (!builtIn.has(name)) return undefined;
+    if (name.endsWith(snapshotGroup)) return builtIn.get(name);
     const { ingress } = networkSettings(cache.of(configMaps).get(networkSettingsKey));
     return ingress === 'on' || cache.of(name).list().length > 0 ? builtIn.get(name) : undefined;
   };

@@ -1,4 +1,5 @@
 import {
+  awaitsClone,
   awaitsRestore,
   copyLocations,
   directoryCreatedAnnotation,
@@ -36,7 +37,8 @@ export function nodeVolumes(cache: Pick<ObjectCache, 'of'>, nodeName: string): a
       const { annotations, name, uid } = volume.metadata;
       const { name: claimName = '', namespace: claimNamespace = '' } = volume.spec?.claimRef ?? {};
       const folder = localVolumeLocation(volume)?.directory ?? '';
-      const made = annotations?.[directoryCreatedAnnotation] !== undefined && !awaitsRestore(volume);
+      const made =
+        annotations?.[directoryCreatedAnnotation] !== undefined && !awaitsRestore(volume) && !awaitsClone(volume);
       return { name, uid, folder, claimNamespace, claimName, made, removing: mustRemove(volume, nodeName) };
     });
 }

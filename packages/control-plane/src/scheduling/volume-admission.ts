@@ -23,6 +23,7 @@ import {
   boundStatus,
   claimSharing,
   classOf,
+  dataSourceOf,
   findVolume,
   isProvisionedExternally,
   localProvisioningError,
@@ -140,6 +141,8 @@ class ClaimBinder {
     const { cache, world } = this.#options;
     const storageClass = cache.of(storageClasses).get(classOf(claim));
     if (storageClass?.volumeBindingMode !== 'WaitForFirstConsumer') return notBound;
+    // The claim controller binds such a claim, once its volume has the data.
+    if (storageClass.provisioner === localVolumeDriver && dataSourceOf(claim) !== undefined) return notBound;
     const found = findVolume(
       claim,
       cache.of(persistentVolumes).list(),

@@ -13,6 +13,7 @@ import {
   volumeTasks,
   withTaskReports,
 } from '@berth/api';
+import { cloneTaskSources } from '@berth/controllers';
 import type { ObjectCache, Registry } from '@berth/registry';
 import type { Store } from '@berth/store';
 import type { World } from '@berth/world';
@@ -36,20 +37,27 @@ const copySource: TaskSource<PersistentVolume> = {
   withReports: withTaskReports,
 };
 
-const sources: readonly TaskSource[] = [copySource, ...resticTaskSources.map(({ source }) => source)];
-const sourceByResource = new Map(sources.map((source) => [source.kind.resource, source]));
+const sources: readonly TaskSource[] = [
+  copySource,
+  ...cloneTaskSources,
+  ...resticTaskSources.map(({ source }) => source),
+];
+const sourcesByResource = Map.groupBy(sources, ({ kind }) => kind.resource);
 
-/** Sends each node its tasks for volume moves, standby copies, backups and restores. */
+/** Sends each node its tasks for volume moves, standby copies, snapshots, backups and restores. */
 export const volumeTaskProvider: OpenSectionProvider = ({ cache }) => ({
   section: nodeTasksSection,
   concerns({ after, before, resource }) {
-    const source = sourceByResource.get(resource);
-    return source !== undefined && [before, after].some((each) => each !== undefined && source.tasks(each).length > 0);
+    return (
+      sourcesByResource
+        .get(resource)
+        ?.some(({ tasks }) => [before, after].some((each) => each !== undefined && tasks(each).length > 0)) === true
+    );
   },
   build() {
     const all = sources.flatMap(({ kind, tasks }) =>
       cache
-        .of(kind)
+        .of(kind.resource)
         .list()
         .flatMap((object) => tasks(object)),
     );
@@ -61,7 +69,7 @@ export const volumeTaskProvider: OpenSectionProvider = ({ cache }) => ({
 
 export interface VolumeTaskWriterOptions {
   readonly cache: Pick<ObjectCache, 'of' | 'onChange'>;
-  readonly registry: Pick<Registry, 'modify'>;
+  readonly registry: Pick<Registry, 'kinds' | 'modify'>;
   readonly store: Pick<Store, 'onLeadership'>;
   readonly direct: DirectTasksOptions;
   readonly world: World;
@@ -79,7 +87,7 @@ export function recordVolumeTasks(options: VolumeTaskWriterOptions, reports: Nod
   const recordAll = (only?: string): void => {
     const ids = new Set<string>();
     for (const source of isLeader ? sources : [])
-      for (const object of cache.of(source.kind).list())
+      for (const object of cache.of(source.kind.resource).list())
         for (const [nodeName, tasks] of Map.groupBy(source.tasks(object), (each) => each.nodeName)) {
           for (const { id } of tasks) ids.add(id);
           if (only !== undefined && only !== nodeName) continue;
@@ -127,12 +135,17 @@ function reportWriter({ log, registry, world }: VolumeTaskWriterOptions) {
         : source.withReports(object, nodeName, current, Math.floor(world.clock.wallMs()));
     };
     if (writing.has(key) || change(known) === undefined) return;
+    const { resource } = source.kind;
+    if (!registry.kinds.all.some((each) => each.resource === resource)) return;
     writing.add(key);
     const requester = { user: `system:node:${nodeName}`, groups: [groups.nodes, groups.authenticated] };
     void registry
-      .modify(source.kind, known.metadata, source.part, change, { requester, cause: `node:${nodeName}` })
+      .modify(registry.kinds.of(resource), known.metadata, source.part, change, {
+        requester,
+        cause: `node:${nodeName}`,
+      })
       .catch((error: unknown) =>
-        log.warn({ node: nodeName, kind: source.kind.kind, name, err: error }, "failed to write a node's report"),
+        log.warn({ node: nodeName, resource, name, err: error }, "failed to write a node's report"),
       )
       .finally(() => writing.delete(key));
   };

@@ -22,24 +22,36 @@ import { classOf, findVolume, isReservedFor, mismatchOf } from './volume-matchin
 
 const { nodes, persistentVolumeClaims, persistentVolumes, pods, storageClasses } = resources;
 
+/** The part that snapshots and clones of local volumes play in the life of a claim. */
+export interface ClaimSources {
+  /** For a claim that waits for the data of its source. Undefined for others, and once a volume can be bound. */
+  fill(claim: Stored<PersistentVolumeClaim>, view: View, now: Now): Plan | undefined;
+  /** For a deleted claim that a copy still reads. Undefined for others. */
+  protect(claim: Stored<PersistentVolumeClaim>, view: View, now: Now): Plan | undefined;
+}
+
 /**
  * Binds claims to volumes, and protects claims that pods use from deletion. With `WaitForFirstConsumer`, a claim is
  * bound in the same transaction as its first pod (see `volume-admission.ts` in the control plane).
  */
-export const claimController: Controller = {
-  name: 'persistent-volume-claim',
-  watches: [
-    { resource: persistentVolumeClaims.resource, keys: (claim) => [objectKey(claim)] },
-    { resource: persistentVolumes.resource, keys: claimsOfVolume },
-    { resource: storageClasses.resource, keys: (_class, view) => unboundClaims(view) },
-    { resource: pods.resource, keys: claimsWaitingForPod },
-    { resource: nodes.resource, keys: claimsOnNode },
-  ],
-  reconcile(view, key, now): Plan {
-    const claim = view.of(persistentVolumeClaims).get(key);
-    return { writes: claim === undefined ? [] : writesFor(claim, view, now) };
-  },
-};
+export function claimController(sources: ClaimSources): Controller {
+  return {
+    name: 'persistent-volume-claim',
+    watches: [
+      { resource: persistentVolumeClaims.resource, keys: (claim) => [objectKey(claim)] },
+      { resource: persistentVolumes.resource, keys: claimsOfVolume },
+      { resource: storageClasses.resource, keys: (_class, view) => unboundClaims(view) },
+      { resource: pods.resource, keys: claimsWaitingForPod },
+      { resource: nodes.resource, keys: claimsOnNode },
+    ],
+    reconcile(view, key, now): Plan {
+      const claim = view.of(persistentVolumeClaims).get(key);
+      if (claim === undefined) return { writes: [] };
+      const plan = isDeleting(claim) ? sources.protect(claim, view, now) : sources.fill(claim, view, now);
+      return plan ?? { writes: writesFor(claim, view, now) };
+    },
+  };
+}
 
 function claimsOfVolume(object: AnyObject, view: View): readonly ObjectKey[] {
   const { claimRef } = (object as Stored<PersistentVolume>).spec ?? {};
@@ -164,7 +176,7 @@ function syncBoundClaim(claim: Stored<PersistentVolumeClaim>, view: View, now: N
   return growing.length > 0 ? growing : waitWrites(claim, waitForNode(claim, volume, view), now);
 }
 
-function waitWrites(claim: Stored<PersistentVolumeClaim>, wait: Wait | undefined, now: Now): readonly Write[] {
+export function waitWrites(claim: Stored<PersistentVolumeClaim>, wait: Wait | undefined, now: Now): readonly Write[] {
   return statusWrites(persistentVolumeClaims, claim, withWait(claim, wait, now));
 }
 

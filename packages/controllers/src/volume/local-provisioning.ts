@@ -1,4 +1,5 @@
 import {
+  awaitsRestore,
   directoryCreatedAnnotation,
   localVolumeAffinity,
   localVolumeDriver,
@@ -18,7 +19,7 @@ import { classOf } from './volume-matching.ts';
 export const provisionedBy = 'pv.kubernetes.io/provisioned-by';
 
 /** Why a local volume cannot be provisioned for a claim of this class. Undefined if it can. */
-export function localProvisioningError(
+export function localClassError(
   { volumeBindingMode }: StorageClass,
   { spec }: PersistentVolumeClaim,
 ): string | undefined {
@@ -26,10 +27,27 @@ export function localProvisioningError(
     return `${localVolumeDriver} creates a directory on the node of the first pod: volumeBindingMode of the class must be WaitForFirstConsumer, found ${volumeBindingMode}`;
   if (spec?.volumeMode === 'Block')
     return `${localVolumeDriver} creates directories: volumeMode must be Filesystem, found Block`;
-  const source = spec?.dataSourceRef ?? spec?.dataSource;
-  return source === undefined
-    ? undefined
-    : `${localVolumeDriver} creates empty directories: dataSource must be absent, found ${source.kind} ${source.name}; clones and snapshots need the StorageClass of a CSI driver`;
+  return undefined;
+}
+
+/** Why the first pod of a claim cannot get a new, empty local volume. Undefined if it can. */
+export function localProvisioningError(storageClass: StorageClass, claim: PersistentVolumeClaim): string | undefined {
+  const source = dataSourceOf(claim);
+  return (
+    localClassError(storageClass, claim) ??
+    (source && `claim "${claim.metadata.name}" has not been filled from ${source.kind} ${source.name} yet`)
+  );
+}
+
+/** A claim that is restored from a backup gets the backup's data instead. */
+export function dataSourceOf(
+  claim: PersistentVolumeClaim,
+): NonNullable<PersistentVolumeClaim['spec']>['dataSourceRef'] {
+  return awaitsRestore(claim) ? undefined : (claim.spec?.dataSourceRef ?? claim.spec?.dataSource);
+}
+
+export function localVolumeName({ metadata }: Stored<PersistentVolumeClaim>): string {
+  return `pvc-${metadata.uid}`;
 }
 
 /**
@@ -41,7 +59,7 @@ export function newLocalVolume(
   { mountOptions, reclaimPolicy = 'Delete' }: StorageClass,
   node: Stored<Node>,
 ): PersistentVolume {
-  const name = `pvc-${claim.metadata.uid}`;
+  const name = localVolumeName(claim);
   const { accessModes = [], resources, volumeMode = 'Filesystem' } = claim.spec ?? {};
   const source = claim.metadata.annotations?.[restoreFromAnnotation];
   // With the first annotation, not even an agent that knows nothing of backups creates an empty directory.

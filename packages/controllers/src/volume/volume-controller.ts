@@ -1,4 +1,6 @@
 import {
+  awaitsClone,
+  cloneRecordOf,
   localVolumeFinalizer,
   localVolumeLocation,
   type PersistentVolume,
@@ -7,6 +9,8 @@ import {
   resources,
   type Stored,
   volumeFinalizer,
+  withCloneRecord,
+  withVolumeCopies,
 } from '@berth/api';
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
@@ -22,7 +26,7 @@ const { nodes, persistentVolumeClaims, persistentVolumes } = resources;
  * A node that was deleted by mistake registers again within seconds. This long after a volume's deletion, its directory
  * is considered lost with the node.
  */
-const nodeReturnMs = 60_000;
+export const nodeReturnMs = 60_000;
 
 /** Tracks the phase of each PersistentVolume, and applies its reclaim policy when it is released. */
 export const volumeController: Controller = {
@@ -81,7 +85,10 @@ function syncPhase(volume: Stored<PersistentVolume>, view: View, { wallMs }: Now
   const claim = claimOf(volume, view);
   if (claim === undefined) return released(volume, wallMs);
   const { volumeName } = claim.spec ?? {};
-  if (volumeName === volume.metadata.name) return status('Bound');
+  if (volumeName === volume.metadata.name)
+    return wasBoundHere(volume) && isNewClone(volume) && !awaitsClone(volume)
+      ? [update(withCloneRecord(volume, undefined))]
+      : status('Bound');
   // The claim controller will complete the binding.
   if (volumeName === undefined) return [];
   // The claim has been bound to another volume in the meantime.
@@ -94,12 +101,14 @@ function released(volume: Stored<PersistentVolume>, wallMs: number): readonly Wr
   const { metadata, spec } = volume;
   const { name: key, resourceVersion, uid } = metadata;
   const { resource } = persistentVolumes;
+  const discarded = discardedClone(volume, wallMs);
+  if (discarded !== undefined) return [update(discarded)];
   const release = statusWrites(persistentVolumes, volume, volumeStatus(volume, 'Released', wallMs));
   switch (spec?.persistentVolumeReclaimPolicy) {
     case 'Delete':
       // The provisioner deletes the volumes that it created. Berth cannot delete the data of a manually created volume.
       if (localVolumeLocation(volume) !== undefined)
-        return wasBoundHere(volume)
+        return wasBoundHere(volume) || isNewClone(volume)
           ? [...release, { kind: 'delete', resource, key, uid, resourceVersion }]
           : failed(volume, wallMs, neverBound);
       return wasProvisioned(volume) || spec.csi !== undefined
@@ -118,6 +127,26 @@ function released(volume: Stored<PersistentVolume>, wallMs: number): readonly Wr
     default:
       return release;
   }
+}
+
+/** The record of the copy is removed when the volume has been bound. */
+function isNewClone(volume: PersistentVolume): boolean {
+  return cloneRecordOf(volume) !== undefined;
+}
+
+/** A volume that was never filled has nothing to retain. Undefined if no change is needed before its deletion. */
+function discardedClone(volume: Stored<PersistentVolume>, failedAtMs: number): Stored<PersistentVolume> | undefined {
+  const record = cloneRecordOf(volume);
+  if (record === undefined || !awaitsClone(volume) || wasBoundHere(volume)) return undefined;
+  const { nodeName, outcome, task } = record;
+  const disposable = { ...volume, spec: { ...volume.spec, persistentVolumeReclaimPolicy: 'Delete' } };
+  if (outcome !== undefined) return volume.spec?.persistentVolumeReclaimPolicy === 'Delete' ? undefined : disposable;
+  const stopped = withCloneRecord(disposable, {
+    ...record,
+    outcome: { state: 'failed', error: 'the claim was deleted', failedAtMs },
+  });
+  // The node runs this removal after the copy has stopped, so the copy cannot create the directory afterwards.
+  return withVolumeCopies(stopped, { obsolete: [{ nodeName, directory: task.directory, wasValid: true }] });
 }
 
 const neverBound =

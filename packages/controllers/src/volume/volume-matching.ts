@@ -1,4 +1,5 @@
 import {
+  awaitsClone,
   awaitsRestore,
   compareQuantities,
   labelSelectorTerms,
@@ -27,6 +28,7 @@ export function isReservedFor({ spec }: PersistentVolume, { metadata }: Stored<P
 
 /** Why the volume does not satisfy the claim, as a Kubernetes message. Undefined if it does. */
 export function mismatchOf(volume: PersistentVolume, claim: Stored<PersistentVolumeClaim>): string | undefined {
+  if (awaitsClone(volume)) return 'it has not been filled from its data source';
   const [size, wanted] = [volume.spec?.capacity?.['storage'], claim.spec?.resources?.requests?.['storage']];
   if (compareQuantities(parseQuantity(size ?? '0'), parseQuantity(wanted ?? '0')) < 0)
     return 'requested PV is too small';

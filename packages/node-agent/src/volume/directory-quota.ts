@@ -33,11 +33,11 @@ export class DirectoryQuota {
     }
   }
 
-  /** Makes files that were written elsewhere count against the directory's limit. No pod may be using it. */
-  async includeFiles(path: string): Promise<void> {
+  /** Makes files that were written elsewhere count against the limit of `volumePath`. No pod may be using them. */
+  async includeFiles(path: string, volumePath: string = path): Promise<void> {
     const real = (await this.#commands.runOnHost('readlink', ['-f', path])).trimEnd();
     if (!(await this.#fileSystemOf(real)).hasQuotas) return;
-    const assign = ['-exec', 'chattr', '-p', String(projectOf(path))];
+    const assign = ['-exec', 'chattr', '-p', String(projectOf(volumePath))];
     await this.#commands.runOnHost('find', [
       path,
       '-type',

@@ -1,7 +1,16 @@
-import { type CustomResourceDefinition, forbidden, gatewayDefinitions, isTerminating, resources } from '@berth/api';
+import {
+  type CustomResourceDefinition,
+  forbidden,
+  gatewayDefinitions,
+  isTerminating,
+  resources,
+  snapshotDefinitions,
+} from '@berth/api';
 import { decodeStored } from '../contract/stored-object.ts';
 import { storageKey } from '../stored/resource-key.ts';
 import type { AdmissionStep } from './admission-step.ts';
+
+const builtIn = [...gatewayDefinitions, ...snapshotDefinitions];
 
 /**
  * Prevents new custom resources while their CustomResourceDefinition is being deleted. The transaction is conditional
@@ -13,8 +22,8 @@ export const customResourceLifecycle: AdmissionStep = {
   async permit({ kind, name: { name }, additionalOps }) {
     const key = storageKey(resources.customResourceDefinitions, { name: kind.resource });
     const kv = await additionalOps.reader.get(key);
-    // The kinds of Gateway API are also served without a stored definition.
-    if (kv === undefined && gatewayDefinitions.some(({ metadata }) => metadata.name === kind.resource)) return;
+    // The kinds of Gateway API and of snapshots are also served without a stored definition.
+    if (kv === undefined && builtIn.some(({ metadata }) => metadata.name === kind.resource)) return;
     const definition = kv === undefined ? undefined : decodeStored<CustomResourceDefinition>(kv);
     if (kv === undefined || definition === undefined || isTerminating(definition.status))
       throw forbidden(

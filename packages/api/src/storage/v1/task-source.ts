@@ -2,6 +2,7 @@ import type { TaskReport } from '../../berth/v1/task-report.ts';
 import type { ApiObject } from '../../kind/api-object.ts';
 import type { Kind } from '../../kind/kind.ts';
 import type { Section } from '../../section/section.ts';
+import type { SnapshotTask } from './clone-record.ts';
 import { type VolumeTask, volumeTasksSection } from './volume-tasks.ts';
 
 /** The repository of a namespace's volumes in a BackupTarget. The agent gets its credentials when it starts the task. */
@@ -37,7 +38,7 @@ export type ResticTask =
     }
   | { readonly kind: 'discard'; readonly directory: string };
 
-export type NodeTask = VolumeTask | ResticTask;
+export type NodeTask = VolumeTask | SnapshotTask | ResticTask;
 
 export function isResticTask(task: NodeTask): task is ResticTask {
   return ['backup', 'verify', 'stage', 'commit', 'discard'].includes(task.kind);
@@ -63,7 +64,8 @@ export interface AssignedTask<Task extends NodeTask = NodeTask> {
 
 /** Derives the tasks of nodes from the objects of one kind, and records the nodes' reports in those objects. */
 export interface TaskSource<T extends ApiObject = ApiObject, Task extends NodeTask = NodeTask> {
-  readonly kind: Kind<T>;
+  /** A custom resource is written with the definition that is served at that time. */
+  readonly kind: Pick<Kind<T>, 'resource'>;
   /** The part of the object that `withReports` changes. */
   readonly part: 'object' | 'status';
   /** What nodes have to do for the object now. A task that is no longer listed is stopped. */

@@ -8,6 +8,8 @@ export interface CaptureRequest {
   readonly directories: readonly string[];
   /** The longest pause. With 0, the capture is consistent only if no file changes. */
   readonly pauseSeconds: number;
+  /** What to raise if the pause is too short. The default is the annotation for backups or for standby copies. */
+  readonly pauseSetting?: string;
   /** Whether to run the pods' backup hooks. */
   readonly hooks?: boolean;
   readonly signal: AbortSignal;
@@ -165,7 +167,7 @@ export class CaptureRun {
     this.#inconsistency = {
       held: hadSameWriters ? undefined : containersChanged,
       interrupted: containersChanged,
-      expired: `the last changes could not be copied within the pause of ${request.pauseSeconds} s: raise ${annotation}`,
+      expired: `the last changes could not be copied within the pause of ${request.pauseSeconds} s: raise ${request.pauseSetting ?? annotation}`,
     }[outcome];
   }
 

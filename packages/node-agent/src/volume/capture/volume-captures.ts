@@ -1,4 +1,5 @@
 import { join } from 'node:path';
+import { isSnapshotDirectory } from '@berth/api';
 import { byteSize } from '@berth/restic';
 import { messageOf } from '@berth/world';
 import type { HostCommands } from '../../host/host-commands.ts';
@@ -37,6 +38,11 @@ const spareShare = 0.05;
 const closingMs = 5_000;
 /** No volume has a name that begins with a dot. */
 const capturesName = '.captures';
+
+/** The path of a volume or a snapshot on the host. Throws if the name could lead elsewhere. */
+export function capturablePath(directories: PodDirectories, name: string): string {
+  return isSnapshotDirectory(name) ? directories.persistentVolume(name) : checkedPath(directories, name);
+}
 
 /** Takes local copies of volumes, which backups and standby copies then read while the pods run. */
 export class VolumeCaptures implements AsyncDisposable {
@@ -77,7 +83,7 @@ export class VolumeCaptures implements AsyncDisposable {
     const present = await listNames(directories.own(directories.persistent));
     const places: CopyPlace[] = [];
     for (const name of new Set(request.directories)) {
-      const source = checkedPath(directories, name);
+      const source = capturablePath(directories, name);
       if (!present.includes(name)) throw new Error(`the directory ${source} is missing`);
       const workDirectory = this.#allocate(request.hooks === true ? 'backup' : 'copy', name, stack);
       await this.#remove(workDirectory);

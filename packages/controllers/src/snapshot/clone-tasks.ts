@@ -1,0 +1,52 @@
+import {
+  type ApiObject,
+  type CloneRecord,
+  cloneRecordOf,
+  resources,
+  type SnapshotTask,
+  snapshotResources,
+  type TaskReport,
+  type TaskSource,
+  withCloneRecord,
+} from '@berth/api';
+
+/** The tasks that create and remove snapshots, and that fill volumes from their data sources. */
+export const cloneTaskSources: readonly TaskSource<ApiObject, SnapshotTask>[] = [
+  snapshotResources.contents,
+  resources.persistentVolumes.resource,
+].map((resource) => ({
+  kind: { resource },
+  part: 'object',
+  tasks(object) {
+    const record = cloneRecordOf(object);
+    return record === undefined || record.outcome !== undefined ? [] : [record];
+  },
+  withReports(object, _nodeName, reports, nowMs) {
+    const record = cloneRecordOf(object);
+    const report = record && reports.get(record.id);
+    if (record === undefined || report === undefined || report.state === 'running') return undefined;
+    return withCloneRecord(object, withReport(record, report, nowMs));
+  },
+}));
+
+function withReport(
+  record: CloneRecord,
+  report: Exclude<TaskReport, { state: 'running' }>,
+  nowMs: number,
+): CloneRecord {
+  if (report.state === 'done') {
+    const { result } = report;
+    const isTime = typeof result === 'number' && result > 0 && result <= nowMs;
+    return { ...record, outcome: { state: 'done', takenAtMs: isTime ? Math.floor(result) : nowMs } };
+  }
+  // This is how an earlier release fails a task that it does not know.
+  const error = report.error.startsWith('unexpected case')
+    ? 'its agent runs an earlier release, which has no snapshots and clones: upgrade it'
+    : report.error;
+  return failedRecord(record, `node ${record.nodeName}: ${error}`, nowMs);
+}
+
+/** Also withdraws the task. */
+export function failedRecord(record: CloneRecord, error: string, failedAtMs: number): CloneRecord {
+  return { ...record, outcome: { state: 'failed', error, failedAtMs } };
+}
