@@ -47,7 +47,8 @@ afterAll(() => cluster[Symbol.asyncDispose]());
 const question = (from: string, to: string, port: number | string) =>
   `${canReachPath}?from=${from}&to=${to}&port=${port}`;
 
-test("a Service's port is judged as the port of its endpoint", async () => {
+// The server waits 5 s for the absent agent in each of these requests, so they run at the same time.
+test.concurrent("a Service's port is judged as the port of its endpoint", async () => {
   const { body } = await viewer.get(question('pod/team/web', 'service/team/db', 80));
   expect(body).toMatchObject({
     service: { name: 'team/db', port: 80 },
@@ -63,7 +64,7 @@ test("a Service's port is judged as the port of its endpoint", async () => {
   });
 });
 
-test.each([
+test.concurrent.each([
   ['pod/team/web', 81, { ports: ['sql/TCP'] }],
   ['192.0.2.1', 'sql', { peers: ['pods with app=web in namespace team'] }],
 ])('a denial of %s to port %s names what the nearest rule allows', async (from, port, allowed) => {
@@ -72,15 +73,19 @@ test.each([
   expect(body['targets']).toEqual([expect.objectContaining({ ingress })]);
 });
 
-test('the pods and policies of other namespaces stay hidden', async () => {
+test.concurrent('the pods and policies of other namespaces stay hidden', async () => {
   const path = question('pod/team/web', '10.244.9.4', 80);
-  expect(JSON.stringify((await cluster.admin.get(path)).body)).toMatch(/secret-pod.*secret-policy/);
-  const { body } = await viewer.get(path);
+  const [full, { body }, policyStatus] = await Promise.all([
+    cluster.admin.get(path),
+    viewer.get(path),
+    viewer.get(policyStatusPath),
+  ]);
+  expect(JSON.stringify(full.body)).toMatch(/secret-pod.*secret-policy/);
   expect(body).toMatchObject({ targets: [{ ingress: { kind: 'hidden' } }] });
   expect(JSON.stringify(body)).not.toMatch(/secret|others/);
   for (const name of ['secret-pod', 'missing'])
     expect((await viewer.get(question('pod/team/web', `pod/others/${name}`, 80))).status).toBe(403);
-  expect((await viewer.get(policyStatusPath)).body).toMatchObject({ mode: 'enforce', policyCount: 1 });
+  expect(policyStatus.body).toMatchObject({ mode: 'enforce', policyCount: 1 });
   expect((await viewer.get(`${policyStatusPath}?namespace=others`)).status).toBe(403);
 });
 
