@@ -1,7 +1,7 @@
 // Requires: root, rsync
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type Pod, snapshotDefinitions, snapshotGroup } from '@berth/api';
+import { type PersistentVolume, type PersistentVolumeClaim, type Pod, snapshotDefinitions, snapshotGroup } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { joinCluster } from '../../control-plane/src/join/join-client.ts';
 import { ScriptedAgent } from '../../control-plane/test/gateway/scripted-agent.ts';
@@ -24,7 +24,8 @@ let admin: ApiClient;
 let node: VolumeNode;
 let data: string;
 
-const shown = (path: string) => expect.poll(async () => (await admin.get(path)).body);
+const read = async <T>(path: string) => (await admin.get(path)).body as T;
+const shown = (path: string) => expect.poll(() => read(path));
 const directories = () => readdirSync(join(data, '..')).filter((name) => /pvc-|snapshot-/.test(name));
 
 async function create(path: string, name: string, fields: object = {}, headers = {}): Promise<void> {
@@ -47,8 +48,8 @@ async function claimWithPod(name: string, dataSource?: object, nodeName?: string
 /** The directory that the claim's pod would mount. */
 async function mount(name: string): Promise<string> {
   await shown(`${core}/pods/${name}`).toMatchObject({ spec: { nodeName: 'n1' } });
-  const { spec } = (await admin.get(`${core}/persistentvolumeclaims/${name}`)).body;
-  return (await node.volumes.open((await admin.get(`/api/v1/persistentvolumes/${spec.volumeName}`)).body)).path;
+  const { spec } = await read<PersistentVolumeClaim>(`${core}/persistentvolumeclaims/${name}`);
+  return (await node.volumes.open(await read<PersistentVolume>(`/api/v1/persistentvolumes/${spec?.volumeName}`))).path;
 }
 
 beforeAll(async () => {
@@ -117,12 +118,12 @@ test("a user's definitions keep the objects", async () => {
 test('an inconsistent capture is reported and not kept', async () => {
   const annotations = { 'berth.dev/backup-pause-seconds': '0' };
   const headers = { 'content-type': 'application/merge-patch+json' };
-  const { body } = await admin.send(`${core}/pods/data`, {
+  await admin.send(`${core}/pods/data`, {
     method: 'PATCH',
     headers,
     body: { metadata: { annotations } },
   });
-  node.pods.push({ pod: body as Pod, containers: new Map() });
+  node.pods.push({ pod: await read<Pod>(`${core}/pods/data`), containers: new Map() });
   using _writer = setInterval(() => writeFileSync(join(data, 'rows'), 'newer'), 1);
   await snapshot('busy');
   const message = expect.stringContaining('there is no consistent copy, because files changed');

@@ -262,7 +262,8 @@ async function planned(
   // A claim that still waited for an earlier restore must not start empty either.
   const from = source ?? annotationsOf(past)?.[restoreFromAnnotation];
   if (from === undefined && (hasFailed || annotations[backupExcludeAnnotation] === 'true')) {
-    const note = 'it starts empty, because its data is not in the backup';
+    const start = specOf(past)['dataSourceRef'] === undefined ? 'starts empty' : 'is filled from its data source';
+    const note = `it ${start}, because its data is not in the backup`;
     return { ...plain, desired: withSpec(annotated(desired, undefined), { volumeName: undefined }), note };
   }
   if (from === undefined) return await claimRestoration(client, { ...plain, desired: annotated(desired, undefined) });
