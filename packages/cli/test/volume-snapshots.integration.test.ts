@@ -1,7 +1,13 @@
 // Requires: root, rsync
 import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { type PersistentVolume, type PersistentVolumeClaim, type Pod, snapshotDefinitions, snapshotGroup } from '@berth/api';
+import {
+  type PersistentVolume,
+  type PersistentVolumeClaim,
+  type Pod,
+  snapshotDefinitions,
+  snapshotGroup,
+} from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { joinCluster } from '../../control-plane/src/join/join-client.ts';
 import { ScriptedAgent } from '../../control-plane/test/gateway/scripted-agent.ts';
