@@ -10,6 +10,7 @@ import { isIpv4 } from '../text/ip-address.ts';
 import { type AnnotationRule, anyText, integer, matching, nodeLabel, oneOf } from './annotation-rule.ts';
 import { autoRollbackError } from './auto-rollback.ts';
 import { backupRules } from './backup-annotation-rules.ts';
+import { snapshotRules } from './snapshot-annotation-rules.ts';
 
 const int32Max = 2 ** 31 - 1;
 const boolean = oneOf('true', 'false');
@@ -240,17 +241,7 @@ const storageRules: readonly AnnotationRule[] = [
   ),
   ...volumeCopyRules,
   state('berth.dev/anonymous-volume', claim, "The service and path of a stack's anonymous volume."),
-  option(
-    'snapshot.storage.kubernetes.io/is-default-class',
-    ['VolumeSnapshotClass'],
-    boolean,
-    'Snapshots without a class use this one.',
-  ),
-  state(
-    'folder.berth.dev/clone',
-    [...volume, 'VolumeSnapshotContent'],
-    'The task that fills or removes the directory.',
-  ),
+  ...snapshotRules,
   state('folder.berth.dev/made', volume, 'The directory was created, and is never replaced by an empty one.'),
   state('pv.kubernetes.io/provisioned-by', volume, 'The provisioner that created the volume.'),
   state('pv.kubernetes.io/bound-by-controller', [...claim, ...volume], 'The controller chose the binding.'),
