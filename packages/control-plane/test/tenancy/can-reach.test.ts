@@ -73,7 +73,7 @@ test.concurrent.each([
   expect(body['targets']).toEqual([expect.objectContaining({ ingress })]);
 });
 
-test.concurrent('the pods and policies of other namespaces stay hidden', async () => {
+test('the pods and policies of other namespaces stay hidden', async () => {
   const path = question('pod/team/web', '10.244.9.4', 80);
   const [full, { body }, policyStatus] = await Promise.all([
     cluster.admin.get(path),
