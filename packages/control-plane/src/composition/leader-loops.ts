@@ -27,7 +27,7 @@ interface Operations {
 
 type LeaderTask = (fence: Fence) => AsyncDisposable;
 
-/** The leader's work besides the controllers and the scheduler. Each task starts anew in every term. */
+/** The leader's work besides the controllers and the scheduler. Each task starts again in every term. */
 function leaderTasks(
   { log, options, world }: ServerContext,
   { cache, events, outbound, registry, store }: ServerState,
