@@ -30,7 +30,8 @@ const isRoot = process.getuid?.() === 0;
 // The PATH of a regular user often lacks the directories of `nft` and `ip`.
 const searchPath = { ...process.env, PATH: `${process.env.PATH}:/usr/local/sbin:/usr/sbin:/sbin` };
 const succeeds = (command, ...args) => spawnSync(command, args, { stdio: 'ignore', env: searchPath }).status === 0;
-const has = (command) => succeeds('sh', '-c', `command -v ${command}`);
+// Debian keeps the programs of PostgreSQL in a directory for each version.
+const has = (command) => succeeds('sh', '-c', `command -v ${command} || ls /usr/lib/postgresql/*/bin/${command}`);
 
 /** The locked packages contain Node only for these platforms. Elsewhere, as on macOS, Berth uses the installed Node. */
 const hasPinnedNode = process.platform === 'linux' && ['x64', 'arm64'].includes(process.arch);

@@ -1,4 +1,4 @@
-// Requires: root, docker, busybox, kubectl, ip, nft, iptables, conntrack, haproxy, curl, rsync, restic
+// Requires: root, docker, busybox, kubectl, ip, nft, iptables, conntrack, haproxy, curl, rsync, restic, postgres, pg_amcheck
 
 import { describe } from 'vitest';
 import { kubectlCommands } from './api/kubectl-commands.ts';
@@ -6,6 +6,7 @@ import { rejections } from './api/rejections.ts';
 import { addOns } from './local-cluster/add-ons.ts';
 import { berthCommand } from './local-cluster/berth-command.ts';
 import { dataCenterLoss } from './local-cluster/data-center-loss.ts';
+import { database } from './local-cluster/database.ts';
 import { npmRunDown } from './local-cluster/down.ts';
 import { ingress } from './local-cluster/ingress.ts';
 import { joining } from './local-cluster/joining.ts';
@@ -62,6 +63,7 @@ concurrently('containers', {
 });
 describe('ingress', () => ingress(cluster));
 describe('volumes', () => volumes(cluster));
+describe('database', () => database(cluster));
 describe('kubectl', () => kubectlCommands(cluster));
 describe('invalid API requests', () => rejections(cluster));
 describe('deletion', () => removal(cluster));

@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync, globSync, readFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { ClusterPlan } from '../../../packages/cli/src/dev/cluster-plan.ts';
@@ -75,6 +75,8 @@ export class Cluster {
 
   /** Removes the cluster; does nothing when there is none. */
   async down(): Promise<void> {
+    // A test may have given the nodes their own disks.
+    for (const disk of globSync(join(this.directory, 'data/*/volumes'))) await attempt('umount', ['--lazy', disk]);
     if (existsSync(this.directory)) await this.dev('down');
   }
 

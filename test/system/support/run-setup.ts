@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import type { TestProject } from 'vitest/node';
 import { readTimes, timesTable } from './measured-times.ts';
+import { removePostgresImage } from './postgres-image.ts';
 import { ensureTestImages, removeTestImages } from './test-image.ts';
 
 declare module 'vitest' {
@@ -28,4 +29,5 @@ export async function teardown(): Promise<void> {
   if (times.length > 0) process.stdout.write(`\n${timesTable(times)}\n`);
   rmSync(directory, { recursive: true, force: true });
   await removeTestImages();
+  await removePostgresImage();
 }
