@@ -23,6 +23,8 @@ interface BackupOptions {
   readonly tags: readonly string[];
   /** Others can change the directory while it is read. */
   readonly isUntrusted?: true;
+  /** Runs at normal priority, and fails instead of waiting for the lock of another process. */
+  readonly isUrgent?: boolean;
   readonly onProgress?: (text: string) => void;
 }
 
@@ -40,6 +42,7 @@ const lockRetryMs = 10_000;
 const progressMs = 500;
 /** A target that takes longer to return its configuration counts as unavailable. */
 const openTimeoutMs = 45_000;
+const waitingForLock = 'waiting for a lock on the repository';
 const reading = ['--no-lock'];
 
 /** One restic repository. Every method rejects with a `ResticError`, or with the reason of the signal. */
@@ -65,6 +68,11 @@ export class Repository {
   async id(): Promise<string> {
     const { output } = await this.#run({ args: ['cat', 'config', ...reading], timeoutMs: openTimeoutMs });
     return (JSON.parse(output) as { readonly id: string }).id;
+  }
+
+  /** Resolves once a backup could begin: the target responds, and a lock can be written to it. */
+  async untilWritable(onProgress: (text: string) => void): Promise<void> {
+    await this.#write({ args: ['list', 'keys'], onLocked: () => onProgress(waitingForLock) });
   }
 
   /** Says what to do if this machine's restic is older than Berth supports. */
@@ -99,7 +107,7 @@ export class Repository {
   }
 
   /** The snapshot contains the directory under its own name, with its owner and mode. */
-  async backup(path: string, { isUntrusted, onProgress, tags }: BackupOptions): Promise<StoredCopy> {
+  async backup(path: string, { isUntrusted, isUrgent = false, onProgress, tags }: BackupOptions): Promise<StoredCopy> {
     const script = `${isUntrusted ? confinement : ''}\ncd "$2" && shift 2 && exec "$@"`;
     const unshare = ['unshare', '--mount', ...(process.geteuid?.() === 0 ? [] : ['--map-root-user'])];
     const startedMs = this.#host.world.clock.wallMs();
@@ -108,8 +116,9 @@ export class Repository {
       {
         wrapper: [...(isUntrusted ? unshare : []), 'sh', '-c', script, 'sh', path, dirname(path)],
         keepsCache: true,
-        isBackground: true,
-        onLocked: () => onProgress?.('waiting for a lock on the repository'),
+        // The second attempt follows the removal of stale locks, without a delay.
+        ...(isUrgent ? { attemptsMax: 2 } : { isBackground: true }),
+        onLocked: () => onProgress?.(waitingForLock),
         args: ['backup', '--json', '--host', 'berth', ...tags.map((tag) => `--tag=${tag}`)].concat([
           '--',
           basename(path),
@@ -182,14 +191,14 @@ export class Repository {
 
   /** Waits for the locks of other processes, and removes those that a killed one has left. */
   async #write(
-    call: Omit<Invocation, 'signal'> & { readonly onLocked?: () => void },
+    call: Omit<Invocation, 'signal'> & { readonly attemptsMax?: number; readonly onLocked?: () => void },
     isAcceptable?: (finished: Finished) => Promise<boolean>,
   ): Promise<Finished> {
     for (let attempt = 1; ; attempt += 1) {
       const finished = await runRestic(this.#host, this.access, { ...call, signal: this.#signal });
       if (finished.exitCode === 0 || (await isAcceptable?.(finished)) === true) return finished;
       const error = this.#error(finished);
-      if (error.failure !== 'locked' || attempt === lockAttemptsMax) throw error;
+      if (error.failure !== 'locked' || attempt === (call.attemptsMax ?? lockAttemptsMax)) throw error;
       call.onLocked?.();
       if (attempt > 1) await this.#host.world.timers.sleep(lockRetryMs, this.#signal);
       await this.#run({ args: ['unlock'] });

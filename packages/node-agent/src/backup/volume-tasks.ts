@@ -5,7 +5,7 @@ import { backupPauseSecondsOf, checkDnsSubdomain, type Pod, podClaims, unreachab
 import { byteSize, type CopiedVolume, Repository, type ResticHost, type VolumeTask } from '@berth/restic';
 import { KeyedMutex } from '../concurrency/keyed-mutex.ts';
 import { undefinedIfMissing } from '../host/missing-file.ts';
-import type { VolumeCaptures } from '../volume/capture/volume-captures.ts';
+import { type Capture, capturablePath, type VolumeCaptures } from '../volume/capture/volume-captures.ts';
 import type { PodDirectories } from '../volume/pod-directories.ts';
 import type { VolumeDisk } from '../volume/volume-disk.ts';
 
@@ -73,27 +73,44 @@ export class VolumeTasks {
   }
 
   async #backup(task: Task<'backup'>, context: TaskContext): Promise<readonly CopiedVolume[]> {
-    const { captures, runningPods } = this.#options;
-    const repository = this.#repository(task, context);
+    const { captures, directories, runningPods } = this.#options;
     const claims = task.volumes.map(({ claim }) => claim);
     const users = runningPods().filter((running) => usesClaim(running, task.namespace, claims));
+    let direct: readonly CopiedVolume[] | undefined;
     await using capture = await captures.take({
       ...context,
       directories: task.volumes.map(({ directory }) => directory),
       pauseSeconds: backupPauseSecondsOf(users.map(({ pod }) => pod)),
       hooks: true,
+      directReader: {
+        prepare: () => this.#repository(task, context).untilWritable(context.progress),
+        read: async (signal) => {
+          const pathOf = (directory: string): string => capturablePath(directories, directory);
+          direct = await this.#upload(task, { ...context, signal }, { pathOf, isUrgent: true });
+        },
+      },
     });
     const { consistency } = capture;
     const verdict = consistency.isConsistent ? consistency : { isConsistent: false, inconsistency: consistency.reason };
+    return (direct ?? (await this.#upload(task, context, capture))).map((copy) => ({ ...copy, ...verdict }));
+  }
+
+  async #upload(
+    task: Task<'backup'>,
+    context: TaskContext,
+    source: Pick<Capture, 'pathOf'> & { readonly isUrgent?: boolean },
+  ): Promise<readonly CopiedVolume[]> {
+    const repository = this.#repository(task, context);
     const copied: CopiedVolume[] = [];
     for (const { claim, directory } of task.volumes) {
       context.progress('copying');
-      const copy = await repository.backup(capture.pathOf(directory), {
+      const copy = await repository.backup(source.pathOf(directory), {
         tags: [...task.tags, `claim=${claim}`],
         isUntrusted: true,
+        isUrgent: source.isUrgent === true,
         onProgress: context.progress,
       });
-      copied.push({ ...copy, ...verdict, claim, directory });
+      copied.push({ ...copy, claim, directory });
     }
     return copied;
   }

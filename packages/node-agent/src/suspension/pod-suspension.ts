@@ -92,6 +92,10 @@ export class PodSuspension implements Disposable {
     return this.#hooksOf(uids).length > 0;
   }
 
+  hasPostHooks(uids: readonly string[]): boolean {
+    return this.#hooksOf(uids).some(({ post }) => post !== undefined);
+  }
+
   /** Resumes the pods that an earlier agent has left suspended. Never rejects. */
   async recover(): Promise<void> {
     const { log, ownerOf } = this.#options;
@@ -158,7 +162,7 @@ export class PodSuspension implements Disposable {
     const limitMs = Math.max(betweenHooksMs, ...hooks.map(({ timeoutMs }) => timeoutMs));
     await watchdog.order({ kind: 'hooks', calls: due, afterMs: limitMs + hookGraceMs, isPreHookRunning: false });
     const limit = new AbortController();
-    const late = `the local copy between the backup hooks took more than ${limitMs / 1000} s: raise the pod's annotation berth.dev/backup-hook-timeout-seconds`;
+    const late = `the copy between the backup hooks took more than ${limitMs / 1000} s: raise the pod's annotation berth.dev/backup-hook-timeout-seconds`;
     using _timer = world.timers.after(limitMs, () => limit.abort(new Error(late)));
     const value = await work({ signal: AbortSignal.any([signal, limit.signal]), pause });
     const idsOf = (list: readonly Hook[]): string => list.map(({ containerId }) => containerId).join();

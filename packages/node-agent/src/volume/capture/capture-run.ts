@@ -3,6 +3,14 @@ import type { PodSuspension, Suspension } from '../../suspension/pod-suspension.
 import { timestampMarginMs } from './capture-scripts.ts';
 import type { LocalCopy, Scan, Step } from './local-copy.ts';
 
+/** Reads the volumes themselves if the node cannot copy them, before a post hook undoes the work of its pre hook. */
+interface DirectReader {
+  /** Called before the pre hooks. Resolves once `read` could begin without waiting. */
+  prepare(): Promise<void>;
+  /** The signal is aborted when the post hooks are due. */
+  read(signal: AbortSignal): Promise<void>;
+}
+
 export interface CaptureRequest {
   /** The names of the volumes' directories. */
   readonly directories: readonly string[];
@@ -12,6 +20,7 @@ export interface CaptureRequest {
   readonly pauseSetting?: string;
   /** Whether to run the pods' backup hooks. */
   readonly hooks?: boolean;
+  readonly directReader?: DirectReader;
   readonly signal: AbortSignal;
   readonly progress?: (text: string) => void;
 }
@@ -34,7 +43,7 @@ export interface VolumeUsers {
 export interface CaptureRunOptions {
   readonly request: CaptureRequest;
   readonly copy: LocalCopy;
-  readonly suspension: Pick<PodSuspension, 'during' | 'hasHooks'>;
+  readonly suspension: Pick<PodSuspension, 'during' | 'hasHooks' | 'hasPostHooks'>;
   users(): Promise<VolumeUsers>;
   /** Reserves disk space during a pass, or rejects. */
   reserve(bytes: number): Promise<Disposable>;
@@ -56,6 +65,8 @@ export class CaptureRun {
   #inconsistency: string | undefined = 'files changed during the copy, and the containers were not paused';
   /** Why there is no usable copy. */
   #failure: string | undefined;
+  /** The direct reader has read the volumes, and no file changed meanwhile. */
+  #wasReadUnchanged = false;
 
   constructor(options: CaptureRunOptions) {
     this.#options = options;
@@ -70,16 +81,22 @@ export class CaptureRun {
     progress('copying the files on the node');
     const mayBeSuspended = first.uids.length > 0 && (pauseSeconds > 0 || hasHooks(first));
     await this.#attempt(signal, () => (mayBeSuspended ? this.#prepare(background) : this.#copyUnpaused(background)));
+    const readerFor = (each: VolumeUsers) =>
+      hasHooks(each) && suspension.hasPostHooks(each.uids) ? request.directReader : undefined;
+    // The space can also run out later, when a pre hook has written a dump.
+    if (request.directReader !== undefined) await readerFor(await users())?.prepare();
     const current = await users();
-    const hooks = hasHooks(current);
+    const [hooks, reader] = [hasHooks(current), readerFor(current)];
     const needsLastPass = this.#failure === undefined && this.#inconsistency !== undefined;
     // Hooks also run without a copy, because they may write a dump into the volume.
     if (hooks || (needsLastPass && pauseSeconds > 0 && current.uids.length > 0))
-      await suspension.during({ uids: current.uids, hooks, signal, progress }, (held) => {
+      await suspension.during({ uids: current.uids, hooks, signal, progress }, async (held) => {
         progress('copying the last changes on the node');
-        return this.#attempt(held.signal, () =>
+        await this.#attempt(held.signal, () =>
           hooks ? this.#copyBetweenHooks(held, current) : this.#copyPaused(held, current),
         );
+        const failure = this.#failure ?? this.#options.copy.failure;
+        if (reader !== undefined && failure !== undefined) await this.#readDirectly(reader, held.signal, failure);
       });
     // A clone of many files can outlast the pause although nothing writes to them.
     const mayBeIdle = current.uids.length === 0 || pauseSeconds === 0 || this.#options.copy.method === 'Reflink';
@@ -91,7 +108,10 @@ export class CaptureRun {
   #result(): CaptureResult {
     const { copy, world } = this.#options;
     const failure = this.#failure ?? copy.failure;
-    if (failure !== undefined) return { ...liveResult(failure, world), pausedMs: this.#pausedMs };
+    if (failure !== undefined) {
+      const live = { ...liveResult(failure, world), pausedMs: this.#pausedMs };
+      return this.#wasReadUnchanged ? { ...live, consistency: { isConsistent: true } } : live;
+    }
     const reason = this.#inconsistency;
     const consistency = reason === undefined ? ({ isConsistent: true } as const) : { isConsistent: false, reason };
     return { method: copy.method, takenAtMs: this.#takenAtMs, pausedMs: this.#pausedMs, consistency };
@@ -149,6 +169,23 @@ export class CaptureRun {
     }
     // The hooks themselves may have stopped all writes.
     await this.#copyUnpaused(step);
+  }
+
+  /** The containers are not paused, because the reader uses the network. */
+  async #readDirectly(reader: DirectReader, signal: AbortSignal, failure: string): Promise<void> {
+    const { copy, world } = this.#options;
+    const step: Step = { mode: 'urgent', signal };
+    try {
+      await world.timers.sleep(timestampMarginMs, signal);
+      // A full disk has no room for the lists of files. The volumes are still read.
+      const [listing] = await Promise.allSettled([copy.scan(step).then(() => copy.remember(step))]);
+      await reader.read(signal);
+      const after = listing.status === 'fulfilled' ? await copy.scan(step).catch(() => undefined) : undefined;
+      this.#wasReadUnchanged = after?.state === 'unchanged';
+    } catch (error) {
+      const why = `the upload ran between the hooks, because the node could not make a local copy: ${failure}`;
+      throw new Error(`${messageOf(error)}; ${why}`, { cause: error });
+    }
   }
 
   async #copyPaused({ pause, signal }: Suspension, locked: VolumeUsers): Promise<void> {

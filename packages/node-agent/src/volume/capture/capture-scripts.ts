@@ -82,9 +82,9 @@ rm -rf --one-file-system "./$name"
 if cp -a -x --reflink=always -T "$volumes/$name" "./$name"; then echo 0; else echo 23; fi
 `;
 
-const scripts = { scan, stage, probe, clone, sync: 'sync -f "$source"' };
+const scripts = { scan, stage, probe, clone, remember: rememberList, sync: 'sync -f "$source"' };
 
-export type ScriptName = 'scan' | 'stage' | 'probe' | 'clone' | 'sync';
+export type ScriptName = 'scan' | 'stage' | 'probe' | 'clone' | 'remember' | 'sync';
 
 /** The script is the first process of a PID namespace. It exits with all others when the agent's descriptor 3 closes. */
 export function captureScript(name: ScriptName): string {

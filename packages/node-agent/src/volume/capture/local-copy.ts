@@ -71,6 +71,11 @@ export class LocalCopy {
     return { totalBytes: sum(0) * 1024, staleBytes: sum(1) * 1024, state };
   }
 
+  /** Makes the next scan compare with the last one, without a pass. The copy is useless afterwards. */
+  async remember(step: Step): Promise<void> {
+    await this.#runAll('remember', step);
+  }
+
   /** Copies what the last scan has found. */
   async pass(step: Step): Promise<void> {
     const results = await this.#runAll(this.method === 'Reflink' ? 'clone' : 'stage', step);

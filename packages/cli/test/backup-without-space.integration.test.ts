@@ -1,0 +1,98 @@
+// Requires: root, restic, rsync, mkfs.ext4
+
+import { spawn } from 'node:child_process';
+import { appendFileSync, existsSync, readdirSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { Pod } from '@berth/api';
+import { type CopiedVolume, Repository } from '@berth/restic';
+import { temporaryDirectory, until } from '@berth/testing';
+import { realWorld, VirtualWorld } from '@berth/world';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { VolumeTasks } from '../../node-agent/src/backup/volume-tasks.ts';
+import { PodDirectories } from '../../node-agent/src/volume/pod-directories.ts';
+import { testCaptures } from '../../node-agent/test/capture-fixture.ts';
+import { mountLoopDisk } from '../../node-agent/test/loop-disk.ts';
+import { run } from './backup-fixture.ts';
+import { useCheapKeys } from './cheap-restic-keys.ts';
+
+// An agent backs up a volume with hooks from a small ext4 disk, with real restic.
+
+const stack = new AsyncDisposableStack();
+const { signal } = new AbortController();
+/** The clock of the time limit between the hooks. */
+const world = new VirtualWorld({ seed: 1 });
+const fill = 'fallocate -l 6M rows';
+let dataDir: string;
+let repository: Repository;
+const inVolume = (name = ''): string => join(dataDir, 'volumes', 'data', name);
+const resticHost = () => ({ world: realWorld, temporaryDirectory: join(dataDir, 'temporary') });
+
+beforeAll(async () => {
+  dataDir = stack.use(await temporaryDirectory('no-space')).path;
+  stack.use(await mountLoopDisk(join(dataDir, 'volumes'), 'ext4', 12));
+  repository = new Repository(resticHost(), { url: join(dataDir, 'target'), password: 'p', credentials: {} }, signal);
+  await repository.create();
+  await useCheapKeys(repository.access.url, ['p']);
+});
+
+afterAll(() => stack.disposeAsync());
+
+async function backUp(scripts: { before?: string; pre?: string }, progress: (text: string) => void = () => undefined) {
+  await run('sh', ['-ec', `rm -rf "$0"; mkdir "$0"; cd "$0"; ${scripts.before ?? ''}`, inVolume()]);
+  const hook = (script: string): string => JSON.stringify(['sh', '-ec', `cd ${inVolume()}; ${script}`]);
+  const annotations = {
+    'pre-backup.berth.dev/db': hook(`echo all rows >dump; ${scripts.pre ?? ''}`),
+    'post-backup.berth.dev/db': hook('mv dump resumed'),
+  };
+  const pod = { metadata: { name: 'db', annotations } } as unknown as Pod;
+  const done = async (): Promise<void> => undefined;
+  const tasks = new VolumeTasks({
+    captures: testCaptures(dataDir, () => [{ pod, containers: new Map([['db', 'id']]) }], { world }),
+    directories: new PodDirectories({ root: '', dataDir, runtimeDir: dataDir }),
+    ...{ disk: { mark: done, require: done }, sync: done, applyQuota: done, runningPods: () => [] },
+    restic: resticHost(),
+    removeTree: (path) => rm(path, { recursive: true }),
+  });
+  const volumes = [{ claim: 'data', directory: 'data' }];
+  const task = { kind: 'backup', repository: repository.access, namespace: 'shop', tags: [], volumes } as const;
+  const [copy] = (await tasks.run(task, { signal, progress })) as [CopiedVolume];
+  return { ...copy, dump: await repository.read(copy.snapshot, '/data/dump') };
+}
+
+test.each([
+  ['from the start', { before: fill }],
+  ['after the pre hook', { pre: fill }],
+])('without space %s, the backup is consistent and has the dump that the post hook removes', async (_when, scripts) => {
+  expect(await backUp(scripts)).toMatchObject({ dump: 'all rows\n', isConsistent: true });
+  expect(existsSync(inVolume('resumed'))).toBe(true);
+});
+
+test('if the hooks do not stop the writes, the backup has the dump but is not called consistent', async () => {
+  const copy = await backUp({ before: fill }, () => appendFileSync(inVolume('rows'), 'x'));
+  const inconsistency = expect.stringContaining('free some space');
+  expect(copy).toMatchObject({ dump: 'all rows\n', isConsistent: false, inconsistency });
+});
+
+test('an upload that reaches the time limit fails, and the post hook runs', async () => {
+  const backup = backUp({ before: fill }, (text) => text === 'copying' && void world.runFor(300_000));
+  await expect(backup).rejects.toThrow(/more than 300 s: raise .*timeout-seconds.* free some space/);
+  expect(existsSync(inVolume('resumed'))).toBe(true);
+});
+
+test('the pre hook waits until the target is no longer locked', async () => {
+  const { url } = repository.access;
+  // This command holds an exclusive lock while it waits for the new password.
+  const holder = spawn('restic', ['--no-cache', '-r', url, 'key', 'passwd'], {
+    env: { ...process.env, RESTIC_PASSWORD: 'p' },
+  });
+  stack.defer(() => void holder.kill('SIGKILL'));
+  await until(() => readdirSync(join(url, 'locks')).some((name) => /^\w{64}$/.test(name)));
+  const whileLocked = new Set<string>();
+  const copy = await backUp({ before: fill }, (text) => {
+    if (!text.includes('waiting for a lock')) return;
+    whileLocked.add(readdirSync(inVolume()).join());
+    holder.kill('SIGKILL');
+  });
+  expect([[...whileLocked], copy.isConsistent]).toEqual([['rows'], true]);
+});
