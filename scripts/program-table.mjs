@@ -44,7 +44,12 @@ const programs = {
   openssl: { packages: ['openssl'] },
   pebble: { packages: ['pebble'], fedora: ['golang-github-letsencrypt-pebble'], opensuse: null },
   pg_amcheck: { packages: ['postgresql-contrib'], apt: ['postgresql'], arch: ['postgresql'] },
-  postgres: { packages: ['postgresql-server'], apt: ['postgresql'], arch: ['postgresql'], service: 'postgresql.service' },
+  postgres: {
+    packages: ['postgresql-server'],
+    apt: ['postgresql'],
+    arch: ['postgresql'],
+    service: 'postgresql.service',
+  },
   protoc: { packages: ['protobuf-compiler'], arch: ['protobuf'], opensuse: ['protobuf-devel'] },
   restic: { packages: ['restic'] },
   rsync: { packages: ['rsync'] },

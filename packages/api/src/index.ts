@@ -114,7 +114,13 @@ export type * from './batch/v1/job.ts';
 export type * from './batch/v1/job-spec.ts';
 export type * from './batch/v1/pod-failure-policy.ts';
 export type * from './batch/v1/success-policy.ts';
-export { type Backup, type BackupStatus, inconsistencyOf, isBackupFinished } from './berth/v1/backup.ts';
+export {
+  type Backup,
+  type BackupBatches,
+  type BackupStatus,
+  inconsistencyOf,
+  isBackupFinished,
+} from './berth/v1/backup.ts';
 export { type BackupRetention, type BackupSchedule, nextBackupTime } from './berth/v1/backup-schedule.ts';
 export {
   type BackupTarget,

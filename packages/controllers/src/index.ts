@@ -1,4 +1,5 @@
 export { allControllers, backupControllers } from './all-controllers.ts';
+export { firstBatch, nextBatch, verificationBatch } from './backup/backup-batches.ts';
 export { claimsToBackUp, isInPlace } from './backup/backup-claims.ts';
 export { backupTaskSource } from './backup/backup-node-tasks.ts';
 export { expiredBackups, lastGoodBackups, type RetainedCopy } from './backup/backup-retention.ts';

@@ -34,6 +34,8 @@ export interface MissingVolume {
   readonly namespace: string;
   readonly claim: string;
   readonly reason: string;
+  /** Absent while the backup may still copy the claim, and in the backups of earlier releases. */
+  readonly claimUid?: string;
 }
 
 export interface Manifest {

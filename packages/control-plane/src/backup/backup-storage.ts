@@ -10,18 +10,12 @@ import {
   resources,
   type Stored,
 } from '@berth/api';
-import type { TargetResult } from '@berth/controllers';
+import { nextBatch, type TargetResult } from '@berth/controllers';
 import { byteSize } from '@berth/restic';
 import { messageOf } from '@berth/world';
-import {
-  type CatalogEntry,
-  contentFiles,
-  isOfCluster,
-  type Manifest,
-  type SavedVolume,
-  tagsOf,
-} from './backup-catalog.ts';
+import { type CatalogEntry, contentFiles, isOfCluster, type Manifest, readManifest, tagsOf } from './backup-catalog.ts';
 import type { BackupContext, ObjectWriter } from './backup-context.ts';
+import { manifestOf, resultsIn } from './manifest-volumes.ts';
 import { findTarget, type OpenedTarget } from './opened-target.ts';
 import { type ObjectFiles, writeJson } from './saved-objects.ts';
 
@@ -68,25 +62,57 @@ function checkRoom({ backup: { metadata, spec }, context }: BackupWork, entries:
 
 /** Writes the objects and the list of copied volumes to the catalog, in place of what this backup wrote before. */
 export async function storeBackup(work: BackupWork, files: ObjectFiles): Promise<TargetResult> {
-  const { spec, status } = work.backup;
-  const reported = new Map(status?.volumes?.map((volume) => [volume.claimUid, volume]));
-  // A new leader has saved the objects again, so their claims may differ from those in the status.
-  const listed = files.volumes.map(({ state, ...claim }): BackupVolume => {
-    const volume = reported.get(claim.claimUid);
-    reported.delete(claim.claimUid);
-    return volume ? { ...volume, ...claim } : failed({ ...claim, state }, 'it was created during the backup');
-  });
-  const volumes: BackupVolume[] = [];
-  for (const [namespace, own] of Map.groupBy(listed, (volume) => volume.namespace))
+  const { spec, status: { batches, step, volumes: listed = [] } = {} } = work.backup;
+  const recorded = batches === undefined ? [] : await recordedResults(work);
+  const all = currentVolumes(work.backup, files, [...recorded, ...listed]);
+  const listedUids = new Set(listed.map(({ claimUid }) => claimUid));
+  const earlier = new Set(recorded.map(({ claimUid }) => claimUid)).difference(listedUids);
+  const isConfirmed = ({ claimUid, state }: BackupVolume): boolean => state === 'Stored' && earlier.has(claimUid);
+  const volumes = all.filter(isConfirmed);
+  const others = all.filter((each) => !isConfirmed(each));
+  for (const [namespace, own] of Map.groupBy(others, (volume) => volume.namespace))
     volumes.push(...(await confirmed(work, namespace, own)));
-  const gone = [...reported.values()].map((each) => failed(each, 'it was deleted or excluded during the backup'));
-  const manifest = manifestOf(files, [...volumes, ...gone]);
+  const manifest = manifestOf(files, volumes);
   // A backup of a namespace is worth little without any of its data. That of the cluster still has the state and keys.
   const isUseless = spec.scope !== 'Cluster' && manifest.failed.length > 0 && manifest.volumes.length === 0;
-  const stored = isUseless ? {} : { stored: await writeEntry(work, files, manifest) };
+  const stored = isUseless && batches === undefined ? {} : { stored: await writeEntry(work, files, manifest) };
   const settled = volumes.filter(({ state }) => state === 'Stored' || state === 'Failed');
-  for (const volume of settled) await annotateClaim(work, volume);
-  return { ...stored, volumes: [...settled, ...gone] };
+  const saved = new Set(files.volumes.map(({ claimUid }) => claimUid)).difference(earlier);
+  for (const volume of settled) if (saved.has(volume.claimUid)) await annotateClaim(work, volume);
+  if (batches === undefined || step === 'Storing')
+    return { ...stored, volumes: settled, ...(batches && { batches: {} }) };
+  const waiting = volumes.filter(({ claimUid, state }) => state === 'Waiting' && !listedUids.has(claimUid));
+  const batch = nextBatch(work.context.dependencies.cache, waiting, listed);
+  return { ...stored, ...batch, volumes: [...settled, ...batch.volumes] };
+}
+
+/** The results that this backup has written to the target so far. */
+export function recordedResults({ backup, context, target }: BackupWork): Promise<readonly BackupVolume[]> {
+  return context.exclusively(target.catalog.access.url, async () => {
+    const entry = (await target.entries()).find(({ uid }) => uid === backup.metadata.uid);
+    return entry === undefined ? [] : resultsIn(await readManifest(target.catalog, entry));
+  });
+}
+
+/** A new leader has saved the objects again, so their claims may differ from those that are `known`. */
+function currentVolumes(
+  { status = {} }: Backup,
+  files: ObjectFiles,
+  known: readonly BackupVolume[],
+): readonly BackupVolume[] {
+  const byUid = new Map(known.map((volume) => [volume.claimUid, volume]));
+  const names = new Set(known.map(({ claim, namespace }) => `${namespace}/${claim}`));
+  const { waitingClaims = 0 } = status.batches ?? {};
+  const cause = status.conditions?.find(({ type }) => type === 'Stored')?.message;
+  const present = files.volumes.map((saved): BackupVolume => {
+    const volume = byUid.get(saved.claimUid);
+    byUid.delete(saved.claimUid);
+    if (volume !== undefined) return { ...volume, ...saved, state: volume.state };
+    if (waitingClaims === 0 || names.has(`${saved.namespace}/${saved.claim}`))
+      return failed(saved, 'it was created during the backup');
+    return status.step === 'Storing' ? failed(saved, `an earlier batch could not be stored: ${cause}`) : saved;
+  });
+  return [...present, ...byUid.values().map((each) => failed(each, 'it was deleted or excluded during the backup'))];
 }
 
 function failed(volume: BackupVolume, reason: string): BackupVolume {
@@ -104,7 +130,7 @@ async function confirmed(
   // The part that was written would keep the target full.
   if (backup.status?.step === 'Storing' && volumes.some(({ message }) => message?.includes(' is full: ')))
     await exclusively(() => repository.remove([])).catch(() => undefined);
-  // Only a backup of the cluster stores volumes early, and no team can write its status.
+  // Only a backup of the cluster lists stored volumes early, and no team can write its status.
   const isOpen = ({ state }: BackupVolume): boolean =>
     state === 'Copied' || (state === 'Stored' && backup.spec.scope !== 'Cluster');
   const listing = volumes.some(isOpen) ? await exclusively(() => repository.snapshots()).catch(messageOf) : [];
@@ -119,32 +145,6 @@ async function confirmed(
       ? failed(volume, `the copy of node ${node} is not in the target${target.sharingAdvice}`)
       : { ...volume, state: 'Stored', snapshot: found.id };
   });
-}
-
-function manifestOf({ namespaces }: ObjectFiles, volumes: readonly BackupVolume[]): Manifest {
-  return {
-    version: 1,
-    namespaces,
-    volumes: volumes.filter(({ state }) => state === 'Stored').map(savedVolume),
-    failed: volumes
-      .filter(({ state }) => state !== 'Stored')
-      .map(({ claim, message = '', namespace, state }) => ({
-        namespace,
-        claim,
-        reason: state === 'Failed' ? message : 'its copy was not finished',
-      })),
-  };
-}
-
-function savedVolume(volume: BackupVolume): SavedVolume {
-  const { bytes = 0, claim, claimUid, directory = '', files = 0, namespace, node = '', snapshot = '' } = volume;
-  const { consistency = 'Unknown', inconsistency = '' } = volume;
-  const verdicts = {
-    Consistent: { isConsistent: true },
-    Inconsistent: { isConsistent: false, inconsistency },
-    Unknown: {},
-  };
-  return { namespace, claim, claimUid, node, directory, snapshot, files, bytes, ...verdicts[consistency] };
 }
 
 /** What the entries of one schedule have in common. */

@@ -1,8 +1,8 @@
 import { type Backup, type Stored, unreachable } from '@berth/api';
-import type { TargetResult, TargetTask } from '@berth/controllers';
+import { firstBatch, type TargetResult, type TargetTask, verificationBatch } from '@berth/controllers';
 import type { BackupContext, ObjectWriter } from './backup-context.ts';
 import { expireBackups } from './backup-expiry.ts';
-import { type BackupWork, openCatalog, storeBackup } from './backup-storage.ts';
+import { type BackupWork, openCatalog, recordedResults, storeBackup } from './backup-storage.ts';
 import { verifyObjects } from './backup-verification.ts';
 import { findWritableTarget } from './opened-target.ts';
 import { type ObjectFiles, saveObjects } from './saved-objects.ts';
@@ -24,7 +24,7 @@ export class ResticTarget implements TargetPort {
     const object = findWritableTarget(context.dependencies.cache, backup);
     const target = context.open(object, signal);
     const work = { context, writer: this.#writer, backup, target, signal };
-    if (task.kind === 'open') return { volumes: (await this.#open(work)).volumes };
+    if (task.kind === 'open') return firstBatch(context.dependencies.cache, (await this.#open(work)).volumes);
     // A new leader may see another directory under the name of the target.
     if (this.#files === undefined) await target.open(object.spec.repositoryId, { mayCreate: false });
     switch (task.kind) {
@@ -37,8 +37,7 @@ export class ResticTarget implements TargetPort {
         );
         return {};
       case 'verify':
-        await context.exclusively(target.catalog.access.url, () => verifyOwnObjects(work));
-        return {};
+        return await verify(work);
       case 'expire':
         await expireBackups(work);
         return {};
@@ -58,6 +57,17 @@ export class ResticTarget implements TargetPort {
     this.#files = files;
     return files;
   }
+}
+
+async function verify(work: BackupWork): Promise<TargetResult> {
+  const { batches } = work.backup.status ?? {};
+  const { unverifiedClaims = 0 } = batches ?? {};
+  if (unverifiedClaims === 0)
+    await work.context.exclusively(work.target.catalog.access.url, () => verifyOwnObjects(work));
+  if (batches === undefined) return {};
+  const stored = (await recordedResults(work)).filter(({ state }) => state === 'Stored');
+  if (stored.length < unverifiedClaims) throw new Error('the backup is no longer in the target');
+  return verificationBatch(stored, batches);
 }
 
 async function verifyOwnObjects({ backup, context, target }: BackupWork): Promise<void> {

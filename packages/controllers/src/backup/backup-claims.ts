@@ -43,16 +43,22 @@ export function claimsToBackUp(view: Objects, namespace: string): readonly Local
 
 /** Claims that share a pod are copied from one capture. */
 export function sharingPods(view: Objects, claims: readonly LocalClaim[]): readonly (readonly LocalClaim[])[] {
-  let groups = claims.map((each) => [each]);
+  const groupOf = new Map(claims.map((each) => [each.claim.metadata.name, [each]]));
+  const groups = new Set(groupOf.values());
   for (const pod of view.of(resources.pods).list(claims[0]?.claim.metadata.namespace)) {
     const names = isFinalPhase(pod.status?.phase) ? [] : podClaims(pod).map(({ name }) => name);
+    const named = [...new Set(names.map((name) => groupOf.get(name)))].filter((group) => group !== undefined);
     // A pod that waits for its node can start between two captures.
-    const node = pod.spec.nodeName ?? claims.find(({ claim }) => names.includes(claim.metadata.name))?.nodeName;
+    const node = pod.spec.nodeName ?? named[0]?.[0]?.nodeName;
     const isUsed = ({ claim, nodeName }: LocalClaim) => nodeName === node && names.includes(claim.metadata.name);
-    const used = names.length < 2 ? [] : groups.filter((group) => group.some(isUsed));
-    if (used.length > 1) groups = [...groups.filter((group) => !used.includes(group)), used.flat()];
+    const used = named.filter((group) => group.some(isUsed));
+    if (used.length < 2) continue;
+    const merged = used.flat();
+    for (const group of used) groups.delete(group);
+    for (const { claim } of merged) groupOf.set(claim.metadata.name, merged);
+    groups.add(merged);
   }
-  return groups;
+  return [...groups];
 }
 
 /** Undefined if the claim or its volume is gone. */

@@ -28,7 +28,10 @@ export const backupController: Controller = {
 
 /** Whether later backups of the same content wait for this one. */
 export function blocksSuccessors(backup: Backup): boolean {
-  return !isBackupFinished(backup) && (backup.spec.scope !== 'Cluster' || backup.status?.interimAt === undefined);
+  const { batches: { waitingNamespaces = 0 } = {}, interimAt } = backup.status ?? {};
+  return (
+    !isBackupFinished(backup) && (backup.spec.scope !== 'Cluster' || interimAt === undefined || waitingNamespaces > 0)
+  );
 }
 
 function isRunning({ status }: Backup): boolean {
@@ -84,11 +87,13 @@ function whileCopying(view: View, backup: Backup, now: Now): BackupStatus {
   const others = activeBackups(view).filter((each) => isRunning(each) && each.metadata.uid !== backup.metadata.uid);
   const status = { ...backup.status, volumes: copiedVolumes(view, backup, others, now) };
   if (status.storesInterim === true) return status;
-  if (!status.volumes.some(isUncopied)) return { ...status, step: 'Storing' };
+  const { waitingClaims = 0 } = status.batches ?? {};
+  if (!status.volumes.some(isUncopied))
+    return waitingClaims > 0 ? { ...status, storesInterim: true } : { ...status, step: 'Storing' };
   const isDue =
     remainingDelayMs(parseTime(status.interimAt ?? status.startedAt ?? '') ?? 0, interimIntervalMs, now) === 0;
   const isStateStored = status.conditions?.some(({ reason }) => reason === 'Interim') === true;
-  const hasMore = !isStateStored || status.volumes.some(inState('Copied'));
+  const hasMore = !isStateStored || status.volumes.some(inState('Copied')) || waitingClaims > 0;
   return backup.spec.scope === 'Cluster' && isDue && hasMore ? { ...status, storesInterim: true } : status;
 }
 
@@ -96,6 +101,8 @@ function whileVerifying(backup: Backup, now: Now): BackupStatus {
   const status = { ...backup.status, volumes: verifiedVolumes(volumesOf(backup)) };
   if (status.volumes.some(inState('Verifying'))) return status;
   const failed = status.volumes.find(inState('VerificationFailed'));
+  if (failed === undefined && (status.batches?.unverifiedClaims ?? 0) > 0)
+    return { ...status, step: 'VerifyingObjects' };
   const failure = failed && `claim ${failed.namespace}/${failed.claim}: ${failed.message}`;
   return { ...withVerification(status, failure, now.wallMs), step: 'Expiring' };
 }

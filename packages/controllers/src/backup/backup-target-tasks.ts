@@ -1,4 +1,12 @@
-import { type Backup, type BackupStatus, type BackupVolume, formatTime, unreachable } from '@berth/api';
+import {
+  type Backup,
+  type BackupBatches,
+  type BackupStatus,
+  type BackupVolume,
+  formatTime,
+  unreachable,
+} from '@berth/api';
+import { firstProblems } from './backup-batches.ts';
 import {
   failureText,
   finished,
@@ -11,15 +19,16 @@ import {
   withState,
   withVerification,
 } from './backup-status.ts';
+import { isUncopied } from './volume-steps.ts';
 
 type TargetWork =
   /** Checks the target and saves the objects. The result has the volumes to copy. */
   | { readonly kind: 'open' }
   /** Checks or creates the repository of a namespace. */
   | { readonly kind: 'prepare'; readonly namespace: string }
-  /** Writes the backup to the catalog. The result has the volumes that are now `Stored` or `Failed`. */
+  /** Writes the backup to the catalog. The result has the volumes that are now `Stored` or `Failed`, and the next batch. */
   | { readonly kind: 'interim' | 'store' }
-  /** Reads the objects from the target. */
+  /** Reads the objects from the target. The result has the next batch to verify. */
   | { readonly kind: 'verify' }
   /** Applies the retention of the backup's schedule. */
   | { readonly kind: 'expire' };
@@ -30,6 +39,7 @@ export type TargetTask = TargetWork & { readonly id: string };
 export interface TargetResult {
   readonly error?: string;
   readonly volumes?: readonly BackupVolume[];
+  readonly batches?: BackupBatches;
   /** What is now in the catalog. It is absent if no volume of a namespace's backup could be stored. */
   readonly stored?: string;
 }
@@ -60,9 +70,9 @@ export function withTargetResult(backup: Backup, id: string, result: TargetResul
 }
 
 function statusAfter(backup: Backup, task: TargetTask, result: TargetResult, nowMs: number): BackupStatus {
-  const { error } = result;
+  const { batches, error } = result;
   const byUid = new Map([...volumesOf(backup), ...(result.volumes ?? [])].map((each) => [each.claimUid, each]));
-  const status = { ...backup.status, volumes: [...byUid.values()] };
+  const status = { ...backup.status, ...(batches && { batches }), volumes: [...byUid.values()] };
   switch (task.kind) {
     case 'open':
       return error === undefined ? { ...status, step: 'Copying' } : finished({ ...status, message: error }, nowMs);
@@ -71,18 +81,22 @@ function statusAfter(backup: Backup, task: TargetTask, result: TargetResult, now
       const isOwn = (each: BackupVolume): boolean => each.namespace === task.namespace && each.state === 'Preparing';
       return { ...status, volumes: status.volumes.map((each) => (isOwn(each) ? withState(each, state, error) : each)) };
     }
-    case 'interim': {
-      const { storesInterim: _storesInterim, ...rest } = { ...status, interimAt: formatTime(nowMs) };
-      const reason = error === undefined ? 'Interim' : 'InterimFailed';
-      return withBackupCondition(rest, 'Stored', ['False', reason, error ?? `${result.stored} so far`], nowMs);
+    case 'interim':
+      return afterInterim(status, result, nowMs);
+    case 'store': {
+      const next = afterStoring({ ...backup, status }, result, nowMs);
+      return batches === undefined ? next : { ...next, volumes: firstProblems(status.volumes) };
     }
-    case 'store':
-      return afterStoring({ ...backup, status }, result, nowMs);
-    case 'verify':
+    case 'verify': {
+      const volumes =
+        batches === undefined
+          ? status.volumes
+          : [...status.volumes.filter(inState('Failed')), ...(result.volumes ?? [])];
       // A backup that cannot be read must not displace an earlier one, so nothing expires.
       return error === undefined
-        ? { ...status, step: 'VerifyingVolumes' }
+        ? { ...status, volumes, step: 'VerifyingVolumes' }
         : finished(withVerification(status, `the objects: ${error}`, nowMs), nowMs);
+    }
     case 'expire': {
       const warning = `expired backups could not be removed: ${error}`;
       return finished(error === undefined ? status : { warning, ...status }, nowMs);
@@ -90,6 +104,18 @@ function statusAfter(backup: Backup, task: TargetTask, result: TargetResult, now
     default:
       return unreachable(task);
   }
+}
+
+function afterInterim(status: BackupStatus, result: TargetResult, nowMs: number): BackupStatus {
+  const { storesInterim: _storesInterim, volumes: listed = [], ...rest } = status;
+  // Only results that the target has may leave the status.
+  const recorded = new Set(result.batches && result.volumes?.filter(inState('Stored', 'Failed')));
+  const next = { ...rest, volumes: listed.filter((each) => !recorded.has(each)), interimAt: formatTime(nowMs) };
+  if (result.error === undefined)
+    return withBackupCondition(next, 'Stored', ['False', 'Interim', `${result.stored} so far`], nowMs);
+  // No further batch can begin without the target, so the backup ends with what it has.
+  const step = listed.some(isUncopied) ? 'Copying' : 'Storing';
+  return withBackupCondition({ ...next, step }, 'Stored', ['False', 'InterimFailed', result.error], nowMs);
 }
 
 function afterStoring(backup: Backup, { error, stored }: TargetResult, nowMs: number): BackupStatus {

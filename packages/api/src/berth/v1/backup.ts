@@ -42,6 +42,22 @@ export interface BackupSpec extends BackupContent {
 
 const steps = ['Opening', 'Copying', 'Storing', 'VerifyingObjects', 'VerifyingVolumes', 'Expiring'] as const;
 
+export interface BackupBatches {
+  readonly waitingClaims?: number;
+  readonly waitingNamespaces?: number;
+  readonly unverifiedClaims?: number;
+}
+
+const batches: Message<BackupBatches> = message({
+  name: 'berth.v1.BackupBatches',
+  description: 'The work that remains after the current batch of claims.',
+  fields: {
+    waitingClaims: int32(1, 'The number of claims that later batches copy.'),
+    waitingNamespaces: int32(2, 'The number of their namespaces that have no claim in the current batch.'),
+    unverifiedClaims: int32(3, 'The number of claims that later batches verify.'),
+  },
+});
+
 export interface BackupStatus {
   readonly phase?: 'Completed' | 'Failed' | 'PartiallyFailed' | 'Running';
   readonly attempts?: number;
@@ -54,6 +70,7 @@ export interface BackupStatus {
   readonly warning?: string;
   readonly step?: (typeof steps)[number];
   readonly volumes?: readonly BackupVolume[];
+  readonly batches?: BackupBatches;
   readonly storesInterim?: boolean;
   readonly interimAt?: string;
   readonly conditions?: readonly Condition[];
@@ -89,13 +106,14 @@ const status: Message<BackupStatus> = message({
     verifiedAt: time(7, 'When the backup was last verified successfully.'),
     warning: text(8, 'Why the verification or the removal of expired backups failed.'),
     step: choice(9, 'The step that a running backup has reached.', { values: steps }),
-    volumes: list(10, 'The claims whose data belongs in the backup.', backupVolume),
-    storesInterim: flag(11, 'A backup of the cluster is storing what it has, while slow namespaces continue.'),
+    volumes: list(10, 'The claims whose data belongs in the backup. With batches, only some are listed.', backupVolume),
+    storesInterim: flag(11, 'The backup is storing what it has, while slow namespaces or further batches remain.'),
     interimAt: time(12, 'When it last tried that.'),
     conditions: list(13, 'Complete, Stored, Consistent and Verified.', condition, {
       listType: 'map',
       mapKeys: ['type'],
     }),
+    batches: nested(14, 'Present if the backup has too many claims to list. The target has all results.', batches),
   },
 });
 

@@ -1,0 +1,41 @@
+import type { BackupVolume } from '@berth/api';
+import type { Manifest, SavedVolume } from './backup-catalog.ts';
+
+export function manifestOf({ namespaces }: Pick<Manifest, 'namespaces'>, volumes: readonly BackupVolume[]): Manifest {
+  return {
+    version: 1,
+    namespaces,
+    volumes: volumes.filter(({ state }) => state === 'Stored').map(savedVolume),
+    failed: volumes
+      .filter(({ state }) => state !== 'Stored')
+      .map(({ claim, claimUid, message = '', namespace, state }) => ({
+        namespace,
+        claim,
+        ...(state === 'Failed' ? { claimUid, reason: message } : { reason: 'its copy was not finished' }),
+      })),
+  };
+}
+
+function savedVolume(volume: BackupVolume): SavedVolume {
+  const { bytes = 0, claim, claimUid, directory = '', files = 0, namespace, node = '', snapshot = '' } = volume;
+  const { consistency = 'Unknown', inconsistency = '' } = volume;
+  const verdicts = {
+    Consistent: { isConsistent: true },
+    Inconsistent: { isConsistent: false, inconsistency },
+    Unknown: {},
+  };
+  return { namespace, claim, claimUid, node, directory, snapshot, files, bytes, ...verdicts[consistency] };
+}
+
+/** The claims that are `Stored` or `Failed`. */
+export function resultsIn({ failed, volumes }: Manifest): readonly BackupVolume[] {
+  return [
+    ...volumes.map(({ isConsistent, ...copy }): BackupVolume => {
+      const known = isConsistent === true ? 'Consistent' : 'Inconsistent';
+      return { ...copy, state: 'Stored', consistency: isConsistent === undefined ? 'Unknown' : known };
+    }),
+    ...failed.flatMap(({ claimUid, reason, ...claim }): BackupVolume[] =>
+      claimUid === undefined ? [] : [{ ...claim, claimUid, state: 'Failed', message: reason }],
+    ),
+  ];
+}
