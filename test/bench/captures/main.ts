@@ -13,6 +13,9 @@ const fill = `mkdir "$0"; cd "$0"
 for i in $(seq 16); do head -c 64M /dev/urandom >large-$i; done
 for i in $(seq 1000); do echo $i >small-$i; done; sync -f .`;
 
+const interruption = new AbortController();
+for (const name of ['SIGINT', 'SIGTERM']) process.on(name, () => interruption.abort(new Error(`stopped by ${name}`)));
+
 await using node = await EngineNode.open();
 node.server.synced();
 for (const type of ['xfs', 'ext4'] as const) {
@@ -30,6 +33,7 @@ async function measure(type: string, dataDir: string, busyFiles: number): Promis
   const pod = await node.run(
     node.pod(name, { command, volumeMounts: [{ name: 'data', mountPath: '/data' }] }, { volumes }),
   );
+  await using _pod = { [Symbol.asyncDispose]: () => node.delete(pod) };
   await using captures = testCaptures(
     dataDir,
     () => [{ pod, containers: new Map([['web', node.containerId(name)]]) }],
@@ -38,9 +42,10 @@ async function measure(type: string, dataDir: string, busyFiles: number): Promis
       startWatchdog: () => startWatchdog(node.options().engineSocket, dataDir),
     },
   );
-  const { signal } = new AbortController();
+  const { signal } = interruption;
   const pausesMs: number[] = [];
   for (let round = 0; round < rounds; round += 1) {
+    signal.throwIfAborted();
     await using capture = await captures.take({ directories: ['data'], pauseSeconds: 60, signal });
     if (!capture.consistency.isConsistent) throw new Error(capture.consistency.reason);
     pausesMs.push(Math.round(capture.pausedMs));
@@ -49,5 +54,4 @@ async function measure(type: string, dataDir: string, busyFiles: number): Promis
   process.stdout.write(
     `${type}, writes to ${busyFiles} of 16 files: median pause ${pausesMs[rounds >> 1]} ms, longest ${pausesMs.at(-1)} ms\n`,
   );
-  await node.delete(pod);
 }

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { createServer } from 'node:net';
 
 const blocksMax = 64;
@@ -22,8 +23,13 @@ export interface NetworkBlock {
 /** Claims the first free block. It is released when the process exits. */
 export async function claimNetworkBlock(): Promise<NetworkBlock> {
   for (let index = 0; index < blocksMax; index += 1)
-    if (await holdName(`\0berth-test-network-${index}`)) return block(index);
+    if ((await holdName(`\0berth-test-network-${index}`)) && !hasRoutes(block(index))) return block(index);
   throw new Error(`all ${blocksMax} blocks of addresses for tests are taken by other processes`);
+}
+
+/** A test that was killed leaves its bridge behind, whose route would receive the packets for new pods. */
+function hasRoutes({ podCidr }: NetworkBlock): boolean {
+  return execFileSync('ip', ['-4', 'route', 'show', 'root', podCidr], { encoding: 'utf8' }) !== '';
 }
 
 function block(index: number): NetworkBlock {
