@@ -3,6 +3,8 @@ import { ApiFailure, deleteMaintenance, type JsonClient, maintenancesPath, start
 import { eventually } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, expect, test } from 'vitest';
+import { ApiClient } from '../src/client/api-client.ts';
+import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { cordonNode, uncordonNode } from '../src/commands/node-cordon.ts';
 import { type DrainFlags, drainNode } from '../src/commands/node-drain.ts';
 import { removeNode } from '../src/commands/node-removal.ts';
@@ -107,6 +109,42 @@ test('against a server without the kind, the error names a command that works', 
         : client.json(request),
   };
   await expect(startDrain(earlier, 'e', { moveVolumes: false, unmanagedPods: 'Block' })).rejects.toThrow(
-    'Upgrade all servers, or run "kubectl drain e"',
+    'Upgrade all servers, or run "berth node drain e"',
   );
+});
+
+test('a role without rights on maintenances can drain, and can end the drain of another user', async () => {
+  const { drain, isCordoned, maintenance, terminal } = await nodeWithPod('f');
+  const [metadata, rbac] = [{ name: 'operator' }, '/apis/rbac.authorization.k8s.io/v1'];
+  const rule = (verb: string, ...resources: string[]) => ({ apiGroups: [''], resources, verbs: [verb] });
+  const rules = [rule('patch', 'nodes'), rule('list', 'pods', 'persistentvolumes'), rule('create', 'pods/eviction')];
+  await post(`${rbac}/clusterroles`, { metadata, rules });
+  await post(`${rbac}/clusterrolebindings`, {
+    metadata,
+    roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', ...metadata },
+    subjects: [{ kind: 'ServiceAccount', namespace: 'default', name: 'default' }],
+  });
+  const { status } = await post<{ status: { token: string } }>(
+    '/api/v1/namespaces/default/serviceaccounts/default/token',
+    { spec: {} },
+  );
+  using operator = new ApiClient({
+    ...loadKubeconfig(cluster.kubeconfig),
+    clientCertificate: undefined,
+    clientKey: undefined,
+    token: status.token,
+  });
+  await drainNode({ client: operator, terminal, world: realWorld }, 'f', {
+    force: true,
+    moveVolumes: false,
+    timeout: 60,
+  });
+  expect(terminal.take()).toEqual({
+    out: ['f is cordoned', 'default/f evicted', 'f is drained'],
+    err: [expect.stringContaining('ends if you interrupt the command')],
+  });
+  await drain();
+  await uncordonNode(operator, terminal, 'f');
+  await expect.poll(() => maintenance().catch(String)).toContain('not found');
+  expect(await isCordoned()).toBe(false);
 });

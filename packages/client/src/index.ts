@@ -3,7 +3,14 @@ export { cordon, evict, isUnmanaged, podsToMove } from './eviction.ts';
 export { ApiFailure, type FailureCause, found, type JsonClient, type JsonRequest } from './json-client.ts';
 export { type Manifest, type ManifestObject, parseManifests, placeText } from './manifests.ts';
 export { volumesOnlyOn } from './node-data.ts';
-export { deleteMaintenance, drainStatus, maintenancesPath, startDrain, stopDrain } from './node-maintenance.ts';
+export {
+  deleteMaintenance,
+  drainStatus,
+  MaintenanceUnavailable,
+  maintenancesPath,
+  startDrain,
+  stopDrain,
+} from './node-maintenance.ts';
 export { inParallel } from './parallel-work.ts';
 export {
   discover,

@@ -14,6 +14,20 @@ export const maintenancesPath = '/apis/berth.dev/v1/nodemaintenances';
 
 const mergePatch = { method: 'PATCH', contentType: 'application/merge-patch+json' } as const;
 
+/** The server has no NodeMaintenance, or the user may not write one. */
+export class MaintenanceUnavailable extends ApiFailure {
+  readonly obstacle: string;
+
+  constructor({ code, message, reason }: ApiFailure, nodeName: string) {
+    const [obstacle, remedy] =
+      code === 404
+        ? ['the server is of an earlier release, which has no NodeMaintenance', 'Upgrade all servers']
+        : [message, 'Ask an administrator for the permission'];
+    super(code, reason, `nothing was changed: ${obstacle}. ${remedy}, or run "berth node drain ${nodeName}"`);
+    this.obstacle = obstacle;
+  }
+}
+
 /** Users share one maintenance for each node, so that a repeated drain continues the earlier one. */
 function drainPath(nodeName: string): string {
   return `${maintenancesPath}/${encodeURIComponent(maintenanceName('drain', nodeName))}`;
@@ -25,21 +39,17 @@ export async function startDrain(
   nodeName: string,
   options: Required<Pick<DrainOptions, 'moveVolumes' | 'unmanagedPods'>>,
 ): Promise<void> {
-  const node = await client.json<Node>({ path: `/api/v1/nodes/${encodeURIComponent(nodeName)}` });
   const path = drainPath(nodeName);
   const withRemedy = (error: unknown): never => {
     if (!(error instanceof ApiFailure) || (error.code !== 403 && error.code !== 404)) throw error;
-    const why =
-      error.code === 404
-        ? 'the server is of an earlier release, which has no NodeMaintenance. Upgrade all servers'
-        : `${error.message}. Ask an administrator for the permission`;
-    throw new ApiFailure(error.code, error.reason, `nothing was changed: ${why}, or run "kubectl drain ${nodeName}"`);
+    throw new MaintenanceUnavailable(error, nodeName);
   };
   const earlier = await found<Stored<NodeMaintenance>>(client, path).catch(withRemedy);
+  const node = await client.json<Node>({ path: `/api/v1/nodes/${encodeURIComponent(nodeName)}` });
   const spec = { nodeName, action: 'Drain', drain: { ...options, attempt: (earlier?.spec.drain?.attempt ?? 0) + 1 } };
   if (earlier !== undefined) {
     const wasUncordoned = node.spec.unschedulable !== true && cordonHoldersOf(node).includes(earlier.metadata.uid);
-    if (!wasUncordoned) return void (await client.json({ ...mergePatch, path, body: { spec } }));
+    if (!wasUncordoned) return void (await client.json({ ...mergePatch, path, body: { spec } }).catch(withRemedy));
     // The controller is about to delete it.
     await deleteMaintenance(client, earlier.metadata.name);
   }

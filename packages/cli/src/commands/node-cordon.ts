@@ -13,15 +13,20 @@ export async function cordonNode(client: ApiClient, terminal: Terminal, name: st
 
 /** `berth node uncordon`. A node that is rebooting never becomes schedulable in between. */
 export async function uncordonNode(client: ApiClient, terminal: Terminal, name: string): Promise<number> {
-  // A server of an earlier release has no maintenances.
-  const all = (await itemsOf<Stored<NodeMaintenance>>(client, maintenancesPath).catch(ifStatus(404))) ?? [];
-  const own = all.filter(({ spec }) => spec.nodeName === name);
-  for (const { metadata, spec } of own) if (spec.requester === 'User') await deleteMaintenance(client, metadata.name);
+  // Servers and custom roles may predate NodeMaintenance. The controller then treats this like `kubectl uncordon`.
+  const all = await itemsOf<Stored<NodeMaintenance>>(client, maintenancesPath)
+    .catch(ifStatus(404))
+    .catch(ifStatus(403));
   const path = `/api/v1/nodes/${encodeURIComponent(name)}`;
-  const holders = cordonHoldersOf(await client.json<Node>({ path }));
+  const own = (all ?? []).filter(({ spec }) => spec.nodeName === name);
+  const holders = own.length === 0 ? [] : cordonHoldersOf(await client.json<Node>({ path }));
   const kept = own.filter(({ metadata, spec }) => spec.requester !== 'User' && holders.includes(metadata.uid));
+  const drains = own.filter(({ spec }) => spec.requester === 'User');
+  const ended =
+    all &&
+    (await Promise.all(drains.map(({ metadata }) => deleteMaintenance(client, metadata.name))).catch(ifStatus(403)));
   const annotations = { [cordonHoldersAnnotation]: kept.map(({ metadata }) => metadata.uid).join(',') || null };
-  const body = { metadata: { annotations }, spec: { unschedulable: kept.length > 0 } };
+  const body = { ...(ended && { metadata: { annotations } }), spec: { unschedulable: kept.length > 0 } };
   await client.json({ method: 'PATCH', path, contentType: 'application/merge-patch+json', body });
   const requester = kept[0]?.spec.requester.toLowerCase();
   terminal.line(requester ? `${name} stays cordoned until its ${requester} ends` : `${name} is uncordoned`);

@@ -1,6 +1,7 @@
-import { isUnmanaged, podsToMove, startDrain, volumesOnlyOn } from '@berth/client';
+import { isUnmanaged, MaintenanceUnavailable, podsToMove, startDrain, volumesOnlyOn } from '@berth/client';
 import type { VolumeContext } from '../volume/volume-access.ts';
-import { followDrain } from './drain-progress.ts';
+import { drainDirectly } from './direct-drain.ts';
+import { type FollowedDrain, followDrain } from './drain-progress.ts';
 
 export interface DrainFlags {
   readonly moveVolumes: boolean;
@@ -20,18 +21,31 @@ export async function drainNode(context: VolumeContext, name: string, flags: Dra
       `nothing was changed, because no controller would recreate these pods: ${titles}. Pass --force to delete them`,
     );
   }
-  await startDrain(client, name, { moveVolumes: flags.moveVolumes, unmanagedPods: flags.force ? 'Evict' : 'Block' });
   const onCordoned = () => terminal.line(`${name} is cordoned`);
-  await followDrain(context, {
-    nodeName: name,
-    pods,
-    timeoutSeconds: flags.timeout,
-    outcome: 'not drained',
-    onCordoned,
-  });
+  await runDrain(
+    context,
+    { nodeName: name, pods, timeoutSeconds: flags.timeout, outcome: 'not drained', onCordoned },
+    { moveVolumes: flags.moveVolumes, unmanagedPods: flags.force ? 'Evict' : 'Block' },
+  );
   terminal.line(`${name} is drained`);
   const left = await volumesOnlyOn(client, name);
   if (left.length > 0) terminal.line(`These volumes stay on ${name}, and their pods wait until it is uncordoned:`);
   for (const volume of left) terminal.line(`  ${volume}`);
   return 0;
+}
+
+/** Starts a drain, and prints its progress until the node is drained. */
+export async function runDrain(
+  context: VolumeContext,
+  drain: FollowedDrain,
+  options: Parameters<typeof startDrain>[2],
+): Promise<void> {
+  try {
+    await startDrain(context.client, drain.nodeName, options);
+  } catch (error) {
+    if (!(error instanceof MaintenanceUnavailable)) throw error;
+    context.terminal.error(`Warning: this drain ends if you interrupt the command, because ${error.obstacle}`);
+    return drainDirectly(context, drain, options);
+  }
+  await followDrain(context, drain);
 }

@@ -1,10 +1,10 @@
-import { podsToMove, startDrain, volumesOnlyOn } from '@berth/client';
+import { podsToMove, volumesOnlyOn } from '@berth/client';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
 import type { JoinToken } from '../client/token.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { followDrain } from './drain-progress.ts';
+import { runDrain } from './node-drain.ts';
 
 export interface NodeRemovalFlags {
   readonly drain: boolean;
@@ -32,9 +32,8 @@ export async function removeNode(
   }
   if (drain) {
     const pods = await podsToMove(client, name);
-    await startDrain(client, name, { moveVolumes: false, unmanagedPods: 'Evict' });
     const followed = { nodeName: name, pods, timeoutSeconds: timeout, outcome: 'was not removed' };
-    await followDrain({ client, terminal, world }, followed);
+    await runDrain({ client, terminal, world }, followed, { moveVolumes: false, unmanagedPods: 'Evict' });
   }
   await client.json({ method: 'POST', path: `/berth/v1/nodes/${node}/remove` });
   terminal.line(`${name} was removed: all servers now reject its agent, which stops its pods and waits to join again`);

@@ -65,6 +65,17 @@ export async function failOver(context: VolumeContext, name: string, flags: Fail
   return 0;
 }
 
+/** Moves the claim's volume to any suitable node. After `timeoutMs` it throws, and the move continues. */
+export async function moveAway(
+  context: VolumeContext,
+  claim: ClaimName,
+  nodeName: string,
+  timeoutMs: number,
+): Promise<void> {
+  await annotate(context, claim, { [moveFromAnnotation]: nodeName });
+  await followRequest(context, claim, moveFromAnnotation, timeoutMs);
+}
+
 async function annotate(
   { client }: VolumeContext,
   claim: ClaimName,
