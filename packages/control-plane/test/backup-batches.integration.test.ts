@@ -104,12 +104,13 @@ async function startBackup(claims: Readonly<Record<string, number>>, spec: objec
     await using leader = newLeader();
     cluster.advance(afterMs);
     loops.wakeDue();
-    for (;;) {
+    for (let steps = 0; steps < 10_000; steps += 1) {
       loops.settle();
       const next = await afterTask(leader, current());
       if (next === undefined) return current().status ?? {};
       cluster.edit(resource, `${namespace}/all`, () => next);
     }
+    throw new Error('the backup does not end');
   }
   const manifest = () => JSON.parse(target.catalog.manifest) as Manifest;
   return Object.assign(directory, { manifest, reports, run, seen, target });
