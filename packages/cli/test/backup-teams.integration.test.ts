@@ -8,6 +8,7 @@ import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { create, storedPath } from '../src/backup/backups.ts';
 import { restoreCluster } from '../src/backup/cluster-restore.ts';
+import { restoreNamespace } from '../src/backup/namespace-restore.ts';
 import { setTarget } from '../src/backup/targets.ts';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
@@ -39,7 +40,9 @@ beforeAll(async () => {
   const runOnNode: BackupNodes['runOnNode'] = async (node, task, ...rest) => {
     if (task.kind === 'probe') probed.push(node);
     if (task.kind === 'backup') await slowHook.promise;
-    return await nodes.runOnNode(node, task, ...rest);
+    const result = await nodes.runOnNode(node, task, ...rest);
+    if (task.kind !== 'backup' || task.namespace !== 'busy') return result;
+    return (result as object[]).map((copy) => ({ ...copy, isConsistent: false, inconsistency: 'files changed' }));
   };
   await (await servers.start('s1', [], { runOnNode })).ready();
   admin = servers.client('s1');
@@ -127,4 +130,20 @@ test('a status cannot make a node copy the directory of another namespace', asyn
   await patchForRestore(admin, `${path}/status`, { status: { phase: 'Running', step: 'Copying', volumes } });
   await until(async () => (await statusOf(path)).phase !== 'Running', 100);
   expect((await statusOf(path)).message).toContain('was moved, restored or deleted before the copy');
+});
+
+test('a restore warns of a copy that is not consistent', async () => {
+  await post('/api/v1/namespaces', { metadata: { name: 'busy' } });
+  await nodes.claimWithData(admin, 'busy', 'data', 'rows');
+  const flags = { target: 'default', namespace: 'busy' };
+  await create(admin, terminal, realWorld, 'live', { ...flags, wait: true });
+  terminal.take();
+  await restoreNamespace(admin, terminal, realWorld, 'live', {
+    ...flags,
+    claim: 'data',
+    as: 'old',
+    yes: true,
+    wait: false,
+  });
+  expect(output()).toContain('Warning: the copy of claim data is not consistent: files changed');
 });

@@ -27,6 +27,7 @@ test.each([
   [['apply'], 'berth: specify what to apply: -f FILE or -k DIRECTORY'],
   [['dev', 'upp'], "berth: unknown command 'upp'\n(Did you mean up?)\n"],
   [['dev', 'up', '--nodes', 'two'], 'expected a whole number, got "two"'],
+  [['backup', 'restore', 'b', '--claim', 'data', '--claim', 'wal'], 'expected one value, got "data" and "wal"'],
   [['token', 'create', '--role', 'king'], 'expected one of server, agent, got "king"'],
   [['get', 'pods'], 'berth: no kubeconfig found: start a local cluster with `berth dev up`'],
   [['dev', 'status'], 'berth: there is no local cluster; `berth dev up` starts one'],

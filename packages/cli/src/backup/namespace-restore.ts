@@ -76,6 +76,8 @@ export async function restoreNamespace(
     terminal.line('Nothing was restored, because every object exists. Pass --replace to overwrite them.');
     return 0;
   }
+  for (const [name, reason] of Object.entries(contents.inconsistent ?? {}))
+    terminal.line(`Warning: the copy of claim ${name} is not consistent: ${reason}`);
   if (
     !(await confirmed(
       terminal,

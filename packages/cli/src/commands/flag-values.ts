@@ -41,3 +41,12 @@ export function dataCenter(text: string): number {
 export function collected(value: string, before: readonly string[] = []): readonly string[] {
   return [...before, value];
 }
+
+/** Rejects a second, different value, which would silently replace the first. */
+export function single(remedy: string): (value: string, before: string | undefined) => string {
+  return (value, before = value) => {
+    if (before !== value)
+      throw new InvalidArgumentError(`expected one value, got "${before}" and "${value}": ${remedy}`);
+    return value;
+  };
+}

@@ -57,6 +57,11 @@ export async function backupContents(request: ContentsRequest): Promise<BackupCo
     namespace: { ...saved.namespace, apiVersion: 'v1', kind: 'Namespace' },
     ...(await readableObjects(request, saved.objects)),
     sources: Object.fromEntries(sources),
+    inconsistent: Object.fromEntries(
+      volumes
+        .filter(({ isConsistent }) => isConsistent === false)
+        .map((volume) => [volume.claim, volume.inconsistency ?? '']),
+    ),
     failed: Object.fromEntries(manifest.failed.filter(isWanted).map((volume) => [volume.claim, volume.reason])),
   };
 }

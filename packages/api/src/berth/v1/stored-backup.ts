@@ -46,6 +46,8 @@ export interface BackupContents {
   readonly withheld: readonly string[];
   /** By claim: the value for `berth.dev/restore-from`. It is empty while the destination namespace does not exist. */
   readonly sources: Readonly<Record<string, string>>;
+  /** By claim: why its copy is not consistent. Servers of earlier releases omit it. */
+  readonly inconsistent?: Readonly<Record<string, string>>;
   /** By claim: why its data is not in the backup. */
   readonly failed: Readonly<Record<string, string>>;
 }
