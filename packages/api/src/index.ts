@@ -141,6 +141,7 @@ export {
   drillSection,
   isDrillFinished,
 } from './berth/v1/drill.ts';
+export { defaultEntranceName, type Entrance, type EntranceSpec, sharesDefaultPorts } from './berth/v1/entrance.ts';
 export { type HealthReport, healthReportExpiryMs } from './berth/v1/health-report.ts';
 export {
   currentMaintenanceStatus,

@@ -24,6 +24,7 @@ export { backup as backups } from './berth/v1/backup.ts';
 export { backupSchedule as backupSchedules } from './berth/v1/backup-schedule.ts';
 export { backupTarget as backupTargets } from './berth/v1/backup-target.ts';
 export { drill as drills } from './berth/v1/drill.ts';
+export { entrance as entrances } from './berth/v1/entrance.ts';
 export { healthReport as healthReports } from './berth/v1/health-report.ts';
 export { nodeMaintenance as nodeMaintenances } from './berth/v1/node-maintenance.ts';
 export { restore as restores } from './berth/v1/restore.ts';
