@@ -38,6 +38,7 @@ export const routeInputs: readonly Resource[] = [
   ...[
     resources.configMaps,
     resources.customResourceDefinitions,
+    resources.entrances,
     resources.ingressClasses,
     resources.ingresses,
     resources.namespaces,

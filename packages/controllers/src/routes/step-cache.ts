@@ -1,4 +1,4 @@
-import { type Kind, resources } from '@berth/api';
+import { deepEqual, type Kind, resources } from '@berth/api';
 import type { Resource } from '../controller.ts';
 import type { RouteView } from './route-inputs.ts';
 
@@ -8,6 +8,14 @@ export type Step<T> = (view: StepView, key: string) => T;
 export interface StepView extends RouteView {
   /** Runs the step, unless everything that it read the last time is unchanged. */
   result<T>(step: Step<T>, key?: string): T;
+}
+
+const valueSteps = new WeakSet<Step<unknown>>();
+
+/** For a step that returns plain data: if a new result equals the last one, the steps that read it do not run again. */
+export function comparedByValue<T>(step: Step<T>): Step<T> {
+  valueSteps.add(step);
+  return step;
 }
 
 interface Read {
@@ -52,7 +60,8 @@ export class StepPass implements StepView {
       return known.value as T;
     }
     const reads: Read[] = [];
-    const value = step(recordingView(this, reads), key);
+    const fresh = step(recordingView(this, reads), key);
+    const value = valueSteps.has(step) && deepEqual(known?.value, fresh) ? (known?.value as T) : fresh;
     this.#own.set(step, (this.#own.get(step) ?? new Map<string, Entry>()).set(key, { value, reads, pass: this.#id }));
     return value;
   }
