@@ -502,6 +502,7 @@ export {
   type RouteCertificateList,
   routeCertificatesPath,
 } from './ingress/route-certificates.ts';
+export type * from './ingress/route-filters.ts';
 export type * from './ingress/route-table.ts';
 export { JsonPathError, parseJsonPath, parseTemplate } from './json-path/json-path.ts';
 export { templateText, valuesAt, valueText } from './json-path/path-values.ts';

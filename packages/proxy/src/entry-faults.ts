@@ -88,6 +88,8 @@ function checkEntry(entry: ProxySectionEntry): void {
     case 'endpoints':
       expect(Array.isArray(entry.endpoints) && entry.service.name !== '', 'the endpoints', undefined, 'a list');
       return;
+    case 'clusterAddresses':
+      return;
     default:
       entry satisfies never;
   }
