@@ -40,7 +40,7 @@ export interface Compilation extends MergedGateways {
 export function compileRoutes(view: RouteView): Compilation {
   const pass = new StepPass(view);
   const compilation = pass.result(mergeFragments);
-  pass.dropUnused();
+  pass.dropUnused(mergeFragments);
   return compilation;
 }
 
