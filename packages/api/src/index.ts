@@ -159,6 +159,7 @@ export {
   type RestoreClaimStatus,
   type RestoreStatus,
 } from './berth/v1/restore.ts';
+export type { RouteMiddleware } from './berth/v1/route-middleware.ts';
 export {
   type BackupContents,
   type StoredBackup,
@@ -478,6 +479,13 @@ export {
   tlsAcmeAnnotation,
 } from './ingress/acme-settings.ts';
 export {
+  checkMiddlewareSpec,
+  type MiddlewareOption,
+  type MiddlewareSpec,
+  middlewareDurationMs,
+  middlewareOptions,
+} from './ingress/middleware-spec.ts';
+export {
   type ProxyBinding,
   type ProxyEndpoint,
   type ProxyEndpoints,
@@ -503,6 +511,14 @@ export {
   routeCertificatesPath,
 } from './ingress/route-certificates.ts';
 export type * from './ingress/route-table.ts';
+export {
+  emptyMiddleware,
+  middlewareObjectName,
+  refusedRouterAnnotation,
+  requestMatchAnnotation,
+  traefikAnnotationPrefix,
+  traefikFlag,
+} from './ingress/traefik-names.ts';
 export { JsonPathError, parseJsonPath, parseTemplate } from './json-path/json-path.ts';
 export { templateText, valuesAt, valueText } from './json-path/path-values.ts';
 export type { ApiObject, Stored, StoredMeta } from './kind/api-object.ts';

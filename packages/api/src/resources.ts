@@ -27,6 +27,7 @@ export { drill as drills } from './berth/v1/drill.ts';
 export { healthReport as healthReports } from './berth/v1/health-report.ts';
 export { nodeMaintenance as nodeMaintenances } from './berth/v1/node-maintenance.ts';
 export { restore as restores } from './berth/v1/restore.ts';
+export { routeMiddleware as routeMiddlewares } from './berth/v1/route-middleware.ts';
 export { certificateSigningRequest as certificateSigningRequests } from './certificates/v1/certificate-signing-request.ts';
 export { clusterTrustBundle as clusterTrustBundles } from './certificates/v1/cluster-trust-bundle.ts';
 export { podCertificateRequest as podCertificateRequests } from './certificates/v1/pod-certificate-request.ts';
