@@ -515,9 +515,9 @@ export {
   emptyMiddleware,
   middlewareObjectName,
   refusedRouterAnnotation,
-  requestMatchAnnotation,
   traefikAnnotationPrefix,
   traefikFlag,
+  usualEntryPoint,
 } from './ingress/traefik-names.ts';
 export { JsonPathError, parseJsonPath, parseTemplate } from './json-path/json-path.ts';
 export { templateText, valuesAt, valueText } from './json-path/path-values.ts';
@@ -876,3 +876,4 @@ export { type TextPosition, YamlError } from './yaml/text-cursor.ts';
 export { decodeYamlText, readYaml, type YamlDocument } from './yaml/yaml-document.ts';
 export type { YamlBounds, YamlNode } from './yaml/yaml-node.ts';
 export { formatYaml } from './yaml/yaml-writer.ts';
+export { literalPattern, parseRequestMatch, type RequestMatch, requestMatchAnnotation, wholeTextPattern } from './ingress/request-match.ts';

@@ -86,6 +86,8 @@ export const middlewareOptions = {
     authResponseHeadersRegex: 'text',
     addAuthCookiesToResponse: 'texts',
     maxResponseBodySize: 'count',
+    preserveLocationHeader: 'flag',
+    preserveRequestMethod: 'flag',
     tls: { insecureSkipVerify: 'flag' },
   },
   headers,

@@ -1,7 +1,5 @@
 export const traefikAnnotationPrefix = 'traefik.ingress.kubernetes.io/';
 
-/** On an Ingress: the parts of a router's rule that its spec cannot express, as JSON. */
-export const requestMatchAnnotation = 'berth.dev/request-match';
 /** On an Ingress: why its router could not be converted. Its paths respond with 503. */
 export const refusedRouterAnnotation = 'berth.dev/refused-router';
 
@@ -23,3 +21,6 @@ export function middlewareObjectName(reference: string): string {
   const plain = name.replaceAll(/[^a-z0-9.-]/g, '-');
   return ['docker', 'swarm'].includes(provider) ? `${plain}.docker` : plain;
 }
+
+/** The common names of the public ports. The group matches those of HTTPS. */
+export const usualEntryPoint: RegExp = /^(?:web|http|(web-?secure|https))$/i;
