@@ -510,6 +510,7 @@ export {
   type RouteCertificateList,
   routeCertificatesPath,
 } from './ingress/route-certificates.ts';
+export type * from './ingress/route-filters.ts';
 export type * from './ingress/route-table.ts';
 export {
   emptyMiddleware,
