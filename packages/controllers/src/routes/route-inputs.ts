@@ -41,6 +41,8 @@ export const routeInputs: readonly Resource[] = [
     resources.ingressClasses,
     resources.ingresses,
     resources.namespaces,
+    resources.networkPolicies,
+    resources.resourceQuotas,
     resources.secrets,
     resources.services,
   ].map(({ resource }) => resource),
