@@ -581,6 +581,7 @@ export {
   poolAddressSection,
   poolContains,
 } from './network/address-pools.ts';
+export { accountedNamespace, gatewayOfService, loadBalancersQuota } from './network/balancer-owner.ts';
 export type {
   AgentNetworkStatus,
   HeldAddress,

@@ -351,6 +351,12 @@ const clusterRules: readonly AnnotationRule[] = [
   ),
   state('berth.dev/cordoned-by', ['Node'], 'The UIDs of the maintenances that hold the cordon, and `user`.'),
   state('berth.dev/ingress-proxy', ['Node'], "The state and the ports of the node's ingress proxy."),
+  option(
+    'berth.dev/allow-auth-from',
+    ['Service'],
+    anyText('namespaces, separated by commas, or `*`'),
+    'Routes in these namespaces may use it as their [authentication server](multi-tenancy.md#authentication-servers).',
+  ),
   state('berth.dev/gateway', ['Service'], 'The Gateway that a Service of the ingress proxy belongs to.'),
   option(
     'berth.dev/address-pool',
