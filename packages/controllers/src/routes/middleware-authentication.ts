@@ -1,3 +1,4 @@
+import { parseUsers } from '@berth/proxy';
 import { base64Decode, given, type RouteFilter, resources } from '@berth/api';
 import { authDestination } from './auth-destination.ts';
 import type { MiddlewareContext, OptionsOf } from './middleware-context.ts';
@@ -8,15 +9,13 @@ export function basicAuthFilters({ headerField, realm, removeHeader, secret: nam
   if (secret === undefined) return refuse(`Secret ${key} does not exist; create it with the output of htpasswd in the key users`);
   const [data = '', ...others] = Object.values(secret.data ?? {});
   meter.charge({ steps: Math.ceil(data.length / 100) });
-  const lines = new TextDecoder().decode(base64Decode(data)).split('\n').map((line) => line.trim());
-  const users = lines.filter((line) => line !== '' && !line.startsWith('#')).map((line) => line.split(':'));
-  if (others.length > 0 || users.length === 0 || users.some((parts) => parts.length !== 2))
-    return refuse(`Secret ${key} must have one key, with a line NAME:HASH for each user; create the lines with htpasswd`);
+  const parsed = others.length > 0 ? { error: 'it has several keys' } : parseUsers(new TextDecoder().decode(base64Decode(data)));
+  if ('error' in parsed) return refuse(`Secret ${key} must have one key with the output of htpasswd, but ${parsed.error}`);
   return [
     {
       type: 'basicAuth',
       realm: realm || 'traefik',
-      users: users.map(([name = '', hash = '']) => ({ name, hash })),
+      users: parsed.users,
       ...given({ removeHeader, userHeader: headerField || undefined }),
     },
   ];
