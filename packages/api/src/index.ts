@@ -160,6 +160,7 @@ export {
   type RestoreClaimStatus,
   type RestoreStatus,
 } from './berth/v1/restore.ts';
+export type { RouteMiddleware } from './berth/v1/route-middleware.ts';
 export {
   type BackupContents,
   type StoredBackup,
@@ -479,6 +480,13 @@ export {
   tlsAcmeAnnotation,
 } from './ingress/acme-settings.ts';
 export {
+  checkMiddlewareSpec,
+  type MiddlewareOption,
+  type MiddlewareSpec,
+  middlewareDurationMs,
+  middlewareOptions,
+} from './ingress/middleware-spec.ts';
+export {
   type ProxyBinding,
   type ProxyEndpoint,
   type ProxyEndpoints,
@@ -505,6 +513,14 @@ export {
 } from './ingress/route-certificates.ts';
 export type * from './ingress/route-filters.ts';
 export type * from './ingress/route-table.ts';
+export {
+  emptyMiddleware,
+  middlewareObjectName,
+  refusedRouterAnnotation,
+  traefikAnnotationPrefix,
+  traefikFlag,
+  usualEntryPoint,
+} from './ingress/traefik-names.ts';
 export { JsonPathError, parseJsonPath, parseTemplate } from './json-path/json-path.ts';
 export { templateText, valuesAt, valueText } from './json-path/path-values.ts';
 export type { ApiObject, Stored, StoredMeta } from './kind/api-object.ts';
@@ -583,6 +599,7 @@ export {
   poolAddressSection,
   poolContains,
 } from './network/address-pools.ts';
+export { accountedNamespace, gatewayOfService, loadBalancersQuota } from './network/balancer-owner.ts';
 export type {
   AgentNetworkStatus,
   HeldAddress,
@@ -863,3 +880,4 @@ export { type TextPosition, YamlError } from './yaml/text-cursor.ts';
 export { decodeYamlText, readYaml, type YamlDocument } from './yaml/yaml-document.ts';
 export type { YamlBounds, YamlNode } from './yaml/yaml-node.ts';
 export { formatYaml } from './yaml/yaml-writer.ts';
+export { literalPattern, parseRequestMatch, type RequestMatch, requestMatchAnnotation, wholeTextPattern } from './ingress/request-match.ts';
