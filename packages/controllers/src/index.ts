@@ -15,6 +15,7 @@ export { slotObstacle } from './maintenance/disruption-slots.ts';
 export { nodeMaintenanceController } from './maintenance/maintenance-controller.ts';
 export { controllerOf } from './ownership.ts';
 export { wasReadyWhenDisconnected } from './pod-disconnection.ts';
+export { clusterAddresses, nodeRanges } from './proxy/cluster-addresses.ts';
 export type { RouteCompiler } from './proxy/proxy-service-controller.ts';
 export { listenPortOf, proxyServices } from './proxy/proxy-services.ts';
 export type { CertificateRequest } from './routes/certificate-requests.ts';

@@ -1,10 +1,10 @@
 import {
+  type AuthDestination,
   dnsAliasesOf,
   gatewayResources,
   type ReferenceGrant,
   resources,
   type Service,
-  type ServicePortReference,
   type Stored,
 } from '@berth/api';
 import { objectKey } from '../object-key.ts';
@@ -15,12 +15,7 @@ import type { StepView } from './step-cache.ts';
 /** On a Service: the namespaces whose routes may use it as their authentication server. */
 const authClientsAnnotation = 'berth.dev/allow-auth-from';
 
-/** For an `external` destination, the proxy resolves the host and refuses the addresses of the cluster. */
-export type CheckedDestination =
-  | { readonly type: 'service'; readonly service: ServicePortReference }
-  | { readonly type: 'external' };
-
-export interface DestinationRefusal {
+interface DestinationRefusal {
   readonly refusal: string;
 }
 
@@ -28,11 +23,7 @@ export interface DestinationRefusal {
  * Where the proxy may send the authentication requests of a namespace. Network policies trust the proxy, so it must not
  * reach more than the namespace's pods, unless the owner of the destination allows it. Replace `$host` first.
  */
-export function authDestination(
-  view: StepView,
-  namespace: string,
-  url: string,
-): CheckedDestination | DestinationRefusal {
+export function authDestination(view: StepView, namespace: string, url: string): AuthDestination | DestinationRefusal {
   const [, scheme, host, port] = /^(https?):\/\/([\w.-]{1,253})(?::(\d{1,5}))?(?:[/?]|$)/.exec(url) ?? [];
   if (host === undefined)
     return {
@@ -50,9 +41,9 @@ function destinationOf(
   host: string,
   port: number,
   aliasesLeft: number,
-): CheckedDestination | DestinationRefusal {
+): AuthDestination | DestinationRefusal {
   const key = view.result(serviceKeyOf, `${namespace} ${host.toLowerCase().replace(/\.$/, '')}`);
-  if (key === undefined) return { type: 'external' };
+  if (key === undefined) return { type: 'resolved', ...(namespace === systemNamespace && { allowed: ['0.0.0.0/0'] }) };
   const service = view.of(resources.services).get(key);
   if (service === undefined) return { refusal: `the authentication server, Service ${key}, does not exist` };
   if (service.spec.type === 'ExternalName' && aliasesLeft > 0)
