@@ -20,7 +20,7 @@ import { ruleFault, ruleLines } from '@berth/proxy';
 import { objectKey } from '../object-key.ts';
 import { backendPolicies, type CompiledPolicy } from './backend-tls.ts';
 import { isCoreKind, permittedKey } from './gateway-references.ts';
-import { coveringMatch, literalStart, patternError, patternSteps } from './path-patterns.ts';
+import { coveringMatch, literalStart, patternError, patternSteps, widerMatch } from './path-patterns.ts';
 import { type Fault, namespaceOf, protocolOf, servicePort } from './route-inputs.ts';
 import { type RouteCost, RouteMeter } from './route-meter.ts';
 import type { StepView } from './step-cache.ts';
@@ -75,20 +75,26 @@ export function compileRules(view: StepView, meter: RouteMeter, route: Stored<Ga
       .find((error) => error !== undefined);
     const error = regexError ?? unsupportedPart(rule);
     if (error !== undefined) invalid.push(`spec.rules[${index}]: ${error}`);
-    if (regexError !== undefined) continue;
+    const faults = matches.map((match) => ruleFault(match.rule));
+    const isValid = error === undefined && faults.every((fault) => fault === undefined);
     // A filter may protect the backend, so the requests of an unsupported rule fail, and reach no other rule.
-    const entry: ProxyRoute = {
-      kind: 'route',
-      source,
-      ...(error === undefined ? stepsOf(context, rule) : { action: failing }),
-    };
-    for (const fault of [meter.chargeRoute(entry), ...matches.map((match) => ruleFault(match.rule))])
+    const entry: ProxyRoute = { kind: 'route', source, ...(isValid ? stepsOf(context, rule) : { action: failing }) };
+    for (const fault of [meter.chargeRoute(entry), ...(regexError === undefined ? faults : [])])
       if (fault !== undefined) rejected.add(fault);
     routes.set(key, entry);
-    rules.push(...matches);
+    rules.push(...matches.map((match, at) => (faults[at] === undefined ? match : withoutFaults(match))));
   }
   const { policies, unresolved } = context;
   return { routes, rules, hostCost: hostCostOf(rules), rejected: [...rejected], invalid, unresolved, policies };
+}
+
+/** Matches at least the same requests, without the conditions that the proxy would reject. */
+function withoutFaults({ rank, rule }: RankedRule): RankedRule {
+  const { path, route } = rule;
+  const valid = (list: readonly ValueMatch[] = []) =>
+    list.filter((match) => ruleFault({ route, path: { type: 'prefix', value: '/' }, headers: [match] }) === undefined);
+  const covering = ruleFault({ route, path }) === undefined ? path : widerMatch(path);
+  return { rank, rule: { ...rule, path: covering, headers: valid(rule.headers), query: valid(rule.query) } };
 }
 
 /**

@@ -1,3 +1,4 @@
+import { securityPolicyFields } from './security-policy-kinds.ts';
 import {
   type ApiObject,
   type ConfigMap,
@@ -45,6 +46,7 @@ export const routeInputs: readonly Resource[] = [
     resources.services,
   ].map(({ resource }) => resource),
   ...Object.values(gatewayResources),
+  ...Object.keys(securityPolicyFields),
 ];
 
 export function systemConfigMap(view: RouteView, name: string): Stored<ConfigMap> | undefined {
