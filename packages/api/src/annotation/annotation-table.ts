@@ -47,6 +47,10 @@ const level = matching(
   /^(?:privileged|baseline|restricted)(?::(?:latest|v1\.(?:0|[1-9]\d*)))?$/,
   '`privileged`, `baseline` or `restricted`, optionally with a version, as in `baseline:v1.33`',
 );
+const hsts = matching(
+  /^max-age=\d{1,10}(?:; ?(?:includeSubDomains|preload)){0,2}$/i,
+  '`max-age=SECONDS`, optionally with `; includeSubDomains` and `; preload`',
+);
 const names = anyText('names, separated by commas');
 
 const podRules: readonly AnnotationRule[] = [
@@ -278,6 +282,8 @@ const clusterRules: readonly AnnotationRule[] = [
     anyText('namespaces, separated by commas, or `*`'),
     'Ingresses in these namespaces may [use its hosts too](ingress.md).',
   ),
+  checked('berth.dev/hsts', ['Ingress'], hsts, 'The header `Strict-Transport-Security` of its HTTPS responses.'),
+  checked('berth.dev/keep-path', ['Ingress', 'HTTPRoute'], boolean, "Pods receive the client's path unchanged."),
   option('kubernetes.io/tls-acme', tlsOwners, boolean, 'Requests certificates for its TLS hosts by ACME.'),
   option('cert-manager.io/cluster-issuer', tlsOwners, anyText(), likeTlsAcme),
   option('cert-manager.io/issuer', tlsOwners, anyText(), likeTlsAcme),

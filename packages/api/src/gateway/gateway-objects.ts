@@ -117,6 +117,7 @@ interface HeaderModifier {
 
 export interface GatewayRouteFilter {
   readonly type: string;
+  readonly extensionRef?: GatewayReference;
   readonly requestHeaderModifier?: HeaderModifier;
   readonly responseHeaderModifier?: HeaderModifier;
   readonly requestRedirect?: {
