@@ -63,7 +63,8 @@ export function foreignProtection(
     const candidates = [object.metadata.name, ''].flatMap((name) => attachments.get(`${object.kind} ${name}`) ?? []);
     meter.charge({ steps: candidates.length });
     const found = candidates.find(
-      ({ target }) => selects(target, object) && (target.sectionName === undefined || listeners?.has(target.sectionName) !== false),
+      ({ target }) =>
+        selects(target, object) && (target.sectionName === undefined || listeners?.has(target.sectionName) !== false),
     );
     if (found !== undefined)
       return `${found.policy} restricts access, but Berth cannot apply it; add an ExtensionRef filter with a RouteMiddleware that does the same, and then delete the policy`;

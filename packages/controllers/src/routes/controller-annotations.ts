@@ -1,10 +1,11 @@
 import { nameSuggestion } from '@berth/api';
 import type { AnnotationRow } from './annotation-row.ts';
 import { nginxRows } from './nginx-annotation-rows.ts';
+import { traefikRows } from './traefik-annotation-rows.ts';
 import { vendorRows } from './vendor-annotation-rows.ts';
 
 /** The Ingress annotations of known controllers. */
-export const controllerAnnotations: readonly AnnotationRow[] = [...nginxRows, ...vendorRows];
+export const controllerAnnotations: readonly AnnotationRow[] = [...nginxRows, ...traefikRows, ...vendorRows];
 
 const exactRows = new Map(controllerAnnotations.filter(({ key }) => !key.endsWith('*')).map((row) => [row.key, row]));
 const wildcardRows = controllerAnnotations
@@ -45,7 +46,8 @@ export function refusal(key: string, remedy: string): string {
 export function annotationProblem(key: string, value: string): AnnotationProblem | undefined {
   const row = annotationRow(key) ?? misspelledPrefix(key);
   if (row === undefined || row.treatment === 'applied') return undefined;
-  if (row.treatment === 'tuning') return { list: 'notes', message: `annotation ${key} only tunes ${row.controller}, and is not needed` };
+  if (row.treatment === 'tuning')
+    return { list: 'notes', message: `annotation ${key} only tunes ${row.controller}, and is not needed` };
   const plain = value.trim().toLowerCase();
   if (row.harmless?.includes(plain) === true) return undefined;
   const isUnknown = row.key.endsWith('/*');

@@ -1,6 +1,6 @@
-import { foreignProtection, type PolicyParent } from './attached-policies.ts';
 import { type GatewayReference, type GatewayRoute, gatewayResources, type HostPattern, type Stored } from '@berth/api';
 import type { Resource } from '../controller.ts';
+import { foreignProtection, type PolicyParent } from './attached-policies.ts';
 import { type CompiledGateway, gatewayOf, type Listener, type ListenerOwner } from './gateway-listeners.ts';
 import { allowsNamespace, referencedParent } from './gateway-references.ts';
 import { type CompiledRules, closedRules, compileRules } from './gateway-rules.ts';
@@ -85,7 +85,10 @@ function policyParents({ hosts, parents }: CompiledRoute): readonly PolicyParent
   const byOwner = Map.groupBy(hosts.keys(), ({ owner }) => owner);
   // The policy of a Gateway also covers its ListenerSets.
   const gateways = parents.flatMap(({ gateway, rejection }) => (rejection === undefined ? gateway.gateway.object : []));
-  return [...new Set([...byOwner.keys(), ...gateways])].map((owner) => [owner, new Set(byOwner.get(owner)?.map(({ spec }) => spec.name))]);
+  return [...new Set([...byOwner.keys(), ...gateways])].map((owner) => [
+    owner,
+    new Set(byOwner.get(owner)?.map(({ spec }) => spec.name)),
+  ]);
 }
 
 /** A route that is over a limit keeps its paths, which respond with 503. */

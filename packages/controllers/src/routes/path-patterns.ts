@@ -1,4 +1,4 @@
-import { linearPattern, type PathMatch } from '@berth/api';
+import { linearPattern, literalPattern, type PathMatch } from '@berth/api';
 import { ruleFault } from '@berth/proxy';
 import type { RouteMeter } from './route-meter.ts';
 
@@ -47,13 +47,9 @@ export function literalStart(pattern: string): string {
   return /^\^?([\w/-]{0,100})(?![*?{]|\(\?[^!=:]|\\Q)/.exec(pattern)?.[1] ?? '';
 }
 
-export function escapedPattern(text: string): string {
-  return text.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&');
-}
-
 /** A cheap and valid match for at least the same requests. */
 export function widerMatch(path: PathMatch, pattern: string = path.value): PathMatch {
-  const start = literalStart(path.type === 'regex' ? pattern : escapedPattern(path.value));
+  const start = literalStart(path.type === 'regex' ? pattern : literalPattern(path.value));
   return { ...path, type: 'regex', value: `${start}.*` };
 }
 

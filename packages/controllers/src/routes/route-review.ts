@@ -63,7 +63,8 @@ function ingressWarnings(view: StepView, compiled: CompiledIngress): readonly st
   const rivals = [...recordedOwners(view, compiled.hosts)]
     .filter((namespace) => namespace !== compiled.namespace)
     .flatMap((namespace) => view.result(namespaceFragment, namespace).ingresses);
-  const { errors, warnings } = ingressReport(hostClaims(view, [...rivals, compiled]), { ...compiled, warnings: [] });
+  const own = compiled.warnings.filter((warning) => !compiled.unresolved.has(warning));
+  const { errors, warnings } = ingressReport(hostClaims(view, [...rivals, compiled]), { ...compiled, warnings: own });
   return [...errors.map((error) => `the Ingress will not be served: ${error}`), ...warnings];
 }
 
@@ -73,7 +74,7 @@ function routeWarnings({ parents, rules }: CompiledRoute): readonly string[] {
   );
   if (rejections.length === parents.length) return rejections;
   const faults = [...(rules?.invalid ?? []), ...(rules?.rejected ?? [])];
-  return [...rejections, ...faults.map((fault) => `a rule will not be served: ${fault}`)];
+  return [...rejections, ...faults.map((fault) => `a rule will not be served: ${fault}`), ...(rules?.warnings ?? [])];
 }
 
 function listenerWarnings(view: StepView, object: AnyObject): readonly string[] {
