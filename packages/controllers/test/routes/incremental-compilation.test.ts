@@ -1,4 +1,4 @@
-import { gatewayResources, type Kind, pemText } from '@berth/api';
+import { gatewayResources, type Kind } from '@berth/api';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import type { AnyObject } from '../../src/controller.ts';
@@ -6,11 +6,12 @@ import { compileRoutes } from '../../src/routes/route-compiler.ts';
 import type { RouteView } from '../../src/routes/route-inputs.ts';
 import { reviewedResources, reviewRouteObject } from '../../src/routes/route-review.ts';
 import { RouteCluster } from './route-cluster.ts';
+import { certificatePem, tlsData } from './test-certificate.ts';
 
 const group = 'gateway.networking.k8s.io';
 const acme = { 'kubernetes.io/tls-acme': 'true' };
 const tooLarge = `/${'x{1000}'.repeat(40)}`;
-const pem = pemText('CERTIFICATE', 'AA');
+const pem = certificatePem('web');
 type Choose = <T>(...values: readonly T[]) => T;
 
 const host = (one: Choose): string => one('x.test', 'y.test', '*.test');
@@ -30,7 +31,7 @@ const contents: Readonly<
 > = {
   Namespace: (one) => ({ metadata: { labels: { open: one('yes', 'no') } } }),
   Service: (one) => ({ spec: { ports: [{ port: one(80, 80, 81) }] } }),
-  Secret: (one) => ({ data: { 'tls.crt': btoa(pem), 'tls.key': btoa(pemText(one('PRIVATE KEY', 'OTHER'), 'AA')) } }),
+  Secret: (one) => ({ data: tlsData(pem, one(undefined, 'no key')) }),
   ConfigMap: (one) => ({ data: { 'ca.crt': one(pem, '') } }),
   Ingress(one) {
     const path = { path: one('/', '/api', tooLarge), backend: { service: { name: 'web', port: { number: 80 } } } };

@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto';
 import {
   type ApiObject,
   customKinds,
@@ -8,7 +9,6 @@ import {
   type ProxyRoute,
   type ProxyRule,
   type ProxyTlsHost,
-  pemText,
 } from '@berth/api';
 import type { KindView } from '../../src/controller.ts';
 import { ingressClassController } from '../../src/routes/default-classes.ts';
@@ -17,6 +17,7 @@ import { routeTable } from '../../src/routes/route-compiler.ts';
 import { routeStatusController } from '../../src/routes/route-status-controller.ts';
 import { FakeCluster } from '../fake-cluster.ts';
 import { Loops } from '../loops.ts';
+import { type CertificateDetails, certificatePem, tlsData } from './test-certificate.ts';
 
 const allKinds = [...kinds, ...gatewayDefinitions.flatMap((definition) => customKinds(definition))];
 
@@ -77,10 +78,9 @@ export class RouteCluster extends FakeCluster {
     for (const key of keys) this.add('Service', key, { spec: { ports: [{ name: 'web', port: 80 }] } });
   }
 
-  /** The certificate's body is the key of the Secret, so that a test can see which one is served. */
-  addCertificate(key: string): void {
-    const data = { 'tls.crt': btoa(pemText('CERTIFICATE', key)), 'tls.key': btoa(pemText('PRIVATE KEY', 'AA')) };
-    this.add('Secret', key, { data });
+  /** The certificate's subject is the key of the Secret, so that a test can see which one is served. */
+  addCertificate(key: string, details?: CertificateDetails): void {
+    this.add('Secret', key, { data: tlsData(certificatePem(key, details)) });
   }
 
   /** The key of the Secret for a server name, `passthrough to SERVICE`, or undefined if the handshake fails. */
@@ -88,7 +88,7 @@ export class RouteCluster extends FakeCluster {
     const table = routeTable(this);
     const { certificate = '', route = '' } = this.#entryFor<ProxyTlsHost>('tlsHost', gateway, 443, name) ?? {};
     const [found, stream] = [table[certificate], table[route]];
-    if (found?.kind === 'certificate') return found.chainPem.split('\n')[1];
+    if (found?.kind === 'certificate') return new X509Certificate(found.chainPem).subject.slice('CN='.length);
     return stream?.kind === 'route' ? `passthrough to ${outcomeOf(stream)}` : undefined;
   }
 
