@@ -21,6 +21,8 @@ export interface AcmeSettings {
   readonly email?: string;
   /** CA certificates in PEM, for a directory that has no publicly trusted certificate. */
   readonly ca?: string;
+  /** The administrator states that the authority validates hosts in advance, so every valid authorization counts. */
+  readonly isPrevalidated?: true;
 }
 
 export interface PendingChallenge {
@@ -31,7 +33,12 @@ export interface PendingChallenge {
 
 /** Undefined until an administrator has named a directory and accepted its terms. */
 export function acmeSettingsOf(configMap: ConfigMap | undefined): AcmeSettings | undefined {
-  const { acceptTerms, ca = '', directory = '', email = '' } = configMap?.data ?? {};
+  const { acceptTerms, ca = '', directory = '', email = '', prevalidated } = configMap?.data ?? {};
   if (directory === '' || acceptTerms !== 'true') return undefined;
-  return { directory, ...(email !== '' && { email }), ...(ca !== '' && { ca }) };
+  return {
+    directory,
+    ...(email !== '' && { email }),
+    ...(ca !== '' && { ca }),
+    ...(prevalidated === 'true' && { isPrevalidated: true }),
+  };
 }
