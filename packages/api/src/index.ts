@@ -141,6 +141,7 @@ export {
   drillSection,
   isDrillFinished,
 } from './berth/v1/drill.ts';
+export { defaultEntranceName, type Entrance, type EntranceSpec, sharesDefaultPorts } from './berth/v1/entrance.ts';
 export { type HealthReport, healthReportExpiryMs } from './berth/v1/health-report.ts';
 export {
   currentMaintenanceStatus,
@@ -502,6 +503,7 @@ export {
   type RouteCertificateList,
   routeCertificatesPath,
 } from './ingress/route-certificates.ts';
+export type * from './ingress/route-filters.ts';
 export type * from './ingress/route-table.ts';
 export { JsonPathError, parseJsonPath, parseTemplate } from './json-path/json-path.ts';
 export { templateText, valuesAt, valueText } from './json-path/path-values.ts';
@@ -581,6 +583,7 @@ export {
   poolAddressSection,
   poolContains,
 } from './network/address-pools.ts';
+export { accountedNamespace, gatewayOfService, loadBalancersQuota } from './network/balancer-owner.ts';
 export type {
   AgentNetworkStatus,
   HeldAddress,

@@ -38,9 +38,12 @@ export const routeInputs: readonly Resource[] = [
   ...[
     resources.configMaps,
     resources.customResourceDefinitions,
+    resources.entrances,
     resources.ingressClasses,
     resources.ingresses,
     resources.namespaces,
+    resources.networkPolicies,
+    resources.resourceQuotas,
     resources.secrets,
     resources.services,
   ].map(({ resource }) => resource),
