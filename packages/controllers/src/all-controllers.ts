@@ -45,8 +45,8 @@ import { restoreController } from './restore/restore-controller.ts';
 import { defaultRolesController } from './roles/default-roles-controller.ts';
 import { roleAggregationController } from './roles/role-aggregation-controller.ts';
 import { ingressClassController } from './routes/default-classes.ts';
-import { routeTable } from './routes/route-compiler.ts';
-import { routeInputs } from './routes/route-inputs.ts';
+import { entranceStatusController } from './routes/entrance-status.ts';
+import { routeCompiler } from './routes/route-compiler.ts';
 import { routeStatusController } from './routes/route-status-controller.ts';
 import type { ControllerSettings } from './settings.ts';
 import { localSources } from './snapshot/claim-filling.ts';
@@ -120,7 +120,8 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     loadBalancerController,
     ingressClassController,
     routeStatusController(proxyAddresses),
-    proxyServiceController({ routeTable, routeInputs }),
+    entranceStatusController(proxyAddresses),
+    proxyServiceController(routeCompiler),
     proxyEndpointsController,
     namespaceController,
     garbageCollector,

@@ -7,6 +7,7 @@ export { type TargetResult, type TargetTask, targetTasks, withTargetResult } fro
 export { withCurrentConfiguration } from './config-rollout.ts';
 export type * from './controller.ts';
 export { everyKind } from './controller.ts';
+export { CountedMap } from './counted-map.ts';
 export { blocksOwnerDeletion, isOwnerGone } from './garbage-collector/assumptions.ts';
 export { heldAddress, poolOf } from './load-balancer/pool-allocation.ts';
 export { poolCandidates } from './load-balancer/pool-candidates.ts';
@@ -19,7 +20,7 @@ export { clusterAddresses, nodeRanges } from './proxy/cluster-addresses.ts';
 export type { RouteCompiler } from './proxy/proxy-service-controller.ts';
 export { listenPortOf, proxyServices } from './proxy/proxy-services.ts';
 export type { CertificateRequest } from './routes/certificate-requests.ts';
-export { certificateRequests, routeTable, servedCertificates } from './routes/route-compiler.ts';
+export { certificateRequests, routeCompiler, routeTable, servedCertificates } from './routes/route-compiler.ts';
 export { routeInputs } from './routes/route-inputs.ts';
 export { reviewedResources, reviewRouteObject } from './routes/route-review.ts';
 export { type ControllerSettings, defaultTimings, type NodeLossSettings } from './settings.ts';

@@ -363,7 +363,8 @@ const clusterRules: readonly AnnotationRule[] = [
     anyText('namespaces, separated by commas, or `*`'),
     'Routes in these namespaces may use it as their [authentication server](multi-tenancy.md#authentication-servers).',
   ),
-  state('berth.dev/gateway', ['Service'], 'The Gateway that a Service of the ingress proxy belongs to.'),
+  state('berth.dev/gateway', ['Service'], 'The Gateway or Entrance that a Service of the ingress proxy belongs to.'),
+  state('berth.dev/entrance', ['Service'], 'The Entrance that has set the address of a Service of the ingress proxy.'),
   option(
     'berth.dev/address-pool',
     ['Service'],
