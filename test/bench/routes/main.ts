@@ -6,8 +6,7 @@ import type { SectionContext } from '../../../packages/control-plane/src/section
 import {
   type AnyObject,
   reviewRouteObject,
-  routeInputs,
-  routeTable,
+  routeCompiler,
   type View,
 } from '../../../packages/controllers/src/index.ts';
 import { objectKey } from '../../../packages/controllers/src/object-key.ts';
@@ -22,7 +21,7 @@ const ingresses = resources.ingresses.resource;
 const now = { wallMs: 0, monotonicMs: 0, observingSinceMonotonicMs: 0 };
 const controllers = [
   routeStatusController(() => ({ addresses: ['192.0.2.1'] })),
-  proxyServiceController({ routeTable, routeInputs }),
+  proxyServiceController(routeCompiler),
 ];
 
 /** The parts of a server that work on routes, without the API and the store. */
@@ -30,7 +29,7 @@ class RouteServer {
   readonly #indexes = new Map<string, ObjectIndex>();
   readonly view = { of: this.#of.bind(this), kinds: () => kinds, revision: 1 } as unknown as View;
   readonly #feed = new SectionFeed(
-    proxyProvider({ routeTable, routeInputs }),
+    proxyProvider(routeCompiler),
     { cache: this.view, world: realWorld } as unknown as SectionContext,
     () => undefined,
   );
@@ -101,7 +100,7 @@ function measure(count: number): ReadonlyMap<string, number> {
     time('a changed Ingress, in all', () => {
       time('admission', () => reviewRouteObject(server.view, ingresses, changed));
       server.put(ingresses, changed);
-      time('compilation and merge', () => routeTable(server.view));
+      time('compilation and merge', () => routeCompiler.routeTable(server.view));
       time('controllers', () => server.reconcile());
       time('update of a node', () => server.updateNode());
     });

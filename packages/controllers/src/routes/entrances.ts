@@ -14,7 +14,7 @@ import { comparedByValue, type Step, type StepView } from './step-cache.ts';
 export const entryPointsAnnotation = 'traefik.ingress.kubernetes.io/router.entrypoints';
 export const defaultIngressClassAnnotation = 'ingressclass.kubernetes.io/is-default-class';
 /** With the name of an Entrance, it identifies that Entrance's frontends and Service, in place of a Gateway's key. */
-export const entrancePrefix = 'entrance:';
+const entrancePrefix = 'entrance:';
 
 type Scheme = 'http' | 'https';
 const bothSchemes: readonly Scheme[] = ['http', 'https'];
@@ -82,8 +82,9 @@ export function namespaceRefusal(
 }
 
 /** For a class or Gateway that nothing restricts, although its name suggests that. */
-export function publicNameWarning(kind: string, name: string, { spec }: EntranceSettings): string | undefined {
-  if (!/internal|private|intranet|(^|[.-])(lan|vpn)($|[.-])/.test(name) || spec.sourceRanges?.length) return undefined;
+export function publicNameWarning(kind: string, name: string, { gateway, spec }: EntranceSettings): string | undefined {
+  const isRestricted = gateway !== undefined || (spec.sourceRanges ?? []).length > 0;
+  if (isRestricted || !/internal|private|intranet|(^|[.-])(lan|vpn)($|[.-])/.test(name)) return undefined;
   return `the ${kind} ${name} has no Entrance that restricts it, so it is served on the public addresses to every client; name an Entrance with sourceRanges or an address in the parameters of its class`;
 }
 
@@ -128,8 +129,9 @@ export const classEntrance: Step<IngressEntrance> = comparedByValue((view, wante
   if (typeof named === 'string' && /berth|entrance/i.test(`${reference?.apiGroup} ${reference?.kind}`))
     return refused(view, named);
   const entrance = typeof named === 'object' ? named : defaultEntrance(view);
-  const isPublic = entrance.gateway === undefined && publicNameWarning('IngressClass', name, entrance);
-  const warnings = [isPublic, named].filter((each) => typeof each === 'string');
+  const warnings = [publicNameWarning('IngressClass', name, entrance), named].filter(
+    (each) => typeof each === 'string',
+  );
   return { ...entrance, schemes: bothSchemes, errors: [], warnings };
 });
 

@@ -124,7 +124,7 @@ export function gatewayStatusWrites(context: StatusContext): readonly Write[] {
   const { at, compilation, view } = context;
   return [
     ...ownGatewayClasses(view).flatMap((object) => {
-      const verdicts = [unless('Accepted', classRejection(object))];
+      const verdicts = [unless('Accepted', classRejection(view, object))];
       const conditions = dated(at, object, object.status?.conditions, verdicts);
       return statusWrite(gatewayResources.gatewayClasses, object, { conditions, supportedFeatures }, verdicts);
     }),

@@ -17,6 +17,7 @@ import { defaultIngressClassAnnotation, entranceOf, type IngressEntrance } from 
 import type { HostClaimant } from './host-claims.ts';
 import { type IngressOptions, ingressOptions } from './ingress-annotations.ts';
 import { type IngressDraft, type RouteSteps, ruleHosts, unavailable } from './ingress-draft.ts';
+import { atEntrance } from './ingress-entrance.ts';
 import { type CommonSteps, checkPatterns, commonSteps } from './ingress-filters.ts';
 import { type IngressPath, ingressPaths, serverPaths } from './ingress-paths.ts';
 import { coveringMatch, patternError, widerMatch } from './path-patterns.ts';
@@ -117,7 +118,7 @@ export function compileIngress(view: StepView, key: string): Metered<CompiledIng
     if (draft.errors.size > 0)
       for (const [name, entry] of Object.entries(draft.entries))
         if (entry.kind === 'route') draft.entries[name] = { kind: 'route', source: entry.source, action: unavailable };
-    return finished(draft);
+    return atEntrance(view, meter, finished(draft));
   });
 }
 

@@ -4,7 +4,7 @@ import { sameValue } from '../semantic-equality.ts';
 import { listenerClaimsName } from './certificate-owners.ts';
 import { gatewayStatusWrites, type ProxyReach, type StatusContext } from './gateway-status.ts';
 import { hostClaimsName } from './host-claims.ts';
-import type { IngressReport } from './ingress-merge.ts';
+import type { IngressReport } from './namespace-results.ts';
 import { compileRoutes } from './route-compiler.ts';
 import { routeInputs, systemConfigMap, systemNamespace } from './route-inputs.ts';
 

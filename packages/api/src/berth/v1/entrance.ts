@@ -27,7 +27,7 @@ export interface EntranceSpec {
   readonly trustedProxies?: readonly string[];
   readonly proxyProtocol?: boolean;
   readonly defaultCertificate?: EntranceReference;
-  readonly https?: { readonly redirect?: boolean; readonly acme?: boolean };
+  readonly https?: { readonly redirect?: boolean; readonly acme?: boolean; readonly redirectPort?: number };
   readonly hsts?: { readonly maxAgeSeconds: number; readonly includeSubdomains?: boolean; readonly preload?: boolean };
   readonly responseHeaders?: Readonly<Record<string, string>>;
   readonly middlewares?: readonly EntranceReference[];
@@ -76,6 +76,10 @@ const https: Part<'https'> = message({
   fields: {
     redirect: flag(1, 'Redirects HTTP to HTTPS for every host that has a certificate.'),
     acme: flag(2, 'Orders a certificate for each host that neither spec.tls nor the default certificate covers.'),
+    redirectPort: int32(3, 'The port in redirects, if a load balancer has another one. Default: ports.https.', {
+      min: 1,
+      max: 65_535,
+    }),
   },
 });
 
