@@ -98,7 +98,9 @@ function withFilter(route: ProxyRoute, filter: RouteFilter): ProxyRoute | undefi
 function isEarlierAuth(auth: ExternalAuth): boolean {
   const { dialect = 'nginx', method = 'GET', setHeaders = [], responseHeaderPrefixes = [] } = auth;
   const hasNewVariable = /\$(?!(?:host|(?:best_)?http_host|scheme|(?:escaped_)?request_uri)\b)[a-z{]/.test(auth.url);
-  const hasNewHeaders = auth.requestHeaders !== undefined || setHeaders.length + responseHeaderPrefixes.length > 0;
+  const hasNewHeaders =
+    auth.requestHeaders !== undefined ||
+    (auth.renamedHeaders ?? []).length + setHeaders.length + responseHeaderPrefixes.length > 0;
   return dialect === 'nginx' && method === 'GET' && !hasNewHeaders && !hasNewVariable;
 }
 

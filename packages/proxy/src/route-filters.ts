@@ -28,3 +28,17 @@ export function routeServices(route: ProxyRoute): readonly ServicePortReference[
     ),
   ];
 }
+
+export function isProtection({ type }: RouteFilter): boolean {
+  return type === 'sources' || type === 'basicAuth' || type === 'forwardAuth' || type === 'respond';
+}
+
+/** Whether the route keeps some clients from its paths. A missing or faulty route keeps all from them. */
+export function isProtected(route: ProxyRoute | undefined): boolean {
+  return route === undefined || route.action.type === 'respond' || filtersOf(route).some(isProtection);
+}
+
+/** An authentication server judges the normalized path, so the pod must receive that one. */
+export function keepsPath(route: ProxyRoute | undefined): boolean {
+  return route?.keepPath === true && !filtersOf(route).some(({ type }) => type === 'forwardAuth');
+}

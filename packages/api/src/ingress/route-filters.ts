@@ -39,6 +39,8 @@ export interface BasicAuthFilter {
   readonly removeHeader?: boolean;
   /** The request header that receives the user's name. */
   readonly userHeader?: string;
+  /** CIDRs of clients that need no authentication. */
+  readonly exempt?: readonly string[];
 }
 
 /** Asks another server first. A 2xx status admits the request. */
@@ -64,6 +66,8 @@ export interface ExternalAuth {
   readonly setHeaders?: readonly HeaderValue[];
   /** Headers that are copied from the server's response to the request. The client's own are removed. */
   readonly responseHeaders?: readonly string[];
+  /** The same, with another name in the request. */
+  readonly renamedHeaders?: readonly { readonly from: string; readonly to: string }[];
   /** The same for all headers whose names begin with one of these. */
   readonly responseHeaderPrefixes?: readonly string[];
   /**
@@ -75,6 +79,8 @@ export interface ExternalAuth {
   readonly keepLocation?: boolean;
   /** Accepts any certificate. That of a Service is never verified. */
   readonly skipVerify?: boolean;
+  /** CIDRs of clients that need no authentication. */
+  readonly exempt?: readonly string[];
 }
 
 /** Where the proxy may connect for a URL, as the server has checked it. */
@@ -134,6 +140,8 @@ export interface ResponseHeadersFilter extends HeaderChanges {
   readonly type: 'responseHeaders';
   /** Applies only if the client uses HTTPS, as HSTS requires. */
   readonly httpsOnly?: boolean;
+  /** Applies only to the statuses 2xx and 3xx. */
+  readonly successOnly?: boolean;
   /** `set` leaves a header that the response already has. */
   readonly keepExisting?: boolean;
 }
@@ -199,7 +207,7 @@ export interface UrlRedirectFilter extends Redirect {
   readonly pattern: string;
   /** Has `$1` to `$9` for groups. */
   readonly value: string;
-  /** The value also has request variables. */
+  /** The value also has request variables, and replaces the whole URL. */
   readonly hasVariables?: boolean;
 }
 

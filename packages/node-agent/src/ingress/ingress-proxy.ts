@@ -9,6 +9,7 @@ import {
   parseBuild,
   proxyPlan,
   rejectedEntries,
+  reportedFaults,
   type StatRow,
   serverCommands,
   TrafficCounter,
@@ -17,6 +18,7 @@ import { messageOf, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
 import { type HaproxyOptions, HaproxyProcess, structureId, type Worker } from './haproxy-process.ts';
 import { keyFaults } from './key-faults.ts';
+import { PasswordChecks } from './password-checks.ts';
 import type { ProxyNetwork } from './proxy-network.ts';
 import { type TrafficInstruments, TrafficMeter } from './traffic-meter.ts';
 
@@ -45,12 +47,16 @@ const threadsMax = 8;
 const connectionsMax = 20_000;
 /** The user `nobody`. */
 const workerUid = 65_534;
+/** Relative to the workers' root directory. */
+const passwordSocket = '/pw';
 const caBundles = ['/etc/ssl/certs/ca-certificates.crt', '/etc/pki/tls/certs/ca-bundle.crt'];
 
 interface Running {
   readonly plan: ProxyPlan;
   readonly workerPid: number;
   readonly counter: TrafficCounter;
+  /** Version 2.4 cannot delete the servers of its configuration file. They stay disabled until the next reload. */
+  readonly refusedDeletions: Set<string>;
 }
 
 /** Runs HAProxy while there are frontends, and keeps it in step with the entries. */
@@ -58,6 +64,7 @@ export class IngressProxy implements AsyncDisposable {
   readonly #options: IngressProxyOptions;
   readonly #haproxy: HaproxyProcess;
   readonly #meter: TrafficMeter;
+  readonly #passwords: PasswordChecks;
   readonly #stop = new AbortController();
   readonly #timer: Disposable;
   #settings: ProxySettings | undefined;
@@ -80,6 +87,7 @@ export class IngressProxy implements AsyncDisposable {
   constructor(options: IngressProxyOptions) {
     this.#options = options;
     this.#haproxy = new HaproxyProcess(options);
+    this.#passwords = new PasswordChecks(this.#haproxy.emptyDirectory + passwordSocket, options.world);
     this.#meter = new TrafficMeter(options.metrics, options.world.clock);
     this.#timer = options.world.timers.every(livenessIntervalMs, () => void this.#check());
   }
@@ -90,6 +98,7 @@ export class IngressProxy implements AsyncDisposable {
     this.#timer[Symbol.dispose]();
     this.#retry?.[Symbol.dispose]();
     await this.#queue;
+    this.#passwords[Symbol.dispose]();
   }
 
   /** Resolves when no new request can be routed by earlier entries, which is also true if HAProxy cannot start. */
@@ -107,8 +116,16 @@ export class IngressProxy implements AsyncDisposable {
       if (running === undefined) return;
       const rows = await this.#count(running);
       this.#report();
-      await this.#haproxy.execute(deletionCommands(running.plan, rows));
+      await this.#deleteServers(running, rows);
     }).catch(() => this.#schedule());
+  }
+
+  async #deleteServers({ plan, refusedDeletions }: Running, rows: readonly StatRow[]): Promise<void> {
+    const isRefused = async (commands: readonly string[]) =>
+      (await this.#haproxy.execute(commands)).includes('Only servers added at runtime');
+    const commands = deletionCommands(plan, rows).filter((command) => !refusedDeletions.has(command));
+    if (!(await isRefused(commands))) return;
+    for (const command of commands) if (await isRefused([command])) refusedDeletions.add(command);
   }
 
   #enqueue(operation: () => Promise<void>): Promise<void> {
@@ -154,7 +171,13 @@ export class IngressProxy implements AsyncDisposable {
       this.#failures += 1;
       const isRunning = (await this.#haproxy.masterPid()) !== undefined;
       // It stays in service: the same fault may affect every node, and earlier routes are better than none.
-      if (isRunning && !this.#needsConnecting) throw error;
+      if (isRunning && !this.#needsConnecting) {
+        if (this.#status?.state === 'ready') {
+          this.#status = { ...this.#status, stale: message };
+          this.#report();
+        }
+        throw error;
+      }
       this.#running = undefined;
       this.#meter.clear();
       this.#status = { state: 'failed', message };
@@ -173,6 +196,7 @@ export class IngressProxy implements AsyncDisposable {
     if (!isNeeded(entries)) {
       this.#running = undefined;
       this.#meter.clear();
+      this.#passwords[Symbol.dispose]();
       await this.#haproxy.remove();
       return undefined;
     }
@@ -186,6 +210,7 @@ export class IngressProxy implements AsyncDisposable {
     this.#settings ??= await this.#inspect(network);
     const settings = this.#settings;
     let plan = this.#plan(entries, settings);
+    await this.#passwords.listen();
     if (masterPid === undefined) {
       plan = await this.#install(entries, settings, plan);
       this.#needsConnecting = true;
@@ -199,7 +224,7 @@ export class IngressProxy implements AsyncDisposable {
       plan = await this.#install(entries, settings, plan);
       await this.#reload(masterPid, plan, worker);
     }
-    return { state: 'ready', ports: plan.ports, challenges: plan.challenges };
+    return { state: 'ready', ports: plan.ports, challenges: plan.challenges, faults: reportedFaults(plan, entries) };
   }
 
   async #replaceHung(error: unknown): Promise<never> {
@@ -228,9 +253,9 @@ export class IngressProxy implements AsyncDisposable {
   /** Resolves with false if runtime commands cannot make the change, as with TLS endpoints in version 2.4. */
   async #updateServers(plan: ProxyPlan, worker: Worker): Promise<boolean> {
     const before = this.#running;
-    const { counter } = before?.workerPid === worker.pid ? before : await this.#adopt(plan, worker);
+    const running = before?.workerPid === worker.pid ? before : await this.#adopt(plan, worker);
     const commands = serverCommands(plan, await this.#haproxy.stats());
-    this.#running = { plan, workerPid: worker.pid, counter };
+    this.#running = { ...running, plan };
     if (commands.length === 0) return true;
     const output = await this.#haproxy.execute(commands);
     if (serverCommands(plan, await this.#count(this.#running)).length === 0) return true;
@@ -261,7 +286,7 @@ export class IngressProxy implements AsyncDisposable {
     for (const [entry, fault] of plan.faults)
       if (this.#running?.plan.faults.get(entry) !== fault)
         this.#options.log.warn({ entry, fault }, 'the ingress proxy cannot serve an entry of the route table');
-    this.#running = { plan, workerPid: worker.pid, counter: new TrafficCounter() };
+    this.#running = { plan, workerPid: worker.pid, counter: new TrafficCounter(), refusedDeletions: new Set() };
     return this.#running;
   }
 
@@ -283,7 +308,10 @@ export class IngressProxy implements AsyncDisposable {
     const { socketPath, emptyDirectory } = this.#haproxy;
     return {
       ...parseBuild(build),
-      ...(process.getuid?.() === 0 ? { confinement: { uid: workerUid, emptyDirectory } } : {}),
+      ...(process.getuid?.() === 0
+        ? { confinement: { uid: workerUid, emptyDirectory }, passwordSocket }
+        : { passwordSocket: emptyDirectory + passwordSocket }),
+      keepsIdleConnections: await this.#haproxy.accepts('option idle-close-on-response'),
       threads: Math.min(Math.ceil(availableParallelism() / cpusPerThread), threadsMax),
       // Each connection needs two file descriptors.
       connectionsMax: Math.min(connectionsMax, Math.floor(Number(filesMax) * 0.45)),

@@ -110,7 +110,7 @@ test('random text in every other field breaks no other route', async () => {
 test('entries that only HAProxy rejects are left out, and their routes respond with 500', async () => {
   const [one, other] = [await lab.certificate('one.test'), await lab.certificate('other.test')];
   const bad: Entries = {
-    ...site('range.test', route('a', { allowSources: ['10.0.0.0/99'] })),
+    ...site('rewrite.test', route('a', { rewrite: { path: { type: 'regex', pattern: '/\\x{1000}', value: '/' } } })),
     // RE2 accepts this code point, but PCRE without UTF mode does not.
     ...host('pattern.test', [
       { route: 'pattern', path: { type: 'regex', value: '/\\x{1000}' } },
@@ -124,16 +124,16 @@ test('entries that only HAProxy rejects are left out, and their routes respond w
   lab.warnings.length = 0;
   await lab.serve({ ...good, ...bad });
   const statuses = await Promise.all(
-    ['good', 'range', 'pattern'].map(async (name) => (await lab.get(`${name}.test`, '/')).status),
+    ['good', 'rewrite', 'pattern'].map(async (name) => (await lab.get(`${name}.test`, '/')).status),
   );
   expect(statuses).toEqual([200, 500, 500]);
   expect(lab.warnings.map((each) => (each as { entry: string }).entry).sort()).toEqual([
     'mismatched',
     'pattern',
-    'route-range.test',
+    'route-rewrite.test',
   ]);
-  await lab.serve({ ...good, ...site('range.test', route('a', { allowSources: ['127.0.0.0/8'] })) });
-  expect((await lab.get('range.test', '/')).status).toBe(200);
+  await lab.serve({ ...good, ...site('rewrite.test', route('a', { allowSources: ['127.0.0.0/8'] })) });
+  expect((await lab.get('rewrite.test', '/')).status).toBe(200);
 });
 
 test('a fault names the field, the value and what is expected', () => {
