@@ -15,6 +15,7 @@ import { objectKey } from '../object-key.ts';
 import { type CertificateRequest, orderObstacle, requestsCertificates } from './certificate-requests.ts';
 import { defaultIngressClassAnnotation, entranceOf, type IngressEntrance } from './entrances.ts';
 import type { HostClaimant } from './host-claims.ts';
+import { hostGuardError } from './host-neighbours.ts';
 import { type IngressOptions, ingressOptions } from './ingress-annotations.ts';
 import { type IngressDraft, type RouteSteps, ruleHosts, unavailable } from './ingress-draft.ts';
 import { type CommonSteps, checkPatterns, commonSteps } from './ingress-filters.ts';
@@ -35,6 +36,8 @@ import { type TraefikOptions, traefikOptions, traefikRouter } from './traefik-op
 export const shareHostsAnnotation = 'berth.dev/share-hosts';
 /** A host has two map entries on each of the two ports, and one in the list of certificates. */
 const hostLines = 5;
+/** An Ingress that is over a limit thus keeps 100 locations of its `server-snippet`. */
+const closedLocationSteps = 300;
 /** The action of the paths and routes that the proxy would reject. */
 const faulty = { ...unavailable };
 
@@ -126,13 +129,20 @@ export function closedIngress(view: StepView, key: string): CompiledIngress {
   const draft = draftOf(view, key);
   if (draft.options.isCanary) return finished(draft);
   const route = addRoute(draft, 'unavailable', () => ({ action: unavailable }));
-  for (const { host, match, pattern, rank } of ingressPaths(view, draft)) {
+  const close = ({ host, match, pattern, rank }: IngressPath): void => {
     const path = coveringMatch(draft.meter, match, pattern);
     // If HAProxy rejects one of the user's expressions, the others must stay.
     const own = pattern !== undefined && path === match ? `${route} ${pattern}` : route;
     draft.entries[own] = draft.entries[route] as ProxyRoute;
     pathsOf(draft, host).push({ rank, rule: { route: own, path } });
-  }
+  };
+  for (const path of ingressPaths(view, draft)) close(path);
+  metered((meter) => {
+    for (const path of serverPaths(view, draft, [])) {
+      meter.charge({ steps: closedLocationSteps });
+      close(path);
+    }
+  });
   for (const { hosts = [] } of draft.ingress.spec?.tls ?? []) for (const host of hosts) partOf(draft, host);
   // It keeps as many certificates as a budget allows, so that HTTPS clients get the 503 too.
   metered((meter) => addTls(view, { ...draft, meter }));
@@ -226,6 +236,8 @@ function addRoute({ entries, faults, ingress, meter }: Draft, name: string, step
 }
 
 function addPaths(view: StepView, draft: Draft): void {
+  const [guardError] = ruleHosts(draft.ingress).flatMap((host) => hostGuardError(view, draft.ingress, host) ?? []);
+  if (guardError !== undefined) draft.errors.add(guardError);
   const common = commonSteps(view, draft);
   const paths = ingressPaths(view, draft);
   for (const path of paths) addPath(draft, common, path);
@@ -278,6 +290,9 @@ function addTls(view: RouteView, draft: Draft): void {
     if (typeof certificate === 'string') part.certificates.push(certificate);
     else if (!isRequested || obstacle !== undefined) part.warnings.push(certificate.message);
   }
+  const [inherited] = draft.parts.get(ruleHosts(ingress)[0] ?? '')?.certificates ?? [];
+  for (const part of options.aliases.map((alias) => draft.parts.get(alias)))
+    if (inherited !== undefined && part?.certificates.length === 0) part.certificates.push(inherited);
 }
 
 /** A TLS entry without hosts applies to the hosts of the rules. Of several, only the first and the first valid one count. */

@@ -80,7 +80,7 @@ export function* serverPaths(
     draft[hostWide === 'responses' ? 'errors' : 'warnings'].add(
       `the ${hostWide} of annotation ${nginxPrefix}server-snippet cannot apply to the other Ingresses of host ${shared}; move them to configuration-snippet of each Ingress`,
     );
-  const further = aliases.filter((alias) => !hosts.has(alias));
+  const further = aliases.filter((alias) => !hostIs(view, 'named', draft.ingress, alias));
   // An alias would reach this Ingress's shorter paths in place of the restricted paths of another.
   const isAliased = further.length > 0 && !hostIs(view, 'shared', draft.ingress, first);
   if (further.length > 0 && !isAliased)
@@ -196,7 +196,9 @@ function widerPath(
       `path ${value.slice(0, 200)} is compared as plain text; if it is a pattern, set ${nginxPrefix}use-regex`,
     );
   const isWider = isRestricted && (ignoreCase || (pathType === 'ImplementationSpecific' && !value.endsWith('/')));
-  return isWider ? [{ ...own, ...startingWith(literalPattern(value), { ignoreCase }), rank }] : [];
+  // ingress-nginx counts the slash after a prefix, so `/api` takes precedence over `/(.*)`.
+  const slashRank = ignoreCase && (pathType === 'Prefix' || value.endsWith('/')) ? 0.75 : 0;
+  return isWider ? [{ ...own, ...startingWith(literalPattern(value), { ignoreCase }), rank: rank + slashRank }] : [];
 }
 
 function withoutGroups(target: string): string {

@@ -30,6 +30,10 @@ const tuning =
 const managedHeader =
   /^(?:upgrade (?:\$http_upgrade|websocket)|connection (?:upgrade|keep-alive|\$connection_upgrade|\$http_connection|)|content-length )$/i;
 
+/** oauth2-proxy's way to pass on a second cookie, which nginx would drop. The proxy passes all cookies on. */
+const secondCookie =
+  /^[ \t]*auth_request_set \$(\w+) \$upstream_cookie_\w+;\s*access_by_lua_block \{\s*if ngx\.var\.\1 ~= "" then\s+ngx\.header\["Set-Cookie"\] = "\w+=" \.\. ngx\.var\.\1 \.\. ngx\.var\.auth_cookie:match\("\(; \.\*\)"\)\s+end\s*\}/m;
+
 function added<T>(list: T[], item: T | undefined): boolean {
   if (item !== undefined) list.push(item);
   return item !== undefined;
@@ -128,7 +132,7 @@ export function snippetOf(
   const directives = read.value(
     name,
     `at most ${snippetLengthMax} characters of nginx directives, without Lua`,
-    (text) => (text.length > snippetLengthMax ? undefined : parseDirectives(text)),
+    (text) => (text.length > snippetLengthMax ? undefined : parseDirectives(text.replace(secondCookie, ''))),
   );
   const known = new Map<string, Handler>(Object.entries(handlers[name]));
   const isApplied = (directive: Directive): boolean =>
