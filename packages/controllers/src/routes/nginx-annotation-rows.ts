@@ -48,7 +48,11 @@ export const nginxRows: readonly AnnotationRow[] = [
   applied('permanent-redirect temporal-redirect', target, 'Redirects every request, with 301 or 302.'),
   applied('permanent-redirect-code', '308', 'The status of the redirect.', { 'permanent-redirect': target }),
   applied('temporal-redirect-code', '307', 'The status of the redirect.', { 'temporal-redirect': target }),
-  applied('proxy-body-size', '8m', 'The largest request body. By default there is no limit.'),
+  applied(
+    'proxy-body-size',
+    '8m',
+    'The largest request body. [Chunked bodies](ingress-proxy.md) can exceed it. By default there is no limit.',
+  ),
   applied('proxy-read-timeout', '300', 'How many seconds the backend may stay silent. The default is 60.'),
   applied('proxy-send-timeout', '300', 'Extends `proxy-read-timeout` if it is larger.'),
   applied('allowlist-source-range whitelist-source-range', '10.0.0.0/8', 'Other clients get 403.'),

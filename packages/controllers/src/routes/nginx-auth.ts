@@ -37,7 +37,7 @@ export function forwardAuthOf(read: AnnotationReader, { authHeaders }: Snippet):
     .replace(/^(https?:\/\/[^/?]*)\?/, '$1/?');
   if (url === undefined) {
     // The request headers would otherwise get values that the client has chosen.
-    if (authHeaders.size > 0)
+    if (authHeaders.length > 0)
       read.errors.push(`auth_request_set in a snippet needs the annotation ${nginxPrefix}auth-url`);
     return undefined;
   }
@@ -48,7 +48,7 @@ export function forwardAuthOf(read: AnnotationReader, { authHeaders }: Snippet):
   const method = given('auth-method', 'an HTTP method', /^[A-Z]+$/);
   const redirect = given('auth-request-redirect', 'a URL or a path', /^\S+$/);
   const headersFrom = read.reference('auth-proxy-set-headers');
-  const responseHeaders = [...(read.headerNames('auth-response-headers') ?? []), ...authHeaders];
+  const responseHeaders = read.headerNames('auth-response-headers');
   const derived = {
     ...(method !== undefined && { 'X-Original-URI': '$request_uri', 'X-Scheme': '$scheme' }),
     ...(redirect !== undefined && { 'X-Auth-Request-Redirect': redirect }),
@@ -63,7 +63,8 @@ export function forwardAuthOf(read: AnnotationReader, { authHeaders }: Snippet):
     ...(signInParameter && { signInParameter }),
     ...(method && { method }),
     ...(headersFrom && { headersFrom }),
-    ...(responseHeaders.length > 0 && { responseHeaders }),
+    ...(responseHeaders && { responseHeaders }),
+    ...(authHeaders.length > 0 && { renamedHeaders: authHeaders }),
     ...(setHeaders.length > 0 && { setHeaders }),
     ...(read.has('auth-always-set-cookie') && read.flag('auth-always-set-cookie') === true && { cookies: 'always' }),
   };

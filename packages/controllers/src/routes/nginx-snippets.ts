@@ -16,7 +16,7 @@ export interface Snippet {
   /** The headers of the authentication server's response, by the variable that `auth_request_set` gives them. */
   readonly authVariables: Map<string, string>;
   /** Those of them that request headers use. */
-  readonly authHeaders: Set<string>;
+  readonly authHeaders: { readonly from: string; readonly to: string }[];
 }
 
 /** Returns false if the directive cannot be applied. */
@@ -56,12 +56,15 @@ function headerLine(line: string): HeaderValue | undefined {
 
 const setRequestHeader: Handler = ({ authHeaders, authVariables, requestHeaders }, { words }) => {
   const [name = '', text = ''] = words;
-  const value = text.replaceAll(/\$\w+/g, (variable) => {
-    const source = authVariables.get(variable);
-    if (source !== undefined) authHeaders.add(source.replaceAll('_', '-'));
-    return source === undefined ? variable : `$http_${source}`;
-  });
-  return words.length === 2 && (managedHeader.test(`${name} ${value}`) || added(requestHeaders, headerOf(name, value)));
+  if (words.length !== 2) return false;
+  const [variable = ''] = /\$\w+/.exec(text) ?? [];
+  const source = authVariables.get(variable);
+  if (source === undefined) return managedHeader.test(`${name} ${text}`) || added(requestHeaders, headerOf(name, text));
+  if (!/^[a-z][a-z\d-]*$/i.test(name)) return false;
+  authHeaders.push({ from: source.replaceAll('_', '-'), to: name });
+  // The header receives the server's value first, and then the text around it.
+  const value = text.replace(variable, `$http_${name.toLowerCase().replaceAll('-', '_')}`);
+  return text === variable || added(requestHeaders, headerOf(name, value));
 };
 
 const replaceResponseHeaders: Handler = ({ responseHeaders }, { name, words }) =>
@@ -126,7 +129,7 @@ export function snippetOf(
     responses: [],
     locations: [],
     authVariables: new Map(),
-    authHeaders: new Set(),
+    authHeaders: [],
   };
   if (!read.has(name)) return snippet;
   const directives = read.value(
