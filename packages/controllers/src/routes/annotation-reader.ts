@@ -6,7 +6,7 @@ import { annotationProblem, annotationRow } from './controller-annotations.ts';
 const legacyPrefix = 'ingress.kubernetes.io/';
 export const headerName: RegExp = /^[\w!#$%&'*+.^`|~-]{1,256}$/;
 
-export function isRange(text: string): boolean {
+function isRange(text: string): boolean {
   return isIpAddress(text) || checkCidr(text) === undefined;
 }
 
