@@ -3,6 +3,10 @@ import { unknownVariables } from '@berth/proxy';
 import { nginxPrefix } from './annotation-row.ts';
 import { annotationProblem, annotationRow } from './controller-annotations.ts';
 
+/** Finding a similar name takes time. An Ingress with more unsupported annotations is not served. */
+const unsupportedMax = 100;
+const unsupportedSteps = 30;
+const charactersPerStep = 100;
 const legacyPrefix = 'ingress.kubernetes.io/';
 export const headerName: RegExp = /^[\w!#$%&'*+.^`|~-]{1,256}$/;
 
@@ -21,13 +25,19 @@ export class AnnotationReader {
   readonly warnings: string[] = [];
   readonly notes: string[] = [];
   readonly #unread = new Map<string, { readonly key: string; readonly text: string }>();
+  steps = 0;
   #isOptional = false;
 
   constructor(annotations: Readonly<Record<string, string>>) {
     for (const [key, text] of Object.entries(annotations)) {
+      if (this.errors.length + this.warnings.length >= unsupportedMax) {
+        this.errors.unshift(`${unsupportedMax} or more annotations are not supported; remove them`);
+        break;
+      }
       // Many charts write an annotation with both prefixes.
       if (key.startsWith(legacyPrefix) && annotations[`nginx.${key}`] === text) continue;
       const [problem, row] = [annotationProblem(key, text), annotationRow(key)];
+      this.steps += problem === undefined ? 1 : unsupportedSteps;
       if (problem !== undefined) this[problem.list].push(problem.message);
       if (row?.treatment !== 'applied') continue;
       if (key.startsWith(nginxPrefix)) this.#add(key.slice(nginxPrefix.length), key, text);
@@ -36,6 +46,7 @@ export class AnnotationReader {
   }
 
   #add(name: string, key: string, text: string): void {
+    this.steps += Math.floor(text.length / charactersPerStep);
     const other = this.#unread.get(name);
     if (other !== undefined && other.text !== text)
       this.errors.push(`annotations ${other.key} and ${key} mean the same, but have different values; remove one`);

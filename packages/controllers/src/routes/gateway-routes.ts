@@ -75,6 +75,12 @@ export function compileRoute(view: StepView, key: string): Metered<CompiledRoute
     meter.charge(cost);
     const attached = { resource, route, rules, ...attach(view, meter, route) };
     chargeHosts(meter, attached.hosts, rules);
+    // Each Entrance with filters has its own copies of the routes.
+    const filterLines = new Map(
+      attached.parents.map(({ gateway: { entrance } }) => [entrance.name, entrance.effects.filterLines]),
+    );
+    for (const lines of filterLines.values())
+      if (lines > 0) meter.charge({ lines: cost.lines + lines * rules.routes.size });
     const protection = foreignProtection(view, meter, route, policyParents(attached));
     if (protection !== undefined) return rejectedRoute(closedRoute(view, key), protection);
     return isUnusable ? rejectedRoute(attached, rules.invalid.join('; ')) : attached;

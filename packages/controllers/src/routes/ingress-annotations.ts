@@ -48,6 +48,8 @@ export interface IngressOptions {
   readonly warnings: readonly string[];
   /** About annotations that change no response. */
   readonly notes: readonly string[];
+  /** The work of reading the annotations. */
+  readonly steps: number;
 }
 
 export function ingressOptions(annotations: Annotations = {}): IngressOptions {
@@ -97,7 +99,7 @@ export function ingressOptions(annotations: Annotations = {}): IngressOptions {
     errors.push(`${passthrough} cannot be combined with access control; use backend-protocol: HTTPS instead`);
   else if (options.isPassthrough && options.filters.length > 0)
     warnings.push(`with ${passthrough}, headers and limits do not apply; use backend-protocol: HTTPS instead`);
-  return { ...options, errors, warnings, notes };
+  return { ...options, errors, warnings, notes, steps: read.steps };
 }
 
 function accessOf(read: AnnotationReader, snippet: Snippet) {

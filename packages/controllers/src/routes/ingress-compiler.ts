@@ -153,8 +153,8 @@ export function closedIngress(view: StepView, key: string): CompiledIngress {
 /** Without a meter, the middlewares are not resolved. */
 function draftOf(view: StepView, key: string, meter?: RouteMeter): Draft {
   const ingress = view.of(resources.ingresses).get(key) as Stored<Ingress>;
-  meter?.charge({ steps: Object.keys(ingress.metadata.annotations ?? {}).length });
   const options = ingressOptions(ingress.metadata.annotations);
+  meter?.charge({ steps: options.steps });
   const entrance = entranceOf(view, ingress);
   const traefik =
     meter === undefined
@@ -276,7 +276,7 @@ function addPath(
 
 function addTls(view: RouteView, draft: Draft): void {
   const { entries, errors, ingress, meter, options } = draft;
-  const isRequested = requestsCertificates(view, ingress);
+  const isRequested = !options.isPassthrough && requestsCertificates(view, ingress);
   meter.charge({ steps: ingress.spec?.tls?.length ?? 0 });
   for (const { host, secretName } of tlsHosts(view, ingress)) {
     meter.charge({ lines: 1 });

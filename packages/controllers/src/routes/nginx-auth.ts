@@ -32,7 +32,7 @@ export function basicAuthOf(read: AnnotationReader): BasicAuthOptions | undefine
 /** The host of the URL may be `$host`. */
 export function forwardAuthOf(read: AnnotationReader, { authHeaders }: Snippet): ForwardAuthOptions | undefined {
   const url = read
-    .template('auth-url', 'an http or https URL', /^https?:\/\/\S+$/)
+    .template('auth-url', 'an http or https URL', /^https?:\/\/\S{1,2000}$/)
     ?.replace(/^(https?:\/\/[^/$]*)\$(?:best_)?http_host/, '$1$host')
     .replace(/^(https?:\/\/[^/?]*)\?/, '$1/?');
   if (url === undefined) {

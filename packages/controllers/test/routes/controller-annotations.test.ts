@@ -201,3 +201,28 @@ test.each([
   cluster.add('Service', 'shop/other', { spec });
   expect(cluster.routeFor('http://shop.test/')).toMatchObject(route);
 });
+
+test('a protective annotation after very many unknown ones is not overlooked', () => {
+  const unknown = Object.fromEntries(Array.from({ length: 5_000 }, (_, at) => [`x${at}`, 'a']));
+  expect(site({ ...nginx(unknown), ...office }).stateOf('web')).toMatch(/^NotServed\n100 or more annotations/);
+});
+
+test('a router for HTTPS without a certificate is reported, and is not served over HTTP', () => {
+  const prefix = 'traefik.ingress.kubernetes.io/router.';
+  const cluster = site({ [`${prefix}tls`]: 'true', [`${prefix}entrypoints`]: 'websecure' });
+  expect(cluster.stateOf('web')).toContain('has no certificate');
+  expect(cluster.outcomes('/')).not.toEqual(['shop/web']);
+});
+
+test('the challenge path of another ACME client is not redirected', () => {
+  const path = '/.well-known/acme-challenge/token';
+  expect(secureSite({}).addIngress('admin', path).outcomes('/', path)).toEqual([308, 'shop/admin']);
+});
+
+test('a write of an internal class without an Entrance warns', () => {
+  const [cluster, resource] = [site(), 'ingressclasses.networking.k8s.io'];
+  cluster.add('IngressClass', 'internal', { spec: { controller: 'berth.dev/ingress' } });
+  expect(reviewRouteObject(cluster, resource, cluster.at(resource, 'internal'))).toEqual({
+    warnings: [expect.stringContaining('public addresses')],
+  });
+});
