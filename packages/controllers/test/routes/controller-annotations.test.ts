@@ -207,11 +207,12 @@ test('a protective annotation after very many unknown ones is not overlooked', (
   expect(site({ ...nginx(unknown), ...office }).stateOf('web')).toMatch(/^NotServed\n100 or more annotations/);
 });
 
-test('a router for HTTPS without a certificate is reported, and is not served over HTTP', () => {
+test('a router for HTTPS without a certificate is reported, and is redirected once its host has one', () => {
   const prefix = 'traefik.ingress.kubernetes.io/router.';
   const cluster = site({ [`${prefix}tls`]: 'true', [`${prefix}entrypoints`]: 'websecure' });
   expect(cluster.stateOf('web')).toContain('has no certificate');
-  expect(cluster.outcomes('/')).not.toEqual(['shop/web']);
+  cluster.addCertificate('shop/tls');
+  expect(cluster.addIngress('admin', '/admin', {}, { tls }).outcomes('/')).toEqual([308]);
 });
 
 test('the challenge path of another ACME client is not redirected', () => {
