@@ -149,9 +149,12 @@ interface HostRule {
 
 /** Of two equal matches, the one that is meant for this frontend wins, and else the one of the earlier use. */
 function ordered(site: Site, scheme: Scheme): readonly HostRule[] {
+  // Where a protected path is left out, the unprotected ones of its entry point must not receive its requests.
+  const isStrict = scheme === 'https' && site.uses.some(({ source }) => hasMiddlewares(source));
   const paths = site.uses.flatMap(({ part, source }) => {
-    if (scheme === 'https' && !isMeantFor(source, scheme) && hasMiddlewares(source)) return [];
     const isMeant = isMeantFor(source, scheme);
+    const keepsClosed = !hasMiddlewares(source) && (source.options.isRestricted || source.errors.length > 0);
+    if (isStrict && !isMeant && !keepsClosed) return [];
     return part.paths.map(({ rank, rule }) => {
       const match = JSON.stringify([rule.path.type, rule.path.value, rule.method, rule.headers, rule.query]);
       return { rank, rule, source, isMeant, match };

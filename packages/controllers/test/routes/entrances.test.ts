@@ -208,6 +208,15 @@ describe('Ingresses', () => {
     ]);
   });
 
+  test('a protected path of the HTTP port does not reach a public Ingress by HTTPS', () => {
+    const site = new Site();
+    const web = { [`${traefik}entrypoints`]: 'web' };
+    site.add('RouteMiddleware', 'a/office', { spec: { ipAllowList: { sourceRange: ['10.0.0.0/8'] } } });
+    site.addIngress('a/one', 'shop.test', {}, web);
+    site.addIngress('a/two', 'shop.test/admin', {}, { ...web, [`${traefik}middlewares`]: 'office' });
+    expect([site.request('http://shop.test/admin'), site.request('https://shop.test/admin')]).toEqual(['a/two', 404]);
+  });
+
   test('passthrough does not bypass the source ranges of a shared port', () => {
     const site = new Site({ lan: { sourceRanges: ['10.0.0.0/8'] } });
     site.addIngress('a/one', 'shop.test', internal, { 'nginx.ingress.kubernetes.io/ssl-passthrough': 'true' });
