@@ -475,6 +475,7 @@ export {
   type AcmeSettings,
   acmeObjectNames,
   acmeSettingsOf,
+  checkAcmeSettings,
   type PendingChallenge,
   tlsAcmeAnnotation,
 } from './ingress/acme-settings.ts';
@@ -863,3 +864,5 @@ export { type TextPosition, YamlError } from './yaml/text-cursor.ts';
 export { decodeYamlText, readYaml, type YamlDocument } from './yaml/yaml-document.ts';
 export type { YamlBounds, YamlNode } from './yaml/yaml-node.ts';
 export { formatYaml } from './yaml/yaml-writer.ts';
+export { degradedCondition, type IngressState, ingressStatusAnnotation, ingressStatusOf, isProblemCondition } from './ingress/route-status.ts';
+export { type ProxyPeers, selectedProxies } from './network-policy/proxy-port-rules.ts';

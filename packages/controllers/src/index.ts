@@ -20,7 +20,7 @@ export type { RouteCompiler } from './proxy/proxy-service-controller.ts';
 export { listenPortOf, proxyServices } from './proxy/proxy-services.ts';
 export type { CertificateRequest } from './routes/certificate-requests.ts';
 export { certificateRequests, routeTable, servedCertificates } from './routes/route-compiler.ts';
-export { routeInputs } from './routes/route-inputs.ts';
+export { routeInputs, servedSecret } from './routes/route-inputs.ts';
 export { reviewedResources, reviewRouteObject } from './routes/route-review.ts';
 export { type ControllerSettings, defaultTimings, type NodeLossSettings } from './settings.ts';
 export { cloneTaskSources } from './snapshot/clone-tasks.ts';

@@ -1,3 +1,4 @@
+import { networkHealthKinds, networkProblems } from './network-health.ts';
 import { type HealthReport, healthReportExpiryMs } from '../berth/v1/health-report.ts';
 import type { Pod } from '../core/v1/pod.ts';
 import type { Kind } from '../kind/kind.ts';
@@ -77,6 +78,7 @@ export const healthKinds: readonly Kind[] = [
   resources.pods,
   resources.replicaSets,
   resources.statefulSets,
+  ...networkHealthKinds,
 ];
 
 export interface NodeHealth {
@@ -102,6 +104,7 @@ export function clusterHealth(list: ListObjects, controlPlane: ControlPlaneHealt
     ...unavailableApis(list),
     ...nodeProblems(list(resources.nodes)),
     ...inspected.problems,
+    ...networkProblems(list),
     ...lostClaims(list),
     ...backupProblems(list, nowMs),
     ...staleStandbys,

@@ -87,6 +87,12 @@ export interface Fault {
   readonly message: string;
 }
 
+/** Why requests to an accepted object fail. The message names no pod, so that it stays the same during a rollout. */
+export interface RouteProblem extends Fault {
+  /** Requests may succeed in spite of it. */
+  readonly isUncertain?: true;
+}
+
 /** The key of a certificate in the table is this, followed by the key of its Secret. */
 export const certificatePrefix = 'certificate ';
 
