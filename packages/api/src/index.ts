@@ -508,11 +508,25 @@ export {
   servingProxyOf,
 } from './ingress/proxy-status.ts';
 export {
+  literalPattern,
+  parseRequestMatch,
+  type RequestMatch,
+  requestMatchAnnotation,
+  wholeTextPattern,
+} from './ingress/request-match.ts';
+export {
   type RouteCertificate,
   type RouteCertificateList,
   routeCertificatesPath,
 } from './ingress/route-certificates.ts';
 export type * from './ingress/route-filters.ts';
+export {
+  degradedCondition,
+  type IngressState,
+  ingressStatusAnnotation,
+  ingressStatusOf,
+  isProblemCondition,
+} from './ingress/route-status.ts';
 export type * from './ingress/route-table.ts';
 export {
   emptyMiddleware,
@@ -675,6 +689,7 @@ export {
   type ResolvedPeer,
   type ResolvedRule,
 } from './network-policy/policy-section.ts';
+export { type ProxyPeers, selectedProxies } from './network-policy/proxy-port-rules.ts';
 export {
   attemptTexts,
   isTargetDenied,
@@ -881,6 +896,3 @@ export { type TextPosition, YamlError } from './yaml/text-cursor.ts';
 export { decodeYamlText, readYaml, type YamlDocument } from './yaml/yaml-document.ts';
 export type { YamlBounds, YamlNode } from './yaml/yaml-node.ts';
 export { formatYaml } from './yaml/yaml-writer.ts';
-export { degradedCondition, type IngressState, ingressStatusAnnotation, ingressStatusOf, isProblemCondition } from './ingress/route-status.ts';
-export { type ProxyPeers, selectedProxies } from './network-policy/proxy-port-rules.ts';
-export { literalPattern, parseRequestMatch, type RequestMatch, requestMatchAnnotation, wholeTextPattern } from './ingress/request-match.ts';

@@ -44,6 +44,7 @@ import { resourceQuotaController } from './resource-quota.ts';
 import { restoreController } from './restore/restore-controller.ts';
 import { defaultRolesController } from './roles/default-roles-controller.ts';
 import { roleAggregationController } from './roles/role-aggregation-controller.ts';
+import { certificateCopyController } from './routes/certificate-copy-controller.ts';
 import { ingressClassController } from './routes/default-classes.ts';
 import { entranceStatusController } from './routes/entrance-status.ts';
 import { routeCompiler } from './routes/route-compiler.ts';
@@ -119,6 +120,7 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     endpointMirroringController,
     loadBalancerController,
     ingressClassController,
+    certificateCopyController,
     routeStatusController(proxyAddresses),
     entranceStatusController(proxyAddresses),
     proxyServiceController(routeCompiler),

@@ -29,5 +29,7 @@ test.each([
   await using engine = await openTestRegistry();
   const { registry } = engine;
   await registry.create('namespaces', undefined, { metadata: { name: 'kube-system' } }, admin);
-  await expect(registry.create('configmaps', 'kube-system', { metadata: { name: 'berth-acme' }, data }, admin)).rejects.toThrow(message);
+  await expect(
+    registry.create('configmaps', 'kube-system', { metadata: { name: 'berth-acme' }, data }, admin),
+  ).rejects.toThrow(message);
 });

@@ -1,4 +1,3 @@
-import { networkHealthKinds, networkProblems } from './network-health.ts';
 import { type HealthReport, healthReportExpiryMs } from '../berth/v1/health-report.ts';
 import type { Pod } from '../core/v1/pod.ts';
 import type { Kind } from '../kind/kind.ts';
@@ -15,6 +14,7 @@ import {
   subjectText,
   worstState,
 } from './health-problem.ts';
+import { networkHealthKinds, networkProblems } from './network-health.ts';
 import { isNodeReady, nodeProblems, zoneOfNode } from './node-health.ts';
 import { inspectStandbys, type StandbyHealth } from './standby-health.ts';
 import { inspectWorkloads, type WorkloadReplicas } from './workload-health.ts';

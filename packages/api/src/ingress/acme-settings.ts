@@ -1,6 +1,6 @@
-import { pemBlocks } from '../text/pem-blocks.ts';
-import { type FieldErrorList } from '../errors/field-error-list.ts';
 import type { ConfigMap } from '../core/v1/config-map.ts';
+import type { FieldErrorList } from '../errors/field-error-list.ts';
+import { pemBlocks } from '../text/pem-blocks.ts';
 
 /** The names of the objects in `kube-system` that hold the settings and the state of automatic HTTPS. */
 export const acmeObjectNames = {
@@ -60,7 +60,9 @@ const expectations: ReadonlyMap<string, Expectation> = new Map([
 export function checkAcmeSettings({ data = {} }: ConfigMap, errors: FieldErrorList): void {
   for (const [name, value] of Object.entries(data)) {
     const [expected, isValid] = expectations.get(name) ?? [];
-    if (isValid === undefined) errors.invalid('data', name, `is not an ACME setting; expected one of ${[...expectations.keys()].join(', ')}`);
-    else if (value !== '' && !isValid(value)) errors.invalid(`data[${name}]`, value.slice(0, 60), `must be ${expected}`);
+    if (isValid === undefined)
+      errors.invalid('data', name, `is not an ACME setting; expected one of ${[...expectations.keys()].join(', ')}`);
+    else if (value !== '' && !isValid(value))
+      errors.invalid(`data[${name}]`, value.slice(0, 60), `must be ${expected}`);
   }
 }

@@ -12,14 +12,24 @@ export type IngressState = 'Pending' | 'Served' | 'ServedWithErrors' | 'NotServe
 export const degradedCondition = 'berth.dev/Degraded';
 
 /** The state is empty for the Ingress of another controller. */
-export function ingressStatusOf({ metadata }: ApiObject): { readonly state: string; readonly problems: readonly string[] } {
+export function ingressStatusOf({ metadata }: ApiObject): {
+  readonly state: string;
+  readonly problems: readonly string[];
+} {
   const [state = '', ...problems] = metadata.annotations?.[ingressStatusAnnotation]?.split('\n') ?? [];
   return { state, problems };
 }
 
-const negativeTypes: ReadonlySet<string> = new Set(['Conflicted', 'PartiallyInvalid', degradedCondition]);
+/** The status with which each type of condition reports a problem. */
+const problemStatuses: ReadonlyMap<string, string> = new Map([
+  ['Accepted', 'False'],
+  ['Programmed', 'False'],
+  ['ResolvedRefs', 'False'],
+  ['PartiallyInvalid', 'True'],
+  [degradedCondition, 'True'],
+]);
 
 /** Whether a condition of a Gateway API object reports a problem. */
 export function isProblemCondition({ reason, status, type }: Pick<Condition, 'reason' | 'status' | 'type'>): boolean {
-  return reason !== 'Pending' && status === (negativeTypes.has(type) ? 'True' : 'False');
+  return reason !== 'Pending' && status === problemStatuses.get(type);
 }

@@ -1,5 +1,5 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { type Secret } from '@berth/api';
+import type { Secret } from '@berth/api';
 import { servedCertificates, servedSecret } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
 import { Gauge, type Registry } from 'prom-client';

@@ -32,7 +32,9 @@ export class MockAuthority implements AsyncDisposable {
     const { payload = '' } = JSON.parse((await text(request)) || '{}');
     const disturbance = this.disturbances[path]?.shift();
     if (typeof disturbance === 'object')
-      return void response.writeHead(disturbance.status, { 'retry-after': String(disturbance.retryAfter ?? 0) }).end('busy');
+      return void response
+        .writeHead(disturbance.status, { 'retry-after': String(disturbance.retryAfter ?? 0) })
+        .end('busy');
     const body = await this.#answer(path, id, JSON.parse(Buffer.from(payload, 'base64url').toString() || '{}'));
     if (disturbance === 'drop') return void response.destroy();
     const type = typeof body === 'object' ? 'application/json' : 'text/plain';

@@ -2,10 +2,14 @@ import { type Pod, resources, type ServicePortReference } from '@berth/api';
 import type { View } from '../controller.ts';
 import { serviceNameLabel } from '../endpoints/slice-labels.ts';
 import type { ProxyAccess } from './proxy-access.ts';
-import { servicePort, type RouteProblem } from './route-inputs.ts';
+import { type RouteProblem, servicePort } from './route-inputs.ts';
 
 /** Why the proxy gets no response from a port of a Service. Each message follows the name of the Service. */
-export function backendProblem(view: Pick<View, 'of'>, access: ProxyAccess, { name, namespace, port }: ServicePortReference): RouteProblem | undefined {
+export function backendProblem(
+  view: Pick<View, 'of'>,
+  access: ProxyAccess,
+  { name, namespace, port }: ServicePortReference,
+): RouteProblem | undefined {
   const declared = servicePort(view, `${namespace}/${name}`, port);
   if ('reason' in declared) return { reason: declared.reason, message: `has no TCP port ${port}` };
   const serving = view
@@ -20,7 +24,10 @@ export function backendProblem(view: Pick<View, 'of'>, access: ProxyAccess, { na
     });
   if (serving.every(({ number }) => number === undefined))
     return serving.length > 0 || lacksNamedPort(view, namespace, name, declared.targetPort)
-      ? { reason: 'WrongTargetPort', message: `has the targetPort ${declared.targetPort} for port ${port}, which none of its endpoints has; name a port of the containers` }
+      ? {
+          reason: 'WrongTargetPort',
+          message: `has the targetPort ${declared.targetPort} for port ${port}, which none of its endpoints has; name a port of the containers`,
+        }
       : { reason: 'NoEndpoints', message: 'has no ready endpoint; check its selector and the readiness of its pods' };
   const targets = serving.flatMap(({ number, podName = '' }) => {
     const pod = view.of(resources.pods).get(`${namespace}/${podName}`);
@@ -41,7 +48,10 @@ function portsOf({ spec }: Pod) {
 
 /** A container can listen on a port that it does not declare. */
 function declaresOtherPorts(pod: Pod, number: number): boolean {
-  return pod.spec.containers.every(({ ports = [] }) => ports.length > 0) && portsOf(pod).every(({ containerPort }) => containerPort !== number);
+  return (
+    pod.spec.containers.every(({ ports = [] }) => ports.length > 0) &&
+    portsOf(pod).every(({ containerPort }) => containerPort !== number)
+  );
 }
 
 /** Such pods are in no EndpointSlice if the Service has no other port. */

@@ -25,7 +25,12 @@ function rejectionOf(pair: KeyPair | string, hosts: readonly HostPattern[], nowM
 }
 
 /** Why the new content of a Secret does not replace the certificate that is served for these hosts. */
-export function reasonToKeep(served: KeyPair, next: KeyPair | string, hosts: readonly HostPattern[], nowMs: number): string | undefined {
+export function reasonToKeep(
+  served: KeyPair,
+  next: KeyPair | string,
+  hosts: readonly HostPattern[],
+  nowMs: number,
+): string | undefined {
   if (typeof next === 'string') return next;
   const working = hosts.filter((host) => covers(served, host));
   if (rejectionOf(served, [], nowMs) !== undefined || (hosts.length > 0 && working.length === 0)) return undefined;
@@ -40,14 +45,25 @@ function pairsOf(view: RouteView, secretKey: string): readonly (KeyPair | string
 }
 
 /** What is wrong with a Secret's certificate for these hosts. Each text follows the name of the Secret. */
-export function certificateProblems(view: RouteView, secretKey: string, hosts: readonly HostPattern[], nowMs: number): readonly string[] {
+export function certificateProblems(
+  view: RouteView,
+  secretKey: string,
+  hosts: readonly HostPattern[],
+  nowMs: number,
+): readonly string[] {
   const [served = '', present = ''] = pairsOf(view, secretKey);
   const kept = typeof served === 'string' ? undefined : reasonToKeep(served, present, hosts, nowMs);
-  return [kept && `${kept}; its previous certificate stays in use`, rejectionOf(served, hosts, nowMs)].filter((text) => text !== undefined);
+  return [kept && `${kept}; its previous certificate stays in use`, rejectionOf(served, hosts, nowMs)].filter(
+    (text) => text !== undefined,
+  );
 }
 
 /** When to judge the certificates of these Secrets again. Empty if all their dates have passed. */
-export function dateRecheck(view: RouteView, secretKeys: readonly string[], nowMs: number): { requeueAfterMs?: number } {
+export function dateRecheck(
+  view: RouteView,
+  secretKeys: readonly string[],
+  nowMs: number,
+): { requeueAfterMs?: number } {
   const waitsMs = secretKeys
     .flatMap((key) => pairsOf(view, key))
     .flatMap((pair) => (typeof pair === 'string' ? [] : [pair.notBeforeMs - nowMs, pair.notAfterMs - nowMs]))

@@ -1,9 +1,21 @@
-import { type RouteProblem } from './route-inputs.ts';
 import {
-  type ConnectionEnd, enforcedPolicies, type NetworkPolicy, networkSettings, networkSettingsKey, type Pod, type ProxyPeers,
-  policyPodOf, policyVerdict, proxyNodes, proxyPeer, proxyPodOf, resources, selectedProxies,
+  type ConnectionEnd,
+  enforcedPolicies,
+  type NetworkPolicy,
+  networkSettings,
+  networkSettingsKey,
+  type Pod,
+  type ProxyPeers,
+  policyPodOf,
+  policyVerdict,
+  proxyNodes,
+  proxyPeer,
+  proxyPodOf,
+  resources,
+  selectedProxies,
 } from '@berth/api';
 import type { View } from '../controller.ts';
+import type { RouteProblem } from './route-inputs.ts';
 
 /** A policy with only the ports that it opens to all proxies. */
 interface ReducedPolicy {
@@ -34,7 +46,9 @@ export class ProxyAccess {
 
   constructor(view: Pick<View, 'of'>) {
     const isEnforced = networkSettings(view.of(resources.configMaps).get(networkSettingsKey)).policies === 'enforce';
-    const pods = isEnforced ? proxyNodes(view.of(resources.nodes).list()).flatMap((node) => proxyPodOf(node, []) ?? []) : [];
+    const pods = isEnforced
+      ? proxyNodes(view.of(resources.nodes).list()).flatMap((node) => proxyPodOf(node, []) ?? [])
+      : [];
     const namespaceLabels = view.of(resources.namespaces).get(proxyPeer.namespace)?.metadata.labels ?? {};
     this.#view = view;
     this.#proxies = { pods, namespaceLabels };
@@ -48,17 +62,21 @@ export class ProxyAccess {
     const { isTooLarge, policies, problems } = this.#accessTo(pod.namespace);
     if (policies.length === 0) return undefined;
     if (isTooLarge) {
-      const message = 'is in a namespace with too many network policies and pods to check them; use "berth network can-reach"';
+      const message =
+        'is in a namespace with too many network policies and pods to check them; use "berth network can-reach"';
       return { reason: 'PoliciesNotChecked', message, isUncertain: true };
     }
     const key = JSON.stringify([pod.labels, pod.namedPorts, port]);
     if (problems.has(key)) return problems.get(key);
     const destination: ConnectionEnd = { kind: 'pod', address: '', pod, namespaceLabels: {} };
     const verdict = policyVerdict(policies, { source: anyProxy, destination, protocol: 'TCP', port }, 'ingress');
-    const problem = verdict.kind !== 'denied' ? undefined : {
-      reason: 'BlockedByPolicy',
-      message: `has pods for which NetworkPolicy ${verdict.policies[0]} blocks the ingress proxy on port ${port}; allow the pods with app.kubernetes.io/name=berth-ingress in namespace kube-system`,
-    };
+    const problem =
+      verdict.kind !== 'denied'
+        ? undefined
+        : {
+            reason: 'BlockedByPolicy',
+            message: `has pods for which NetworkPolicy ${verdict.policies[0]} blocks the ingress proxy on port ${port}; allow the pods with app.kubernetes.io/name=berth-ingress in namespace kube-system`,
+          };
     problems.set(key, problem);
     return problem;
   }
@@ -66,9 +84,12 @@ export class ProxyAccess {
   #accessTo(namespace: string): NamespaceAccess {
     const known = this.#namespaces.get(namespace);
     if (known !== undefined) return known;
-    const reduced = enforcedPolicies(this.#view.of(resources.networkPolicies).list(namespace)).map((policy) => this.#reduce(policy));
+    const reduced = enforcedPolicies(this.#view.of(resources.networkPolicies).list(namespace)).map((policy) =>
+      this.#reduce(policy),
+    );
     const characters = reduced.reduce((sum, each) => sum + each.characters, 0);
-    const isTooLarge = characters > 0 && characters * this.#view.of(resources.pods).list(namespace).length > comparedCharactersMax;
+    const isTooLarge =
+      characters > 0 && characters * this.#view.of(resources.pods).list(namespace).length > comparedCharactersMax;
     const access = { policies: reduced.map(({ policy }) => policy), isTooLarge, problems: new Map() };
     this.#namespaces.set(namespace, access);
     return access;

@@ -1,4 +1,3 @@
-import { securityPolicyFields } from './security-policy-kinds.ts';
 import {
   type ApiObject,
   type ConfigMap,
@@ -19,6 +18,7 @@ import {
 import type { AnyObject, KindView, Resource } from '../controller.ts';
 import { compareAge, compareText, objectKey } from '../object-key.ts';
 import { keyPairIn } from './key-pair.ts';
+import { securityPolicyFields } from './security-policy-kinds.ts';
 
 /** Identifies the built-in ingress in an IngressClass and in a GatewayClass. */
 export const controllerName = 'berth.dev/ingress';
@@ -35,7 +35,11 @@ type ObjectReader<T extends ApiObject> = Pick<KindView<T>, 'get' | 'list'>;
 export type TableDraft = Record<string, RouteTableEntry>;
 
 /** In the order of lookup. Those of Traefik exist only if their definitions are installed. */
-export const middlewareResources: readonly Resource[] = [resources.routeMiddlewares.resource, 'middlewares.traefik.io', 'middlewares.traefik.containo.us'];
+export const middlewareResources: readonly Resource[] = [
+  resources.routeMiddlewares.resource,
+  'middlewares.traefik.io',
+  'middlewares.traefik.containo.us',
+];
 
 /** The resources that the compiler reads. */
 export const routeInputs: readonly Resource[] = [

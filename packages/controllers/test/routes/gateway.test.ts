@@ -62,7 +62,7 @@ test('Services and Secrets of another namespace need a ReferenceGrant', () => {
   ];
   expect(served()).toEqual(['500', undefined]);
   expect(JSON.stringify(routeTable(cluster))).not.toContain('PRIVATE KEY');
-  expect(parentsOf(cluster, 'a/web')).toEqual([['Accepted', 'RefNotPermitted']]);
+  expect(parentsOf(cluster, 'a/web')).toEqual([['Accepted', 'RefNotPermitted', 'ListenerNotServed']]);
   const from = ['Gateway', 'HTTPRoute'].map((kind) => ({ group, kind, namespace: 'a' }));
   cluster.add('ReferenceGrant', 'b/grant', {
     spec: { from, to: ['Secret', 'Service'].map((kind) => ({ group: '', kind })) },

@@ -11,6 +11,7 @@ import {
   type ProxyTlsHost,
 } from '@berth/api';
 import type { KindView } from '../../src/controller.ts';
+import { certificateCopyController } from '../../src/routes/certificate-copy-controller.ts';
 import { ingressClassController } from '../../src/routes/default-classes.ts';
 import type { ProxyReach } from '../../src/routes/gateway-status.ts';
 import { routeTable } from '../../src/routes/route-compiler.ts';
@@ -31,7 +32,11 @@ export interface RequestDetails {
 export class RouteCluster extends FakeCluster {
   reach: ProxyReach = { addresses: ['192.0.2.1'] };
   readonly #indexes = new Map<string, KindView<ApiObject>>();
-  readonly #loops = new Loops(this, [ingressClassController, routeStatusController(() => this.reach)]);
+  readonly #loops = new Loops(this, [
+    ingressClassController,
+    certificateCopyController,
+    routeStatusController(() => this.reach),
+  ]);
 
   constructor(ingress = 'on') {
     super();
@@ -74,8 +79,25 @@ export class RouteCluster extends FakeCluster {
     this.#loops.settle();
   }
 
+  wait(ms: number): void {
+    this.advance(ms);
+    this.#loops.wakeDue();
+    this.settle();
+  }
+
+  /** Each Service has a ready endpoint. */
   addServices(...keys: readonly string[]): void {
-    for (const key of keys) this.add('Service', key, { spec: { ports: [{ name: 'web', port: 80 }] } });
+    const ports = [{ name: 'web', port: 80 }];
+    for (const key of keys) {
+      const metadata = { labels: { 'kubernetes.io/service-name': key.split('/')[1] } };
+      this.add('EndpointSlice', key, {
+        metadata,
+        addressType: 'IPv4',
+        ports,
+        endpoints: [{ addresses: ['192.0.2.9'] }],
+      });
+      this.add('Service', key, { spec: { ports } });
+    }
   }
 
   /** The certificate's subject is the key of the Secret, so that a test can see which one is served. */

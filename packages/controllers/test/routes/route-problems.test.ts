@@ -1,6 +1,14 @@
 import { generateKeyPairSync } from 'node:crypto';
-import { clusterHealth, type GatewayRoute, gatewayResources, ingressStatusAnnotation, proxyStatusAnnotation, resources } from '@berth/api';
+import {
+  clusterHealth,
+  type GatewayRoute,
+  gatewayResources,
+  ingressStatusAnnotation,
+  proxyStatusAnnotation,
+  resources,
+} from '@berth/api';
 import { describe, expect, test } from 'vitest';
+import { certificateCopyController } from '../../src/routes/certificate-copy-controller.ts';
 import { routeTable } from '../../src/routes/route-compiler.ts';
 import { RouteCluster } from './route-cluster.ts';
 import { type CertificateDetails, certificatePem, tlsData } from './test-certificate.ts';
@@ -24,7 +32,9 @@ function annotate(cluster: RouteCluster, resource: string, key: string, annotati
 }
 
 function setProxy(cluster: RouteCluster, status: object): void {
-  annotate(cluster, 'nodes', 'n1', { [proxyStatusAnnotation]: JSON.stringify({ state: 'ready', ports: [], challenges: [], ...status }) });
+  annotate(cluster, 'nodes', 'n1', {
+    [proxyStatusAnnotation]: JSON.stringify({ state: 'ready', ports: [], challenges: [], ...status }),
+  });
 }
 
 /** Makes a new pod the only endpoint of the Service. */
@@ -43,15 +53,22 @@ const store = (cluster: RouteCluster, details: CertificateDetails): void =>
   change(cluster, 'secrets', 'a/tls', { data: tlsData(certificatePem('new', details)) });
 
 function admit(cluster: RouteCluster, rule: object): void {
-  cluster.add('NetworkPolicy', 'a/only', { spec: { podSelector: { matchLabels: { app: 'web' } }, policyTypes: ['Ingress'], ingress: [rule] } });
+  cluster.add('NetworkPolicy', 'a/only', {
+    spec: { podSelector: { matchLabels: { app: 'web' } }, policyTypes: ['Ingress'], ingress: [rule] },
+  });
 }
 
-const fromPods = (name: string) => [{ namespaceSelector: {}, podSelector: { matchLabels: { 'app.kubernetes.io/name': name } } }];
+const fromPods = (name: string) => [
+  { namespaceSelector: {}, podSelector: { matchLabels: { 'app.kubernetes.io/name': name } } },
+];
 
 /** An Ingress and an HTTPRoute with the same certificate and backend. */
 function site(certificate: CertificateDetails = {}): RouteCluster {
   const cluster = new RouteCluster();
-  cluster.add('Node', 'n1', { spec: { podCIDR: '10.244.1.0/24' }, status: { conditions: [{ type: 'Ready', status: 'True' }] } });
+  cluster.add('Node', 'n1', {
+    spec: { podCIDR: '10.244.1.0/24' },
+    status: { conditions: [{ type: 'Ready', status: 'True' }] },
+  });
   setProxy(cluster, { faults: {} });
   cluster.addServices('a/web');
   setPort(cluster, { targetPort: 8080 });
@@ -65,47 +82,94 @@ function site(certificate: CertificateDetails = {}): RouteCluster {
   return cluster;
 }
 
-const stateOf = (cluster: RouteCluster) => cluster.at(ingresses, 'a/web').metadata.annotations?.[ingressStatusAnnotation];
+const stateOf = (cluster: RouteCluster) =>
+  cluster.at(ingresses, 'a/web').metadata.annotations?.[ingressStatusAnnotation];
 const conditionsOf = (cluster: RouteCluster) =>
-  (cluster.at(gatewayResources.httpRoutes, 'a/web') as GatewayRoute).status?.parents?.[0]?.conditions?.map(({ status, type }) => `${type}=${status}`);
-const routesOf = (cluster: RouteCluster) => Object.entries(routeTable(cluster)).filter(([, { kind }]) => kind === 'route');
+  (cluster.at(gatewayResources.httpRoutes, 'a/web') as GatewayRoute).status?.parents?.[0]?.conditions?.map(
+    ({ status, type }) => `${type}=${status}`,
+  );
+const routesOf = (cluster: RouteCluster) =>
+  Object.entries(routeTable(cluster)).filter(([, { kind }]) => kind === 'route');
 
 /** The messages of `berth status`, by kind. */
 function healthOf(cluster: RouteCluster): Record<string, string> {
-  const { problems } = clusterHealth((kind) => cluster.of(kind).list(), { servers: [], problems: [] }, cluster.now.wallMs);
-  return Object.fromEntries(problems.filter(({ code }) => code.startsWith('Route')).map(({ message, subject }) => [subject.kind, message]));
+  const { problems } = clusterHealth(
+    (kind) => cluster.of(kind).list(),
+    { servers: [], problems: [] },
+    cluster.now.wallMs,
+  );
+  return Object.fromEntries(
+    problems.filter(({ code }) => code.startsWith('Route')).map(({ message, subject }) => [subject.kind, message]),
+  );
 }
 
 test.each<[string, (cluster: RouteCluster) => void]>([
-  ['Service a/web has no ready endpoint', (cluster) => change(cluster, slices, 'a/web', { endpoints: [{ conditions: { ready: false } }] })],
-  ['has the targetPort htp', (cluster) => {
-    setPort(cluster, { targetPort: 'htp' });
-    change(cluster, slices, 'a/web', { endpoints: [], ports: [] });
-  }],
+  [
+    'Service a/web has no ready endpoint',
+    (cluster) => change(cluster, slices, 'a/web', { endpoints: [{ conditions: { ready: false } }] }),
+  ],
+  [
+    'has the targetPort htp',
+    (cluster) => {
+      setPort(cluster, { targetPort: 'htp' });
+      change(cluster, slices, 'a/web', { endpoints: [], ports: [] });
+    },
+  ],
   ['NetworkPolicy only blocks the ingress proxy', (cluster) => admit(cluster, { from: fromPods('ingress-nginx') })],
-  ['blocks the ingress proxy on port 8080', (cluster) => admit(cluster, { from: fromPods('berth-ingress'), ports: [{ port: 80 }] })],
+  [
+    'blocks the ingress proxy on port 8080',
+    (cluster) => admit(cluster, { from: fromPods('berth-ingress'), ports: [{ port: 80 }] }),
+  ],
   ['Secret a/tls has a certificate that expired', (cluster) => cluster.wait(31 * dayMs)],
   ['its previous certificate stays in use', (cluster) => store(cluster, { keys: otherKeys })],
   ['key too small', (cluster) => setProxy(cluster, { faults: { 'certificate a/tls': 'key too small' } })],
   ['connections fail', (cluster) => setProxy(cluster, { faults: { '+endpoints/a/web:80': 'connections fail' } })],
-  ['bad pattern', (cluster) => setProxy(cluster, { faults: Object.fromEntries(routesOf(cluster).map(([key]) => [key, 'bad pattern'])) })],
-  ['Port 443 is taken', (cluster) => {
-    cluster.reach = { addresses: ['10.96.0.9'], problem: 'Port 443 is taken', lostPorts: [443] };
-    cluster.addServices('kube-system/proxy');
-  }],
+  [
+    'bad pattern',
+    (cluster) =>
+      setProxy(cluster, { faults: Object.fromEntries(routesOf(cluster).map(([key]) => [key, 'bad pattern'])) }),
+  ],
+  [
+    'Port 443 is taken',
+    (cluster) => {
+      cluster.reach = { addresses: ['10.96.0.9'], problem: 'Port 443 is taken', lostPorts: [443] };
+      cluster.addServices('kube-system/proxy');
+    },
+  ],
 ])('an Ingress, a route and the health model report "%s"', (text, provoke) => {
   const cluster = site();
   expect([stateOf(cluster), healthOf(cluster)]).toEqual(['Served', {}]);
   provoke(cluster);
   expect(stateOf(cluster)).toMatch(/^ServedWithErrors\n/);
   expect(conditionsOf(cluster)).toEqual(['Accepted=True', 'ResolvedRefs=True', 'berth.dev/Degraded=True']);
-  expect(healthOf(cluster)).toMatchObject({ Ingress: expect.stringContaining(text), HTTPRoute: expect.stringContaining(text) });
+  expect(healthOf(cluster)).toMatchObject({
+    Ingress: expect.stringContaining(text),
+    HTTPRoute: expect.stringContaining(text),
+  });
 });
 
 test.each<[string, (cluster: RouteCluster) => void]>([
-  ['admits the proxy', (cluster) => cluster.add('NetworkPolicy', 'a/proxy', { spec: { podSelector: {}, policyTypes: ['Ingress'], ingress: [{ from: fromPods('berth-ingress'), ports: [{ port: 'http' }] }] } })],
-  ['is only audited', (cluster) => change(cluster, 'configmaps', 'kube-system/berth-network', { data: { policies: 'audit', ingress: 'on' } })],
-  ['no longer selects the pod', (cluster) => change(cluster, 'pods', 'a/web-1', { metadata: { ...cluster.at('pods', 'a/web-1').metadata, labels: {} } })],
+  [
+    'admits the proxy',
+    (cluster) =>
+      cluster.add('NetworkPolicy', 'a/proxy', {
+        spec: {
+          podSelector: {},
+          policyTypes: ['Ingress'],
+          ingress: [{ from: fromPods('berth-ingress'), ports: [{ port: 'http' }] }],
+        },
+      }),
+  ],
+  [
+    'is only audited',
+    (cluster) =>
+      change(cluster, 'configmaps', 'kube-system/berth-network', { data: { policies: 'audit', ingress: 'on' } }),
+  ],
+  [
+    'no longer selects the pod',
+    (cluster) =>
+      change(cluster, 'pods', 'a/web-1', { metadata: { ...cluster.at('pods', 'a/web-1').metadata, labels: {} } }),
+  ],
 ])('the problem ends when a policy %s', (_title, repair) => {
   const cluster = site();
   admit(cluster, { from: fromPods('ingress-nginx') });
@@ -126,7 +190,10 @@ test('an old agent is a problem only for the routes that it refuses', () => {
   setProxy(cluster, {});
   expect(stateOf(cluster)).toBe('Served');
   cluster.add('Secret', 'a/users', { data: { auth: btoa('ada:{SHA}qUqP5cyxm6YcTAhz05Hph5gvu9M=') } });
-  annotate(cluster, ingresses, 'a/web', { 'nginx.ingress.kubernetes.io/auth-type': 'basic', 'nginx.ingress.kubernetes.io/auth-secret': 'users' });
+  annotate(cluster, ingresses, 'a/web', {
+    'nginx.ingress.kubernetes.io/auth-type': 'basic',
+    'nginx.ingress.kubernetes.io/auth-secret': 'users',
+  });
   expect(stateOf(cluster)).toMatch(/^ServedWithErrors\n.*upgrade/);
   setProxy(cluster, { faults: {} });
   expect(stateOf(cluster)).toBe('Served');
@@ -148,6 +215,34 @@ test('a rollout writes no status, and neither it nor a new Ingress has other rou
   expect([...written]).toEqual(['pods', slices]);
   addIngress(cluster, 'a/new', 'new.test');
   expect([...judged]).toEqual(['a/web']);
+});
+
+test.each([
+  [{}, {}, 'ServedWithErrors\nSecret a/tls does not exist'],
+  [{ 'kubernetes.io/tls-acme': 'true' }, {}, 'Served\nautomatic HTTPS is off'],
+  [{ 'kubernetes.io/tls-acme': 'true' }, { directory: 'https://acme.test', acceptTerms: 'true' }, 'ServedWithErrors\nhost web.test is waiting'],
+])('without its Secret, an Ingress with %j and the ACME settings %j is %j', (annotations, data, state) => {
+  const cluster = site();
+  cluster.delete('secrets', 'a/tls');
+  cluster.add('ConfigMap', 'kube-system/berth-acme', { data });
+  annotate(cluster, ingresses, 'a/web', annotations);
+  expect(stateOf(cluster)).toContain(state);
+});
+
+test("a lost host and a missing Service are errors, and a name under another namespace's wildcard certificate is not", () => {
+  const cluster = new RouteCluster();
+  cluster.addCertificate('b/wild');
+  addIngress(cluster, 'b/one', 'one.test', 'web', { tls: [{ hosts: ['*.test'], secretName: 'wild' }] });
+  addIngress(cluster, 'a/web', 'two.test');
+  expect(stateOf(cluster)).toBe('ServedWithErrors\nService a/web does not exist');
+  cluster.replaceSpec(ingresses, 'a/web', { rules: [{ host: 'one.test' }, { host: 'two.test' }] });
+  expect(stateOf(cluster)).toMatch(/^ServedWithErrors\nhost one.test belongs to another namespace/);
+});
+
+test('an Ingress that is not served keeps its certificate, and responds with 503', () => {
+  const cluster = site();
+  annotate(cluster, ingresses, 'a/web', { 'nginx.ingress.kubernetes.io/allowlist-source-range': 'office' });
+  expect([cluster.handshake('web.test'), cluster.request('https://web.test/')]).toEqual(['a/tls', 503]);
 });
 
 test('a port with the appProtocol https gets TLS', () => {
@@ -192,15 +287,39 @@ describe('the last good certificate', () => {
 
   test('is withdrawn with its Secret, also if that is created again at once', () => {
     const cluster = site();
-    cluster.remove('secrets', 'a/tls');
+    cluster.delete('secrets', 'a/tls');
     cluster.addCertificate('a/tls', { keys: otherKeys });
     expect([served(cluster), copies(cluster)]).toEqual([[undefined, undefined], []]);
   });
 
+  test('stays while its Ingress is created again', () => {
+    const cluster = site();
+    store(cluster, { keys: otherKeys });
+    cluster.delete(gatewayResources.gateways, 'a/edge');
+    cluster.delete(ingresses, 'a/web');
+    cluster.settle();
+    addIngress(cluster, 'a/web', 'web.test', 'web', { tls: [{ secretName: 'tls' }] });
+    expect(cluster.handshake('web.test')).toBe('a/tls');
+  });
+
+  test('does not hold back a renewal if its update is rejected', () => {
+    const cluster = site();
+    cluster.edit('secrets', 'a/tls', () => ({ data: tlsData(certificatePem('new')) }));
+    const { reconcile, rejected } = certificateCopyController;
+    for (const write of reconcile(cluster, 'a', cluster.now).writes)
+      cluster.apply(
+        rejected?.(cluster, 'a', cluster.now, { write, reason: 'Forbidden', message: '' }) ?? { writes: [] },
+      );
+    expect(served(cluster)).toEqual(['new', 'new']);
+  });
+
   test('is deleted with its last user', () => {
     const cluster = site();
-    const counts = [[ingresses, 'a/web'], [gatewayResources.gateways, 'a/edge']].map(([resource = '', key = '']) => {
-      cluster.remove(resource, key);
+    const counts = [
+      [ingresses, 'a/web'],
+      [gatewayResources.gateways, 'a/edge'],
+    ].map(([resource = '', key = '']) => {
+      cluster.delete(resource, key);
       cluster.settle();
       return copies(cluster).length;
     });

@@ -1,4 +1,12 @@
-import { type ApiObject, type ConfigMap, networkSettings, networkSettingsKey, resources, acmeObjectNames, checkAcmeSettings } from '@berth/api';
+import {
+  type ApiObject,
+  acmeObjectNames,
+  type ConfigMap,
+  checkAcmeSettings,
+  networkSettings,
+  networkSettingsKey,
+  resources,
+} from '@berth/api';
 import type { AdmissionStep } from './admission-step.ts';
 
 /** Validates the ACME and network settings. The latter cannot be deleted, because policies would then not be enforced. */
@@ -8,7 +16,8 @@ export const networkSettingsAdmission: AdmissionStep = {
   admit(draft, { operation }, errors) {
     const key = `${draft.metadata.namespace}/${draft.metadata.name}`;
     const configMap = draft as ApiObject as ConfigMap;
-    if (key === `kube-system/${acmeObjectNames.settings}` && operation !== 'delete') checkAcmeSettings(configMap, errors);
+    if (key === `kube-system/${acmeObjectNames.settings}` && operation !== 'delete')
+      checkAcmeSettings(configMap, errors);
     if (key !== networkSettingsKey) return;
     if (operation === 'delete')
       errors.forbidden('metadata.name', 'the network settings cannot be deleted; change them with "berth network set"');

@@ -1,4 +1,17 @@
-import { formatDuration, type Gateway, type GatewayRoute, type Ingress, type IngressBackend, parseTime, type RouteCertificate, type Service, type Stored, degradedCondition, ingressStatusOf, isProblemCondition } from '@berth/api';
+import {
+  degradedCondition,
+  formatDuration,
+  type Gateway,
+  type GatewayRoute,
+  type Ingress,
+  type IngressBackend,
+  ingressStatusOf,
+  isProblemCondition,
+  parseTime,
+  type RouteCertificate,
+  type Service,
+  type Stored,
+} from '@berth/api';
 import type { Condition } from './health.ts';
 
 export interface RouteBackend {
