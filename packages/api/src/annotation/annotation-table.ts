@@ -10,6 +10,7 @@ import { isIpv4 } from '../text/ip-address.ts';
 import { type AnnotationRule, anyText, integer, matching, nodeLabel, oneOf } from './annotation-rule.ts';
 import { autoRollbackError } from './auto-rollback.ts';
 import { backupRules } from './backup-annotation-rules.ts';
+import { ingressRules } from './ingress-annotation-rules.ts';
 import { snapshotRules } from './snapshot-annotation-rules.ts';
 
 const int32Max = 2 ** 31 - 1;
@@ -46,10 +47,6 @@ function podSecuritySetting(name: string, schema: Schema, effect: string): Annot
 const level = matching(
   /^(?:privileged|baseline|restricted)(?::(?:latest|v1\.(?:0|[1-9]\d*)))?$/,
   '`privileged`, `baseline` or `restricted`, optionally with a version, as in `baseline:v1.33`',
-);
-const hsts = matching(
-  /^max-age=\d{1,10}(?:; ?(?:includeSubDomains|preload)){0,2}$/i,
-  '`max-age=SECONDS`, optionally with `; includeSubDomains` and `; preload`',
 );
 const names = anyText('names, separated by commas');
 
@@ -264,26 +261,7 @@ const tlsOwners = ['Ingress', 'Gateway', 'ListenerSet'];
 const likeTlsAcme = 'Like `kubernetes.io/tls-acme`, unless cert-manager is installed.';
 
 const clusterRules: readonly AnnotationRule[] = [
-  option(
-    'ingressclass.kubernetes.io/is-default-class',
-    ['IngressClass'],
-    boolean,
-    'A new Ingress without a class gets this one.',
-  ),
-  option(
-    'kubernetes.io/ingress.class',
-    ['Ingress'],
-    anyText('a name'),
-    'The deprecated way to select a class. The Ingress gets no default class.',
-  ),
-  option(
-    'berth.dev/share-hosts',
-    ['Ingress'],
-    anyText('namespaces, separated by commas, or `*`'),
-    'Ingresses in these namespaces may [use its hosts too](ingress.md).',
-  ),
-  checked('berth.dev/hsts', ['Ingress'], hsts, 'The header `Strict-Transport-Security` of its HTTPS responses.'),
-  checked('berth.dev/keep-path', ['Ingress', 'HTTPRoute'], boolean, "Pods receive the client's path unchanged."),
+  ...ingressRules,
   option('kubernetes.io/tls-acme', tlsOwners, boolean, 'Requests certificates for its TLS hosts by ACME.'),
   option('cert-manager.io/cluster-issuer', tlsOwners, anyText(), likeTlsAcme),
   option('cert-manager.io/issuer', tlsOwners, anyText(), likeTlsAcme),

@@ -35,7 +35,7 @@ export class AnnotationReader {
         break;
       }
       // Many charts write an annotation with both prefixes.
-      if (key.startsWith(legacyPrefix) && annotations[`nginx.${key}`] === text) continue;
+      if (key.startsWith(legacyPrefix) && annotations[nginxPrefix + key.slice(legacyPrefix.length)] === text) continue;
       const [problem, row] = [annotationProblem(key, text), annotationRow(key)];
       this.steps += problem === undefined ? 1 : unsupportedSteps;
       if (problem !== undefined) this[problem.list].push(problem.message);
