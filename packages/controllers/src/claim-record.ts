@@ -6,7 +6,7 @@ import { sameValue } from './semantic-equality.ts';
 /** Who holds what, as the data of a ConfigMap in `kube-system`. A value is a namespace, or starts with one and `/`. */
 export type ClaimRecord = Readonly<Record<string, string>>;
 
-type Claim = readonly [key: string, holder: string];
+export type Claim = readonly [key: string, holder: string];
 
 /** A ConfigMap holds 1 MiB. */
 const recordBytesMax = 900_000;

@@ -12,3 +12,8 @@ export function gatewayOfService({ kind, metadata }: ApiObject): string | undefi
 export function accountedNamespace(object: ApiObject): string {
   return gatewayOfService(object)?.split('/')[0] ?? object.metadata.namespace ?? '';
 }
+
+/** Whoever has these ports of the nodes receives the requests for the hosts of all Ingresses. */
+export const ingressPorts: readonly number[] = [80, 443];
+/** Admission keeps it on an object in which a user without the permission has asked for one of the `ingressPorts`. */
+export const portGrantAnnotation = 'berth.dev/needs-port-grant';
