@@ -570,6 +570,7 @@ export {
 } from './metrics/usage-history.ts';
 export { type NodeMetrics, nodeMetrics } from './metrics/v1beta1/node-metrics.ts';
 export { type PodMetrics, podMetrics } from './metrics/v1beta1/pod-metrics.ts';
+export { addressHints, foreignAddressAnnotations, foreignPoolAnnotations } from './network/address-hints.ts';
 export {
   type AddressRange,
   addressPoolAnnotation,
@@ -583,7 +584,13 @@ export {
   poolAddressSection,
   poolContains,
 } from './network/address-pools.ts';
-export { accountedNamespace, gatewayOfService, loadBalancersQuota } from './network/balancer-owner.ts';
+export {
+  accountedNamespace,
+  gatewayOfService,
+  ingressPorts,
+  loadBalancersQuota,
+  portGrantAnnotation,
+} from './network/balancer-owner.ts';
 export type {
   AgentNetworkStatus,
   HeldAddress,

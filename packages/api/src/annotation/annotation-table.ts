@@ -10,6 +10,7 @@ import { isIpv4 } from '../text/ip-address.ts';
 import { type AnnotationRule, anyText, integer, matching, nodeLabel, oneOf } from './annotation-rule.ts';
 import { autoRollbackError } from './auto-rollback.ts';
 import { backupRules } from './backup-annotation-rules.ts';
+import { serviceRules } from './service-annotation-rules.ts';
 import { snapshotRules } from './snapshot-annotation-rules.ts';
 
 const int32Max = 2 ** 31 - 1;
@@ -351,19 +352,7 @@ const clusterRules: readonly AnnotationRule[] = [
   ),
   state('berth.dev/cordoned-by', ['Node'], 'The UIDs of the maintenances that hold the cordon, and `user`.'),
   state('berth.dev/ingress-proxy', ['Node'], "The state and the ports of the node's ingress proxy."),
-  option(
-    'berth.dev/allow-auth-from',
-    ['Service'],
-    anyText('namespaces, separated by commas, or `*`'),
-    'Routes in these namespaces may use it as their [authentication server](multi-tenancy.md#authentication-servers).',
-  ),
-  state('berth.dev/gateway', ['Service'], 'The Gateway that a Service of the ingress proxy belongs to.'),
-  option(
-    'berth.dev/address-pool',
-    ['Service'],
-    anyText('the name of a pool, or `none`'),
-    'The [pool](load-balancers.md) from which a load balancer gets its address.',
-  ),
+  ...serviceRules,
   checked(
     'berth.dev/public-address',
     ['Node'],
