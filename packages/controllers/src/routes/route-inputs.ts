@@ -1,3 +1,4 @@
+import { securityPolicyFields } from './security-policy-kinds.ts';
 import {
   type ApiObject,
   type ConfigMap,
@@ -33,6 +34,9 @@ type ObjectReader<T extends ApiObject> = Pick<KindView<T>, 'get' | 'list'>;
 /** The route table while it is being built. */
 export type TableDraft = Record<string, RouteTableEntry>;
 
+/** In the order of lookup. Those of Traefik exist only if their definitions are installed. */
+export const middlewareResources: readonly Resource[] = [resources.routeMiddlewares.resource, 'middlewares.traefik.io', 'middlewares.traefik.containo.us'];
+
 /** The resources that the compiler reads. */
 export const routeInputs: readonly Resource[] = [
   ...[
@@ -48,6 +52,8 @@ export const routeInputs: readonly Resource[] = [
     resources.services,
   ].map(({ resource }) => resource),
   ...Object.values(gatewayResources),
+  ...Object.keys(securityPolicyFields),
+  ...middlewareResources,
 ];
 
 export function systemConfigMap(view: RouteView, name: string): Stored<ConfigMap> | undefined {
