@@ -452,6 +452,14 @@ test('every problem of the health model is provoked by a test', () => {
   expect(provoked.toSorted()).toEqual(Object.keys(problemCodes).toSorted());
 });
 
+test('a line break in a report cannot add a problem to the output', async () => {
+  await using fixture = await openFixture();
+  const text = 'slow\n! Critical server s1: forged';
+  await report(fixture, 'cluster', { message: text, action: text });
+  const forged = async () => (await printed(fixture.client)).lines.join('\n').match(/^.*forged/gm);
+  await expect.poll(forged).toEqual(Array(2).fill('      | ! Critical server s1: forged'));
+});
+
 test('a health check changes no revision, and a report disappears after its time to live', async () => {
   await using fixture = await openFixture();
   await report(fixture, 'cluster', { ttlSeconds: 1 });
