@@ -507,6 +507,13 @@ export {
   servingProxyOf,
 } from './ingress/proxy-status.ts';
 export {
+  literalPattern,
+  parseRequestMatch,
+  type RequestMatch,
+  requestMatchAnnotation,
+  wholeTextPattern,
+} from './ingress/request-match.ts';
+export {
   type RouteCertificate,
   type RouteCertificateList,
   routeCertificatesPath,
@@ -591,6 +598,7 @@ export {
   type AddressRange,
   addressPoolAnnotation,
   addressPoolsKey,
+  checkPoolChanges,
   commandNamePattern,
   interfaceNamePattern,
   type LoadBalancerPool,
@@ -886,4 +894,3 @@ export { type TextPosition, YamlError } from './yaml/text-cursor.ts';
 export { decodeYamlText, readYaml, type YamlDocument } from './yaml/yaml-document.ts';
 export type { YamlBounds, YamlNode } from './yaml/yaml-node.ts';
 export { formatYaml } from './yaml/yaml-writer.ts';
-export { literalPattern, parseRequestMatch, type RequestMatch, requestMatchAnnotation, wholeTextPattern } from './ingress/request-match.ts';
