@@ -11,9 +11,11 @@ const ungranted = { 'berth.dev/needs-port-grant': 'true' };
 const ingress = 'kube-system/berth-ingress';
 const pools = 'kube-system/berth-address-pools';
 let cluster: FakeCluster;
+let loops: Loops;
 
 beforeEach(() => {
   cluster = new FakeCluster();
+  loops = new Loops(cluster, [loadBalancerController]);
   const facts = JSON.stringify({ isBehindNat: false, sharesNetwork: false, subnets: ['192.0.2.0/24'] });
   add('nodes', 'Node', 'n1', { spec: {} }, { 'berth.dev/network-facts': facts });
   add(gatewayResources.gatewayClasses, 'GatewayClass', 'berth', { spec: { controllerName: 'berth.dev/ingress' } });
@@ -64,9 +66,9 @@ function servedEarlier(key: string, ip: string, port: number): void {
   cluster.editStatus('services', key, { loadBalancer: { ingress: [{ ip, ports: specOf(port).ports }] } });
 }
 
-/** Runs a new controller, and returns the addresses and the reasons of the conditions of each Service. */
+/** Runs the controller, and returns the addresses and the reasons of the conditions of each Service. */
 function outcomes(...keys: readonly string[]): readonly string[] {
-  new Loops(cluster, [loadBalancerController]).settle();
+  loops.settle();
   return keys.map((key) => {
     const { loadBalancer, conditions = [] } = cluster.get<Stored<Service>>('services', key)?.status ?? {};
     return [...(loadBalancer?.ingress ?? []).map(({ ip }) => ip), ...conditions.map(({ reason }) => reason)].join(' ');
