@@ -359,6 +359,7 @@ const clusterRules: readonly AnnotationRule[] = [
   state('berth.dev/cordoned-by', ['Node'], 'The UIDs of the maintenances that hold the cordon, and `user`.'),
   state('berth.dev/ingress-proxy', ['Node'], "The state and the ports of the node's ingress proxy."),
   ...serviceRules,
+  state('berth.dev/entrance', ['Service'], 'The Entrance that has set the address of a Service of the ingress proxy.'),
   checked(
     'berth.dev/public-address',
     ['Node'],

@@ -19,7 +19,7 @@ export const serviceRules: readonly AnnotationRule[] = [
       'berth.dev/gateway',
       ['Service'],
       'any text',
-      'The Gateway that a Service of the ingress proxy belongs to.',
+      'The Gateway or Entrance that a Service of the ingress proxy belongs to.',
     ),
     setBy: 'controller',
   },
