@@ -161,6 +161,8 @@ test('the ports of an Entrance are reserved before it has a route', () => {
 
 test.each([
   [{ addresses: [{ value: '192.0.2.11' }] }, '192.0.2.11'],
+  [{ infrastructure: { annotations: { 'lbipam.cilium.io/ips': '192.0.2.99' } } }, 'AddressNotUsable'],
+  [{ infrastructure: { annotations: { 'networking.gke.io/load-balancer-type': 'Internal' } } }, 'AddressNotUsable'],
   [{ addresses: [{ value: '192.0.2.20' }] }, 'PoolNotAllowed'],
   [{ infrastructure: { annotations: { [pool]: 'system' } } }, 'PoolNotAllowed'],
 ])("the pools of the Gateway's namespace apply to %j", (spec, expected) => {

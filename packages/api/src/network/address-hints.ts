@@ -23,10 +23,15 @@ const cloudBalancers = /load-?balancer|elb|[./-]lb[./-]|ip-type/i;
 const restrictingKey =
   /internal|private$|disable-public|source-ranges|allowed-(?:ip|service)|allow-rules|firewall-acl/i;
 
+/** Further annotations are named once these are corrected. */
+const warningsMax = 3;
+
 /** What the annotations of other load balancers ask for, as far as the pools can provide it. */
 export interface AddressHints {
   readonly address: string | undefined;
   readonly pool: string | undefined;
+  /** An annotation asks for a certain place or for fewer clients. */
+  readonly isNarrowing: boolean;
   /** One for each annotation that has no effect. */
   readonly warnings: readonly string[];
 }
@@ -42,24 +47,29 @@ export function addressHints(
   for (const [key, value] of Object.entries(all)) {
     const warn = (text: string) =>
       warnings.push(`annotation ${key} is ${JSON.stringify(value.slice(0, 100))}, ${text}`);
-    const fallback = 'so the addresses of all nodes or a default pool are used';
     if (foreignAddressAnnotations.includes(key)) {
       const listed = value.split(',', 8).map((each) => each.trim());
       address ??= listed.find((ip) => isIpv4(ip) && pools.some((each) => poolContains(each, parseIpv4(ip))));
       if (address === undefined)
-        warn(`but no pool has that address, ${fallback}; add it to a pool in the ConfigMap ${addressPoolsKey}`);
+        warn(`but no pool has that address; add it to a pool in the ConfigMap ${addressPoolsKey}`);
       else if (listed.some((ip) => ip !== address)) warn(`but only ${address} is used; remove the other addresses`);
     } else if (foreignPoolAnnotations.includes(key)) {
       if (pools.some(({ name }) => name === value)) pool ??= value;
-      else warn(`but no pool has that name, ${fallback}; add the pool to the ConfigMap ${addressPoolsKey}`);
+      else warn(`but no pool has that name; add the pool to the ConfigMap ${addressPoolsKey}`);
     } else if (otherBalancers.test(key)) {
       if (!theirState.test(key)) warn('but Berth does not support it, and shares no pool address; remove it');
     } else if (!isRestricted && asksForRestriction(key, value))
       warn(
-        'but has no effect, so every client can connect; name an internal pool with berth.dev/address-pool, or set loadBalancerSourceRanges on the Service',
+        'but restricts no client; name an internal pool with berth.dev/address-pool, or set loadBalancerSourceRanges on the Service',
       );
   }
-  return { address, pool, warnings };
+  const isNarrowing = Object.entries(all).some(
+    ([key, value]) =>
+      foreignAddressAnnotations.includes(key) ||
+      foreignPoolAnnotations.includes(key) ||
+      (!isRestricted && asksForRestriction(key, value)),
+  );
+  return { address, pool, isNarrowing, warnings: warnings.slice(0, warningsMax) };
 }
 
 function asksForRestriction(key: string, value: string): boolean {

@@ -20,8 +20,7 @@ export interface BalancerProblem {
   readonly message: string;
 }
 
-/** Further annotations are named once these are corrected. */
-const warningsMax = 3;
+const publicPlace = 'the load balancer is served at the addresses of all nodes, or of a default pool';
 
 /** How a load balancer differs from what its owner asks for, or from what its namespace would get today. */
 export function balancerWarning(
@@ -45,9 +44,9 @@ export function balancerWarning(
         message: `the Gateway keeps its load balancer, but the namespace ${namespace} has ${balancersInNamespace}, and the quota ${metadata.name} limits ${loadBalancersQuota} to ${hard}; raise the quota, or delete the Gateway`,
       };
   }
-  const { address, pool, warnings } = addressWish({ service, gateway: gateway?.object }, state.pools);
+  const { address, isUnmet, pool, warnings } = addressWish({ service, gateway: gateway?.object }, state.pools);
   const reason = 'SettingIgnored';
-  if (warnings.length > 0) return { reason, message: warnings.slice(0, warningsMax).join('. ') };
+  if (warnings.length > 0) return { reason, message: [...(isUnmet ? [publicPlace] : []), ...warnings].join('; ') };
   const wanted = pool ?? poolOf(state.pools, address)?.name;
   if (wanted === undefined || state.nodeIps.has(address ?? '')) return undefined;
   const hasAddress = allocation === undefined || (address ?? allocation.address) === allocation.address;
@@ -69,13 +68,14 @@ export function reviewBalancer(
     'service' in object ||
     ownGatewayClasses(view).some(({ metadata }) => metadata.name === object.gateway.spec.gatewayClassName);
   if (!isOwn) return { warnings: [], usesNodes: false };
-  const { address, pool, warnings } = addressWish(object, pools);
+  const { address, isUnmet, pool, warnings } = addressWish(object, pools);
   const chosen = poolOf(pools, address) ?? pools.find((each) => each.isDefault && isOpenTo(each, namespace));
   const name = pool ?? chosen?.name ?? noAddressPool;
+  const consequence = 'service' in object ? publicPlace : 'a new Gateway gets no address unless its Entrance has one';
   const isMissing = name !== noAddressPool && !pools.some((each) => each.name === name);
   const missing = `annotation ${addressPoolAnnotation} is ${JSON.stringify(name.slice(0, 100))}, but no pool has that name, so the load balancer gets no address; add the pool to the ConfigMap ${addressPoolsKey}`;
   return {
-    warnings: [...(isMissing ? [missing] : []), ...warnings.slice(0, warningsMax)],
+    warnings: [...(isMissing ? [missing] : []), ...warnings, ...(isUnmet ? [consequence] : [])],
     usesNodes: name === noAddressPool,
   };
 }

@@ -84,11 +84,17 @@ export function serviceWish({ metadata, spec }: Service): AddressWish {
   return { pool: metadata.annotations?.[addressPoolAnnotation], address: spec.loadBalancerIP || undefined };
 }
 
+interface CompleteWish extends AddressWish {
+  readonly warnings: readonly string[];
+  /** The usual addresses would be more public than its annotations ask for. */
+  readonly isUnmet: boolean;
+}
+
 /** Adds the settings of the Gateway and the annotations of other load balancers. Those of the Service win. */
 export function addressWish(
   { gateway, service }: { readonly service?: Service; readonly gateway?: Gateway | undefined },
   pools: readonly LoadBalancerPool[],
-): AddressWish & { readonly warnings: readonly string[] } {
+): CompleteWish {
   const own = service && serviceWish(service);
   const annotations = {
     ...gateway?.metadata.annotations,
@@ -100,7 +106,8 @@ export function addressWish(
   const hints = addressHints(annotations, pools, {
     isRestricted: hasRanges || (named ?? noAddressPool) !== noAddressPool,
   });
-  if (own?.address !== undefined) return { ...own, warnings: hints.warnings };
+  if (own?.address !== undefined) return { ...own, isUnmet: false, warnings: hints.warnings };
   const address = gateway?.spec.addresses?.find(({ value }) => value)?.value ?? hints.address;
-  return { pool: named ?? hints.pool, address, warnings: hints.warnings };
+  const pool = named ?? hints.pool;
+  return { pool, address, isUnmet: hints.isNarrowing && (pool ?? address) === undefined, warnings: hints.warnings };
 }

@@ -47,7 +47,7 @@ export function allocatePoolAddresses(state: ClaimState, balancers: readonly Bal
   const requests = balancers.flatMap((balancer) => {
     const { claim, wish } = effectiveWish(state, balancer);
     if (claim !== undefined) claims.push(claim);
-    const request = requestOf(state, balancer, wish, held.get(balancer.holder));
+    const request = unmetRequest(state, balancer) ?? requestOf(state, balancer, wish, held.get(balancer.holder));
     if (wish.pool === noAddressPool) held.delete(balancer.holder);
     if (request?.kind === 'failed') allocations.set(balancer, request);
     return request?.kind === 'pools' ? [{ balancer, own: held.get(balancer.holder), ...request }] : [];
@@ -70,6 +70,16 @@ export function allocatePoolAddresses(state: ClaimState, balancers: readonly Bal
   for (const { address, balancer, pools } of requests)
     if (!allocations.has(balancer)) allocations.set(balancer, shortage(pools, address));
   return { allocations, claims: [...claims, ...[...held].map(([holder, address]): Claim => [address, holder])] };
+}
+
+/** A new Gateway is not published at other addresses than it asks for. */
+function unmetRequest(
+  { addresses, onNodes, pools }: ClaimState,
+  { gateway, holder, service }: Balancer,
+): PoolRequest | undefined {
+  if (gateway === undefined || addresses.has(holder) || onNodes.has(holder) || heldAddress(service)) return undefined;
+  const { isUnmet, warnings } = addressWish({ service, gateway: gateway.object }, pools);
+  return isUnmet ? { kind: 'failed', reason: 'AddressNotUsable', message: warnings.join('. ') } : undefined;
 }
 
 function shortage(pools: readonly LoadBalancerPool[], address: string | undefined): PoolAllocation {
