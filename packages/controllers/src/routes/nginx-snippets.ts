@@ -16,7 +16,7 @@ export interface Snippet {
   /** The headers of the authentication server's response, by the variable that `auth_request_set` gives them. */
   readonly authVariables: Map<string, string>;
   /** Those of them that request headers use. */
-  readonly authHeaders: Set<string>;
+  readonly authHeaders: { readonly from: string; readonly to: string }[];
 }
 
 /** Returns false if the directive cannot be applied. */
@@ -29,6 +29,10 @@ const tuning =
 /** The proxy manages these headers itself, with the same result. */
 const managedHeader =
   /^(?:upgrade (?:\$http_upgrade|websocket)|connection (?:upgrade|keep-alive|\$connection_upgrade|\$http_connection|)|content-length )$/i;
+
+/** oauth2-proxy's way to pass on a second cookie, which nginx would drop. The proxy passes all cookies on. */
+const secondCookie =
+  /^[ \t]*auth_request_set \$(\w+) \$upstream_cookie_\w+;\s*access_by_lua_block \{\s*if ngx\.var\.\1 ~= "" then\s+ngx\.header\["Set-Cookie"\] = "\w+=" \.\. ngx\.var\.\1 \.\. ngx\.var\.auth_cookie:match\("\(; \.\*\)"\)\s+end\s*\}/m;
 
 function added<T>(list: T[], item: T | undefined): boolean {
   if (item !== undefined) list.push(item);
@@ -52,12 +56,15 @@ function headerLine(line: string): HeaderValue | undefined {
 
 const setRequestHeader: Handler = ({ authHeaders, authVariables, requestHeaders }, { words }) => {
   const [name = '', text = ''] = words;
-  const value = text.replaceAll(/\$\w+/g, (variable) => {
-    const source = authVariables.get(variable);
-    if (source !== undefined) authHeaders.add(source.replaceAll('_', '-'));
-    return source === undefined ? variable : `$http_${source}`;
-  });
-  return words.length === 2 && (managedHeader.test(`${name} ${value}`) || added(requestHeaders, headerOf(name, value)));
+  if (words.length !== 2) return false;
+  const [variable = ''] = /\$\w+/.exec(text) ?? [];
+  const source = authVariables.get(variable);
+  if (source === undefined) return managedHeader.test(`${name} ${text}`) || added(requestHeaders, headerOf(name, text));
+  if (!/^[a-z][a-z\d-]*$/i.test(name)) return false;
+  authHeaders.push({ from: source.replaceAll('_', '-'), to: name });
+  // The header receives the server's value first, and then the text around it.
+  const value = text.replace(variable, `$http_${name.toLowerCase().replaceAll('-', '_')}`);
+  return text === variable || added(requestHeaders, headerOf(name, value));
 };
 
 const replaceResponseHeaders: Handler = ({ responseHeaders }, { name, words }) =>
@@ -122,13 +129,13 @@ export function snippetOf(
     responses: [],
     locations: [],
     authVariables: new Map(),
-    authHeaders: new Set(),
+    authHeaders: [],
   };
   if (!read.has(name)) return snippet;
   const directives = read.value(
     name,
     `at most ${snippetLengthMax} characters of nginx directives, without Lua`,
-    (text) => (text.length > snippetLengthMax ? undefined : parseDirectives(text)),
+    (text) => (text.length > snippetLengthMax ? undefined : parseDirectives(text.replace(secondCookie, ''))),
   );
   const known = new Map<string, Handler>(Object.entries(handlers[name]));
   const isApplied = (directive: Directive): boolean =>
