@@ -79,7 +79,7 @@ test.each([
   ['', { ports: { http: 8080 } }, 'spec.ports.https'],
 ])('the API rejects a request%s with %j', async (query, spec, message) => {
   const reply = await server.call('POST', entrances + query, { metadata: { name: 'wrong' }, spec });
-  expect(reply.body).toMatchObject({ status: 'Failure', message: expect.stringContaining(message) });
+  expect(reply.json).toMatchObject({ status: 'Failure', message: expect.stringContaining(message) });
 });
 
 test.each([

@@ -28,10 +28,11 @@ export function proxyAddresses(view: Pick<View, 'of'>, gateway: string | undefin
   if (!nodes.some((node) => servingProxyOf(node)?.ports.some((port) => ports.has(port))))
     return { addresses: [], ...failure };
   const external = (service.status?.loadBalancer?.ingress ?? []).flatMap(({ ip }) => ip ?? []);
-  const [taken, ...notices] = ['LoadBalancerPortsError', 'LoadBalancerPoolError', 'LoadBalancerWarning'].map((type) =>
+  const [taken, unplaced, warning] = ['LoadBalancerPortsError', 'LoadBalancerPoolError', 'LoadBalancerWarning'].map((type) =>
     findCondition(service.status?.conditions, type),
   );
-  const notice = notices.find((each) => each?.status === 'True')?.message;
+  if (unplaced?.status === 'True') return { addresses: [], problem: unplaced.message ?? '', ...failure };
+  const notice = warning?.status === 'True' && warning.message;
   if (taken?.status !== 'True') return { addresses: external, ...(notice && { problem: notice }), ...failure };
   const { name, namespace } = service.metadata;
   // All listeners of a Gateway must work at its address. An Ingress is useful with one of its two ports.

@@ -56,7 +56,7 @@ class Site extends RouteCluster {
       addresses: [{ type: 'InternalIP', address: nodeIp }],
       conditions: [{ type: 'Ready', status: 'True' }],
     });
-    this.add('ConfigMap', 'kube-system/berth-address-pools', { data: { lan: 'addresses: [10.0.0.10-10.0.0.19]' } });
+    this.add('ConfigMap', 'kube-system/berth-address-pools', { data: { lan: '{addresses: [10.0.0.10-10.0.0.19], interface: eth1}' } });
     this.add('IngressClass', 'internal', {
       spec: { controller, parameters: { apiGroup: 'berth.dev', kind: 'Entrance', name: 'lan' } },
     });
