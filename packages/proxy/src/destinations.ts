@@ -37,10 +37,7 @@ export class Destinations {
   }
 
   #inside(): string {
-    // A proxy that listens on all addresses would reach its own ports through loopback.
-    const own = this.#settings.listenAddress === '0.0.0.0' ? ['127.0.0.0/8'] : [];
-    this.#isInside ??=
-      this.#cluster === undefined ? 'TRUE' : inRanges(this.#out, address, [...own, ...this.#cluster.ranges]);
+    this.#isInside ??= this.#cluster === undefined ? 'TRUE' : inRanges(this.#out, address, this.#cluster.ranges);
     return this.#isInside;
   }
 
@@ -58,13 +55,15 @@ export class Destinations {
   }
 
   #rules(host: string, checks: readonly string[]): string[] {
+    // A proxy that listens on all addresses would reach its own ports through loopback.
+    const own = this.#settings.listenAddress === '0.0.0.0' ? ' 127.0.0.0/8' : '';
     return [
       /^[\d.]+$/.test(host)
         ? `http-request set-var(txn.address) ipv4(${host})`
         : `http-request do-resolve(txn.address,cluster,ipv4) str(${host})`,
       `${refusal} unless ${isSet('address')}`,
       // Cloud providers serve a machine's credentials at link-local addresses.
-      `${refusal} if { ${address} -m ip 0.0.0.0/8 169.254.0.0/16 }`,
+      `${refusal} if { ${address} -m ip 0.0.0.0/8 169.254.0.0/16${own} }`,
       ...checks,
       `http-request set-dst ${address}`,
     ];

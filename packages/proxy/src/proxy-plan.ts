@@ -1,4 +1,4 @@
-import type { ProxyHost, ProxyRule, ProxySectionEntry, ServicePortReference } from '@berth/api';
+import type { ProxyHost, ProxyRule, ProxySectionEntry } from '@berth/api';
 import { authScript } from './auth-script.ts';
 import { Backends, type PlannedBackend } from './backends.ts';
 import { pemOf, word } from './config-text.ts';
@@ -11,6 +11,7 @@ import { rateScript } from './limit-rules.ts';
 import { NamespaceShares } from './namespace-shares.ts';
 import { isConditional } from './path-lookups.ts';
 import type { ProxySettings } from './proxy-settings.ts';
+import { serviceKey } from './route-filters.ts';
 
 export const configFileName = 'haproxy.cfg';
 
@@ -100,8 +101,7 @@ function validEntries(entries: ProxyEntries, faults: ReadonlyMap<string, string>
 }
 
 function backendsOf(out: ConfigWriter, of: Entries, settings: ProxySettings, authSocket: string): Backends {
-  const keyOf = ({ namespace, name, port }: ServicePortReference) => `${namespace}/${name}:${port}`;
-  const endpoints = new Map([...of('endpoints').values()].map((entry) => [keyOf(entry.service), entry.endpoints]));
+  const endpoints = new Map([...of('endpoints').values()].map((entry) => [serviceKey(entry.service), entry.endpoints]));
   const routes = of('route');
   return new Backends(out, {
     settings,
@@ -109,7 +109,7 @@ function backendsOf(out: ConfigWriter, of: Entries, settings: ProxySettings, aut
     destinations: new Destinations(out, settings, [...of('clusterAddresses').values()][0]),
     namespaceShares: new NamespaceShares(out, [...routes.values()], settings),
     route: (key) => routes.get(key),
-    endpoints: (service) => endpoints.get(keyOf(service)) ?? [],
+    endpoints: (service) => endpoints.get(serviceKey(service)) ?? [],
   });
 }
 

@@ -42,3 +42,7 @@ export function isProtected(route: ProxyRoute | undefined): boolean {
 export function keepsPath(route: ProxyRoute | undefined): boolean {
   return route?.keepPath === true && !filtersOf(route).some(({ type }) => type === 'forwardAuth');
 }
+
+export function serviceKey({ namespace, name, port }: ServicePortReference): string {
+  return `${namespace}/${name}:${port}`;
+}

@@ -2,6 +2,7 @@ import { access, readFile } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';
 import { backoffDelay, type ProxyReport, type ProxyStatus } from '@berth/api';
 import {
+  ConnectionFailures,
   deletionCommands,
   type ProxyEntries,
   type ProxyPlan,
@@ -65,6 +66,7 @@ export class IngressProxy implements AsyncDisposable {
   readonly #haproxy: HaproxyProcess;
   readonly #meter: TrafficMeter;
   readonly #passwords: PasswordChecks;
+  readonly #connections = new ConnectionFailures();
   readonly #stop = new AbortController();
   readonly #timer: Disposable;
   #settings: ProxySettings | undefined;
@@ -186,7 +188,12 @@ export class IngressProxy implements AsyncDisposable {
   }
 
   #report(): void {
-    const report = { status: this.#status, traffic: this.#meter.recent() };
+    const faults = new Map([...(this.#running?.plan.faults ?? []), ...this.#connections.faults(this.#entries)]);
+    const status =
+      this.#status?.state === 'ready'
+        ? { ...this.#status, faults: reportedFaults(faults, this.#entries) }
+        : this.#status;
+    const report = { status, traffic: this.#meter.recent() };
     const text = JSON.stringify(report);
     if (text !== this.#reported) this.#options.onReport(report);
     this.#reported = text;
@@ -224,7 +231,7 @@ export class IngressProxy implements AsyncDisposable {
       plan = await this.#install(entries, settings, plan);
       await this.#reload(masterPid, plan, worker);
     }
-    return { state: 'ready', ports: plan.ports, challenges: plan.challenges, faults: reportedFaults(plan, entries) };
+    return { state: 'ready', ports: plan.ports, challenges: plan.challenges };
   }
 
   async #replaceHung(error: unknown): Promise<never> {
@@ -290,9 +297,10 @@ export class IngressProxy implements AsyncDisposable {
     return this.#running;
   }
 
-  async #count({ plan, counter }: Running): Promise<readonly StatRow[]> {
+  async #count({ plan, counter, workerPid }: Running): Promise<readonly StatRow[]> {
     const rows = await this.#haproxy.stats();
     this.#meter.record(counter.read(plan, rows));
+    this.#connections.read(plan, workerPid, rows, this.#options.world.clock.monotonicMs());
     return rows;
   }
 
