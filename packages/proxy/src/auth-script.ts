@@ -1,5 +1,5 @@
-/** A longer body of a denial is left out. */
-const denialBytesMax = 65_536;
+/** A longer body of a denial is left out, because a Lua socket stalls once its buffer has been full. */
+const denialBytesMax = 20_480;
 
 /**
  * `authenticate` sends the request's headers to the `auth` frontend, so that HAProxy itself does DNS, TLS and HTTP

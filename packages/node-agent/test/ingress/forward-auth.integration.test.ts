@@ -147,8 +147,8 @@ test('a 401 leads to the sign-in URL with the cookies, or else has the challenge
 test.each([
   [302, 'https://login.test/?rd=a', 'https://login.test/?rd=a', 10, true],
   [303, '/start', 'http://guard:9091/start', 0, true],
-  [403, 'start', 'http://guard:9091/api/start', 60_000, false],
-  [503, '//login.test', 'http://login.test', 60_000, true],
+  [403, 'start', 'http://guard:9091/api/start', 20_480, false],
+  [503, '//login.test', 'http://login.test', 20_480, true],
 ])('the client receives a whole denial with status %i', async (status, sent, location, length, isDeclared) => {
   const body = 'a'.repeat(length);
   const headers = { location: sent, 'set-cookie': cookies, ...(isDeclared ? { 'content-length': length } : {}) };
@@ -174,6 +174,7 @@ test("the cluster's addresses are reached only with a grant", async () => {
   expect(await statuses('granted', 'twice')).toEqual([200, 500]);
   const outside: Entries = { ...entries, cluster: { kind: 'clusterAddresses', ranges: ['127.0.0.9'], entrances: [] } };
   await lab.serve(outside);
+  // An update of the endpoints must leave the servers of resolved hosts alone.
   await lab.serve(outside);
   await expect.poll(() => statuses('inside', 'external')).toEqual([200, 200]);
   const { cluster: _, ...unknown } = entries;

@@ -79,12 +79,30 @@ test('random text in matches, headers and paths arrives as that text', async () 
   }
 });
 
+test('random text in the pattern and location of a redirect arrives as that text', async () => {
+  const samples = fc.sample(printable, 100);
+  const entries = samples.map((text, index) => {
+    const pattern = `^.*=${asPath(text).replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&')}(.)$`;
+    return site(`h${index}.test`, route('a', { filters: [{ type: 'redirectUrl', status: 302, pattern, value: `/$1${text}` }] }));
+  });
+  await lab.serve(Object.assign({}, good, ...entries));
+  for (const [index, text] of samples.entries())
+    expect((await lab.get(`h${index}.test`, `/?a=${asPath(text)}z`)).headers.location).toBe(asBytes(`/z${text}`));
+});
+
 test('random text in every other field breaks no other route', async () => {
   const entries = fc.sample(anything, 25).flatMap((text, sample) => {
     const routes = [
       route('a', { requestHeaders: { add: [{ name: text, value: 'v' }] } }),
       route('a', { responseHeaders: { set: [{ name: 'n', value: text }], remove: [text] } }),
       route('a', { rewrite: { host: text } }),
+      route('a', { affinity: { type: 'hash', key: text } }),
+      route('a', { affinity: { type: 'cookie', name: 'a', path: `/${text}` } }),
+      route('a', { filters: [{ type: 'respond', status: 200, body: text, pathPattern: text }] }),
+      route('a', { filters: [{ type: 'stripPrefix', prefixes: [text] }] }),
+      route('a', { filters: [{ type: 'redirectUrl', status: 302, pattern: text, value: text }] }),
+      route('a', { filters: [{ type: 'concurrencyLimit', requestsMax: 1, key: text, scope: text }] }),
+      route('a', { filters: [{ type: 'basicAuth', realm: text, users: [{ name: text, hash: `{SHA}${'A'.repeat(27)}=` }] }] }),
       route('a', { rewrite: { path: { type: 'regex', pattern: text, value: text } } }),
       route('a', { allowSources: [text] }),
       route('a', { cors: { allowOrigins: [`https://${text}`] } }),
