@@ -1,9 +1,21 @@
 import type { ProxyFrontend, ProxyRoute, RouteFilter } from '@berth/api';
 import { expect, test } from 'vitest';
-import { needsNewAgent, parseUsers, proxyPlan, reportedFaults, routeFaults, routeLines, sectionEntry, unknownVariables } from '../src/index.ts';
+import {
+  needsNewAgent,
+  parseUsers,
+  proxyPlan,
+  reportedFaults,
+  routeFaults,
+  routeLines,
+  sectionEntry,
+  unknownVariables,
+} from '../src/index.ts';
 
 const source = { kind: 'Ingress', namespace: 'shop', name: 'web' };
-const action = { type: 'forward', targets: [{ weight: 1, service: { namespace: 'shop', name: 'web', port: 80 } }] } as const;
+const action = {
+  type: 'forward',
+  targets: [{ weight: 1, service: { namespace: 'shop', name: 'web', port: 80 } }],
+} as const;
 const route = (...filters: RouteFilter[]): ProxyRoute => ({ kind: 'route', source, action, filters });
 const frontend: ProxyFrontend = { kind: 'frontend', protocol: 'http', port: 80 };
 const hash = `{SHA}${'A'.repeat(27)}=`;
@@ -24,9 +36,14 @@ test.each([
   expect(needsNewAgent(current)).toBe(true);
 });
 
-test.each(['allowSources', 'trustedProxies', 'proxyProtocolSources'])('an earlier agent finds a frontend with %s invalid', (field) => {
-  expect(routeFaults({ sent: sectionEntry({ ...frontend, [field]: ['10.0.0.1'] }) }).get('sent')).toContain('the port');
-});
+test.each(['allowSources', 'trustedProxies', 'proxyProtocolSources'])(
+  'an earlier agent finds a frontend with %s invalid',
+  (field) => {
+    expect(routeFaults({ sent: sectionEntry({ ...frontend, [field]: ['10.0.0.1'] }) }).get('sent')).toContain(
+      'the port',
+    );
+  },
+);
 
 test('an earlier agent receives the filters that its fields can express', () => {
   expect(sectionEntry(route(sources, limit, auth))).toMatchObject({ action, allowSources: ['10.0.0.0/8'], auth });
@@ -36,7 +53,9 @@ test('an earlier agent receives the filters that its fields can express', () => 
 });
 
 test.each([
-  ...['10.0.0.0/33', '256.0.0.1', '1.2.3', '1.2.3.4.', '1::2::3', ':1', '::/129'].map((range) => [route({ type: 'sources', deny: [range] }), 'an IP address or a CIDR'] as const),
+  ...['10.0.0.0/33', '256.0.0.1', '1.2.3', '1.2.3.4.', '1::2::3', ':1', '::/129'].map(
+    (range) => [route({ type: 'sources', deny: [range] }), 'an IP address or a CIDR'] as const,
+  ),
   [route(limit, limit, limit), 'the number of concurrency limits is 3'],
   [route({ type: 'later' } as never), 'the type of a filter is "later"'],
   [route({ ...basic, users: [{ name: 'ada', hash: `$2y$15$${'.'.repeat(53)}` }] }), 'has the bcrypt cost 15'],
@@ -56,13 +75,21 @@ test('unknown variables are listed', () => {
 test.each([basic, auth, sources, limit])('the cost of a route with $type covers its lines', (filter) => {
   const machine = { version: { major: 2, minor: 4 }, hasLua: true, threads: 1, connectionsMax: 20, socketPath: '/s' };
   const settings = { ...machine, listenAddress: '0.0.0.0', nameServer: '127.0.0.1:9', clusterDomain: 'cluster.local' };
-  const { lines } = proxyPlan({
-    frontend,
-    binding: { kind: 'binding', frontend: 'frontend', port: 80 },
-    host: { kind: 'host', frontend: 'frontend', host: '*', rules: [{ route: 'web', path: { type: 'prefix', value: '/' } }] },
-    web: route(filter),
-    other: { ...route(), source: { ...source, namespace: 'blog' } },
-  }, settings);
+  const { lines } = proxyPlan(
+    {
+      frontend,
+      binding: { kind: 'binding', frontend: 'frontend', port: 80 },
+      host: {
+        kind: 'host',
+        frontend: 'frontend',
+        host: '*',
+        rules: [{ route: 'web', path: { type: 'prefix', value: '/' } }],
+      },
+      web: route(filter),
+      other: { ...route(), source: { ...source, namespace: 'blog' } },
+    },
+    settings,
+  );
   const { length } = lines.filter(({ owner }) => owner === 'web');
   expect(routeLines(route(filter))).toSatisfy((cost: number) => cost >= length && cost < 2 * length);
 });

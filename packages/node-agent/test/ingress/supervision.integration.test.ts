@@ -35,7 +35,8 @@ test('a connection that was idle during a reload is routed by the new endpoints'
   // The option for this does not depend on the version, because later releases of 2.4 have it too.
   const commands = new HostCommands(undefined);
   await using lab = await ProxyLab.open({
-    run: async (program, args) => (await commands.run(program, args)).replace(/Proxy version \S+/, 'Proxy version 2.4.24'),
+    run: async (program, args) =>
+      (await commands.run(program, args)).replace(/Proxy version \S+/, 'Proxy version 2.4.24'),
   });
   expect(await lab.haproxy.accepts('option unknown')).toBe(false);
   const [first, second] = [

@@ -83,7 +83,10 @@ test('random text in the pattern and location of a redirect arrives as that text
   const samples = fc.sample(printable, 100);
   const entries = samples.map((text, index) => {
     const pattern = `^.*=${asPath(text).replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&')}(.)$`;
-    return site(`h${index}.test`, route('a', { filters: [{ type: 'redirectUrl', status: 302, pattern, value: `/$1${text}` }] }));
+    return site(
+      `h${index}.test`,
+      route('a', { filters: [{ type: 'redirectUrl', status: 302, pattern, value: `/$1${text}` }] }),
+    );
   });
   await lab.serve(Object.assign({}, good, ...entries));
   for (const [index, text] of samples.entries())
@@ -102,7 +105,9 @@ test('random text in every other field breaks no other route', async () => {
       route('a', { filters: [{ type: 'stripPrefix', prefixes: [text] }] }),
       route('a', { filters: [{ type: 'redirectUrl', status: 302, pattern: text, value: text }] }),
       route('a', { filters: [{ type: 'concurrencyLimit', requestsMax: 1, key: text, scope: text }] }),
-      route('a', { filters: [{ type: 'basicAuth', realm: text, users: [{ name: text, hash: `{SHA}${'A'.repeat(27)}=` }] }] }),
+      route('a', {
+        filters: [{ type: 'basicAuth', realm: text, users: [{ name: text, hash: `{SHA}${'A'.repeat(27)}=` }] }],
+      }),
       route('a', { rewrite: { path: { type: 'regex', pattern: text, value: text } } }),
       route('a', { allowSources: [text] }),
       route('a', { cors: { allowOrigins: [`https://${text}`] } }),
