@@ -153,10 +153,18 @@ test('a Gateway without a grant gets port 80 only if the cluster has never had a
   expect(outcomes('kube-system/c')).toEqual([nodeIp]);
 });
 
-test('the ports of an Entrance are reserved before it has a route', () => {
-  add('entrances.berth.dev', 'Entrance', 'internal', { spec: { ports: { http: 8080, https: 8443 } } });
+test('the ports of an Entrance are reserved for it and its Gateways', () => {
+  add('entrances.berth.dev', 'Entrance', 'internal', {
+    spec: { ports: { http: 8080, https: 8443 }, namespaces: ['a'] },
+  });
   balancer('b/web', 8443);
   expect(outcomes('b/web')).toEqual(['PortNotGranted']);
+  const parametersRef = { group: 'berth.dev', kind: 'Entrance', name: 'internal' };
+  add(gatewayResources.gatewayClasses, 'GatewayClass', 'lan', {
+    spec: { controllerName: 'berth.dev/ingress', parametersRef },
+  });
+  gateway('a', 8080, { gatewayClassName: 'lan' });
+  expect(outcomes('kube-system/a')).toEqual([nodeIp]);
 });
 
 test.each([

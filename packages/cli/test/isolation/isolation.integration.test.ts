@@ -121,7 +121,7 @@ async function expectServed(cluster: SharedCluster, round: number): Promise<void
   const held = [6000 + round, 7000 + round, 5432, 8443].map((port) => `${nodeAddress}:${port} ${first}`);
   const certified = ['acme', `late-${round}`].map((name) => [
     `tlsHost frontend ingress 443 ${name}.shop.test`,
-    { certificate: { kind: 'certificate' } },
+    { certificate: { chainPem: expect.stringContaining(name) } },
   ]);
   await expect
     .poll(() => teamView(cluster), polling)
@@ -138,7 +138,8 @@ async function growToLimit(cluster: SharedCluster, make: (size: number) => TeamO
   for (let size = start; size < 50_000; size *= 2) {
     const code = await cluster.put(second, make(size * 2), { dryRun: 'All' }).catch((error) => error.code);
     if (code === undefined) continue;
-    expect(code).toBe(422);
+    // The limits of a request body count too.
+    expect([400, 413, 422]).toContain(code);
     return await cluster.put(second, make(size));
   }
   expect.fail(`${make(1).metadata.name} has no limit`);

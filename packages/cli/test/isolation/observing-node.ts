@@ -1,6 +1,9 @@
 import { type PolicySectionEntry, type ProxySectionEntry, policySection, proxySection } from '@berth/api';
-import type { agentV1 } from '@berth/wire';
-import { type AgentIdentity, ScriptedAgent } from '../../../control-plane/test/gateway/scripted-agent.ts';
+import {
+  type AgentIdentity,
+  type FromServer,
+  ScriptedAgent,
+} from '../../../control-plane/test/gateway/scripted-agent.ts';
 
 export const nodeAddress = '127.0.0.1';
 
@@ -29,7 +32,14 @@ export class ObservingNode implements Disposable {
     for (;;) this.#apply(await this.#agent.next('section'));
   }
 
-  #apply({ complete, entries, hasMoreParts = false, name, removedKeys, version }: agentV1.SectionUpdate): void {
+  #apply({
+    complete,
+    entries,
+    hasMoreParts = false,
+    name,
+    removedKeys,
+    version,
+  }: Extract<FromServer, { $case: 'section' }>['value']): void {
     const section: Map<string, unknown> = name === proxySection.name ? this.proxy : this.policies;
     if (complete && !this.#isContinued) section.clear();
     for (const key of removedKeys) section.delete(key);

@@ -2,6 +2,8 @@ import { defaultEntranceName, ingressPorts, portGrantAnnotation, resources, type
 import type { Claim } from '../claim-record.ts';
 import { findCondition } from '../conditions.ts';
 import { objectKey } from '../object-key.ts';
+import { compileGateway } from '../routes/gateway-listeners.ts';
+import { StepPass } from '../routes/step-cache.ts';
 import type { ClaimState } from './balancer-claims.ts';
 import type { BalancerProblem } from './balancer-warnings.ts';
 import { type Balancer, needsPortGrant } from './balancers.ts';
@@ -111,6 +113,7 @@ function portRefusals({
   view,
 }: ClaimState): (balancer: Balancer, place: string) => BalancerProblem | undefined {
   const reason = 'PortNotGranted';
+  const pass = new StepPass(view);
   const entrances = view.of(resources.entrances);
   const ofEntrances = entrances
     .list()
@@ -122,6 +125,8 @@ function portRefusals({
   return ({ gateway, holder, namespace, service }, place) => {
     const port = Number.parseInt(place, 10);
     if (!place.endsWith('/TCP') || namespace === systemNamespace) return undefined;
+    const own = gateway && pass.result(compileGateway, objectKey(gateway.object))?.entrance?.spec;
+    if (own?.namespaces?.includes(namespace) && Object.values(own.ports ?? {}).includes(port)) return undefined;
     if (!ingressPorts.includes(port))
       return ofEntrances.includes(port)
         ? { reason, message: `port ${port} of the nodes is reserved for an Entrance; choose another port` }
