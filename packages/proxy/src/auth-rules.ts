@@ -3,7 +3,7 @@ import { checkedAuthUrl } from './auth-url.ts';
 import { hexOf, literal, word } from './config-text.ts';
 import { exemption, type FilterContext, isSet, namespaceId, when } from './filter-context.ts';
 import { headerValue } from './header-rules.ts';
-import { withVariables } from './request-variables.ts';
+import { urlEncoding, withVariables } from './request-variables.ts';
 
 const forwardedHeaders = [
   ...['for', 'proto', 'host', 'port', 'method', 'uri'].map((name) => `x-forwarded-${name}`),
@@ -84,6 +84,8 @@ export function forwardAuthRules(auth: ExternalAuth, context: FilterContext): st
   return [
     // An authentication URL that leads back to a protected route would otherwise start requests without end.
     'http-request deny deny_status 500 unless { var(txn.asker) -m str client }',
+    // With the host `private.test:a@public.test`, the server would judge another host than that of the route.
+    "http-request deny deny_status 400 unless { var(txn.authority) -m reg '^([\\w.-]+|\\[[\\w:.]+\\])(:\\d*)?$' }",
     ...rules,
     clearing,
     ...questionHeaders(auth).map(([name, value]) => `http-request set-header ${word(name)} ${value}`),
@@ -132,5 +134,5 @@ function questionHeaders(auth: ExternalAuth): (readonly [string, string])[] {
 function signInLocation({ signInUrl = '', signInParameter = 'rd' }: ExternalAuth): string {
   if (['?', '&'].some((mark) => signInUrl.includes(`${mark}${signInParameter}=`))) return withVariables(signInUrl);
   const parameter = literal(`${signInUrl.includes('?') ? '&' : '?'}${signInParameter}=`);
-  return `${withVariables(signInUrl)}${parameter}%[req.fhdr(x-original-url),url_enc]`;
+  return `${withVariables(signInUrl)}${parameter}%[req.fhdr(x-original-url),${urlEncoding}]`;
 }

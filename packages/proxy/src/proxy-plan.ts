@@ -62,7 +62,9 @@ export function proxyPlan(
   for (const { key, frontend, listenPort } of bound) {
     const served = (hosts.get(key) ?? []).map((host) => withServedRules(host, faults, rejected));
     const isPort80 = frontend.protocol === 'http' && frontend.port === 80;
-    const challenges = [...of('challenge').values()].filter((each) => isPort80 && (each.frontend ?? key) === key);
+    const challenges = [...of('challenge').values()].filter((each) =>
+      each.frontend === undefined ? isPort80 : each.frontend === key,
+    );
     for (const { token } of challenges) tokens.add(token);
     const input = { frontend, listenPort, hosts: served, tlsHosts: tlsHosts.get(key) ?? [], challenges };
     writeFrontend({ out, backends, settings }, input);

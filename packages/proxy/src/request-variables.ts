@@ -1,5 +1,8 @@
 import { literal } from './config-text.ts';
 
+/** Early releases of version 2.4 write behind the input of `url_enc`, so `concat` copies it first. */
+export const urlEncoding = 'concat(,),url_enc';
+
 /** The variables of nginx that describe a request, as sample expressions. */
 const samples: ReadonlyMap<string, string> = new Map([
   ['host', 'var(txn.host)'],
@@ -11,7 +14,7 @@ const samples: ReadonlyMap<string, string> = new Map([
   ['server_port', 'var(txn.port)'],
   ['pass_port', 'var(txn.port)'],
   ['request_uri', 'var(txn.uri)'],
-  ['escaped_request_uri', 'var(txn.uri),url_enc'],
+  ['escaped_request_uri', `var(txn.uri),${urlEncoding}`],
   ['uri', 'path'],
   ['args', 'query'],
   ['query_string', 'query'],

@@ -133,6 +133,14 @@ test.each([
   expect((await lab.get(host, '/')).headers['set-cookie']).toEqual(expected);
 });
 
+test.each([
+  [':8080', 200],
+  [':a@public.test', 400],
+  [':80/public?', 400],
+])('a host that ends in %s gets %i', async (end, status) => {
+  expect((await lab.get(`nginx.test${end}`, '/')).status).toBe(status);
+});
+
 test('a 401 leads to the sign-in URL with the cookies, or else has the challenge', async () => {
   answer = (_request, response) =>
     response.writeHead(401, { 'set-cookie': cookies, 'www-authenticate': 'Bearer' }).end();
