@@ -1,6 +1,5 @@
 /** Measures what one change costs a server with 500 and with 5,000 Ingresses, ten in each namespace. */
-import { entranceStatusController } from '../../../packages/controllers/src/routes/entrance-status.ts';
-import { certificateCopyController } from '../../../packages/controllers/src/routes/certificate-copy-controller.ts';
+
 import { type Kind, kinds, resources } from '../../../packages/api/src/index.ts';
 import { proxyProvider } from '../../../packages/control-plane/src/ingress/proxy-provider.ts';
 import { SectionFeed, sectionUpdates } from '../../../packages/control-plane/src/sections/section-feed.ts';
@@ -13,6 +12,8 @@ import {
 } from '../../../packages/controllers/src/index.ts';
 import { objectKey } from '../../../packages/controllers/src/object-key.ts';
 import { proxyServiceController } from '../../../packages/controllers/src/proxy/proxy-service-controller.ts';
+import { certificateCopyController } from '../../../packages/controllers/src/routes/certificate-copy-controller.ts';
+import { entranceStatusController } from '../../../packages/controllers/src/routes/entrance-status.ts';
 import { routeStatusController } from '../../../packages/controllers/src/routes/route-status-controller.ts';
 import { ObjectIndex } from '../../../packages/registry/src/cache/object-index.ts';
 import type { ObjectChange } from '../../../packages/registry/src/index.ts';
@@ -34,7 +35,12 @@ class RouteServer {
     { cache: this.view, world: realWorld } as unknown as SectionContext,
     () => undefined,
   );
-  readonly #queues = [routeStatusController(reachOf), entranceStatusController(reachOf), certificateCopyController, proxyServiceController(routeCompiler)].map((controller) => ({ controller, keys: new Set<string>() }));
+  readonly #queues = [
+    routeStatusController(reachOf),
+    entranceStatusController(reachOf),
+    certificateCopyController,
+    proxyServiceController(routeCompiler),
+  ].map((controller) => ({ controller, keys: new Set<string>() }));
   #sent: ReadonlyMap<string, string> | undefined;
 
   put(resource: string, object: object): void {
@@ -43,7 +49,7 @@ class RouteServer {
     this.#feed.consider({ resource, key: objectKey(after), after, revision: 1 } as ObjectChange);
     for (const { controller, keys } of this.#queues)
       for (const watch of controller.watches.filter((each) => each.resource === resource))
-        for (const key of watch.keys(after, this.view)) keys.add(key);
+        for (const key of watch.keys(after, this.view, resource)) keys.add(key);
   }
 
   /** Runs the controllers until their writes cause no further work. */

@@ -28,8 +28,8 @@ export function proxyAddresses(view: Pick<View, 'of'>, gateway: string | undefin
   if (!nodes.some((node) => servingProxyOf(node)?.ports.some((port) => ports.has(port))))
     return { addresses: [], ...failure };
   const external = (service.status?.loadBalancer?.ingress ?? []).flatMap(({ ip }) => ip ?? []);
-  const [taken, unplaced, warning] = ['LoadBalancerPortsError', 'LoadBalancerPoolError', 'LoadBalancerWarning'].map((type) =>
-    findCondition(service.status?.conditions, type),
+  const [taken, unplaced, warning] = ['LoadBalancerPortsError', 'LoadBalancerPoolError', 'LoadBalancerWarning'].map(
+    (type) => findCondition(service.status?.conditions, type),
   );
   if (unplaced?.status === 'True') return { addresses: [], problem: unplaced.message ?? '', ...failure };
   const notice = warning?.status === 'True' && warning.message;

@@ -49,14 +49,21 @@ class Site extends RouteCluster {
     };
     this.add('Namespace', 'kube-system', {});
     this.add('Node', 'n1', {
-      metadata: { annotations: { 'berth.dev/ingress-proxy': JSON.stringify(status) } },
+      metadata: {
+        annotations: {
+          'berth.dev/ingress-proxy': JSON.stringify(status),
+          'berth.dev/network-facts': '{"subnets":["10.0.0.0/24"]}',
+        },
+      },
       spec: { podCIDR: '10.244.0.0/24' },
     });
     this.editStatus('nodes', 'n1', {
       addresses: [{ type: 'InternalIP', address: nodeIp }],
       conditions: [{ type: 'Ready', status: 'True' }],
     });
-    this.add('ConfigMap', 'kube-system/berth-address-pools', { data: { lan: '{addresses: [10.0.0.10-10.0.0.19], interface: eth1}' } });
+    this.add('ConfigMap', 'kube-system/berth-address-pools', {
+      data: { lan: 'addresses: [10.0.0.10-10.0.0.19, 10.1.0.1]' },
+    });
     this.add('IngressClass', 'internal', {
       spec: { controller, parameters: { apiGroup: 'berth.dev', kind: 'Entrance', name: 'lan' } },
     });
@@ -159,6 +166,13 @@ describe('Ingresses', () => {
         expect(text).toContain('no pool in the ConfigMap');
     },
   );
+
+  test('an Ingress is not called served at an address that no node can hold', () => {
+    const site = new Site({ lan: { address: '10.1.0.1' } });
+    site.addIngress('a/two', 'wiki.test', internal);
+    expect(site.stateOf('a/two')).toMatch(/^(?!Served).*\nno node can hold 10.1.0.1/);
+    expect(site.entranceStatus('lan')).toMatchObject({ conditions: [{ reason: 'Degraded' }] });
+  });
 
   test('an address that an administrator has set on the Service stays', () => {
     const site = new Site({ default: {} });

@@ -48,7 +48,7 @@ const contents: Readonly<
   Ingress(one) {
     const path = { path: one('/', '/api', tooLarge), backend: { service: { name: 'web', port: { number: 80 } } } };
     const annotations = {
-      ...one(acme, {}),
+      ...one<object>(acme, {}),
       'traefik.ingress.kubernetes.io/router.entrypoints': one('', '', 'web', 'websecure', 'vpn'),
       'berth.dev/share-hosts': one('*', 'c'),
       'nginx.ingress.kubernetes.io/use-regex': one('true', 'false'),
@@ -159,7 +159,7 @@ class Server {
       this.reads += 1;
       return index;
     };
-    this.view = { of } as RouteView;
+    this.view = { of } as unknown as RouteView;
     const context = { cache: this.view, world: { timers: { after: () => undefined } } } as unknown as SectionContext;
     this.#feed = new SectionFeed(proxyProvider(routeCompiler), context, () => undefined);
   }
