@@ -58,7 +58,7 @@ export const entranceEffects: Step<EntranceEffects> = comparedByValue((view, nam
 });
 
 /** The Entrance whose addresses and ports this one uses. */
-export function listeningEntrance(view: StepView, entrance: EntranceSettings): EntranceSettings {
+function listeningEntrance(view: StepView, entrance: EntranceSettings): EntranceSettings {
   return entrance.gateway === undefined ? defaultEntrance(view) : entrance;
 }
 

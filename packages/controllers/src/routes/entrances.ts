@@ -11,7 +11,7 @@ import {
 import { systemNamespace } from './route-inputs.ts';
 import { comparedByValue, type Step, type StepView } from './step-cache.ts';
 
-export const entryPointsAnnotation = 'traefik.ingress.kubernetes.io/router.entrypoints';
+const entryPointsAnnotation = 'traefik.ingress.kubernetes.io/router.entrypoints';
 export const defaultIngressClassAnnotation = 'ingressclass.kubernetes.io/is-default-class';
 /** With the name of an Entrance, it identifies that Entrance's frontends and Service, in place of a Gateway's key. */
 const entrancePrefix = 'entrance:';

@@ -52,7 +52,7 @@ class Site extends RouteCluster {
       metadata: {
         annotations: {
           'berth.dev/ingress-proxy': JSON.stringify(status),
-          'berth.dev/network-facts': '{"subnets":["10.0.0.0/24"]}',
+          'berth.dev/network-facts': '{"isBehindNat":false,"sharesNetwork":false,"subnets":["10.0.0.0/24"]}',
         },
       },
       spec: { podCIDR: '10.244.0.0/24' },
