@@ -43,6 +43,8 @@ export const annotationValues: Annotations = {
   'berth.dev/depends-on-conditions': 'deployment/web=started',
   'berth.dev/dns-aliases': [`web.${first}`, ...hosts].join(),
   'berth.dev/hsts': 'max-age=1',
+  'berth.dev/refused-router': 'unknown rule',
+  'berth.dev/request-match': '{"pathPattern":".*","method":"GET"}',
   'berth.dev/standby-pause': '1s',
   'berth.dev/volume-handover': JSON.stringify([{ container: 'c', path: '/data', image: `berth.local/${first}/web:1` }]),
   'berth.dev/volume-placement': '{"group":"data"}',

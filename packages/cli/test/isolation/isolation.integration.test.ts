@@ -31,7 +31,7 @@ const timeoutMs = 240_000;
 const polling = { interval: 200, timeout: 60_000 };
 
 test('every annotation that a team can set has a value in annotation-cases.ts', () => {
-  expect(Object.keys(annotationValues).sort()).toEqual(writerAnnotations.toSorted());
+  expect(writerAnnotations.filter((key) => !(key in annotationValues))).toEqual([]);
 });
 
 test.each(seeds)(

@@ -28,8 +28,9 @@ export class ObservingNode implements Disposable {
     this.#agent[Symbol.dispose]();
   }
 
-  async #follow(): Promise<never> {
-    for (;;) this.#apply(await this.#agent.next('section'));
+  async #follow(): Promise<void> {
+    this.#apply(await this.#agent.next('section'));
+    await this.#follow();
   }
 
   #apply({
