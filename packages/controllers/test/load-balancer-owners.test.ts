@@ -2,6 +2,8 @@ import { gatewayResources, type Service, type Stored } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
 import { claimRecord } from '../src/claim-record.ts';
 import { loadBalancerController } from '../src/load-balancer/load-balancer-controller.ts';
+import { clusterAddresses } from '../src/proxy/cluster-addresses.ts';
+import { proxyServiceLabels } from '../src/proxy/proxy-services.ts';
 import { FakeCluster } from './fake-cluster.ts';
 import { Loops } from './loops.ts';
 
@@ -226,4 +228,19 @@ test("one namespace's claims cannot fill a record", () => {
   const record = claimRecord([...many, ['shop.test', 'a']]);
   expect(record['shop.test']).toBe('a');
   expect(JSON.stringify(record).length).toBeLessThan(1024 * 1024);
+});
+
+test("a resolved destination may use only those of the cluster's addresses and ports that the proxy holds", () => {
+  cluster.edit('nodes', 'n1', () => ({ spec: { podCIDR: '10.244.1.0/24' } }));
+  add('servicecidrs.networking.k8s.io', 'ServiceCIDR', 'kubernetes', { spec: { cidrs: ['10.96.0.0/16'] } });
+  balancer('a/pooled', 80, { [pool]: 'lan' });
+  balancer('a/secure', 443);
+  outcomes();
+  add('services', 'Service', ingress, { spec: { type: 'LoadBalancer', ports: [{ port: 80 }, { port: 443 }] } });
+  cluster.edit('services', ingress, ({ metadata }) => ({ metadata: { ...metadata, labels: proxyServiceLabels } }));
+  outcomes();
+  expect(clusterAddresses(cluster)).toMatchObject({
+    ranges: ['10.244.1.0/24', '10.96.0.0/16', nodeIp, '192.0.2.10'],
+    entrances: [{ addresses: [nodeIp], ports: [80] }],
+  });
 });
