@@ -242,7 +242,7 @@ test('a change is found even if the index no longer has its record', () => {
   const server = Server.following(cluster);
   change(cluster, 'Ingress', 'a', (value) => value);
   compileRoutes(server.view);
-  cluster.addCertificate('a/web');
+  cluster.create('secrets', { metadata: { namespace: 'a', name: 'web' }, data: tlsData(pem) });
   for (let at = 0; at < 1_100; at += 1) cluster.create('secrets', { metadata: { namespace: 'b', name: `s${at}` } });
   expect(compileRoutes(server.view).entries.has('certificate a/web')).toBe(true);
 });
@@ -264,4 +264,16 @@ test('a change recompiles only what has read the object, for all views of the cl
     entry.kind === 'route' && entry !== before.table[key] ? entry.source.namespace : [],
   );
   expect(rebuilt).toEqual(['b']);
+});
+
+test.each([
+  ['a', {}],
+  ['b', { 'berth.dev/share-hosts': 'b' }],
+])('a new wildcard certificate reaches the unchanged Ingresses of namespace %s', (namespace, annotations) => {
+  const cluster = new RouteCluster();
+  const tls = [{ hosts: ['*.test'], secretName: 'web' }];
+  cluster.add('Ingress', 'a/web', { metadata: { annotations }, spec: { rules: [{ host: 'x.test' }], tls } });
+  cluster.add('Ingress', `${namespace}/api`, { spec: { rules: [{ host: 'y.test' }] } });
+  cluster.create('secrets', { metadata: { namespace: 'a', name: 'web' }, data: tlsData(pem) });
+  expect(compiledText(cluster)).toBe(compiledText(new Server(cluster).view));
 });
