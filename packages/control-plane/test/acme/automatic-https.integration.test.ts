@@ -1,6 +1,5 @@
 // Requires: pebble, haproxy
 
-import { generateKeyPair } from '../../src/pki/x509.ts';
 import { once } from 'node:events';
 import { connect } from 'node:tls';
 import {
@@ -23,6 +22,7 @@ import { CertificateManager } from '../../src/acme/certificate-manager.ts';
 import { certificateMetrics } from '../../src/acme/certificate-secrets.ts';
 import type { EventReport } from '../../src/loops/event-report.ts';
 import { whileLeader } from '../../src/loops/while-leader.ts';
+import { generateKeyPair } from '../../src/pki/x509.ts';
 import { connectToUrl } from '../../src/webhooks/outgoing-tls.ts';
 import { type DefinitionServer, openDefinitionServer } from '../custom-resources/definition-server.ts';
 import { type Pebble, startPebble } from './pebble.ts';
@@ -221,7 +221,11 @@ test('HAProxy keeps the last good certificate after an update with a wrong key, 
   const [path, serial] = ['/api/v1/namespaces/default/secrets/shop', await servedSerial()];
   const secret = server.cache.of(resources.secrets).get('default/shop');
   await server.call('PUT', path, { ...secret, stringData: { 'tls.key': (await generateKeyPair()).privateKey } });
-  await until(() => /Secret default.shop has a key.*stays in use/.test(JSON.stringify(server.cache.of(resources.ingresses).get('default/shop'))));
+  await until(() =>
+    /Secret default.shop has a key.*stays in use/.test(
+      JSON.stringify(server.cache.of(resources.ingresses).get('default/shop')),
+    ),
+  );
   const before = nodes;
   await addIngress('marker');
   await until(() => nodes !== before);

@@ -1,4 +1,12 @@
-import { type Ingress, type IngressState, ingressStatusAnnotation, resources, type Stored, acmeObjectNames, acmeSettingsOf } from '@berth/api';
+import {
+  acmeObjectNames,
+  acmeSettingsOf,
+  type Ingress,
+  type IngressState,
+  ingressStatusAnnotation,
+  resources,
+  type Stored,
+} from '@berth/api';
 import type { EventDraft, Write } from '../controller.ts';
 import { sameValue } from '../semantic-equality.ts';
 import { requestsCertificates } from './certificate-requests.ts';
@@ -18,7 +26,8 @@ function failuresOf({ compilation, view }: StatusContext, report: IngressReport)
   const lost = [...new Set(source.parts).difference(new Set(usable))].filter(({ isRouted }) => isRouted);
   const hosts = new Set([...lost, ...uncertified].map(({ host }) => host));
   // Stacks request a certificate for every host, and are served by HTTP while automatic HTTPS is off.
-  const isOptional = requestsCertificates(view, ingress) && !acmeSettingsOf(systemConfigMap(view, acmeObjectNames.settings));
+  const isOptional =
+    requestsCertificates(view, ingress) && !acmeSettingsOf(systemConfigMap(view, acmeObjectNames.settings));
   return [
     ...source.faults,
     ...source.unresolved,
@@ -28,7 +37,9 @@ function failuresOf({ compilation, view }: StatusContext, report: IngressReport)
     ...usable.flatMap(
       (part) => (part.requests.length > 0 && compilation.owners.refusal(source.namespace, part.host)) || [],
     ),
-    ...uncertified.flatMap((part) => (isOptional && part.warnings.at(-1)?.endsWith('does not exist') ? [] : part.warnings)),
+    ...uncertified.flatMap((part) =>
+      isOptional && part.warnings.at(-1)?.endsWith('does not exist') ? [] : part.warnings,
+    ),
     ...requests
       .flatMap((request) => request.hosts)
       .filter((host) => !certificates.has(host))

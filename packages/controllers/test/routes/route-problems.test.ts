@@ -220,7 +220,11 @@ test('a rollout writes no status, and neither it nor a new Ingress has other rou
 test.each([
   [{}, {}, 'ServedWithErrors\nSecret a/tls does not exist'],
   [{ 'kubernetes.io/tls-acme': 'true' }, {}, 'Served\nautomatic HTTPS is off'],
-  [{ 'kubernetes.io/tls-acme': 'true' }, { directory: 'https://acme.test', acceptTerms: 'true' }, 'ServedWithErrors\nhost web.test is waiting'],
+  [
+    { 'kubernetes.io/tls-acme': 'true' },
+    { directory: 'https://acme.test', acceptTerms: 'true' },
+    'ServedWithErrors\nhost web.test is waiting',
+  ],
 ])('without its Secret, an Ingress with %j and the ACME settings %j is %j', (annotations, data, state) => {
   const cluster = site();
   cluster.delete('secrets', 'a/tls');
