@@ -11,6 +11,7 @@ import { type AnnotationRule, anyText, integer, matching, nodeLabel, oneOf } fro
 import { autoRollbackError } from './auto-rollback.ts';
 import { backupRules } from './backup-annotation-rules.ts';
 import { ingressRules } from './ingress-annotation-rules.ts';
+import { serviceRules } from './service-annotation-rules.ts';
 import { snapshotRules } from './snapshot-annotation-rules.ts';
 
 const int32Max = 2 ** 31 - 1;
@@ -335,20 +336,8 @@ const clusterRules: readonly AnnotationRule[] = [
   ),
   state('berth.dev/cordoned-by', ['Node'], 'The UIDs of the maintenances that hold the cordon, and `user`.'),
   state('berth.dev/ingress-proxy', ['Node'], "The state and the ports of the node's ingress proxy."),
-  option(
-    'berth.dev/allow-auth-from',
-    ['Service'],
-    anyText('namespaces, separated by commas, or `*`'),
-    'Routes in these namespaces may use it as their [authentication server](multi-tenancy.md#authentication-servers).',
-  ),
-  state('berth.dev/gateway', ['Service'], 'The Gateway or Entrance that a Service of the ingress proxy belongs to.'),
+  ...serviceRules,
   state('berth.dev/entrance', ['Service'], 'The Entrance that has set the address of a Service of the ingress proxy.'),
-  option(
-    'berth.dev/address-pool',
-    ['Service'],
-    anyText('the name of a pool, or `none`'),
-    'The [pool](load-balancers.md) from which a load balancer gets its address.',
-  ),
   checked(
     'berth.dev/public-address',
     ['Node'],
