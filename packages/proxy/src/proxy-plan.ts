@@ -1,4 +1,4 @@
-import type { ProxyHost, ProxyRule, ProxySectionEntry, ServicePortReference } from '@berth/api';
+import type { ProxyHost, ProxyRule, ProxySectionEntry } from '@berth/api';
 import { authScript } from './auth-script.ts';
 import { Backends, type PlannedBackend } from './backends.ts';
 import { pemOf, word } from './config-text.ts';
@@ -11,6 +11,7 @@ import { rateScript } from './limit-rules.ts';
 import { NamespaceShares } from './namespace-shares.ts';
 import { isConditional } from './path-lookups.ts';
 import type { ProxySettings } from './proxy-settings.ts';
+import { serviceKey } from './route-filters.ts';
 
 export const configFileName = 'haproxy.cfg';
 
@@ -61,7 +62,9 @@ export function proxyPlan(
   for (const { key, frontend, listenPort } of bound) {
     const served = (hosts.get(key) ?? []).map((host) => withServedRules(host, faults, rejected));
     const isPort80 = frontend.protocol === 'http' && frontend.port === 80;
-    const challenges = [...of('challenge').values()].filter((each) => isPort80 && (each.frontend ?? key) === key);
+    const challenges = [...of('challenge').values()].filter((each) =>
+      each.frontend === undefined ? isPort80 : each.frontend === key,
+    );
     for (const { token } of challenges) tokens.add(token);
     const input = { frontend, listenPort, hosts: served, tlsHosts: tlsHosts.get(key) ?? [], challenges };
     writeFrontend({ out, backends, settings }, input);
@@ -100,8 +103,7 @@ function validEntries(entries: ProxyEntries, faults: ReadonlyMap<string, string>
 }
 
 function backendsOf(out: ConfigWriter, of: Entries, settings: ProxySettings, authSocket: string): Backends {
-  const keyOf = ({ namespace, name, port }: ServicePortReference) => `${namespace}/${name}:${port}`;
-  const endpoints = new Map([...of('endpoints').values()].map((entry) => [keyOf(entry.service), entry.endpoints]));
+  const endpoints = new Map([...of('endpoints').values()].map((entry) => [serviceKey(entry.service), entry.endpoints]));
   const routes = of('route');
   return new Backends(out, {
     settings,
@@ -109,7 +111,7 @@ function backendsOf(out: ConfigWriter, of: Entries, settings: ProxySettings, aut
     destinations: new Destinations(out, settings, [...of('clusterAddresses').values()][0]),
     namespaceShares: new NamespaceShares(out, [...routes.values()], settings),
     route: (key) => routes.get(key),
-    endpoints: (service) => endpoints.get(keyOf(service)) ?? [],
+    endpoints: (service) => endpoints.get(serviceKey(service)) ?? [],
   });
 }
 
