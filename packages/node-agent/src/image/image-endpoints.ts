@@ -176,7 +176,7 @@ function fieldsOf(text: string): Readonly<Record<string, unknown>> {
   }
 }
 
-function inspected({ healthcheck, id, names, volumes = [] }: ImageRecord): InspectedImage {
+function inspected({ healthcheck, id, names, ports, volumes = [] }: ImageRecord): InspectedImage {
   const digests = [...new Set(names.flatMap((name) => name.split('@').slice(1)))];
-  return { id, digests, volumes, ...(healthcheck && { healthcheck }) };
+  return { id, digests, volumes, ...(healthcheck && { healthcheck }), ...(ports && { ports }) };
 }
