@@ -507,6 +507,13 @@ export {
   servingProxyOf,
 } from './ingress/proxy-status.ts';
 export {
+  literalPattern,
+  parseRequestMatch,
+  type RequestMatch,
+  requestMatchAnnotation,
+  wholeTextPattern,
+} from './ingress/request-match.ts';
+export {
   type RouteCertificate,
   type RouteCertificateList,
   routeCertificatesPath,
@@ -879,4 +886,3 @@ export { type TextPosition, YamlError } from './yaml/text-cursor.ts';
 export { decodeYamlText, readYaml, type YamlDocument } from './yaml/yaml-document.ts';
 export type { YamlBounds, YamlNode } from './yaml/yaml-node.ts';
 export { formatYaml } from './yaml/yaml-writer.ts';
-export { literalPattern, parseRequestMatch, type RequestMatch, requestMatchAnnotation, wholeTextPattern } from './ingress/request-match.ts';

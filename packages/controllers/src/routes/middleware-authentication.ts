@@ -1,16 +1,22 @@
-import { parseUsers } from '@berth/proxy';
 import { base64Decode, given, type RouteFilter, resources } from '@berth/api';
+import { parseUsers } from '@berth/proxy';
 import { authDestination } from './auth-destination.ts';
 import type { MiddlewareContext, OptionsOf } from './middleware-context.ts';
 
-export function basicAuthFilters({ headerField, realm, removeHeader, secret: name }: OptionsOf<'basicAuth'>, { meter, namespace, refuse, view }: MiddlewareContext): readonly RouteFilter[] {
+export function basicAuthFilters(
+  { headerField, realm, removeHeader, secret: name }: OptionsOf<'basicAuth'>,
+  { meter, namespace, refuse, view }: MiddlewareContext,
+): readonly RouteFilter[] {
   const key = `${namespace}/${name}`;
   const secret = view.of(resources.secrets).get(key);
-  if (secret === undefined) return refuse(`Secret ${key} does not exist; create it with the output of htpasswd in the key users`);
+  if (secret === undefined)
+    return refuse(`Secret ${key} does not exist; create it with the output of htpasswd in the key users`);
   const [data = '', ...others] = Object.values(secret.data ?? {});
   meter.charge({ steps: Math.ceil(data.length / 100) });
-  const parsed = others.length > 0 ? { error: 'it has several keys' } : parseUsers(new TextDecoder().decode(base64Decode(data)));
-  if ('error' in parsed) return refuse(`Secret ${key} must have one key with the output of htpasswd, but ${parsed.error}`);
+  const parsed =
+    others.length > 0 ? { error: 'it has several keys' } : parseUsers(new TextDecoder().decode(base64Decode(data)));
+  if ('error' in parsed)
+    return refuse(`Secret ${key} must have one key with the output of htpasswd, but ${parsed.error}`);
   return [
     {
       type: 'basicAuth',
@@ -21,11 +27,16 @@ export function basicAuthFilters({ headerField, realm, removeHeader, secret: nam
   ];
 }
 
-export function forwardAuthFilters(options: OptionsOf<'forwardAuth'>, context: MiddlewareContext): readonly RouteFilter[] {
+export function forwardAuthFilters(
+  options: OptionsOf<'forwardAuth'>,
+  context: MiddlewareContext,
+): readonly RouteFilter[] {
   const { address: url = '', authRequestHeaders = [], authResponseHeadersRegex: pattern } = options;
   const prefix = /^\^([\w-]+)(?:\.[*+]\$?)?$/.exec(pattern ?? '')?.[1];
   if (pattern && prefix === undefined)
-    return context.refuse(`authResponseHeadersRegex is ${JSON.stringify(pattern.slice(0, 200))}, but must be a prefix such as ^X-Auth-; list other headers in authResponseHeaders`);
+    return context.refuse(
+      `authResponseHeadersRegex is ${JSON.stringify(pattern.slice(0, 200))}, but must be a prefix such as ^X-Auth-; list other headers in authResponseHeaders`,
+    );
   const destination = destinationOf(url, context);
   if ('refusal' in destination) return context.refuse(destination.refusal);
   const settings = given({
@@ -41,7 +52,10 @@ export function forwardAuthFilters(options: OptionsOf<'forwardAuth'>, context: M
 }
 
 /** A host without dots is a Compose service. It is looked up in the same namespaces as a middleware. */
-function destinationOf(url: string, { namespace, shared, view }: MiddlewareContext): ReturnType<typeof authDestination> {
+function destinationOf(
+  url: string,
+  { namespace, shared, view }: MiddlewareContext,
+): ReturnType<typeof authDestination> {
   const [, scheme, host, rest = ''] = /^(https?:\/\/)([\w-]{1,63})([:/?].*)?$/.exec(url) ?? [];
   if (host === undefined) return authDestination(view, namespace, url);
   const name = host.toLowerCase().replaceAll('_', '-');

@@ -6,7 +6,10 @@ import { patternError } from './path-patterns.ts';
 
 type Filters = readonly RouteFilter[];
 type Compilers = {
-  readonly [Type in Exclude<keyof MiddlewareSpec, 'chain'>]: (options: OptionsOf<Type>, context: MiddlewareContext) => Filters;
+  readonly [Type in Exclude<keyof MiddlewareSpec, 'chain'>]: (
+    options: OptionsOf<Type>,
+    context: MiddlewareContext,
+  ) => Filters;
 };
 
 const originalHeader = 'X-Replaced-Path';
@@ -24,7 +27,10 @@ const compilers: Compilers = {
     return maxRequestBodyBytes ? [{ type: 'bodyLimit', bytesMax: maxRequestBodyBytes }] : [];
   },
   compress({ encodings = ['gzip'], excludedContentTypes = [], includedContentTypes = [] }, { warn }) {
-    if (includedContentTypes.length === 0 && excludedContentTypes.some((type) => /^text\/(?!event-stream)|json|xml|script/.test(type)))
+    if (
+      includedContentTypes.length === 0 &&
+      excludedContentTypes.some((type) => /^text\/(?!event-stream)|json|xml|script/.test(type))
+    )
       warn('excludedContentTypes is ignored; list the types to compress in includedContentTypes');
     if (encodings.includes('gzip'))
       return [{ type: 'compress', ...(includedContentTypes.length > 0 && { contentTypes: includedContentTypes }) }];
@@ -47,15 +53,22 @@ const compilers: Compilers = {
   redirectRegex: (options, context) =>
     replacing(options, context, (change) => ({ type: 'redirectUrl', ...change, ...redirectStatuses(options) })),
   redirectScheme({ port, scheme, ...options }, { refuse }) {
-    if (scheme !== 'http' && scheme !== 'https') return refuse(`scheme is ${JSON.stringify(scheme)}, but must be http or https`);
-    return [{ type: 'redirectScheme', scheme, ...(Number(port) > 0 && { port: Number(port) }), ...redirectStatuses(options) }];
+    if (scheme !== 'http' && scheme !== 'https')
+      return refuse(`scheme is ${JSON.stringify(scheme)}, but must be http or https`);
+    return [
+      { type: 'redirectScheme', scheme, ...(Number(port) > 0 && { port: Number(port) }), ...redirectStatuses(options) },
+    ];
   },
-  replacePath: ({ path = '' }) => [{ type: 'rewritePath', path: { type: 'full', value: withSlash(path) }, originalHeader }],
+  replacePath: ({ path = '' }) => [
+    { type: 'rewritePath', path: { type: 'full', value: withSlash(path) }, originalHeader },
+  ],
   replacePathRegex: (options, context) =>
     replacing(options, context, (change) => ({ type: 'replaceInPath', ...change, originalHeader })),
   retry({ attempts = 0 }, { warn }) {
     if (attempts > proxyAttempts)
-      warn(`attempts is ${attempts}, but the proxy makes ${proxyAttempts}; lower it, and give the pods a readiness probe`);
+      warn(
+        `attempts is ${attempts}, but the proxy makes ${proxyAttempts}; lower it, and give the pods a readiness probe`,
+      );
     return [];
   },
   stripPrefix: ({ prefixes = [] }) => [{ type: 'stripPrefix', prefixes }],
@@ -67,7 +80,9 @@ const compilers: Compilers = {
 
 /** `spec` must be valid, and not a chain. */
 export function middlewareFilters(spec: MiddlewareSpec, context: MiddlewareContext): Filters {
-  return Object.entries(spec).flatMap(([type, options]) => compilers[type as keyof Compilers](options as never, context));
+  return Object.entries(spec).flatMap(([type, options]) =>
+    compilers[type as keyof Compilers](options as never, context),
+  );
 }
 
 function withSlash(path: string): string {
@@ -78,13 +93,19 @@ function readsForwardedFor({ depth = 0, excludedIPs = [] }: OptionsOf<'ipAllowLi
   return depth > 0 || excludedIPs.length > 0;
 }
 
-function allowListFilters({ ipStrategy, rejectStatusCode, sourceRange = [] }: OptionsOf<'ipAllowList'>, { refuse }: MiddlewareContext): Filters {
+function allowListFilters(
+  { ipStrategy, rejectStatusCode, sourceRange = [] }: OptionsOf<'ipAllowList'>,
+  { refuse }: MiddlewareContext,
+): Filters {
   // The address of a proxy in front is often in the list, which would then admit every client.
   if (readsForwardedFor(ipStrategy)) return refuse(`ipStrategy is not supported; ${trustRemedy}`);
   return [{ type: 'sources', allow: sourceRange, ...(rejectStatusCode ? { status: rejectStatusCode } : {}) }];
 }
 
-function limitKey(criterion: OptionsOf<'rateLimit'>['sourceCriterion'], { warn }: MiddlewareContext): string | undefined {
+function limitKey(
+  criterion: OptionsOf<'rateLimit'>['sourceCriterion'],
+  { warn }: MiddlewareContext,
+): string | undefined {
   const { ipStrategy, requestHeaderName, requestHost } = criterion ?? {};
   if (readsForwardedFor(ipStrategy)) warn(`sourceCriterion.ipStrategy is ignored; ${trustRemedy}`);
   if (ipStrategy !== undefined) return '$remote_addr';
@@ -114,5 +135,7 @@ function replacing(
     return number === undefined ? '' : `$${number}`;
   });
   if (isExpressible) return [filter({ pattern, value })];
-  return refuse(`replacement is ${JSON.stringify(replacement.slice(0, 200))}, but may use $ only for the groups 1 to 9; write a dollar sign as %24`);
+  return refuse(
+    `replacement is ${JSON.stringify(replacement.slice(0, 200))}, but may use $ only for the groups 1 to 9; write a dollar sign as %24`,
+  );
 }

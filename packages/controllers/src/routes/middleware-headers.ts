@@ -4,7 +4,10 @@ import type { MiddlewareContext, OptionsOf } from './middleware-context.ts';
 type Options = OptionsOf<'headers'>;
 
 /** Traefik keeps the method of every request other than GET. */
-export function redirectStatuses({ permanent }: { readonly permanent?: boolean }): { readonly status: 301 | 302; readonly otherMethodsStatus: 307 | 308 } {
+export function redirectStatuses({ permanent }: { readonly permanent?: boolean }): {
+  readonly status: 301 | 302;
+  readonly otherMethodsStatus: 307 | 308;
+} {
   return permanent ? { status: 301, otherMethodsStatus: 308 } : { status: 302, otherMethodsStatus: 307 };
 }
 
@@ -23,8 +26,14 @@ export function headerFilters(options: Options, context: MiddlewareContext): rea
 
 /** An empty value removes the header. Line breaks of a YAML block become spaces, as in Go. */
 function changesOf(headers: Readonly<Record<string, string>>): HeaderChanges {
-  const all = Object.entries(headers).map(([name, value]) => ({ name, value: value.replaceAll(/[\r\n]/g, ' ').trim() }));
-  return { set: all.filter(({ value }) => value !== ''), remove: all.flatMap(({ name, value }) => (value === '' ? name : [])) };
+  const all = Object.entries(headers).map(([name, value]) => ({
+    name,
+    value: value.replaceAll(/[\r\n]/g, ' ').trim(),
+  }));
+  return {
+    set: all.filter(({ value }) => value !== ''),
+    remove: all.flatMap(({ name, value }) => (value === '' ? name : [])),
+  };
 }
 
 function corsFilters(options: Options): readonly RouteFilter[] {
@@ -41,7 +50,10 @@ function corsFilters(options: Options): readonly RouteFilter[] {
   return isSet ? [{ type: 'cors', dialect: 'traefik', allowOrigins: [], ...policy }] : [];
 }
 
-function redirectFilters({ sslForceHost, sslHost, sslRedirect, sslTemporaryRedirect }: Options, { warn }: MiddlewareContext): readonly RouteFilter[] {
+function redirectFilters(
+  { sslForceHost, sslHost, sslRedirect, sslTemporaryRedirect }: Options,
+  { warn }: MiddlewareContext,
+): readonly RouteFilter[] {
   if (sslForceHost && sslHost) warn('sslForceHost is ignored, as in Traefik 3; use redirectRegex');
   if (!sslRedirect) return [];
   const status = sslTemporaryRedirect ? 307 : 301;
@@ -49,7 +61,12 @@ function redirectFilters({ sslForceHost, sslHost, sslRedirect, sslTemporaryRedir
   return [{ type: 'redirectUrl', pattern: '^http://[^/]+', value: `https://${sslHost}`, status }];
 }
 
-function hstsFilters({ forceSTSHeader, stsIncludeSubdomains, stsPreload, stsSeconds }: Options): readonly RouteFilter[] {
+function hstsFilters({
+  forceSTSHeader,
+  stsIncludeSubdomains,
+  stsPreload,
+  stsSeconds,
+}: Options): readonly RouteFilter[] {
   if (!stsSeconds) return [];
   const value = `max-age=${stsSeconds}${stsIncludeSubdomains ? '; includeSubDomains' : ''}${stsPreload ? '; preload' : ''}`;
   return [{ type: 'responseHeaders', set: [{ name: 'Strict-Transport-Security', value }], httpsOnly: !forceSTSHeader }];

@@ -34,7 +34,11 @@ type ObjectReader<T extends ApiObject> = Pick<KindView<T>, 'get' | 'list'>;
 export type TableDraft = Record<string, RouteTableEntry>;
 
 /** In the order of lookup. Those of Traefik exist only if their definitions are installed. */
-export const middlewareResources: readonly Resource[] = [resources.routeMiddlewares.resource, 'middlewares.traefik.io', 'middlewares.traefik.containo.us'];
+export const middlewareResources: readonly Resource[] = [
+  resources.routeMiddlewares.resource,
+  'middlewares.traefik.io',
+  'middlewares.traefik.containo.us',
+];
 
 /** The resources that the compiler reads. */
 export const routeInputs: readonly Resource[] = [

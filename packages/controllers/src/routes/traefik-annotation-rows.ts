@@ -11,7 +11,10 @@ export const traefikRows: readonly AnnotationRow[] = [
   ...applied('router.priority', '100', 'The highest priority wins. The default is the length of the rule in Traefik.'),
   ...applied('router.tls', 'true', 'Serves the paths only over HTTPS.'),
   ...applied('router.tls.certresolver', 'letsencrypt', 'The same as `router.tls`.'),
-  ...refused('router.tls.options', 'remove it unless it requires client certificates, which the proxy cannot check', ['', 'default']),
+  ...refused('router.tls.options', 'remove it unless it requires client certificates, which the proxy cannot check', [
+    '',
+    'default',
+  ]),
   ...ignored('router.tls.domains.*', 'list the names in spec.tls'),
   ...tuning('router.observability.*'),
   ...refused('router.rulesyntax', 'write the paths for Traefik 3, and remove it', ['', 'v3', 'default']),
@@ -19,7 +22,13 @@ export const traefikRows: readonly AnnotationRow[] = [
   // The remaining annotations belong to Traefik 1.
   ...refused('whitelist-*', middleware('ipAllowList')),
   ...refused('auth-*', middleware('basicAuth or forwardAuth')),
-  ...refused('frontend-entry-points', 'use router.entrypoints', ['', 'http', 'http,https', 'http, https', 'https,http']),
+  ...refused('frontend-entry-points', 'use router.entrypoints', [
+    '',
+    'http',
+    'http,https',
+    'http, https',
+    'https,http',
+  ]),
   ...ignored('redirect-*', middleware('redirectScheme or redirectRegex')),
   ...ignored('rule-type rewrite-target request-modifier', middleware('stripPrefix or replacePathRegex')),
   ...ignored('*', 'remove it, or name a RouteMiddleware with that effect in router.middlewares'),

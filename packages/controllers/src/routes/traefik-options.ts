@@ -1,10 +1,23 @@
-import { type HostPattern, type HTTPIngressPath, type Ingress, literalPattern, type PathMatch, parseRequestMatch, type RequestMatch, refusedRouterAnnotation, requestMatchAnnotation, traefikAnnotationPrefix, traefikFlag, usualEntryPoint, wholeTextPattern } from '@berth/api';
+import {
+  type HostPattern,
+  type HTTPIngressPath,
+  type Ingress,
+  literalPattern,
+  type PathMatch,
+  parseRequestMatch,
+  type RequestMatch,
+  refusedRouterAnnotation,
+  requestMatchAnnotation,
+  traefikAnnotationPrefix,
+  traefikFlag,
+  usualEntryPoint,
+  wholeTextPattern,
+} from '@berth/api';
 import { ruleFault } from '@berth/proxy';
 import { entranceOf } from './entrances.ts';
 import { everyHost } from './host-patterns.ts';
 import { type ResolvedMiddlewares, resolveMiddlewares } from './middleware-resolver.ts';
 import { patternError } from './path-patterns.ts';
-import { namespaceOf } from './route-inputs.ts';
 import type { RouteMeter } from './route-meter.ts';
 import type { StepView } from './step-cache.ts';
 
@@ -39,12 +52,20 @@ export function traefikRouter({ metadata: { annotations = {} } }: Ingress): Trae
   };
   const refusal = annotations[refusedRouterAnnotation];
   if (refusal !== undefined) errors.push(refusal.slice(0, 1_000));
-  const matcher = read(`${prefix}pathmatcher`, 'Path, PathPrefix or PathRegexp', (text) => pathMatchers.find((each) => each === text));
+  const matcher = read(`${prefix}pathmatcher`, 'Path, PathPrefix or PathRegexp', (text) =>
+    pathMatchers.find((each) => each === text),
+  );
   // Traefik compares a prefix as text, so the middlewares or entry points of /admin also restrict /admin.php.
-  const isRestricted = annotations[`${prefix}middlewares`] || annotations[`${prefix}entrypoints`]?.split(',').some((name) => !usualEntryPoint.test(name.trim()));
+  const isRestricted =
+    annotations[`${prefix}middlewares`] ||
+    annotations[`${prefix}entrypoints`]?.split(',').some((name) => !usualEntryPoint.test(name.trim()));
   return {
-    tls: read(`${prefix}tls`, 'true or false', traefikFlag) ?? (annotations[`${prefix}tls.certresolver`] ? true : undefined),
-    priority: read(`${prefix}priority`, 'a whole number', (text) => (/^-?\d{1,19}$/.test(text) ? Number(text) : undefined)) || undefined,
+    tls:
+      read(`${prefix}tls`, 'true or false', traefikFlag) ??
+      (annotations[`${prefix}tls.certresolver`] ? true : undefined),
+    priority:
+      read(`${prefix}priority`, 'a whole number', (text) => (/^-?\d{1,19}$/.test(text) ? Number(text) : undefined)) ||
+      undefined,
     pathMatcher: matcher ?? (isRestricted ? 'PathPrefix' : undefined),
     request: read(requestMatchAnnotation, 'JSON with pathPattern, method, headers or query', parseRequestMatch) ?? {},
     errors,
@@ -53,12 +74,18 @@ export function traefikRouter({ metadata: { annotations = {} } }: Ingress): Trae
 
 export function traefikOptions(view: StepView, ingress: Ingress, meter: RouteMeter): TraefikOptions {
   const router = traefikRouter(ingress);
-  const names = (ingress.metadata.annotations?.[`${prefix}middlewares`] ?? '').split(',').flatMap((name) => name.trim() || []);
+  const names = (ingress.metadata.annotations?.[`${prefix}middlewares`] ?? '')
+    .split(',')
+    .flatMap((name) => name.trim() || []);
   const shared = names.length === 0 ? [] : entranceOf(view, ingress).middlewareNamespaces;
-  const resolved = resolveMiddlewares(view, { namespace: namespaceOf(ingress), shared, meter }, names);
+  const resolved = resolveMiddlewares(view, { namespace: ingress.metadata.namespace ?? '', shared, meter }, names);
   const { pathPattern: _pattern, ...conditions } = router.request;
   const fault = conditionFault(conditions, meter);
-  const errors = [...router.errors, ...resolved.errors, ...(fault ? [`annotation ${requestMatchAnnotation}: ${fault}`] : [])];
+  const errors = [
+    ...router.errors,
+    ...resolved.errors,
+    ...(fault ? [`annotation ${requestMatchAnnotation}: ${fault}`] : []),
+  ];
   return { ...router, ...resolved, errors, conditions: fault ? {} : conditions };
 }
 
@@ -69,7 +96,10 @@ function conditionFault(conditions: TraefikOptions['conditions'], meter: RouteMe
 }
 
 /** Undefined if the path has its usual meaning. `pattern` is an expression that the user wrote. */
-export function traefikMatch({ pathMatcher, request }: TraefikRouter, { path, pathType }: HTTPIngressPath): { readonly match: PathMatch; readonly pattern?: string } | undefined {
+export function traefikMatch(
+  { pathMatcher, request }: TraefikRouter,
+  { path, pathType }: HTTPIngressPath,
+): { readonly match: PathMatch; readonly pattern?: string } | undefined {
   const matching = (pattern: string) => ({ match: { type: 'regex', value: pattern }, pattern }) as const;
   if (request.pathPattern !== undefined) return matching(request.pathPattern);
   if (pathMatcher === undefined || pathType === 'Exact') return undefined;

@@ -1,4 +1,11 @@
-import { given, type RouteAffinity, type RouteTarget, type Service, traefikAnnotationPrefix, traefikFlag } from '@berth/api';
+import {
+  given,
+  type RouteAffinity,
+  type RouteTarget,
+  type Service,
+  traefikAnnotationPrefix,
+  traefikFlag,
+} from '@berth/api';
 import { objectKey } from '../object-key.ts';
 
 const prefix = `${traefikAnnotationPrefix}service.`;
@@ -11,7 +18,11 @@ export interface TraefikService {
   readonly warnings: readonly string[];
 }
 
-const schemes = new Map<string, TraefikService['target']>([['http', {}], ['https', { tls: {} }], ['h2c', { protocol: 'http2' }]]);
+const schemes = new Map<string, TraefikService['target']>([
+  ['http', {}],
+  ['https', { tls: {} }],
+  ['h2c', { protocol: 'http2' }],
+]);
 const remedies = new Map([
   ['passhostheader', 'set Host in customRequestHeaders of a headers middleware'],
   ['serverstransport', "the pod's certificate is not verified; to verify it, use an HTTPRoute with a BackendTLSPolicy"],
@@ -30,7 +41,11 @@ type Reader = <T>(name: string, expected: string, parse: (text: string) => T | u
 
 function readService(service: Service): TraefikService {
   const annotations = Object.entries(service.metadata.annotations ?? {});
-  const unread = new Map(annotations.flatMap(([key, value]) => (key.startsWith(traefikAnnotationPrefix) ? [[key.toLowerCase(), value.trim()]] : [])));
+  const unread = new Map(
+    annotations.flatMap(([key, value]) =>
+      key.startsWith(traefikAnnotationPrefix) ? [[key.toLowerCase(), value.trim()]] : [],
+    ),
+  );
   const title = (key: string): string => `annotation ${key} of Service ${objectKey(service)}`;
   const [errors, warnings]: [string[], string[]] = [[], []];
   const read: Reader = (name, expected, parse) => {
@@ -38,7 +53,9 @@ function readService(service: Service): TraefikService {
     unread.delete(prefix + name);
     const value = text ? parse(text) : undefined;
     if (text && value === undefined)
-      warnings.push(`${title(prefix + name)} is ${JSON.stringify(text.slice(0, 200))}, and is ignored; set it to ${expected}`);
+      warnings.push(
+        `${title(prefix + name)} is ${JSON.stringify(text.slice(0, 200))}, and is ignored; set it to ${expected}`,
+      );
     return value;
   };
   const target = read('serversscheme', 'http, https or h2c', (text) => schemes.get(text.toLowerCase())) ?? {};
@@ -46,7 +63,8 @@ function readService(service: Service): TraefikService {
   for (const [key, value] of unread) {
     const name = key.replace(prefix, '');
     if (['nativelb', 'nodeportlb'].includes(name) || (name === 'passhostheader' && traefikFlag(value))) continue;
-    if (name === 'middlewares') errors.push(`${title(key)} is not supported; move it to router.middlewares of the Ingress`);
+    if (name === 'middlewares')
+      errors.push(`${title(key)} is not supported; move it to router.middlewares of the Ingress`);
     else warnings.push(`${title(key)} is ignored; ${remedies.get(name) ?? 'check its name, or remove it'}`);
   }
   return { target, affinity, errors, warnings: warnings.slice(0, warningsMax) };
@@ -55,7 +73,8 @@ function readService(service: Service): TraefikService {
 /** As in Traefik, any option of the cookie enables it. */
 function affinityOf(read: Reader, defaultName: string): RouteAffinity | undefined {
   const flag = (name: string) => read(`sticky.cookie${name}`, 'true or false', traefikFlag);
-  const text = (name: string, expected: string, pattern: RegExp) => read(`sticky.cookie.${name}`, expected, (value) => pattern.exec(value)?.[0]);
+  const text = (name: string, expected: string, pattern: RegExp) =>
+    read(`sticky.cookie.${name}`, expected, (value) => pattern.exec(value)?.[0]);
   const options = given({
     name: text('name', 'a cookie name', /^[\w.-]{1,128}$/),
     path: text('path', 'a path', /^\/[\w./~-]{0,200}$/),
@@ -63,7 +82,9 @@ function affinityOf(read: Reader, defaultName: string): RouteAffinity | undefine
     maxAgeSeconds: Number(text('maxage', 'a number of seconds', /^\d{1,9}$/)) || undefined,
     secure: flag('.secure'),
     httpOnly: flag('.httponly'),
-    sameSite: read('sticky.cookie.samesite', 'none, lax or strict', (value) => (['None', 'Lax', 'Strict'] as const).find((each) => each.toLowerCase() === value.toLowerCase())),
+    sameSite: read('sticky.cookie.samesite', 'none, lax or strict', (value) =>
+      (['None', 'Lax', 'Strict'] as const).find((each) => each.toLowerCase() === value.toLowerCase()),
+    ),
   });
   return (flag('') ?? Object.keys(options).length > 0) ? { type: 'cookie', name: defaultName, ...options } : undefined;
 }
