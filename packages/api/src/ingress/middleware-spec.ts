@@ -32,6 +32,7 @@ const headers = {
   accessControlAllowHeaders: 'texts',
   accessControlAllowMethods: 'texts',
   accessControlAllowOriginList: 'texts',
+  accessControlAllowOriginListRegex: 'texts',
   accessControlExposeHeaders: 'texts',
   accessControlMaxAge: 'count',
   addVaryHeader: 'flag',

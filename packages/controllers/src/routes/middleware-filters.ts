@@ -55,8 +55,12 @@ const compilers: Compilers = {
   redirectScheme({ port, scheme, ...options }, { refuse }) {
     if (scheme !== 'http' && scheme !== 'https')
       return refuse(`scheme is ${JSON.stringify(scheme)}, but must be http or https`);
+    const statuses = redirectStatuses(options);
+    if ([0, scheme === 'http' ? 80 : 443].includes(Number(port ?? 0)))
+      return [{ type: 'redirectScheme', scheme, ...statuses }];
+    // A request with the right scheme is redirected too, if it names another port.
     return [
-      { type: 'redirectScheme', scheme, ...(Number(port) > 0 && { port: Number(port) }), ...redirectStatuses(options) },
+      { type: 'redirectUrl', pattern: '^https?://([^/:]+)(?::[0-9]+)?', value: `${scheme}://$1:${port}`, ...statuses },
     ];
   },
   replacePath: ({ path = '' }) => [

@@ -1,5 +1,6 @@
 import { given, type HeaderChanges, type RouteFilter } from '@berth/api';
 import type { MiddlewareContext, OptionsOf } from './middleware-context.ts';
+import { patternError } from './path-patterns.ts';
 
 type Options = OptionsOf<'headers'>;
 
@@ -15,11 +16,16 @@ export function redirectStatuses({ permanent }: { readonly permanent?: boolean }
 export function headerFilters(options: Options, context: MiddlewareContext): readonly RouteFilter[] {
   const changing = (type: 'requestHeaders' | 'responseHeaders', headers: Readonly<Record<string, string>> = {}) =>
     Object.keys(headers).length === 0 ? [] : [{ type, ...changesOf(headers) }];
+  // A middleware that sets one of its own sslProxyHeaders treats every request as HTTPS.
+  const isSecure = Object.entries(options.sslProxyHeaders ?? {}).some(
+    ([name, value]) => options.customRequestHeaders?.[name] === value,
+  );
+  const tls = isSecure ? { ...options, forceSTSHeader: true, sslRedirect: false } : options;
   return [
-    ...corsFilters(options),
+    ...corsFilters(options, context),
     ...changing('requestHeaders', options.customRequestHeaders),
     ...changing('responseHeaders', options.customResponseHeaders),
-    ...(options.isDevelopment ? [] : [...redirectFilters(options, context), ...hstsFilters(options)]),
+    ...(options.isDevelopment ? [] : [...redirectFilters(tls, context), ...hstsFilters(tls)]),
     ...changing('responseHeaders', securityHeaders(options)),
   ];
 }
@@ -36,9 +42,13 @@ function changesOf(headers: Readonly<Record<string, string>>): HeaderChanges {
   };
 }
 
-function corsFilters(options: Options): readonly RouteFilter[] {
+function corsFilters(options: Options, { meter, refuse }: MiddlewareContext): readonly RouteFilter[] {
+  const allowOriginPatterns = options.accessControlAllowOriginListRegex;
+  const [error] = allowOriginPatterns?.flatMap((pattern) => patternError(meter, pattern) ?? []) ?? [];
+  if (error !== undefined) return refuse(`accessControlAllowOriginListRegex ${error}`);
   const policy = given({
     allowOrigins: options.accessControlAllowOriginList,
+    allowOriginPatterns,
     allowMethods: options.accessControlAllowMethods,
     allowHeaders: options.accessControlAllowHeaders,
     exposeHeaders: options.accessControlExposeHeaders,
