@@ -179,3 +179,14 @@ test('the middlewares of a file are converted, and the rest is named', () => {
   for (const object of objects) cluster.add(object.kind, `kube-system/${object.metadata.name}`, { ...object });
   expect(route()?.filters).toMatchObject([{ type: 'basicAuth' }, { type: 'compress' }]);
 });
+
+test.each([
+  ['web', 'https', 'middlewares=office'],
+  ['web', 'https', 'service=login@file'],
+  ['websecure', 'http', 'middlewares=office'],
+  ['websecure', 'http', 'service=login@file'],
+])('a path on %s is not public over %s with %s', (entryPoint, scheme, option) => {
+  const on = `entrypoints=${entryPoint}`;
+  const { cluster } = deployed({ web: service(router('web', host, on)), tool: service(router('admin', admin, on, option), office) });
+  expect(cluster.request(`${scheme}://a.test/admin`)).not.toBe('shop/web-ingress');
+});

@@ -1,6 +1,6 @@
 import type { Ingress } from '@berth/api';
 import { realWorld } from '@berth/world';
-import { afterAll, beforeAll, expect, test } from 'vitest';
+import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import { deploy } from '../src/stack/deploy.ts';
 import { readStack } from '../src/stack/stack-project.ts';
 import { removeStack } from '../src/stack/stack-removal.ts';
@@ -11,6 +11,8 @@ const terminal = recordingTerminal();
 let cluster: ClusterFixture;
 beforeAll(async () => {
   cluster = await openCluster();
+});
+beforeEach(async () => {
   await expect.poll(() => cluster.client.text({ path: `${networking}/ingressclasses` })).toContain('is-default-class');
 });
 afterAll(() => cluster[Symbol.asyncDispose]());

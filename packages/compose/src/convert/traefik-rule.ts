@@ -180,7 +180,7 @@ function hostMatching(text: string): Alternative {
     .replaceAll('\\.', '.');
   if (/^\.[+*]$/.test(plain)) return {};
   const name = plain.replace(/^(?:\.|\[\^\.\]|\[a-z(?:A-Z)?0-9-\])[+*](?=\.)/, '*');
-  if (/^(?:\*\.)?[\w-]+(?:\.[\w-]+)+$/.test(name)) return hostNamed(name);
+  if (/^(?:\*|[\w-]+)(?:\.[\w-]+)+$/.test(name)) return hostNamed(name);
   return {
     hostPattern,
     obstacle: 'its rule has a HostRegexp that is no wildcard for one domain; list the names with Host',
