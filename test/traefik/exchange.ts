@@ -86,14 +86,17 @@ export async function send(
   const text = `${response.headers['content-encoding'] === 'gzip' ? gunzipSync(bytes) : bytes}`;
   const isRelayed = text.startsWith('{');
   const shown = comparable(response.headers, ...(isRelayed ? [] : [ofErrorPages]));
-  // The value of a sticky cookie is opaque, and its attributes have no order.
+  // The value of a sticky cookie is opaque, and its attributes have no order or case.
   shown['set-cookie'] &&= response.headers['set-cookie']?.map((cookie) =>
     cookie
       .replace(/^pod=[^;]+/, 'pod')
+      .toLowerCase()
       .split('; ')
       .sort()
       .join('; '),
   );
+  // Traefik also sends this with a type that it never compresses, where it has no effect.
+  if (shown['vary'] === 'Accept-Encoding' && shown['content-encoding'] === undefined) shown['vary'] = undefined;
   shown['retry-after'] &&= 'SECONDS';
   const answer = { case: name, request: line, status: response.statusCode ?? 0, headers: shown };
   return { ...answer, ...(isRelayed && { received: JSON.parse(text) }) };

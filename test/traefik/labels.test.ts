@@ -125,6 +125,7 @@ test.each([
   ['traefik.http.services.web.loadbalancer.healthcheck.path=/', 'give the Compose service a healthcheck'],
   ['traefik.http.services.web.loadbalancer.passhostheader=false', 'customRequestHeaders'],
   ['traefik.http.routers.other.service=api@internal', 'Traefik itself'],
+  ['traefik.http.routers.any.rule=PathPrefix(`/a`)', 'hosts that other stacks'],
   ['traefik.enabled=true', 'correct its name'],
 ])('%s causes a warning', (label, remedy) => {
   const { answers, warnings } = deployed({ web: service(router('web', host), label) });
@@ -187,6 +188,9 @@ test.each([
   ['websecure', 'http', 'service=login@file'],
 ])('a path on %s is not public over %s with %s', (entryPoint, scheme, option) => {
   const on = `entrypoints=${entryPoint}`;
-  const { cluster } = deployed({ web: service(router('web', host, on)), tool: service(router('admin', admin, on, option), office) });
+  const { cluster } = deployed({
+    web: service(router('web', host, on)),
+    tool: service(router('admin', admin, on, option), office),
+  });
   expect(cluster.request(`${scheme}://a.test/admin`)).not.toBe('shop/web-ingress');
 });

@@ -48,7 +48,9 @@ export function routerOf(
     ...[labels.faults.get(owner), ...alternatives.map(({ obstacle }) => obstacle)].flatMap((each) => each ?? []),
   );
   if (/hostregexp/i.test(rule) && alternatives.some(({ host }) => host?.startsWith('*')))
-    differences.push('its HostRegexp matches only one level of subdomains; add deeper names with Host');
+    differences.push('its HostRegexp matches all direct subdomains, and no deeper ones; list other names with Host');
+  if (alternatives.some(({ host = '*' }) => host.startsWith('*')))
+    differences.push('it does not apply to hosts that other stacks or Ingresses name; add a route for it there');
   const backend = backendOf(definition, labels.definitions, conversion);
   if (typeof backend === 'string') refusals.push(backend);
   else differences.push(...backend.differences);

@@ -179,7 +179,7 @@ function hostMatching(text: string): Alternative {
     .replace(/^\((?:\?:)?([^()]*)\)/, '$1')
     .replaceAll('\\.', '.');
   if (/^\.[+*]$/.test(plain)) return {};
-  const name = plain.replace(/^(?:\.|\[\^\.\]|\[a-z(?:A-Z)?0-9-\])[+*](?=\.)/, '*');
+  const name = plain.replace(/^(?:\.|\[\^\.\]|\[a-z(?:A-Z)?(?:0-9)?-?\])[+*](?=\.)/, '*');
   if (/^(?:\*|[\w-]+)(?:\.[\w-]+)+$/.test(name)) return hostNamed(name);
   return {
     hostPattern,

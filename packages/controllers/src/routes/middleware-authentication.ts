@@ -31,7 +31,9 @@ export function forwardAuthFilters(
   options: OptionsOf<'forwardAuth'>,
   context: MiddlewareContext,
 ): readonly RouteFilter[] {
-  const { address: url = '', authRequestHeaders = [], authResponseHeadersRegex: pattern } = options;
+  const { address = '', authRequestHeaders = [], authResponseHeadersRegex: pattern } = options;
+  // The name of a Compose service may have underscores, and that of its Service has hyphens.
+  const url = address.replace(/^https?:\/\/[\w-]+/, (start) => start.toLowerCase().replaceAll('_', '-'));
   const prefix = /^\^([\w-]+)(?:\.[*+]\$?)?$/.exec(pattern ?? '')?.[1];
   if (pattern && prefix === undefined)
     return context.refuse(
@@ -56,9 +58,8 @@ function destinationOf(
   url: string,
   { namespace, shared, view }: MiddlewareContext,
 ): ReturnType<typeof authDestination> {
-  const [, scheme, host, rest = ''] = /^(https?:\/\/)([\w-]{1,63})([:/?].*)?$/.exec(url) ?? [];
-  if (host === undefined) return authDestination(view, namespace, url);
-  const name = host.toLowerCase().replaceAll('_', '-');
+  const [, scheme, name, rest = ''] = /^(https?:\/\/)([\w-]{1,63})([:/?].*)?$/.exec(url) ?? [];
+  if (name === undefined) return authDestination(view, namespace, url);
   const searched = [...new Set([namespace, ...shared])];
   const owner = searched.find((each) => view.of(resources.services).get(`${each}/${name}`) !== undefined);
   if (owner !== undefined) return authDestination(view, namespace, `${scheme}${name}.${owner}.svc${rest}`);

@@ -15,6 +15,8 @@ type Compilers = {
 const originalHeader = 'X-Replaced-Path';
 /** The proxy makes this many attempts for every route. */
 const proxyAttempts = 4;
+/** The proxy can measure a body without a declared length up to this size. */
+const bufferedBytesMax = 16_384;
 const trustRemedy = 'remove it, and list the proxies in front of Berth in spec.trustedProxies of the Entrance';
 
 const compilers: Compilers = {
@@ -22,6 +24,10 @@ const compilers: Compilers = {
   basicAuth: basicAuthFilters,
   buffering({ maxRequestBodyBytes, maxResponseBodyBytes, retryExpression = '' }, { warn }) {
     if (maxResponseBodyBytes) warn('maxResponseBodyBytes is ignored; limit the size of responses in the application');
+    if ((maxRequestBodyBytes ?? 0) > bufferedBytesMax)
+      warn(
+        'maxRequestBodyBytes applies only to requests that declare their length; limit the others in the application',
+      );
     if (retryExpression.includes('ResponseCode'))
       warn('retryExpression is ignored, and only failed connections are retried; retry in the client');
     return maxRequestBodyBytes ? [{ type: 'bodyLimit', bytesMax: maxRequestBodyBytes }] : [];

@@ -57,7 +57,7 @@ function corsFilters(options: Options, { meter, refuse }: MiddlewareContext): re
     addVary: options.addVaryHeader,
   });
   const isSet = Object.values(policy).some((value) => (Array.isArray(value) ? value.length > 0 : value));
-  return isSet ? [{ type: 'cors', dialect: 'traefik', allowOrigins: [], ...policy }] : [];
+  return isSet ? [{ type: 'cors', dialect: 'traefik', allowOrigins: [], maxAgeSeconds: 0, ...policy }] : [];
 }
 
 function redirectFilters(
