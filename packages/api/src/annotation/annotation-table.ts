@@ -10,6 +10,7 @@ import { isIpv4 } from '../text/ip-address.ts';
 import { type AnnotationRule, anyText, integer, matching, nodeLabel, oneOf } from './annotation-rule.ts';
 import { autoRollbackError } from './auto-rollback.ts';
 import { backupRules } from './backup-annotation-rules.ts';
+import { routerRules } from './router-annotation-rules.ts';
 import { snapshotRules } from './snapshot-annotation-rules.ts';
 
 const int32Max = 2 ** 31 - 1;
@@ -171,7 +172,7 @@ const workloadRules: readonly AnnotationRule[] = [
   state(
     'berth.dev/image-facts',
     [...workloads, 'Job'],
-    'The `VOLUME`s and `HEALTHCHECK` that `berth stack deploy` found in the images.',
+    'The `VOLUME`s, ports and `HEALTHCHECK` that `berth stack deploy` found in the images.',
   ),
   state('berth.dev/config-seen', workloads, 'A hash of the watched ConfigMaps and Secrets.'),
   state('berth.dev/config-sources', workloads, 'The watched ConfigMaps and Secrets.'),
@@ -401,6 +402,7 @@ export const annotationTable: Readonly<Record<string, readonly AnnotationRule[]>
   Workloads: workloadRules,
   Storage: storageRules,
   Backups: backupRules,
+  'Traefik routers': routerRules,
   'Other objects': clusterRules,
 };
 
