@@ -476,6 +476,7 @@ export {
   type AcmeSettings,
   acmeObjectNames,
   acmeSettingsOf,
+  checkAcmeSettings,
   type PendingChallenge,
   tlsAcmeAnnotation,
 } from './ingress/acme-settings.ts';
@@ -519,6 +520,13 @@ export {
   routeCertificatesPath,
 } from './ingress/route-certificates.ts';
 export type * from './ingress/route-filters.ts';
+export {
+  degradedCondition,
+  type IngressState,
+  ingressStatusAnnotation,
+  ingressStatusOf,
+  isProblemCondition,
+} from './ingress/route-status.ts';
 export type * from './ingress/route-table.ts';
 export {
   emptyMiddleware,
@@ -681,6 +689,7 @@ export {
   type ResolvedPeer,
   type ResolvedRule,
 } from './network-policy/policy-section.ts';
+export { type ProxyPeers, selectedProxies } from './network-policy/proxy-port-rules.ts';
 export {
   attemptTexts,
   isTargetDenied,

@@ -1,4 +1,3 @@
-import { securityPolicyFields } from './security-policy-kinds.ts';
 import {
   type ApiObject,
   type ConfigMap,
@@ -19,6 +18,7 @@ import {
 import type { AnyObject, KindView, Resource } from '../controller.ts';
 import { compareAge, compareText, objectKey } from '../object-key.ts';
 import { keyPairIn } from './key-pair.ts';
+import { securityPolicyFields } from './security-policy-kinds.ts';
 
 /** Identifies the built-in ingress in an IngressClass and in a GatewayClass. */
 export const controllerName = 'berth.dev/ingress';
@@ -95,6 +95,12 @@ export function frontendKey(gateway: string | undefined, port: number): string {
 export interface Fault {
   readonly reason: string;
   readonly message: string;
+}
+
+/** Why requests to an accepted object fail. The message names no pod, so that it stays the same during a rollout. */
+export interface RouteProblem extends Fault {
+  /** Requests may succeed in spite of it. */
+  readonly isUncertain?: true;
 }
 
 /** The key of a certificate in the table is this, followed by the key of its Secret. */
