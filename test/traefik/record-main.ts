@@ -6,7 +6,7 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { createServer, type RequestListener } from 'node:http';
-import { setTimeout } from 'node:timers/promises';
+import { until } from '@berth/testing';
 import { ProxyLab } from '../../packages/node-agent/test/ingress/proxy-lab.ts';
 import { cases, containerPorts, labelsOf } from './cases.ts';
 import { answersFile, answersOf, containerServer, send } from './exchange.ts';
@@ -42,9 +42,7 @@ const flags = [
 ];
 const traefik = spawn(process.argv[2] ?? 'traefik', flags, { stdio: 'inherit', env: { PATH: process.env['PATH'] } });
 stack.defer(() => void traefik.kill('SIGKILL'));
-const signal = AbortSignal.timeout(60_000);
-while ((await send(lab, 'plain', { line: 'https:/' }).catch(() => undefined))?.status !== 200)
-  await setTimeout(200, undefined, { signal });
+await until(async () => (await send(lab, 'plain', { line: 'https:/' }).catch(() => undefined))?.status === 200);
 const answers: object[] = [];
 for (const name of Object.keys(cases)) answers.push(...(await answersOf(lab, name)));
 await writeFile(

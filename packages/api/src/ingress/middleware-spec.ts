@@ -22,8 +22,17 @@ export type MiddlewareOption = keyof OptionValues | { readonly [name: string]: M
 type ValueOf<T> = T extends keyof OptionValues ? OptionValues[T] : { readonly [K in keyof T]?: ValueOf<T[K]> };
 
 const ipStrategy = { depth: 'count', excludedIPs: 'ranges' } as const;
-const sourceCriterion = { ipStrategy, requestHeaderName: 'text', requestHost: 'flag' } as const;
-const ipAllowList = { sourceRange: 'ranges', rejectStatusCode: 'count', ipStrategy } as const;
+// Isolated declarations need the type of each reference.
+const sourceCriterion = {
+  ipStrategy: ipStrategy as typeof ipStrategy,
+  requestHeaderName: 'text',
+  requestHost: 'flag',
+} as const;
+const ipAllowList = {
+  sourceRange: 'ranges',
+  rejectStatusCode: 'count',
+  ipStrategy: ipStrategy as typeof ipStrategy,
+} as const;
 
 const headers = {
   customRequestHeaders: 'headers',
@@ -91,11 +100,16 @@ export const middlewareOptions = {
     preserveRequestMethod: 'flag',
     tls: { insecureSkipVerify: 'flag' },
   },
-  headers,
-  inFlightReq: { amount: 'count', sourceCriterion },
-  ipAllowList,
-  ipWhiteList: ipAllowList,
-  rateLimit: { average: 'count', period: 'duration', burst: 'count', sourceCriterion },
+  headers: headers as typeof headers,
+  inFlightReq: { amount: 'count', sourceCriterion: sourceCriterion as typeof sourceCriterion },
+  ipAllowList: ipAllowList as typeof ipAllowList,
+  ipWhiteList: ipAllowList as typeof ipAllowList,
+  rateLimit: {
+    average: 'count',
+    period: 'duration',
+    burst: 'count',
+    sourceCriterion: sourceCriterion as typeof sourceCriterion,
+  },
   redirectRegex: { regex: 'text', replacement: 'text', permanent: 'flag' },
   redirectScheme: { scheme: 'text', port: 'port', permanent: 'flag' },
   replacePath: { path: 'text' },
@@ -103,7 +117,7 @@ export const middlewareOptions = {
   retry: { attempts: 'count', initialInterval: 'duration' },
   stripPrefix: { prefixes: 'texts', forceSlash: 'flag' },
   stripPrefixRegex: { regex: 'texts' },
-} as const satisfies MiddlewareOption;
+} as const;
 
 /** Exactly one field is set. */
 export type MiddlewareSpec = ValueOf<typeof middlewareOptions>;
