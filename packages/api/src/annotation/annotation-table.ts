@@ -169,7 +169,7 @@ const workloadRules: readonly AnnotationRule[] = [
   state(
     'berth.dev/image-facts',
     [...workloads, 'Job'],
-    'The `VOLUME`s and `HEALTHCHECK` that `berth stack deploy` found in the images.',
+    'The `VOLUME`s, ports and `HEALTHCHECK` that `berth stack deploy` found in the images.',
   ),
   state('berth.dev/config-seen', workloads, 'A hash of the watched ConfigMaps and Secrets.'),
   state('berth.dev/config-sources', workloads, 'The watched ConfigMaps and Secrets.'),
