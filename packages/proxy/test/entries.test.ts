@@ -52,7 +52,7 @@ test('an earlier agent receives the filters that its fields can express', () => 
   expect(sectionEntry(frontend)).toBe(frontend);
 });
 
-test.each([
+test.each<readonly [ProxyRoute, string]>([
   ...['10.0.0.0/33', '256.0.0.1', '1.2.3', '1.2.3.4.', '1::2::3', ':1', '::/129'].map(
     (range) => [route({ type: 'sources', deny: [range] }), 'an IP address or a CIDR'] as const,
   ),
