@@ -7,7 +7,6 @@ export interface AcmeOptions {
   readonly acceptTerms?: boolean;
   readonly email?: string;
   readonly caFile?: string;
-  readonly prevalidated?: boolean;
 }
 
 const name = acmeObjectNames.settings;
@@ -41,7 +40,7 @@ export async function setAcme(
   return 0;
 }
 
-async function settingsOf(given: string, { acceptTerms, caFile, email, prevalidated }: AcmeOptions): Promise<object> {
+async function settingsOf(given: string, { acceptTerms, caFile, email }: AcmeOptions): Promise<object> {
   const directory = knownDirectories.get(given) ?? given;
   if (URL.parse(directory)?.protocol !== 'https:')
     throw new Error(
@@ -55,5 +54,5 @@ async function settingsOf(given: string, { acceptTerms, caFile, email, prevalida
   const labels = new Set(pemBlocks(ca ?? '').map(({ label }) => label));
   if (ca !== undefined && (labels.size !== 1 || !labels.has('CERTIFICATE')))
     throw new Error(`--ca-file ${caFile} must contain PEM certificates and nothing else`);
-  return { directory, acceptTerms: 'true', email, ca, ...(prevalidated === true && { prevalidated: 'true' }) };
+  return { directory, acceptTerms: 'true', email, ca };
 }

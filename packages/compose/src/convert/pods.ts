@@ -111,22 +111,14 @@ export function podTemplate({ main, members }: PodGroup, context: PodContext): P
   return { metadata, spec };
 }
 
-function ownAnnotations(service: ComposeService, conversion: Conversion): Readonly<Record<string, string>> {
-  return annotationsOf(
-    [...containerLabels(service, conversion), ...service.fields.pairs('annotations')],
-    conversion.problems,
-  );
-}
-
-/** Those of `label_file`, and then those of `labels`. */
-export function containerLabels({ fields }: ComposeService, conversion: Conversion): ReturnType<Fields['pairs']> {
+function ownAnnotations({ fields }: ComposeService, conversion: Conversion): Readonly<Record<string, string>> {
   const { files, problems, project } = conversion;
   const ofFiles = fields.texts('label_file').flatMap(({ at, text }) => {
     const context = { files, problems, variables: project.variables };
     const labels = readEnvFile({ path: hostPath(at, text, project.variables), at }, context);
     return [...labels].map(([name, value]) => [name, value, at] as const);
   });
-  return [...ofFiles, ...fields.pairs('labels')];
+  return annotationsOf([...ofFiles, ...fields.pairs('labels'), ...fields.pairs('annotations')], problems);
 }
 
 /** As in Compose, an image that is already present is not pulled again, whatever its tag. */

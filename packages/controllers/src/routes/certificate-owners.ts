@@ -1,5 +1,4 @@
 import type { HostPattern } from '@berth/api';
-import { claimRecord } from '../claim-record.ts';
 import type { CompiledGateway } from './gateway-listeners.ts';
 import type { HostClaims } from './host-claims.ts';
 import { isWildcard } from './host-patterns.ts';
@@ -34,7 +33,7 @@ export function certificateOwners(
     if (!owners.has(host) && (ingressHosts.owns(namespace, host) || ingressHosts.isFreeFor(namespace, host)))
       owners.set(host, namespace);
   return {
-    record: claimRecord([...owners]),
+    record: Object.fromEntries(owners),
     refusal(namespace, host) {
       const owner = owners.get(host);
       const followsIngresses = owner === undefined || ingressHosts.owns(owner, host);
