@@ -1,5 +1,6 @@
 import { annotationRule, annotationTable } from '@berth/api';
 import { expect, test } from 'vitest';
+import { controllerAnnotations } from '../../packages/controllers/src/routes/controller-annotations.ts';
 import { readCode, sourceFiles } from './source-tree.ts';
 
 const tableFile = 'packages/api/src/annotation/annotation-table.ts';
@@ -14,6 +15,7 @@ const computedKeys: Readonly<Record<string, string>> = {
   'packages/api/src/annotation/annotation-changes.ts': 'applies the table',
   'packages/api/src/pod-security/baseline-checks.ts': 'rejects seccomp annotations, which have no effect',
   'packages/api/src/autoscaling/v1/autoscaler-conversion.ts': 'loops over the autoscaling.alpha.kubernetes.io keys',
+  'packages/controllers/src/routes/traefik-options.ts': 'reads the applied keys of traefikRows',
   'packages/controllers/src/volume/pending-claim.ts': 'compares the annotations that it is about to write',
   'packages/scheduler/src/pod/scheduling-view.ts': 'copies the keys in schedulingAnnotations',
 };
@@ -46,6 +48,11 @@ function resolve(expression: string, code: string): string | undefined {
   return found === undefined ? undefined : resolve(found, code);
 }
 
+/** The annotations of other ingress controllers have a table of their own. */
+function isListed(key: string): boolean {
+  return annotationRule(key) !== undefined || controllerAnnotations.some((row) => [key, `${key}*`].includes(row.key));
+}
+
 test('the scan finds every way in which the sources look an annotation up', () => {
   const code = `
     const a = 'x.dev/a';
@@ -61,7 +68,7 @@ test(`servers, controllers, the scheduler and agents read only the annotations i
   const unlisted = acting.flatMap(({ code, file }) =>
     lookups(withoutFieldPaths(code)).flatMap((expression) => {
       const key = resolve(expression, code);
-      const isCovered = key === undefined ? Object.hasOwn(computedKeys, file) : annotationRule(key) !== undefined;
+      const isCovered = key === undefined ? Object.hasOwn(computedKeys, file) : isListed(key);
       return isCovered ? [] : [`${file}: ${key ?? expression}`];
     }),
   );

@@ -147,6 +147,7 @@ export {
   drillSection,
   isDrillFinished,
 } from './berth/v1/drill.ts';
+export { defaultEntranceName, type Entrance, type EntranceSpec, sharesDefaultPorts } from './berth/v1/entrance.ts';
 export { type HealthReport, healthReportExpiryMs } from './berth/v1/health-report.ts';
 export {
   currentMaintenanceStatus,
@@ -165,6 +166,7 @@ export {
   type RestoreClaimStatus,
   type RestoreStatus,
 } from './berth/v1/restore.ts';
+export type { RouteMiddleware } from './berth/v1/route-middleware.ts';
 export {
   type BackupContents,
   type StoredBackup,
@@ -480,9 +482,17 @@ export {
   type AcmeSettings,
   acmeObjectNames,
   acmeSettingsOf,
+  checkAcmeSettings,
   type PendingChallenge,
   tlsAcmeAnnotation,
 } from './ingress/acme-settings.ts';
+export {
+  checkMiddlewareSpec,
+  type MiddlewareOption,
+  type MiddlewareSpec,
+  middlewareDurationMs,
+  middlewareOptions,
+} from './ingress/middleware-spec.ts';
 export {
   type ProxyBinding,
   type ProxyEndpoint,
@@ -504,11 +514,34 @@ export {
   servingProxyOf,
 } from './ingress/proxy-status.ts';
 export {
+  literalPattern,
+  parseRequestMatch,
+  type RequestMatch,
+  requestMatchAnnotation,
+  wholeTextPattern,
+} from './ingress/request-match.ts';
+export {
   type RouteCertificate,
   type RouteCertificateList,
   routeCertificatesPath,
 } from './ingress/route-certificates.ts';
+export type * from './ingress/route-filters.ts';
+export {
+  degradedCondition,
+  type IngressState,
+  ingressStatusAnnotation,
+  ingressStatusOf,
+  isProblemCondition,
+} from './ingress/route-status.ts';
 export type * from './ingress/route-table.ts';
+export {
+  emptyMiddleware,
+  middlewareObjectName,
+  refusedRouterAnnotation,
+  traefikAnnotationPrefix,
+  traefikFlag,
+  usualEntryPoint,
+} from './ingress/traefik-names.ts';
 export { JsonPathError, parseJsonPath, parseTemplate } from './json-path/json-path.ts';
 export { templateText, valuesAt, valueText } from './json-path/path-values.ts';
 export type { ApiObject, Stored, StoredMeta } from './kind/api-object.ts';
@@ -574,10 +607,12 @@ export {
 } from './metrics/usage-history.ts';
 export { type NodeMetrics, nodeMetrics } from './metrics/v1beta1/node-metrics.ts';
 export { type PodMetrics, podMetrics } from './metrics/v1beta1/pod-metrics.ts';
+export { addressHints, foreignAddressAnnotations, foreignPoolAnnotations } from './network/address-hints.ts';
 export {
   type AddressRange,
   addressPoolAnnotation,
   addressPoolsKey,
+  checkPoolChanges,
   commandNamePattern,
   interfaceNamePattern,
   type LoadBalancerPool,
@@ -587,6 +622,13 @@ export {
   poolAddressSection,
   poolContains,
 } from './network/address-pools.ts';
+export {
+  accountedNamespace,
+  gatewayOfService,
+  ingressPorts,
+  loadBalancersQuota,
+  portGrantAnnotation,
+} from './network/balancer-owner.ts';
 export type {
   AgentNetworkStatus,
   HeldAddress,
@@ -661,6 +703,7 @@ export {
   type ResolvedPeer,
   type ResolvedRule,
 } from './network-policy/policy-section.ts';
+export { type ProxyPeers, selectedProxies } from './network-policy/proxy-port-rules.ts';
 export {
   attemptTexts,
   isTargetDenied,
@@ -759,6 +802,7 @@ export { validateFields } from './schema/field-validation.ts';
 export { type Int64, int64Of, parseExactJson, secondsToMs } from './schema/int64.ts';
 export type { Draft, Message } from './schema/message.ts';
 export { type Decoded, type DecodeError, structuralDecode } from './schema/structural-decode.ts';
+export { bucketOf, PersistentMap } from './section/persistent-map.ts';
 export { type Section, type SectionEntries, sectionReportBytesMax } from './section/section.ts';
 export {
   type FieldRequirement,

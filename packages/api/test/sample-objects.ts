@@ -114,6 +114,7 @@ const sampleBodies: Readonly<Record<string, object>> = {
   NodeMaintenance: { spec: { nodeName: 'node-1' } },
   Drill: { spec: { steps: [{ wait: '1s' }] } },
   HealthReport: { spec: { subject: { kind: 'Deployment', name: 'web' }, state: 'Warning' } },
+  RouteMiddleware: { spec: { compress: {} } },
   RuntimeClass: { handler: 'runc' },
   Service: { spec: { ports: [{ port: 80 }] } },
   ServiceCIDR: { spec: { cidrs: ['10.97.0.0/16'] } },

@@ -153,13 +153,23 @@ test('node remove drains and removes a node, and lists the join tokens that are 
   const { client } = cluster;
   await client.json({ method: 'POST', path: '/api/v1/nodes', body: { metadata: { name: 'old' } } });
   const pods = '/api/v1/namespaces/default/pods';
-  const spec = { nodeName: 'old', containers: [{ name: 'a', image: 'a:1' }], terminationGracePeriodSeconds: 0 };
+  const spec = {
+    nodeName: 'old',
+    containers: [{ name: 'a', image: 'a:1', envFrom: [{ secretRef: { name: 'db' } }] }],
+    terminationGracePeriodSeconds: 0,
+  };
   await client.json({ method: 'POST', path: pods, body: { metadata: { name: 'moving' }, spec } });
   const { id } = await createToken(client, { role: 'agent' });
   const terminal = recordingTerminal();
   expect(await removeNode(client, terminal, realWorld, 'old', { drain: true, timeout: 60 })).toBe(0);
   const { err, out } = terminal.take();
-  expect(out).toEqual(['default/moving evicted', expect.stringMatching(/^old was removed: /)]);
+  expect(out).toEqual([
+    'default/moving evicted',
+    expect.stringMatching(/^old was removed: /),
+    expect.stringContaining('replace what it has held'),
+    '  the Secrets of its pods: default/db',
+    expect.stringContaining('the passwords of basic authentication'),
+  ]);
   expect(err[0]).toContain(`can still join: ${id}`);
   await expect(client.json({ path: '/api/v1/nodes/old' })).rejects.toThrow('not found');
   await expect(removeNode(client, terminal, realWorld, 'new', { drain: false, timeout: 1 })).rejects.toThrow(

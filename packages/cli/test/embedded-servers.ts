@@ -25,6 +25,10 @@ export class EmbeddedServers implements AsyncDisposable {
     return join(this.directory, name);
   }
 
+  gatewayAddress(name: string): string {
+    return `127.0.0.1:${this.#ports.get(name)?.[1]}`;
+  }
+
   /** Starts it, for the first time or again; `flags` as on the command line. Does not wait for a leader. */
   async start(name: string, flags: readonly string[] = [], environment: ServerEnvironment = {}): Promise<Server> {
     const [api, gateway, peer] = this.#ports.get(name) ?? (await freePorts(3));

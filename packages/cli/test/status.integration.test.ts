@@ -301,6 +301,52 @@ const provocations = {
       fixture.machine.aheadMs = 600_000;
     },
   ],
+  RouteNotServed: [
+    /^! Warning ingress default\/web: .*allowlist-source-range/,
+    (fixture) =>
+      fixture.create('/apis/networking.k8s.io/v1/namespaces/default/ingresses', {
+        metadata: { name: 'web', annotations: { 'nginx.ingress.kubernetes.io/allowlist-source-range': 'office' } },
+        spec: { ingressClassName: 'berth', rules: [{ host: 'web.test' }] },
+      }),
+  ],
+  RouteDegraded: [
+    /^! Warning httproute default\/web: Service default\/web has no ready endpoint/,
+    async ({ client, create }) => {
+      const apiVersion = 'gateway.networking.k8s.io/v1';
+      const add = async (kind: string, spec: object) => {
+        const path = `/apis/${apiVersion}/namespaces/default/${kind.toLowerCase()}s`;
+        await expect.poll(() => client.json({ path })).toBeDefined();
+        await create(path, { apiVersion, kind, metadata: { name: 'web' }, spec });
+      };
+      await create(`${core}/services`, { metadata: { name: 'web' }, spec: { ports: [{ port: 80 }] } });
+      await add('Gateway', { gatewayClassName: 'berth', listeners: [{ name: 'http', port: 80, protocol: 'HTTP' }] });
+      await add('HTTPRoute', { parentRefs: [{ name: 'web' }], rules: [{ backendRefs: [{ name: 'web', port: 80 }] }] });
+    },
+  ],
+  LoadBalancerCondition: [
+    /^! Warning service default\/second: .*8088/,
+    async ({ create }) => {
+      for (const name of ['first', 'second'])
+        await create(`${core}/services`, {
+          metadata: { name },
+          spec: { type: 'LoadBalancer', ports: [{ port: 8088 }] },
+        });
+    },
+  ],
+  PolicyOverLimit: [
+    /^! Warning networkpolicy default\/old: the policy allows nothing: .*the limit is 4000/,
+    ({ store }) => {
+      const spec = { podSelector: {}, ingress: Array.from({ length: 4_001 }, () => ({})) };
+      const metadata = { namespace: 'default', name: 'old', uid: 'old' };
+      const value = Buffer.from(
+        JSON.stringify({ kind: 'NetworkPolicy', apiVersion: 'networking.k8s.io/v1', metadata, spec }),
+      );
+      return store.txn({
+        compare: [],
+        success: [{ kind: 'put', key: '/registry/networkpolicies.networking.k8s.io/default/old', value }],
+      });
+    },
+  ],
   ClaimLost: [
     /^! Critical persistentvolumeclaim default\/data: volume gone no longer exists/,
     (fixture) =>
@@ -450,6 +496,14 @@ test('berth status reports the problems of other servers', async () => {
 test('every problem of the health model is provoked by a test', () => {
   const provoked = [...Object.keys(provocations), ...Object.keys(onSeveralServers)];
   expect(provoked.toSorted()).toEqual(Object.keys(problemCodes).toSorted());
+});
+
+test('a line break in a report cannot add a problem to the output', async () => {
+  await using fixture = await openFixture();
+  const text = 'slow\n! Critical server s1: forged';
+  await report(fixture, 'cluster', { message: text, action: text });
+  const forged = async () => (await printed(fixture.client)).lines.join('\n').match(/^.*forged/gm);
+  await expect.poll(forged).toEqual(Array(2).fill('      | ! Critical server s1: forged'));
 });
 
 test('a health check changes no revision, and a report disappears after its time to live', async () => {

@@ -3,10 +3,12 @@ export { copyRoot } from './convert/bind-mounts.ts';
 export type { BuildPlan } from './convert/build-plan.ts';
 export { type ClusterFacts, type ImageFacts, imageFactsAnnotation } from './convert/cluster-facts.ts';
 export type { ExpectedObject } from './convert/expected-objects.ts';
+export { traefikFileMiddlewares } from './convert/middleware-objects.ts';
 export { objectName, serviceLabel, stackLabel } from './convert/object-parts.ts';
 export { type ServiceImage, type Stack, type StackService, stackOf } from './convert/stack.ts';
 export type { DirectoryCopy, Handover } from './convert/stack-storage.ts';
 export type { Condition, Dependency } from './convert/start-order.ts';
+export type { RouterResult } from './convert/traefik-stack.ts';
 export { type Workload, withPodAnnotations, withTemplate } from './convert/workloads.ts';
 export {
   type Content,
@@ -23,7 +25,7 @@ export { type ImageInspections, type InspectionRequest, inspectImages } from './
 export { accountPullSecrets, type RegistryAuth, registryAuth, registryOfServer } from './deploy/registry-auth.ts';
 export { rollbackOf, type ServiceState, serviceState } from './deploy/service-state.ts';
 export { convertSingleFile, type SingleFile } from './deploy/single-file.ts';
-export { isPolicy, managedKinds, mayWritePolicies } from './deploy/stack-kinds.ts';
+export { isPolicy, isRouting, managedKinds, mayWritePolicies } from './deploy/stack-kinds.ts';
 export { checkStackName } from './deploy/stack-name.ts';
 export {
   applyObject,

@@ -44,9 +44,10 @@ import { resourceQuotaController } from './resource-quota.ts';
 import { restoreController } from './restore/restore-controller.ts';
 import { defaultRolesController } from './roles/default-roles-controller.ts';
 import { roleAggregationController } from './roles/role-aggregation-controller.ts';
+import { certificateCopyController } from './routes/certificate-copy-controller.ts';
 import { ingressClassController } from './routes/default-classes.ts';
-import { routeTable } from './routes/route-compiler.ts';
-import { routeInputs } from './routes/route-inputs.ts';
+import { entranceStatusController } from './routes/entrance-status.ts';
+import { routeCompiler } from './routes/route-compiler.ts';
 import { routeStatusController } from './routes/route-status-controller.ts';
 import type { ControllerSettings } from './settings.ts';
 import { localSources } from './snapshot/claim-filling.ts';
@@ -119,8 +120,10 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     endpointMirroringController,
     loadBalancerController,
     ingressClassController,
+    certificateCopyController,
     routeStatusController(proxyAddresses),
-    proxyServiceController({ routeTable, routeInputs }),
+    entranceStatusController(proxyAddresses),
+    proxyServiceController(routeCompiler),
     proxyEndpointsController,
     namespaceController,
     garbageCollector,

@@ -1,10 +1,13 @@
 import {
   type Amounts,
+  accountedNamespace,
   addQuantities,
   formatQuantity,
   isInScope,
   isMeasuredIn,
   type Kind,
+  loadBalancersQuota,
+  parseQuantity,
   type Quantity,
   quotaUsage,
   type ResourceQuota,
@@ -45,8 +48,9 @@ export const resourceQuotaController: Controller = {
   },
 };
 
-function quotasInNamespace({ metadata: { namespace } }: AnyObject, view: View): readonly ObjectKey[] {
-  return namespace === undefined ? [] : view.of(resourceQuotas).list(namespace).map(objectKey);
+function quotasInNamespace(object: AnyObject, view: View): readonly ObjectKey[] {
+  const namespace = accountedNamespace(object);
+  return namespace === '' ? [] : view.of(resourceQuotas).list(namespace).map(objectKey);
 }
 
 /** Cached objects are immutable, and each new object causes a recount of all of them. */
@@ -67,10 +71,11 @@ function usageOf(kind: Kind, object: AnyObject): Amounts {
 function totalUsage(view: View, { metadata, spec = {} }: Stored<ResourceQuota>): Amounts {
   const names = Object.keys(spec.hard ?? {});
   const held = new Map<string, Quantity>();
+  if (names.includes(loadBalancersQuota)) held.set(loadBalancersQuota, gatewayBalancers(view, metadata.namespace));
   for (const kind of storedKinds(view.kinds())) {
     if (!kind.namespaced || !names.some((name) => isMeasuredIn(kind, name))) continue;
     for (const object of view.of(kind).list(metadata.namespace)) {
-      if (!isInScope(spec, kind, object)) continue;
+      if (!isInScope(spec, kind, object) || accountedNamespace(object) !== metadata.namespace) continue;
       const usage = usageOf(kind, object);
       for (const name of names) {
         const amount = usage.get(name);
@@ -80,4 +85,11 @@ function totalUsage(view: View, { metadata, spec = {} }: Stored<ResourceQuota>):
     }
   }
   return held;
+}
+
+/** The Services that `kube-system` has for the Gateways of another namespace. */
+function gatewayBalancers(view: View, namespace: string | undefined): Quantity {
+  const services = namespace === 'kube-system' ? [] : view.of(resources.services).list('kube-system');
+  const own = services.filter((each) => each.spec.type === 'LoadBalancer' && accountedNamespace(each) === namespace);
+  return parseQuantity(`${own.length}`);
 }

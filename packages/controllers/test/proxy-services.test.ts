@@ -75,6 +75,7 @@ test('a Gateway whose port another Service has gets its cluster IP', () => {
   expect(proxyAddresses(cluster, undefined)).toEqual({ addresses: ['192.0.2.1'] });
   expect(proxyAddresses(cluster, 'a/g')).toEqual({
     addresses: ['10.96.0.9'],
+    lostPorts: [80],
     problem: expect.stringContaining('Port 80 '),
   });
 });

@@ -7,6 +7,7 @@ import { openHostLink } from './host-link.ts';
 import { keepCertificateFresh, renew } from './identity/certificate-renewal.ts';
 import { lockDataDirectory } from './identity/directory-lock.ts';
 import { IdentityFiles, type KnownServer, type NodeIdentity } from './identity/node-identity.ts';
+import { ImageAllowance } from './image/image-allowance.ts';
 import type { Log } from './logging/log.ts';
 import { processLog } from './logging/process-log.ts';
 import { agentInstruments, agentMetrics } from './metrics/agent-metrics.ts';
@@ -129,7 +130,8 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     ...work.notReady(),
     ...(session.connected ? [] : [session.rejection ?? 'no server can be reached']),
   ];
-  const images = { engine: host.engine, provide: work.images.provide.bind(work.images) };
+  const allowance = new ImageAllowance(host.engine, (namespace) => work.imageCleaner.makeRoom(namespace));
+  const images = { engine: host.engine, allowance, provide: work.images.provide.bind(work.images) };
   const kubelet = nodeEndpoints({ options, work, metrics, identity: () => identityRef.current, world });
   const containersOf = (uid: string) => work.containers.ofPod(uid);
   const policies = { enforcer: work.network.policies, commands: host.commands, containersOf };

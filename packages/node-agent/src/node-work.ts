@@ -70,6 +70,7 @@ export interface NodeWork extends AsyncDisposable {
   readonly pauses: PauseGate;
   readonly containers: ContainerTable;
   readonly images: EngineImageProvider;
+  readonly imageCleaner: ImageCleaner;
   readonly podManager: PodManager;
   readonly watch: NodeWatch;
   readonly usage: { readonly groups: CgroupUsage; readonly meter: UsageMeter };
@@ -244,6 +245,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     pauses: suspension.gate,
     containers,
     images,
+    imageCleaner,
     podManager,
     watch,
     usage: { groups, meter },

@@ -12,6 +12,7 @@ import { ImageUse } from '../src/image/image-use.ts';
 import { silentLog } from '../src/logging/log.ts';
 import { ConfigStore } from '../src/pod-spec/config-store.ts';
 import { aPod, bareSpec } from './support/fake-node.ts';
+import { ImageStore } from './support/image-store.ts';
 
 const minute = 60_000;
 let directory: string;
@@ -144,4 +145,28 @@ test('rejected credentials do not prevent valid ones from being tried', async ()
   const podWith = (...names: readonly string[]) => aPod({ imagePullSecrets: names.map((name) => ({ name })) });
   await expect(provider.ensure(podWith('old', 'older'), container)).rejects.toThrow('denied: old; denied: older');
   await provider.ensure(podWith('old', 'good'), container);
+});
+
+test('a namespace near its limit loses only its own unused images, and no more than needed', async () => {
+  const engine = new ImageStore();
+  engine.sizeBytes = 10 * 1024 ** 3;
+  const names = ['b/other', 'a/running', 'a/wanted', 'a/shared', 'a/old', 'a/new'].map(
+    (name) => `berth.local/${name}:1`,
+  );
+  const { cleaner, use, world } = await nodeWithImages({
+    engine,
+    usedNow: () => ['1'],
+    wanted: () => names.slice(2, 3),
+  });
+  for (const [id, name] of names.entries()) {
+    engine.names.set(name, `${id}`);
+    use.record(`${id}`);
+    await world.advance(1);
+  }
+  engine.names.set('berth.local/b/shared:1', '3');
+  await cleaner.makeRoom('a');
+  expect(names.filter((name) => !engine.names.has(name))).toEqual([]);
+  await world.advance(3 * minute);
+  await cleaner.makeRoom('a');
+  expect(names.filter((name) => !engine.names.has(name))).toEqual(['berth.local/a/old:1']);
 });

@@ -4,6 +4,7 @@ import { realWorld } from '@berth/world';
 import { Registry } from 'prom-client';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
 import { EngineError } from '../src/engine/engine-error.ts';
+import { ImageAllowance } from '../src/image/image-allowance.ts';
 import { EngineImageProvider } from '../src/image/image-provider.ts';
 import { agentEndpoints } from '../src/metrics/metrics-server.ts';
 import { ConfigStore } from '../src/pod-spec/config-store.ts';
@@ -41,7 +42,16 @@ beforeEach(async () => {
   config = new ConfigStore();
   const events = { emit: () => undefined };
   provider = new EngineImageProvider({ engine, config, events, defaultRegistry: 'default.example', world: realWorld });
-  pages = await opened(agentEndpoints({ ...known, images: { engine, provide: provider.provide.bind(provider) } }));
+  pages = await opened(
+    agentEndpoints({
+      ...known,
+      images: {
+        engine,
+        allowance: new ImageAllowance(engine, async () => undefined),
+        provide: provider.provide.bind(provider),
+      },
+    }),
+  );
 });
 afterEach(() => pages[Symbol.asyncDispose]());
 
@@ -56,6 +66,19 @@ test('an administrator sends a node an image under any name', async () => {
   expect(await pages.ask('/images', await archiveOf(savedImage('x', 'web:1')))).toEqual([200, 'loaded']);
   expect(await pages.ask('/images?name=web:1')).toEqual([200, 'web:1']);
   expect(await listed('/images')).toEqual(['web:1']);
+});
+
+test("a namespace's images have a total size limit, which does not affect other namespaces", async () => {
+  engine.sizeBytes = 20 * 1024 ** 3;
+  for (const tag of 'abc') expect(await load(savedImage(tag), own + tag)).toEqual([200, 'loaded']);
+  const rejected = [
+    400,
+    expect.stringMatching(/images of the namespace team .* the limit is 64424509440; delete pods/),
+  ];
+  expect(await load(savedImage('d'))).toEqual(rejected);
+  expect(await pages.ask(`/images/team/load?name=${own}&content=files`, 'files')).toEqual(rejected);
+  const archive = await archiveOf(savedImage('d'));
+  expect(await pages.ask('/images/other/load?name=berth.local/other/web:1', archive)).toEqual([200, 'loaded']);
 });
 
 test('the client gets the error of the engine for a rejected image', async () => {

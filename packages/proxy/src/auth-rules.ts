@@ -1,144 +1,138 @@
-import type { ExternalAuth } from '@berth/api';
-import { type AuthUrl, parseAuthUrl } from './auth-url.ts';
+import type { BasicAuthFilter, ExternalAuth } from '@berth/api';
+import { checkedAuthUrl } from './auth-url.ts';
 import { hexOf, literal, word } from './config-text.ts';
-import type { ConfigWriter } from './config-writer.ts';
-import type { ProxySettings } from './proxy-settings.ts';
+import { exemption, type FilterContext, isSet, namespaceId, when } from './filter-context.ts';
+import { headerValue } from './header-rules.ts';
+import { urlEncoding, withVariables } from './request-variables.ts';
 
-/** Sends the request's headers to the `auth` frontend, so that HAProxy itself does DNS, TLS and HTTP parsing. */
-export const authScript: string = `
-local skipped = {
-  ["content-length"] = true, ["transfer-encoding"] = true, ["connection"] = true, ["upgrade"] = true,
-  ["expect"] = true, ["te"] = true, ["x-berth-auth"] = true,
+const forwardedHeaders = [
+  ...['for', 'proto', 'host', 'port', 'method', 'uri'].map((name) => `x-forwarded-${name}`),
+  'x-original-url',
+  'x-original-method',
+];
+const originalUrl = withVariables('$scheme://$http_host$request_uri');
+
+function verdictIs(verdict: string): string {
+  return `{ var(txn.verdict) -m str ${verdict} }`;
 }
 
-core.register_action("authenticate", { "http-req" }, function(txn, socket_name, backend)
-  local lines = { "GET / HTTP/1.1", "connection: close", "x-berth-auth: " .. backend }
-  for name, values in pairs(txn.http:req_get_headers()) do
-    if not skipped[name] then
-      for index = 0, #values do lines[#lines + 1] = name .. ": " .. values[index] end
-    end
-  end
-  local copied = {}
-  for name in (txn:get_var("txn.auth_headers") or ""):gmatch("%S+") do
-    copied[name] = true
-    txn.http:req_del_header(name)
-  end
-  local socket = core.tcp()
-  socket:settimeout(15)
-  if not socket:connect(socket_name) then return end
-  socket:send(table.concat(lines, "\\r\\n") .. "\\r\\n\\r\\n")
-  local status = tonumber((socket:receive("*l") or ""):match("^HTTP/1%.%d (%d%d%d)"))
-  while status do
-    local line = socket:receive("*l")
-    if line == nil then break end
-    if line == "" then
-      txn:set_var("txn.auth_status", status)
-      break
-    end
-    local name, value = line:match("^([^:]+): *(.*)$")
-    if copied[name] and status < 300 then txn.http:req_add_header(name, value) end
-    if name == "www-authenticate" then txn:set_var("txn.auth_challenge", value) end
-  end
-  socket:close()
-end, 2)
-`;
-
-/** Marks an authentication request. A client that sends it only makes its own request fail. */
-const subrequestHeader = 'x-berth-auth-request';
-
-/** The variables of nginx that sign-in URLs commonly contain. */
-const variables: Readonly<Record<string, string>> = {
-  $host: '%[var(txn.host)]',
-  $http_host: '%[req.fhdr(host)]',
-  $best_http_host: '%[req.fhdr(host)]',
-  $scheme: '%[req.fhdr(x-forwarded-proto)]',
-  $request_uri: '%[pathq]',
-  $escaped_request_uri: '%[pathq,url_enc]',
-};
-
-function withVariables(text: string): string {
-  return text
-    .split(/(\$[a-z_]+)/)
-    .filter((part) => part !== '')
-    .map((part) => (Object.hasOwn(variables, part) ? variables[part] : literal(part)))
-    .join('');
+/** An argument of a Lua action, which must not be empty. */
+function listOf(tokens: readonly string[]): string {
+  return word(`,${tokens.join(',')},`);
 }
 
-function isService({ host }: AuthUrl, { clusterDomain }: ProxySettings): boolean {
-  return host.endsWith('.svc') || host.endsWith(`.svc.${clusterDomain}`);
+function namesOf(names: readonly string[]): string {
+  return listOf(names.map((name) => name.toLowerCase()));
 }
 
-/** Why this machine cannot authenticate requests in this way. */
-export function authFault(auth: ExternalAuth, settings: ProxySettings): string | undefined {
-  const url = parseAuthUrl(auth.url);
-  if (!settings.hasLua) return 'external authentication needs an haproxy that was built with Lua';
-  if (url?.isTls === true && !isService(url, settings) && settings.systemCaFile === undefined)
-    return 'an https authentication URL needs the package ca-certificates on the node';
-  return undefined;
+/** Removes the client's own identity headers, also if the client is exempt from authentication. */
+function removalRules(names: readonly string[], prefixes: readonly string[] = []): string[] {
+  if (names.length + prefixes.length === 0) return [];
+  return [
+    'http-request unset-var(txn.removed)',
+    `http-request lua.remove_identity ${namesOf(names)} ${namesOf(prefixes)}`,
+    `http-request deny deny_status 500 unless ${isSet('removed')}`,
+  ];
 }
 
-/** The rules of a route's backend. A request passes only with a 2xx status, so every failure denies it. */
-export function authRules(
-  { signInUrl, responseHeaders = [] }: ExternalAuth,
-  socket: string,
-  backend: string,
-): string[] {
-  const isDenied = '{ var(txn.auth_status) -m int 401 }';
-  const names = responseHeaders.join(' ').toLowerCase();
-  const returnTo = /[?&]rd=/.test(signInUrl ?? '')
-    ? ''
-    : `${literal(signInUrl?.includes('?') ? '&rd=' : '?rd=')}%[req.fhdr(x-original-url),url_enc]`;
+export function basicAuthRules(filter: BasicAuthFilter, context: FilterContext): string[] {
+  const { id, passwordSocket, source } = context;
+  const { realm, userHeader } = filter;
+  const { rules, applies } = exemption(context, filter.exempt);
+  const users = context.list(filter.users.map(({ name, hash }) => `${hexOf(name)} ${hash}`));
+  const challenge = literal(`Basic realm="${realm.replaceAll(/["\\]/g, '\\$&')}"`);
+  const text = 'content-type text/plain string';
+  return [
+    ...rules,
+    `http-request set-var(txn.${id}_hash) http_auth_user,hex,map_str(${users}) if { http_auth_type -m str Basic }`,
+    'http-request set-var(txn.verdict) str(denied)',
+    `http-request unset-var(txn.verdict) if ${isSet(`${id}_hash`)}`,
+    `http-request lua.check_password ${word(passwordSocket)} ${namespaceId(source)} ${id}${when(...applies, isSet(`${id}_hash`))}`,
+    `http-request return status 401 ${text} "401 Unauthorized\\n" hdr www-authenticate ${challenge}${when(...applies, verdictIs('denied'))}`,
+    `http-request return status 429 ${text} "Too Many Requests" hdr retry-after 1 if ${verdictIs('busy')}`,
+    `http-request deny deny_status 503${when(...applies, `!${verdictIs('admitted')}`)}`,
+    ...(userHeader === undefined
+      ? []
+      : [
+          ...removalRules([userHeader]),
+          `http-request set-header ${word(userHeader)} %[http_auth_user]${when(...applies)}`,
+        ]),
+    ...(filter.removeHeader === true ? ['http-request del-header authorization'] : []),
+  ];
+}
+
+/** A request passes only with a 2xx status, so every failure denies it. */
+export function forwardAuthRules(auth: ExternalAuth, context: FilterContext): string[] {
+  const { dialect = 'nginx', method = 'GET', requestHeaders, responseHeaderPrefixes: prefixes = [] } = auth;
+  const { cookies = dialect === 'nginx' ? 'onSuccess' : [] } = auth;
+  const { rules, applies } = exemption(context, auth.exempt);
+  const copies = [
+    ...(auth.responseHeaders ?? []).map((name) => ({ from: name, to: name })),
+    ...(auth.renamedHeaders ?? []),
+  ];
+  const args = [
+    context.authSocket,
+    context.authBackend(auth),
+    dialect,
+    word(method),
+    requestHeaders === undefined ? 'all' : namesOf([...requestHeaders, ...forwardedHeaders]),
+    typeof cookies === 'string' ? cookies : listOf(cookies),
+    dialect === 'nginx' || auth.keepLocation === true ? 'none' : word(auth.url),
+  ];
+  const clearing = "http-request del-header '^x-berth-(set|auth)-' -m reg";
+  const renames = namesOf(copies.map(({ from, to }) => `${from}=${to}`));
   return [
     // An authentication URL that leads back to a protected route would otherwise start requests without end.
-    `http-request deny deny_status 500 if { req.fhdr(${subrequestHeader}) -m found }`,
-    'http-request set-header x-original-url %[req.fhdr(x-forwarded-proto)]://%[req.fhdr(host)]%[pathq]',
-    'http-request set-header x-original-method %[method]',
-    'http-request set-header x-forwarded-method %[method]',
-    'http-request set-header x-forwarded-uri %[pathq]',
-    ...(names === '' ? [] : [`http-request set-var(txn.auth_headers) bin(${hexOf(names)})`]),
-    `http-request lua.authenticate ${socket} ${backend}`,
-    signInUrl === undefined || signInUrl === ''
-      ? `http-request return status 401 hdr www-authenticate %[var(txn.auth_challenge)] if ${isDenied}`
-      : `http-request redirect location ${withVariables(signInUrl)}${returnTo} code 302 if ${isDenied}`,
-    'http-request deny deny_status 403 if { var(txn.auth_status) -m int 403 }',
-    'http-request deny deny_status 500 unless { var(txn.auth_status) -m int 200:299 }',
+    'http-request deny deny_status 500 unless { var(txn.asker) -m str client }',
+    // With the host `private.test:a@public.test`, the server would judge another host than that of the route.
+    "http-request deny deny_status 400 unless { var(txn.authority) -m reg '^([\\w.-]+|\\[[\\w:.]+\\])(:\\d*)?$' }",
+    ...rules,
+    clearing,
+    ...questionHeaders(auth).map(([name, value]) => `http-request set-header ${word(name)} ${value}`),
+    'http-request unset-var(txn.verdict)',
+    `http-request lua.authenticate ${args.join(' ')}${when(...applies)}`,
+    clearing,
+    `http-request use-service lua.send_denial if ${verdictIs('denied')}`,
+    `http-request deny deny_status 500${when(...applies, `!${verdictIs('admitted')}`)}`,
+    ...removalRules(
+      copies.map(({ to }) => to),
+      prefixes,
+    ),
+    ...(copies.length + prefixes.length === 0
+      ? []
+      : [`http-request lua.copy_identity ${renames} ${namesOf(prefixes)}${when(...applies)}`]),
+    ...(context.ordinal === 0 ? [`http-response lua.add_cookies if ${isSet('has_cookies')}`] : []),
   ];
 }
 
-/** Writes the backend that reaches the authentication server, and returns its name. */
-export function writeAuthBackend(out: ConfigWriter, key: string, auth: ExternalAuth, settings: ProxySettings): string {
-  const name = out.name('auth');
-  const url = parseAuthUrl(auth.url);
-  if (url === undefined) throw new Error(`the authentication URL of ${key} was not checked`);
-  const { host, port, authority, path, isTls } = url;
-  const fullName = host.endsWith('.svc') ? `${host}.${settings.clusterDomain}` : host;
-  // Services rarely have a certificate from a public CA.
-  const verification = isService(url, settings) ? 'none' : `required ca-file ${word(settings.systemCaFile ?? '')}`;
-  const lines = [
-    'timeout server 10s',
-    /^[\d.]+$/.test(host)
-      ? `http-request set-var(txn.address) ipv4(${host})`
-      : `http-request do-resolve(txn.address,cluster,ipv4) str(${fullName})`,
-    'http-request deny deny_status 502 unless { var(txn.address) -m found }',
-    // Cloud providers serve a machine's credentials at link-local addresses.
-    'http-request deny deny_status 502 if { var(txn.address) -m ip 0.0.0.0/8 169.254.0.0/16 }',
-    'http-request set-dst var(txn.address)',
-    `http-request set-uri ${withVariables(path).replaceAll('%[pathq', '%[req.fhdr(x-forwarded-uri)')}`,
-    `http-request set-header host ${authority}`,
-    'http-request del-header x-berth-auth',
-    `http-request set-header ${subrequestHeader} 1`,
-    `server resolved 0.0.0.0:${port}${isTls ? ` ssl sni str(${host}) verify ${verification}` : ''}`,
+/** The headers from which the script makes its request. Only the server receives `x-berth-set-NAME`, as `NAME`. */
+function questionHeaders(auth: ExternalAuth): (readonly [string, string])[] {
+  const { authority, path } = checkedAuthUrl(auth.url);
+  const own = (auth.setHeaders ?? []).map((header) => [`x-berth-set-${header.name}`, headerValue(header)] as const);
+  if (auth.dialect === 'traefik')
+    return [
+      ['x-berth-auth-uri', literal(path)],
+      ['x-berth-set-host', authority],
+      ['x-berth-set-x-forwarded-method', '%[method]'],
+      ['x-berth-set-x-forwarded-uri', '%[pathq]'],
+      ...own,
+    ];
+  return [
+    ['x-berth-auth-uri', withVariables(path)],
+    ['x-berth-set-host', authority],
+    ['x-berth-set-x-auth-request-redirect', '%[var(txn.uri)]'],
+    // The pod receives these four too.
+    ['x-original-url', originalUrl],
+    ['x-original-method', '%[method]'],
+    ['x-forwarded-method', '%[method]'],
+    ['x-forwarded-uri', '%[var(txn.uri)]'],
+    ...(auth.signInUrl ? [['x-berth-auth-sign-in', signInLocation(auth)] as const] : []),
+    ...own,
   ];
-  out.section(`backend ${name}`, lines, key);
-  return name;
 }
 
-export function writeAuthFrontend(out: ConfigWriter, socket: string, { nameServer }: ProxySettings): void {
-  out.section('resolvers cluster', [`nameserver node ${nameServer}`, 'accepted_payload_size 4096', 'hold valid 10s']);
-  out.section('frontend auth', [
-    `bind ${socket}`,
-    'http-request set-var(txn.route) req.fhdr(x-berth-auth)',
-    'http-request set-var(txn.host) req.fhdr(host),field(1,:)',
-    'use_backend %[var(txn.route)]',
-  ]);
+function signInLocation({ signInUrl = '', signInParameter = 'rd' }: ExternalAuth): string {
+  if (['?', '&'].some((mark) => signInUrl.includes(`${mark}${signInParameter}=`))) return withVariables(signInUrl);
+  const parameter = literal(`${signInUrl.includes('?') ? '&' : '?'}${signInParameter}=`);
+  return `${withVariables(signInUrl)}${parameter}%[req.fhdr(x-original-url),${urlEncoding}]`;
 }

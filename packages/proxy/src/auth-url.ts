@@ -17,3 +17,9 @@ export function parseAuthUrl(url: string): AuthUrl | undefined {
   const port = Number(portText ?? (isTls ? 443 : 80));
   return port < 1 || port > 65_535 ? undefined : { isTls, host: host.toLowerCase(), port, authority, path };
 }
+
+export function checkedAuthUrl(url: string): AuthUrl {
+  const parsed = parseAuthUrl(url);
+  if (parsed === undefined) throw new Error(`the authentication URL ${url} was not checked`);
+  return parsed;
+}

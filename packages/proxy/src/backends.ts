@@ -1,20 +1,38 @@
-import type { ProxyEndpoint, ProxyRoute, RouteSource, RouteTarget, ServicePortReference } from '@berth/api';
-import { authRules, writeAuthBackend } from './auth-rules.ts';
+import type {
+  ExternalAuth,
+  ProxyEndpoint,
+  ProxyRoute,
+  RouteFilter,
+  RouteSource,
+  RouteTarget,
+  ServicePortReference,
+} from '@berth/api';
+import { affinityRules, serverIds } from './affinity-rules.ts';
+import { checkedAuthUrl } from './auth-url.ts';
+import { subrequestHeader } from './client-rules.ts';
 import { pemOf } from './config-text.ts';
 import type { ConfigWriter } from './config-writer.ts';
+import { authTlsOptions, type Destinations } from './destinations.ts';
+import { namespaceId, type RouteContext } from './filter-context.ts';
+import { filterRules, streamRules } from './filter-rules.ts';
 import type { NamespaceShares } from './namespace-shares.ts';
 import type { ProxySettings } from './proxy-settings.ts';
-import { accessRules, corsRules, headerRules, pathRules, redirectRules } from './route-rules.ts';
+import { filtersOf, keepsPath } from './route-filters.ts';
+import { keptPathRule, redirectRules } from './url-rules.ts';
 
 /** One backend of HAProxy: a route and one of its targets. */
 export interface PlannedBackend {
-  readonly source: RouteSource;
+  /** Absent for an authentication server, whose responses are not the route's traffic. */
+  readonly source?: RouteSource;
   /** Absent if the proxy responds itself. */
   readonly service?: ServicePortReference | undefined;
   /** What follows the address in a `server` line. */
   readonly serverOptions: string;
   /** By server name. */
   readonly servers: ReadonlyMap<string, ProxyEndpoint>;
+  /** By server name, if a hash chooses the server. */
+  readonly ids?: ReadonlyMap<string, number> | undefined;
+  readonly hasCookie?: boolean;
 }
 
 /** The backends of a route, with their shares of the requests. */
@@ -23,6 +41,7 @@ export type Shares = readonly { readonly backend: string; readonly weight: numbe
 export interface BackendInput {
   readonly settings: ProxySettings;
   readonly authSocket: string;
+  readonly destinations: Destinations;
   readonly namespaceShares: NamespaceShares;
   /** Undefined if the route is missing or faulty. */
   route(key: string): ProxyRoute | undefined;
@@ -34,14 +53,20 @@ const failing = { http: 'invalid', tcp: 'closed' } as const;
 /** The largest timeout that HAProxy accepts, about 24 days. */
 const timeoutMsMax = 2 ** 31 - 1;
 
-export function serverAddress({ family, address, port }: ProxyEndpoint): string {
-  return `${family === 'IPv6' ? 'ipv6@' : ''}${address}:${port}`;
+/** Servers that are added at runtime get no connection pool by default. */
+const poolOptions = 'pool-max-conn 1000 pool-purge-delay 2s';
+
+/** The address and the server's own options. A higher weight spreads the hashed keys more evenly. */
+export function serverText({ family, address, port }: ProxyEndpoint, id: number | undefined): string {
+  return `${family === 'IPv6' ? 'ipv6@' : ''}${address}:${port}${id === undefined ? '' : ` id ${id} weight 10`}`;
 }
 
 /** Writes the backends of each route when it is first used. */
 export class Backends {
   readonly planned: Map<string, PlannedBackend> = new Map();
-  #usesAuth = false;
+  /** The types of the written filters, and `external` if a target is outside the cluster. */
+  readonly used: Set<RouteFilter['type'] | 'external'> = new Set();
+  readonly #tables = new Map<string, string>();
   readonly #out: ConfigWriter;
   readonly #input: BackendInput;
   readonly #shares = new Map<string, Shares>();
@@ -51,8 +76,9 @@ export class Backends {
     this.#input = input;
   }
 
-  get usesAuth(): boolean {
-    return this.#usesAuth;
+  /** Undefined if the route is missing or faulty. */
+  route(key: string): ProxyRoute | undefined {
+    return this.#input.route(key);
   }
 
   /** Never empty. Call it between sections, because it may begin new ones. */
@@ -68,42 +94,99 @@ export class Backends {
     if (route === undefined) return [{ backend: failing[mode], weight: 1 }];
     const { action } = route;
     const weighted = action.type === 'forward' ? action.targets.filter(({ weight }) => weight > 0) : [];
-    const targets = weighted.length === 0 ? [{ weight: 1 }] : weighted;
-    const auth = mode === 'http' ? this.#authRules(key, route) : [];
+    const targets: readonly RouteTarget[] = weighted.length === 0 ? [{ weight: 1 }] : weighted;
+    const context = this.#context(key, route);
+    const filters = filtersOf(route);
+    for (const { type } of filters) this.used.add(type);
+    const shared = mode === 'tcp' ? ['mode tcp', ...streamRules(route, context)] : filterRules(filters, context);
     return targets.map((target) => {
+      const { service, external, weight } = target;
       const backend = this.#out.name('route');
-      const rules = mode === 'tcp' ? streamRules(route) : httpRules(route, target, auth);
-      this.#out.section(`backend ${backend}`, [...this.#input.namespaceShares.rules(route, mode), ...rules], key);
-      this.#addServers(backend, key, route, target);
-      return { backend, weight: target.weight };
+      const own = mode === 'tcp' ? [] : targetRules(route, target, context);
+      this.#out.section(
+        `backend ${backend}`,
+        [...this.#input.namespaceShares.rules(route, mode), ...shared, ...own],
+        key,
+      );
+      const serverOptions = this.#serverOptions(key, target);
+      this.#addServers(
+        backend,
+        key,
+        { source: route.source, service, serverOptions },
+        mode === 'http' ? route.affinity : undefined,
+      );
+      if (external !== undefined && mode === 'http') {
+        this.used.add('external');
+        const server = `server resolved 0.0.0.0:${external.port} ${serverOptions}`;
+        this.#out.add([...this.#input.destinations.ofExternal(external.host), server], key);
+      }
+      return { backend, weight };
     });
   }
 
-  #authRules(key: string, route: ProxyRoute): readonly string[] {
-    const { auth } = route;
-    if (auth === undefined) return [];
-    this.#usesAuth = true;
-    const { authSocket, namespaceShares, settings } = this.#input;
-    const backend = writeAuthBackend(this.#out, key, auth, settings);
-    // The authentication request needs a connection of its own.
-    this.#out.add(namespaceShares.rules(route, 'http'), key);
-    return authRules(auth, authSocket, backend);
+  #context(key: string, route: ProxyRoute): RouteContext {
+    const { authSocket, settings } = this.#input;
+    return {
+      source: route.source,
+      authSocket,
+      passwordSocket: `unix@${settings.passwordSocket ?? '/none'}`,
+      list: (lines) => this.#out.list(lines),
+      authBackend: (auth) => this.#writeAuthBackend(key, route, auth),
+      concurrencyTable: () => this.#concurrencyTable(route.source.namespace),
+    };
   }
 
-  #addServers(backend: string, key: string, { source }: ProxyRoute, target: RouteTarget): void {
-    const { service } = target;
-    const serverOptions = this.#serverOptions(key, target);
+  /** Only open requests need an entry. While a table is full, requests with new keys are refused. */
+  #concurrencyTable(namespace: string): string {
+    const known = this.#tables.get(namespace);
+    if (known !== undefined) return known;
+    const name = this.#out.name('open');
+    this.#tables.set(namespace, name);
+    const size = 2 * this.#input.settings.connectionsMax;
+    this.#out.section(`backend ${name}`, [`stick-table type string len 20 size ${size} expire 1s store conn_cur`]);
+    return name;
+  }
+
+  #writeAuthBackend(key: string, route: ProxyRoute, auth: ExternalAuth): string {
+    const { destinations, namespaceShares, settings } = this.#input;
+    const name = this.#out.name('auth');
+    const lines = [
+      'timeout server 10s',
+      // The authentication request needs a connection of its own.
+      ...namespaceShares.rules(route, 'http'),
+      ...destinations.ofAuth(auth),
+      `http-request set-header ${subrequestHeader} ${namespaceId(route.source)}`,
+      // Tells the server's responses from the proxy's own errors.
+      'http-response set-header x-berth-answered 1',
+    ];
+    this.#out.section(`backend ${name}`, lines, key);
+    const serverOptions = poolOptions + authTlsOptions(auth, settings);
+    if (auth.destination?.type === 'service')
+      this.#addServers(name, key, { service: auth.destination.service, serverOptions });
+    else this.#out.add([`server resolved 0.0.0.0:${checkedAuthUrl(auth.url).port} ${serverOptions}`], key);
+    return name;
+  }
+
+  #addServers(
+    backend: string,
+    key: string,
+    planned: Omit<PlannedBackend, 'servers'>,
+    affinity?: ProxyRoute['affinity'],
+  ): void {
+    const { service, serverOptions } = planned;
     const endpoints = service === undefined ? [] : this.#input.endpoints(service).filter(isUsable);
     const servers = new Map(endpoints.map((each) => [`${each.pod}_${each.address}_${each.port}`, each]));
+    const hasCookie = affinity?.type === 'cookie';
+    const ids = affinity === undefined || hasCookie ? undefined : serverIds(servers.keys());
     // Makes the options part of the structure, and has HAProxy check and load their files even without endpoints.
     if (service !== undefined) this.#out.add([`default-server ${serverOptions}`], key);
-    for (const [name, endpoint] of servers) this.#out.endpoint(`server ${name} ${serverAddress(endpoint)}`);
-    this.planned.set(backend, { source, service, serverOptions, servers });
+    for (const [name, endpoint] of servers)
+      this.#out.endpoint(`server ${name} ${serverText(endpoint, ids?.get(name))}`);
+    this.planned.set(backend, { ...planned, servers, ids, hasCookie });
   }
 
   #serverOptions(key: string, { protocol, tls }: RouteTarget): string {
-    // Servers that are added at runtime get no connection pool by default.
-    const options = ['pool-max-conn 1000 pool-purge-delay 2s'];
+    const options = [poolOptions];
     if (protocol === 'http2') options.push(tls === undefined ? 'proto h2' : 'alpn h2');
     if (tls === undefined) return options.join(' ');
     const { caPem, serverName } = tls;
@@ -119,36 +202,25 @@ function isUsable({ address, port, pod }: ProxyEndpoint): boolean {
   return isAddress && Number.isInteger(port) && port > 0 && port < 65_536 && /^[a-z0-9.-]{0,253}$/.test(pod);
 }
 
-function streamRules(route: ProxyRoute): string[] {
-  const access = accessRules({ ...route, bodyBytesMax: 0 });
-  return [
-    'mode tcp',
-    ...access.map((rule) => rule.replace(/^http-request deny deny_status 403/, 'tcp-request content reject')),
-  ];
-}
-
-export function httpRules(route: ProxyRoute, target: RouteTarget, auth: readonly string[]): string[] {
-  const { timeoutMs } = route;
-  return [
-    ...(timeoutMs === undefined ? [] : [`timeout server ${Math.min(timeoutMs || timeoutMsMax, timeoutMsMax)}`]),
-    ...accessRules(route),
-    ...corsRules(route.cors),
-    ...auth,
-    ...actionRules(route, target),
-    ...headerRules('http-after-response', route.responseHeaders),
-    ...headerRules('http-after-response', target.responseHeaders),
-  ];
-}
-
-function actionRules({ action, requestHeaders, rewrite }: ProxyRoute, target: RouteTarget): string[] {
-  if (action.type === 'redirect') return redirectRules(action);
+/** The rules of a backend that follow those of the route's filters. */
+export function targetRules(route: ProxyRoute, target: RouteTarget, context: RouteContext): string[] {
+  const { action, timeoutMs } = route;
+  const path = keepsPath(route) ? [keptPathRule()] : [];
+  if (action.type === 'redirect') return [...(action.path === undefined ? path : []), ...redirectRules(action)];
   if (action.type === 'respond') return [`http-request return status ${action.status}`];
-  if (target.service === undefined) return ['http-request return status 500'];
+  const headers: RouteFilter[] = [
+    { ...target.responseHeaders, type: 'responseHeaders' },
+    { ...target.requestHeaders, type: 'requestHeaders' },
+  ];
+  const headerRules = filterRules(headers, context, 't');
+  if ((target.service ?? target.external) === undefined) return [...headerRules, 'http-request return status 500'];
   return [
-    ...headerRules('http-request', requestHeaders),
-    ...(rewrite?.host === undefined ? [] : [`http-request set-header host ${rewrite.host}`]),
-    ...pathRules(rewrite?.path),
-    ...headerRules('http-request', target.requestHeaders),
+    timeoutMs === undefined
+      ? 'http-request set-timeout server 1h if { req.hdr(accept) -m beg text/event-stream }'
+      : `timeout server ${Math.min(timeoutMs || timeoutMsMax, timeoutMsMax)}`,
+    ...headerRules,
+    ...(target.service === undefined ? [] : affinityRules(route.affinity)),
+    ...path,
     // A pod may close an idle connection just as a request is sent. Only safe requests are then repeated.
     'retry-on conn-failure empty-response',
     'http-request disable-l7-retry unless METH_GET',

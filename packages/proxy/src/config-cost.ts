@@ -1,13 +1,19 @@
-import type { ProxyRoute, ProxyRule } from '@berth/api';
-import { authRules } from './auth-rules.ts';
-import { httpRules } from './backends.ts';
+import type { ProxyRoute, ProxyRule, RouteTarget } from '@berth/api';
+import { targetRules } from './backends.ts';
+import type { RouteContext } from './filter-context.ts';
+import { filterRules } from './filter-rules.ts';
 import { isConditional } from './path-lookups.ts';
+import { filtersOf } from './route-filters.ts';
 
 /** Long text counts as several lines. */
 const lineLength = 200;
 /** The heading, the namespace's share, the server options and the choice by weight. */
 const backendLines = 5;
-const authBackendLines = 13;
+const authBackendLines = 12;
+const externalLines = 6;
+/** The ACLs of a conditional rule, and its lines for each spelling of the path. */
+const conditionLines = 9;
+const tableLines = 2;
 
 /** The size of an entry in lines. The time does not depend on the length of its texts. */
 export function sizeLines(entry: object): number {
@@ -21,17 +27,34 @@ function lengthOf(value: unknown): number {
 
 /** The most lines that the backends of a valid route have, without their endpoints. */
 export function routeLines(route: ProxyRoute): number {
-  const { action } = route;
-  const auth = route.auth === undefined ? [] : authRules(route.auth, '', '');
-  const targets = action.type === 'forward' && action.targets.length > 0 ? action.targets : [{ weight: 1 }];
-  let count = targets.length * backendLines + (route.auth === undefined ? 0 : authBackendLines);
+  const { action, source } = route;
+  let count = 0;
+  const counted = (lines: number): string => {
+    count += lines;
+    return 'name';
+  };
+  const context: RouteContext = {
+    source,
+    authSocket: 'socket',
+    passwordSocket: 'socket',
+    list: ({ length }) => counted(length),
+    authBackend: () => counted(authBackendLines),
+    concurrencyTable: () => counted(tableLines),
+  };
+  const linesOf = (rules: readonly string[]) =>
+    rules.reduce((sum, { length }) => sum + Math.ceil(length / lineLength), 0);
+  const shared = backendLines + linesOf(filterRules(filtersOf(route), context));
+  const targets: readonly RouteTarget[] =
+    action.type === 'forward' && action.targets.length > 0 ? action.targets : [{ weight: 1 }];
   for (const target of targets)
-    for (const line of httpRules(route, target, auth)) count += Math.ceil(line.length / lineLength);
+    counted(
+      shared + linesOf(targetRules(route, target, context)) + (target.external === undefined ? 0 : externalLines),
+    );
   return count;
 }
 
 /** The most lines that a rule adds to one host of one frontend. */
 export function ruleLines(rule: ProxyRule): number {
   const { headers = [], query = [] } = rule;
-  return sizeLines(rule) + (isConditional(rule) ? 3 + headers.length + query.length : 0);
+  return sizeLines(rule) + (isConditional(rule) ? conditionLines + headers.length + query.length : 0);
 }

@@ -15,6 +15,7 @@ export interface ConfigFile {
 export class ConfigWriter {
   readonly lines: ConfigLine[] = [];
   readonly files: Map<string, ConfigFile> = new Map();
+  readonly #lists = new Map<string, string>();
   readonly #counts = new Map<string, number>();
 
   /** A new identifier. Identifiers never contain text of users. */
@@ -41,6 +42,14 @@ export class ConfigWriter {
   file(extension: string, content: string, owner?: string): string {
     const name = `${this.name('file')}.${extension}`;
     this.files.set(name, { content, owner });
+    return name;
+  }
+
+  /** A file with these lines. Equal lists share one file, which HAProxy loads once. */
+  list(lines: readonly string[]): string {
+    const content = lines.map((line) => `${line}\n`).join('');
+    const name = this.#lists.get(content) ?? this.file('list', content);
+    this.#lists.set(content, name);
     return name;
   }
 

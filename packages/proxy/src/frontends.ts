@@ -1,6 +1,8 @@
 import type { ProxyChallenge, ProxyFrontend, ProxyHost, ProxyTlsHost } from '@berth/api';
 import type { Backends } from './backends.ts';
+import { clientRules, proxyProtocolRules } from './client-rules.ts';
 import type { ConfigWriter } from './config-writer.ts';
+import { inRanges } from './filter-context.ts';
 import type { ProxySettings } from './proxy-settings.ts';
 import { type HostValue, hostLookup, RouteSelection } from './route-selection.ts';
 
@@ -14,7 +16,7 @@ export interface FrontendInput {
 }
 
 export interface CertifiedHost extends ProxyTlsHost {
-  readonly certificateFile?: string | undefined;
+  readonly certificateFiles?: readonly string[] | undefined;
 }
 
 interface Context {
@@ -28,14 +30,15 @@ const sniHeader = 'x-berth-server-name';
 export function writeFrontend(context: Context, input: FrontendInput): void {
   const { frontend, listenPort, tlsHosts } = input;
   const outside = `${context.settings.listenAddress}:${listenPort}`;
-  if (frontend.protocol === 'http') writeHttp(context, input, outside);
+  const opening = proxyProtocolRules(context.out, frontend);
+  if (frontend.protocol === 'http') writeHttp(context, input, outside, opening);
   else if (tlsHosts.length > 0 && tlsHosts.every(isHttps))
-    writeHttp(context, input, `${outside} ${httpsOptions(context.out, input)}`);
-  else writeByServerName(context, input, outside);
+    writeHttp(context, input, `${outside} ${httpsOptions(context.out, input)}`, opening);
+  else writeByServerName(context, input, [`bind ${outside} id 1`, ...opening]);
 }
 
-function isHttps({ certificateFile, route }: CertifiedHost): boolean {
-  return certificateFile !== undefined && route === undefined;
+function isHttps({ certificateFiles, route }: CertifiedHost): boolean {
+  return certificateFiles !== undefined && route === undefined;
 }
 
 function httpsOptions(out: ConfigWriter, input: FrontendInput): string {
@@ -43,11 +46,11 @@ function httpsOptions(out: ConfigWriter, input: FrontendInput): string {
 }
 
 /** Reads the server name first. Connections whose TLS ends in the proxy go on to an internal socket. */
-function writeByServerName(context: Context, input: FrontendInput, outside: string): void {
+function writeByServerName(context: Context, input: FrontendInput, outside: readonly string[]): void {
   const { out } = context;
-  const { listenPort, tlsHosts } = input;
+  const { frontend, listenPort, tlsHosts } = input;
   const decrypted = tlsHosts.filter(
-    ({ certificateFile, route }) => certificateFile !== undefined && route !== undefined,
+    ({ certificateFiles, route }) => certificateFiles !== undefined && route !== undefined,
   );
   const internal = (name: string): string => {
     const socket = `abns@berth-${name}-${listenPort}`;
@@ -59,9 +62,23 @@ function writeByServerName(context: Context, input: FrontendInput, outside: stri
     const bind = `${internal('tls')} ${tlsOptions(out, decrypted, input)}`;
     writeStream(context, `tls-${listenPort}`, [`bind ${bind}`], 'ssl_fc_sni', decrypted, () => undefined);
   }
+  // HTTPS clients are judged for each request, because a trusted proxy may name them.
+  const isForHttps = `{ var(txn.route) -m str to-https-${listenPort} }`;
+  const { allowSources } = frontend;
+  const refusals =
+    allowSources === undefined ? [] : [`reject unless ${inRanges(out, 'src', allowSources)} || ${isForHttps}`];
   const inspect = ['tcp-request inspect-delay 10s', 'tcp-request content reject unless { req.ssl_hello_type 1 }'];
-  writeStream(context, `sni-${listenPort}`, [`bind ${outside}`, ...inspect], 'req.ssl_sni', tlsHosts, (host) =>
-    host.certificateFile === undefined ? undefined : `to-${host.route === undefined ? 'https' : 'tls'}-${listenPort}`,
+  writeStream(
+    context,
+    `sni-${listenPort}`,
+    [...outside, ...inspect],
+    'req.ssl_sni',
+    tlsHosts,
+    (host) =>
+      host.certificateFiles === undefined
+        ? undefined
+        : `to-${host.route === undefined ? 'https' : 'tls'}-${listenPort}`,
+    refusals,
   );
 }
 
@@ -75,13 +92,15 @@ function tlsOptions(
   { frontend, hosts }: FrontendInput,
 ): string {
   const wildcards = certified.filter(({ host }) => host.startsWith('*')).sort((a, b) => a.host.length - b.host.length);
-  const names = new Map([...wildcards, ...certified].map(({ host, certificateFile }) => [host, certificateFile]));
-  const bySuffix = new Map(wildcards.map(({ host, certificateFile }) => [host.slice(1), certificateFile]));
+  const names = new Map([...wildcards, ...certified].map(({ host, certificateFiles }) => [host, certificateFiles]));
+  const bySuffix = new Map(wildcards.map(({ host, certificateFiles }) => [host.slice(1), certificateFiles]));
   for (const { host } of wildcards.length === 0 ? [] : hosts) {
     const suffix = [...host.matchAll(/\./g)].map(({ index }) => host.slice(index)).find((each) => bySuffix.has(each));
     if (suffix !== undefined && !names.has(host)) names.set(host, bySuffix.get(suffix));
   }
-  const lines = [...names].map(([host, file]) => `${file} ${host === '*' ? 'default.invalid' : host}\n`);
+  const lines = [...names].flatMap(([host, files = []]) =>
+    files.map((file) => `${file} ${host === '*' ? 'default.invalid' : host}\n`),
+  );
   // All Ingresses share a frontend, where one tenant's wildcard certificate must not become the default.
   const hasDefault = names.has('*') || (frontend.gateway !== undefined && wildcards.length > 0);
   return `ssl crt-list ${out.file('list', lines.join(''))}${hasDefault ? '' : ' strict-sni'}`;
@@ -94,20 +113,30 @@ function writeStream(
   sample: string,
   hosts: readonly CertifiedHost[],
   internalBackend: (host: CertifiedHost) => string | undefined,
+  refusals: readonly string[] = [],
 ): void {
-  const selection = new RouteSelection(out, 'tcp-request content', (route) => backends.of(route, 'tcp'));
+  const selection = new RouteSelection(out, 'tcp', backends);
   const values = hosts.map((host) => ({
     host: host.host,
     value: internalBackend(host) ?? (host.route === undefined ? 'closed' : selection.destination(host.route)),
   }));
   const lookup = hostLookup(out, 'txn.route', `${sample},lower`, values);
-  out.section(`frontend ${name}`, ['mode tcp', ...head, ...lookup.map((action) => `tcp-request content ${action}`)]);
+  out.section(`frontend ${name}`, [
+    'mode tcp',
+    ...head,
+    ...[...lookup, ...refusals].map((action) => `tcp-request content ${action}`),
+  ]);
   selection.writeChoices();
 }
 
-function writeHttp({ out, backends }: Context, input: FrontendInput, bind: string): void {
+function writeHttp(
+  { out, backends }: Context,
+  input: FrontendInput,
+  bind: string,
+  opening: readonly string[] = [],
+): void {
   const { frontend, listenPort, hosts } = input;
-  const selection = new RouteSelection(out, 'http-request', (route) => backends.of(route, 'http'));
+  const selection = new RouteSelection(out, 'http', backends);
   const ids = hosts.map(({ host, singleLabel, rules }) => {
     const value = out.name('host');
     selection.addHost(value, rules);
@@ -126,14 +155,18 @@ function writeHttp({ out, backends }: Context, input: FrontendInput, bind: strin
   out.section(`frontend http-${listenPort}`, [
     `bind ${bind} id 1`,
     `bind ${successor} accept-proxy id 2`,
+    ...opening,
     ...handoverRules(listenPort),
     ...normalizationRules,
     'http-request set-var(txn.host) req.fhdr(host),lower,field(1,:),rtrim(.)',
     'http-request set-var(txn.path) path',
+    'http-request set-var(txn.uri) pathq',
+    'http-request set-var(txn.authority) req.fhdr(host)',
     ...challengeRules(out, input),
+    ...clientRules(out, frontend),
     ...hostLookup(out, 'txn.vhost', 'var(txn.host)', ids).map((action) => `http-request ${action}`),
     ...misdirectionRules(out, input),
-    ...forwardedRules(frontend),
+    `http-request del-header ${sniHeader}`,
   ]);
   selection.writePathLookup();
   selection.writeChoices();
@@ -154,10 +187,12 @@ function handoverRules(listenPort: number): string[] {
   ].map((line) => (line.startsWith('acl') ? line : `http-request ${line}`));
 }
 
-/** Routes and pods must see the same path, or a client could pass a route's access rules with `/public/../admin`. */
+/** Routes are chosen by the normalized path, or a client could pass a route's access rules with `/public/../admin`. */
 const normalizationRules: readonly string[] = [
-  "http-request set-var(txn.unusual) bool(1) if { path -m reg '[%\\\\]|/[/.]' }",
+  "http-request set-var(txn.unusual) bool(1) if { path -m reg '[%;\\\\]|/[/.]' }",
   'acl unusual var(txn.unusual) -m found',
+  // Pods resolve dot segments in different ways, and some read a path that begins with two slashes as a host name.
+  "http-request set-var(txn.raw) path if unusual !{ path -m reg -i '^//|/(\\.|%2E){1,2}(/|$)' }",
   // The normalizers would change the query too.
   'http-request set-var(txn.query) query if unusual',
   'http-request set-pathq %[path] if unusual',
@@ -198,20 +233,5 @@ function misdirectionRules(out: ConfigWriter, { hosts, tlsHosts }: FrontendInput
     ...hostLookup(out, 'txn.sni_listener', 'var(txn.sni)', numbered(tlsHosts)),
     ...hostLookup(out, 'txn.listener', 'var(txn.host)', numbered(hosts)),
     'return status 421 if { var(txn.listener) -m beg l } { var(txn.sni_listener) -m beg l } !{ var(txn.listener),strcmp(txn.sni_listener) eq 0 }',
-  ].map((action) => `http-request ${action}`);
-}
-
-/** What a client claims about earlier proxies is dropped. */
-function forwardedRules({ protocol, port }: ProxyFrontend): string[] {
-  return [
-    'del-header x-forwarded- -m beg',
-    'del-header forwarded',
-    'del-header proxy',
-    `del-header ${sniHeader}`,
-    'add-header x-forwarded-for %[src]',
-    `add-header x-forwarded-proto ${protocol === 'tls' ? 'https' : 'http'}`,
-    `add-header x-forwarded-port ${port}`,
-    'add-header x-forwarded-host %[req.fhdr(host)]',
-    'set-header x-real-ip %[src]',
   ].map((action) => `http-request ${action}`);
 }

@@ -1,8 +1,15 @@
+export { parseAuthUrl } from './auth-url.ts';
 export { routeLines, ruleLines, sizeLines } from './config-cost.ts';
 export { pemOf } from './config-text.ts';
+export { ConnectionFailures } from './connection-failures.ts';
+export { needsNewAgent, sectionEntry } from './earlier-agents.ts';
 export { type ProxyEntries, routeFaults, ruleFault } from './entry-faults.ts';
+export { reportedFaults } from './fault-report.ts';
+export { hashFault, parseUsers } from './password-hashes.ts';
 export { configFileName, configText, type ProxyPlan, proxyPlan, rejectedEntries, structureOf } from './proxy-plan.ts';
 export { type ProxySettings, parseBuild } from './proxy-settings.ts';
+export { unknownVariables } from './request-variables.ts';
+export { routeServices } from './route-filters.ts';
 export { deletionCommands, serverCommands } from './server-commands.ts';
 export { parseStats, type StatRow, statCommand } from './server-stats.ts';
 export { TrafficCounter, type TrafficDelta } from './traffic-counter.ts';

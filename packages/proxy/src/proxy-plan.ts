@@ -1,13 +1,17 @@
-import type { ProxyHost, ProxySectionEntry, ServicePortReference } from '@berth/api';
-import { authFault, authScript, writeAuthFrontend } from './auth-rules.ts';
+import type { ProxyHost, ProxyRule, ProxySectionEntry } from '@berth/api';
+import { authScript } from './auth-script.ts';
 import { Backends, type PlannedBackend } from './backends.ts';
 import { pemOf, word } from './config-text.ts';
 import { type ConfigFile, type ConfigLine, ConfigWriter } from './config-writer.ts';
+import { Destinations, machineFault } from './destinations.ts';
+import { currentEntry } from './earlier-agents.ts';
 import { type ProxyEntries, routeFaults, ruleFault } from './entry-faults.ts';
 import { type CertifiedHost, writeFrontend } from './frontends.ts';
+import { rateScript } from './limit-rules.ts';
 import { NamespaceShares } from './namespace-shares.ts';
 import { isConditional } from './path-lookups.ts';
-import { isAtLeast, type ProxySettings } from './proxy-settings.ts';
+import type { ProxySettings } from './proxy-settings.ts';
+import { serviceKey } from './route-filters.ts';
 
 export const configFileName = 'haproxy.cfg';
 
@@ -31,14 +35,14 @@ type Entries = <Kind extends ProxySectionEntry['kind']>(kind: Kind) => ReadonlyM
 
 /** `rejected` has the entries that HAProxy itself has refused, with its messages. */
 export function proxyPlan(
-  entries: ProxyEntries,
+  sent: ProxyEntries,
   settings: ProxySettings,
   rejected: ReadonlyMap<string, string> = new Map(),
 ): ProxyPlan {
+  const entries = Object.fromEntries(Object.entries(sent).map(([key, entry]) => [key, currentEntry(entry)]));
   const faults = new Map([...rejected, ...routeFaults(entries)]);
   for (const [key, entry] of Object.entries(entries)) {
-    const auth = !faults.has(key) && entry.kind === 'route' ? entry.auth : undefined;
-    const fault = auth === undefined ? undefined : authFault(auth, settings);
+    const fault = !faults.has(key) && entry.kind === 'route' ? machineFault(entry, settings) : undefined;
     if (fault !== undefined) faults.set(key, fault);
   }
   const of = validEntries(entries, faults);
@@ -56,19 +60,37 @@ export function proxyPlan(
   const tlsHosts = Map.groupBy(certifiedHosts(out, of), ({ frontend }) => frontend);
   const tokens = new Set<string>();
   for (const { key, frontend, listenPort } of bound) {
-    const served = (hosts.get(key) ?? []).map((host) => withServedRules(host, faults));
+    const served = (hosts.get(key) ?? []).map((host) => withServedRules(host, faults, rejected));
     const isPort80 = frontend.protocol === 'http' && frontend.port === 80;
-    const challenges = [...of('challenge').values()].filter((each) => isPort80 && (each.frontend ?? key) === key);
+    const challenges = [...of('challenge').values()].filter((each) =>
+      each.frontend === undefined ? isPort80 : each.frontend === key,
+    );
     for (const { token } of challenges) tokens.add(token);
     const input = { frontend, listenPort, hosts: served, tlsHosts: tlsHosts.get(key) ?? [], challenges };
     writeFrontend({ out, backends, settings }, input);
   }
-  if (backends.usesAuth) {
-    writeAuthFrontend(out, authSocket, settings);
-    // An action must be registered before the line that uses it.
-    out.lines.splice(2, 0, { text: `  lua-load ${out.file('lua', authScript)}` });
-  }
+  writeSharedParts(out, backends, authSocket, settings);
   return { lines: out.lines, files: out.files, backends: backends.planned, ports, challenges: [...tokens], faults };
+}
+
+function writeSharedParts(
+  out: ConfigWriter,
+  { used }: Backends,
+  authSocket: string,
+  { nameServer }: ProxySettings,
+): void {
+  if (used.has('forwardAuth') || used.has('external'))
+    out.section('resolvers cluster', [`nameserver node ${nameServer}`, 'accepted_payload_size 4096', 'hold valid 10s']);
+  if (used.has('forwardAuth'))
+    out.section('frontend auth', [
+      `bind ${authSocket}`,
+      'http-request set-var(txn.route) req.fhdr(x-berth-auth)',
+      'http-request del-header x-berth-auth',
+      'use_backend %[var(txn.route)]',
+    ]);
+  // An action must be registered before the line that uses it.
+  if (used.has('forwardAuth') || used.has('basicAuth') || used.has('rateLimit'))
+    out.lines.splice(2, 0, { text: `  lua-load ${out.file('lua', authScript + rateScript)}` });
 }
 
 function validEntries(entries: ProxyEntries, faults: ReadonlyMap<string, string>): Entries {
@@ -81,26 +103,35 @@ function validEntries(entries: ProxyEntries, faults: ReadonlyMap<string, string>
 }
 
 function backendsOf(out: ConfigWriter, of: Entries, settings: ProxySettings, authSocket: string): Backends {
-  const keyOf = ({ namespace, name, port }: ServicePortReference) => `${namespace}/${name}:${port}`;
-  const endpoints = new Map([...of('endpoints').values()].map((entry) => [keyOf(entry.service), entry.endpoints]));
+  const endpoints = new Map([...of('endpoints').values()].map((entry) => [serviceKey(entry.service), entry.endpoints]));
   const routes = of('route');
   return new Backends(out, {
     settings,
     authSocket,
+    destinations: new Destinations(out, settings, [...of('clusterAddresses').values()][0]),
     namespaceShares: new NamespaceShares(out, [...routes.values()], settings),
     route: (key) => routes.get(key),
-    endpoints: (service) => endpoints.get(keyOf(service)) ?? [],
+    endpoints: (service) => endpoints.get(serviceKey(service)) ?? [],
   });
 }
 
 /** A faulty route keeps its paths, so that its requests get 500 and do not reach a less protected route. */
-function withServedRules(host: ProxyHost, faults: ReadonlyMap<string, string>): ProxyHost {
-  const rules = host.rules.filter((rule) => {
-    const fault = faults.get(rule.route);
-    if (fault === undefined) return true;
-    return ruleFault(rule) === undefined && !(isConditional(rule) && fault.startsWith(rejectedMatch));
+function withServedRules(host: ProxyHost, faults: ProxyPlan['faults'], rejected: ProxyPlan['faults']): ProxyHost {
+  const rules = host.rules.map((rule) => {
+    if (!faults.has(rule.route)) return rule;
+    const isRejected = isConditional(rule) && rejected.get(rule.route)?.startsWith(rejectedMatch) === true;
+    return isRejected || ruleFault(rule) !== undefined ? widened(rule) : rule;
   });
   return { ...host, rules };
+}
+
+/** A valid rule that matches at least the requests that a rule with a faulty match was meant for. */
+function widened({ route, path }: ProxyRule): ProxyRule {
+  if (path?.type !== 'regex' && ruleFault({ route, path }) === undefined) return { route, path };
+  const text = String(path?.value);
+  // An alternative may begin with other text, and a quantifier may leave out the character before it.
+  const start = text.includes('|') ? '' : (/^\^?((?:\/[\w-]{1,100}){1,8})(?![?*{])/.exec(text)?.[1] ?? '');
+  return { route, path: { type: 'regex', value: `${start}.*`, ignoreCase: true } };
 }
 
 /** Leaves out the hosts whose certificate is missing or faulty. */
@@ -108,11 +139,20 @@ function certifiedHosts(out: ConfigWriter, of: Entries): CertifiedHost[] {
   const files = new Map<string, string>();
   for (const [key, { chainPem, keyPem }] of of('certificate'))
     files.set(key, out.file('pem', pemOf(chainPem, 'CERTIFICATE') + pemOf(keyPem, '(?:RSA |EC )?PRIVATE KEY'), key));
-  return [...of('tlsHost').values()].flatMap((host) => {
+  const hosts = [...of('tlsHost').values()].flatMap((host): CertifiedHost[] => {
     if (host.certificate === undefined) return [host];
-    const certificateFile = files.get(host.certificate);
-    return certificateFile === undefined ? [] : [{ ...host, certificateFile }];
+    const certificateFiles = [host.certificate, ...(host.otherCertificates ?? [])].flatMap(
+      (key) => files.get(key) ?? [],
+    );
+    return certificateFiles.length === 0 ? [] : [{ ...host, certificateFiles }];
   });
+  const covered = new Set(hosts.filter(({ host }) => host === '*').map(({ frontend }) => frontend));
+  for (const [frontend, { protocol, defaultCertificate = '' }] of of('frontend')) {
+    const file = files.get(defaultCertificate);
+    if (protocol === 'tls' && file !== undefined && !covered.has(frontend))
+      hosts.push({ kind: 'tlsHost', frontend, host: '*', certificateFiles: [file] });
+  }
+  return hosts;
 }
 
 function writeDefaults(out: ConfigWriter, settings: ProxySettings): void {
@@ -128,6 +168,7 @@ function writeDefaults(out: ConfigWriter, settings: ProxySettings): void {
     'hard-stop-after 1h',
     'tune.bufsize 32768',
     'tune.maxrewrite 8192',
+    'tune.http.maxhdr 500',
     'ssl-default-bind-options ssl-min-ver TLSv1.2',
     'ssl-default-bind-ciphers ECDHE+AESGCM:ECDHE+CHACHA20',
     'ssl-load-extra-files none',
@@ -140,7 +181,7 @@ function writeDefaults(out: ConfigWriter, settings: ProxySettings): void {
     'balance roundrobin',
     'retries 3',
     'option redispatch 1',
-    ...(isAtLeast(settings, 2, 5) ? ['option idle-close-on-response'] : []),
+    ...(settings.keepsIdleConnections === true ? ['option idle-close-on-response'] : []),
     'timeout connect 2s',
     'timeout http-request 30s',
     'timeout http-keep-alive 75s',

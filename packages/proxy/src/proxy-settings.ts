@@ -3,6 +3,10 @@ export interface ProxySettings {
   /** For example `2.6`. */
   readonly version: { readonly major: number; readonly minor: number };
   readonly hasLua: boolean;
+  /** Whether it knows `option idle-close-on-response`, which later releases of version 2.4 do. */
+  readonly keepsIdleConnections?: boolean;
+  /** The path at which the workers reach the agent's check of passwords. */
+  readonly passwordSocket?: string;
   readonly listenAddress: string;
   /** The path of the socket for runtime commands. */
   readonly socketPath: string;
@@ -17,7 +21,7 @@ export interface ProxySettings {
   readonly systemCaFile?: string | undefined;
 }
 
-export function isAtLeast({ version }: Pick<ProxySettings, 'version'>, major: number, minor: number): boolean {
+function isAtLeast({ version }: Pick<ProxySettings, 'version'>, major: number, minor: number): boolean {
   return version.major > major || (version.major === major && version.minor >= minor);
 }
 

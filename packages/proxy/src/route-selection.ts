@@ -1,8 +1,10 @@
 import type { HostPattern, PathMatch, ProxyRule, ValueMatch } from '@berth/api';
-import type { Shares } from './backends.ts';
-import { hexOf, namedFetch, regex } from './config-text.ts';
+import type { Backends } from './backends.ts';
+import { hexOf, namedFetch, regex, word } from './config-text.ts';
 import type { ConfigLine, ConfigWriter } from './config-writer.ts';
+import { isSet } from './filter-context.ts';
 import { isConditional, lookupPath, pathLookups } from './path-lookups.ts';
+import { isProtected, keepsPath } from './route-filters.ts';
 
 export interface HostValue {
   readonly host: HostPattern;
@@ -55,7 +57,12 @@ function firstFound(variable: string, expressions: readonly string[]): string[] 
 export class RouteSelection {
   readonly #out: ConfigWriter;
   readonly #phase: string;
-  readonly #sharesOf: (route: string) => Shares;
+  readonly #mode: 'http' | 'tcp';
+  readonly #backends: Backends;
+  readonly #definitions: ConfigLine[] = [];
+  /** The destinations that keep some clients out. */
+  readonly #protected = new Set<string>();
+  #keepsPaths = false;
   readonly #exact = new Map<string, string>();
   readonly #prefixes = new Map<string, string>();
   readonly #conditions: ConfigLine[] = [];
@@ -63,32 +70,46 @@ export class RouteSelection {
   readonly #weighted = new Map<string, string>();
   readonly #acls = new Map<ProxyRule, string>();
 
-  constructor(out: ConfigWriter, phase: 'http-request' | 'tcp-request content', sharesOf: (route: string) => Shares) {
+  constructor(out: ConfigWriter, mode: 'http' | 'tcp', backends: Backends) {
     this.#out = out;
-    this.#phase = phase;
-    this.#sharesOf = sharesOf;
+    this.#phase = mode === 'http' ? 'http-request' : 'tcp-request content';
+    this.#mode = mode;
+    this.#backends = backends;
   }
 
   /** `id` is the value of `txn.vhost` for this host. */
   addHost(id: string, rules: readonly ProxyRule[]): void {
     for (const { type, path, certain, conditional } of pathLookups(rules)) {
       const route = rules[certain]?.route;
-      const destination = route === undefined ? 'unmatched' : this.destination(route);
+      const destination = route === undefined ? 'unmatched' : this.#pathDestination(route);
       const value = conditional < certain ? `choice:${id}:${certain}:${destination}` : destination;
       (type === 'exact' ? this.#exact : this.#prefixes).set(id + path, value);
     }
-    if (rules.some(isConditional)) this.#conditions.push({ text: `acl ${id} var(txn.route) -m beg choice:${id}:` });
+    if (rules.some(isConditional)) this.#definitions.push({ text: `acl ${id} var(txn.route) -m beg choice:${id}:` });
     for (const [position, rule] of rules.entries()) {
       if (!isConditional(rule)) continue;
-      const conditions = `${id} { var(txn.route),field(3,:) -m int gt ${position} }${this.#aclsOf(rule)}`;
-      const text = `${this.#phase} set-var(txn.route) str(${this.destination(rule.route)}) if ${conditions}`;
-      this.#conditions.push({ text, owner: rule.route });
+      const { route: owner, path } = rule;
+      const isCandidate = `${id} { var(txn.route),field(3,:) -m int gt ${position} }`;
+      const destination = this.#pathDestination(owner);
+      const text = `http-request set-var(txn.route) str(${destination}) if ${isCandidate}${this.#aclsOf(rule)}`;
+      this.#conditions.push({ text, owner });
+      if (path.type !== 'regex' || !this.#protected.has(destination)) continue;
+      // This expression fails only at the limit of backtracking, where the request must not go on to the next rule.
+      const isDecided = this.#acl(`var(txn.path) -m reg -- ${regex(`(?:${path.value})$|`, 'start', path)}`, owner);
+      this.#conditions.push({ text: `http-request deny deny_status 400 if ${isCandidate} !${isDecided}`, owner });
     }
+  }
+
+  #pathDestination(key: string): string {
+    const [route, destination] = [this.#backends.route(key), this.destination(key)];
+    if (isProtected(route)) this.#protected.add(destination);
+    this.#keepsPaths ||= keepsPath(route);
+    return destination;
   }
 
   /** The backend of a route, or the choice among its backends. */
   destination(route: string): string {
-    const shares = this.#sharesOf(route);
+    const shares = this.#backends.of(route, this.#mode);
     if (shares.length === 1 && shares[0] !== undefined) return shares[0].backend;
     const known = this.#weighted.get(route);
     if (known !== undefined) return known;
@@ -110,21 +131,56 @@ export class RouteSelection {
       ...(this.#exact.size === 0 ? [] : [`${key}),map_str(${this.#out.map(this.#exact)})`]),
       ...(this.#prefixes.size === 0 ? [] : [`${key},/),map_beg(${this.#out.map(this.#prefixes)})`]),
     ];
-    this.#out.add(firstFound('txn.route', expressions).map((action) => `${this.#phase} ${action}`));
+    const lookup = firstFound('txn.route', expressions).map((action) => `http-request ${action}`);
+    const finish = 'http-request allow unless unusual || { var(txn.route) -m beg choice }';
+    this.#out.add([...lookup, finish]);
+    this.#write(this.#definitions);
+    this.#writeConditions();
+    this.#out.add([finish]);
+    if (this.#protected.size > 0) {
+      // Some servers decode slashes, read a backslash as a slash, or leave out path parameters.
+      const decoded = word("path,regsub(';[^/]*','',g),regsub('%2F|%5C|\\\\','/',g),regsub('/(?:\\.?/)++','/',g)");
+      const isKeptOut = `{ var(txn.route) -m str -f ${this.#out.list([...this.#protected])} }`;
+      this.#writeComparison(decoded, 'unusual', expressions, `deny deny_status 400 if ${isKeptOut}`);
+    }
+    if (this.#keepsPaths) this.#writeComparison('var(txn.raw)', isSet('raw'), expressions, 'unset-var(txn.raw) if');
+    else this.#out.add(['http-request unset-var(txn.raw)']);
   }
 
-  /** Writes the rules that resolve choices into the current section. They must be its last rules. */
+  /** Chooses the route again for another spelling of the path, and applies `consequence` if the choice differs. */
+  #writeComparison(spelling: string, condition: string, expressions: readonly string[], consequence: string): void {
+    const add = (actions: readonly string[]) =>
+      this.#out.add(actions.map((action) => `http-request ${action} ${condition}`));
+    add([
+      'set-var(txn.chosen) var(txn.route) if',
+      'unset-var(txn.route) if',
+      `set-var(txn.path) ${spelling} if`,
+      ...expressions.map((expression) => `set-var(txn.route) ${expression} if !${isSet('route')}`),
+    ]);
+    this.#writeConditions();
+    add([`${consequence} !{ var(txn.route),strcmp(txn.chosen) eq 0 }`]);
+    this.#out.add(['http-request set-var(txn.route) var(txn.chosen)', 'http-request set-var(txn.path) path']);
+  }
+
+  #writeConditions(): void {
+    if (this.#conditions.length === 0) return;
+    this.#write(this.#conditions);
+    this.#out.add(['http-request set-var(txn.route) var(txn.route),field(4,:) if { var(txn.route) -m beg choice: }']);
+  }
+
+  /** Writes the rules that choose by weight into the current section. They must be its last rules. */
   writeChoices(): void {
-    const text = `${this.#phase} set-var(txn.route) var(txn.route),field(4,:) if { var(txn.route) -m beg choice: }`;
-    const lines: ConfigLine[] = [
-      ...this.#conditions,
-      ...(this.#conditions.length > 0 ? [{ text }] : []),
-      ...this.#weights,
-    ];
-    if (lines.length > 0 && this.#phase === 'http-request')
-      this.#out.add(['http-request allow unless { var(txn.route) -m beg choice }']);
+    this.#write([...this.#weights, { text: 'use_backend %[var(txn.route)]' }]);
+  }
+
+  #write(lines: readonly ConfigLine[]): void {
     for (const { text, owner } of lines) this.#out.add([text], owner);
-    this.#out.add(['use_backend %[var(txn.route)]']);
+  }
+
+  #acl(criterion: string, owner: string): string {
+    const name = this.#out.name('match');
+    this.#definitions.push({ text: `acl ${name} ${criterion}`, owner });
+    return name;
   }
 
   #resolve(choice: string, destination: string, conditions: string): string {
@@ -135,11 +191,7 @@ export class RouteSelection {
     const names =
       this.#acls.get(rule) ??
       criteriaOf(rule)
-        .map((criterion) => {
-          const name = this.#out.name('match');
-          this.#conditions.push({ text: `acl ${name} ${criterion}`, owner: rule.route });
-          return ` ${name}`;
-        })
+        .map((criterion) => ` ${this.#acl(criterion, rule.route)}`)
         .join('');
     this.#acls.set(rule, names);
     return names;

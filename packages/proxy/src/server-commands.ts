@@ -1,4 +1,4 @@
-import { serverAddress } from './backends.ts';
+import { serverText } from './backends.ts';
 import type { ProxyPlan } from './proxy-plan.ts';
 import type { StatRow } from './server-stats.ts';
 
@@ -8,13 +8,17 @@ import type { StatRow } from './server-stats.ts';
  */
 export function serverCommands({ backends }: ProxyPlan, rows: readonly StatRow[]): string[] {
   const running = new Map(rows.map((row) => [`${row.backend}/${row.server}`, row]));
-  const added = [...backends].flatMap(([backend, { servers, serverOptions }]) =>
+  const added = [...backends].flatMap(([backend, { servers, serverOptions, ids, hasCookie }]) =>
     [...servers].flatMap(([name, endpoint]) => {
       const id = `${backend}/${name}`;
       const row = running.get(id);
-      if (row === undefined)
-        return [`add server ${id} ${serverAddress(endpoint)} ${serverOptions}`, `enable server ${id}`];
-      return row.isDisabled ? [`enable server ${id}`] : [];
+      if (row?.isDisabled === false) return [];
+      return [
+        ...(row === undefined ? [`add server ${id} ${serverText(endpoint, ids?.get(name))} ${serverOptions}`] : []),
+        // Computes the cookie of the new server.
+        ...(hasCookie === true ? [`enable dynamic-cookie backend ${backend}`] : []),
+        `enable server ${id}`,
+      ];
     }),
   );
   const removed = unwanted({ backends }, rows).filter(({ isDisabled }) => !isDisabled);
@@ -29,7 +33,8 @@ export function deletionCommands(plan: ProxyPlan, rows: readonly StatRow[]): str
 }
 
 function unwanted({ backends }: Pick<ProxyPlan, 'backends'>, rows: readonly StatRow[]): StatRow[] {
-  return rows.filter(
-    ({ backend, server }) => server !== undefined && backends.get(backend)?.servers.has(server) === false,
-  );
+  return rows.filter(({ backend, server }) => {
+    const planned = backends.get(backend);
+    return server !== undefined && planned?.service !== undefined && !planned.servers.has(server);
+  });
 }

@@ -7,6 +7,10 @@ export interface StatRow {
   readonly openRequests: number;
   /** Responses by status class, 1xx to 5xx. A server's failed connections and timeouts count as 5xx. */
   readonly responses: readonly number[];
+  /** HTTP requests for which no connection could be made. */
+  readonly failedConnections: number;
+  /** The responses that a server itself sent. */
+  readonly answers: number;
   /** The time until the response headers, averaged over the last 1,024 requests. */
   readonly responseMs: number;
 }
@@ -34,6 +38,8 @@ export function parseStats(csv: string): StatRow[] {
       isDisabled: text('status').startsWith('MAINT'),
       openRequests: count('scur'),
       responses: [1, 2, 3, 4, 5].map((digit) => count(`hrsp_${digit}xx`) + (digit === 5 ? Math.max(0, failures) : 0)),
+      failedConnections: text('mode') === 'http' ? count('econ') : 0,
+      answers: [1, 2, 3, 4, 5].reduce((sum, digit) => sum + count(`hrsp_${digit}xx`), 0),
       responseMs: count('rtime'),
     };
   });

@@ -32,7 +32,7 @@ export class TrafficCounter {
     // HAProxy lists the servers of a backend before its totals.
     const deltas = rows.flatMap(({ backend, server, responses: totals, responseMs }): TrafficDelta[] => {
       const planned = backends.get(backend);
-      if (planned === undefined) return [];
+      if (planned?.source === undefined) return [];
       const id = `${backend}/${server}`;
       const attributed = this.#attributed.get(backend) ?? none;
       const before = server === undefined ? attributed : (this.#counted.get(id) ?? none);

@@ -20,3 +20,16 @@ test('the network settings accept only known names and values, and cannot be del
     registry.delete({ resource: 'configmaps', namespace: 'kube-system', name: 'berth-network' }, {}, admin),
   ).rejects.toThrow('cannot be deleted');
 });
+
+test.each([
+  [{ emial: 'ada@example.test' }, 'is not an ACME setting'],
+  [{ acceptTerms: 'yes' }, 'must be true or false'],
+  [{ directory: 'letsencrypt' }, 'must be an https URL'],
+])('the ACME settings %j are rejected', async (data, message) => {
+  await using engine = await openTestRegistry();
+  const { registry } = engine;
+  await registry.create('namespaces', undefined, { metadata: { name: 'kube-system' } }, admin);
+  await expect(
+    registry.create('configmaps', 'kube-system', { metadata: { name: 'berth-acme' }, data }, admin),
+  ).rejects.toThrow(message);
+});

@@ -1,4 +1,5 @@
 /** Measures what one change costs a server with 500 and with 5,000 Ingresses, ten in each namespace. */
+
 import { type Kind, kinds, resources } from '../../../packages/api/src/index.ts';
 import { proxyProvider } from '../../../packages/control-plane/src/ingress/proxy-provider.ts';
 import { SectionFeed, sectionUpdates } from '../../../packages/control-plane/src/sections/section-feed.ts';
@@ -6,46 +7,60 @@ import type { SectionContext } from '../../../packages/control-plane/src/section
 import {
   type AnyObject,
   reviewRouteObject,
-  routeInputs,
-  routeTable,
+  routeCompiler,
   type View,
 } from '../../../packages/controllers/src/index.ts';
 import { objectKey } from '../../../packages/controllers/src/object-key.ts';
 import { proxyServiceController } from '../../../packages/controllers/src/proxy/proxy-service-controller.ts';
+import { certificateCopyController } from '../../../packages/controllers/src/routes/certificate-copy-controller.ts';
+import { entranceStatusController } from '../../../packages/controllers/src/routes/entrance-status.ts';
 import { routeStatusController } from '../../../packages/controllers/src/routes/route-status-controller.ts';
 import { ObjectIndex } from '../../../packages/registry/src/cache/object-index.ts';
 import type { ObjectChange } from '../../../packages/registry/src/index.ts';
 import { realWorld } from '../../../packages/world/src/index.ts';
 
-const rounds = 41;
+/** With few rounds, garbage collection makes a median of about 1 ms vary widely. */
+const rounds = 401;
+const slowRounds = 21;
 const ingresses = resources.ingresses.resource;
 const now = { wallMs: 0, monotonicMs: 0, observingSinceMonotonicMs: 0 };
-const controllers = [
-  routeStatusController(() => ({ addresses: ['192.0.2.1'] })),
-  proxyServiceController({ routeTable, routeInputs }),
-];
+const reachOf = () => ({ addresses: ['192.0.2.1'] });
 
 /** The parts of a server that work on routes, without the API and the store. */
 class RouteServer {
   readonly #indexes = new Map<string, ObjectIndex>();
   readonly view = { of: this.#of.bind(this), kinds: () => kinds, revision: 1 } as unknown as View;
   readonly #feed = new SectionFeed(
-    proxyProvider({ routeTable, routeInputs }),
+    proxyProvider(routeCompiler),
     { cache: this.view, world: realWorld } as unknown as SectionContext,
     () => undefined,
   );
+  readonly #queues = [
+    routeStatusController(reachOf),
+    entranceStatusController(reachOf),
+    certificateCopyController,
+    proxyServiceController(routeCompiler),
+  ].map((controller) => ({ controller, keys: new Set<string>() }));
   #sent: ReadonlyMap<string, string> | undefined;
 
   put(resource: string, object: object): void {
     const after = object as AnyObject;
     this.#of(resource).put(objectKey(after), after);
     this.#feed.consider({ resource, key: objectKey(after), after, revision: 1 } as ObjectChange);
+    for (const { controller, keys } of this.#queues)
+      for (const watch of controller.watches.filter((each) => each.resource === resource))
+        for (const key of watch.keys(after, this.view, resource)) keys.add(key);
   }
 
+  /** Runs the controllers until their writes cause no further work. */
   reconcile(): void {
-    for (const controller of controllers)
-      for (const write of controller.reconcile(this.view, '', now).writes)
-        if ('object' in write && 'resource' in write) this.put(write.resource, write.object);
+    while (this.#queues.some(({ keys }) => keys.size > 0))
+      for (const { controller, keys } of this.#queues)
+        for (const key of keys) {
+          keys.delete(key);
+          for (const write of controller.reconcile(this.view, key, now).writes)
+            if ('object' in write && 'resource' in write) this.put(write.resource, write.object);
+        }
   }
 
   updateNode(): void {
@@ -61,10 +76,10 @@ class RouteServer {
   }
 }
 
-function ingressSpec(at: number, path: string): object {
+function ingressSpec(at: number, path: string, label = `h${at}`): object {
   const backend = { service: { name: `web-${at}`, port: { number: 80 } } };
   const paths = ['/', path].map((each) => ({ path: each, pathType: 'Prefix', backend }));
-  return { ingressClassName: 'berth', rules: [{ host: `h${at}.example.test`, http: { paths } }] };
+  return { ingressClassName: 'berth', rules: [{ host: `${label}.example.test`, http: { paths } }] };
 }
 
 function serverWith(count: number): RouteServer {
@@ -75,6 +90,7 @@ function serverWith(count: number): RouteServer {
     metadata: { name: 'berth' },
     spec: { controller: 'berth.dev/ingress' },
   });
+  server.put(resources.entrances.resource, { metadata: { name: 'default' } });
   for (let at = 0; at < count; at += 1) {
     const metadata = { namespace: `team-${Math.floor(at / 10)}`, name: `web-${at}` };
     server.put('services', { metadata, spec: { ports: [{ port: 80 }] } });
@@ -101,7 +117,7 @@ function measure(count: number): ReadonlyMap<string, number> {
     time('a changed Ingress, in all', () => {
       time('admission', () => reviewRouteObject(server.view, ingresses, changed));
       server.put(ingresses, changed);
-      time('compilation and merge', () => routeTable(server.view));
+      time('compilation and merge', () => routeCompiler.routeTable(server.view));
       time('controllers', () => server.reconcile());
       time('update of a node', () => server.updateNode());
     });
@@ -111,7 +127,20 @@ function measure(count: number): ReadonlyMap<string, number> {
       server.updateNode();
     });
   }
-  return new Map([...samples].map(([stage, all]) => [stage, all.sort((a, b) => a - b)[rounds >> 1] ?? 0]));
+  for (let round = 0; round < slowRounds; round += 1) {
+    const stored = server.view.of(ingresses).get('team-0/web-0') as AnyObject;
+    time('an Ingress with a new host', () => {
+      server.put(ingresses, { ...stored, spec: ingressSpec(0, '/api', `new${round}`) });
+      server.reconcile();
+      server.updateNode();
+    });
+    time('a changed Service', () => {
+      server.put('services', { ...server.view.of('services').get('team-0/web-0') });
+      server.reconcile();
+      server.updateNode();
+    });
+  }
+  return new Map([...samples].map(([stage, all]) => [stage, all.sort((a, b) => a - b)[all.length >> 1] ?? 0]));
 }
 
 // The first run warms up the JavaScript engine.

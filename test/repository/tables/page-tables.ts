@@ -3,6 +3,7 @@ import { apiTables } from './api-tables.ts';
 import { commandTables } from './command-tables.ts';
 import { errorTables } from './error-tables.ts';
 import { healthTables } from './health-tables.ts';
+import { ingressTables } from './ingress-tables.ts';
 import { limitTables } from './limit-tables.ts';
 import { metricTables } from './metric-tables.ts';
 import type { TableSource } from './page-rows.ts';
@@ -15,6 +16,7 @@ export const pageTables: readonly TableSource[] = [
   ...commandTables,
   ...errorTables,
   ...healthTables,
+  ...ingressTables,
   ...limitTables,
   ...metricTables,
   ...stackTables,

@@ -10,6 +10,8 @@ import { isIpv4 } from '../text/ip-address.ts';
 import { type AnnotationRule, anyText, integer, matching, nodeLabel, oneOf } from './annotation-rule.ts';
 import { autoRollbackError } from './auto-rollback.ts';
 import { backupRules } from './backup-annotation-rules.ts';
+import { ingressRules } from './ingress-annotation-rules.ts';
+import { serviceRules } from './service-annotation-rules.ts';
 import { snapshotRules } from './snapshot-annotation-rules.ts';
 
 const int32Max = 2 ** 31 - 1;
@@ -167,7 +169,7 @@ const workloadRules: readonly AnnotationRule[] = [
   state(
     'berth.dev/image-facts',
     [...workloads, 'Job'],
-    'The `VOLUME`s and `HEALTHCHECK` that `berth stack deploy` found in the images.',
+    'The `VOLUME`s, ports and `HEALTHCHECK` that `berth stack deploy` found in the images.',
   ),
   state('berth.dev/config-seen', workloads, 'A hash of the watched ConfigMaps and Secrets.'),
   state('berth.dev/config-sources', workloads, 'The watched ConfigMaps and Secrets.'),
@@ -260,24 +262,7 @@ const tlsOwners = ['Ingress', 'Gateway', 'ListenerSet'];
 const likeTlsAcme = 'Like `kubernetes.io/tls-acme`, unless cert-manager is installed.';
 
 const clusterRules: readonly AnnotationRule[] = [
-  option(
-    'ingressclass.kubernetes.io/is-default-class',
-    ['IngressClass'],
-    boolean,
-    'A new Ingress without a class gets this one.',
-  ),
-  option(
-    'kubernetes.io/ingress.class',
-    ['Ingress'],
-    anyText('a name'),
-    'The deprecated way to select a class. The Ingress gets no default class.',
-  ),
-  option(
-    'berth.dev/share-hosts',
-    ['Ingress'],
-    anyText('namespaces, separated by commas, or `*`'),
-    'Ingresses in these namespaces may [use its hosts too](ingress.md).',
-  ),
+  ...ingressRules,
   option('kubernetes.io/tls-acme', tlsOwners, boolean, 'Requests certificates for its TLS hosts by ACME.'),
   option('cert-manager.io/cluster-issuer', tlsOwners, anyText(), likeTlsAcme),
   option('cert-manager.io/issuer', tlsOwners, anyText(), likeTlsAcme),
@@ -351,13 +336,8 @@ const clusterRules: readonly AnnotationRule[] = [
   ),
   state('berth.dev/cordoned-by', ['Node'], 'The UIDs of the maintenances that hold the cordon, and `user`.'),
   state('berth.dev/ingress-proxy', ['Node'], "The state and the ports of the node's ingress proxy."),
-  state('berth.dev/gateway', ['Service'], 'The Gateway that a Service of the ingress proxy belongs to.'),
-  option(
-    'berth.dev/address-pool',
-    ['Service'],
-    anyText('the name of a pool, or `none`'),
-    'The [pool](load-balancers.md) from which a load balancer gets its address.',
-  ),
+  ...serviceRules,
+  state('berth.dev/entrance', ['Service'], 'The Entrance that has set the address of a Service of the ingress proxy.'),
   checked(
     'berth.dev/public-address',
     ['Node'],

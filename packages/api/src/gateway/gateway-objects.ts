@@ -71,7 +71,10 @@ export interface Gateway extends ApiObject {
     readonly listeners: readonly GatewayListener[];
     readonly addresses?: readonly { readonly type?: string; readonly value?: string }[];
     readonly allowedListeners?: { readonly namespaces?: AllowedNamespaces };
-    readonly infrastructure?: { readonly parametersRef?: GatewayReference };
+    readonly infrastructure?: {
+      readonly annotations?: Readonly<Record<string, string>>;
+      readonly parametersRef?: GatewayReference;
+    };
     readonly tls?: { readonly frontend?: object; readonly backend?: object };
   };
   readonly status?: ListenerOwnerStatus;
@@ -117,6 +120,7 @@ interface HeaderModifier {
 
 export interface GatewayRouteFilter {
   readonly type: string;
+  readonly extensionRef?: GatewayReference;
   readonly requestHeaderModifier?: HeaderModifier;
   readonly responseHeaderModifier?: HeaderModifier;
   readonly requestRedirect?: {

@@ -14,6 +14,7 @@ import {
   subjectText,
   worstState,
 } from './health-problem.ts';
+import { networkHealthKinds, networkProblems } from './network-health.ts';
 import { isNodeReady, nodeProblems, zoneOfNode } from './node-health.ts';
 import { inspectStandbys, type StandbyHealth } from './standby-health.ts';
 import { inspectWorkloads, type WorkloadReplicas } from './workload-health.ts';
@@ -77,6 +78,7 @@ export const healthKinds: readonly Kind[] = [
   resources.pods,
   resources.replicaSets,
   resources.statefulSets,
+  ...networkHealthKinds,
 ];
 
 export interface NodeHealth {
@@ -102,6 +104,7 @@ export function clusterHealth(list: ListObjects, controlPlane: ControlPlaneHealt
     ...unavailableApis(list),
     ...nodeProblems(list(resources.nodes)),
     ...inspected.problems,
+    ...networkProblems(list),
     ...lostClaims(list),
     ...backupProblems(list, nowMs),
     ...staleStandbys,

@@ -67,6 +67,10 @@ export type ProblemCode =
   | 'PodFailed'
   | 'PodNodeLost'
   | 'PodStuckTerminating'
+  | 'RouteNotServed'
+  | 'RouteDegraded'
+  | 'LoadBalancerCondition'
+  | 'PolicyOverLimit'
   | 'ClaimLost'
   | 'VolumeRestoreFailed'
   | 'BackupFailed'
@@ -192,6 +196,22 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   PodStuckTerminating: warning(
     'A pod still exists 5 minutes after the end of its grace period.',
     "Check the pod's node and its finalizers.",
+  ),
+  RouteNotServed: warning(
+    'An Ingress, a Gateway or a route is not served.',
+    'Remove the cause in the message. "berth describe {object}" lists all causes.',
+  ),
+  RouteDegraded: warning(
+    'An Entrance, Ingress, Gateway or route has a problem with a host, a certificate, a backend or a proxy.',
+    'Remove the cause in the message. "berth describe {object}" lists all causes.',
+  ),
+  LoadBalancerCondition: warning(
+    'A load balancer lacks a port or an address, or has one that its namespace would no longer get.',
+    'Change the port, the address pool or the quota that the message names.',
+  ),
+  PolicyOverLimit: warning(
+    'A NetworkPolicy exceeds the budget of its namespace, so it isolates its pods and allows nothing.',
+    'Merge or delete network policies of the namespace.',
   ),
   ClaimLost: critical(
     'The volume of a PersistentVolumeClaim no longer exists.',

@@ -1,6 +1,7 @@
 import type { Section } from '../section/section.ts';
 import type { ProxyStatus } from './proxy-status.ts';
-import type { RouteTableEntry, ServicePortReference } from './route-table.ts';
+import type { ServicePortReference } from './route-filters.ts';
+import type { RouteTableEntry } from './route-table.ts';
 
 /** Carries the routes to the agents, and the proxies' state and traffic back. */
 export const proxySection: Section<ProxySectionEntry, ProxyReport> = { name: 'ingress' };

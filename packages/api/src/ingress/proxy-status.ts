@@ -11,6 +11,10 @@ export type ProxyStatus =
       readonly ports: readonly number[];
       /** The ACME tokens that it serves. */
       readonly challenges: readonly string[];
+      /** Why it cannot serve entries, by their keys in the route table. Absent if the agent is too old for route filters. */
+      readonly faults?: Readonly<Record<string, string>>;
+      /** Why it still serves earlier routes. */
+      readonly stale?: string;
     }
   | { readonly state: 'failed'; readonly message: string };
 
@@ -31,11 +35,20 @@ export function proxyStatusOf({ metadata }: Node): ProxyStatus | undefined {
 }
 
 export function checkedProxyStatus(value: unknown): ProxyStatus | undefined {
-  const { state, ports, challenges, message } = (value ?? {}) as Record<string, unknown>;
+  const { state, ports, challenges, faults, stale, message } = (value ?? {}) as Record<string, unknown>;
   if (state === 'failed' && typeof message === 'string') return { state, message };
   if (state !== 'ready' || !Array.isArray(ports) || !Array.isArray(challenges)) return undefined;
   const isValid = ports.every(Number.isInteger) && challenges.every((token) => typeof token === 'string');
-  return isValid ? { state, ports, challenges } : undefined;
+  if (!isValid) return undefined;
+  if (typeof faults !== 'object' || faults === null) return { state, ports, challenges };
+  const texts = Object.entries(faults).filter(([, fault]) => typeof fault === 'string');
+  return {
+    state,
+    ports,
+    challenges,
+    faults: Object.fromEntries(texts),
+    ...(typeof stale === 'string' ? { stale } : {}),
+  };
 }
 
 /** The status of a proxy that receives traffic: it is ready, and so is its node. */

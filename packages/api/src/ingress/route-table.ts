@@ -1,10 +1,28 @@
+import type {
+  CorsPolicy,
+  ExternalAuth,
+  HeaderChanges,
+  PathRewrite,
+  RedirectStatus,
+  RouteAffinity,
+  RouteFilter,
+  ServicePortReference,
+} from './route-filters.ts';
+
 /**
  * The route table: everything that the ingress proxy serves, as plain JSON. Entries refer to each other by key, and
  * keys are opaque text that is unique in the table. All text in it is data; the proxy never reads it as syntax.
  */
 export type RouteTable = Readonly<Record<string, RouteTableEntry>>;
 
-export type RouteTableEntry = ProxyFrontend | ProxyTlsHost | ProxyHost | ProxyRoute | ProxyCertificate | ProxyChallenge;
+export type RouteTableEntry =
+  | ProxyFrontend
+  | ProxyTlsHost
+  | ProxyHost
+  | ProxyRoute
+  | ProxyCertificate
+  | ProxyChallenge
+  | ProxyClusterAddresses;
 
 /** One port of a Gateway, or port 80 or 443 of all Ingresses. */
 export interface ProxyFrontend {
@@ -15,6 +33,16 @@ export interface ProxyFrontend {
   readonly port: number;
   /** `tls` covers HTTPS and TLS listeners; its `ProxyTlsHost` entries decide by server name. */
   readonly protocol: 'http' | 'tls';
+  /** CIDRs of proxies whose `X-Forwarded-*` headers give the client's address and scheme. */
+  readonly trustedProxies?: readonly string[];
+  /** The header in which they send the client's address. Default: `X-Forwarded-For`. */
+  readonly clientAddressHeader?: string;
+  /** CIDRs. Connections from these addresses must begin with the PROXY protocol, and others must not. */
+  readonly proxyProtocolSources?: readonly string[];
+  /** CIDRs. Other clients get 403, except for ACME challenges, and their TLS streams are closed. */
+  readonly allowSources?: readonly string[];
+  /** The key of the `ProxyCertificate` for server names without a `ProxyTlsHost`. */
+  readonly defaultCertificate?: string;
 }
 
 /**
@@ -30,6 +58,8 @@ export interface ProxyTlsHost {
   readonly host: HostPattern;
   /** The key of a `ProxyCertificate`. Without one, the connection is passed through. */
   readonly certificate?: string;
+  /** Certificates for the same name with other types of key. The client's abilities decide among them. */
+  readonly otherCertificates?: readonly string[];
   /**
    * The key of a `ProxyRoute` that receives the byte stream; only its `forward` targets apply. Without one, the
    * decrypted connection is HTTP, and the frontend's `ProxyHost` entries apply.
@@ -90,6 +120,7 @@ export interface ProxyRoute {
   readonly kind: 'route';
   /** Labels the route's metrics, and receives its events. */
   readonly source: RouteSource;
+  readonly filters?: readonly RouteFilter[];
   /** CIDRs. Other clients get 403. */
   readonly allowSources?: readonly string[];
   /** CIDRs. These clients get 403. */
@@ -104,13 +135,16 @@ export interface ProxyRoute {
   readonly responseHeaders?: HeaderChanges;
   /** How long the backend may stay silent before the response is 504. 0 means no limit. Default: 60 s. */
   readonly timeoutMs?: number;
+  readonly affinity?: RouteAffinity;
+  /** The pod receives the path with the client's escapes and repeated slashes, where that cannot change the route. */
+  readonly keepPath?: boolean;
 }
 
 export type RouteAction =
   | { readonly type: 'forward'; readonly targets: readonly RouteTarget[] }
   | {
       readonly type: 'redirect';
-      readonly status: 301 | 302 | 303 | 307 | 308;
+      readonly status: RedirectStatus;
       readonly scheme?: 'http' | 'https';
       readonly host?: string;
       /** Default: the scheme's port if `scheme` is set, else the frontend's. Default ports are left out of the URL. */
@@ -119,17 +153,13 @@ export type RouteAction =
     }
   | { readonly type: 'respond'; readonly status: number };
 
-/** `prefix` replaces the segments `from`. In `regex`, `value` is the whole new path, with `$1` to `$9` for groups. */
-export type PathRewrite =
-  | { readonly type: 'full'; readonly value: string }
-  | { readonly type: 'prefix'; readonly from: string; readonly value: string }
-  | { readonly type: 'regex'; readonly pattern: string; readonly ignoreCase?: boolean; readonly value: string };
-
 /** If all weights are 0, the response is 500. A Service without ready endpoints responds with 503. */
 export interface RouteTarget {
   readonly weight: number;
   /** Absent for an invalid reference: its share of the requests gets 500. */
   readonly service?: ServicePortReference;
+  /** A host outside the cluster, in place of `service`. An address in `ProxyClusterAddresses` gives 502. */
+  readonly external?: { readonly host: string; readonly port: number };
   /** Default: `http1`, which includes WebSocket. Use `http2` for h2c and gRPC. */
   readonly protocol?: 'http1' | 'http2';
   /** Encrypts the connection to the pod. Without `caPem`, the pod's certificate is not verified. */
@@ -138,42 +168,13 @@ export interface RouteTarget {
   readonly responseHeaders?: HeaderChanges;
 }
 
-export interface ServicePortReference {
-  readonly namespace: string;
-  readonly name: string;
-  /** `spec.ports[].port` of the Service. */
-  readonly port: number;
-}
-
-export interface HeaderChanges {
-  readonly set?: readonly HeaderValue[];
-  readonly add?: readonly HeaderValue[];
-  readonly remove?: readonly string[];
-}
-
-export interface HeaderValue {
-  readonly name: string;
-  readonly value: string;
-}
-
-/** As the CORS filter of Gateway API. Each list may contain `*`, and an origin may have a wildcard host. */
-export interface CorsPolicy {
-  readonly allowOrigins: readonly string[];
-  readonly allowMethods?: readonly string[];
-  readonly allowHeaders?: readonly string[];
-  readonly exposeHeaders?: readonly string[];
-  readonly allowCredentials?: boolean;
-  readonly maxAgeSeconds?: number;
-}
-
-/** Asks another server first, as `auth-url` of ingress-nginx does: 2xx admits, 401 and 403 deny, all else is 500. */
-export interface ExternalAuth {
-  /** An `http` or `https` URL. A host `NAME.NAMESPACE.svc[.DOMAIN]` is a Service; other names are resolved by DNS. */
-  readonly url: string;
-  /** Where a 401 redirects to. The original URL is appended as `rd`, unless the URL has that parameter. */
-  readonly signInUrl?: string;
-  /** Headers that are copied from the server's response to the request. */
-  readonly responseHeaders?: readonly string[];
+/** The addresses that a resolved name must not lead to. Without this entry, all addresses count as the cluster's. */
+export interface ProxyClusterAddresses {
+  readonly kind: 'clusterAddresses';
+  /** The addresses or CIDRs of pods, Services, nodes and load balancers. */
+  readonly ranges: readonly string[];
+  /** The public ports of the proxy itself, which authentication requests may use. */
+  readonly entrances: readonly { readonly addresses: readonly string[]; readonly ports: readonly number[] }[];
 }
 
 export interface ProxyCertificate {

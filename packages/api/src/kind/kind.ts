@@ -86,6 +86,8 @@ export interface KindRules<T extends ApiObject> extends GroupVersionKind {
   completedStatus?(object: T, old: T, now: string): object | undefined;
   /** Bodies are JSON or YAML: there is no protobuf form. */
   readonly jsonOnly?: true;
+  /** A client's unknown or duplicate field is an error, whatever `fieldValidation` it asks for. */
+  readonly rejectsUnknownFields?: true;
   /** A custom resource: it has no strategic merge patches, and PUT requires a resourceVersion. */
   readonly isCustom?: true;
   /** Default: the kind followed by `List`. */

@@ -121,8 +121,12 @@ function contains(cidr: string, address: string): boolean {
 function isPort({ protocol = 'TCP', port, endPort }: NetworkPolicyPort, connection: PolicyConnection): boolean {
   if (protocol !== connection.protocol) return false;
   if (port === undefined) return true;
-  if (typeof port === 'number') return connection.port >= port && connection.port <= (endPort ?? port);
   const { destination } = connection;
+  if (typeof port === 'number') {
+    const listeners = destination.kind === 'pod' && protocol === 'TCP' ? destination.pod.listeners : [];
+    const dialed = listeners?.find(({ listenPort }) => listenPort === connection.port)?.port ?? connection.port;
+    return [connection.port, dialed].some((each) => each >= port && each <= (endPort ?? port));
+  }
   return (
     destination.kind === 'pod' &&
     destination.pod.namedPorts.some(

@@ -17,6 +17,8 @@ export interface PolicyPod {
   /** Empty until the node has reported one. */
   readonly address: string;
   readonly namedPorts: readonly { readonly name: string; readonly protocol: string; readonly port: number }[];
+  /** Only for the ingress proxy: the TCP ports that clients connect to, and those on which it listens for them. */
+  readonly listeners?: readonly { readonly port: number; readonly listenPort: number }[];
 }
 
 /** How policies select the built-in ingress proxy. */

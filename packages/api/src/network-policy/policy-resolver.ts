@@ -7,10 +7,9 @@ import {
   printLabelRequirements,
 } from '../selector/label-requirement.ts';
 import { labelSelectorTerms } from '../selector/label-selector-match.ts';
-import { parseNetwork } from '../text/ip-number.ts';
-import { cidrContains, parseIpv4 } from '../text/ipv4.ts';
+import { parseIpv4 } from '../text/ipv4.ts';
 import { namedPortLookUpsMax, PolicyBudget, policyExcesses, writtenRules } from './policy-budget.ts';
-import type { PolicyPod } from './policy-pod.ts';
+import { type PolicyPod, proxyPeer } from './policy-pod.ts';
 import {
   type PolicyDirection,
   type PolicyMode,
@@ -22,6 +21,7 @@ import {
   type ResolvedPeer,
   type ResolvedRule,
 } from './policy-section.ts';
+import { blockTest, type ProxyPeers, proxyPortRules } from './proxy-port-rules.ts';
 
 /** A live view of the objects that policies depend on. */
 export interface PolicyCluster {
@@ -76,12 +76,14 @@ interface SectionDraft {
 
 /**
  * Computes the policy section of each node. The members of a selector are looked up once for all nodes, and kept until
- * one of them changes. After a change of a policy, a namespace or a node, use a new resolver.
+ * one of them changes. After a change of a policy, a namespace, a node or the proxy's ports, use a new resolver.
  */
 export class PolicyResolver {
   readonly #cluster: PolicyCluster;
   readonly #groups = new Map<string, PeerGroup>();
   readonly #policies = new Map<string, readonly SelectingPolicy[]>();
+  readonly #proxyRules = new Map<NetworkPolicy, readonly ResolvedRule[]>();
+  #proxies: ProxyPeers | undefined;
 
   constructor(cluster: PolicyCluster) {
     this.#cluster = cluster;
@@ -169,8 +171,19 @@ export class PolicyResolver {
         ...named.flatMap((port) => queries.flatMap((query) => this.#namedPortRules(draft, query, port))),
       ];
     });
+    if (direction === 'egress') rules.push(...this.#proxyRulesOf(policy));
     draft.entries.set(key, { kind: 'rules', rules });
     return key;
+  }
+
+  #proxyRulesOf(policy: NetworkPolicy): readonly ResolvedRule[] {
+    this.#proxies ??= {
+      pods: this.#cluster.podsIn(proxyPeer.namespace, proxyPeer.labels).filter(({ uid }) => uid === ''),
+      namespaceLabels: this.#cluster.namespaceLabels(proxyPeer.namespace),
+    };
+    const rules = this.#proxyRules.get(policy) ?? proxyPortRules(this.#proxies, policy);
+    this.#proxyRules.set(policy, rules);
+    return rules;
   }
 
   #peersOf(draft: SectionDraft, rule: string, peers: readonly NetworkPolicyPeer[], namespace: string): ResolvedPeer[] {
@@ -281,12 +294,7 @@ function queryText({ namespaces, pods, block, port }: PeerQuery): string {
 
 function isMember({ pods, block }: PeerQuery, { address, labels }: PolicyPod): boolean {
   if (address === '' || !matchesLabels(pods, labels)) return false;
-  const isIn = (cidr: string): boolean => {
-    const network = parseNetwork(cidr);
-    if (network?.bits !== 32) return false;
-    return cidrContains({ base: Number(network.value), prefix: network.prefix }, parseIpv4(address));
-  };
-  return block === undefined || (isIn(block.cidr) && !block.except?.some(isIn));
+  return block === undefined || blockTest(block)(parseIpv4(address));
 }
 
 function numberedRanges({ protocol = 'TCP', port, endPort }: NetworkPolicyPort): readonly PortRange[] {

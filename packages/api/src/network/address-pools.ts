@@ -2,7 +2,7 @@ import type { ConfigMap } from '../core/v1/config-map.ts';
 import { FieldErrorList } from '../errors/field-error-list.ts';
 import type { Section } from '../section/section.ts';
 import { cidrSize, parseCidr, parseIpv4 } from '../text/ipv4.ts';
-import { checkDnsLabel } from '../text/name-format.ts';
+import { checkDnsLabel, checkLabelValue, checkQualifiedName } from '../text/name-format.ts';
 import { readYaml } from '../yaml/yaml-document.ts';
 
 /** Namespace and name of the ConfigMap whose keys are the pools of load balancer addresses. */
@@ -140,4 +140,23 @@ function isTextRecord(value: unknown): value is Readonly<Record<string, string>>
 
 function isBoolean(value: unknown): value is string | boolean {
   return typeof value !== 'object' && ['true', 'false'].includes(String(value));
+}
+
+/**
+ * The checks of a write beyond `loadBalancerPools`. Stored pools and unchanged ones are exempt, so that those which an
+ * earlier release accepted keep working.
+ */
+export function checkPoolChanges(configMap: ConfigMap, before: ConfigMap | undefined, errors: FieldErrorList): void {
+  for (const key of Object.keys(configMap.binaryData ?? {}))
+    errors.invalid('binaryData', key, 'a pool must be in data');
+  for (const { name, namespaces = [], nodeSelector } of loadBalancerPools(configMap, errors)) {
+    if (configMap.data?.[name] === before?.data?.[name]) continue;
+    const check = (field: string, values: readonly string[], errorOf: (text: string) => string | undefined): void => {
+      const value = values.find((each) => errorOf(each) !== undefined);
+      if (value !== undefined) errors.invalid('data', name, `${field}: ${JSON.stringify(value)}: ${errorOf(value)}`);
+    };
+    check('namespaces', namespaces, checkDnsLabel);
+    check('nodeSelector', Object.keys(nodeSelector), checkQualifiedName);
+    check('nodeSelector', Object.values(nodeSelector), checkLabelValue);
+  }
 }

@@ -7,6 +7,7 @@ export interface AcmeOptions {
   readonly acceptTerms?: boolean;
   readonly email?: string;
   readonly caFile?: string;
+  readonly prevalidated?: boolean;
 }
 
 const name = acmeObjectNames.settings;
@@ -40,7 +41,7 @@ export async function setAcme(
   return 0;
 }
 
-async function settingsOf(given: string, { acceptTerms, caFile, email }: AcmeOptions): Promise<object> {
+async function settingsOf(given: string, { acceptTerms, caFile, email, prevalidated }: AcmeOptions): Promise<object> {
   const directory = knownDirectories.get(given) ?? given;
   if (URL.parse(directory)?.protocol !== 'https:')
     throw new Error(
@@ -54,5 +55,5 @@ async function settingsOf(given: string, { acceptTerms, caFile, email }: AcmeOpt
   const labels = new Set(pemBlocks(ca ?? '').map(({ label }) => label));
   if (ca !== undefined && (labels.size !== 1 || !labels.has('CERTIFICATE')))
     throw new Error(`--ca-file ${caFile} must contain PEM certificates and nothing else`);
-  return { directory, acceptTerms: 'true', email, ca };
+  return { directory, acceptTerms: 'true', email, ca, ...(prevalidated === true && { prevalidated: 'true' }) };
 }

@@ -35,6 +35,7 @@ export function networkCommand(network: Command, commands: ObjectCommands): void
     .option('--accept-terms', 'accept the terms of service of the certificate authority')
     .option('--email <address>', 'contact address for the certificate authority')
     .option('--ca-file <file>', 'CA certificates of a directory that is not publicly trusted')
+    .option('--prevalidated', 'accept every valid authorization of an authority that validates hosts in advance')
     .action(async (directory: string | undefined, options: AcmeOptions) =>
       withClient(async (client) => (await import('./network-acme.ts')).setAcme(client, terminal, directory, options)),
     );

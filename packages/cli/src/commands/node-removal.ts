@@ -4,6 +4,7 @@ import type { ApiClient } from '../client/api-client.ts';
 import type { JoinToken } from '../client/token.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
+import { credentialsOnNode } from './node-credentials.ts';
 import { runDrain } from './node-drain.ts';
 
 export interface NodeRemovalFlags {
@@ -30,6 +31,7 @@ export async function removeNode(
       'After the removal their data is unreachable, and pods that use them stay Pending. Volumes with a standby copy fail over to it.';
     if (!(await confirmed(terminal, warning, yes === true))) return 1;
   }
+  const credentials = await credentialsOnNode(client, name);
   if (drain) {
     const pods = await podsToMove(client, name);
     const followed = { nodeName: name, pods, timeoutSeconds: timeout, outcome: 'was not removed' };
@@ -37,6 +39,11 @@ export async function removeNode(
   }
   await client.json({ method: 'POST', path: `/berth/v1/nodes/${node}/remove` });
   terminal.line(`${name} was removed: all servers now reject its agent, which stops its pods and waits to join again`);
+  if (credentials.length > 0)
+    terminal.line(
+      'If the machine or its disk was lost, replace what it has held, including the Secrets of earlier pods:',
+    );
+  for (const line of credentials) terminal.line(`  ${line}`);
   const tokens = (await client.json<{ readonly items: readonly JoinToken[] }>({ path: '/berth/v1/tokens' })).items;
   const usable = tokens.filter(({ expired, role }) => role === 'agent' && expired !== true).map(({ id }) => id);
   if (usable.length > 0)

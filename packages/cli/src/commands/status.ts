@@ -15,6 +15,7 @@ import {
   subjectText,
 } from '@berth/api';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+import { continuedText } from '../terminal/plain-text.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { zoneMajorityNotes } from './zone-majority.ts';
@@ -114,7 +115,7 @@ function printSummary(terminal: Terminal, health: HealthResponse, limit: number)
   const rollouts = workloads.filter(({ rollout }) => rollout !== undefined);
   if (rollouts.length > 0) terminal.line('Rollouts:');
   for (const workload of rollouts.slice(0, limit))
-    terminal.line(`  ${subjectText(workload)} waits ${workload.rollout}`);
+    terminal.line(continuedText(`  ${subjectText(workload)} waits ${workload.rollout}`));
   if (rollouts.length > limit) terminal.line(`  ${rollouts.length - limit} more rollouts`);
   if (hidden.length > 0) terminal.line(`Not checked: ${hidden.join(', ')}`);
   for (const note of zoneMajorityNotes(health)) terminal.line(note);
@@ -140,9 +141,9 @@ function printProblems(
   const print = ({ action, message, severity, since, subject }: HealthProblem): void => {
     const age = since === undefined ? '' : ` (for ${formatAge(since, parseTime(checkedAt) ?? 0)})`;
     terminal.line(
-      `${terminal.style('red', '!')} ${stateText(terminal, severity)} ${subjectText(subject)}: ${message}${age}`,
+      `${terminal.style('red', '!')} ${stateText(terminal, severity)} ${continuedText(`${subjectText(subject)}: ${message}`)}${age}`,
     );
-    terminal.line(`    ${action}`);
+    terminal.line(`    ${continuedText(action)}`);
   };
   for (const [code, alike] of Map.groupBy(problems, (problem) => problem.code)) {
     for (const problem of alike.slice(0, limit)) print(problem);

@@ -55,7 +55,7 @@ async function showAddresses(context: StackContext): Promise<boolean> {
     const ports = (spec.ports ?? []).map(({ port }) => `${address}:${port}`);
     context.terminal.line(`${metadata.name.replace(/-published$/, '')} is available at ${ports.join(', ')}`);
   }
-  if (services.some(({ metadata }) => metadata.name.endsWith('-ingress'))) await showHosts(context);
+  if (services.some(({ metadata }) => /-ingress(?:-\d+)?$/.test(metadata.name))) await showHosts(context);
   return isOpen;
 }
 
@@ -63,12 +63,14 @@ async function showAddresses(context: StackContext): Promise<boolean> {
 async function showHosts(context: StackContext): Promise<void> {
   const ingresses = await objectsOf<StackObject & Ingress>(context, resources.ingresses, selectorOf(context.stack));
   for (const { metadata, spec } of ingresses) {
-    const name = metadata.name.replace(/-ingress$/, '');
+    const name = metadata.name.replace(/-ingress(?:\..*)?$/, '');
     const [state, ...problems] = metadata.annotations?.['berth.dev/ingress-status']?.split('\n') ?? [];
     // HTTP is redirected once a host has a certificate.
-    const urls = (spec?.rules ?? []).map(({ host, http }) => `http://${host}${http?.paths[0]?.path ?? ''}`);
+    const urls = (spec?.rules ?? []).map(({ host = '*', http }) => `http://${host}${http?.paths[0]?.path ?? ''}`);
     if (state !== undefined && state !== 'NotServed')
       context.terminal.line(`${name} is available at ${urls.join(', ')}`);
-    for (const problem of problems) context.terminal.error(`berth: warning: ${name}: ${problem}`);
+    // The status may not yet show the pods that have just become ready.
+    for (const problem of problems.filter((each) => !each.includes('has no ready endpoint')))
+      context.terminal.error(`berth: warning: ${name}: ${problem}`);
   }
 }

@@ -3,6 +3,7 @@ import { discover, found, pathOf, qualifiedName } from '@berth/client';
 import {
   beginRemoval,
   isPolicy,
+  isRouting,
   isVersion,
   managedKinds,
   nameOf,
@@ -35,7 +36,8 @@ export async function removeStack(given: StackContext, { volumes }: { readonly v
     if (!isVersion(object)) terminal.line(`${nameOf(object, context)} deleted`);
   };
   // Claims are held by the pods that use them.
-  const isLast = (object: StackObject): boolean => object.kind === 'PersistentVolumeClaim' || isPolicy(object);
+  const isLast = (object: StackObject): boolean =>
+    object.kind === 'PersistentVolumeClaim' || isPolicy(object) || isRouting(object);
   await Promise.all(objects.filter((object) => !isLast(object)).map(remove));
   await Promise.all(objects.filter(isLast).map(remove));
   const claims = (await objectsOf(context, resources.persistentVolumeClaims, selectorOf(stack))).filter(

@@ -28,6 +28,11 @@ export function cellText(text: string): string {
   return plainText(more.length === 0 ? first : `${first}...`);
 }
 
+/** Marks the further lines of a message, so that its author cannot imitate other output. */
+export function continuedText(text: string): string {
+  return text.trimEnd().replaceAll(/\r?\n/g, '\n      | ');
+}
+
 function escaped(controlled: string): string {
   const code = controlled.charCodeAt(0);
   const name = code < 0x80 ? `^${String.fromCharCode(code ^ 0x40)}` : `\\u00${code.toString(16)}`;

@@ -1,5 +1,6 @@
 import { type Machine, ownBuild, type Reboot, type UpgradePlan, type UpgradeStatus } from '@berth/upgrade';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+import { continuedText } from '../terminal/plain-text.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
@@ -68,7 +69,7 @@ export function upgradeSummary({ upgrade }: UpgradeStatus): string {
 
 export function showPlan(terminal: Terminal, { findings, waves }: UpgradePlan): void {
   for (const { level, message } of findings)
-    terminal.line(`${terminal.style(level === 'warning' ? 'yellow' : 'red', `${level}:`)} ${message}`);
+    terminal.line(`${terminal.style(level === 'warning' ? 'yellow' : 'red', `${level}:`)} ${continuedText(message)}`);
   if (findings.length === 0) terminal.line('Version skew, health and backups have no problems.');
   for (const [index, wave] of waves.entries()) terminal.line(`wave ${index + 1}: ${wave.join(', ')}`);
 }

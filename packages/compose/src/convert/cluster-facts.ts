@@ -6,6 +6,8 @@ export interface ImageFacts {
   /** Paths of its `VOLUME` instructions. */
   readonly volumes: readonly string[];
   readonly healthcheck?: ImageHealthcheck;
+  /** The TCP ports of its `EXPOSE` instructions. */
+  readonly ports?: readonly number[];
 }
 
 /** A workload of the stack as it is in the cluster. */
@@ -27,6 +29,10 @@ export interface ClusterFacts {
   readonly references?: ReadonlyMap<string, string>;
   /** Nodes whose agent cannot hand the data of a pod over to its successor. */
   readonly outdatedNodes: ReadonlySet<string>;
+  /** For the Ingresses of all routers, so that one controller sees the restricted and the public paths. */
+  readonly ingressClass?: string;
+  /** Why the stack's Ingresses cannot have middlewares, with a remedy. */
+  readonly middlewareObstacle?: string;
   /** The Secret with registry credentials, and the images that it has credentials for. */
   readonly pullSecret?: { readonly name: string; readonly images: ReadonlySet<string> };
 }

@@ -23,6 +23,8 @@ export interface Conversion {
   readonly directory: string;
   /** Whether nodes see the files of this machine, or need copies. */
   readonly hasLocalNodes: boolean;
+  /** Converts Traefik's labels even if the stack runs Traefik, to show what would happen without it. */
+  readonly replacesTraefik?: boolean;
   /** Absent when the objects are only printed. */
   readonly cluster?: ClusterFacts;
 }
@@ -108,6 +110,8 @@ export function annotationsOf(
 ): Readonly<Record<string, string>> {
   const fitting = pairs.filter(([key, , at]) => {
     const fits = annotationKey.test(key);
+    // Traefik's labels take effect through other objects, and password hashes belong only in a Secret.
+    if (/^traefik\./i.test(key)) return fits && !/auth\.users$/i.test(key);
     if (!fits) problems.warn(at, `ignored: ${JSON.stringify(key)} is not a valid annotation key`);
     return fits;
   });

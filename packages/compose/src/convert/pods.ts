@@ -111,14 +111,22 @@ export function podTemplate({ main, members }: PodGroup, context: PodContext): P
   return { metadata, spec };
 }
 
-function ownAnnotations({ fields }: ComposeService, conversion: Conversion): Readonly<Record<string, string>> {
+function ownAnnotations(service: ComposeService, conversion: Conversion): Readonly<Record<string, string>> {
+  return annotationsOf(
+    [...containerLabels(service, conversion), ...service.fields.pairs('annotations')],
+    conversion.problems,
+  );
+}
+
+/** Those of `label_file`, and then those of `labels`. */
+export function containerLabels({ fields }: ComposeService, conversion: Conversion): ReturnType<Fields['pairs']> {
   const { files, problems, project } = conversion;
   const ofFiles = fields.texts('label_file').flatMap(({ at, text }) => {
     const context = { files, problems, variables: project.variables };
     const labels = readEnvFile({ path: hostPath(at, text, project.variables), at }, context);
     return [...labels].map(([name, value]) => [name, value, at] as const);
   });
-  return annotationsOf([...ofFiles, ...fields.pairs('labels'), ...fields.pairs('annotations')], problems);
+  return [...ofFiles, ...fields.pairs('labels')];
 }
 
 /** As in Compose, an image that is already present is not pulled again, whatever its tag. */

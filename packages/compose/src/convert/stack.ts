@@ -24,6 +24,7 @@ import {
   orderAnnotations,
   podDependencies,
 } from './start-order.ts';
+import { type RouterResult, traefikStack } from './traefik-stack.ts';
 import { webObjects } from './web-hosts.ts';
 import { isServer, type Workload, withPodAnnotations, workloadOf } from './workloads.ts';
 
@@ -51,6 +52,7 @@ export interface Stack extends ExternalObjects {
   /** The policies, configs, secrets, claims and Services that must exist before the workloads start. */
   readonly shared: readonly ApiObject[];
   readonly services: readonly StackService[];
+  readonly routers: readonly RouterResult[];
   /** In the order in which they have to run. */
   readonly builds: readonly BuildPlan[];
   readonly copies: readonly DirectoryCopy[];
@@ -75,14 +77,16 @@ export function stackOf(given: Conversion): Stack {
   const builds = buildPlans(services, conversion);
   const converted = convertServices(groups, storage, new Set(builds.map(({ image }) => image)));
   const selectorOf = ({ name }: ComposeService) => labelsOf(conversion, storage.mainOf(name)?.name ?? name);
+  const traefik = traefikStack(services, selectorOf, conversion);
   const shared = [
     ...networkPolicies(groups, conversion),
     ...contentObjects(services, conversion),
     ...storage.configMaps.values(),
     ...storage.claims.values(),
-    ...nameServices(services, selectorOf, conversion),
+    ...nameServices(services, selectorOf, conversion).map(traefik.withAuthPorts),
     ...services.flatMap((service) => publishingServices(service, selectorOf(service), conversion)),
-    ...services.flatMap((service) => webObjects(service, services, selectorOf(service), conversion)),
+    ...traefik.objects,
+    ...services.flatMap((service) => webObjects(service, selectorOf(service), conversion)),
   ];
   if (problems.errors.length === 0)
     checkObjects(conversion, services, [...shared, ...converted.map(({ workload }) => workload)]);
@@ -90,6 +94,7 @@ export function stackOf(given: Conversion): Stack {
   return {
     shared,
     services: converted,
+    routers: traefik.routers,
     builds,
     copies: [...storage.copies.values()],
     handovers: [...storage.handovers.values()],

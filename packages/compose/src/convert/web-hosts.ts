@@ -1,45 +1,58 @@
-import { type ApiObject, checkDnsSubdomain, type Ingress, type Service, tlsAcmeAnnotation } from '@berth/api';
+import {
+  type ApiObject,
+  checkDnsSubdomain,
+  type Ingress,
+  type ObjectMeta,
+  type Service,
+  tlsAcmeAnnotation,
+} from '@berth/api';
 import { describeValue } from '../document/compose-value.ts';
 import { Fields } from '../document/fields.ts';
-import { objectErrors } from './object-check.ts';
 import { type ComposeService, type Conversion, metadataOf, serviceObjectName } from './object-parts.ts';
 import { knownPorts } from './ports.ts';
-import { firstRouter, traefikRoutes, type WebRoute } from './traefik-labels.ts';
 
-const hostKey = 'x-berth-host';
+export const hostKey = 'x-berth-host';
 const longFormKeys = ['host', 'path', 'port', 'https'];
 
-/**
- * The Ingress of a service with `x-berth-host` or with Traefik's labels, and the Service behind it. Labels cause only
- * warnings, because files with any labels could be deployed before they had an effect.
- */
+/** A host and path under which a service is published. */
+export interface WebRoute {
+  /** Empty for every host. */
+  readonly host: string;
+  readonly path: string;
+  readonly pathType: 'Exact' | 'Prefix';
+  /** The container port, if the file names one for this route. */
+  readonly port: number | undefined;
+  readonly https: boolean;
+}
+
+/** The Ingress of a service with `x-berth-host`, and the Service behind it. */
 export function webObjects(
   service: ComposeService,
-  all: readonly ComposeService[],
   selector: Readonly<Record<string, string>>,
   conversion: Conversion,
 ): readonly ApiObject[] {
-  const { fields } = service;
-  if (fields.has(hostKey)) {
-    const objects = objectsOf(service, declaredRoutes(fields), selector, conversion, { ingressClassName: 'berth' });
-    return typeof objects === 'string'
-      ? (fields.error(hostKey, `${objects}; set \`port\` in the long form`) ?? [])
-      : objects;
+  const declared = declaredRoutes(service.fields);
+  if (declared.length === 0) return [];
+  const known = knownPorts(service).flatMap(({ port, protocol }) => (protocol === 'TCP' ? port : []));
+  const [defaultPort = 80] = known.includes(80) ? [] : known;
+  if (defaultPort !== 80 && known.length > 1 && declared.some(({ port }) => port === undefined)) {
+    const found = `the service has several ports (${known.slice(0, 5).join(', ')}), and none is chosen`;
+    return service.fields.error(hostKey, `${found}; set \`port\` in the long form`) ?? [];
   }
-  const at = firstRouter(service);
-  if (at === undefined) return [];
-  const traefik = all.find((each) => /(?:^|\/)traefik(?:[:@]|$)/.test(each.fields.text('image') ?? ''));
-  const routes = traefik ? `the stack runs Traefik itself, as ${traefik.name}` : traefikRoutes(service, all);
-  // Without a class, the Ingress goes to the cluster's default controller.
-  const objects = typeof routes === 'string' ? routes : objectsOf(service, routes, selector, conversion, {});
-  const error = typeof objects === 'string' ? objects : objects.flatMap(objectErrors)[0];
-  if (error === undefined && typeof objects !== 'string') return objects;
-  conversion.problems.warn(at, `ignored: the Traefik labels create no Ingress, because ${error}`);
-  return [];
+  const routes = declared.map((route) => ({ ...route, port: route.port ?? defaultPort }));
+  const metadata = metadataOf(conversion, ingressName(service), { service: service.name });
+  return [
+    serviceOf(
+      metadata,
+      selector,
+      routes.map(({ port }) => port),
+    ),
+    ingressOf(metadata, ingressName(service), routes, 'berth'),
+  ];
 }
 
 /** The key has a host name, a map, or a list of these. */
-function declaredRoutes(fields: Fields): readonly WebRoute[] {
+export function declaredRoutes(fields: Fields): readonly WebRoute[] {
   const { problems } = fields;
   const value = fields.find(hostKey);
   return (value?.kind === 'map' ? [value] : fields.list(hostKey)).flatMap((item): readonly WebRoute[] => {
@@ -60,34 +73,35 @@ function declaredRoutes(fields: Fields): readonly WebRoute[] {
   });
 }
 
-/** Returns a message if the port is ambiguous. */
-function objectsOf(
-  service: ComposeService,
-  routes: readonly WebRoute[],
+/** The name of a service's first Ingress, and of the Service behind it. */
+export function ingressName({ name }: ComposeService): string {
+  return `${serviceObjectName(name).slice(0, 52)}-ingress`;
+}
+
+export function serviceOf(
+  metadata: ObjectMeta,
   selector: Readonly<Record<string, string>>,
-  conversion: Conversion,
-  spec: Pick<NonNullable<Ingress['spec']>, 'ingressClassName'>,
-): readonly ApiObject[] | string {
-  if (routes.length === 0) return [];
-  const known = knownPorts(service).flatMap(({ port, protocol }) => (protocol === 'TCP' ? port : []));
-  const [defaultPort = 80] = known.includes(80) ? [] : known;
-  if (defaultPort !== 80 && known.length > 1 && routes.some(({ port }) => port === undefined))
-    return `the service has several ports (${known.slice(0, 5).join(', ')}), and none is chosen`;
-  const name = `${serviceObjectName(service.name).slice(0, 52)}-ingress`;
-  const ports = [...new Set(routes.map(({ port = defaultPort }) => port))].map((port) => ({
-    name: `http-${port}`,
-    port,
-  }));
-  const metadata = metadataOf(conversion, name, { service: service.name });
-  const backend: Service = { apiVersion: 'v1', kind: 'Service', metadata, spec: { selector, ports } };
+  numbers: readonly number[],
+): Service {
+  const ports = [...new Set(numbers)].map((port) => ({ name: `http-${port}`, port }));
+  return { apiVersion: 'v1', kind: 'Service', metadata, spec: { selector, ports } };
+}
+
+/** `name` is that of the Service. Without a class, the Ingress goes to the cluster's default controller. */
+export function ingressOf(
+  metadata: ObjectMeta,
+  name: string,
+  routes: readonly WebRoute[],
+  ingressClassName: string | undefined,
+): Ingress {
   const rules = [...Map.groupBy(routes, ({ host }) => host)].map(([host, own]) => {
-    const paths = own.map(({ path, pathType, port = defaultPort }) => ({
+    const paths = own.map(({ path, pathType, port = 80 }) => ({
       path,
       pathType,
       backend: { service: { name, port: { number: port } } },
     }));
     return {
-      host,
+      ...(host !== '' && { host }),
       http: { paths: [...new Map(paths.map((each) => [`${each.pathType} ${each.path}`, each])).values()] },
     };
   });
@@ -96,11 +110,13 @@ function objectsOf(
     hosts: [host],
     secretName: `${host.replace('*', 'wildcard')}-tls`,
   }));
-  const ingress: Ingress = {
+  return {
     apiVersion: 'networking.k8s.io/v1',
     kind: 'Ingress',
-    metadata: { ...metadata, ...(tls.length > 0 && { annotations: { [tlsAcmeAnnotation]: 'true' } }) },
-    spec: { ...spec, rules, ...(tls.length > 0 && { tls }) },
+    metadata: {
+      ...metadata,
+      ...(tls.length > 0 && { annotations: { ...metadata.annotations, [tlsAcmeAnnotation]: 'true' } }),
+    },
+    spec: { ...(ingressClassName !== undefined && { ingressClassName }), rules, ...(tls.length > 0 && { tls }) },
   };
-  return [backend, ingress];
 }

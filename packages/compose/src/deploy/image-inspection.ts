@@ -53,8 +53,8 @@ export async function inspectImages(program: DeployingProgram, request: Inspecti
       });
       const facts = found ?? recordedFacts(live, name);
       if (facts !== undefined && (found !== undefined || !images.has(name))) {
-        const { healthcheck, volumes } = facts;
-        images.set(name, { volumes, ...(healthcheck && { healthcheck }) });
+        const { healthcheck, ports, volumes } = facts;
+        images.set(name, { volumes, ...(healthcheck && { healthcheck }), ...(ports && { ports }) });
       }
       const id = inspector.newerId(wanted, pods);
       if (id !== undefined) newer.set(workload, id);

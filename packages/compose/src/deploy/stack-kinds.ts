@@ -1,15 +1,16 @@
 import { type Kind, resources } from '@berth/api';
+import { found, pathOf } from '@berth/client';
 import type { DeployContext } from './deploy-context.ts';
-import { replaceableKinds } from './stack-objects.ts';
+import { replaceableKinds, resourceOf } from './stack-objects.ts';
 
-const { ingresses, networkPolicies } = resources;
+const { ingresses, networkPolicies, routeMiddlewares } = resources;
 
 /** An administrator may reserve NetworkPolicies for themselves. The user's stacks then have none. */
 export function mayWritePolicies(context: Pick<DeployContext, 'client' | 'namespace'>): Promise<boolean> {
   return mayCreate(context, networkPolicies);
 }
 
-async function mayCreate(
+export async function mayCreate(
   { client, namespace }: Pick<DeployContext, 'client' | 'namespace'>,
   { group, plural }: Kind,
 ): Promise<boolean> {
@@ -24,8 +25,28 @@ async function mayCreate(
 
 /** The kinds that this user's deploys create and delete, except volumes. */
 export async function managedKinds(context: DeployContext): Promise<readonly Kind[]> {
-  const [hasIngresses, hasPolicies] = await Promise.all([mayCreate(context, ingresses), mayWritePolicies(context)]);
-  return [...(hasIngresses ? [ingresses] : []), ...replaceableKinds, ...(hasPolicies ? [networkPolicies] : [])];
+  const [hasIngresses, hasMiddlewares, hasPolicies] = await Promise.all([
+    mayCreate(context, ingresses),
+    mayWriteMiddlewares(context),
+    mayWritePolicies(context),
+  ]);
+  return [
+    ...(hasIngresses ? [ingresses] : []),
+    ...(hasMiddlewares ? [routeMiddlewares] : []),
+    ...replaceableKinds,
+    ...(hasPolicies ? [networkPolicies] : []),
+  ];
+}
+
+/** Earlier servers lack the kind. */
+export async function mayWriteMiddlewares(context: DeployContext): Promise<boolean> {
+  const path = pathOf(resourceOf(routeMiddlewares), context.namespace);
+  return (await mayCreate(context, routeMiddlewares)) && (await found(context.client, path)) !== undefined;
+}
+
+/** These are deleted after their replacements exist or their backends are gone, so that no path loses its protection. */
+export function isRouting({ kind }: { readonly kind?: string }): boolean {
+  return kind === ingresses.kind || kind === routeMiddlewares.kind;
 }
 
 /** Policies are deleted after the workloads, so that terminating pods stay isolated. */

@@ -5,6 +5,7 @@ import { withPodAnnotations } from '../convert/workloads.ts';
 import { type Content, isContent, withContentVersions } from './content-versions.ts';
 import type { DeployContext, DeployingProgram, ReadStack } from './deploy-context.ts';
 import { type ImageInspections, inspectImages } from './image-inspection.ts';
+import { ingressFacts } from './ingress-facts.ts';
 import { accountPullSecrets, registryAuth } from './registry-auth.ts';
 import { isPolicy, mayWritePolicies } from './stack-kinds.ts';
 import { objectsOf, type StackObject } from './stack-objects.ts';
@@ -56,6 +57,7 @@ export async function planStack(
   });
   const claims = await objectsOf<StackObject & PersistentVolumeClaim>(context, resources.persistentVolumeClaims);
   const stack = read.convertFor({
+    ...(await ingressFacts(context, read)),
     workloads: deployedWorkloads(live),
     claims: new Map(claims.map((claim) => [claim.metadata.name, claim])),
     images: imageFacts(context, inspections, options),
@@ -112,8 +114,8 @@ function imageFacts(
 ): ClusterFacts['images'] {
   const facts = new Map(images);
   for (const [name, { image }] of built ?? []) {
-    const { healthcheck, volumes } = image;
-    facts.set(name, { volumes, ...(healthcheck && { healthcheck }) });
+    const { healthcheck, ports, volumes } = image;
+    facts.set(name, { volumes, ...(healthcheck && { healthcheck }), ...(ports && { ports }) });
   }
   for (const [name, why] of failures) {
     if (!facts.has(name) && pullTimeoutMs !== undefined)

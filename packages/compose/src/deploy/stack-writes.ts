@@ -15,7 +15,7 @@ import type { Workload } from '../convert/workloads.ts';
 import { contentKey, contentsOf, isContent, isVersion, plainKey } from './content-versions.ts';
 import type { DeployContext } from './deploy-context.ts';
 import { serviceState } from './service-state.ts';
-import { isPolicy, managedKinds } from './stack-kinds.ts';
+import { isPolicy, isRouting, managedKinds } from './stack-kinds.ts';
 import {
   applyObject,
   created,
@@ -41,11 +41,13 @@ export async function writeStack(
   options: WaitOptions,
 ): Promise<readonly ApiObject[]> {
   const unchanged = await checkPlan(context, plan);
+  const surplus = (await surplusObjects(context, plan)).filter((object) => !isContent(object));
   await remove(
     context,
-    (await surplusObjects(context, plan)).filter((object) => !isContent(object)),
+    surplus.filter((object) => !isRouting(object)),
   );
   const deferred = await applyShared(context, plan, options);
+  await remove(context, surplus.filter(isRouting));
   await applyWorkloads(context, plan, { ...options, unchanged });
   return deferred;
 }

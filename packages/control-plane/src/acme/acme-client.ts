@@ -17,6 +17,8 @@ export interface AcmeClientOptions {
   readonly world: Pick<World, 'clock' | 'timers'>;
   /** Aborts all requests and waits. The client has no timeout of its own. */
   readonly signal: AbortSignal;
+  /** Receives the errors that do not fail an order. */
+  readonly warn?: (message: string) => void;
 }
 
 /** Resolves when all proxies serve the responses, which are given by token. */
@@ -26,12 +28,22 @@ export type PublishChallenges = (keyAuthorizations: ReadonlyMap<string, string>)
 export class AcmeError extends Error {
   /** How long the authority asks to wait. */
   readonly retryAfterMs: number;
+  /** The type of the problem, such as `urn:ietf:params:acme:error:malformed`. */
+  readonly type: string;
 
-  constructor(message: string, retryAfterMs = 0) {
+  constructor(message: string, retryAfterMs = 0, type = '') {
     super(message);
     this.name = 'AcmeError';
     this.retryAfterMs = retryAfterMs;
+    this.type = type;
   }
+}
+
+export interface RenewalWindow {
+  readonly startMs: number;
+  readonly endMs: number;
+  /** When to ask again. It is 0 if the authority does not say. */
+  readonly retryAfterMs: number;
 }
 
 interface Problem {
@@ -44,6 +56,9 @@ interface AcmeObject extends Problem {
   readonly newNonce?: string;
   readonly newAccount?: string;
   readonly newOrder?: string;
+  readonly renewalInfo?: string;
+  readonly suggestedWindow?: { readonly start?: string; readonly end?: string };
+  readonly contact?: readonly string[];
   readonly status?: string;
   readonly error?: Problem;
   readonly authorizations?: readonly string[];
@@ -76,6 +91,13 @@ const nonceAttemptsMax = 20;
 /** An account can have several valid authorizations for a host. After this many orders that reuse one, the order fails. */
 const orderAttemptsMax = 5;
 const pollMs = { first: 100, longest: 10_000 };
+/** The pauses after temporary failures. If the authority asks for a longer one before it has issued, the order fails. */
+const retryMs = { first: 500, longest: 30_000 };
+/** Before the authority has issued the certificate, the order fails after this many temporary failures of one request. */
+const requestAttemptsMax = 4;
+/** After it has issued, a longer pause is shortened, so that the client tries again before the order times out. */
+const issuedPauseMsMax = 120_000;
+const prevalidationAdvice = 'if it validates hosts in advance, pass --prevalidated to "berth network acme"';
 
 /** An ACME client (RFC 8555) for one order with HTTP-01 challenges. */
 export class AcmeClient {
@@ -84,51 +106,108 @@ export class AcmeClient {
   #directory: AcmeObject = {};
   #nonce: string | undefined;
   #accountUrl: string | undefined;
+  /** A certificate may exist, and counts against the rate limits. Requests are repeated until the signal aborts. */
+  #isFinalized = false;
 
   constructor(options: AcmeClientOptions) {
     this.#options = options;
     this.#publicKey = createPublicKey(options.accountKey).export({ format: 'jwk' }) as JWK;
   }
 
-  /** Returns the certificate chain in PEM. `signingRequest` is PKCS #10 in DER. */
-  async order(hosts: readonly string[], signingRequest: Buffer, publish: PublishChallenges): Promise<string> {
-    const { directory, email } = this.#options.settings;
-    this.#directory = this.#accepted(await this.#send('GET', directory)).body;
-    if (this.#directory.newOrder === undefined) throw new AcmeError(`${directory} is not an ACME directory`);
-    // The authority returns the existing account if it knows the key.
-    const account = { termsOfServiceAgreed: true, ...(email !== undefined && { contact: [`mailto:${email}`] }) };
-    this.#accountUrl = (await this.#post(this.#directory.newAccount, account)).headers.location;
-    const { body: order, headers, authorizations } = await this.#unvalidatedOrder(hosts);
+  /** Returns the chain in PEM. `signingRequest` is PKCS #10 in DER, and `replaces` identifies the present certificate. */
+  async order(
+    hosts: readonly string[],
+    signingRequest: Buffer,
+    publish: PublishChallenges,
+    replaces?: string,
+  ): Promise<string> {
+    await this.updateAccount();
+    const { body: order, headers, authorizations } = await this.#unvalidatedOrder(hosts, replaces);
     await this.#authorize(authorizations, publish);
     await this.#awaitStatus(headers.location, 'ready');
-    await this.#post(order.finalize, { csr: signingRequest.toString('base64url') });
+    await this.#post(order.finalize, { csr: signingRequest.toString('base64url') }).catch(async (error: unknown) => {
+      // An attempt whose response was lost may have succeeded.
+      const reply = await this.#post(headers.location).catch(() => undefined);
+      if (reply?.body.status !== 'processing' && reply?.body.status !== 'valid') throw error;
+    });
+    this.#isFinalized = true;
     const { certificate } = await this.#awaitStatus(headers.location, 'valid');
     return (await this.#post(certificate)).text;
+  }
+
+  /** Creates the account, or gives the existing one the contact of the settings. */
+  async updateAccount(): Promise<void> {
+    const { settings, warn } = this.#options;
+    const contact = settings.email === undefined ? [] : [`mailto:${settings.email}`];
+    const account = { termsOfServiceAgreed: true, ...(contact.length > 0 && { contact }) };
+    this.#accountUrl = undefined;
+    const { body, headers, status } = await this.#post((await this.#readDirectory()).newAccount, account);
+    this.#accountUrl = headers.location;
+    // If the authority knows the key, it returns the account and ignores the request (RFC 8555, section 7.3.1).
+    if (status === 201 || String(body.contact ?? []) === String(contact)) return;
+    await this.#post(this.#accountUrl, { contact }).catch((error: unknown) =>
+      warn?.(`cannot change the contact of the ACME account: ${messageOf(error)}`),
+    );
+  }
+
+  /** Undefined if the authority suggests no time for the renewal of this certificate (RFC 9773). */
+  async renewalWindow(id: string): Promise<RenewalWindow | undefined> {
+    const base = (await this.#readDirectory()).renewalInfo?.replace(/\/$/, '');
+    if (base === undefined) return undefined;
+    const reply = await this.#retried(() => this.#send('GET', `${base}/${id}`));
+    const { end = '', start = '' } = reply.body.suggestedWindow ?? {};
+    const [startMs, endMs] = [Date.parse(start), Date.parse(end)];
+    return startMs < endMs ? { startMs, endMs, retryAfterMs: this.#retryAfterMs(reply) } : undefined;
+  }
+
+  async #readDirectory(): Promise<AcmeObject> {
+    const { directory } = this.#options.settings;
+    if (this.#directory.newOrder === undefined)
+      this.#directory = this.#accepted(await this.#retried(() => this.#send('GET', directory))).body;
+    if (this.#directory.newOrder === undefined) throw new AcmeError(`${directory} is not an ACME directory`);
+    return this.#directory;
   }
 
   /**
    * All namespaces share the account, so an authorization that the authority reuses may be the result of another
    * namespace's challenge. It is deactivated (RFC 8555, section 7.5.2), and the order is placed again.
    */
-  async #unvalidatedOrder(hosts: readonly string[]): Promise<Reply & { readonly authorizations: Authorizations }> {
-    const identifiers = hosts.map((value) => ({ type: 'dns', value }));
+  async #unvalidatedOrder(
+    hosts: readonly string[],
+    replaces: string | undefined,
+  ): Promise<Reply & { readonly authorizations: Authorizations }> {
     for (let attempt = 0; attempt < orderAttemptsMax; attempt += 1) {
-      const order = await this.#post(this.#directory.newOrder, { identifiers });
+      const order = await this.#placeOrder(hosts, replaces);
       const authorizations = new Map<string, AcmeObject>();
       for (const url of order.body.authorizations ?? []) authorizations.set(url, (await this.#post(url)).body);
-      const reused = [...authorizations].filter(
-        ([, { challenges = [], status }]) =>
-          status === 'valid' || challenges.some((each) => each.status === 'processing'),
-      );
-      if (reused.length === 0) return { ...order, authorizations };
-      for (const [url] of reused) await this.#post(url, { status: 'deactivated' });
+      const reused = [...authorizations].filter(([, authorization]) => followsChallenge(authorization));
+      if (reused.length === 0 || this.#options.settings.isPrevalidated) return { ...order, authorizations };
+      for (const [url] of reused)
+        await this.#post(url, { status: 'deactivated' }).catch((error: unknown) => {
+          if (!isRefusal(error)) throw error;
+          throw new AcmeError(`cannot deactivate a reused authorization: ${messageOf(error)}; ${prevalidationAdvice}`);
+        });
     }
-    throw new AcmeError('the authority keeps reusing authorizations, but each order needs a validation of its own');
+    throw new AcmeError(
+      `the authority keeps reusing authorizations, but each order needs a validation of its own; ${prevalidationAdvice}`,
+    );
+  }
+
+  async #placeOrder(hosts: readonly string[], replaces: string | undefined): Promise<Reply> {
+    const { newOrder, renewalInfo } = this.#directory;
+    const identifiers = hosts.map((value) => ({ type: 'dns', value }));
+    if (replaces === undefined || renewalInfo === undefined) return await this.#post(newOrder, { identifiers });
+    return await this.#post(newOrder, { identifiers, replaces }).catch((error: unknown) => {
+      if (!isRefusal(error)) throw error;
+      // The certificate may be replaced already, belong to another account, or have none of these hosts.
+      return this.#post(newOrder, { identifiers });
+    });
   }
 
   async #authorize(authorizations: Authorizations, publish: PublishChallenges): Promise<void> {
     const pending: { readonly authorization: string; readonly url: string; readonly token: string }[] = [];
-    for (const [authorization, { challenges = [], identifier }] of authorizations) {
+    for (const [authorization, { challenges = [], identifier, status }] of authorizations) {
+      if (status === 'valid') continue;
       const challenge = challenges.find(({ token, type }) => type === 'http-01' && /^[\w-]{1,253}$/.test(token));
       if (challenge === undefined)
         throw new AcmeError(`the authority offers no HTTP-01 challenge for ${identifier?.value}`);
@@ -158,22 +237,50 @@ export class AcmeClient {
   /** Without a payload, the request only reads the object. */
   async #post(url: string | undefined, payload?: object): Promise<Reply> {
     if (url === undefined) throw new AcmeError("a URL is missing in the authority's response");
+    return this.#accepted(await this.#retried(() => this.#sendSigned(url, payload)));
+  }
+
+  /** Repeats a request after a failed connection, an error of the server, or a request to wait. */
+  async #retried(send: () => Promise<Reply>): Promise<Reply> {
+    const { signal, world } = this.#options;
+    for (let attempt = 1; ; attempt += 1) {
+      const isLast = !this.#isFinalized && attempt === requestAttemptsMax;
+      const reply = await send().catch((error: unknown) => {
+        if (isLast || signal.aborted || error instanceof AcmeError) throw error;
+        return undefined;
+      });
+      const askedMs = reply === undefined ? 0 : this.#retryAfterMs(reply);
+      if (reply !== undefined && reply.status < 500 && reply.status !== 429) return reply;
+      if (reply !== undefined && (isLast || (!this.#isFinalized && askedMs > retryMs.longest)))
+        return this.#accepted(reply);
+      const pauseMs = Math.min(retryMs.first * 2 ** (attempt - 1), retryMs.longest);
+      await world.timers.sleep(Math.min(Math.max(pauseMs, askedMs), issuedPauseMsMax), signal);
+    }
+  }
+
+  async #sendSigned(url: string, payload: object | undefined): Promise<Reply> {
     const identity = this.#accountUrl === undefined ? { jwk: this.#publicKey } : { kid: this.#accountUrl };
     for (let attempt = 1; ; attempt += 1) {
-      if (this.#nonce === undefined) this.#accepted(await this.#send('HEAD', this.#directory.newNonce ?? url));
+      if (this.#nonce === undefined) {
+        const reply = await this.#send('HEAD', this.#directory.newNonce ?? url);
+        if (reply.status >= 300) return reply;
+      }
       const signed = await new (jose().FlattenedSign)(Buffer.from(payload === undefined ? '' : JSON.stringify(payload)))
         .setProtectedHeader({ alg: 'ES256', nonce: this.#nonce, url, ...identity })
         .sign(createPrivateKey(this.#options.accountKey));
       const reply = await this.#send('POST', url, JSON.stringify(signed));
-      if (reply.body.type !== 'urn:ietf:params:acme:error:badNonce' || attempt === nonceAttemptsMax)
-        return this.#accepted(reply);
+      if (reply.body.type !== 'urn:ietf:params:acme:error:badNonce' || attempt === nonceAttemptsMax) return reply;
     }
   }
 
   #accepted(reply: Reply): Reply {
     if (reply.status < 300) return reply;
     const { detail = reply.text.slice(0, 200) } = reply.body;
-    throw new AcmeError(`the authority responded with status ${reply.status}: ${detail}`, this.#retryAfterMs(reply));
+    throw new AcmeError(
+      `the authority responded with status ${reply.status}: ${detail}`,
+      this.#retryAfterMs(reply),
+      reply.body.type,
+    );
   }
 
   #retryAfterMs({ headers: { 'retry-after': text = '0' } }: Reply): number {
@@ -209,4 +316,20 @@ export class AcmeClient {
       throw new Error(`the request to ${url.host} failed: ${messageOf(error)}`, { cause: error });
     }
   }
+}
+
+/**
+ * Whether a namespace may have answered a challenge of this authorization. A valid one lists the challenge that was
+ * validated (RFC 8555, section 7.1.4), and this client answers only HTTP-01. The others were validated in advance.
+ */
+function followsChallenge({ challenges = [], status }: AcmeObject): boolean {
+  return challenges.some(
+    (each) =>
+      each.status === 'processing' || (status === 'valid' && each.type === 'http-01' && each.status !== 'pending'),
+  );
+}
+
+/** The authority rejected the content of a request, and did not ask to wait. */
+function isRefusal(error: unknown): boolean {
+  return error instanceof AcmeError && error.retryAfterMs <= 0 && !error.type.endsWith(':rateLimited');
 }

@@ -1,12 +1,14 @@
 import { createHash } from 'node:crypto';
 import {
   type AcmeSettings,
+  ApiError,
   acmeObjectNames,
   acmeSettingsOf,
   formatTime,
   isChallengeServed,
   type PendingChallenge,
   resources,
+  type Secret,
 } from '@berth/api';
 import { type CertificateRequest, certificateRequests, routeInputs } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
@@ -15,10 +17,18 @@ import type { Logger } from 'pino';
 import type { Outbound } from '../http/outbound-port.ts';
 import type { RecordEvent } from '../loops/event-report.ts';
 import { createServerRequest, generateKeyPair } from '../pki/x509.ts';
-import { AcmeClient, AcmeError } from './acme-client.ts';
-import { AcmeObjects, type AcmeObjectsOptions, reportNameOf } from './acme-objects.ts';
+import { AcmeClient, AcmeError, type PublishChallenges } from './acme-client.ts';
+import { AcmeObjects, type AcmeObjectsOptions, type IssuedCertificate, reportNameOf } from './acme-objects.ts';
 import { certificateIn, renewalMs } from './certificate-secrets.ts';
-import { earliestOrderMs, type OrderIdentity, withDelay, withOrder, withSuccess } from './order-history.ts';
+import {
+  earliestOrderMs,
+  earliestRepeatMs,
+  type OrderIdentity,
+  withCertificate,
+  withDelay,
+  withOrder,
+} from './order-history.ts';
+import { issuedIdOf, RenewalAdvice } from './renewal-advice.ts';
 
 export interface CertificateManagerOptions extends Pick<AcmeObjectsOptions, 'registry' | 'fence'> {
   readonly cache: Pick<ObjectCache, 'of' | 'onChange' | 'waitFor'>;
@@ -42,6 +52,8 @@ const settleMs = 250;
 const checkIntervalMs = 600_000;
 /** The pause after an error of the store. */
 const storeRetryMs = 10_000;
+/** After this many failures to store a certificate, it is lost. */
+const storeAttemptsMax = 6;
 const proxyPollMs = 100;
 const proxyTimeoutMs = 60_000;
 const orderTimeoutMs = 300_000;
@@ -60,12 +72,17 @@ export class CertificateManager implements AsyncDisposable {
   /** The hosts of running orders. The authority may give two orders for one host the same pending authorization. */
   readonly #orderedHosts = new Set<string>();
   readonly #challenges = new Map<string, PendingChallenge>();
+  readonly #advice: RenewalAdvice;
+  /** The directory and contact with which this leader has updated the account. */
+  #account: string | undefined;
+  #inquiry: Promise<void> | undefined;
   #cleanup: Promise<void> | undefined;
   #next: { readonly timer: Disposable; readonly atMs: number } | undefined;
 
   constructor(options: CertificateManagerOptions) {
     this.#options = options;
     this.#objects = new AcmeObjects({ ...options, signal: this.#stopping.signal });
+    this.#advice = new RenewalAdvice(options.world.clock);
     this.#listening = options.cache.onChange(({ resource }) => {
       // Most clusters have never used ACME.
       const isUsed = [acmeObjectNames.settings, acmeObjectNames.orders].some((name) => this.#objects.configMap(name));
@@ -78,7 +95,7 @@ export class CertificateManager implements AsyncDisposable {
     this.#stopping.abort(new Error('this server is no longer the leader'));
     this.#listening[Symbol.dispose]();
     this.#next?.timer[Symbol.dispose]();
-    await Promise.all([...this.#orders.values(), this.#cleanup]);
+    await Promise.all([...this.#orders.values(), this.#cleanup, this.#inquiry]);
   }
 
   #checkAfter(delayMs: number): void {
@@ -94,27 +111,94 @@ export class CertificateManager implements AsyncDisposable {
     const nowMs = world.clock.wallMs();
     const settings = acmeSettingsOf(this.#objects.configMap(acmeObjectNames.settings));
     const reports = new Set<string>();
+    const issued = new Set<string>();
+    const repeated = new Map<Order, number>();
     this.#next = undefined;
     this.#checkAfter(checkIntervalMs);
     for (const order of settings === undefined
       ? []
       : certificateRequests(cache).map((each) => orderOf(each, settings))) {
-      const { hosts, identity, namespace, secretName } = order;
-      const dueMs = renewalMs(
-        cache.of(resources.secrets).get(`${namespace}/${secretName}`),
-        hosts,
-        order.settings.directory,
-      );
-      const isDue = dueMs <= nowMs;
-      if (isDue) reports.add(`${namespace}/${reportNameOf(secretName)}`);
-      const startMs = isDue ? earliestOrderMs(this.#objects.history(namespace, nowMs), identity) : dueMs;
+      const { identity, namespace, secretName } = order;
+      const secret = cache.of(resources.secrets).get(`${namespace}/${secretName}`);
+      const id = issuedIdOf(secret, order.settings.directory);
+      if (id !== undefined) issued.add(id);
+      let startMs = this.#dueMs(order, secret);
+      if (startMs <= nowMs) {
+        const history = this.#objects.history(namespace, nowMs);
+        reports.add(`${namespace}/${reportNameOf(secretName)}`);
+        startMs = earliestOrderMs(history, identity);
+        if (earliestRepeatMs(history, identity) > nowMs) repeated.set(order, startMs);
+      }
       if (startMs > nowMs) this.#checkAfter(startMs - nowMs);
       else if (!this.#orders.has(namespace) && this.#orders.size < concurrentOrdersMax) this.#start(order);
     }
+    if (settings !== undefined) this.#startInquiry(settings, issued);
     if (this.#cleanup !== undefined) this.#checkAfter(settleMs);
-    this.#cleanup ??= this.#guarded(this.#cleanUp(reports)).finally(() => {
+    this.#cleanup ??= this.#guarded(this.#cleanUp(reports).then(() => this.#reportRepeats(repeated))).finally(() => {
       this.#cleanup = undefined;
     });
+  }
+
+  /** The authority's advice can only make a renewal earlier. */
+  #dueMs({ hosts, settings: { directory } }: Order, secret: Secret | undefined): number {
+    return Math.min(renewalMs(secret, hosts, directory), this.#advice.renewalMs(issuedIdOf(secret, directory)));
+  }
+
+  /** Updates the account after a change of the settings, and asks for the renewal times of the issued certificates. */
+  #startInquiry(settings: AcmeSettings, issued: ReadonlySet<string>): void {
+    const { log, world } = this.#options;
+    const { signal } = this.#stopping;
+    const outdated = this.#advice.outdated(issued);
+    const account = `${settings.directory} ${settings.email}`;
+    if (issued.size === 0 || (outdated.length === 0 && account === this.#account)) return;
+    const inquire = async (): Promise<void> => {
+      using scope = new DisposableStack();
+      const { client } = await this.#connect(scope, settings);
+      for (const id of outdated) await this.#advice.ask(client, id);
+      if (account !== this.#account) await client.updateAccount();
+      this.#account = account;
+    };
+    this.#inquiry ??= inquire()
+      .catch(async (error: unknown) => {
+        if (!signal.aborted) log.warn({ err: error }, 'cannot read renewal times or update the ACME account; retrying');
+        this.#checkAfter(settleMs);
+        await world.timers.sleep(checkIntervalMs, signal).catch(() => undefined);
+      })
+      .finally(() => {
+        this.#inquiry = undefined;
+        this.#checkAfter(settleMs);
+      });
+  }
+
+  async #connect(scope: DisposableStack, settings: AcmeSettings): Promise<{ client: AcmeClient; signal: AbortSignal }> {
+    const { log, outbound, world } = this.#options;
+    const timeout = new AbortController();
+    scope.use(
+      world.timers.after(orderTimeoutMs, () => timeout.abort(new Error('the order did not finish in 5 minutes'))),
+    );
+    const signal = AbortSignal.any([this.#stopping.signal, timeout.signal]);
+    const accountKey = await this.#objects.accountKey();
+    const warn = (message: string): void => log.warn(message);
+    return { client: new AcmeClient({ settings, accountKey, outbound, world, signal, warn }), signal };
+  }
+
+  /** `repeated` has the times at which the orders start. */
+  async #reportRepeats(repeated: ReadonlyMap<Order, number>): Promise<void> {
+    const { cache, world } = this.#options;
+    for (const [order, startMs] of repeated) {
+      const { about, namespace, secretName } = order;
+      const name = reportNameOf(secretName);
+      const message = `Secret ${secretName} keeps needing a new certificate before its renewal is due. The next order is at ${formatTime(startMs)}.`;
+      if (cache.of(resources.healthReports).get(`${namespace}/${name}`)?.spec.message === message) continue;
+      const subject = { kind: about.kind, name: about.metadata.name };
+      const action = 'Stop the tool that resets or deletes the Secret, for example by removing it from the manifests.';
+      const reportedAt = formatTime(world.clock.wallMs());
+      await this.#objects.reportProblem(
+        { namespace, name },
+        { subject, state: 'Warning', message, reportedAt, action },
+      );
+      this.#record(order, 'Warning', 'CertificateDelayed', message);
+    }
   }
 
   /** Removes the reports of solved problems, and the tokens of finished orders, also those of an earlier leader. */
@@ -149,10 +233,12 @@ export class CertificateManager implements AsyncDisposable {
     const { clock } = this.#options.world;
     const before = await this.#objects.latestSecret({ namespace, name });
     const nowMs = clock.wallMs();
-    if (renewalMs(before, hosts, settings.directory) > nowMs) return;
+    if (this.#dueMs(order, before) > nowMs) return;
     await this.#objects.changeHistory(namespace, nowMs, (history) => withOrder(history, identity, nowMs));
+    let issued: Secret;
     try {
-      const expiry = await this.#issue(order);
+      issued = await this.#issue(order, issuedIdOf(before, settings.directory));
+      const expiry = formatTime(certificateIn(issued)?.validToDate.getTime() ?? 0);
       this.#record(
         order,
         'Normal',
@@ -164,13 +250,13 @@ export class CertificateManager implements AsyncDisposable {
         await this.#reportFailure(order, error, certificateIn(before)?.validToDate.getTime());
       return;
     }
-    await this.#objects.changeHistory(namespace, clock.wallMs(), (history) => withSuccess(history, identity));
+    const [atMs, dueMs] = [clock.wallMs(), renewalMs(issued, hosts, settings.directory)];
+    await this.#objects.changeHistory(namespace, atMs, (history) => withCertificate(history, identity, atMs, dueMs));
   }
 
-  /** Returns the time at which the new certificate expires. */
-  async #issue(order: Order): Promise<string> {
+  async #issue(order: Order, replaces: string | undefined): Promise<Secret> {
     const { hosts, namespace, secretName: name, settings } = order;
-    const { outbound, world } = this.#options;
+    const { world } = this.#options;
     const { directory } = settings;
     const keys = await generateKeyPair();
     const keyPem = keys.privateKey;
@@ -180,14 +266,9 @@ export class CertificateManager implements AsyncDisposable {
       { chainPem: keys.publicKey, keyPem, directory },
       { dryRun: true },
     );
-    const timeout = new AbortController();
     using scope = new DisposableStack();
-    scope.use(
-      world.timers.after(orderTimeoutMs, () => timeout.abort(new Error('the order did not finish in 5 minutes'))),
-    );
-    const signal = AbortSignal.any([this.#stopping.signal, timeout.signal]);
-    const client = new AcmeClient({ settings, accountKey: await this.#objects.accountKey(), outbound, world, signal });
-    const chainPem = await client.order(hosts, await createServerRequest(keys, hosts), async (responses) => {
+    const { client, signal } = await this.#connect(scope, settings);
+    const publish: PublishChallenges = async (responses) => {
       for (const [token, keyAuthorization] of responses) {
         this.#challenges.set(token, {
           keyAuthorization,
@@ -197,7 +278,8 @@ export class CertificateManager implements AsyncDisposable {
       }
       await this.#objects.storeChallenges(this.#challenges);
       await this.#awaitProxies([...responses.keys()], signal);
-    });
+    };
+    const chainPem = await client.order(hosts, await createServerRequest(keys, hosts), publish, replaces);
     const candidate = {
       apiVersion: 'v1',
       kind: 'Secret',
@@ -206,10 +288,20 @@ export class CertificateManager implements AsyncDisposable {
     };
     const dueMs = renewalMs(candidate, hosts, directory);
     if (dueMs === 0) throw new Error('the authority returned a certificate that does not match the request');
-    await this.#objects.storeCertificate({ namespace, name }, { chainPem, keyPem, directory });
+    await this.#store(order, { chainPem, keyPem, directory });
     if (dueMs <= world.clock.wallMs())
       throw new Error("the new certificate is already due for renewal; check the leader's clock");
-    return formatTime(certificateIn(candidate)?.validToDate.getTime() ?? 0);
+    return candidate;
+  }
+
+  async #store(order: Order, issued: IssuedCertificate, attempt = 1): Promise<void> {
+    try {
+      await this.#objects.storeCertificate({ namespace: order.namespace, name: order.secretName }, issued);
+    } catch (error) {
+      if (attempt === storeAttemptsMax || (error instanceof ApiError && error.code < 429)) throw error;
+      await this.#options.world.timers.sleep(storeRetryMs, this.#stopping.signal);
+      await this.#store(order, issued, attempt + 1);
+    }
   }
 
   /** The authority may reach any node, and it asks only once. */

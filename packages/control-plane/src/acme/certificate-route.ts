@@ -6,7 +6,7 @@ import {
   routeCertificatesPath,
   unauthorized,
 } from '@berth/api';
-import { servedCertificates } from '@berth/controllers';
+import { servedCertificates, servedSecret } from '@berth/controllers';
 import { type Query, queryText } from '@berth/registry';
 import type { FastifyInstance } from 'fastify';
 import { stateOf } from '../http/request-state.ts';
@@ -14,7 +14,7 @@ import type { HandlerDependencies } from '../rest/handler-dependencies.ts';
 import { Visibility } from '../rest/visibility.ts';
 import { certificateIn } from './certificate-secrets.ts';
 
-const { ingresses, secrets } = resources;
+const { ingresses } = resources;
 
 /**
  * `GET /berth/v1/network/certificates[?namespace=NAME]`: what every TLS client sees of the certificates of routes, in
@@ -37,7 +37,7 @@ export function certificateRoute(app: FastifyInstance, server: HandlerDependenci
       const [namespace = '', secret = ''] = key.split('/');
       if (namespace !== (wanted ?? namespace)) continue;
       if ((await visibility.scopeOf(ingresses.resource, { namespace })) === undefined) continue;
-      const certificate = certificateIn(cache.of(secrets).get(key));
+      const certificate = certificateIn(servedSecret(cache, key));
       if (certificate === undefined) continue;
       const notAfter = formatTime(certificate.validToDate.getTime());
       // Node reports no issuer for a certificate whose issuer name is empty.

@@ -1,6 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
-import { resources, type Secret } from '@berth/api';
-import { servedCertificates } from '@berth/controllers';
+import type { Secret } from '@berth/api';
+import { servedCertificates, servedSecret } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
 import { Gauge, type Registry } from 'prom-client';
 
@@ -50,7 +50,7 @@ export function certificateMetrics(registry: Registry, cache: Pick<ObjectCache, 
       this.reset();
       for (const key of servedCertificates(cache)) {
         const [namespace = '', secret = ''] = key.split('/');
-        const expiry = certificateIn(cache.of(resources.secrets).get(key))?.validToDate;
+        const expiry = certificateIn(servedSecret(cache, key))?.validToDate;
         if (expiry !== undefined) this.set({ namespace, secret }, expiry.getTime() / 1_000);
       }
     },

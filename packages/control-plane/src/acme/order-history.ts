@@ -1,9 +1,22 @@
+import { createHash } from 'node:crypto';
+
 /** The recent orders of one namespace. It is stored, so that a new leader keeps the delays. */
 export interface OrderHistory {
   /** When the orders of the last hour began. */
   readonly orderedAtMs: readonly number[];
   /** By the name of the Secret: the attempts since its last success. */
   readonly attempts: readonly Attempts[];
+  readonly issued: readonly Issued[];
+}
+
+/** The latest certificate for one Secret and subject. */
+interface Issued {
+  /** A hash, because the histories of all namespaces share one ConfigMap. */
+  readonly id: string;
+  /** How many certificates in a row were issued before the previous one was due for renewal. */
+  readonly repeats: number;
+  readonly atMs: number;
+  readonly dueMs: number;
 }
 
 interface Attempts {
@@ -23,17 +36,26 @@ const ordersPerHourMax = 30;
 const retryMs = { first: 120_000, longest: 12 * hourMs };
 /** The longest delay that an authority can ask for. A later time was stored under a wrong clock. */
 const delayMsMax = 24 * hourMs;
+/** By the number of repeats. With these delays, a week has at most five certificates, which is the limit of Let's Encrypt. */
+const repeatDelaysMs = [0, hourMs, 24 * hourMs, 72 * hourMs];
+/** A certificate that stays for this time after its delay ends the series. */
+const repeatMemoryMs = 36 * hourMs;
+/** The oldest further certificates of a namespace are forgotten. */
+const issuedMax = 100;
 
 /** Drops what no longer delays an order. Text that cannot be read counts as no history. */
 export function parseHistory(text: string | undefined, nowMs: number): OrderHistory {
   try {
-    const { attempts, orderedAtMs } = JSON.parse(text ?? '') as OrderHistory;
+    const { attempts, issued = [], orderedAtMs } = JSON.parse(text ?? '') as OrderHistory;
     return {
       orderedAtMs: orderedAtMs.filter((atMs) => Math.abs(nowMs - atMs) < hourMs),
       attempts: attempts.filter(({ retryAtMs }) => Math.abs(nowMs - retryAtMs) <= delayMsMax),
+      issued: issued.filter(
+        (each) => each.atMs < nowMs + hourMs && nowMs < Math.min(each.dueMs, delayEndMs(each) + repeatMemoryMs),
+      ),
     };
   } catch {
-    return { orderedAtMs: [], attempts: [] };
+    return { orderedAtMs: [], attempts: [], issued: [] };
   }
 }
 
@@ -43,7 +65,7 @@ function attemptsOf({ attempts }: OrderHistory, { secretName, subject }: OrderId
 
 export function earliestOrderMs(history: OrderHistory, order: OrderIdentity): number {
   const limitEndsMs = (history.orderedAtMs.at(-ordersPerHourMax) ?? -hourMs) + hourMs;
-  return Math.max(attemptsOf(history, order)?.retryAtMs ?? 0, limitEndsMs);
+  return Math.max(attemptsOf(history, order)?.retryAtMs ?? 0, limitEndsMs, earliestRepeatMs(history, order));
 }
 
 /** An order counts as failed from its start, so that a crash or a change of leader cannot repeat it without delay. */
@@ -51,6 +73,7 @@ export function withOrder(history: OrderHistory, order: OrderIdentity, nowMs: nu
   const count = (attemptsOf(history, order)?.count ?? 0) + 1;
   const retryAtMs = nowMs + Math.min(retryMs.first * 2 ** (count - 1), retryMs.longest);
   return {
+    ...history,
     orderedAtMs: [...history.orderedAtMs, nowMs],
     attempts: [...withSuccess(history, order).attempts, { ...order, count, retryAtMs }],
   };
@@ -65,4 +88,32 @@ export function withDelay(history: OrderHistory, order: OrderIdentity, nowMs: nu
 
 export function withSuccess(history: OrderHistory, { secretName }: OrderIdentity): OrderHistory {
   return { ...history, attempts: history.attempts.filter((each) => each.secretName !== secretName) };
+}
+
+function idOf({ secretName, subject }: OrderIdentity): string {
+  return createHash('sha256').update(`${secretName} ${subject}`).digest('base64url').slice(0, 12);
+}
+
+function delayEndMs({ atMs, dueMs, repeats }: Issued): number {
+  return Math.min(atMs + (repeatDelaysMs[Math.min(repeats, repeatDelaysMs.length - 1)] ?? 0), dueMs);
+}
+
+/** When a certificate may be replaced that was itself an early replacement. A regular renewal never waits. */
+export function earliestRepeatMs({ issued }: OrderHistory, order: OrderIdentity): number {
+  const id = idOf(order);
+  const own = issued.find((each) => each.id === id && each.repeats > 0);
+  return own === undefined ? 0 : delayEndMs(own);
+}
+
+/** Records a certificate that is due for renewal at `dueMs`. */
+export function withCertificate(
+  history: OrderHistory,
+  order: OrderIdentity,
+  atMs: number,
+  dueMs: number,
+): OrderHistory {
+  const id = idOf(order);
+  const repeats = (history.issued.find((each) => each.id === id)?.repeats ?? -1) + 1;
+  const issued = [...history.issued.filter((each) => each.id !== id), { id, repeats, atMs, dueMs: Math.floor(dueMs) }];
+  return { ...withSuccess(history, order), issued: issued.slice(-issuedMax) };
 }

@@ -17,6 +17,7 @@ import { returningNodes } from '../authn/returning-nodes.ts';
 import type { Authorize } from '../authz/access.ts';
 import { annotationRights } from '../authz/annotation-rights.ts';
 import { cachedAuthorizer, type RulesOf, rbacAuthorizer, rulesByRoles } from '../authz/authorization.ts';
+import { balancerAdmission } from '../authz/balancer-admission.ts';
 import { maintenanceRights } from '../authz/maintenance-rights.ts';
 import { newestState } from '../authz/newest-state.ts';
 import { roleEscalation } from '../authz/role-escalation.ts';
@@ -120,6 +121,7 @@ export function openCore(store: Store, world: World, ports: CorePorts): Core & A
       maintenanceRights(authorize),
       drillAdmission({ cache, authorize, newest }),
       serviceAddressOwners({ cache, newest, authorize, servers: () => serverList(store, self), podCidr, serviceCidr }),
+      balancerAdmission(cache, authorize),
       dnsSettingsAdmission(clusterDomain),
       routeAdmission(cache),
       policyAdmission(cache),

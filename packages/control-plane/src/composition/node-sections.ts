@@ -1,4 +1,4 @@
-import { routeInputs, routeTable } from '@berth/controllers';
+import { routeCompiler } from '@berth/controllers';
 import { drillProvider } from '../drill/drill-provider.ts';
 import { proxyProvider } from '../ingress/proxy-provider.ts';
 import { overlayProvider } from '../overlay/overlay-provider.ts';
@@ -13,6 +13,6 @@ export const sectionProviders: readonly OpenSectionProvider[] = [
   poolAddressProvider,
   ({ cache }) => new PolicyProvider(cache),
   volumeTaskProvider,
-  proxyProvider({ routeTable, routeInputs }),
+  proxyProvider(routeCompiler),
   drillProvider,
 ];

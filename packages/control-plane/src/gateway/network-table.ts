@@ -117,7 +117,7 @@ function servicePorts(service: Service, slices: readonly EndpointSlice[]): agent
 }
 
 /** Only if Berth itself is the load balancer; the addresses of an external one belong to no node. */
-function balancerIps({ spec, status }: Service, { port, protocol = 'TCP' }: ServicePort): string[] {
+export function balancerIps({ spec, status }: Service, { port, protocol = 'TCP' }: ServicePort): string[] {
   if (spec.type !== 'LoadBalancer' || spec.loadBalancerClass !== undefined) return [];
   return (status?.loadBalancer?.ingress ?? []).flatMap(({ ip, ports = [] }) => {
     const isServed = ports.some(

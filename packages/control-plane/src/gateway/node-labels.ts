@@ -1,4 +1,4 @@
-import { hostnameLabel, type Node, regionLabel, zoneLabel } from '@berth/api';
+import { hostnameLabel, type Node, proxyNodeLabel, regionLabel, zoneLabel } from '@berth/api';
 
 type StringMap = Readonly<Record<string, string>>;
 
@@ -28,7 +28,9 @@ const guardedDomains = /^(?:.+\.)?(?:kubernetes|k8s)\.io$/;
  * Whether a node may set the label on itself. Only administrators may set the others, so that a node cannot attract
  * pods meant for other nodes.
  */
-export function isOwnLabel(key: string): boolean {
+export function isOwnLabel(key: string, value?: string): boolean {
+  // The label decides which nodes get the keys of all routes. A node may only decline them.
+  if (key === proxyNodeLabel) return value === 'false';
   const domain = key.includes('/') ? key.slice(0, key.indexOf('/')) : '';
   return ownLabels.has(key) || !guardedDomains.test(domain) || ownDomains.test(domain);
 }
@@ -44,7 +46,9 @@ export function withLabelsOfAgent(
   }: { readonly labels: StringMap; readonly annotations: StringMap | undefined },
 ): { readonly labels: StringMap; readonly annotations: StringMap } {
   const before = previousLabels(metadata.annotations?.[agentLabelsAnnotation]);
-  const changed = Object.entries(reported).filter(([key, value]) => before[key] !== value);
+  // If the last chosen proxy node withdrew, all other nodes would get the keys.
+  const isChosen = (key: string): boolean => key === proxyNodeLabel && metadata.labels?.[key] === 'true';
+  const changed = Object.entries(reported).filter(([key, value]) => before[key] !== value && !isChosen(key));
   const sorted = Object.fromEntries(Object.entries(reported).sort(([left], [right]) => (left < right ? -1 : 1)));
   return {
     labels: { ...metadata.labels, ...Object.fromEntries(changed) },

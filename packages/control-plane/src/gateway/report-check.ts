@@ -142,8 +142,8 @@ export class ReportCheck {
   }
 
   #ownLabels(labels: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
-    const entries = Object.entries(labels).filter(([key]) => {
-      const isOwn = isOwnLabel(key);
+    const entries = Object.entries(labels).filter(([key, value]) => {
+      const isOwn = isOwnLabel(key, value);
       if (!isOwn) this.#onDropped(`label ${key}: only an administrator may set this label`);
       return isOwn;
     });

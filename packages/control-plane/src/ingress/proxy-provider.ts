@@ -1,79 +1,68 @@
 import {
+  deepEqual,
   type Endpoint,
   type EndpointSlice,
+  type Node,
+  PersistentMap,
   type Pod,
   type ProxyEndpoint,
-  type ProxyEndpoints,
+  type ProxyFrontend,
   type ProxySectionEntry,
   proxyNodeLabel,
   proxyNodes,
   proxySection,
-  type RouteTable,
   type RouteTableEntry,
   resources,
   type ServicePortReference,
+  type Stored,
 } from '@berth/api';
-import { listenPortOf, proxyServices, type RouteCompiler } from '@berth/controllers';
+import {
+  CountedMap,
+  clusterAddresses,
+  listenPortOf,
+  nodeRanges,
+  proxyServices,
+  type RouteCompiler,
+} from '@berth/controllers';
+import { routeServices, sectionEntry } from '@berth/proxy';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
 import type { OpenSectionProvider } from '../sections/section-provider.ts';
 
-const { endpointSlices, nodes, pods, services } = resources;
+const { endpointSlices, nodes, pods, serviceCidrs, services } = resources;
 const serviceNameLabel = 'kubernetes.io/service-name';
 const noEntries: ReadonlyMap<string, ProxySectionEntry> = new Map();
 
 /** Sends the route table, its listen ports and its endpoints to the proxy nodes. Other nodes get nothing. */
 export function proxyProvider({ routeTable, routeInputs }: RouteCompiler): OpenSectionProvider {
-  const inputs = new Set([...routeInputs, services.resource]);
+  const inputs = new Set([...routeInputs, services.resource, serviceCidrs.resource]);
   return ({ cache }) => {
-    let table: RouteTable | undefined;
-    /** Kept while the table, the Services and the endpoints stay the same. */
-    let built: { readonly table: RouteTable; readonly entries: ReadonlyMap<string, ProxySectionEntry> } | undefined;
-    /** By Service and port. A change of a Service's slices empties its map, so only those are read again. */
-    let endpoints = new Map<string, Map<number, ProxyEndpoints>>();
-    const concerns = ({ resource, key: changed, before, after }: ObjectChange): boolean => {
+    const section = new ProxyEntries(cache);
+    /** Undefined after a change of its inputs. */
+    let table: Table | undefined;
+    const concerns = ({ resource, key, before, after }: ObjectChange): boolean => {
       if (resource === endpointSlices.resource) {
         const keys = [before, after].map(
           (slice) => `${slice?.metadata.namespace}/${slice?.metadata.labels?.[serviceNameLabel]}`,
         );
-        for (const key of keys) endpoints.get(key)?.clear();
-        if (keys.some((key) => endpoints.has(key))) built = undefined;
-        if (table === undefined || keys.some((key) => endpoints.has(key))) return true;
+        if (keys.filter((each) => section.invalidateService(each)).length > 0 || table === undefined) return true;
       }
-      if (resource === services.resource) {
-        endpoints.get(changed)?.clear();
-        built = undefined;
-      }
-      if (resource === nodes.resource) {
-        const [was, is] = [before, after].map((node) => node && (node.metadata.labels?.[proxyNodeLabel] ?? ''));
-        if (was !== is) return true;
+      if (resource === services.resource) section.invalidateService(key);
+      if (resource === services.resource || resource === serviceCidrs.resource) section.invalidateAddresses();
+      if (resource === nodes.resource && !deepEqual(proxyFacts(before), proxyFacts(after))) {
+        section.invalidateAddresses();
+        return true;
       }
       if (!inputs.has(resource)) return false;
       table = undefined;
       return true;
-    };
-    const endpointsOf = (earlier: typeof endpoints, service: ServicePortReference): ProxyEndpoints => {
-      const key = `${service.namespace}/${service.name}`;
-      const ports = endpoints.get(key) ?? earlier.get(key) ?? new Map<number, ProxyEndpoints>();
-      const entry = ports.get(service.port) ?? {
-        kind: 'endpoints',
-        service,
-        endpoints: usableEndpoints(cache, service),
-      };
-      endpoints.set(key, ports.set(service.port, entry));
-      return entry;
     };
     return {
       section: proxySection,
       directsTraffic: true,
       concerns,
       build() {
-        table ??= routeTable(cache);
-        if (built?.table !== table) {
-          const earlier = endpoints;
-          endpoints = new Map();
-          built = { table, entries: sectionEntries(cache, table, (service) => endpointsOf(earlier, service)) };
-        }
-        const { entries } = built;
+        table ??= PersistentMap.from(routeTable(cache));
+        const entries = section.update(table);
         const names = new Set(proxyNodes(cache.of(nodes).list()).map(({ metadata }) => metadata.name));
         return (nodeName) => (names.has(nodeName) ? entries : noEntries);
       },
@@ -81,27 +70,94 @@ export function proxyProvider({ routeTable, routeInputs }: RouteCompiler): OpenS
   };
 }
 
-function sectionEntries(
-  cache: ObjectCache,
-  table: RouteTable,
-  endpointsOf: (service: ServicePortReference) => ProxyEndpoints,
-): ReadonlyMap<string, ProxySectionEntry> {
-  const entries = new Map<string, ProxySectionEntry>();
-  const listening = proxyServices(cache);
-  // The keys of the table begin with a letter.
-  for (const key of Object.keys(table)) {
-    const entry = table[key] as RouteTableEntry;
-    entries.set(key, entry);
-    if (entry.kind === 'frontend') {
-      const servicePort = listening.get(entry.gateway)?.spec.ports?.find(({ port }) => port === entry.port);
-      const port = servicePort === undefined ? undefined : listenPortOf(servicePort);
-      if (port !== undefined) entries.set(`+binding/${key}`, { kind: 'binding', frontend: key, port });
-    }
-    if (entry.kind !== 'route' || entry.action.type !== 'forward') continue;
-    for (const service of entry.action.targets.flatMap((target) => target.service ?? []))
-      entries.set(`+endpoints/${service.namespace}/${service.name}:${service.port}`, endpointsOf(service));
+function proxyFacts(node: ObjectChange['after']): unknown {
+  return node && [node.metadata.labels?.[proxyNodeLabel], nodeRanges(node as Stored<Node>)];
+}
+
+type Table = PersistentMap<RouteTableEntry>;
+type Change = readonly [key: string, entry: ProxySectionEntry | undefined];
+
+/** The entries of the section. The keys of the table begin with a letter, and those of the others with `+`. */
+class ProxyEntries {
+  readonly #cache: ObjectCache;
+  readonly #frontends = new Set<string>();
+  /** The keys of the endpoint entries, by Service. */
+  readonly #endpointKeys = new Map<string, Set<string>>();
+  readonly #staleEndpoints = new Set<string>();
+  #table: Table = new PersistentMap();
+  #backends = new CountedMap<ServicePortReference>();
+  #entries = new PersistentMap<ProxySectionEntry>();
+  #hasStaleAddresses = true;
+
+  constructor(cache: ObjectCache) {
+    this.#cache = cache;
   }
-  return entries;
+
+  /** Returns whether a route uses the Service. */
+  invalidateService(service: string): boolean {
+    for (const key of this.#endpointKeys.get(service) ?? []) this.#staleEndpoints.add(key);
+    return this.#endpointKeys.has(service);
+  }
+
+  invalidateAddresses(): void {
+    this.#hasStaleAddresses = true;
+  }
+
+  update(table: Table): PersistentMap<ProxySectionEntry> {
+    const keys = table.changedKeys(this.#table);
+    const changes = keys.map((key): Change => {
+      const entry = table.get(key);
+      if (entry?.kind === 'frontend') this.#frontends.add(key);
+      this.#hasStaleAddresses ||= this.#frontends.has(key);
+      return [key, entry && sectionEntry(entry)];
+    });
+    this.#entries = this.#entries.with([
+      ...changes,
+      ...this.#endpointChanges(table, keys),
+      ...this.#addressChanges(table),
+    ]);
+    this.#table = table;
+    return this.#entries;
+  }
+
+  *#endpointChanges(table: Table, keys: readonly string[]): Iterable<Change> {
+    const before = this.#backends.values;
+    const usedBy = (version: Table) => keys.map((key) => backendsOf(version.get(key)));
+    this.#backends = this.#backends.replacing(usedBy(this.#table), usedBy(table));
+    const after = this.#backends.values;
+    for (const key of after.changedKeys(before)) {
+      if (after.has(key) && before.has(key)) continue;
+      const { name, namespace } = (after.get(key) ?? before.get(key)) as ServicePortReference;
+      const own = this.#endpointKeys.get(`${namespace}/${name}`) ?? new Set();
+      if (after.has(key)) this.#endpointKeys.set(`${namespace}/${name}`, own.add(key));
+      else if (own.delete(key) && own.size === 0) this.#endpointKeys.delete(`${namespace}/${name}`);
+      this.#staleEndpoints.add(key);
+    }
+    for (const key of this.#staleEndpoints) {
+      const service = after.get(key);
+      yield [key, service && { kind: 'endpoints', service, endpoints: usableEndpoints(this.#cache, service) }];
+    }
+    this.#staleEndpoints.clear();
+  }
+
+  *#addressChanges(table: Table): Iterable<Change> {
+    if (!this.#hasStaleAddresses) return;
+    this.#hasStaleAddresses = false;
+    const listening = proxyServices(this.#cache);
+    for (const frontend of this.#frontends) {
+      const entry = table.get(frontend) as ProxyFrontend | undefined;
+      const servicePort = entry && listening.get(entry.gateway)?.spec.ports?.find(({ port }) => port === entry.port);
+      const port = servicePort && listenPortOf(servicePort);
+      if (entry === undefined) this.#frontends.delete(frontend);
+      yield [`+binding/${frontend}`, port === undefined ? undefined : { kind: 'binding', frontend, port }];
+    }
+    yield ['+cluster', this.#frontends.size === 0 ? undefined : clusterAddresses(this.#cache)];
+  }
+}
+
+function backendsOf(entry: RouteTableEntry | undefined): readonly (readonly [string, ServicePortReference])[] {
+  const used = entry?.kind === 'route' ? routeServices(entry) : [];
+  return used.map((service) => [`+endpoints/${service.namespace}/${service.name}:${service.port}`, service]);
 }
 
 /** As for cluster IPs: the ready endpoints or, if there are none, the terminating ones that still serve. */

@@ -264,3 +264,17 @@ function derOfPem(pem: string): Uint8Array<ArrayBuffer> {
   const body = pem.replaceAll(/-----[A-Z ]+-----/g, '').replaceAll(/\s/g, '');
   return new Uint8Array(Buffer.from(body, 'base64'));
 }
+
+/** Identifies a certificate to its ACME authority (RFC 9773, section 4.1). Undefined if it does not name its issuer's key. */
+export function renewalIdOf(der: Buffer): string | undefined {
+  const x509 = library();
+  try {
+    const certificate = new x509.X509Certificate(new Uint8Array(der));
+    const keyId = certificate.getExtension(x509.AuthorityKeyIdentifierExtension)?.keyId;
+    // In DER, a positive number does not begin with a set bit.
+    const serial = certificate.serialNumber.replace(/^(?=[89a-f])/i, '00');
+    return keyId && [keyId, serial].map((hex) => Buffer.from(hex, 'hex').toString('base64url')).join('.');
+  } catch {
+    return undefined;
+  }
+}

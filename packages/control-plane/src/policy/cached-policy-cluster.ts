@@ -12,6 +12,7 @@ import {
   proxyPodOf,
   resources,
 } from '@berth/api';
+import { listenPortOf, proxyServices } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
 
 const { configMaps, namespaces, networkPolicies, nodes, pods } = resources;
@@ -65,9 +66,16 @@ export class CachedPolicyCluster implements PolicyCluster {
   }
 
   proxies(): readonly PolicyPod[] {
+    const listeners = [...proxyServices(this.#cache).values()]
+      .flatMap(({ spec }) => spec.ports ?? [])
+      .flatMap((each) => {
+        const listenPort = listenPortOf(each);
+        return listenPort === undefined ? [] : { port: each.port, listenPort };
+      });
     return this.#cache
       .of(nodes)
       .list()
-      .flatMap((node) => proxyPodOf(node, this.#cache.of(pods).by('node', node.metadata.name)) ?? []);
+      .flatMap((node) => proxyPodOf(node, this.#cache.of(pods).by('node', node.metadata.name)) ?? [])
+      .map((proxy) => ({ ...proxy, listeners }));
   }
 }

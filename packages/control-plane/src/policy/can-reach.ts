@@ -4,6 +4,7 @@ import {
   enforcedPolicies,
   isIpv4,
   type Pod,
+  type PolicyConnection,
   type PolicyDirection,
   policyDirections,
   policyVerdict,
@@ -46,9 +47,9 @@ export async function canReach(request: PolicyRequest, question: ReachQuestion):
   const { source, sourcePod } = await sourceOf(request, question.from);
   const { service, targets } = await destinationOf(request, question, source);
   const policies = enforcedPolicies(ends.cluster.policies());
-  const verdictOf = async ({ end, port }: Target, direction: PolicyDirection): Promise<ReportedVerdict> => {
-    if (!(await viewer.seesPoliciesOf(direction === 'egress' ? source : end))) return { kind: 'hidden' };
-    return policyVerdict(policies, { source, destination: end, protocol, port }, direction);
+  const verdictOf = async (target: Target, direction: PolicyDirection): Promise<ReportedVerdict> => {
+    if (!(await viewer.seesPoliciesOf(direction === 'egress' ? source : target.end))) return { kind: 'hidden' };
+    return policyVerdict(policies, { ...judged(source, target, direction), protocol }, direction);
   };
   const reported: ReachReport['targets'][number][] = [];
   for (const target of targets) {
@@ -67,6 +68,16 @@ export async function canReach(request: PolicyRequest, question: ReachQuestion):
     ...(await observed(request, source, targets, protocol)),
     ...(attempt && { attempt }),
   };
+}
+
+/** The connection as the node sees it that decides one direction. */
+function judged(
+  source: ConnectionEnd,
+  { end, port, relay }: Target,
+  direction: PolicyDirection,
+): Omit<PolicyConnection, 'protocol'> {
+  if (direction === 'egress') return { destination: end, port, ...relay, source };
+  return { source: relay?.source ?? source, destination: end, port };
 }
 
 async function sourceOf(
@@ -106,10 +117,15 @@ async function destinationOf(
     return { targets: [{ end, port }] };
   };
   if (isIpv4(to)) {
-    const service = ends.serviceAt(to);
+    const published =
+      typeof wanted === 'number' ? ends.publishedAt({ address: to, port: wanted, protocol, source }) : undefined;
+    const service = published?.service ?? ends.serviceAt(to);
     if (service === undefined) return single(ends.ofAddress(to), { isReadable: false });
-    if (await viewer.mayGet(resources.services, service.metadata)) return behind(service);
-    throw badRequest(`to: ${to} belongs to a Service that you may not read`);
+    if (!ends.isProxyService(service) && !(await viewer.mayGet(resources.services, service.metadata)))
+      throw badRequest(`to: ${to} belongs to a Service that you may not read`);
+    if (published === undefined) return behind(service);
+    const name = `${service.metadata.namespace}/${service.metadata.name}`;
+    return { service: { name, address: to, port: Number(wanted) }, targets: published.targets };
   }
   const [, kind, namespace = '', name = ''] = /^(pod|service)\/([^/]+)\/([^/]+)$/.exec(to) ?? [];
   if (kind === 'service') return behind(await viewer.read(resources.services, namespace, name));
@@ -151,18 +167,18 @@ async function observed(
     for (const direction of policyDirections.toReversed()) {
       const own = direction === 'egress' ? source : target.end;
       if (own.kind === 'pod' && own.pod.uid !== '' && (await viewer.seesPoliciesOf(own)))
-        sides.push({ pod: own.pod, direction, target });
+        sides.push({ pod: own.pod, direction, connection: judged(source, target, direction) });
     }
   const names = [...new Set(sides.map(({ pod }) => pod.nodeName))].slice(0, nodesMax);
   const answers = await Promise.all(names.map((name) => agents.stateOf(name)));
-  const denied = sides.flatMap(({ direction, pod, target }) =>
+  const denied = sides.flatMap(({ connection, direction, pod }) =>
     (answers[names.indexOf(pod.nodeName)]?.deniedIn(pod.namespace) ?? []).filter(
       (flow) =>
         flow.direction === direction &&
-        flow.source === source.address &&
-        flow.destination === target.end.address &&
+        flow.source === connection.source.address &&
+        flow.destination === connection.destination.address &&
         flow.protocol === protocol &&
-        flow.port === target.port,
+        flow.port === connection.port,
     ),
   );
   return { nodes: answers.map(({ node }) => node), denied };

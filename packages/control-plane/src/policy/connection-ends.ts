@@ -12,12 +12,23 @@ import {
   resources,
   type Service,
 } from '@berth/api';
+import { proxyServices } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
+import { balancerIps } from '../gateway/network-table.ts';
 import { CachedPolicyCluster } from './cached-policy-cluster.ts';
 
 export interface Target {
   readonly end: ConnectionEnd;
   readonly port: number;
+  /** Set if another node translates the address: what the source's node sees as the destination, and the reverse. */
+  readonly relay?: { readonly destination: ConnectionEnd; readonly port: number; readonly source: ConnectionEnd };
+}
+
+interface Dialed {
+  readonly address: string;
+  readonly port: number;
+  readonly protocol: string;
+  readonly source: ConnectionEnd;
 }
 
 /** Finds the pods and nodes behind names and addresses. An instance serves one request. */
@@ -61,6 +72,48 @@ export class ConnectionEnds {
       .of(resources.services)
       .list()
       .find(({ spec }) => spec.clusterIP === address);
+  }
+
+  isProxyService(service: Service): boolean {
+    return proxyServices(this.#cache)
+      .values()
+      .some((each) => each === service);
+  }
+
+  /** The Service and the endpoints behind a load balancer address, an external IP or a node port. */
+  publishedAt(dialed: Dialed): { readonly service: Service; readonly targets: readonly Target[] } | undefined {
+    const { address, port, protocol, source } = dialed;
+    const isNode = this.ofAddress(address).kind === 'node';
+    for (const service of this.#cache.of(resources.services).list())
+      for (const declared of service.spec.ports ?? []) {
+        const isExternalIp = declared.port === port && service.spec.externalIPs?.includes(address) === true;
+        const isBalanced = declared.port === port && balancerIps(service, declared).includes(address);
+        const isPublished = isExternalIp || isBalanced || (isNode && declared.nodePort === port);
+        if (!isPublished || (declared.protocol ?? 'TCP') !== protocol) continue;
+        const external = { ...service, spec: { ...service.spec, internalTrafficPolicy: 'Cluster' as const } };
+        const { targets } = this.behind(external, { port: declared.port, protocol, source });
+        return { service, targets: isNode && !isExternalIp ? this.#throughNode(service, dialed, targets) : targets };
+      }
+    return undefined;
+  }
+
+  /** A node translates only its own addresses. A connection that leaves a node for another one gets its address. */
+  #throughNode({ spec }: Service, { address, port, source }: Dialed, targets: readonly Target[]): readonly Target[] {
+    const addressesOf = (end: ConnectionEnd) =>
+      this.#cache.of(resources.nodes).get(nodeNameOf(end) ?? '')?.status?.addresses ?? [];
+    const destination = this.ofAddress(address);
+    const isThere = (end: ConnectionEnd): boolean =>
+      nodeNameOf(end) === nodeNameOf(destination) || addressesOf(end).some((each) => each.address === address);
+    if (isThere(source)) return targets;
+    const client = this.ofAddress(
+      addressesOf(source).find(({ type }) => type === 'InternalIP')?.address ?? source.address,
+    );
+    return targets
+      .filter(({ end }) => spec.externalTrafficPolicy !== 'Local' || isThere(end))
+      .map((target) => ({
+        ...target,
+        relay: { destination, port, source: isThere(target.end) ? client : destination },
+      }));
   }
 
   /** The Service's port and the endpoints that receive its new connections. */

@@ -7,8 +7,10 @@ import {
   type PolicySection,
   type PolicySectionEntry,
   policySection,
+  proxyPeer,
   proxyStatusAnnotation,
   resources,
+  type Service,
 } from '@berth/api';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
 import type { SectionProvider } from '../sections/section-provider.ts';
@@ -85,6 +87,10 @@ function changesAllSections({ resource, key, before, after }: ObjectChange): boo
         node?.metadata.annotations?.[proxyStatusAnnotation] !== undefined,
       ]);
       return !isDeepStrictEqual(old, now);
+    }
+    case resources.services.resource: {
+      const [old, now] = [before, after].map((service) => (service as Service | undefined)?.spec.ports);
+      return key.startsWith(`${proxyPeer.namespace}/`) && !isDeepStrictEqual(old, now);
     }
     default:
       return false;

@@ -1,4 +1,4 @@
-import type { SectionEntries } from '@berth/api';
+import { PersistentMap, type SectionEntries } from '@berth/api';
 import type { ObjectChange } from '@berth/registry';
 import type { sectionV1 } from '@berth/wire';
 import type { OpenSectionProvider, SectionContext, SectionProvider } from './section-provider.ts';
@@ -24,6 +24,7 @@ export class SectionFeed implements Disposable {
   readonly #entryTexts = new WeakMap<object, string>();
   readonly #serialized = new WeakMap<SectionEntries<unknown>, SerializedEntries>();
   #built: ((nodeName: string) => SectionEntries<unknown>) | undefined;
+  #last = { entries: new PersistentMap<unknown>(), texts: new PersistentMap<string>() };
   #changedRevision = 1;
   #pending: Disposable | undefined;
 
@@ -63,8 +64,7 @@ export class SectionFeed implements Disposable {
   read(nodeName: string): NodeSection {
     this.#built ??= this.#provider.build();
     const entries = this.#built(nodeName);
-    const serialized =
-      this.#serialized.get(entries) ?? new Map([...entries].map(([key, entry]) => [key, this.#textOf(entry)]));
+    const serialized = this.#serialized.get(entries) ?? this.#serialize(entries);
     this.#serialized.set(entries, serialized);
     // The cache announces a change before it advances its own revision.
     return { version: Math.max(this.#changedRevision, this.#context.cache.revision), entries: serialized };
@@ -75,6 +75,18 @@ export class SectionFeed implements Disposable {
     if (this.#built === undefined) return;
     this.#built = undefined;
     this.#pending ??= this.#context.world.timers.after(coalesceMs, () => this.flush());
+  }
+
+  /** Of a persistent map, only the differences from the last one are serialized. */
+  #serialize(entries: SectionEntries<unknown>): SerializedEntries {
+    if (!(entries instanceof PersistentMap))
+      return new Map([...entries].map(([key, entry]) => [key, this.#textOf(entry)]));
+    const keys = entries.changedKeys(this.#last.entries);
+    const texts = this.#last.texts.with(
+      keys.map((key) => [key, entries.has(key) ? JSON.stringify(entries.get(key)) : undefined]),
+    );
+    this.#last = { entries, texts };
+    return texts;
   }
 
   #textOf(entry: unknown): string {
@@ -97,13 +109,16 @@ export function sectionUpdates(
   if (sent === current) return [];
   const parts: sectionV1.SectionEntry[][] = [[]];
   let length = 0;
-  for (const [key, json] of current) {
-    if (sent?.get(key) === json) continue;
+  const changed =
+    sent instanceof PersistentMap && current instanceof PersistentMap ? current.changedKeys(sent) : undefined;
+  for (const key of changed ?? current.keys()) {
+    const json = current.get(key);
+    if (json === undefined || sent?.get(key) === json) continue;
     if (length >= partLength) [parts[parts.length], length] = [[], 0];
     parts.at(-1)?.push({ key, json });
     length += json.length;
   }
-  const removedKeys = sent === undefined ? [] : [...sent.keys().filter((key) => !current.has(key))];
+  const removedKeys = [...(changed ?? sent?.keys() ?? [])].filter((key) => !current.has(key));
   if (sent !== undefined && length === 0 && removedKeys.length === 0) return [];
   return parts.map((entries, at) => ({
     name,

@@ -22,6 +22,7 @@ import { CertificateManager } from '../../src/acme/certificate-manager.ts';
 import { certificateMetrics } from '../../src/acme/certificate-secrets.ts';
 import type { EventReport } from '../../src/loops/event-report.ts';
 import { whileLeader } from '../../src/loops/while-leader.ts';
+import { generateKeyPair } from '../../src/pki/x509.ts';
 import { connectToUrl } from '../../src/webhooks/outgoing-tls.ts';
 import { type DefinitionServer, openDefinitionServer } from '../custom-resources/definition-server.ts';
 import { type Pebble, startPebble } from './pebble.ts';
@@ -151,7 +152,7 @@ function problems(): readonly HealthProblem[] {
     { servers: [], problems: [] },
     realWorld.clock.wallMs(),
   );
-  return health.problems.filter(({ subject }) => subject.kind === 'Ingress');
+  return health.problems.filter(({ code, subject }) => code === 'Reported' && subject.kind === 'Ingress');
 }
 
 test('a certificate from Pebble is served by HAProxy, and renewed before it expires', async () => {
@@ -213,4 +214,22 @@ test("a namespace that takes over a host cannot use the previous owner's authori
   await server.call('POST', '/api/v1/namespaces', { metadata: { name: 'other' } });
   await addGateway('other', 'successor', 'later.example.test');
   expect(await nthEvent('successor', 1)).toMatch(/^CertificateFailed: .*the validation of later.example.test failed/);
+});
+
+test('HAProxy keeps the last good certificate after an update with a wrong key, until the Secret is deleted', async () => {
+  await server.call('DELETE', '/api/v1/namespaces/kube-system/configmaps/berth-acme');
+  const [path, serial] = ['/api/v1/namespaces/default/secrets/shop', await servedSerial()];
+  const secret = server.cache.of(resources.secrets).get('default/shop');
+  await server.call('PUT', path, { ...secret, stringData: { 'tls.key': (await generateKeyPair()).privateKey } });
+  await until(() =>
+    /Secret default.shop has a key.*stays in use/.test(
+      JSON.stringify(server.cache.of(resources.ingresses).get('default/shop')),
+    ),
+  );
+  const before = nodes;
+  await addIngress('marker');
+  await until(() => nodes !== before);
+  expect(await servedSerial()).toBe(serial ?? 'a serial number');
+  await server.call('DELETE', path);
+  await until(async () => (await servedSerial()) === undefined);
 });

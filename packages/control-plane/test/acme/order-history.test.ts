@@ -3,6 +3,7 @@ import {
   earliestOrderMs,
   type OrderHistory,
   parseHistory,
+  withCertificate,
   withDelay,
   withOrder,
   withSuccess,
@@ -39,4 +40,18 @@ test('a namespace waits after thirty orders in an hour, even successful ones', (
     history = withSuccess(withOrder(history, order, startMs + count), order);
   }
   expect(earliestOrderMs(history, { secretName: 'other', subject: 'b' })).toBe(startMs + 60 * minuteMs);
+});
+
+test.each([
+  ['a Secret that keeps being reset gets five certificates in a week', 0, 1_440, [0, 1, 25, 97, 169]],
+  ['short-lived certificates are renewed without delay', 2, 2, [2, 4, 6, 8, 10]],
+])('%s', (_title, keptHours, dueHours, expected) => {
+  const hourMs = 60 * minuteMs;
+  let [history, nowMs] = [empty, startMs];
+  const hours = expected.map(() => {
+    history = withCertificate(stored(history, nowMs), order, nowMs, nowMs + dueHours * hourMs);
+    nowMs = Math.max(nowMs + keptHours * hourMs, earliestOrderMs(history, order));
+    return (nowMs - startMs) / hourMs;
+  });
+  expect(hours).toEqual(expected);
 });

@@ -1,4 +1,4 @@
-import { proxySection, type RouteTable } from '@berth/api';
+import { proxyNodeLabel, proxySection, type RouteTable, resources } from '@berth/api';
 import { expect, test } from 'vitest';
 import { proxyProvider } from '../../src/ingress/proxy-provider.ts';
 import { type GatewayFixture, openGatewayFixture } from './gateway-fixture.ts';
@@ -61,4 +61,20 @@ test('a change of endpoints travels alone, and terminating pods serve only if no
   ]);
   await putSlice(fixture, [terminating, { ready: false }]);
   expect(await nextEndpoints()).toMatchObject([[{ pod: 'web-0' }]]);
+});
+
+test.each([
+  [undefined, 'true', undefined],
+  ['false', 'true', 'false'],
+  ['false', 'other', 'false'],
+  ['true', 'false', 'true'],
+  [undefined, 'false', 'false'],
+])('a node with the proxy label %s whose agent reports %s has %s', async (stored, reported, expected) => {
+  await using fixture = await openGatewayFixture({ sections });
+  const metadata = { labels: { [proxyNodeLabel]: stored } };
+  await fixture.registry.put({ resource: 'nodes', name: 'n1' }, { apiVersion: 'v1', kind: 'Node', metadata, spec: {} });
+  (await fixture.agent('n1')).hello({}, { metadata: { labels: { [proxyNodeLabel]: reported, disk: 'ssd' } } });
+  const labels = () => fixture.cache.of(resources.nodes).get('n1')?.metadata.labels;
+  await expect.poll(labels).toHaveProperty('disk');
+  expect(labels()?.[proxyNodeLabel]).toBe(expected);
 });

@@ -3,28 +3,37 @@ import {
   type Condition,
   type EndpointSlice,
   formatTime,
-  loadBalancerPools,
+  gatewayResources,
+  loadBalancersQuota,
   type Node,
+  networkSettingsKey,
+  type ResourceQuota,
   resources,
   type Service,
   type Stored,
 } from '@berth/api';
+import { claimRecord, claimWrites } from '../claim-record.ts';
 import { withCondition, withoutCondition } from '../conditions.ts';
 import type { AnyObject, Controller, EventDraft, Now, Plan, ReconcileKey, View, Write } from '../controller.ts';
 import { serviceNameLabel, serviceOf } from '../endpoints/slice-labels.ts';
 import { sliceResource } from '../endpoints/slice-writes.ts';
-import { keyOf, objectKey } from '../object-key.ts';
+import { compareAge, keyOf, objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import { sameValue } from '../semantic-equality.ts';
+import { balancerClaimsName, claimState } from './balancer-claims.ts';
+import { type BalancerProblem, balancerWarning } from './balancer-warnings.ts';
+import { balancerOf } from './balancers.ts';
 import { ingressAddresses, type NodeAddresses, nodeAddresses } from './node-addresses.ts';
 import { allocatePoolAddresses, type PoolAllocation } from './pool-allocation.ts';
 import { poolCandidates } from './pool-candidates.ts';
-import { type ClaimedPorts, isBalanced, nodePortsOf, portClaims } from './port-claims.ts';
+import { type ClaimedPorts, isBalanced, nodePortsOf, portClaims, portsError } from './port-claims.ts';
 
 /** Services share the ports of the nodes, so they are reconciled together. */
 const allBalancers = '*load-balancers';
-/** Kubernetes' name for a service that a load balancer cannot serve as it is. */
-const portsError = 'LoadBalancerPortsError';
+/** The Service is served, but not as requested, or with more than its namespace would get today. */
+const warningType = 'LoadBalancerWarning';
+const claimsKey = `kube-system/${balancerClaimsName}`;
+const settingsKeys = [addressPoolsKey, networkSettingsKey, claimsKey];
 /** The Service wants a pool address, and has none or no node that can hold it. */
 const poolError = 'LoadBalancerPoolError';
 /** The maximum number of addresses in an event. The status lists all of them. */
@@ -41,30 +50,60 @@ export const loadBalancerController: Controller = {
   watches: [
     { resource: 'services', keys: (service) => (usesNodePorts(service as Stored<Service>) ? [allBalancers] : []) },
     { resource: 'nodes', keys: () => [allBalancers] },
-    { resource: 'configmaps', keys: (object) => (objectKey(object) === addressPoolsKey ? [allBalancers] : []) },
+    { resource: 'configmaps', keys: (object) => (settingsKeys.includes(objectKey(object)) ? [allBalancers] : []) },
     { resource: sliceResource, keys: keysOfSlice },
+    {
+      resource: resources.resourceQuotas.resource,
+      keys: (quota) => ((quota as ResourceQuota).spec?.hard?.[loadBalancersQuota] === undefined ? [] : [allBalancers]),
+    },
+    ...[
+      gatewayResources.gatewayClasses,
+      gatewayResources.gateways,
+      gatewayResources.listenerSets,
+      resources.entrances.resource,
+    ].map((resource) => ({ resource, keys: () => [allBalancers] })),
   ],
-  reconcile(view, _key, now): Plan {
-    const all = view.of(resources.services).list();
-    const services = all.filter(isManaged);
-    if (services.length === 0) return { writes: [] };
-    const nodes = view.of(resources.nodes).list();
-    const pools = loadBalancerPools(view.of(resources.configMaps).get(addressPoolsKey));
-    const nodeIps = new Set(nodes.flatMap(({ status }) => status?.addresses ?? []).map(({ address }) => address));
-    const allocations = allocatePoolAddresses(services.filter(isBalanced), pools, nodeIps);
-    const claimsOf = portClaims(
-      services.filter((service) => !allocations.has(service)),
-      all,
-    );
-    const addresses = nodeAddresses(nodes);
-    const writes = services.flatMap((service) => {
-      const allocation = allocations.get(service);
-      if (allocation !== undefined) return poolStatusWrites(view, service, now, allocation, nodes);
-      return statusWrites(view, service, now, claimsOf(service), addresses);
-    });
-    return { writes };
-  },
+  reconcile: (view, _key, now): Plan => ({ writes: balancerWrites(view, now) }),
+  rejected: (view, _key, now, { write }): Plan => ({
+    writes: balancerWrites(view, now).filter((other) => targetOf(other) !== targetOf(write)),
+  }),
 };
+
+function targetOf(write: Write): string | undefined {
+  return 'object' in write ? write.object.metadata.uid : undefined;
+}
+
+function balancerWrites(view: View, now: Now): readonly Write[] {
+  const services = view.of(resources.services).list().filter(isManaged).sort(compareAge);
+  if (services.length === 0 && view.of(resources.configMaps).get(claimsKey) === undefined) return [];
+  const state = claimState(view);
+  const nodes = view.of(resources.nodes).list();
+  const addresses = nodeAddresses(nodes);
+  const balancers = services.filter(isBalanced).map((service) => balancerOf(service, state.gateways));
+  const byNamespace = Map.groupBy(balancers, ({ namespace }) => namespace);
+  const { allocations, claims } = allocatePoolAddresses(state, balancers);
+  const onNodes = balancers.filter((balancer) => !allocations.has(balancer));
+  const ports = portClaims(state, onNodes, new Set(allocations.keys().map(({ holder }) => holder)));
+  const released = services
+    .filter((service) => !isBalanced(service))
+    .flatMap((service) => statusWrites(service, now, nodeState(view, service, { ports: [] }, addresses)));
+  // A rejected write aborts the plan, so the statuses that may be too large come last.
+  const statuses = balancers
+    .toSorted((left, right) => (left.service.spec.ports?.length ?? 0) - (right.service.spec.ports?.length ?? 0))
+    .flatMap((balancer) => {
+      const [{ namespace, service }, allocation] = [balancer, allocations.get(balancer)];
+      const served = allocation
+        ? poolState(view, service, allocation, nodes)
+        : nodeState(view, service, ports.of(balancer), addresses);
+      const warning = balancerWarning(state, balancer, allocation, byNamespace.get(namespace)?.length ?? 0);
+      return statusWrites(service, now, { ...served, problems: { ...served.problems, [warningType]: warning } });
+    });
+  return [
+    ...claimWrites(view, balancerClaimsName, claimRecord([...claims, ...ports.claims])),
+    ...released,
+    ...statuses,
+  ];
+}
 
 function usesNodePorts(service: Stored<Service>): boolean {
   return isManaged(service) || nodePortsOf(service).length > 0;
@@ -89,39 +128,27 @@ function isLocal({ spec }: Service): boolean {
   return spec.externalTrafficPolicy === 'Local';
 }
 
-function statusWrites(
+function nodeState(
   view: View,
   service: Stored<Service>,
-  now: Now,
-  claimed: ClaimedPorts,
+  { ports, problem }: ClaimedPorts,
   nodes: NodeAddresses,
-): readonly Write[] {
-  const isServed = isBalanced(service) && claimed.ports.some(({ error }) => error === undefined);
+): BalancerState {
+  const isServed = ports.some(({ error }) => error === undefined);
   const slices = isLocal(service) ? slicesOf(view, service) : undefined;
-  const ips = isServed ? ingressAddresses(service, nodes, slices) : [];
-  const conditions = withoutCondition(conditionsOf(service, now, claimed), poolError);
-  return statusWrite(service, { ips, ports: claimed.ports, conditions }, (object) => eventOf(object, ips, claimed));
+  return { ips: isServed ? ingressAddresses(service, nodes, slices) : [], ports, problems: { [portsError]: problem } };
 }
 
-function poolStatusWrites(
+function poolState(
   view: View,
   service: Stored<Service>,
-  now: Now,
   allocation: PoolAllocation,
   nodes: readonly Stored<Node>[],
-): readonly Write[] {
+): BalancerState {
   const ips = allocation.kind === 'allocated' ? [allocation.address] : [];
   const ports = (service.spec.ports ?? []).map(({ port, protocol = 'TCP' }) => ({ port, protocol }));
   const failure = allocation.kind === 'failed' ? allocation : holderFailure(view, service, allocation, nodes);
-  const others = withoutCondition(service.status?.conditions, portsError);
-  if (failure === undefined) {
-    const conditions = withoutCondition(others, poolError);
-    return statusWrite(service, { ips, ports, conditions }, (object) => eventOf(object, ips, { ports }));
-  }
-  const { reason, message } = failure;
-  const condition = { type: poolError, status: 'True', reason, message, lastTransitionTime: formatTime(now.wallMs) };
-  const conditions = withCondition<Condition>(others, condition);
-  return statusWrite(service, { ips, ports, conditions }, (about) => ({ about, type: 'Warning', reason, message }));
+  return { ips, ports, problems: { [poolError]: failure } };
 }
 
 function holderFailure(
@@ -129,7 +156,7 @@ function holderFailure(
   service: Stored<Service>,
   { address, pool }: Extract<PoolAllocation, { kind: 'allocated' }>,
   nodes: readonly Stored<Node>[],
-): { readonly reason: string; readonly message: string } | undefined {
+): BalancerProblem | undefined {
   const slices = isLocal(service) ? slicesOf(view, service) : undefined;
   if (poolCandidates(pool, address, nodes, slices).length > 0) return undefined;
   const endpoint = slices === undefined ? '' : ', and has a ready endpoint';
@@ -139,14 +166,13 @@ function holderFailure(
 
 interface BalancerState extends Pick<ClaimedPorts, 'ports'> {
   readonly ips: readonly string[];
-  readonly conditions: readonly Condition[];
+  /** By the type of their condition, the most important first. */
+  readonly problems: Readonly<Record<string, BalancerProblem | undefined>>;
 }
 
-function statusWrite(
-  service: Stored<Service>,
-  { ips, ports, conditions }: BalancerState,
-  event: (object: Stored<Service>) => EventDraft,
-): readonly Write[] {
+function statusWrites(service: Stored<Service>, now: Now, state: BalancerState): readonly Write[] {
+  const { ips, ports } = state;
+  const conditions = conditionsOf(service, now, state);
   const { conditions: _before, ...others } = service.status ?? {};
   const status: ServiceStatus = {
     ...others,
@@ -155,33 +181,31 @@ function statusWrite(
   };
   if (sameValue(status, service.status)) return [];
   const object: Stored<Service> = { ...service, status };
-  return [{ kind: 'updateStatus', resource: 'services', object, event: event(object) }];
+  return [{ kind: 'updateStatus', resource: 'services', object, event: eventOf(object, state) }];
 }
 
 function slicesOf(view: View, { metadata }: Stored<Service>): readonly Stored<EndpointSlice>[] {
   return view.of(resources.endpointSlices).labelled(metadata.namespace ?? '', { [serviceNameLabel]: metadata.name });
 }
 
-function conditionsOf(service: Stored<Service>, now: Now, { taken }: ClaimedPorts): readonly Condition[] {
-  const { status } = service;
-  if (taken === undefined) return withoutCondition(status?.conditions, portsError);
-  return withCondition<Condition>(status?.conditions, {
-    type: portsError,
-    status: 'True',
-    reason: 'PortInUse',
-    message: takenMessage(service, taken),
-    lastTransitionTime: formatTime(now.wallMs),
-  });
+function conditionsOf({ status }: Service, now: Now, { problems }: BalancerState): readonly Condition[] {
+  return [portsError, poolError, warningType].reduce((conditions, type) => {
+    const problem = problems[type];
+    if (problem === undefined) return withoutCondition(conditions, type);
+    const { message, reason } = problem;
+    return withCondition<Condition>(conditions, {
+      type,
+      status: 'True',
+      reason,
+      message,
+      lastTransitionTime: formatTime(now.wallMs),
+    });
+  }, status?.conditions ?? []);
 }
 
-/** Readers of one namespace must not learn the names of another. */
-function takenMessage({ metadata }: Service, { place, holder }: NonNullable<ClaimedPorts['taken']>): string {
-  const owner = holder.startsWith(`${metadata.namespace}/`) ? `service ${holder}` : 'a service in another namespace';
-  return `node port ${place} is already used by ${owner}`;
-}
-
-function eventOf(about: Stored<Service>, ips: readonly string[], { taken }: ClaimedPorts): EventDraft {
-  if (taken !== undefined) return { about, type: 'Warning', reason: 'PortInUse', message: takenMessage(about, taken) };
+function eventOf(about: Stored<Service>, { ips, problems }: BalancerState): EventDraft {
+  const problem = Object.values(problems).find((each) => each !== undefined);
+  if (problem !== undefined) return { about, type: 'Warning', reason: problem.reason, message: problem.message };
   if (!isBalanced(about))
     return {
       about,

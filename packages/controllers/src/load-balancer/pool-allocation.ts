@@ -1,5 +1,4 @@
 import {
-  addressPoolAnnotation,
   formatIpv4,
   isIpv4,
   type LoadBalancerPool,
@@ -7,9 +6,10 @@ import {
   parseIpv4,
   poolContains,
   type Service,
-  type Stored,
 } from '@berth/api';
-import { compareAge } from '../object-key.ts';
+import type { Claim } from '../claim-record.ts';
+import type { ClaimState } from './balancer-claims.ts';
+import { type AddressWish, addressWish, type Balancer, serviceWish } from './balancers.ts';
 
 export type PoolAllocation =
   | { readonly kind: 'allocated'; readonly address: string; readonly pool: LoadBalancerPool }
@@ -25,48 +25,100 @@ export function poolOf(pools: readonly LoadBalancerPool[], address: string | und
     : undefined;
 }
 
+export function isOpenTo({ namespaces }: LoadBalancerPool, namespace: string): boolean {
+  return namespaces?.includes(namespace) ?? true;
+}
+
+export interface PoolAllocations {
+  /** Load balancers that use the addresses of the nodes are not in it. */
+  readonly allocations: ReadonlyMap<Balancer, PoolAllocation>;
+  readonly claims: readonly Claim[];
+}
+
 /**
- * Gives each load balancer that wants one an address of its own. A Service keeps the address that it has, and a free
- * address goes to the oldest Service. Services that use the addresses of the nodes are not in the result.
+ * Gives each load balancer that wants one an address of its own. A holder keeps its address until it has another one,
+ * also while its request fails. A free address goes to the first of `balancers`.
  */
-export function allocatePoolAddresses(
-  services: readonly Stored<Service>[],
-  pools: readonly LoadBalancerPool[],
-  reserved: ReadonlySet<string>,
-): ReadonlyMap<Stored<Service>, PoolAllocation> {
-  const used = new Set(reserved);
-  const result = new Map<Stored<Service>, PoolAllocation>();
-  const requests = services.toSorted(compareAge).flatMap((service) => {
-    const request = requestOf(service, pools, reserved);
-    if (request?.kind === 'failed') result.set(service, request);
-    return request?.kind === 'pools' ? [{ service, ...request }] : [];
+export function allocatePoolAddresses(state: ClaimState, balancers: readonly Balancer[]): PoolAllocations {
+  const held = heldAddresses(state, balancers);
+  const used = new Set([...state.nodeIps, ...held.values()]);
+  const allocations = new Map<Balancer, PoolAllocation>();
+  const claims: Claim[] = [];
+  const requests = balancers.flatMap((balancer) => {
+    const { claim, wish } = effectiveWish(state, balancer);
+    if (claim !== undefined) claims.push(claim);
+    const request = unmetRequest(state, balancer) ?? requestOf(state, balancer, wish, held.get(balancer.holder));
+    if (wish.pool === noAddressPool) held.delete(balancer.holder);
+    if (request?.kind === 'failed') allocations.set(balancer, request);
+    return request?.kind === 'pools' ? [{ balancer, own: held.get(balancer.holder), ...request }] : [];
   });
-  type Request = (typeof requests)[number];
-  const allocateEach = (choose: (request: Request) => string | undefined): void => {
+  const allocateEach = (choose: (request: (typeof requests)[number]) => string | undefined): void => {
     for (const request of requests) {
-      const address = result.has(request.service) ? undefined : choose(request);
+      const address = allocations.has(request.balancer) ? undefined : choose(request);
       const pool = poolOf(request.pools, address);
-      if (address === undefined || pool === undefined || used.has(address)) continue;
+      if (address === undefined || pool === undefined || (used.has(address) && address !== request.own)) continue;
       used.add(address);
-      result.set(request.service, { kind: 'allocated', address, pool });
+      held.set(request.balancer.holder, address);
+      allocations.set(request.balancer, { kind: 'allocated', address, pool });
     }
   };
-  allocateEach(({ service, address }) =>
-    address === undefined || address === heldAddress(service) ? heldAddress(service) : undefined,
-  );
-  allocateEach(({ address }) => address);
+  // A holder that names another address of a pool gives up its own, so that two Services can exchange theirs.
+  for (const { address, balancer, own = '' } of requests)
+    if (address !== undefined && address !== own && held.delete(balancer.holder)) used.delete(own);
+  allocateEach(({ address, own }) => address ?? own);
   allocateEach((request) => (request.address === undefined ? freeAddress(request.pools, used) : undefined));
-  for (const { service, address, pools: allowed } of requests) {
-    if (result.has(service)) continue;
-    const names = allowed.map(({ name }) => name).join(', ');
-    result.set(
-      service,
-      address === undefined
-        ? { kind: 'failed', reason: 'PoolExhausted', message: `no address is free in the pool ${names}` }
-        : { kind: 'failed', reason: 'AddressInUse', message: `the requested address ${address} is already in use` },
-    );
+  for (const { address, balancer, pools } of requests)
+    if (!allocations.has(balancer)) allocations.set(balancer, shortage(pools, address));
+  return { allocations, claims: [...claims, ...[...held].map(([holder, address]): Claim => [address, holder])] };
+}
+
+/** A new Gateway is not published at other addresses than it asks for. */
+function unmetRequest(
+  { addresses, onNodes, pools }: ClaimState,
+  { gateway, holder, service }: Balancer,
+): PoolRequest | undefined {
+  if (gateway === undefined || addresses.has(holder) || onNodes.has(holder) || heldAddress(service)) return undefined;
+  const { isUnmet, warnings } = addressWish({ service, gateway: gateway.object }, pools);
+  return isUnmet ? { kind: 'failed', reason: 'AddressNotUsable', message: warnings.join('. ') } : undefined;
+}
+
+function shortage(pools: readonly LoadBalancerPool[], address: string | undefined): PoolAllocation {
+  const names = pools.map(({ name }) => name).join(', ');
+  return address === undefined
+    ? { kind: 'failed', reason: 'PoolExhausted', message: `no address is free in the pool ${names}` }
+    : { kind: 'failed', reason: 'AddressInUse', message: `the requested address ${address} is already in use` };
+}
+
+/** By holder. A status counts only for what the record lacks, as after an upgrade. */
+function heldAddresses(state: ClaimState, balancers: readonly Balancer[]): Map<string, string> {
+  const live = new Set([...state.gateways.keys(), ...balancers.map(({ holder }) => holder)]);
+  const shown = balancers
+    .map(({ holder, service }) => [holder, heldAddress(service) ?? ''] as const)
+    .filter(([, address]) => poolOf(state.pools, address) !== undefined);
+  const [held, used] = [new Map<string, string>(), new Set(state.nodeIps)];
+  for (const [holder, address] of [...state.addresses, ...shown]) {
+    if (!live.has(holder) || held.has(holder) || used.has(address)) continue;
+    // An address stays reserved while its pool is missing. Earlier releases judged a Gateway as part of kube-system.
+    const pool = poolOf(state.pools, address);
+    const namespaces = [holder.split('/')[0] ?? '', ...(state.gateways.has(holder) ? ['kube-system'] : [])];
+    if (pool !== undefined && !namespaces.some((namespace) => isOpenTo(pool, namespace))) continue;
+    held.set(holder, address);
+    used.add(address);
   }
-  return result;
+  return held;
+}
+
+/** A setting that an earlier release ignored does not move a load balancer at the upgrade, but only when it changes. */
+function effectiveWish(
+  { addresses, onNodes, pools, recorded }: ClaimState,
+  { gateway, holder, service }: Balancer,
+): { readonly wish: AddressWish; readonly claim?: Claim } {
+  const [own, wish] = [serviceWish(service), addressWish({ service, gateway: gateway?.object }, pools)];
+  if (own.pool === wish.pool && own.address === wish.address) return { wish };
+  const key = `ignored.${service.metadata.namespace}.${service.metadata.name}`;
+  const text = `${holder} ${wish.pool?.slice(0, 64) ?? '-'} ${wish.address ?? '-'}`;
+  const isUpgraded = heldAddress(service) !== undefined && !addresses.has(holder) && !onNodes.has(holder);
+  return isUpgraded || recorded[key] === text ? { wish: own, claim: [key, text] } : { wish };
 }
 
 export function heldAddress({ status }: Service): string | undefined {
@@ -74,34 +126,30 @@ export function heldAddress({ status }: Service): string | undefined {
 }
 
 function requestOf(
-  service: Stored<Service>,
-  pools: readonly LoadBalancerPool[],
-  reserved: ReadonlySet<string>,
+  { nodeIps: reserved, onNodes, pools }: ClaimState,
+  { holder, namespace, service }: Balancer,
+  { address, pool: name }: AddressWish,
+  held: string | undefined,
 ): PoolRequest | undefined {
-  const { metadata, spec } = service;
-  const name = metadata.annotations?.[addressPoolAnnotation];
   if (name === noAddressPool) return undefined;
   const failed = (reason: string, message: string): PoolRequest => ({ kind: 'failed', reason, message });
-  const isAllowed = ({ namespaces }: LoadBalancerPool) => namespaces?.includes(metadata.namespace ?? '') ?? true;
-  const address = spec.loadBalancerIP || undefined;
+  const current = poolOf(pools, held);
   // A node's address keeps its meaning, even if a pool contains it.
   const poolOfFree = (ip: string | undefined) => (reserved.has(ip ?? '') ? undefined : poolOf(pools, ip));
   const named = name === undefined ? poolOfFree(address) : pools.find((pool) => pool.name === name);
   if (named === undefined && name !== undefined)
-    return failed('PoolNotFound', `the address pool ${JSON.stringify(name)} does not exist`);
+    return failed('PoolNotFound', `the address pool ${JSON.stringify(name.slice(0, 100))} does not exist`);
   if (named !== undefined) {
-    if (!isAllowed(named))
-      return failed('PoolNotAllowed', `the namespace ${metadata.namespace} may not use the address pool ${named.name}`);
+    if (!isOpenTo(named, namespace) && (named !== current || (address ?? held) !== held))
+      return failed('PoolNotAllowed', `the namespace ${namespace} may not use the address pool ${named.name}`);
     if (address !== undefined && poolOf([named], address) === undefined)
       return failed('AddressNotInPool', `the requested address ${address} is not in the pool ${named.name}`);
     return { kind: 'pools', pools: [named], address };
   }
-  const held = heldAddress(service);
-  const current = poolOfFree(held);
-  if (current !== undefined && isAllowed(current)) return { kind: 'pools', pools: [current], address: undefined };
+  if (current !== undefined) return { kind: 'pools', pools: [current], address: undefined };
   // A new default pool must not change the addresses that clients already use.
-  if (reserved.has(held ?? '') || reserved.has(address ?? '')) return undefined;
-  const defaults = pools.filter((pool) => pool.isDefault && isAllowed(pool));
+  if (onNodes.has(holder) || reserved.has(heldAddress(service) ?? '') || reserved.has(address ?? '')) return undefined;
+  const defaults = pools.filter((pool) => pool.isDefault && isOpenTo(pool, namespace));
   return defaults.length === 0 ? undefined : { kind: 'pools', pools: defaults, address: undefined };
 }
 

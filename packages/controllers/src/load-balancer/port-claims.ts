@@ -1,6 +1,12 @@
-import type { Service, Stored } from '@berth/api';
-import type { ObjectKey } from '../controller.ts';
-import { compareAge, objectKey } from '../object-key.ts';
+import { defaultEntranceName, ingressPorts, portGrantAnnotation, resources, type Service } from '@berth/api';
+import type { Claim } from '../claim-record.ts';
+import { findCondition } from '../conditions.ts';
+import { objectKey } from '../object-key.ts';
+import { compileGateway } from '../routes/gateway-listeners.ts';
+import { StepPass } from '../routes/step-cache.ts';
+import type { ClaimState } from './balancer-claims.ts';
+import type { BalancerProblem } from './balancer-warnings.ts';
+import { type Balancer, needsPortGrant } from './balancers.ts';
 
 /** One port of a Service, as listed in the status of each ingress address. */
 export interface PortClaim {
@@ -12,49 +18,137 @@ export interface PortClaim {
 
 export interface ClaimedPorts {
   readonly ports: readonly PortClaim[];
-  /** The first port that another service has; undefined when all are the service's own. */
-  readonly taken?: { readonly place: string; readonly holder: ObjectKey };
+  /** Why it does not get the first of its missing ports. */
+  readonly problem?: BalancerProblem;
 }
 
-/** The format that Kubernetes requires for provider-specific errors. */
-const inUse = 'berth.dev/PortInUse';
+/** Kubernetes' name for a service that a load balancer cannot serve as it is. */
+export const portsError = 'LoadBalancerPortsError';
+const systemNamespace = 'kube-system';
+const ingressHolder = 'kube-system/berth-ingress';
+/** In the record once the Ingresses have had a port. It outlasts the last Ingress, as their DNS names do. */
+const reservationKey = 'ingress-ports';
 
 export function isBalanced({ spec }: Service): boolean {
   return spec.type === 'LoadBalancer' && spec.loadBalancerClass === undefined;
 }
 
+export interface PortClaims {
+  of(balancer: Balancer): ClaimedPorts;
+  readonly claims: readonly Claim[];
+}
+
 /**
- * Assigns the ports of the nodes to Services. A NodePort always belongs to its Service. A load balancer keeps the ports
- * that it has, and a free port goes to the oldest Service that requests it.
+ * Assigns the ports of the nodes. A NodePort always belongs to its Service. A holder keeps a port for as long as it names
+ * it, and a free port goes to the first of `balancers` that may have it. `pooled` are the holders that use a pool.
  */
-export function portClaims(
-  services: readonly Stored<Service>[],
-  all: readonly Stored<Service>[],
-): (service: Stored<Service>) => ClaimedPorts {
-  const holders = new Map<string, ObjectKey>();
-  const claim = (place: string, service: Stored<Service>) => {
-    if (!holders.has(place)) holders.set(place, objectKey(service));
+export function portClaims(state: ClaimState, balancers: readonly Balancer[], pooled: ReadonlySet<string>): PortClaims {
+  const services = state.view.of(resources.services).list();
+  const nodePorts = new Map(services.flatMap((each) => nodePortsOf(each).map((place) => [place, objectKey(each)])));
+  const holders = new Map<string, string>();
+  const claim = (holder: string, places: readonly string[]): void => {
+    for (const place of places) if (!holders.has(place) && !nodePorts.has(place)) holders.set(place, holder);
   };
-  for (const service of all) for (const place of nodePortsOf(service)) claim(place, service);
-  const byAge = services.filter(isBalanced).sort(compareAge);
-  for (const service of byAge) {
-    const served = new Set((service.status?.loadBalancer?.ingress?.[0]?.ports ?? []).filter(isServed).map(portKeyOf));
-    for (const place of portKeysOf(service)) if (served.has(place)) claim(place, service);
-  }
-  for (const service of byAge) for (const place of portKeysOf(service)) claim(place, service);
-  return (service) => {
-    const key = objectKey(service);
-    const taken = portKeysOf(service).find((place) => holders.get(place) !== key);
-    const ports = (service.spec.ports ?? []).map(({ port, protocol = 'TCP' }): PortClaim => {
-      const isOwn = holders.get(portKeyOf({ port, protocol })) === key;
-      return isOwn ? { port, protocol } : { port, protocol, error: inUse };
-    });
-    return taken === undefined ? { ports } : { ports, taken: { place: taken, holder: holders.get(taken) ?? '' } };
+  const keep = (holder: string, places: readonly string[]): void =>
+    claim(
+      holder,
+      places.filter((place) => state.recorded[recordKey(place)] === holder),
+    );
+  for (const { holder, service } of balancers) keep(holder, portKeysOf(service));
+  for (const [holder, { ports }] of state.gateways)
+    if (!pooled.has(holder))
+      keep(
+        holder,
+        [...ports].map((port) => portKeyOf({ port })),
+      );
+  for (const { holder, service } of balancers) claim(holder, shownPorts(state, service));
+  const refusalOf = portRefusals(state);
+  for (const balancer of balancers.toSorted((left, right) => rankOf(left) - rankOf(right)))
+    claim(
+      balancer.holder,
+      portKeysOf(balancer.service).filter((place) => refusalOf(balancer, place) === undefined),
+    );
+  const problemOf = (balancer: Balancer, place: string): BalancerProblem | undefined => {
+    const holder = nodePorts.get(place) ?? holders.get(place);
+    if (holder === balancer.holder || holder === objectKey(balancer.service)) return undefined;
+    return holder === undefined ? refusalOf(balancer, place) : inUse(balancer, place, holder);
+  };
+  const claims = [...holders].map(([place, holder]): Claim => [recordKey(place), holder]);
+  if (reservationKey in state.recorded || claims.some(([, holder]) => holder === ingressHolder))
+    claims.push([reservationKey, ingressHolder]);
+  return { claims, of: (balancer) => claimedPorts(balancer.service, (place) => problemOf(balancer, place)) };
+}
+
+function claimedPorts({ spec }: Service, problemOf: (place: string) => BalancerProblem | undefined): ClaimedPorts {
+  let problem: BalancerProblem | undefined;
+  const ports = (spec.ports ?? []).map(({ port, protocol = 'TCP' }): PortClaim => {
+    const own = problemOf(portKeyOf({ port, protocol }));
+    problem ??= own;
+    // Kubernetes requires this format for provider-specific errors.
+    return { port, protocol, ...(own && { error: `berth.dev/${own.reason}` }) };
+  });
+  return { ports, ...(problem && { problem }) };
+}
+
+/** The ports that the status shows at the nodes' addresses. They count where the record has no holder, as after an upgrade. */
+function shownPorts({ nodeIps }: ClaimState, service: Service): readonly string[] {
+  const { ports = [] } = service.status?.loadBalancer?.ingress?.find(({ ip = '' }) => nodeIps.has(ip)) ?? {};
+  const shown = new Set(ports.filter(({ error }) => error === undefined).map(portKeyOf));
+  return portKeysOf(service).filter((place) => shown.has(place));
+}
+
+/** At an upgrade, a holder that no node serves differs from those that wait only in that it has no error. */
+function rankOf({ namespace, service }: Balancer): number {
+  const waits = findCondition(service.status?.conditions, portsError) !== undefined;
+  return (waits ? 2 : 0) + (namespace === systemNamespace ? 0 : 1);
+}
+
+export function portGrantMessage(kind: string): string {
+  return `ports 80 and 443 of the nodes need a grant; use an Ingress, another port or an address pool, or ask an administrator to remove the annotation ${portGrantAnnotation} from the ${kind}`;
+}
+
+/** Why a load balancer may not take a free port. */
+function portRefusals({
+  recorded,
+  view,
+}: ClaimState): (balancer: Balancer, place: string) => BalancerProblem | undefined {
+  const reason = 'PortNotGranted';
+  const pass = new StepPass(view);
+  const entrances = view.of(resources.entrances);
+  const ofEntrances = entrances
+    .list()
+    .flatMap(({ spec }) => (spec?.ports && !spec.address && !spec.addressPool ? Object.values(spec.ports) : []));
+  const usesIngresses =
+    reservationKey in recorded ||
+    entrances.get(defaultEntranceName) !== undefined ||
+    view.of(resources.services).get(ingressHolder) !== undefined;
+  return ({ gateway, holder, namespace, service }, place) => {
+    const port = Number.parseInt(place, 10);
+    if (!place.endsWith('/TCP') || namespace === systemNamespace) return undefined;
+    const own = gateway && pass.result(compileGateway, objectKey(gateway.object))?.entrance?.spec;
+    if (own?.namespaces?.includes(namespace) && Object.values(own.ports ?? {}).includes(port)) return undefined;
+    if (!ingressPorts.includes(port))
+      return ofEntrances.includes(port)
+        ? { reason, message: `port ${port} of the nodes is reserved for an Entrance; choose another port` }
+        : undefined;
+    if (holder === objectKey(service))
+      return needsPortGrant(service) ? { reason, message: portGrantMessage('Service') } : undefined;
+    // In a cluster without Ingresses, a Gateway is the only way to publish a site.
+    return !usesIngresses || gateway?.grantedPorts.has(port)
+      ? undefined
+      : { reason, message: portGrantMessage('Gateway or ListenerSet') };
   };
 }
 
-function isServed({ error }: PortClaim): boolean {
-  return error === undefined;
+/** Readers of one namespace must not learn the names of another. */
+function inUse({ namespace }: Balancer, place: string, holder: string): BalancerProblem {
+  const name = holder.includes('/gateway/') ? `gateway ${holder.replace('/gateway/', '/')}` : `service ${holder}`;
+  const owner = holder.startsWith(`${namespace}/`) ? name : 'a service in another namespace';
+  return { reason: 'PortInUse', message: `node port ${place} is already used by ${owner}` };
+}
+
+function recordKey(place: string): string {
+  return place.replace('/', '.');
 }
 
 export function nodePortsOf({ spec }: Service): readonly string[] {

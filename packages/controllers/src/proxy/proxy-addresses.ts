@@ -8,9 +8,11 @@ export interface ProxyAddresses {
   readonly addresses: readonly string[];
   /** Why the addresses are missing or incomplete, if that needs the user's attention. */
   readonly problem?: string;
+  /** The ports of the nodes that the proxy did not get. */
+  readonly lostPorts?: readonly number[];
 }
 
-/** Where clients reach a Gateway (`namespace/name`) or, for undefined, the Ingresses. Reads Services and Nodes. */
+/** Where clients reach the frontends with this `gateway`. Reads Services and Nodes. */
 export function proxyAddresses(view: Pick<View, 'of'>, gateway: string | undefined): ProxyAddresses {
   const service = proxyServices(view).get(gateway);
   const all = view.of(resources.nodes).list();
@@ -26,12 +28,22 @@ export function proxyAddresses(view: Pick<View, 'of'>, gateway: string | undefin
   if (!nodes.some((node) => servingProxyOf(node)?.ports.some((port) => ports.has(port))))
     return { addresses: [], ...failure };
   const external = (service.status?.loadBalancer?.ingress ?? []).flatMap(({ ip }) => ip ?? []);
-  const taken = findCondition(service.status?.conditions, 'LoadBalancerPortsError');
-  if (taken?.status !== 'True') return { addresses: external, ...failure };
+  const [taken, unplaced, warning] = ['LoadBalancerPortsError', 'LoadBalancerPoolError', 'LoadBalancerWarning'].map(
+    (type) => findCondition(service.status?.conditions, type),
+  );
+  if (unplaced?.status === 'True') return { addresses: [], problem: unplaced.message ?? '', ...failure };
+  const notice = warning?.status === 'True' && warning.message;
+  if (taken?.status !== 'True') return { addresses: external, ...(notice && { problem: notice }), ...failure };
   const { name, namespace } = service.metadata;
   // All listeners of a Gateway must work at its address. An Ingress is useful with one of its two ports.
-  const addresses = gateway === undefined && external.length > 0 ? external : [service.spec.clusterIP ?? ''];
-  const port = /\d+/.exec(taken.message ?? '')?.[0];
-  const problem = `Port ${port} of the nodes belongs to another Service. That port is served only at the cluster IP and the node ports of Service ${namespace}/${name}`;
-  return { addresses, ...(failure ?? { problem }) };
+  const addresses = gateway?.includes('/') !== true && external.length > 0 ? external : [service.spec.clusterIP ?? ''];
+  const held = service.status?.loadBalancer?.ingress?.[0]?.ports?.filter(({ error }) => error === undefined) ?? [];
+  const lostPorts = (service.spec.ports ?? [])
+    .map(({ port }) => port)
+    .filter((port) => !held.some((each) => each.port === port));
+  const problem =
+    taken.reason === 'PortNotGranted'
+      ? (taken.message ?? taken.reason)
+      : `Port ${/\d+/.exec(taken.message ?? '')?.[0]} of the nodes belongs to another Service. That port is served only at the cluster IP and the node ports of Service ${namespace}/${name}; use another port, or an address from a pool`;
+  return { addresses, lostPorts, ...(failure ?? { problem }) };
 }

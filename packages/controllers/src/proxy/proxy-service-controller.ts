@@ -1,14 +1,18 @@
 import {
+  addressPoolAnnotation,
   gatewayResources,
+  given,
+  PersistentMap,
   type ProxyFrontend,
   type RouteTable,
+  type RouteTableEntry,
   resources,
   type Service,
   type ServicePort,
   type Stored,
 } from '@berth/api';
 import type { Controller, NewObject, Plan, View, Write } from '../controller.ts';
-import { objectKey, splitKey } from '../object-key.ts';
+import { compareText, objectKey, splitKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import { sameValue } from '../semantic-equality.ts';
 import {
@@ -21,21 +25,46 @@ import {
   proxyServices,
 } from './proxy-services.ts';
 
+/** The address that an Entrance requires. If it is unavailable, there must be no Service. */
+export type ServiceAddress =
+  | { readonly entrance: string; readonly pool: string; readonly address: string | undefined }
+  | 'unavailable';
+
 export interface RouteCompiler {
-  routeTable(view: Pick<View, 'of'>): RouteTable;
+  routeTable(view: Pick<View, 'of'>): RouteTable | PersistentMap<RouteTableEntry>;
+  /** By the `gateway` of the frontends. */
+  serviceAddresses?(view: Pick<View, 'of'>): ReadonlyMap<string | undefined, ServiceAddress>;
   /** The resources that `routeTable` reads. */
   readonly routeInputs: readonly string[];
 }
 
 /** The Services share the ports of the proxies, so they are reconciled together. */
 const allServices = '*proxy-services';
+/** Tells an address that an Entrance has set from one that an administrator has set on the Service. */
+const entranceAnnotation = 'berth.dev/entrance';
+
+/** Finds the frontends of a table by comparing it with the last one. */
+function frontendFinder(): (table: PersistentMap<RouteTableEntry>) => readonly ProxyFrontend[] {
+  const frontends = new Map<string, ProxyFrontend>();
+  let last: PersistentMap<RouteTableEntry> | undefined;
+  return (table) => {
+    for (const key of table.changedKeys(last)) {
+      const entry = table.get(key);
+      if (entry?.kind === 'frontend') frontends.set(key, entry);
+      else frontends.delete(key);
+    }
+    last = table;
+    return [...frontends].sort(([left], [right]) => compareText(left, right)).map(([, frontend]) => frontend);
+  };
+}
 
 /**
- * Maintains one LoadBalancer Service for each Gateway, and one for all Ingresses. The target ports record on which port
- * the proxies listen for each frontend. Other fields are left as an administrator sets them.
+ * Maintains one LoadBalancer Service for each Gateway, and one for the Ingresses of each Entrance with its own ports
+ * or address. The target ports record on which port the proxies listen for each frontend. Other fields are left as an
+ * administrator sets them.
  */
-export function proxyServiceController({ routeTable, routeInputs }: RouteCompiler): Controller {
-  const frontendsOf = new WeakMap<RouteTable, readonly ProxyFrontend[]>();
+export function proxyServiceController({ routeTable, routeInputs, serviceAddresses }: RouteCompiler): Controller {
+  const frontendsOf = frontendFinder();
   const controller: Controller = {
     name: 'proxy-service',
     watches: [...new Set([...routeInputs, 'services', 'namespaces'])].map((resource) => ({
@@ -44,9 +73,13 @@ export function proxyServiceController({ routeTable, routeInputs }: RouteCompile
     })),
     reconcile(view): Plan {
       if (view.of(resources.namespaces).get(proxyNamespace) === undefined) return { writes: [] };
-      const table = routeTable(view);
-      const frontends = frontendsOf.get(table) ?? Object.values(table).filter((entry) => entry.kind === 'frontend');
-      frontendsOf.set(table, frontends);
+      const addresses = serviceAddresses?.(view);
+      // The Service of the default Entrance is created first, and then that of the oldest Gateway.
+      const createdAt = ({ gateway = '' }: ProxyFrontend): string =>
+        gateway && (view.of(gatewayResources.gateways).get(gateway)?.metadata.creationTimestamp ?? gateway);
+      const frontends = frontendsOf(PersistentMap.from(routeTable(view)))
+        .filter(({ gateway }) => addresses?.get(gateway) !== 'unavailable')
+        .sort((left, right) => compareText(createdAt(left), createdAt(right)));
       const wanted = Map.groupBy(frontends, ({ gateway }) => gateway);
       const existing = proxyServices(view);
       const all = allProxyServices(view);
@@ -66,7 +99,7 @@ export function proxyServiceController({ routeTable, routeInputs }: RouteCompile
       const writes = [...wanted].flatMap(([gateway, own]) => {
         const service = existing.get(gateway);
         const numbers = [...new Set(own.map(({ port }) => port))].sort((a, b) => a - b);
-        return serviceWrites(gateway, service, portsOf(service, numbers));
+        return serviceWrites(gateway, service, portsOf(service, numbers), addresses?.get(gateway));
       });
       const kept = new Set([...wanted.keys()].map((gateway) => existing.get(gateway)));
       const deletions = all
@@ -105,16 +138,17 @@ function serviceWrites(
   gateway: string | undefined,
   service: Stored<Service> | undefined,
   ports: ServicePort[],
+  address: ServiceAddress | undefined,
 ): Write[] {
   if (service !== undefined) {
-    const object: Stored<Service> = { ...service, spec: { ...service.spec, ports } };
-    return sameValue(service.spec.ports, ports) ? [] : [{ kind: 'update', resource: 'services', object }];
+    const object = atAddress({ ...service, spec: { ...service.spec, ports } }, address);
+    return sameValue(service, object) ? [] : [{ kind: 'update', resource: 'services', object }];
   }
   const identity =
     gateway === undefined
       ? { name: 'berth-ingress' }
       : {
-          generateName: `berth-gateway-${splitKey(gateway).name.replaceAll('.', '-').slice(0, 36)}-`,
+          generateName: `berth-${gateway.includes('/') ? 'gateway-' : ''}${splitKey(gateway).name.replaceAll(/[.:]/g, '-').slice(0, 36)}-`,
           annotations: { [gatewayAnnotation]: gateway },
         };
   const object: NewObject & Pick<Service, 'spec'> = {
@@ -130,5 +164,20 @@ function serviceWrites(
       ports,
     },
   };
-  return [{ kind: 'create', resource: 'services', object }];
+  return [{ kind: 'create', resource: 'services', object: atAddress(object, address) }];
+}
+
+function atAddress<T extends NewObject & Pick<Service, 'spec'>>(service: T, wanted: ServiceAddress | undefined): T {
+  const { [entranceAnnotation]: setBy, [addressPoolAnnotation]: _pool, ...others } = service.metadata.annotations ?? {};
+  const { loadBalancerIP: _address, ...spec } = service.spec;
+  if (typeof wanted !== 'object')
+    return setBy === undefined ? service : { ...service, metadata: { ...service.metadata, annotations: others }, spec };
+  const annotations = { ...others, [entranceAnnotation]: wanted.entrance, [addressPoolAnnotation]: wanted.pool };
+  // Node ports would open the Entrance on the addresses of the nodes.
+  const ports = spec.ports?.map(({ nodePort: _nodePort, ...port }) => port);
+  return {
+    ...service,
+    metadata: { ...service.metadata, annotations },
+    spec: { ...spec, ports, allocateLoadBalancerNodePorts: false, ...given({ loadBalancerIP: wanted.address }) },
+  };
 }

@@ -1,4 +1,5 @@
 import type { HostPattern } from '@berth/api';
+import { claimRecord } from '../claim-record.ts';
 import type { CompiledGateway } from './gateway-listeners.ts';
 import type { HostClaims } from './host-claims.ts';
 import { isWildcard } from './host-patterns.ts';
@@ -33,7 +34,7 @@ export function certificateOwners(
     if (!owners.has(host) && (ingressHosts.owns(namespace, host) || ingressHosts.isFreeFor(namespace, host)))
       owners.set(host, namespace);
   return {
-    record: Object.fromEntries(owners),
+    record: claimRecord([...owners]),
     refusal(namespace, host) {
       const owner = owners.get(host);
       const followsIngresses = owner === undefined || ingressHosts.owns(owner, host);

@@ -1,6 +1,7 @@
 import { gatewayResources, resources } from '@berth/api';
 import type { Controller, View, Write } from '../controller.ts';
-import { defaultIngressClass, defaultIngressClassAnnotation } from './ingress-compiler.ts';
+import { defaultIngressClassAnnotation } from './entrances.ts';
+import { defaultIngressClass } from './ingress-compiler.ts';
 import { controllerName, ingressMode, systemNamespace } from './route-inputs.ts';
 
 const { apiServices, configMaps, ingressClasses } = resources;

@@ -10,11 +10,14 @@ import {
   type Stored,
 } from '@berth/api';
 import { type CertificateRequest, orderObstacle, requestsCertificates } from './certificate-requests.ts';
-import { allowsNamespace, isCoreKind, parentKey, permittedKey, referencedParent } from './gateway-references.ts';
+import { gatewayRefusal } from './gateway-allowance.ts';
+import { entranceFault, type GatewayEntrance, gatewayClassEntrance, gatewayEntrance } from './gateway-entrance.ts';
+import { allowsNamespace, isCoreKind, parentKey, referencedParent } from './gateway-references.ts';
 import { everyHost } from './host-patterns.ts';
+import { listenerExcess } from './listener-budget.ts';
+import { type FurtherCertificates, furtherCertificates, referencedCertificate } from './listener-certificates.ts';
 import { isTakenAsNodePort } from './node-ports.ts';
 import {
-  addCertificate,
   controllerName,
   type Fault,
   ingressMode,
@@ -23,7 +26,7 @@ import {
   type RouteView,
   type TableDraft,
 } from './route-inputs.ts';
-import type { StepView } from './step-cache.ts';
+import { StepPass, type StepView } from './step-cache.ts';
 
 export interface Listener {
   readonly owner: Stored<Gateway | ListenerSet>;
@@ -36,6 +39,8 @@ export interface Listener {
   readonly unresolved: Fault | undefined;
   /** The key of its certificate in the table. */
   readonly certificate: string | undefined;
+  /** Undefined without a valid first certificate. */
+  readonly certificatesByName: FurtherCertificates['byName'] | undefined;
   /** Accepted, and has a certificate if it needs one. */
   readonly isServed: boolean;
 }
@@ -51,6 +56,7 @@ export interface ListenerOwner {
 export interface CompiledGateway {
   /** `namespace/name`. */
   readonly key: string;
+  readonly entrance: GatewayEntrance;
   readonly gateway: ListenerOwner;
   readonly sets: readonly ListenerOwner[];
   /** Those of the Gateway, then those of its ListenerSets. */
@@ -76,9 +82,9 @@ export function ownGatewayClasses(view: RouteView): readonly Stored<GatewayClass
   return classes.filter(({ spec }) => spec.controllerName === controllerName);
 }
 
-export function classRejection({ spec }: GatewayClass): Fault | undefined {
-  if (spec.parametersRef === undefined) return undefined;
-  return { reason: 'InvalidParameters', message: 'the GatewayClass has a parametersRef, but Berth has no parameters' };
+export function classRejection(view: RouteView, gatewayClass: GatewayClass): Fault | undefined {
+  const message = gatewayClassEntrance(new StepPass(view), gatewayClass);
+  return typeof message === 'string' ? { reason: 'InvalidParameters', message } : undefined;
 }
 
 function setsByParent(view: StepView): ReadonlyMap<string, readonly Stored<ListenerSet>[]> {
@@ -105,18 +111,20 @@ export function compileGateway(view: StepView, key: string): CompiledGateway | u
   const object = view.of(gatewayResources.gateways).get(key) as Stored<Gateway> | undefined;
   const gatewayClass = ownGatewayClasses(view).find(({ metadata }) => metadata.name === object?.spec.gatewayClassName);
   if (object === undefined || gatewayClass === undefined) return undefined;
+  const entrance = gatewayEntrance(view, gatewayClass, object);
   const table: TableDraft = {};
   const listeners: Listener[] = [];
   const taken: TakenPorts = new Map();
-  const ownerOf = (owner: ListenerOwner['object'], rejection: Fault | undefined): ListenerOwner => {
+  const ownerOf = (owner: ListenerOwner['object'], fault: Fault | undefined): ListenerOwner => {
+    const rejection = fault ?? limitFault(view, owner);
     const specs = rejection === undefined ? owner.spec.listeners : [];
-    const own = specs.map((spec) => listenerOf(view, { key, table, taken }, owner, spec));
+    const own = specs.map((spec) => listenerOf(view, { key, entrance, table, taken }, owner, spec));
     for (const { spec } of own.filter((listener) => listener.rejection === undefined))
       taken.set(`${spec.port}`, spec).set(`${spec.port} ${spec.hostname ?? everyHost}`, spec);
     listeners.push(...own);
     return { object: owner, rejection, listeners: own };
   };
-  const gateway = ownerOf(object, classRejection(gatewayClass) ?? gatewayRejection(object));
+  const gateway = ownerOf(object, entrance.rejection ?? gatewayRejection(object) ?? gatewayRefusal(view, object));
   const sets = view
     .result(setsOf, parentKey(object))
     .map((set) => ownerOf(set, setRejection(view, object, gateway.rejection, set)));
@@ -129,14 +137,15 @@ export function compileGateway(view: StepView, key: string): CompiledGateway | u
     ? listeners.flatMap((each) => requestOf(view, key, each, byHost.get(each.host)?.[0]) ?? [])
     : [];
   const owners = new Map([gateway, ...sets].map((owner) => [parentKey(owner.object), owner]));
-  return { key, gateway, sets, listeners, requests, owners, certificates: table };
+  return { key, entrance, gateway, sets, listeners, requests, owners, certificates: table };
+}
+
+function limitFault(view: StepView, owner: ListenerOwner['object']): Fault | undefined {
+  const message = listenerExcess(view, owner);
+  return message === undefined ? undefined : { reason: 'Invalid', message };
 }
 
 function gatewayRejection({ spec }: Gateway): Fault | undefined {
-  if (spec.infrastructure?.parametersRef !== undefined)
-    return { reason: 'InvalidParameters', message: 'spec.infrastructure.parametersRef is not supported' };
-  if (spec.addresses?.some(({ type = 'IPAddress', value }) => type !== 'IPAddress' || value) === true)
-    return { reason: 'UnsupportedAddress', message: 'Berth assigns the addresses; remove spec.addresses' };
   // Ignoring the validation of client certificates would expose the routes.
   if ((spec.tls?.frontend ?? spec.tls?.backend) !== undefined)
     return { reason: 'Invalid', message: 'client certificates (spec.tls) are not supported' };
@@ -156,6 +165,7 @@ function setRejection(
 
 interface GatewayDraft {
   readonly key: string;
+  readonly entrance: GatewayEntrance;
   readonly table: TableDraft;
   /** The listeners of the owners that take precedence. */
   readonly taken: TakenPorts;
@@ -168,7 +178,7 @@ function portFault(view: StepView, gateway: string, { port }: GatewayListener): 
 
 function listenerOf(
   view: StepView,
-  { key: gateway, table, taken }: GatewayDraft,
+  { key: gateway, entrance, table, taken }: GatewayDraft,
   owner: Listener['owner'],
   spec: GatewayListener,
 ): Listener {
@@ -179,7 +189,8 @@ function listenerOf(
   ];
   const unsupported = { reason: 'UnsupportedProtocol', message: `protocol ${spec.protocol} is not HTTP, HTTPS or TLS` };
   const rejection =
-    conflictOf(spec, rivals) ?? (supported === undefined ? unsupported : portFault(view, gateway, spec));
+    conflictOf(spec, rivals) ??
+    (supported === undefined ? unsupported : (entranceFault(entrance, spec) ?? portFault(view, gateway, spec)));
   const named = spec.allowedRoutes?.kinds ?? [];
   const valid = named.filter(({ group = gatewayGroup, kind }) => group === gatewayGroup && supported?.includes(kind));
   const invalidKinds = {
@@ -189,13 +200,21 @@ function listenerOf(
   const certificate =
     rejection === undefined && terminatesTls(spec) ? certificateOf(view, table, owner, spec) : undefined;
   const certificateFault = typeof certificate === 'object' ? certificate : undefined;
+  const further =
+    typeof certificate === 'string' ? furtherCertificates(view, table, { owner, spec }, certificate) : undefined;
+  const [closed] = entrance.effects.errors.map((error) => ({
+    reason: 'InvalidParameters',
+    message: `all routes respond with 503: ${error}`,
+  }));
   return {
     owner,
     spec,
     host: spec.hostname ?? everyHost,
     kinds: named.length === 0 ? (supported ?? []) : valid.map(({ kind }) => kind),
     rejection,
-    unresolved: certificateFault ?? (valid.length < named.length ? invalidKinds : undefined),
+    certificatesByName: further?.byName,
+    unresolved:
+      certificateFault ?? closed ?? further?.fault ?? (valid.length < named.length ? invalidKinds : undefined),
     certificate: typeof certificate === 'string' ? certificate : undefined,
     isServed: rejection === undefined && certificateFault === undefined,
   };
@@ -221,11 +240,7 @@ function certificateOf(
   owner: Listener['owner'],
   spec: GatewayListener,
 ): string | Fault {
-  const [reference] = spec.tls?.certificateRefs ?? [];
-  if (reference === undefined || !isCoreKind(reference, 'Secret'))
-    return { reason: 'InvalidCertificateRef', message: 'tls.certificateRefs must name a Secret' };
-  const key = permittedKey(view, owner, 'Secret', reference);
-  const certificate = typeof key === 'string' ? addCertificate(view, table, key) : key;
+  const certificate = referencedCertificate(view, table, owner, spec.tls?.certificateRefs?.[0]);
   if (typeof certificate === 'string' || !requestsCertificates(view, owner)) return certificate;
   const obstacle =
     listenerObstacle(view, owner, spec) ?? 'ACME orders it if the Gateway has an HTTP listener on port 80';

@@ -1,10 +1,14 @@
-import type { HostPattern } from '@berth/api';
-import type { CompiledGateway, Listener } from './gateway-listeners.ts';
+import { deepEqual, gatewayResources, type HostPattern, PersistentMap, type RouteTableEntry } from '@berth/api';
+import { objectKey } from '../object-key.ts';
+import { allRoutes } from './cluster-fragments.ts';
+import { withEffects } from './entrance-effects.ts';
+import { type CompiledGateway, compileGateway, type Listener } from './gateway-listeners.ts';
 import type { CompiledRoute } from './gateway-routes.ts';
 import { compareRanks } from './gateway-rules.ts';
 import { coveringPatterns } from './host-patterns.ts';
-import { comparePrecedence, frontendKey, namespaceOf, type TableDraft } from './route-inputs.ts';
+import { comparePrecedence, frontendKey, namespaceOf, oldestFirst, type TableDraft } from './route-inputs.ts';
 import { namespaceExcess, noCost, type RouteCost, sumOf } from './route-meter.ts';
+import { incremental, type Step, type StepView } from './step-cache.ts';
 
 export interface MergedGateways {
   /** The routes of each listener, the oldest first. */
@@ -20,8 +24,26 @@ interface Merge extends MergedGateways {
   readonly copied: Map<string, RouteCost>;
 }
 
+export function allGateways(view: StepView): readonly CompiledGateway[] {
+  return oldestFirst(view, gatewayResources.gateways).flatMap(
+    (gateway) => view.result(compileGateway, objectKey(gateway)) ?? [],
+  );
+}
+
+/** An entry that equals the last one keeps its identity, so that it is not sent again. */
+export const mergedGateways: Step<MergedGateways & { readonly entries: PersistentMap<RouteTableEntry> }> = incremental(
+  (view, previous) => {
+    const table: TableDraft = {};
+    const merged = mergeGateways(table, view.result(allGateways), view.result(allRoutes));
+    const before = previous?.entries ?? new PersistentMap<RouteTableEntry>();
+    const removed = before.keys().filter((key) => !Object.hasOwn(table, key));
+    const changed = Object.keys(table).filter((key) => !deepEqual(before.get(key), table[key]));
+    return { ...merged, entries: before.with([...removed, ...changed].map((key) => [key, table[key]])) };
+  },
+);
+
 /** Adds the Gateways, with the routes of all namespaces, to the table. */
-export function mergeGateways(
+function mergeGateways(
   table: TableDraft,
   gateways: readonly CompiledGateway[],
   routes: readonly CompiledRoute[],
@@ -37,8 +59,11 @@ export function mergeGateways(
 }
 
 /** Adds the ports, hosts and routes of a Gateway to the table. */
-function addGateway(merge: Merge, { certificates, key, listeners }: CompiledGateway): void {
+function addGateway(merge: Merge, { certificates, entrance, key, listeners }: CompiledGateway): void {
   const { attachments, table } = merge;
+  const { effects } = entrance;
+  // A route can have parents with different Entrances.
+  const keyPrefix = effects.filters.length + effects.errors.length > 0 ? `entrance ${entrance.name} ` : '';
   Object.assign(table, certificates);
   const accepted = listeners.filter(({ rejection }) => rejection === undefined);
   for (const [port, onPort] of Map.groupBy(accepted, ({ spec }) => spec.port)) {
@@ -51,16 +76,35 @@ function addGateway(merge: Merge, { certificates, key, listeners }: CompiledGate
     for (const listener of onPort) {
       const isPlain = listener.spec.protocol === 'HTTP';
       if (listener.isServed)
-        table[frontend] = { kind: 'frontend', gateway: key, port, protocol: isPlain ? 'http' : 'tls' };
+        table[frontend] = {
+          kind: 'frontend',
+          gateway: key,
+          port,
+          protocol: isPlain ? 'http' : 'tls',
+          ...entrance.frontend,
+        };
       const attached = (listener.isServed ? (attachments.get(listener) ?? []) : []).flatMap((source) =>
         (source.hosts.get(listener) ?? [])
           .filter((host) => ownerOf(host) === listener)
           .map((host) => ({ host, source })),
       );
+      const isStream = listener.spec.protocol === 'TLS';
       for (const { source } of attached)
-        for (const [routeKey, route] of source.rules?.routes ?? []) table[routeKey] = route;
-      if (listener.spec.protocol === 'TLS') addStreams(table, frontend, listener, attached);
-      else if (isOpen) addHosts(merge, frontend, listener, attached);
+        for (const [routeKey, route] of source.rules?.routes ?? [])
+          if (isStream) table[routeKey] = route;
+          else table[keyPrefix + routeKey] ??= withEffects(route, effects);
+      if (isStream) addStreams(table, frontend, listener, attached);
+      else if (isOpen) addHosts(merge, { frontend, keyPrefix }, listener, attached);
+      for (const [host, [certificate = '', ...others]] of listener.certificatesByName ?? [])
+        if (ownerOf(host) === listener)
+          table[`tls ${frontend} ${host}`] = {
+            kind: 'tlsHost',
+            frontend,
+            host,
+            certificate,
+            listener: listener.host,
+            ...(others.length > 0 && { otherCertificates: others }),
+          };
     }
   }
 }
@@ -87,7 +131,12 @@ function addStreams(
       };
 }
 
-function addHosts(merge: Merge, frontend: string, owner: Listener, attached: readonly AttachedHost[]): void {
+function addHosts(
+  merge: Merge,
+  { frontend, keyPrefix }: { readonly frontend: string; readonly keyPrefix: string },
+  owner: Listener,
+  attached: readonly AttachedHost[],
+): void {
   const { table } = merge;
   // The hostname identifies a listener on its port.
   const { certificate, host: listener } = owner;
@@ -116,7 +165,9 @@ function addHosts(merge: Merge, frontend: string, owner: Listener, attached: rea
     )
       ? [own, ...others]
       : [own];
-    const rules = [...new Set(groups.flatMap(({ ranked }) => ranked))].map(({ rule }) => rule);
+    const rules = [...new Set(groups.flatMap(({ ranked }) => ranked))].map(({ rule }) =>
+      keyPrefix === '' ? rule : { ...rule, route: keyPrefix + rule.route },
+    );
     table[`host ${frontend} ${host}`] = { kind: 'host', frontend, host, listener, rules };
   }
 }

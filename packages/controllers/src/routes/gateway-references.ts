@@ -11,7 +11,7 @@ import {
   resources,
 } from '@berth/api';
 import type { AnyObject } from '../controller.ts';
-import { type Fault, namespaceOf } from './route-inputs.ts';
+import { type Fault, namespaceOf, type RouteView } from './route-inputs.ts';
 import type { StepView } from './step-cache.ts';
 
 export function isCoreKind({ group = '', kind }: GatewayReference, expected: string): boolean {
@@ -66,7 +66,7 @@ function selects(selector: LabelSelector, labels: Labels): boolean {
 
 /** Whether `owner` allows objects of the namespace of `other` to attach to it. */
 export function allowsNamespace(
-  view: StepView,
+  view: RouteView,
   owner: AnyObject,
   allowed: AllowedNamespaces,
   other: AnyObject,

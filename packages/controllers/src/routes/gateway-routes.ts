@@ -1,5 +1,6 @@
 import { type GatewayReference, type GatewayRoute, gatewayResources, type HostPattern, type Stored } from '@berth/api';
 import type { Resource } from '../controller.ts';
+import { foreignProtection, type PolicyParent } from './attached-policies.ts';
 import { type CompiledGateway, gatewayOf, type Listener, type ListenerOwner } from './gateway-listeners.ts';
 import { allowsNamespace, referencedParent } from './gateway-references.ts';
 import { type CompiledRules, closedRules, compileRules } from './gateway-rules.ts';
@@ -74,8 +75,26 @@ export function compileRoute(view: StepView, key: string): Metered<CompiledRoute
     meter.charge(cost);
     const attached = { resource, route, rules, ...attach(view, meter, route) };
     chargeHosts(meter, attached.hosts, rules);
+    // Each Entrance with filters has its own copies of the routes.
+    const filterLines = new Map(
+      attached.parents.map(({ gateway: { entrance } }) => [entrance.name, entrance.effects.filterLines]),
+    );
+    for (const lines of filterLines.values())
+      if (lines > 0) meter.charge({ lines: cost.lines + lines * rules.routes.size });
+    const protection = foreignProtection(view, meter, route, policyParents(attached));
+    if (protection !== undefined) return rejectedRoute(closedRoute(view, key), protection);
     return isUnusable ? rejectedRoute(attached, rules.invalid.join('; ')) : attached;
   });
+}
+
+function policyParents({ hosts, parents }: CompiledRoute): readonly PolicyParent[] {
+  const byOwner = Map.groupBy(hosts.keys(), ({ owner }) => owner);
+  // The policy of a Gateway also covers its ListenerSets.
+  const gateways = parents.flatMap(({ gateway, rejection }) => (rejection === undefined ? gateway.gateway.object : []));
+  return [...new Set([...byOwner.keys(), ...gateways])].map((owner) => [
+    owner,
+    new Set(byOwner.get(owner)?.map(({ spec }) => spec.name)),
+  ]);
 }
 
 /** A route that is over a limit keeps its paths, which respond with 503. */

@@ -13,14 +13,17 @@ import {
   parseDurationMs,
   type RouteAction,
   type RouteTarget,
+  resources,
   type Stored,
   type ValueMatch,
 } from '@berth/api';
 import { ruleFault, ruleLines } from '@berth/proxy';
 import { objectKey } from '../object-key.ts';
 import { backendPolicies, type CompiledPolicy } from './backend-tls.ts';
+import { defaultEntrance } from './entrances.ts';
 import { isCoreKind, permittedKey } from './gateway-references.ts';
-import { coveringMatch, literalStart, patternError, patternSteps } from './path-patterns.ts';
+import { type ResolvedMiddlewares, resolveMiddlewares } from './middleware-resolver.ts';
+import { coveringMatch, literalStart, patternError, patternSteps, widerMatch } from './path-patterns.ts';
 import { type Fault, namespaceOf, protocolOf, servicePort } from './route-inputs.ts';
 import { type RouteCost, RouteMeter } from './route-meter.ts';
 import type { StepView } from './step-cache.ts';
@@ -43,6 +46,8 @@ export interface CompiledRules {
   /** A message for each rule that cannot be served. */
   readonly invalid: readonly string[];
   readonly unresolved: readonly Fault[];
+  /** About options of middlewares that are ignored. */
+  readonly warnings: readonly string[];
   /** The BackendTLSPolicies of its backends. */
   readonly policies: ReadonlySet<CompiledPolicy>;
 }
@@ -52,15 +57,23 @@ interface RuleContext {
   readonly route: Stored<GatewayRoute>;
   readonly meter: RouteMeter;
   readonly unresolved: Fault[];
+  readonly warnings: Set<string>;
   readonly policies: Set<CompiledPolicy>;
 }
 
 const backendFilters: ReadonlySet<string> = new Set(['RequestHeaderModifier', 'ResponseHeaderModifier']);
-const ruleFilters: ReadonlySet<string> = new Set([...backendFilters, 'RequestRedirect', 'URLRewrite', 'CORS']);
+const ruleFilters: ReadonlySet<string> = new Set([
+  ...backendFilters,
+  'RequestRedirect',
+  'URLRewrite',
+  'CORS',
+  'ExtensionRef',
+]);
+const middlewareKinds: ReadonlySet<string> = new Set(['RouteMiddleware.berth.dev', 'Middleware.traefik.io']);
 const failing: RouteAction = { type: 'respond', status: 500 };
 
 export function compileRules(view: StepView, meter: RouteMeter, route: Stored<GatewayRoute>): CompiledRules {
-  const context: RuleContext = { view, route, meter, unresolved: [], policies: new Set() };
+  const context: RuleContext = { view, route, meter, unresolved: [], warnings: new Set(), policies: new Set() };
   const source = { kind: route.kind, namespace: namespaceOf(route), name: route.metadata.name };
   const routes = new Map<string, ProxyRoute>();
   const rules: RankedRule[] = [];
@@ -75,20 +88,35 @@ export function compileRules(view: StepView, meter: RouteMeter, route: Stored<Ga
       .find((error) => error !== undefined);
     const error = regexError ?? unsupportedPart(rule);
     if (error !== undefined) invalid.push(`spec.rules[${index}]: ${error}`);
-    if (regexError !== undefined) continue;
+    const faults = matches.map((match) => ruleFault(match.rule));
+    const isValid = error === undefined && faults.every((fault) => fault === undefined);
     // A filter may protect the backend, so the requests of an unsupported rule fail, and reach no other rule.
-    const entry: ProxyRoute = {
-      kind: 'route',
-      source,
-      ...(error === undefined ? stepsOf(context, rule) : { action: failing }),
-    };
-    for (const fault of [meter.chargeRoute(entry), ...matches.map((match) => ruleFault(match.rule))])
+    const entry: ProxyRoute = { kind: 'route', source, ...(isValid ? stepsOf(context, rule) : { action: failing }) };
+    for (const fault of [meter.chargeRoute(entry), ...(regexError === undefined ? faults : [])])
       if (fault !== undefined) rejected.add(fault);
     routes.set(key, entry);
-    rules.push(...matches);
+    rules.push(...matches.map((match, at) => (faults[at] === undefined ? match : withoutFaults(match))));
   }
   const { policies, unresolved } = context;
-  return { routes, rules, hostCost: hostCostOf(rules), rejected: [...rejected], invalid, unresolved, policies };
+  return {
+    routes,
+    rules,
+    hostCost: hostCostOf(rules),
+    rejected: [...rejected],
+    invalid,
+    unresolved,
+    warnings: [...context.warnings],
+    policies,
+  };
+}
+
+/** Matches at least the same requests, without the conditions that the proxy would reject. */
+function withoutFaults({ rank, rule }: RankedRule): RankedRule {
+  const { path, route } = rule;
+  const valid = (list: readonly ValueMatch[] = []) =>
+    list.filter((match) => ruleFault({ route, path: { type: 'prefix', value: '/' }, headers: [match] }) === undefined);
+  const covering = ruleFault({ route, path }) === undefined ? path : widerMatch(path);
+  return { rank, rule: { ...rule, path: covering, headers: valid(rule.headers), query: valid(rule.query) } };
 }
 
 /**
@@ -108,6 +136,7 @@ export function closedRules(route: Stored<GatewayRoute>): readonly [each: Compil
       rejected: [],
       invalid: [],
       unresolved: [],
+      warnings: [],
       policies: new Set(),
     };
   };
@@ -151,6 +180,9 @@ function hostCostOf(rules: readonly RankedRule[]): RouteCost {
 function unsupportedPart(rule: GatewayRouteRule): string | undefined {
   const filter = rule.filters?.find(({ type }) => !ruleFilters.has(type));
   if (filter !== undefined) return `the filter ${filter.type} is not supported`;
+  const foreign = extensionsOf(rule).find(({ group, kind }) => !middlewareKinds.has(`${kind}.${group}`));
+  if (foreign !== undefined)
+    return `the filter ExtensionRef is not supported for the kind ${foreign.kind}; name a RouteMiddleware of the group berth.dev`;
   const ofBackend = rule.backendRefs
     ?.flatMap(({ filters = [] }) => filters)
     .find(({ type }) => !backendFilters.has(type));
@@ -158,6 +190,16 @@ function unsupportedPart(rule: GatewayRouteRule): string | undefined {
   // Fields of the experimental channel.
   const field = ['retry', 'sessionPersistence'].find((name) => Object.hasOwn(rule, name));
   return field && `${field} is not supported`;
+}
+
+function extensionsOf({ filters = [] }: GatewayRouteRule): readonly NonNullable<GatewayRouteFilter['extensionRef']>[] {
+  return filters.flatMap(({ extensionRef = { name: '' }, type }) => (type === 'ExtensionRef' ? extensionRef : []));
+}
+
+function middlewaresOf({ meter, route, view }: RuleContext, rule: GatewayRouteRule): ResolvedMiddlewares {
+  const names = extensionsOf(rule).map(({ name }) => name);
+  const shared = names.length === 0 ? [] : defaultEntrance(view).middlewareNamespaces;
+  return resolveMiddlewares(view, { namespace: namespaceOf(route), shared, meter }, names);
 }
 
 function patternsOf({ rule: { headers = [], path, query = [] } }: RankedRule): readonly string[] {
@@ -214,6 +256,10 @@ function valueMatches(
 }
 
 function stepsOf(context: RuleContext, rule: GatewayRouteRule): Omit<ProxyRoute, 'kind' | 'source'> {
+  const { errors, filters, warnings } = middlewaresOf(context, rule);
+  for (const message of errors) context.unresolved.push({ reason: 'BackendNotFound', message });
+  for (const warning of warnings) context.warnings.add(warning);
+  if (errors.length > 0) return { action: failing };
   const { cors, requestRedirect, urlRewrite, ...others } = merged(rule.filters);
   const { maxAge = 5, ...corsLists } = cors ?? {};
   const destination = ({ hostname, path }: NonNullable<typeof urlRewrite>): NonNullable<ProxyRoute['rewrite']> => ({
@@ -222,7 +268,16 @@ function stepsOf(context: RuleContext, rule: GatewayRouteRule): Omit<ProxyRoute,
   });
   const { port, scheme, statusCode: status = 302 } = requestRedirect ?? {};
   const targets = (rule.backendRefs ?? []).map((reference) => targetOf(context, reference));
+  const isSticky = targets.some(
+    ({ service }) =>
+      service &&
+      context.view.of(resources.services).get(`${service.namespace}/${service.name}`)?.spec.sessionAffinity ===
+        'ClientIP',
+  );
   return {
+    ...(filters.length > 0 && { filters }),
+    ...(isSticky && { affinity: { type: 'clientAddress' } }),
+    ...(context.route.metadata.annotations?.['berth.dev/keep-path'] === 'true' && { keepPath: true }),
     ...(cors && { cors: { allowOrigins: [], ...corsLists, maxAgeSeconds: maxAge } }),
     ...headerChanges(others),
     ...(urlRewrite && { rewrite: destination(urlRewrite) }),

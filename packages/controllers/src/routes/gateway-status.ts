@@ -1,12 +1,15 @@
 import {
   type Condition,
+  degradedCondition,
   type GatewayParentStatus,
   type GatewayReference,
   gatewayGroup,
   gatewayResources,
+  isProblemCondition,
 } from '@berth/api';
 import { findCondition } from '../conditions.ts';
 import type { AnyObject, Resource, Write } from '../controller.ts';
+import type { ProxyAddresses } from '../proxy/proxy-addresses.ts';
 import { sameValue } from '../semantic-equality.ts';
 import {
   type CompiledGateway,
@@ -15,9 +18,11 @@ import {
   type ListenerOwner,
   ownGatewayClasses,
 } from './gateway-listeners.ts';
-import type { CompiledRoute } from './gateway-routes.ts';
+import type { CompiledRoute, RouteParent } from './gateway-routes.ts';
 import type { Compilation } from './route-compiler.ts';
-import { controllerName, type Fault, namespaceOf, type RouteView } from './route-inputs.ts';
+import { controllerName, type Fault, namespaceOf, type RouteProblem, type RouteView } from './route-inputs.ts';
+import { listenerNeeds, listenersOf, parentNeeds } from './route-needs.ts';
+import type { RouteProblems } from './route-problems.ts';
 
 /** Sorted, as Gateway API requires. */
 const supportedFeatures = [
@@ -63,14 +68,12 @@ const ancestorsMax = 16;
 const messageLengthMax = 4_096;
 
 /** Where the proxies of a Gateway or of the Ingresses can be reached. Empty until a proxy listens. */
-export interface ProxyReach {
-  readonly addresses: readonly string[];
-  readonly problem?: string | undefined;
-}
+export type ProxyReach = ProxyAddresses;
 
 export interface StatusContext {
   readonly view: RouteView;
   readonly compilation: Compilation;
+  readonly problems: RouteProblems;
   /** RFC 3339. */
   readonly at: string;
   reachOf(gateway: string | undefined): ProxyReach;
@@ -83,6 +86,14 @@ function unless(type: string, fault: Fault | undefined): Verdict {
   return fault === undefined
     ? { type, status: 'True', reason: type, message: '' }
     : { type, status: 'False', ...fault };
+}
+
+/** No condition without a problem. */
+function degraded(problems: readonly RouteProblem[]): readonly Verdict[] {
+  const first = problems.find(({ isUncertain }) => !isUncertain) ?? problems[0];
+  if (first === undefined) return [];
+  const message = problems.map((problem) => problem.message).join('; ');
+  return [{ type: degradedCondition, status: first.isUncertain ? 'Unknown' : 'True', reason: first.reason, message }];
 }
 
 function dated(
@@ -106,7 +117,7 @@ function dated(
   });
 }
 
-/** The write carries a warning for the first of the verdicts that is false. */
+/** The write carries a warning for the first of the verdicts that reports a problem. */
 function statusWrite(
   resource: Resource,
   about: AnyObject,
@@ -114,27 +125,29 @@ function statusWrite(
   verdicts: readonly Verdict[],
 ): readonly Write[] {
   if (sameValue((about as { readonly status?: object }).status, status)) return [];
-  const { message = '', reason } = verdicts.find((each) => each.status === 'False' && each.reason !== 'Pending') ?? {};
+  const { message = '', reason } = verdicts.find(isProblemCondition) ?? {};
   const event = reason !== undefined && { event: { about, type: 'Warning' as const, reason, message } };
   return [{ kind: 'updateStatus', resource, object: { ...about, ...{ status } }, ...event }];
 }
 
-/** The writes that bring the statuses of all Gateway API objects up to date. */
+/** The writes that bring the statuses of the Gateway API objects other than routes up to date. */
 export function gatewayStatusWrites(context: StatusContext): readonly Write[] {
   const { at, compilation, view } = context;
   return [
     ...ownGatewayClasses(view).flatMap((object) => {
-      const verdicts = [unless('Accepted', classRejection(object))];
+      const verdicts = [unless('Accepted', classRejection(view, object))];
       const conditions = dated(at, object, object.status?.conditions, verdicts);
       return statusWrite(gatewayResources.gatewayClasses, object, { conditions, supportedFeatures }, verdicts);
     }),
     ...compilation.gateways.flatMap((gateway) => gatewayWrites(context, gateway)),
-    ...compilation.routes.flatMap((route) => routeWrites(context, route)),
     ...policyWrites(context),
   ];
 }
 
-function gatewayWrites(context: StatusContext, { gateway, key, listeners, sets }: CompiledGateway): readonly Write[] {
+function gatewayWrites(
+  context: StatusContext,
+  { entrance, gateway, key, listeners, sets }: CompiledGateway,
+): readonly Write[] {
   const { addresses, problem } = context.reachOf(key);
   const waiting: Fault | undefined =
     addresses.length > 0
@@ -151,8 +164,9 @@ function gatewayWrites(context: StatusContext, { gateway, key, listeners, sets }
   ): readonly Write[] => {
     const { object } = owner;
     const conditions = dated(context.at, object, object.status?.conditions, verdicts);
-    const statuses = owner.listeners.map((listener) => listenerStatus(context, listener, waiting));
-    return statusWrite(resource, object, { ...more, conditions, listeners: statuses }, verdicts);
+    const statuses = owner.listeners.map((listener) => listenerStatus(context, key, listener, waiting));
+    const all = [...verdicts, ...statuses.flatMap((status) => status.conditions)];
+    return statusWrite(resource, object, { ...more, conditions, listeners: statuses }, all);
   };
   const [firstInvalid] = listenerFaults(gateway.listeners);
   const noneAccepted = listeners.every(({ rejection }) => rejection !== undefined) ? firstInvalid : undefined;
@@ -160,7 +174,10 @@ function gatewayWrites(context: StatusContext, { gateway, key, listeners, sets }
   const unserved = listeners.some(({ isServed }) => isServed) ? undefined : (rejection ?? firstInvalid);
   const programmed = unless('Programmed', unserved === undefined ? waiting : { ...unserved, reason: 'Invalid' });
   const verdicts = [
-    { ...unless('Accepted', rejection), ...(rejection === undefined && firstInvalid) },
+    {
+      ...unless('Accepted', rejection),
+      ...(rejection === undefined && (firstInvalid ?? { message: entrance.warning ?? '' })),
+    },
     { ...programmed, message: programmed.message || (problem ?? '') },
   ];
   const setFaults = sets.map(
@@ -190,7 +207,12 @@ function listenerFaults(listeners: readonly Listener[]): readonly Fault[] {
     }));
 }
 
-function listenerStatus({ at, compilation }: StatusContext, listener: Listener, waiting: Fault | undefined): object {
+function listenerStatus(
+  { at, compilation, problems, reachOf }: StatusContext,
+  gateway: string,
+  listener: Listener,
+  waiting: Fault | undefined,
+) {
   const { isServed, kinds, owner, rejection, spec, unresolved } = listener;
   const conflict = rejection?.reason.endsWith('Conflict') === true ? rejection : undefined;
   const invalid = { reason: 'Invalid', message: (rejection ?? unresolved)?.message ?? '' };
@@ -204,6 +226,10 @@ function listenerStatus({ at, compilation }: StatusContext, listener: Listener, 
       status: conflict ? 'True' : 'False',
       ...(conflict ?? { reason: 'NoConflicts', message: '' }),
     },
+    ...degraded([
+      ...(refusal === undefined ? [] : [{ reason: 'InvalidCertificate', message: refusal }]),
+      ...(isServed ? problems.of(listenerNeeds(gateway, listener), reachOf(gateway)) : []),
+    ]),
   ];
   return {
     name: spec.name,
@@ -229,14 +255,36 @@ function ownEntries(
   return sameValue(own, entries) ? undefined : [...before.filter((entry) => !own.includes(entry)), ...entries];
 }
 
-function routeWrites({ at, compilation }: StatusContext, compiled: CompiledRoute): readonly Write[] {
+function parentProblems(
+  { problems, reachOf }: StatusContext,
+  compiled: CompiledRoute,
+  parent: RouteParent,
+): readonly RouteProblem[] {
+  const unserved = listenersOf(compiled, parent)
+    .filter(({ isServed }) => !isServed)
+    .map(({ owner, rejection, spec, unresolved }) => {
+      const isOwn = namespaceOf(owner) === namespaceOf(compiled.route);
+      const cause = isOwn ? (rejection ?? unresolved)?.message : `the status of its ${owner.kind} has the cause`;
+      return { reason: 'ListenerNotServed', message: `listener ${spec.name} is not served: ${cause}` };
+    });
+  const warnings = [...(compiled.rules?.warnings ?? [])].map(
+    (message): RouteProblem => ({ reason: 'IgnoredSetting', message, isUncertain: true }),
+  );
+  return [...unserved, ...problems.of(parentNeeds(compiled, parent), reachOf(parent.gateway.key)), ...warnings];
+}
+
+export function routeWrites(context: StatusContext, compiled: CompiledRoute): readonly Write[] {
+  const { at, compilation } = context;
   const { parents, resource, route, rules } = compiled;
   const invalid = [rules?.invalid ?? [], rules?.rejected ?? [], compilation.omissions.get(compiled) ?? []].flat();
   const message = `Dropped Rule ${invalid.join('; ')}`;
   const partly: Verdict = { type: 'PartiallyInvalid', status: 'True', reason: 'UnsupportedValue', message };
-  const wanted = parents.map(({ reference, rejection }) => {
+  const wanted = parents.map((parent) => {
+    const { reference, rejection } = parent;
     const verdicts = [unless('Accepted', rejection), unless('ResolvedRefs', rules?.unresolved[0])];
-    return [reference, rejection === undefined && invalid.length > 0 ? [...verdicts, partly] : verdicts] as const;
+    if (rejection === undefined)
+      verdicts.push(...(invalid.length > 0 ? [partly] : []), ...degraded(parentProblems(context, compiled, parent)));
+    return [reference, verdicts] as const;
   });
   const entries = ownEntries(at, route, 'parentRef', route.status?.parents, wanted);
   const verdicts = wanted.flatMap(([, each]) => each);
@@ -245,6 +293,7 @@ function routeWrites({ at, compilation }: StatusContext, compiled: CompiledRoute
 
 /** The ancestors of a policy are the Gateways whose routes lead to its Services. */
 function policyWrites({ at, compilation: { policies, routes } }: StatusContext): readonly Write[] {
+  if (policies.length === 0) return [];
   const users = Map.groupBy(
     routes.flatMap(({ parents, rules }) => [...(rules?.policies ?? [])].map((policy) => ({ policy, parents }))),
     ({ policy }) => policy,

@@ -1,5 +1,6 @@
 import type { HostPattern } from '@berth/api';
-import { ingressWildcardOf } from './host-patterns.ts';
+import { claimRecord } from '../claim-record.ts';
+import { ingressWildcardOf, isWildcard } from './host-patterns.ts';
 import { type RouteView, systemConfigMap } from './route-inputs.ts';
 
 /**
@@ -11,6 +12,8 @@ export const hostClaimsName = 'berth-ingress-hosts';
 export interface HostClaimant {
   readonly namespace: string;
   readonly hosts: readonly HostPattern[];
+  /** A wildcard that is not routed names only a certificate, and keeps no name from another namespace. */
+  readonly parts: readonly { readonly host: HostPattern; readonly isRouted: boolean }[];
   /** The namespaces that may use these hosts too. `*` means all. */
   readonly sharedWith: ReadonlySet<string>;
 }
@@ -18,6 +21,7 @@ export interface HostClaimant {
 export interface HostClaims {
   /** The data of the ConfigMap. */
   readonly record: Readonly<Record<string, string>>;
+  ownerOf(host: HostPattern): string | undefined;
   owns(namespace: string, host: HostPattern): boolean;
   mayUse(namespace: string, host: HostPattern): boolean;
   /** Whether the host has no owner, and the namespace could take it. */
@@ -46,16 +50,24 @@ export function hostClaims(view: RouteView, claimants: readonly HostClaimant[]):
     verdicts.set(`${host} ${namespace}`, isShared);
     return isShared;
   };
+  const unrouted = new Set<HostPattern | undefined>();
   // An exact name would take traffic from the wildcard that covers it.
   const isFreeFor = (namespace: string, host: HostPattern): boolean =>
-    !owners.has(host) && isOpenTo(namespace, ingressWildcardOf(host));
-  for (const { hosts, namespace } of claimants)
-    for (const host of hosts) if (recorded[recordKey(host)] === namespace) owners.set(host, namespace);
-  for (const { hosts, namespace } of claimants)
-    for (const host of hosts) if (isFreeFor(namespace, host)) owners.set(host, namespace);
+    !owners.has(host) && (unrouted.has(ingressWildcardOf(host)) || isOpenTo(namespace, ingressWildcardOf(host)));
+  const isRecorded = (namespace: string, host: HostPattern): boolean =>
+    !owners.has(host) && recorded[recordKey(host)] === namespace;
+  for (const claimsNames of [true, false])
+    for (const gets of [isRecorded, isFreeFor])
+      for (const { namespace, parts } of claimants)
+        for (const { host, isRouted } of parts) {
+          if (claimsNames !== (isRouted || !isWildcard(host)) || !gets(namespace, host)) continue;
+          owners.set(host, namespace);
+          if (!claimsNames) unrouted.add(host);
+        }
   return {
     isFreeFor,
-    record: Object.fromEntries([...owners].map(([host, namespace]) => [recordKey(host), namespace])),
+    record: claimRecord([...owners].map(([host, namespace]) => [recordKey(host), namespace])),
+    ownerOf: (host) => owners.get(host),
     owns: (namespace, host) => owners.get(host) === namespace,
     mayUse: (namespace, host) => owners.has(host) && isOpenTo(namespace, host),
   };

@@ -1,151 +1,212 @@
 import {
   type CorsPolicy,
-  checkCidr,
   checkDnsSubdomain,
-  isIpAddress,
+  type HostPattern,
   type ProxyRoute,
   type RouteAction,
+  type RouteFilter,
+  traefikAnnotationPrefix,
 } from '@berth/api';
+import { AnnotationReader, sizeBytes } from './annotation-reader.ts';
+import { nginxPrefix } from './annotation-row.ts';
+import { type BasicAuthOptions, basicAuthOf, type ForwardAuthOptions, forwardAuthOf } from './nginx-auth.ts';
+import { affinityOf, limitsOf } from './nginx-balancing.ts';
+import { type Snippet, snippetOf } from './nginx-snippets.ts';
+import { redirectTo, type SnippetLocation } from './snippet-responses.ts';
 
-const prefix = 'nginx.ingress.kubernetes.io/';
+type Annotations = Readonly<Record<string, string>>;
 
 /** What the ingress-nginx annotations of an Ingress ask for. */
 export interface IngressOptions {
   /** Applies to every route of the Ingress. */
-  readonly route: Pick<ProxyRoute, 'allowSources' | 'denySources' | 'bodyBytesMax' | 'cors' | 'timeoutMs'>;
-  /** The URLs may contain `$host`. */
-  readonly auth: ProxyRoute['auth'];
-  readonly backendProtocol: 'HTTP' | 'HTTPS' | 'GRPC' | 'GRPCS';
+  readonly route: Omit<ProxyRoute, 'kind' | 'source' | 'action' | 'auth' | 'filters'>;
+  /** They run before access control. */
+  readonly filters: readonly RouteFilter[];
+  readonly auth: ForwardAuthOptions | undefined;
+  readonly basicAuth: BasicAuthOptions | undefined;
+  /** The ConfigMap with response headers. */
+  readonly customHeaders: string | undefined;
+  /** Some requests are denied. */
+  readonly isRestricted: boolean;
+  readonly backendProtocol: 'HTTP' | 'HTTPS' | 'GRPC' | 'GRPCS' | undefined;
   readonly redirect: RouteAction | undefined;
   readonly sslRedirect: 'never' | 'withCertificate' | 'always';
   readonly isPassthrough: boolean;
   readonly usesRegex: boolean;
   readonly redirectsWww: boolean;
   readonly rewriteTarget: string | undefined;
-  readonly upstreamHost: string | undefined;
+  readonly forwardedPrefix: string | undefined;
   readonly appRoot: string | undefined;
+  readonly aliases: readonly HostPattern[];
+  readonly locations: readonly SnippetLocation[];
+  /** What else in `server-snippet` is meant for all Ingresses of a host. */
+  readonly hostWide: 'responses' | 'headers' | undefined;
   /** A canary has the paths of another Ingress, which must keep them. */
   readonly isCanary: boolean;
   /** Why the Ingress cannot be served. */
   readonly errors: readonly string[];
   readonly warnings: readonly string[];
+  /** About annotations that change no response. */
+  readonly notes: readonly string[];
+  /** The work of reading the annotations. */
+  readonly steps: number;
 }
 
-/** Ignoring one of these could publish a protected application. */
-const protective =
-  /^(?:nginx\.)?ingress\.kubernetes\.io\/(?:.*-snippet|auth-(?!cache-|keepalive|realm).*|(?:white|allow|deny)list-source-range|enable-(?:modsecurity|owasp-core-rules)|proxy-ssl-(?:verify|secret))$|^traefik\.ingress\.kubernetes\.io\/router\.(?:middlewares|tls\.options)$|^(?:haproxy\.org|haproxy-ingress\.github\.io|nginx\.(?:org|com))\/.*(?:auth|jwt|snippet|(?:allow|deny|white|black)-?list)/;
-
-/** Reads annotations by their short names, and remembers which were read and which were invalid. */
-class AnnotationReader {
-  readonly errors: string[] = [];
-  readonly unread: Map<string, string>;
-
-  constructor(annotations: Readonly<Record<string, string>>) {
-    this.unread = new Map(Object.entries(annotations));
-  }
-
-  /** `parse` returns undefined for an invalid value. */
-  value<T>(name: string, expected: string, parse: (text: string) => T | undefined): T | undefined {
-    const text = this.unread.get(prefix + name);
-    if (text === undefined) return undefined;
-    this.unread.delete(prefix + name);
-    const parsed = parse(text.trim());
-    if (parsed === undefined)
-      this.errors.push(`annotation ${prefix}${name} is ${JSON.stringify(text.slice(0, 200))}, but must be ${expected}`);
-    return parsed;
-  }
-
-  matching(name: string, expected: string, pattern: RegExp): string | undefined {
-    return this.value(name, expected, (text) => (pattern.test(text) ? text : undefined));
-  }
-
-  flag(name: string): boolean | undefined {
-    const text = this.matching(name, '"true" or "false"', /^(?:true|false)$/i);
-    return text === undefined ? undefined : text.toLowerCase() === 'true';
-  }
-
-  seconds(name: string): number | undefined {
-    return this.value(name, 'a number of seconds', (text) =>
-      /^\d{1,9}s?$/.test(text) ? Number.parseInt(text, 10) : undefined,
-    );
-  }
-
-  list(name: string, expected: string, isValid: (item: string) => boolean): readonly string[] | undefined {
-    return this.value(name, `${expected}, separated by commas`, (text) => {
-      const items = text.split(/[,\s]+/).filter((item) => item !== '');
-      return items.length > 0 && items.every(isValid) ? items : undefined;
-    });
-  }
-
-  headerNames(name: string): readonly string[] | undefined {
-    return this.list(name, 'names', (item) => /^[\w!#$%&'*+.^`|~-]+$/.test(item));
-  }
-
-  ranges(name: string): readonly string[] | undefined {
-    return this.list(name, 'IP addresses or CIDRs', (item) => isIpAddress(item) || checkCidr(item) === undefined)?.map(
-      (item) => (item.includes('/') ? item : `${item}/${item.includes(':') ? 128 : 32}`),
-    );
-  }
-}
-
-export function ingressOptions(annotations: Readonly<Record<string, string>> = {}): IngressOptions {
+export function ingressOptions(annotations: Annotations = {}): IngressOptions {
   const read = new AnnotationReader(annotations);
-  const protocol = read.matching(
-    'backend-protocol',
-    'HTTP, HTTPS, GRPC or GRPCS',
-    /^(?:(?:AUTO_)?HTTP|HTTPS|GRPCS?)$/i,
-  );
-  const rewriteTarget = read.matching(
-    'rewrite-target',
-    'a path, with $1 to $9 for groups',
-    /^(?:\/|\$\d)(?:[^\s$?#]|\$[1-9])*$/,
-  );
-  const [redirects, isForced] = [read.flag('ssl-redirect'), read.flag('force-ssl-redirect')];
+  const [server, location] = [snippetOf(read, 'server-snippet'), snippetOf(read, 'configuration-snippet')];
+  const { sources, ...access } = accessOf(read, location);
+  const connection = connectionOf(read);
+  const [temporal, permanent] = [
+    redirectOf(read, 'temporal-redirect', 302),
+    redirectOf(read, 'permanent-redirect', 301),
+  ];
+  const redirect = temporal ?? permanent;
+  const responses = [...server.responses, ...location.responses];
+  const isRestricted =
+    (access.auth ?? access.basicAuth ?? sources.allowSources ?? sources.denySources ?? responses[0]) !== undefined;
   const options = {
-    route: routeOptions(read),
-    auth: externalAuth(read),
-    backendProtocol: (protocol?.toUpperCase().replace('AUTO_', '') ?? 'HTTP') as IngressOptions['backendProtocol'],
-    redirect: redirectOf(read, 'temporal-redirect', 302) ?? redirectOf(read, 'permanent-redirect', 301),
+    ...access,
+    ...connection,
+    ...pathOptions(read),
+    route: {
+      // A gRPC stream may be silent for any time.
+      ...(connection.backendProtocol?.startsWith('GRPC') && { timeoutMs: 0 }),
+      ...sources,
+      ...routeOptions(read, location),
+      ...(keepsPath(annotations) && { keepPath: true }),
+    },
+    filters: [
+      ...headerFilters(annotations, server, location),
+      ...responses,
+      ...(redirect?.filter === undefined ? [] : [redirect.filter]),
+      ...read.optional(() => limitsOf(read)),
+    ],
+    customHeaders: read.optional(() => read.reference('custom-headers')),
+    isRestricted,
+    redirect: redirect?.action,
+    locations: server.locations,
+    hostWide: server.responses.length > 0 ? 'responses' : Object.values(server.responseHeaders).flat()[0] && 'headers',
+    isCanary: /^\s*(?:true|t|1)\s*$/i.test(annotations[`${nginxPrefix}canary`] ?? ''),
+  } as const;
+  read.finish();
+  const { errors, notes, warnings } = read;
+  const passthrough = `annotation ${nginxPrefix}ssl-passthrough`;
+  if (
+    options.isPassthrough &&
+    (isRestricted || server.locations.length > 0 || annotations[`${traefikAnnotationPrefix}router.middlewares`])
+  )
+    errors.push(`${passthrough} cannot be combined with access control; use backend-protocol: HTTPS instead`);
+  else if (options.isPassthrough && options.filters.length > 0)
+    warnings.push(`with ${passthrough}, headers and limits do not apply; use backend-protocol: HTTPS instead`);
+  return { ...options, errors, warnings, notes, steps: read.steps };
+}
+
+function accessOf(read: AnnotationReader, snippet: Snippet) {
+  const earlierName = read.ranges('whitelist-source-range');
+  const allowed = read.ranges('allowlist-source-range') ?? earlierName;
+  const denySources = read.ranges('denylist-source-range');
+  const [auth, basicAuth] = [forwardAuthOf(read, snippet), basicAuthOf(read)];
+  const isAny = read.optional(() => read.matching('satisfy', '"all" or "any"', /^(?:all|any)$/)) === 'any';
+  const checks = [auth, basicAuth].filter((each) => each !== undefined).length;
+  const isAmbiguous = checks === 2 || (checks === 1 && denySources !== undefined);
+  if (isAny && isAmbiguous)
+    read.warnings.push(
+      `annotation ${nginxPrefix}satisfy is ignored, so a request must pass all checks; use one kind of authentication, and no denylist`,
+    );
+  const exempt = isAny && checks === 1 && !isAmbiguous && allowed && { exempt: allowed };
+  return {
+    auth: auth && { ...auth, ...exempt },
+    basicAuth: basicAuth && { ...basicAuth, ...exempt },
+    sources: { ...(allowed && !exempt && { allowSources: allowed }), ...(denySources && { denySources }) },
+  };
+}
+
+function connectionOf(
+  read: AnnotationReader,
+): Pick<IngressOptions, 'backendProtocol' | 'isPassthrough' | 'sslRedirect'> {
+  const protocol = read
+    .matching('backend-protocol', 'HTTP, HTTPS, GRPC or GRPCS', /^(?:(?:AUTO_)?HTTP|HTTPS|GRPCS?)$/i)
+    ?.toUpperCase();
+  if (protocol === 'AUTO_HTTP')
+    read.warnings.push(
+      `annotation ${nginxPrefix}backend-protocol is AUTO_HTTP, which is applied as HTTP; set HTTP or HTTPS`,
+    );
+  const [redirects, isForced] = [read.flag('ssl-redirect'), read.flag('force-ssl-redirect')];
+  return {
+    backendProtocol: protocol?.replace('AUTO_', '') as IngressOptions['backendProtocol'],
     sslRedirect: isForced === true ? 'always' : redirects === false ? 'never' : 'withCertificate',
     isPassthrough: read.flag('ssl-passthrough') === true,
-    usesRegex: read.flag('use-regex') === true || rewriteTarget !== undefined,
-    redirectsWww: read.flag('from-to-www-redirect') === true,
+  };
+}
+
+function pathOptions(read: AnnotationReader) {
+  const rewriteTarget =
+    read.matching('rewrite-target', 'a path, with $1 to $9 for groups', /^$|^(?:\/|\$\d)(?:[^\s$?#]|\$[1-9])*$/) ||
+    undefined;
+  const isHost = (item: string): boolean => checkDnsSubdomain(item.replace(/^\*\./, '')) === undefined;
+  return {
     rewriteTarget,
-    upstreamHost: read.matching('upstream-vhost', 'a host name', /^[\w.-]+(?::\d+)?$/),
+    usesRegex: read.flag('use-regex') === true || rewriteTarget !== undefined,
+    forwardedPrefix:
+      rewriteTarget &&
+      read.optional(() => read.matching('x-forwarded-prefix', 'a path without variables', /^[!-#%-~]{1,1024}$/)),
+    redirectsWww: read.flag('from-to-www-redirect') === true,
     appRoot: read.matching('app-root', 'a path other than /', /^\/[^\s?#]+$/),
-    isCanary: read.flag('canary') === true,
-  } as const;
-  const errors = [...read.errors];
-  if (options.isCanary) errors.push(`annotation ${prefix}canary is not supported; use the weights of an HTTPRoute`);
-  if (options.isPassthrough && (options.auth ?? options.route.allowSources ?? options.route.denySources) !== undefined)
-    errors.push(`annotation ${prefix}ssl-passthrough cannot be combined with access control`);
-  const warnings: string[] = [];
-  for (const [key, value] of read.unread)
-    if (protective.test(key) && !['', 'false', 'off'].includes(value))
-      errors.push(`annotation ${key} is not supported, and ignoring it could expose the application`);
-    else if (key.startsWith(prefix)) warnings.push(`annotation ${key} is not supported, and is ignored`);
-  return { ...options, errors, warnings };
+    aliases: [...new Set(read.optional(() => read.list('server-alias', 'lower-case host names', isHost)))],
+  };
+}
+
+/** Traefik passes the client's escapes on, so its routes do by default. */
+function keepsPath(annotations: Annotations): boolean {
+  const own = annotations['berth.dev/keep-path'];
+  return own === undefined
+    ? Object.keys(annotations).some((key) => key.startsWith(traefikAnnotationPrefix))
+    : own === 'true';
+}
+
+function headerFilters(
+  annotations: Annotations,
+  { responseHeaders: outer }: Snippet,
+  { responseHeaders: inner }: Snippet,
+): readonly RouteFilter[] {
+  // In nginx, a location inherits these directives only if it has none of the same name.
+  const inherited = (kind: 'hidden' | 'added') => (inner[kind].length > 0 ? inner : outer)[kind];
+  const filters = [...inherited('hidden'), ...inherited('added'), ...outer.replaced, ...inner.replaced];
+  const value = annotations['berth.dev/hsts'] ?? '';
+  if (value !== '')
+    filters.push({ type: 'responseHeaders', set: [{ name: 'Strict-Transport-Security', value }], httpsOnly: true });
+  // A response passes the filters in reverse order.
+  return filters.reverse();
 }
 
 /** The longest timeout that the proxy accepts is about 24 days. */
 const timeoutSecondsMax = 2_000_000;
+const defaultTimeoutSeconds = 60;
 
-function routeOptions(read: AnnotationReader): IngressOptions['route'] {
-  const earlierName = read.ranges('whitelist-source-range');
-  const allowSources = read.ranges('allowlist-source-range') ?? earlierName;
-  const denySources = read.ranges('denylist-source-range');
-  const bodyBytesMax = read.value('proxy-body-size', 'a size such as 8m', (text) => {
-    const [, number, unit = ''] = /^(\d{1,10})([kmg]?)$/.exec(text.toLowerCase()) ?? [];
-    return number === undefined ? undefined : Number(number) * 1_024 ** ['', 'k', 'm', 'g'].indexOf(unit);
-  });
-  const timeouts = ['proxy-read-timeout', 'proxy-send-timeout'].flatMap((name) => read.seconds(name) ?? []);
+function routeOptions(read: AnnotationReader, snippet: Snippet): IngressOptions['route'] {
+  const bodyBytesMax = read.value('proxy-body-size', 'a size such as 8m', sizeBytes);
+  // The proxy has one timeout for both directions.
+  const [reading, sending = 0] = ['proxy-read-timeout', 'proxy-send-timeout'].map((name) => read.seconds(name));
+  const seconds = sending > (reading ?? defaultTimeoutSeconds) ? sending : reading;
   const cors = corsOf(read);
+  const affinity = read.optional(() => affinityOf(read));
+  const host = read.template('upstream-vhost', 'a host name', /^[\w.$-]+(?::\d+)?$/);
+  const headers = [
+    ...snippet.requestHeaders,
+    ...(host?.includes('$') ? [{ name: 'Host', value: host, hasVariables: true }] : []),
+  ];
+  const [set, remove] = [
+    headers.filter(({ value }) => value),
+    headers.flatMap(({ name, value }) => (value ? [] : name)),
+  ];
   return {
-    ...(allowSources && { allowSources }),
-    ...(denySources && { denySources }),
     ...(bodyBytesMax ? { bodyBytesMax } : {}),
     ...(cors && { cors }),
-    ...(timeouts.length > 0 && { timeoutMs: Math.min(Math.max(...timeouts), timeoutSecondsMax) * 1_000 }),
+    ...(affinity && { affinity }),
+    ...(headers.length > 0 && { requestHeaders: { set, remove } }),
+    ...(host?.includes('$') === false && { rewrite: { host } }),
+    ...(seconds !== undefined && { timeoutMs: Math.min(seconds, timeoutSecondsMax) * 1_000 }),
   };
 }
 
@@ -167,35 +228,30 @@ function corsOf(read: AnnotationReader): CorsPolicy | undefined {
   };
 }
 
-function externalAuth(read: AnnotationReader): IngressOptions['auth'] {
-  const urlOf = (name: string): string | undefined =>
-    read.value(name, 'an http or https URL with no other variable than $host', (text) => {
-      // The proxy appends `rd` itself.
-      const url = text.replace(/[?&]rd=[^&]*\$[^&]*$/, '').replaceAll(/\$(?:best_)?http_host/g, '$host');
-      return /^https?:\/\/[^\s$]+$/.test(url.replaceAll('$host', 'host')) ? url : undefined;
-    });
-  const [url, signInUrl] = [urlOf('auth-url'), urlOf('auth-signin')];
-  const responseHeaders = read.headerNames('auth-response-headers');
-  if (url === undefined) return undefined;
-  return { url, ...(signInUrl !== undefined && { signInUrl }), ...(responseHeaders && { responseHeaders }) };
+interface Redirect {
+  readonly action: RouteAction;
+  /** For a URL that the action cannot express. */
+  readonly filter?: RouteFilter;
 }
 
-function redirectOf(read: AnnotationReader, name: string, defaultStatus: 301 | 302): RouteAction | undefined {
-  const code = read.matching(`${name}-code`, '301, 302, 303, 307 or 308', /^30[12378]$/);
-  return read.value(name, 'an http or https URL without a query, optionally ending in $request_uri', (text) => {
-    const [, scheme, host = '', port, path = '', keepsPath] =
+function redirectOf(read: AnnotationReader, name: string, defaultStatus: 301 | 302): Redirect | undefined {
+  const status = Number(read.matching(`${name}-code`, '301, 302, 303, 307 or 308', /^30[12378]$/) ?? defaultStatus);
+  return read.value<Redirect>(name, 'a URL with only request variables such as $request_uri', (text) => {
+    const [, scheme, host = '', port, path = '', uri] =
       /^(https?):\/\/([^/:$]+)(?::(\d{1,5}))?(\/[^\s$?#]*)?(\$request_uri)?$/.exec(text) ?? [];
-    if (scheme === undefined || checkDnsSubdomain(host.toLowerCase()) !== undefined) return undefined;
-    return {
+    if (scheme === undefined || checkDnsSubdomain(host.toLowerCase()) !== undefined) {
+      const filter = redirectTo(text, status);
+      return filter && { filter, action: { type: 'respond', status: 404 } };
+    }
+    const action: RouteAction = {
       type: 'redirect',
-      status: Number(code ?? defaultStatus) as 301,
+      status: status as 301,
       scheme: scheme as 'http',
       host: host.toLowerCase(),
       ...(port !== undefined && { port: Number(port) }),
       path:
-        keepsPath === undefined
-          ? { type: 'full', value: path || '/' }
-          : { type: 'prefix', from: '/', value: path || '/' },
+        uri === undefined ? { type: 'full', value: path || '/' } : { type: 'prefix', from: '/', value: path || '/' },
     };
+    return { action };
   });
 }

@@ -13,17 +13,15 @@ import {
 import { ruleFault, ruleLines } from '@berth/proxy';
 import { objectKey } from '../object-key.ts';
 import { type CertificateRequest, orderObstacle, requestsCertificates } from './certificate-requests.ts';
+import { defaultIngressClassAnnotation, entranceOf, type IngressEntrance } from './entrances.ts';
 import type { HostClaimant } from './host-claims.ts';
+import { hostGuardError } from './host-neighbours.ts';
 import { type IngressOptions, ingressOptions } from './ingress-annotations.ts';
-import {
-  type IngressDraft,
-  type IngressPath,
-  ingressPaths,
-  type RouteSteps,
-  ruleHosts,
-  unavailable,
-} from './ingress-paths.ts';
-import { coveringMatch, patternError } from './path-patterns.ts';
+import { type IngressDraft, type RouteSteps, ruleHosts, unavailable } from './ingress-draft.ts';
+import { atEntrance } from './ingress-entrance.ts';
+import { type CommonSteps, checkPatterns, commonSteps } from './ingress-filters.ts';
+import { type IngressPath, ingressPaths, serverPaths } from './ingress-paths.ts';
+import { coveringMatch, patternError, widerMatch } from './path-patterns.ts';
 import {
   addCertificate,
   controllerName,
@@ -33,11 +31,16 @@ import {
   type TableDraft,
 } from './route-inputs.ts';
 import { type Metered, metered, RouteMeter } from './route-meter.ts';
+import type { StepView } from './step-cache.ts';
+import { type TraefikOptions, traefikOptions, traefikRouter } from './traefik-options.ts';
 
-export const defaultIngressClassAnnotation = 'ingressclass.kubernetes.io/is-default-class';
 export const shareHostsAnnotation = 'berth.dev/share-hosts';
 /** A host has two map entries on each of the two ports, and one in the list of certificates. */
 const hostLines = 5;
+/** An Ingress that is over a limit thus keeps 100 locations of its `server-snippet`. */
+const closedLocationSteps = 300;
+/** The action of the paths and routes that the proxy would reject. */
+const faulty = { ...unavailable };
 
 /** What one Ingress asks for on one host. */
 export interface HostPart {
@@ -61,6 +64,12 @@ export interface CompiledIngress extends HostClaimant {
   /** Any error keeps the whole Ingress from being served. */
   readonly errors: readonly string[];
   readonly warnings: readonly string[];
+  /** Those of the warnings that are about missing Services and ports. */
+  readonly unresolved: ReadonlySet<string>;
+  /** About annotations that change no response. The status leaves them out. */
+  readonly notes: readonly string[];
+  readonly entrance: IngressEntrance;
+  readonly traefikTls: TraefikOptions['tls'];
   /** Why the proxy would reject paths or routes. */
   readonly faults: readonly string[];
   readonly parts: readonly Readonly<HostPart>[];
@@ -71,6 +80,7 @@ export interface CompiledIngress extends HostClaimant {
 }
 
 interface Draft extends IngressDraft {
+  readonly entrance: IngressEntrance;
   readonly faults: Set<string>;
   readonly entries: TableDraft;
   readonly parts: Map<HostPattern, HostPart>;
@@ -99,11 +109,11 @@ export function ownIngresses(view: RouteView, namespace: string): readonly Store
     );
 }
 
-export function compileIngress(view: RouteView, key: string): Metered<CompiledIngress> {
+export function compileIngress(view: StepView, key: string): Metered<CompiledIngress> {
   return metered((meter) => {
     const draft = draftOf(view, key, meter);
     if (draft.options.isCanary) return finished(draft);
-    for (const path of ingressPaths(view, draft)) addPath(draft, path);
+    addPaths(view, draft);
     addTls(view, draft);
     meter.charge({ lines: hostLines * draft.parts.size });
     addRoute(draft, 'https', () => ({ action: { type: 'redirect', status: 308, scheme: 'https' } }));
@@ -111,41 +121,77 @@ export function compileIngress(view: RouteView, key: string): Metered<CompiledIn
     if (draft.errors.size > 0)
       for (const [name, entry] of Object.entries(draft.entries))
         if (entry.kind === 'route') draft.entries[name] = { kind: 'route', source: entry.source, action: unavailable };
-    return finished(draft);
+    return atEntrance(view, meter, finished(draft));
   });
 }
 
 /** An Ingress that is over a limit keeps its hosts and paths, which respond with 503. */
-export function closedIngress(view: RouteView, key: string): CompiledIngress {
-  const draft = draftOf(view, key, new RouteMeter());
+export function closedIngress(view: StepView, key: string): CompiledIngress {
+  const draft = draftOf(view, key);
   if (draft.options.isCanary) return finished(draft);
   const route = addRoute(draft, 'unavailable', () => ({ action: unavailable }));
-  for (const { host, match, pattern, rank } of ingressPaths(view, draft)) {
+  const close = ({ host, match, pattern, rank }: IngressPath): void => {
     const path = coveringMatch(draft.meter, match, pattern);
     // If HAProxy rejects one of the user's expressions, the others must stay.
     const own = pattern !== undefined && path === match ? `${route} ${pattern}` : route;
     draft.entries[own] = draft.entries[route] as ProxyRoute;
     pathsOf(draft, host).push({ rank, rule: { route: own, path } });
-  }
+  };
+  for (const path of ingressPaths(view, draft)) close(path);
+  metered((meter) => {
+    for (const path of serverPaths(view, draft, [])) {
+      meter.charge({ steps: closedLocationSteps });
+      close(path);
+    }
+  });
   for (const { hosts = [] } of draft.ingress.spec?.tls ?? []) for (const host of hosts) partOf(draft, host);
+  // It keeps as many certificates as a budget allows, so that HTTPS clients get the 503 too.
+  metered((meter) => addTls(view, { ...draft, meter }));
   return finished(draft);
 }
 
-function draftOf(view: RouteView, key: string, meter: RouteMeter): Draft {
+/** Without a meter, the middlewares are not resolved. */
+function draftOf(view: StepView, key: string, meter?: RouteMeter): Draft {
   const ingress = view.of(resources.ingresses).get(key) as Stored<Ingress>;
   const options = ingressOptions(ingress.metadata.annotations);
-  const [errors, warnings] = [new Set(options.errors), new Set(options.warnings)];
-  return { ingress, options, meter, errors, warnings, faults: new Set(), entries: {}, parts: new Map() };
+  meter?.charge({ steps: options.steps });
+  const entrance = entranceOf(view, ingress);
+  const traefik =
+    meter === undefined
+      ? { ...traefikRouter(ingress), filters: [], warnings: [], conditions: {} }
+      : traefikOptions(view, ingress, meter);
+  const all = (list: 'errors' | 'warnings') => new Set([options, entrance, traefik].flatMap((each) => each[list]));
+  const problems = {
+    errors: all('errors'),
+    warnings: all('warnings'),
+    unresolved: new Set<string>(),
+    faults: new Set<string>(),
+  };
+  return {
+    ingress,
+    options,
+    entrance,
+    traefik,
+    meter: meter ?? new RouteMeter(),
+    ...problems,
+    entries: {},
+    parts: new Map(),
+  };
 }
 
-function finished({ entries, errors, faults, ingress, options, parts, warnings }: Draft): CompiledIngress {
+function finished(draft: Draft): CompiledIngress {
+  const { entrance, entries, errors, faults, ingress, options, parts, traefik, unresolved, warnings } = draft;
   const guests = ingress.metadata.annotations?.[shareHostsAnnotation]?.split(',');
   return {
     ingress,
     options,
     entries,
     errors: [...errors],
-    warnings: [...warnings],
+    warnings: [...warnings, ...unresolved],
+    unresolved,
+    notes: options.notes,
+    entrance,
+    traefikTls: traefik.tls,
     faults: [...faults],
     parts: [...parts.values()],
     redirect: routeKey(ingress, 'https'),
@@ -186,32 +232,56 @@ function addRoute({ entries, faults, ingress, meter }: Draft, name: string, step
   const route: ProxyRoute = { kind: 'route', source, ...steps() };
   const fault = meter.chargeRoute(route);
   if (fault !== undefined) faults.add(fault);
-  entries[key] = route;
+  entries[key] = fault === undefined ? route : { kind: 'route', source, action: faulty };
   return key;
 }
 
-function addPath(draft: Draft, { host, match: path, pattern, rank, route, routeName }: IngressPath): void {
-  const paths = pathsOf(draft, host);
-  const error = pattern === undefined ? undefined : patternError(draft.meter, pattern);
-  if (error !== undefined) {
-    draft.errors.add(`path ${error}`);
-    return;
+function addPaths(view: StepView, draft: Draft): void {
+  const [guardError] = ruleHosts(draft.ingress).flatMap((host) => hostGuardError(view, draft.ingress, host) ?? []);
+  if (guardError !== undefined) draft.errors.add(guardError);
+  const common = commonSteps(view, draft);
+  const paths = ingressPaths(view, draft);
+  for (const path of paths) addPath(draft, common, path);
+  if (Object.values(draft.entries).every((entry) => entry.kind === 'route' && entry.action === faulty)) {
+    for (const fault of draft.faults) draft.errors.add(fault);
+    draft.faults.clear();
   }
-  draft.meter.charge({ lines: 2 * ruleLines({ route: routeKey(draft.ingress, routeName), path }) });
-  const fault = ruleFault({ route: '', path });
-  if (fault !== undefined) draft.faults.add(fault);
-  // The proxy would leave out a faulty rule, and fail the other paths of its route.
-  else paths.push({ rank, rule: { route: addRoute(draft, routeName, route), path } });
+  for (const path of serverPaths(view, draft, paths)) addPath(draft, common, path);
+}
+
+function addPath(
+  draft: Draft,
+  common: CommonSteps,
+  { host, match, pattern, rank, route, routeName }: IngressPath,
+): void {
+  const { conditions } = draft.traefik;
+  const error = pattern === undefined ? undefined : patternError(draft.meter, pattern);
+  draft.meter.charge({
+    lines: 2 * ruleLines({ ...conditions, route: routeKey(draft.ingress, routeName), path: match }),
+  });
+  const fault = error ?? ruleFault({ route: '', path: match });
+  if (error !== undefined) draft.errors.add(`path ${error}; write exceptions as paths of their own`);
+  else if (fault !== undefined) draft.faults.add(fault);
+  const steps = (): RouteSteps => {
+    checkPatterns(draft);
+    return route(common);
+  };
+  // The proxy would leave out a faulty rule, and its requests would reach a shorter path.
+  const rule =
+    fault === undefined
+      ? { route: addRoute(draft, routeName, steps), path: match }
+      : { route: addRoute(draft, 'faulty', () => ({ action: faulty })), path: widerMatch(match, pattern) };
+  pathsOf(draft, host).push({ rank, rule: { ...conditions, ...rule } });
 }
 
 function addTls(view: RouteView, draft: Draft): void {
   const { entries, errors, ingress, meter, options } = draft;
-  const isRequested = requestsCertificates(view, ingress);
+  const isRequested = !options.isPassthrough && requestsCertificates(view, ingress);
   meter.charge({ steps: ingress.spec?.tls?.length ?? 0 });
   for (const { host, secretName } of tlsHosts(view, ingress)) {
     meter.charge({ lines: 1 });
     const part = partOf(draft, host);
-    if (errors.size > 0 || options.isPassthrough) continue;
+    if (options.isPassthrough && errors.size === 0) continue;
     part.lacksSecret ||= secretName === '';
     if (secretName === '') continue;
     const obstacle = isRequested ? orderObstacle(view, host) : undefined;
@@ -221,6 +291,9 @@ function addTls(view: RouteView, draft: Draft): void {
     if (typeof certificate === 'string') part.certificates.push(certificate);
     else if (!isRequested || obstacle !== undefined) part.warnings.push(certificate.message);
   }
+  const [inherited] = draft.parts.get(ruleHosts(ingress)[0] ?? '')?.certificates ?? [];
+  for (const part of options.aliases.map((alias) => draft.parts.get(alias)))
+    if (inherited !== undefined && part?.certificates.length === 0) part.certificates.push(inherited);
 }
 
 /** A TLS entry without hosts applies to the hosts of the rules. Of several, only the first and the first valid one count. */

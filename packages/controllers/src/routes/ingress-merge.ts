@@ -1,164 +1,188 @@
-import type { HostPattern, Ingress, ProxyRule, RouteTableEntry, Stored } from '@berth/api';
-import type { CertificateRequest } from './certificate-requests.ts';
-import { type HostClaims, hostClaims } from './host-claims.ts';
+import { type HostPattern, type Ingress, PersistentMap, type RouteTableEntry, type Stored } from '@berth/api';
+import { CountedMap } from '../counted-map.ts';
+import { allFragments, ingressClaims } from './cluster-fragments.ts';
+import { type EntranceEffects, entranceEffects } from './entrance-effects.ts';
+import { allEntrances } from './entrances.ts';
+import type { HostClaims } from './host-claims.ts';
+import { type HostUse, type MergedHost, mergeHost } from './host-merge.ts';
 import { everyHost, ingressWildcardOf, isWildcard } from './host-patterns.ts';
-import { type CompiledIngress, type HostPart, shareHostsAnnotation } from './ingress-compiler.ts';
-import { comparePrecedence, frontendKey, type RouteView, type TableDraft } from './route-inputs.ts';
-import { isIdentical } from './step-cache.ts';
+import { type CompiledIngress, shareHostsAnnotation } from './ingress-compiler.ts';
+import type { NamespaceFragment } from './namespace-fragment.ts';
+import { comparePrecedence } from './route-inputs.ts';
+import { incremental, isIdentical, type Step, type StepView } from './step-cache.ts';
+import { type WildcardCertificate, wildcardCertificates } from './wildcard-certificates.ts';
 
-const [http, https] = [frontendKey(undefined, 80), frontendKey(undefined, 443)];
-
-/** An Ingress of the built-in controller, with what is wrong with it. */
-export interface IngressReport {
+/** An Ingress of the built-in controller, with the hosts that it may use and with what is wrong with it. */
+export interface PlacedIngress {
   readonly ingress: Stored<Ingress>;
+  readonly source: CompiledIngress;
+  readonly usable: CompiledIngress['parts'];
   /** Any error keeps the whole Ingress from being served. */
   readonly errors: readonly string[];
   readonly warnings: readonly string[];
 }
 
-export interface MergedIngresses {
-  readonly reports: readonly IngressReport[];
+interface Placements {
+  readonly fragments: PersistentMap<NamespaceFragment>;
   readonly claims: HostClaims;
-  readonly requests: readonly CertificateRequest[];
+  readonly byNamespace: PersistentMap<readonly PlacedIngress[]>;
 }
 
-interface HostUse {
-  readonly source: CompiledIngress;
-  readonly part: Readonly<HostPart>;
-}
-
-interface MergedHost {
+interface Host extends MergedHost {
+  readonly uses: readonly HostUse[];
+  /** The other values that it was merged from. */
   readonly inputs: readonly unknown[];
-  readonly entries: Map<string, RouteTableEntry>;
-  readonly warnings: (readonly [CompiledIngress, string])[];
 }
 
-/** By the first part of a host. An unchanged host keeps its entries, so that they are not serialized again. */
-const mergedHosts = new WeakMap<HostPart, MergedHost>();
-
-/** Decides which namespace gets each host, and adds the hosts to the table. */
-export function mergeIngresses(view: RouteView, table: TableDraft, all: readonly CompiledIngress[]): MergedIngresses {
-  const sources = all.toSorted((left, right) => comparePrecedence(left.ingress, right.ingress));
-  const claims = hostClaims(view, sources);
-  if (sources.length === 0) return { reports: [], claims, requests: [] };
-  table[http] = { kind: 'frontend', port: 80, protocol: 'http' };
-  table[https] = { kind: 'frontend', port: 443, protocol: 'tls' };
-  const [owners, guests]: [HostUse[], HostUse[]] = [[], []];
-  const reports = new Map<CompiledIngress, ReturnType<typeof ingressReport>>();
-  for (const source of sources) {
-    const report = ingressReport(claims, source);
-    reports.set(source, report);
-    for (const part of report.usable)
-      (claims.owns(source.namespace, part.host) ? owners : guests).push({ source, part });
-  }
-  const uses = [...owners, ...guests];
-  const certified = new Set(uses.filter(({ part }) => part.certificates.length > 0).map(({ part }) => part.host));
-  for (const [host, own] of Map.groupBy(uses, ({ part }) => part.host)) {
-    const hasTls = certified.has(host) || certified.has(everyHost) || certified.has(ingressWildcardOf(host) ?? host);
-    const { entries, warnings } = mergedHost(own, { hasTls });
-    for (const [key, entry] of entries) table[key] = entry;
-    for (const [source, warning] of warnings) reports.get(source)?.warnings.push(warning);
-  }
-  return { reports: [...reports.values()], claims, requests: uses.flatMap(({ part }) => part.requests) };
+export interface MergedIngresses extends Placements {
+  readonly hosts: PersistentMap<Host>;
+  /** The entries of all hosts. */
+  readonly entries: CountedMap<RouteTableEntry>;
+  /** The names of the Entrances that have an Ingress. */
+  readonly entrances: CountedMap<true>;
+  readonly effects: ReadonlyMap<string, EntranceEffects>;
 }
 
 /** A warning does not name a host's owner: readers of one namespace must not learn the names of another. */
-export function ingressReport(
-  claims: HostClaims,
-  { errors, faults, ingress, namespace, parts, warnings: own }: CompiledIngress,
-): IngressReport & { readonly warnings: string[]; readonly usable: CompiledIngress['parts'] } {
-  const warnings = [...faults, ...own];
-  const usable = parts.filter(({ host }) => {
+export function ingressReport(claims: HostClaims, source: CompiledIngress): PlacedIngress {
+  const { errors, faults, ingress, namespace, parts } = source;
+  const warnings = [...faults, ...source.warnings];
+  const usable = parts.filter(({ host, isRouted }) => {
     if (claims.mayUse(namespace, host)) return true;
     const subject = host === everyHost ? 'the rule for all hosts' : `host ${host}`;
-    warnings.push(`${subject} belongs to another namespace, which can share it with ${shareHostsAnnotation}`);
+    if (isRouted || !isWildcard(host))
+      warnings.push(`${subject} belongs to another namespace, which can share it with ${shareHostsAnnotation}`);
     return false;
   });
-  if (parts.length === 0 || usable.some(({ isRouted }) => isRouted)) return { ingress, errors, warnings, usable };
-  return { ingress, errors: [...errors, 'none of its hosts is available'], warnings, usable: [] };
+  if (parts.length === 0 || usable.some(({ isRouted }) => isRouted))
+    return { ingress, source, errors, warnings, usable };
+  return { ingress, source, errors: [...errors, 'none of its hosts is available'], warnings, usable: [] };
 }
 
-/** `uses` has the owner's Ingresses first, and then the older ones. The first valid certificate wins. */
-function mergedHost(uses: readonly HostUse[], tls: { readonly hasTls: boolean }): MergedHost {
-  const { part: first } = uses[0] as HostUse;
-  const inputs = [tls.hasTls, ...uses.map(({ source }) => source)];
-  const known = mergedHosts.get(first);
-  if (known !== undefined && isIdentical(known.inputs, inputs)) return known;
-  const { host } = first;
-  const merged: MergedHost = { inputs, entries: new Map(), warnings: [] };
-  for (const { part, source } of uses) {
-    for (const warning of part.warnings) merged.warnings.push([source, warning]);
-    if (part.lacksSecret && !tls.hasTls)
-      merged.warnings.push([source, `host ${host} has no certificate; set secretName in spec.tls`]);
-    for (const key of part.certificates) addTlsHost(merged, host, { certificate: addEntry(merged, source, key) });
-  }
-  if (uses.some(({ part }) => part.isRouted)) addRules(merged, host, uses, tls);
-  mergedHosts.set(first, merged);
-  return merged;
+const placements: Step<Placements> = incremental((view, previous) => {
+  const [fragments, claims] = [view.result(allFragments).byNamespace, view.result(ingressClaims)];
+  const hasSameClaims = claims === previous?.claims;
+  const namespaces = new Set([
+    ...fragments.changedKeys(previous?.fragments),
+    ...(hasSameClaims ? [] : fragments.keys()),
+  ]);
+  const changes = namespaces.values().map((namespace) => {
+    const before = previous?.byNamespace.get(namespace);
+    const known = new Map(before?.map((each) => [each.source, each]));
+    const placed = fragments.get(namespace)?.ingresses.map((source) => {
+      const old = known.get(source);
+      const now = old !== undefined && hasSameClaims ? old : ingressReport(claims, source);
+      return old !== undefined && isIdentical(old.usable, now.usable) && isIdentical(old.warnings, now.warnings)
+        ? old
+        : now;
+    });
+    return [namespace, isIdentical(before, placed) ? before : placed] as const;
+  });
+  return {
+    fragments,
+    claims,
+    byNamespace: (previous?.byNamespace ?? new PersistentMap<readonly PlacedIngress[]>()).with(changes),
+  };
+});
+
+function allEffects(view: StepView): MergedIngresses['effects'] {
+  return new Map(view.result(allEntrances).map(({ name }) => [name, view.result(entranceEffects, name)]));
 }
 
-function addEntry({ entries }: MergedHost, source: CompiledIngress, key: string): string {
-  entries.set(key, source.entries[key] as RouteTableEntry);
-  return key;
+/** Decides which namespace gets each host, and merges the hosts that a change affects. */
+export const mergedIngresses: Step<MergedIngresses> = incremental((view, previous) => {
+  const [placed, effects] = [view.result(placements), view.result(allEffects)];
+  const {
+    hosts = new PersistentMap<Host>(),
+    entries = new CountedMap<RouteTableEntry>(),
+    entrances = new CountedMap<true>(),
+  } = previous ?? {};
+  const namespaces = placed.byNamespace.changedKeys(previous?.byNamespace);
+  const ingressesOf = (state: Placements | undefined) =>
+    new Set(namespaces.flatMap((each) => state?.byNamespace.get(each) ?? []));
+  const [before, after] = [ingressesOf(previous), ingressesOf(placed)];
+  const [removed, added] = [[...before.difference(after)], [...after.difference(before)]];
+  const uses = changedUses(hosts, removed, added);
+  // The certificate of a wildcard also serves the other hosts of its namespace, and those of its guests.
+  const wildcards = [...removed, ...added].filter(({ source }) => hasWildcardCertificate(source));
+  const affectsAll =
+    placed.claims !== previous?.claims ||
+    effects !== previous.effects ||
+    wildcards.some(({ source }) => source.sharedWith.size > 0);
+  const neighbours = wildcards.length > 0 ? [...after].flatMap(({ source }) => source.hosts) : [];
+  const merge = hostMerger(placed, effects);
+  const names = new Set([...uses.keys(), ...(affectsAll ? hosts.keys() : neighbours)]);
+  const merged = hosts.with(
+    names.values().map((host) => [host, merge(host, hosts.get(host), uses.get(host))] as const),
+  );
+  const changed = merged.changedKeys(hosts);
+  const entriesOf = (state: typeof hosts) => changed.map((host) => state.get(host)?.entries ?? []);
+  const entrancesOf = (list: typeof added) => [list.map(({ source }) => [source.entrance.name, true] as const)];
+  return {
+    ...placed,
+    effects,
+    hosts: merged,
+    entries: entries.replacing(entriesOf(hosts), entriesOf(merged)),
+    entrances: entrances.replacing(entrancesOf(removed), entrancesOf(added)),
+  };
+});
+
+function changedUses(
+  hosts: PersistentMap<Host>,
+  removed: readonly PlacedIngress[],
+  added: readonly PlacedIngress[],
+): ReadonlyMap<HostPattern, readonly HostUse[]> {
+  const gone = new Set(removed.map(({ source }) => source));
+  const uses = new Map<HostPattern, HostUse[]>();
+  for (const { usable } of [...removed, ...added])
+    for (const { host } of usable)
+      if (!uses.has(host)) uses.set(host, hosts.get(host)?.uses.filter(({ source }) => !gone.has(source)) ?? []);
+  for (const { source, usable } of added) for (const part of usable) uses.get(part.host)?.push({ source, part });
+  return uses;
 }
 
-function tlsKey(host: HostPattern): string {
-  return `tls ${https} ${host}`;
+/** A host whose inputs are the same keeps its entries, so that they are not sent again. */
+function hostMerger(placed: Placements, effects: MergedIngresses['effects']) {
+  const coveringOf = coveringCertificates(placed);
+  const effectsOf = (name: string) => effects.get(name) as EntranceEffects;
+  return (host: HostPattern, known: Host | undefined, changed: readonly HostUse[] | undefined): Host | undefined => {
+    const [owner, covering] = [placed.claims.ownerOf(host), coveringOf(host)];
+    const inputs = [owner, effects, covering?.key, covering?.source.entries[covering.key]];
+    if (changed === undefined && isIdentical(known?.inputs, inputs)) return known;
+    const isGuest = ({ source }: HostUse): number => Number(source.namespace !== owner);
+    const uses = (changed ?? known?.uses ?? []).toSorted(
+      (left, right) => isGuest(left) - isGuest(right) || comparePrecedence(left.source.ingress, right.source.ingress),
+    );
+    return uses.length === 0 ? undefined : { uses, inputs, ...mergeHost({ host, uses, covering, effectsOf }) };
+  };
 }
 
-function addTlsHost(
-  { entries }: MergedHost,
-  host: HostPattern,
-  use: { certificate: string } | { route: string },
-): void {
-  if (!entries.has(tlsKey(host))) entries.set(tlsKey(host), { kind: 'tlsHost', frontend: https, host, ...use });
+function hasWildcardCertificate({ parts }: CompiledIngress): boolean {
+  return parts.some(({ certificates, host }) => certificates.length > 0 && isWildcard(host));
 }
 
-interface HostRule {
-  readonly source: CompiledIngress;
-  readonly rule: ProxyRule;
-}
-
-/** Of two equal paths, the one of the earlier use wins. */
-function ordered({ warnings }: MergedHost, host: HostPattern, uses: readonly HostUse[]): Iterable<HostRule> {
-  const paths = uses.flatMap(({ part, source }) => part.paths.map((path) => ({ ...path, source })));
-  const winners = new Map<string, HostRule>();
-  for (const { rank, rule, source } of paths.sort((left, right) => right.rank - left.rank)) {
-    const key = `${rank} ${rule.path.type} ${rule.path.value}`;
-    const winner = winners.get(key);
-    if (winner === undefined) winners.set(key, { source, rule });
-    else if (winner.source !== source && rank >= 0)
-      warnings.push([source, `path ${rule.path.value} of host ${host} is served by another Ingress`]);
-  }
-  return winners.values();
-}
-
-function addRules(
-  merged: MergedHost,
-  host: HostPattern,
-  uses: readonly HostUse[],
-  { hasTls }: { readonly hasTls: boolean },
-): void {
-  const { entries, warnings } = merged;
-  const plain: ProxyRule[] = [];
-  const secure: ProxyRule[] = [];
-  for (const { rule, source } of ordered(merged, host, uses)) {
-    const { errors, ingress, options } = source;
-    const redirect = (): ProxyRule => ({ route: addEntry(merged, source, source.redirect), path: rule.path });
-    const route = entries.get(addEntry(merged, source, rule.route));
-    if (options.isPassthrough && route?.kind === 'route' && route.action.type === 'forward') {
-      // A wildcard would also receive the connections for other namespaces' hosts that have no certificate.
-      if (isWildcard(host)) warnings.push([source, 'ssl-passthrough requires rules with exact host names']);
-      else addTlsHost(merged, host, { route: rule.route });
-      plain.push(redirect());
-      continue;
-    }
-    const isSecure = entries.has(tlsKey(host)) || (hasTls && (ingress.spec?.tls ?? []).length > 0);
-    const redirects = options.sslRedirect === 'always' || (options.sslRedirect === 'withCertificate' && isSecure);
-    secure.push(rule);
-    plain.push(errors.length === 0 && redirects ? redirect() : rule);
-  }
-  const wildcard = isWildcard(host) && host !== everyHost && { singleLabel: true };
-  entries.set(`host ${http} ${host}`, { kind: 'host', frontend: http, host, ...wildcard, rules: plain });
-  entries.set(`host ${https} ${host}`, { kind: 'host', frontend: https, host, ...wildcard, rules: secure });
+/** Only the owner of a host and the owners of the wildcards above it can supply its certificate. */
+function coveringCertificates({
+  claims,
+  fragments,
+}: Placements): (host: HostPattern) => WildcardCertificate | undefined {
+  const sourcesOf = (namespace = '') => fragments.get(namespace)?.ingresses.filter(hasWildcardCertificate) ?? [];
+  const finders = new Map<string | undefined, ReturnType<typeof wildcardCertificates>>();
+  const find = (namespace: string | undefined, host: HostPattern) => {
+    if (!finders.has(namespace)) finders.set(namespace, wildcardCertificates(claims, sourcesOf(namespace)));
+    return finders.get(namespace)?.(host);
+  };
+  const general = sourcesOf(claims.ownerOf(everyHost)).flatMap((source) =>
+    (source.parts.find(({ host }) => host === everyHost)?.certificates ?? []).map((key) => ({ source, key })),
+  );
+  return (host) => {
+    const owner = claims.ownerOf(host) ?? '';
+    return (
+      find(owner, host) ??
+      find(claims.ownerOf(ingressWildcardOf(host) ?? ''), host) ??
+      general.find(
+        ({ source: { namespace, sharedWith } }) => namespace === owner || sharedWith.has(owner) || sharedWith.has('*'),
+      )
+    );
+  };
 }

@@ -1,30 +1,20 @@
-import type {
-  HostPattern,
-  HTTPIngressPath,
-  Ingress,
-  IngressBackend,
-  PathMatch,
-  PathRewrite,
-  ProxyRoute,
-  RouteAction,
-  Stored,
+import {
+  type HostPattern,
+  type HTTPIngressPath,
+  type IngressBackend,
+  literalPattern,
+  type PathMatch,
+  type PathRewrite,
+  type RouteAction,
 } from '@berth/api';
+import { nginxPrefix } from './annotation-row.ts';
+import { hostIs } from './host-neighbours.ts';
 import { everyHost, isWildcard } from './host-patterns.ts';
-import type { IngressOptions } from './ingress-annotations.ts';
-import { namespaceOf, protocolOf, type RouteView, servicePort } from './route-inputs.ts';
-import type { RouteMeter } from './route-meter.ts';
-
-/** An Ingress while it is being compiled. */
-export interface IngressDraft {
-  readonly ingress: Stored<Ingress>;
-  readonly options: IngressOptions;
-  readonly meter: RouteMeter;
-  /** Any error keeps the whole Ingress from being served. */
-  readonly errors: Set<string>;
-  readonly warnings: Set<string>;
-}
-
-export type RouteSteps = Omit<ProxyRoute, 'kind' | 'source'>;
+import { forwardTo } from './ingress-backends.ts';
+import { type IngressDraft, type RouteSteps, ruleHosts, unavailable } from './ingress-draft.ts';
+import { authOn, type CommonSteps } from './ingress-filters.ts';
+import type { StepView } from './step-cache.ts';
+import { traefikMatch, traefikRank } from './traefik-options.ts';
 
 /** One path of one host. */
 export interface IngressPath {
@@ -36,18 +26,15 @@ export interface IngressPath {
   readonly rank: number;
   /** Paths with the same name share a route, so that its source ranges and other lists are not repeated. */
   readonly routeName: string;
-  route(): RouteSteps;
+  route(common: CommonSteps): RouteSteps;
 }
 
-export const unavailable: RouteAction = { type: 'respond', status: 503 };
+type Destination = Pick<IngressPath, 'host' | 'route' | 'routeName'>;
+
 const everyPath: PathMatch = { type: 'prefix', value: '/' };
 const exactRank = 1_000_000;
-
-/** The hosts of the rules. The default backend of an Ingress without rules serves every host. */
-export function ruleHosts({ spec }: Ingress): readonly HostPattern[] {
-  const hosts = (spec?.rules ?? []).map(({ host }) => host || everyHost);
-  return hosts.length === 0 ? [everyHost] : [...new Set(hosts)];
-}
+/** Characters that are common in regular expressions, and rare in paths. */
+const patternSyntax = /[(|[*?\\]|\.\+|\$$/;
 
 /** The host that `from-to-www-redirect` redirects to this one. */
 function wwwAliasOf(host: HostPattern): HostPattern {
@@ -55,23 +42,18 @@ function wwwAliasOf(host: HostPattern): HostPattern {
 }
 
 /** Takes linear time. Making a route adds the problems that it finds to the draft. */
-export function ingressPaths(view: RouteView, draft: IngressDraft): readonly IngressPath[] {
+export function ingressPaths(view: StepView, draft: IngressDraft): readonly IngressPath[] {
   const { defaultBackend, rules = [] } = draft.ingress.spec ?? {};
-  const { appRoot, auth, redirectsWww } = draft.options;
-  const dependsOnHost = `${auth?.url} ${auth?.signInUrl}`.includes('$host');
-  const to = (host: HostPattern, backend: IngressBackend): Destination => {
-    const { name = '', port } = backend.service ?? {};
-    const routeName = `${name}:${port?.name || port?.number}${dependsOnHost ? ` ${host}` : ''}`;
-    return { host, routeName, route: () => routeTo(view, draft, host, backend) };
-  };
+  const { appRoot, redirectsWww } = draft.options;
   const paths = rules.flatMap(({ host, http }) =>
-    (http?.paths ?? []).map((path) => rulePath(draft.options, to(host || everyHost, path.backend), path)),
+    (http?.paths ?? []).flatMap((path) => rulePaths(view, draft, host || everyHost, path)),
   );
   const add = (host: HostPattern, rank: number, routeName: string, action: RouteAction, match = everyPath): void =>
     void paths.push({ host, match, rank, routeName, route: () => ({ action }) });
   const withPaths = new Set(paths.map(({ host }) => host));
   for (const host of ruleHosts(draft.ingress)) {
-    if (defaultBackend !== undefined) paths.push({ ...to(host, defaultBackend), match: everyPath, rank: -1 });
+    if (defaultBackend !== undefined)
+      paths.push({ ...destinationOf(view, draft, host, defaultBackend), match: everyPath, rank: -1 });
     // A host without paths still belongs to this Ingress.
     else if (!withPaths.has(host)) add(host, -3, 'unmatched', { type: 'respond', status: 404 });
     if (appRoot !== undefined) {
@@ -84,81 +66,172 @@ export function ingressPaths(view: RouteView, draft: IngressDraft): readonly Ing
   return paths;
 }
 
-type Destination = Pick<IngressPath, 'host' | 'route' | 'routeName'>;
+/** The paths of `server-snippet` and `server-alias`. Lists multiply here, so charge each path before taking the next. */
+export function* serverPaths(
+  view: StepView,
+  draft: IngressDraft,
+  paths: readonly IngressPath[],
+): Generator<IngressPath> {
+  const { aliases, locations, hostWide } = draft.options;
+  const hosts = new Set(ruleHosts(draft.ingress));
+  const [first = everyHost] = hosts;
+  const shared = hostWide && [...hosts].find((host) => hostIs(view, 'shared', draft.ingress, host));
+  if (shared)
+    draft[hostWide === 'responses' ? 'errors' : 'warnings'].add(
+      `the ${hostWide} of annotation ${nginxPrefix}server-snippet cannot apply to the other Ingresses of host ${shared}; move them to configuration-snippet of each Ingress`,
+    );
+  const further = aliases.filter((alias) => !hostIs(view, 'named', draft.ingress, alias));
+  // An alias would reach this Ingress's shorter paths in place of the restricted paths of another.
+  const isAliased = further.length > 0 && !hostIs(view, 'shared', draft.ingress, first);
+  if (further.length > 0 && !isAliased)
+    draft.warnings.add(
+      `annotation ${nginxPrefix}server-alias is ignored, because host ${first} has several Ingresses; add rules for the aliases to each`,
+    );
+  const copied = paths.filter(({ host }) => host === first);
+  for (const host of isAliased ? further : []) {
+    hosts.add(host);
+    for (const path of copied) yield { ...path, host };
+  }
+  for (const host of hosts)
+    for (const [at, { ignoreCase, length, pattern, response }] of locations.entries()) {
+      const route = (): RouteSteps => ({ filters: [response], action: unavailable });
+      const rank = length === undefined ? exactRank - 1 - at : length + 0.5;
+      yield { host, ...startingWith(pattern, { ignoreCase }), rank, routeName: `location ${at}`, route };
+    }
+}
 
-function rulePath(
-  { rewriteTarget, usesRegex }: IngressOptions,
+function startingWith(
+  pattern: string,
+  { ignoreCase }: { readonly ignoreCase: boolean },
+): Pick<IngressPath, 'match' | 'pattern'> {
+  return { match: { type: 'regex', value: `(?:${pattern}).*`, ignoreCase }, pattern };
+}
+
+function rulePaths(
+  view: StepView,
+  draft: IngressDraft,
+  host: HostPattern,
+  rule: HTTPIngressPath,
+): readonly IngressPath[] {
+  const { options, traefik } = draft;
+  const value = rule.path || '/';
+  const destination = destinationOf(view, draft, host, rule.backend, value);
+  const own = ownPath(draft, destination, rule);
+  const ofTraefik = options.usesRegex ? undefined : traefikMatch(traefik, rule);
+  const paths = ofTraefik === undefined ? [own, ...widerPath(view, draft, own, rule)] : [{ ...own, ...ofTraefik }];
+  return paths.map((path) => ({ ...path, rank: traefikRank(traefik, host) ?? path.rank }));
+}
+
+/** Of two paths with the same length, plain text wins over an expression such as `/.*`. */
+function rankOf(value: string): number {
+  return value.replace(/\/$/, '').length - (patternSyntax.test(value) ? 0.5 : 0);
+}
+
+function ownPath(
+  { options }: IngressDraft,
   destination: Destination,
   { path, pathType }: HTTPIngressPath,
 ): IngressPath {
+  const { forwardedPrefix, rewriteTarget, usesRegex } = options;
   const value = path || '/';
+  // As in ingress-nginx, a target that equals the path changes nothing.
+  const target = rewriteTarget === value ? undefined : rewriteTarget;
   const rewriting = (name: string, rewrite: (target: string) => PathRewrite): Destination => ({
     host: destination.host,
     routeName: `${destination.routeName} ${name}`,
-    route() {
-      const route = destination.route();
-      return rewriteTarget === undefined
-        ? route
-        : { ...route, rewrite: { ...route.rewrite, path: rewrite(rewriteTarget) } };
+    route(common) {
+      const route = destination.route(common);
+      if (target === undefined) return route;
+      const header = forwardedPrefix && { name: 'X-Forwarded-Prefix', value: forwardedPrefix };
+      return {
+        ...route,
+        ...(header && {
+          requestHeaders: { ...route.requestHeaders, set: [...(route.requestHeaders?.set ?? []), header] },
+        }),
+        rewrite: { ...route.rewrite, path: rewrite(target) },
+      };
     },
   });
   if (pathType === 'Exact') {
-    const exact = rewriting('exact', (target) => ({ type: 'full', value: withoutGroups(target) }));
+    const exact =
+      target === undefined ? destination : rewriting('exact', (to) => ({ type: 'full', value: withoutGroups(to) }));
     return { ...exact, match: { type: 'exact', value }, rank: exactRank };
   }
-  const rank = value.replace(/\/$/, '').length;
+  const rank = rankOf(value);
   if (!usesRegex) return { ...destination, match: { type: 'prefix', value }, rank };
   // As in ingress-nginx, the expression matches the beginning of the path, in any case.
-  const pattern = `(?:${value}).*`;
+  const start = startingWith(value, { ignoreCase: true });
   // Each expression has its own route, because the proxy gives up the route of one that HAProxy rejects.
-  const own = rewriting(`regex ${value}`, (target) => ({ type: 'regex', pattern, ignoreCase: true, value: target }));
-  return { ...own, match: { type: 'regex', value: pattern, ignoreCase: true }, pattern: value, rank };
+  const own = rewriting(`regex ${value}`, (to) => ({
+    type: 'regex',
+    pattern: start.match.value,
+    ignoreCase: true,
+    value: to,
+  }));
+  return { ...own, ...start, rank };
+}
+
+/**
+ * ingress-nginx compares an `ImplementationSpecific` path as text, and all paths of a host as expressions once one
+ * Ingress has them. A restricted path must cover those requests too, or they would reach a public path.
+ */
+function widerPath(
+  view: StepView,
+  draft: IngressDraft,
+  own: IngressPath,
+  { pathType }: HTTPIngressPath,
+): readonly IngressPath[] {
+  const { type, value } = own.match;
+  const isRestricted = draft.options.isRestricted || draft.errors.size > 0;
+  const isPattern = patternSyntax.test(value);
+  if (type === 'regex' || value === '/' || !(isRestricted || isPattern)) return [];
+  const ignoreCase = hostIs(view, 'regex', draft.ingress, own.host);
+  const rank = rankOf(value);
+  if (isPattern && (ignoreCase || (isRestricted && type !== 'exact')))
+    return [
+      { ...own, ...startingWith(value, { ignoreCase: true }), rank, routeName: `${own.routeName} regex ${value}` },
+    ];
+  if (isPattern && type !== 'exact')
+    draft.warnings.add(
+      `path ${value.slice(0, 200)} is compared as plain text; if it is a pattern, set ${nginxPrefix}use-regex`,
+    );
+  const isWider = isRestricted && (ignoreCase || (pathType === 'ImplementationSpecific' && !value.endsWith('/')));
+  // ingress-nginx counts the slash after a prefix, so `/api` takes precedence over `/(.*)`.
+  const slashRank = ignoreCase && (pathType === 'Prefix' || value.endsWith('/')) ? 0.75 : 0;
+  return isWider ? [{ ...own, ...startingWith(literalPattern(value), { ignoreCase }), rank: rank + slashRank }] : [];
 }
 
 function withoutGroups(target: string): string {
   return target.replaceAll(/\$\d/g, '') || '/';
 }
 
-function routeTo(view: RouteView, draft: IngressDraft, host: HostPattern, backend: IngressBackend): RouteSteps {
-  const { auth, backendProtocol, redirect, route, upstreamHost } = draft.options;
-  const withHost = (url: string): string => {
-    if (url.includes('$host') && isWildcard(host))
-      draft.errors.add('$host in auth-url or auth-signin requires rules with exact host names');
-    return url.replaceAll('$host', host);
-  };
+function destinationOf(
+  view: StepView,
+  draft: IngressDraft,
+  host: HostPattern,
+  backend: IngressBackend,
+  path = '/',
+): Destination {
+  const {
+    auth,
+    redirect,
+    route: { affinity },
+    usesRegex,
+  } = draft.options;
+  const { name = '', port } = backend.service ?? {};
+  // With one path for the cookie, the backends of a host would overwrite each other's cookie.
+  const hasOwnCookie =
+    affinity?.type === 'cookie' && affinity.path === undefined && !usesRegex && /^[\w/.~-]{2,256}$/.test(path);
   return {
-    // A gRPC stream may be silent for any time.
-    ...(backendProtocol.startsWith('GRPC') && { timeoutMs: 0 }),
-    ...route,
-    ...(auth && {
-      auth: { ...auth, url: withHost(auth.url), ...(auth.signInUrl && { signInUrl: withHost(auth.signInUrl) }) },
+    host,
+    routeName: [`${name}:${port?.name || port?.number}`, auth?.url.includes('$host') && host, hasOwnCookie && path]
+      .filter(Boolean)
+      .join(' '),
+    route: (common) => ({
+      ...(redirect === undefined ? forwardTo(view, draft, backend) : { action: redirect }),
+      ...common,
+      ...(common.auth && { auth: authOn(view, draft, common.auth, host) }),
+      ...(hasOwnCookie && { affinity: { ...affinity, path } }),
     }),
-    ...(upstreamHost !== undefined && { rewrite: { host: upstreamHost } }),
-    action: redirect ?? forwardTo(view, draft, backend),
   };
-}
-
-function forwardTo(
-  view: RouteView,
-  { ingress, options, warnings }: IngressDraft,
-  { service }: IngressBackend,
-): RouteAction {
-  if (service === undefined) {
-    warnings.add('a backend must be a Service; resource backends are not supported');
-    return unavailable;
-  }
-  const namespace = namespaceOf(ingress);
-  const port = servicePort(view, `${namespace}/${service.name}`, service.port?.name || (service.port?.number ?? 0));
-  if ('reason' in port) {
-    warnings.add(port.message);
-    return unavailable;
-  }
-  const { backendProtocol, isPassthrough } = options;
-  const target = {
-    weight: 1,
-    service: { namespace, name: service.name, port: port.port },
-    ...(backendProtocol.startsWith('GRPC') ? { protocol: 'http2' as const } : protocolOf(port)),
-    ...(backendProtocol.endsWith('S') && !isPassthrough && { tls: {} }),
-  };
-  return { type: 'forward', targets: [target] };
 }

@@ -1,4 +1,4 @@
-import { linearPattern, type PathMatch } from '@berth/api';
+import { linearPattern, literalPattern, type PathMatch } from '@berth/api';
 import { ruleFault } from '@berth/proxy';
 import type { RouteMeter } from './route-meter.ts';
 
@@ -39,14 +39,22 @@ export function patternError(meter: RouteMeter, pattern: string): string | undef
 
 /** Text with which every match of the pattern begins. It has no special characters. */
 export function literalStart(pattern: string): string {
-  const withoutGroups = pattern.replaceAll(/\([\w/$|-]*\)/g, '');
-  if ((/[\\[]/.test(pattern) ? pattern : withoutGroups).includes('|')) return '';
-  return /^\^?([\w/-]{0,100})(?![*?{]|\(\?|\\Q)/.exec(pattern)?.[1] ?? '';
+  let depth = 0;
+  for (const [token] of pattern.matchAll(tokens)) {
+    depth += Number(token === '(') - Number(token === ')');
+    if (token === '|' && depth <= 0) return '';
+  }
+  return /^\^?([\w/-]{0,100})(?![*?{]|\(\?[^!=:]|\\Q)/.exec(pattern)?.[1] ?? '';
+}
+
+/** A cheap and valid match for at least the same requests. */
+export function widerMatch(path: PathMatch, pattern: string = path.value): PathMatch {
+  const start = literalStart(path.type === 'regex' ? pattern : literalPattern(path.value));
+  return { ...path, type: 'regex', value: `${start}.*` };
 }
 
 /** For an object over the limit: the match itself if the meter affords it, and otherwise a cheap one that covers it. */
 export function coveringMatch(meter: RouteMeter, path: PathMatch, pattern: string = path.value): PathMatch {
-  if (path.type !== 'regex') return path;
-  if (meter.affords(patternSteps(pattern)) && ruleFault({ route: '', path }) === undefined) return path;
-  return { ...path, value: `${literalStart(pattern)}.*` };
+  const isAffordable = path.type !== 'regex' || meter.affords(patternSteps(pattern));
+  return isAffordable && ruleFault({ route: '', path }) === undefined ? path : widerMatch(path, pattern);
 }

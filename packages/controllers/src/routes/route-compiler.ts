@@ -1,36 +1,62 @@
-import { acmeObjectNames, gatewayResources, type PendingChallenge, type RouteTable, resources } from '@berth/api';
+import {
+  acmeObjectNames,
+  gatewayResources,
+  type PendingChallenge,
+  PersistentMap,
+  type RouteTable,
+  type RouteTableEntry,
+} from '@berth/api';
 import type { AnyObject } from '../controller.ts';
-import { objectKey } from '../object-key.ts';
+import type { RouteCompiler, ServiceAddress } from '../proxy/proxy-service-controller.ts';
 import { backendPolicies, type CompiledPolicy } from './backend-tls.ts';
-import { type CertificateOwners, certificateOwners } from './certificate-owners.ts';
+import type { CertificateOwners } from './certificate-owners.ts';
 import { type CertificateRequest, mergedRequests } from './certificate-requests.ts';
-import { type CompiledGateway, compileGateway } from './gateway-listeners.ts';
-import { type MergedGateways, mergeGateways } from './gateway-merge.ts';
-import { type CompiledRoute, routeResources } from './gateway-routes.ts';
-import { type MergedIngresses, mergeIngresses } from './ingress-merge.ts';
-import { namespaceFragment } from './namespace-fragment.ts';
+import { allRoutes } from './cluster-fragments.ts';
+import { entranceEffects, entranceEntries } from './entrance-effects.ts';
+import { allEntrances, type EntranceSettings } from './entrances.ts';
+import type { CompiledGateway } from './gateway-listeners.ts';
+import { allGateways, type MergedGateways, mergedGateways } from './gateway-merge.ts';
+import type { CompiledRoute } from './gateway-routes.ts';
+import type { HostClaims } from './host-claims.ts';
+import { mergedIngresses } from './ingress-merge.ts';
+import {
+  allCertificateOwners,
+  type IngressReport,
+  type NamespaceResult,
+  namespaceResults,
+} from './namespace-results.ts';
 import {
   certificatePrefix,
+  comparePrecedence,
   frontendKey,
   namespaceOf,
-  oldestFirst,
   type RouteView,
+  routeInputs,
   systemConfigMap,
   type TableDraft,
 } from './route-inputs.ts';
-import { StepPass, type StepView } from './step-cache.ts';
+import { incremental, type Step, StepPass, type StepView } from './step-cache.ts';
 
-/** The route table, and everything that the statuses are made from. */
+type Entries = PersistentMap<RouteTableEntry>;
+
+/**
+ * The route table, and everything that the statuses are made from. `table`, `requests` and `ingresses.reports` are built
+ * on first use, in time proportional to all routes. Code that runs for each change uses `entries` and `namespaces`.
+ */
 export interface Compilation extends MergedGateways {
+  readonly entries: Entries;
   readonly table: RouteTable;
-  readonly ingresses: MergedIngresses;
+  readonly namespaces: PersistentMap<NamespaceResult>;
+  readonly ingresses: { readonly claims: HostClaims; readonly reports: readonly IngressReport[] };
   readonly gateways: readonly CompiledGateway[];
   readonly routes: readonly CompiledRoute[];
   readonly policies: readonly CompiledPolicy[];
   readonly owners: CertificateOwners;
   readonly requests: readonly CertificateRequest[];
-  /** Why an object gets no certificate that it requests, by host. */
+  /** Why a Gateway or ListenerSet gets no certificate that it requests, by host. */
   readonly refusedCertificates: ReadonlyMap<AnyObject, ReadonlyMap<string, string>>;
+  /** What the Entrances require of the proxy's Services, by the `gateway` of their frontends. */
+  readonly addresses: ReadonlyMap<string | undefined, ServiceAddress>;
 }
 
 /**
@@ -40,44 +66,59 @@ export interface Compilation extends MergedGateways {
 export function compileRoutes(view: RouteView): Compilation {
   const pass = new StepPass(view);
   const compilation = pass.result(mergeFragments);
-  pass.dropUnused();
+  pass.dropUnused(mergeFragments);
   return compilation;
 }
 
 function mergeFragments(view: StepView): Compilation {
-  const namespacesOf = (...kinds: readonly string[]): readonly string[] => [
-    ...new Set(kinds.flatMap((resource) => view.of(resource).list().map(namespaceOf))),
-  ];
-  const fragments = namespacesOf(resources.ingresses.resource, ...routeResources).map((namespace) =>
-    view.result(namespaceFragment, namespace),
-  );
-  const gateways = oldestFirst(view, gatewayResources.gateways).flatMap(
-    (gateway) => view.result(compileGateway, objectKey(gateway)) ?? [],
-  );
-  const policies = namespacesOf(gatewayResources.backendTlsPolicies).flatMap(
-    (namespace) => view.result(backendPolicies, namespace).all,
-  );
-  const routes = fragments.flatMap((fragment) => fragment.routes);
-  const table: TableDraft = {};
-  const ingresses = mergeIngresses(
-    view,
-    table,
-    fragments.flatMap((fragment) => fragment.ingresses),
-  );
-  const merged = mergeGateways(table, gateways, routes);
-  addChallenges(view, table);
-  const owners = certificateOwners(view, ingresses.claims, gateways);
-  const certificates = permittedRequests(
+  const { byNamespace: namespaces, ingresses, owners } = view.result(namespaceResults);
+  const { attachments, omissions } = view.result(mergedGateways);
+  const { refusedCertificates, requests } = view.result(listenerRequests);
+  const { entries } = view.result(allEntries);
+  let table: RouteTable | undefined;
+  let reports: readonly IngressReport[] | undefined;
+  const allReports = () => {
+    reports ??= [...namespaces.values()]
+      .flatMap((each) => each.reports)
+      .sort((left, right) => comparePrecedence(left.ingress, right.ingress));
+    return reports;
+  };
+  return {
+    entries,
+    namespaces,
     owners,
-    [ingresses, ...gateways].flatMap(({ requests }) => requests),
-  );
-  return { table, ingresses, gateways, routes, policies, owners, ...merged, ...certificates };
+    attachments,
+    omissions,
+    refusedCertificates,
+    gateways: view.result(allGateways),
+    routes: view.result(allRoutes),
+    policies: view.result(allPolicies),
+    addresses: view.result(serviceAddresses),
+    get table() {
+      table ??= Object.fromEntries(entries);
+      return table;
+    },
+    get requests() {
+      return [...allReports().flatMap((report) => report.requests), ...requests];
+    },
+    ingresses: {
+      claims: ingresses.claims,
+      get reports() {
+        return allReports();
+      },
+    },
+  };
 }
 
-function permittedRequests(
-  owners: CertificateOwners,
-  all: readonly CertificateRequest[],
-): Pick<Compilation, 'requests' | 'refusedCertificates'> {
+function allPolicies(view: StepView): readonly CompiledPolicy[] {
+  return view
+    .namespacesWith(gatewayResources.backendTlsPolicies)
+    .flatMap((namespace) => view.result(backendPolicies, namespace).all);
+}
+
+function listenerRequests(view: StepView): Pick<Compilation, 'requests' | 'refusedCertificates'> {
+  const owners = view.result(allCertificateOwners);
+  const all = view.result(allGateways).flatMap((gateway) => gateway.requests);
   const refusedCertificates = new Map<AnyObject, Map<string, string>>();
   const requests = all.filter(({ about, hosts }) =>
     hosts.every((host) => {
@@ -93,9 +134,64 @@ function permittedRequests(
   return { requests, refusedCertificates };
 }
 
+function serviceAddresses(view: StepView): Compilation['addresses'] {
+  const addresses = new Map<string | undefined, ServiceAddress>();
+  const add = (gateway: string | undefined, { name }: EntranceSettings, address?: string): void => {
+    const { addressFault, pool } = view.result(entranceEffects, name);
+    if ((addressFault ?? pool) !== undefined && !addresses.has(gateway))
+      addresses.set(gateway, pool === undefined ? 'unavailable' : { entrance: name, pool, address });
+  };
+  for (const entrance of view.result(allEntrances)) add(entrance.gateway, entrance, entrance.spec.address);
+  for (const { entrance, key } of view.result(allGateways)) add(key, entrance);
+  return addresses;
+}
+
+const allEntries: Step<{ readonly parts: readonly Entries[]; readonly entries: Entries }> = incremental(
+  (view, previous) => {
+    const parts = [
+      view.result(mergedIngresses).entries.values,
+      view.result(mergedGateways).entries,
+      view.result(commonEntries),
+    ];
+    const keys = parts.flatMap((part, at) => part.changedKeys(previous?.parts[at]));
+    const changes = keys.map((key) => [key, parts.find((part) => part.has(key))?.get(key)] as const);
+    return { parts, entries: (previous?.entries ?? new PersistentMap<RouteTableEntry>()).with(changes) };
+  },
+);
+
+function usedEntrances(view: StepView): PersistentMap<true> {
+  return view.result(mergedIngresses).entrances.values;
+}
+
+/**
+ * The frontends of the Ingresses, and the ACME tokens. Only the requesting Gateway serves a token, so that it cannot
+ * validate a name that points to another one. All Entrances serve that of an Ingress, whose host has one owner in all.
+ */
+function commonEntries(view: StepView): Entries {
+  const table: TableDraft = {};
+  for (const name of view.result(usedEntrances).keys()) Object.assign(table, view.result(entranceEntries, name));
+  const plain = Object.entries(table).flatMap(([key, entry]) =>
+    entry.kind === 'frontend' && entry.protocol === 'http' ? key : [],
+  );
+  for (const [token, text] of Object.entries(systemConfigMap(view, acmeObjectNames.challenges)?.data ?? {})) {
+    const { gateway, keyAuthorization } = parsedChallenge(text);
+    if (typeof keyAuthorization !== 'string') continue;
+    const ofGateway = [frontendKey(gateway, 80)].filter((key) => view.result(mergedGateways).entries.has(key));
+    for (const [at, frontend] of (gateway === undefined ? plain : ofGateway).entries())
+      table[`challenge ${token}${at === 0 ? '' : ` ${at}`}`] = { kind: 'challenge', token, keyAuthorization, frontend };
+  }
+  return PersistentMap.from(table);
+}
+
 export function routeTable(view: RouteView): RouteTable {
   return compileRoutes(view).table;
 }
+
+export const routeCompiler: RouteCompiler = {
+  routeInputs,
+  routeTable: (view) => compileRoutes(view).entries,
+  serviceAddresses: (view) => compileRoutes(view).addresses,
+};
 
 /** The certificates that ACME is to keep. Empty while automatic HTTPS is off. */
 export function certificateRequests(view: RouteView): readonly CertificateRequest[] {
@@ -104,18 +200,10 @@ export function certificateRequests(view: RouteView): readonly CertificateReques
 
 /** The Secrets, as `namespace/name`, whose certificates Ingresses and listeners use. */
 export function servedCertificates(view: RouteView): readonly string[] {
-  const keys = Object.keys(routeTable(view)).filter((key) => key.startsWith(certificatePrefix));
-  return keys.map((key) => key.slice(certificatePrefix.length));
-}
-
-/** Only the frontend of the requester serves a token, so that it cannot validate a name that points to another one. */
-function addChallenges(view: RouteView, table: TableDraft): void {
-  for (const [token, text] of Object.entries(systemConfigMap(view, acmeObjectNames.challenges)?.data ?? {})) {
-    const { gateway, keyAuthorization } = parsedChallenge(text);
-    const frontend = frontendKey(gateway, 80);
-    if (typeof keyAuthorization === 'string' && Object.hasOwn(table, frontend))
-      table[`challenge ${token}`] = { kind: 'challenge', token, keyAuthorization, ...{ frontend } };
-  }
+  const keys = compileRoutes(view)
+    .entries.keys()
+    .filter((key) => key.startsWith(certificatePrefix));
+  return [...keys].map((key) => key.slice(certificatePrefix.length)).sort();
 }
 
 function parsedChallenge(text: string): Partial<PendingChallenge> {

@@ -6,7 +6,6 @@ import {
   type NetworkSettings,
   networkSettings,
   networkSettingsKey,
-  type ProxyCertificate,
   pemBlocks,
   type RouteTableEntry,
   type RouteTarget,
@@ -18,6 +17,8 @@ import {
 } from '@berth/api';
 import type { AnyObject, KindView, Resource } from '../controller.ts';
 import { compareAge, compareText, objectKey } from '../object-key.ts';
+import { keyPairIn } from './key-pair.ts';
+import { securityPolicyFields } from './security-policy-kinds.ts';
 
 /** Identifies the built-in ingress in an IngressClass and in a GatewayClass. */
 export const controllerName = 'berth.dev/ingress';
@@ -33,18 +34,30 @@ type ObjectReader<T extends ApiObject> = Pick<KindView<T>, 'get' | 'list'>;
 /** The route table while it is being built. */
 export type TableDraft = Record<string, RouteTableEntry>;
 
+/** In the order of lookup. Those of Traefik exist only if their definitions are installed. */
+export const middlewareResources: readonly Resource[] = [
+  resources.routeMiddlewares.resource,
+  'middlewares.traefik.io',
+  'middlewares.traefik.containo.us',
+];
+
 /** The resources that the compiler reads. */
 export const routeInputs: readonly Resource[] = [
   ...[
     resources.configMaps,
     resources.customResourceDefinitions,
+    resources.entrances,
     resources.ingressClasses,
     resources.ingresses,
     resources.namespaces,
+    resources.networkPolicies,
+    resources.resourceQuotas,
     resources.secrets,
     resources.services,
   ].map(({ resource }) => resource),
   ...Object.values(gatewayResources),
+  ...Object.keys(securityPolicyFields),
+  ...middlewareResources,
 ];
 
 export function systemConfigMap(view: RouteView, name: string): Stored<ConfigMap> | undefined {
@@ -84,28 +97,38 @@ export interface Fault {
   readonly message: string;
 }
 
+/** Why requests to an accepted object fail. The message names no pod, so that it stays the same during a rollout. */
+export interface RouteProblem extends Fault {
+  /** Requests may succeed in spite of it. */
+  readonly isUncertain?: true;
+}
+
 /** The key of a certificate in the table is this, followed by the key of its Secret. */
 export const certificatePrefix = 'certificate ';
 
-const parsedSecrets = new WeakMap<Secret, ProxyCertificate | undefined>();
-
-/** Adds the certificate of a Secret to the table, and returns its key. */
-export function addCertificate(view: RouteView, table: TableDraft, secretKey: string): string | Fault {
-  const reason = 'InvalidCertificateRef';
-  const secret = view.of(resources.secrets).get(secretKey);
-  if (secret === undefined) return { reason, message: `Secret ${secretKey} does not exist` };
-  if (!parsedSecrets.has(secret)) parsedSecrets.set(secret, certificateOf(secret));
-  const certificate = parsedSecrets.get(secret);
-  if (certificate === undefined)
-    return { reason, message: `Secret ${secretKey} must have a PEM certificate in tls.crt and its key in tls.key` };
-  table[certificatePrefix + secretKey] = certificate;
-  return certificatePrefix + secretKey;
+/** The name of the Secret in `kube-system` with the last good certificate of a Secret. A recreated Secret has none. */
+export function certificateCopyName({ metadata }: Stored<Secret>): string {
+  return `berth-certificate-${metadata.uid}`;
 }
 
-function certificateOf({ data }: Secret): ProxyCertificate | undefined {
-  const [chainPem, keyPem] = [atob(data?.['tls.crt'] ?? ''), atob(data?.['tls.key'] ?? '')];
-  const hasKey = pemBlocks(keyPem).some(({ label }) => label.endsWith('PRIVATE KEY'));
-  return hasKey && hasCertificate(chainPem) ? { kind: 'certificate', chainPem, keyPem } : undefined;
+/** The Secret whose certificate the proxies get for this key: the last good copy, or else the Secret itself. */
+export function servedSecret(view: RouteView, secretKey: string): Stored<Secret> | undefined {
+  const secrets = view.of(resources.secrets);
+  const secret = secrets.get(secretKey);
+  const copy = secret && secrets.get(`${systemNamespace}/${certificateCopyName(secret)}`);
+  return copy !== undefined && typeof keyPairIn(copy) === 'object' ? copy : secret;
+}
+
+/**
+ * Adds the last good certificate of a Secret to the table, and returns its key. Wrong names and dates are no fault
+ * here, because some clients do not verify them; the status reports them.
+ */
+export function addCertificate(view: RouteView, table: TableDraft, secretKey: string): string | Fault {
+  const secret = servedSecret(view, secretKey);
+  const pair = secret === undefined ? 'does not exist' : keyPairIn(secret);
+  if (typeof pair === 'string') return { reason: 'InvalidCertificateRef', message: `Secret ${secretKey} ${pair}` };
+  table[certificatePrefix + secretKey] = pair.entry;
+  return certificatePrefix + secretKey;
 }
 
 export function hasCertificate(pem: string): boolean {
@@ -136,6 +159,7 @@ export function servicePort(view: RouteView, serviceKey: string, port: number | 
   return found ?? { reason, message: `Service ${serviceKey} has no TCP port ${port}` };
 }
 
-export function protocolOf({ appProtocol }: ServicePort): Pick<RouteTarget, 'protocol'> {
-  return ['kubernetes.io/h2c', 'h2c', 'grpc'].includes(appProtocol ?? '') ? { protocol: 'http2' } : {};
+export function protocolOf({ appProtocol = '' }: ServicePort): Pick<RouteTarget, 'protocol' | 'tls'> {
+  if (['https', 'kubernetes.io/wss'].includes(appProtocol.toLowerCase())) return { tls: {} };
+  return ['kubernetes.io/h2c', 'h2c', 'grpc'].includes(appProtocol) ? { protocol: 'http2' } : {};
 }

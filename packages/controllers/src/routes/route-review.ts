@@ -1,12 +1,14 @@
 import { gatewayResources, type Kind, resources } from '@berth/api';
 import type { AnyObject, Resource } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
+import { entranceWarnings } from './entrance-status.ts';
 import { gatewayOf } from './gateway-listeners.ts';
 import { parentKey } from './gateway-references.ts';
 import { type CompiledRoute, routeResources } from './gateway-routes.ts';
 import { hostClaims, recordedOwners } from './host-claims.ts';
 import type { CompiledIngress } from './ingress-compiler.ts';
 import { ingressReport } from './ingress-merge.ts';
+import { listenerExcesses } from './listener-budget.ts';
 import { namespaceFragment, withinBudget } from './namespace-fragment.ts';
 import { namespaceOf, type RouteView } from './route-inputs.ts';
 import { StepPass, type StepView } from './step-cache.ts';
@@ -14,7 +16,10 @@ import { StepPass, type StepView } from './step-cache.ts';
 /** The resources whose objects `reviewRouteObject` judges. */
 export const reviewedResources: readonly Resource[] = [
   resources.ingresses.resource,
+  resources.ingressClasses.resource,
+  resources.entrances.resource,
   ...routeResources,
+  gatewayResources.gatewayClasses,
   gatewayResources.gateways,
   gatewayResources.listenerSets,
   gatewayResources.backendTlsPolicies,
@@ -28,18 +33,26 @@ export type RouteReview = { readonly excess: string } | { readonly warnings: rea
  */
 export function reviewRouteObject(stored: RouteView, resource: Resource, object: AnyObject): RouteReview {
   const namespace = namespaceOf(object);
-  const before = new StepPass(stored).result(withinBudget, namespace);
-  const view = new StepPass(stored, viewWith(stored, resource, object));
-  const { excesses, ingresses, routes } = view.result(withinBudget, namespace);
+  const proposed = viewWith(stored, resource, object);
+  if (namespace === '') return { warnings: entranceWarnings(new StepPass(stored, proposed), resource, object) };
+  const before = excessesOf(new StepPass(stored), namespace);
+  const view = new StepPass(stored, proposed);
+  const excesses = excessesOf(view, namespace);
+  const { ingresses, routes } = view.result(withinBudget, namespace);
   const ownId = `${resource} ${objectKey(object)}`;
   const own = excesses.get(ownId);
   if (own !== undefined) return { excess: own };
   for (const [id, excess] of excesses)
-    if (!before.excesses.has(id)) return { excess: `with this object, ${id} would not be served: ${excess}` };
+    if (!before.has(id)) return { excess: `with this object, ${id} would not be served: ${excess}` };
   const ingress = ingresses.find((each) => each.ingress === object);
   if (ingress !== undefined) return { warnings: ingressWarnings(new StepPass(stored), ingress) };
   const route = routes.find((each) => each.route === object);
-  return { warnings: route === undefined ? listenerWarnings(view, object) : routeWarnings(route) };
+  if (route !== undefined) return { warnings: routeWarnings(route) };
+  return { warnings: [...listenerWarnings(view, object), ...entranceWarnings(view, resource, object)] };
+}
+
+function excessesOf(view: StepView, namespace: string): ReadonlyMap<string, string> {
+  return new Map([...view.result(withinBudget, namespace).excesses, ...view.result(listenerExcesses, namespace)]);
 }
 
 function viewWith(view: RouteView, resource: Resource, object: AnyObject): RouteView {
@@ -63,7 +76,8 @@ function ingressWarnings(view: StepView, compiled: CompiledIngress): readonly st
   const rivals = [...recordedOwners(view, compiled.hosts)]
     .filter((namespace) => namespace !== compiled.namespace)
     .flatMap((namespace) => view.result(namespaceFragment, namespace).ingresses);
-  const { errors, warnings } = ingressReport(hostClaims(view, [...rivals, compiled]), { ...compiled, warnings: [] });
+  const own = compiled.warnings.filter((warning) => !compiled.unresolved.has(warning));
+  const { errors, warnings } = ingressReport(hostClaims(view, [...rivals, compiled]), { ...compiled, warnings: own });
   return [...errors.map((error) => `the Ingress will not be served: ${error}`), ...warnings];
 }
 
@@ -73,7 +87,7 @@ function routeWarnings({ parents, rules }: CompiledRoute): readonly string[] {
   );
   if (rejections.length === parents.length) return rejections;
   const faults = [...(rules?.invalid ?? []), ...(rules?.rejected ?? [])];
-  return [...rejections, ...faults.map((fault) => `a rule will not be served: ${fault}`)];
+  return [...rejections, ...faults.map((fault) => `a rule will not be served: ${fault}`), ...(rules?.warnings ?? [])];
 }
 
 function listenerWarnings(view: StepView, object: AnyObject): readonly string[] {

@@ -1,51 +1,157 @@
-import { formatTime, type Ingress, resources, type Stored } from '@berth/api';
-import type { Controller, EventDraft, Now, View, Write } from '../controller.ts';
-import { sameValue } from '../semantic-equality.ts';
+import { formatTime, type Node, networkSettingsKey, resources, type Stored, servingProxyOf } from '@berth/api';
+import { type ClaimRecord, claimWrites } from '../claim-record.ts';
+import type { AnyObject, Controller, Now, Plan, View, Write } from '../controller.ts';
+import { servicesOfPod } from '../endpoints/service-pods.ts';
+import { serviceNameLabel } from '../endpoints/slice-labels.ts';
+import { objectKey } from '../object-key.ts';
+import { certificateSecretKeys } from './certificate-copy-controller.ts';
 import { listenerClaimsName } from './certificate-owners.ts';
-import { gatewayStatusWrites, type ProxyReach, type StatusContext } from './gateway-status.ts';
+import { dateRecheck } from './certificate-problems.ts';
+import { gatewayStatusWrites, type ProxyReach, routeWrites, type StatusContext } from './gateway-status.ts';
 import { hostClaimsName } from './host-claims.ts';
-import type { IngressReport } from './ingress-merge.ts';
+import { ingressWrites, releaseWrites } from './ingress-status.ts';
 import { compileRoutes } from './route-compiler.ts';
-import { routeInputs, systemConfigMap, systemNamespace } from './route-inputs.ts';
+import { certificatePrefix, namespaceOf, routeInputs, systemConfigMap } from './route-inputs.ts';
+import { dependencyKeys, dependentsOf, type RouteObject } from './route-needs.ts';
+import { endpointsPrefix, RouteProblems } from './route-problems.ts';
+import { StatusProgress } from './status-progress.ts';
 
-const { configMaps, ingresses, nodes } = resources;
+const { configMaps, endpointSlices, ingressClasses, ingresses, networkPolicies, nodes, pods, secrets, services } =
+  resources;
 
-/** Routes compete for hosts and paths, so they are reconciled together. */
+/** The key for the Gateways, the records of owners, and the objects that the compiler has compiled again. */
 const allRoutes = '*routes';
-/** An Ingress has no conditions. The first line of this annotation is its state, and the others are its problems. */
-const stateAnnotation = 'berth.dev/ingress-status';
-const problemsMax = 10;
+/** Followed by a namespace, or by nothing for all of them. */
+const releasePrefix = 'release ';
+/** The ConfigMap that was last found to contain a record. */
+const storedRecords = new WeakMap<ClaimRecord, unknown>();
 
-/** Writes the statuses and events of Ingresses and Gateway API objects, and records the owners of Ingress hosts. */
-export function routeStatusController(reachOf: (view: View, gateway: string | undefined) => ProxyReach): Controller {
-  const writesOf = (view: View, now: Now): readonly Write[] => {
-    const compilation = compileRoutes(view);
-    const context = {
-      view,
-      compilation,
-      at: formatTime(now.wallMs),
-      reachOf: reachOf.bind(undefined, view),
-    };
-    const served = new Set(view.kinds().map(({ resource }) => resource));
-    const statuses = [...ingressWrites(context), ...gatewayStatusWrites(context)];
-    // A rejected write aborts the plan. Objects whose writes keep failing are old, so they come last.
-    const ordered = statuses
-      .filter((write) => 'resource' in write && served.has(write.resource))
-      .sort((left, right) => versionOf(right) - versionOf(left));
-    return [
-      ...claimWrites(view, hostClaimsName, compilation.ingresses.claims.record),
-      ...claimWrites(view, listenerClaimsName, compilation.owners.record),
-      ...ordered,
+type ReachOf = (view: View, gateway: string | undefined) => ProxyReach;
+
+/**
+ * Writes the statuses and events of Ingresses and Gateway API objects, and records the owners of hosts. Each Service,
+ * certificate and other dependency has a key of its own, which judges only the objects that use it.
+ */
+export function routeStatusController(reachOf: ReachOf): Controller {
+  /** Undefined while there is no route. */
+  let known: { readonly identity: string; readonly progress: StatusProgress } | undefined;
+  const changedRoutes = (view: View, now: Now): Plan => {
+    const context = contextOf(view, now, reachOf);
+    const { gateways, ingresses: merged, namespaces, owners } = context.compilation;
+    const identity =
+      namespaces.size === 0 ? undefined : `${now.observingSinceMonotonicMs} ${context.problems.identity}`;
+    if (identity !== known?.identity)
+      known = identity === undefined ? undefined : { identity, progress: new StatusProgress() };
+    const writes = [
+      ...recordWrites(view, hostClaimsName, merged.claims.record),
+      ...recordWrites(view, listenerClaimsName, owners.record),
+      ...ordered(view, [...(known?.progress.writes(context, objectWrites) ?? []), ...gatewayStatusWrites(context)]),
     ];
+    return {
+      writes,
+      ...recheckOf(
+        view,
+        gateways.flatMap(({ certificates }) => Object.keys(certificates)),
+        now,
+      ),
+    };
+  };
+  const reconcile = (view: View, key: string, now: Now): Plan => {
+    if (key === allRoutes) return changedRoutes(view, now);
+    const context = contextOf(view, now, reachOf);
+    if (key.startsWith(releasePrefix))
+      return {
+        writes: ordered(view, releaseWrites(view, context.compilation, key.slice(releasePrefix.length) || undefined)),
+      };
+    const writes = dependentsOf(context.compilation, key).flatMap((object) => objectWrites(context, object));
+    return { writes: ordered(view, writes), ...recheckOf(view, [key], now) };
   };
   return {
     name: 'route-status',
-    watches: [...routeInputs, nodes.resource].map((resource) => ({ resource, keys: () => [allRoutes] })),
-    reconcile: (view, _key, now) => ({ writes: writesOf(view, now) }),
-    rejected: (view, _key, now, { write }) => ({
-      writes: writesOf(view, now).filter((other) => uidOf(other) !== uidOf(write)),
+    watches: [
+      ...[...routeInputs, nodes.resource].map((resource) => ({ resource, keys: () => [allRoutes] })),
+      { resource: ingresses.resource, keys: (ingress) => [releasePrefix + namespaceOf(ingress)] },
+      { resource: ingressClasses.resource, keys: () => [releasePrefix] },
+      {
+        resource: configMaps.resource,
+        keys: (each) => (objectKey(each) === networkSettingsKey ? [releasePrefix] : []),
+      },
+      {
+        resource: secrets.resource,
+        keys: (secret) => certificateSecretKeys(secret).map((key) => certificatePrefix + key),
+      },
+      ...[endpointSlices, networkPolicies, nodes, pods, services].map(({ resource }) => ({
+        resource,
+        keys: (object: AnyObject, view: View) =>
+          known === undefined ? [] : changedDependencies(object, view, resource),
+      })),
+    ],
+    reconcile,
+    rejected: (view, key, now, { write }) => ({
+      writes: reconcile(view, key, now).writes.filter((other) => uidOf(other) !== uidOf(write)),
     }),
   };
+}
+
+function changedDependencies(object: AnyObject, view: View, resource: string): readonly string[] {
+  const { policies, service } = dependencyKeys;
+  const namespace = namespaceOf(object);
+  if (resource === networkPolicies.resource) return [policies(namespace)];
+  if (resource === pods.resource) return servicesOfPod(object, view).map(service);
+  if (resource === services.resource) return [service(objectKey(object))];
+  if (resource === endpointSlices.resource)
+    return [service(`${namespace}/${object.metadata.labels?.[serviceNameLabel]}`)];
+  return Object.keys(servingProxyOf(object as Stored<Node>)?.faults ?? {}).map((key) =>
+    key.startsWith(endpointsPrefix) ? service(key.slice(endpointsPrefix.length, key.lastIndexOf(':'))) : key,
+  );
+}
+
+/** Reads the nodes only if an object is judged. */
+function contextOf(view: View, { wallMs }: Now, reachOf: ReachOf): StatusContext {
+  const reaches = new Map<string | undefined, ProxyReach>();
+  let problems: RouteProblems | undefined;
+  return {
+    view,
+    compilation: compileRoutes(view),
+    at: formatTime(wallMs),
+    get problems() {
+      problems ??= new RouteProblems(view, wallMs);
+      return problems;
+    },
+    reachOf(gateway) {
+      const reach = reaches.get(gateway) ?? reachOf(view, gateway);
+      reaches.set(gateway, reach);
+      return reach;
+    },
+  };
+}
+
+function objectWrites(context: StatusContext, object: RouteObject): readonly Write[] {
+  return 'ingress' in object ? ingressWrites(context, object) : routeWrites(context, object);
+}
+
+function recheckOf(view: View, keys: readonly string[], { wallMs }: Now): Pick<Plan, 'requeueAfterMs'> {
+  const secretKeys = keys.flatMap((key) =>
+    key.startsWith(certificatePrefix) ? key.slice(certificatePrefix.length) : [],
+  );
+  return dateRecheck(view, secretKeys, wallMs);
+}
+
+function recordWrites(view: View, name: string, record: ClaimRecord): readonly Write[] {
+  const stored = systemConfigMap(view, name);
+  if (stored !== undefined && storedRecords.get(record) === stored) return [];
+  const writes = claimWrites(view, name, record);
+  if (writes.length === 0) storedRecords.set(record, stored);
+  return writes;
+}
+
+/** A rejected write aborts the plan. Objects whose writes keep failing are old, so they come last. */
+function ordered(view: View, writes: readonly Write[]): readonly Write[] {
+  if (writes.length === 0) return writes;
+  const served = new Set(view.kinds().map(({ resource }) => resource));
+  return writes
+    .filter((write) => 'resource' in write && served.has(write.resource))
+    .sort((left, right) => versionOf(right) - versionOf(left));
 }
 
 function versionOf(write: Write): number {
@@ -54,77 +160,4 @@ function versionOf(write: Write): number {
 
 function uidOf(write: Write): string | undefined {
   return 'object' in write ? write.object.metadata.uid : undefined;
-}
-
-function claimWrites(view: View, name: string, data: Readonly<Record<string, string>>): readonly Write[] {
-  const stored = systemConfigMap(view, name);
-  const { apiVersion, kind, resource } = configMaps;
-  if (sameValue(stored?.data ?? {}, data)) return [];
-  if (stored !== undefined) return [{ kind: 'update', resource, object: { ...stored, ...{ data } } }];
-  const object = { apiVersion, kind, metadata: { namespace: systemNamespace, name }, data };
-  return [{ kind: 'create', resource, object }];
-}
-
-function ingressWrites({ compilation, reachOf, view }: StatusContext): readonly Write[] {
-  const { reports } = compilation.ingresses;
-  const own = new Set(reports.map(({ ingress }) => ingress));
-  const released = view
-    .of(ingresses)
-    .list()
-    .filter((ingress) => !own.has(ingress) && ingress.metadata.annotations?.[stateAnnotation] !== undefined);
-  const reach = reports.length === 0 ? { addresses: [] } : reachOf(undefined);
-  return [
-    ...reports.flatMap((report) => {
-      const refusals = compilation.refusedCertificates.get(report.ingress)?.values() ?? [];
-      const warnings = [...new Set([...refusals, ...report.warnings])];
-      return reportWrites({ ...report, warnings }, reach);
-    }),
-    ...released.map((ingress) => ingressWrite(ingress, undefined, [])),
-  ];
-}
-
-function reportWrites(
-  { errors, ingress, warnings }: IngressReport,
-  { addresses, problem }: ProxyReach,
-): readonly Write[] {
-  const state = errors.length > 0 ? 'NotServed' : addresses.length === 0 ? 'Pending' : 'Served';
-  const problems = [...errors, ...(problem === undefined ? [] : [problem]), ...warnings].slice(0, problemsMax);
-  const text = [state, ...problems].join('\n');
-  const ips = state === 'Served' ? addresses : [];
-  const isSameText = ingress.metadata.annotations?.[stateAnnotation] === text;
-  if (
-    isSameText &&
-    sameValue(
-      ips,
-      ingress.status?.loadBalancer?.ingress?.map(({ ip }) => ip),
-    )
-  )
-    return [];
-  if (isSameText || text === 'Pending') return [ingressWrite(ingress, text, ips)];
-  const event: EventDraft =
-    problems.length === 0
-      ? { about: ingress, type: 'Normal', reason: state, message: 'The built-in ingress serves all rules' }
-      : {
-          about: ingress,
-          type: 'Warning',
-          reason: state === 'Served' ? 'PartlyServed' : state,
-          message: problems.join('; '),
-        };
-  return [{ ...ingressWrite(ingress, text, ips), event }];
-}
-
-function ingressWrite(
-  ingress: Stored<Ingress>,
-  text: string | undefined,
-  ips: readonly string[],
-): Write & { readonly kind: 'updateStatus' } {
-  const { [stateAnnotation]: _before, ...others } = ingress.metadata.annotations ?? {};
-  const annotations = text === undefined ? others : { ...others, [stateAnnotation]: text };
-  const loadBalancer = ips.length === 0 ? {} : { ingress: ips.map((ip) => ({ ip })) };
-  const object: Stored<Ingress> = {
-    ...ingress,
-    metadata: { ...ingress.metadata, annotations },
-    status: { loadBalancer },
-  };
-  return { kind: 'updateStatus', resource: ingresses.resource, object, alsoAnnotations: true };
 }

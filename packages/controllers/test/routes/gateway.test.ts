@@ -62,7 +62,7 @@ test('Services and Secrets of another namespace need a ReferenceGrant', () => {
   ];
   expect(served()).toEqual(['500', undefined]);
   expect(JSON.stringify(routeTable(cluster))).not.toContain('PRIVATE KEY');
-  expect(parentsOf(cluster, 'a/web')).toEqual([['Accepted', 'RefNotPermitted']]);
+  expect(parentsOf(cluster, 'a/web')).toEqual([['Accepted', 'RefNotPermitted', 'ListenerNotServed']]);
   const from = ['Gateway', 'HTTPRoute'].map((kind) => ({ group, kind, namespace: 'a' }));
   cluster.add('ReferenceGrant', 'b/grant', {
     spec: { from, to: ['Secret', 'Service'].map((kind) => ({ group: '', kind })) },
@@ -73,13 +73,58 @@ test('Services and Secrets of another namespace need a ReferenceGrant', () => {
 test('an unsupported rule fails, and the other rules work', () => {
   const cluster = clusterWith([http]);
   const guarded = { matches: [{ path: { value: '/admin' } }], filters: [{ type: 'ExtensionRef' }], ...to('one') };
-  const broken = { matches: [{ path: { type: 'RegularExpression', value: '(' } }], ...to('two') };
+  const broken = {
+    matches: [{ path: { type: 'RegularExpression', value: '/wp-admin(?!/ajax|/feed)' } }],
+    ...to('two'),
+  };
   cluster.add('HTTPRoute', 'a/web', { spec: { parentRefs, rules: [to('one'), guarded, broken] } });
-  expect(['/', '/admin'].map((path) => cluster.request(`http://shop.test${path}`, { gateway }))).toEqual([
-    'a/one',
-    500,
-  ]);
+  expect(
+    ['/', '/admin', '/wp-admin/users'].map((path) => cluster.request(`http://shop.test${path}`, { gateway })),
+  ).toEqual(['a/one', 500, 500]);
   expect(parentsOf(cluster, 'a/web')).toEqual([['Accepted', 'ResolvedRefs', 'UnsupportedValue']]);
+});
+
+test('ExtensionRef applies a middleware, and fails until it exists', () => {
+  const cluster = clusterWith([http]);
+  const filters = [
+    { type: 'ExtensionRef', extensionRef: { group: 'berth.dev', kind: 'RouteMiddleware', name: 'office' } },
+  ];
+  cluster.add('HTTPRoute', 'a/web', { spec: { parentRefs, rules: [{ filters, ...to('one') }] } });
+  expect([cluster.request('http://shop.test/', { gateway }), parentsOf(cluster, 'a/web')?.[0]?.[1]]).toEqual([
+    500,
+    'BackendNotFound',
+  ]);
+  cluster.add('RouteMiddleware', 'a/office', { spec: { ipAllowList: { sourceRange: ['10.0.0.0/8'] } } });
+  expect(cluster.routeFor('http://shop.test/', { gateway })).toMatchObject({
+    filters: [{ allow: ['10.0.0.0/8'] }],
+    action: { type: 'forward' },
+  });
+});
+
+test.each([
+  ['a', { oidc: {}, targetRefs: [{ kind: 'HTTPRoute', name: 'web' }] }, 503],
+  ['a', { extAuth: {}, targetRef: { kind: 'Gateway', name: 'edge', sectionName: 'http' } }, 503],
+  ['a', { jwt: {}, targetSelectors: [{ kind: 'HTTPRoute', matchLabels: { tier: 'staff' } }] }, 503],
+  ['a', { jwt: {}, targetSelectors: [{ kind: 'HTTPRoute', matchLabels: { tier: 'other' } }] }, 'a/one'],
+  ['a', { extAuth: {}, targetRef: { kind: 'Gateway', name: 'edge', sectionName: 'other' } }, 'a/one'],
+  ['a', { cors: {}, targetRefs: [{ kind: 'HTTPRoute', name: 'web' }] }, 'a/one'],
+  ['b', { oidc: {}, targetRef: { kind: 'HTTPRoute', namespace: 'a', name: 'web' } }, 'a/one'],
+])('with a SecurityPolicy in %s that has %j, a request gets %s', (namespace, spec, outcome) => {
+  const cluster = clusterWith([http]);
+  cluster.add('HTTPRoute', 'a/web', {
+    metadata: { labels: { tier: 'staff' } },
+    spec: { parentRefs, rules: [to('one')] },
+  });
+  const policy = {
+    apiVersion: 'gateway.envoyproxy.io/v1alpha1',
+    kind: 'SecurityPolicy',
+    metadata: { namespace, name: 'login' },
+    spec,
+  };
+  cluster.create('securitypolicies.gateway.envoyproxy.io', policy);
+  cluster.settle();
+  expect(cluster.request('http://shop.test/', { gateway })).toBe(outcome);
+  expect(parentsOf(cluster, 'a/web')?.[0]?.[0]).toBe(outcome === 503 ? 'UnsupportedValue' : 'Accepted');
 });
 
 test('a rule that the proxy rejects is reported', () => {

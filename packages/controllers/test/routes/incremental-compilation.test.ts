@@ -1,16 +1,29 @@
-import { gatewayResources, type Kind, pemText } from '@berth/api';
+import { gatewayResources, type Kind, PersistentMap } from '@berth/api';
+import { randomCases } from '@berth/testing';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { proxyProvider } from '../../../control-plane/src/ingress/proxy-provider.ts';
+import {
+  SectionFeed,
+  type SerializedEntries,
+  sectionUpdates,
+} from '../../../control-plane/src/sections/section-feed.ts';
+import type { SectionContext } from '../../../control-plane/src/sections/section-provider.ts';
+import { ObjectIndex } from '../../../registry/src/cache/object-index.ts';
+import type { ObjectChange } from '../../../registry/src/index.ts';
 import type { AnyObject } from '../../src/controller.ts';
-import { compileRoutes } from '../../src/routes/route-compiler.ts';
+import { objectKey } from '../../src/object-key.ts';
+import { proxyServiceController } from '../../src/proxy/proxy-service-controller.ts';
+import { compileRoutes, routeCompiler } from '../../src/routes/route-compiler.ts';
 import type { RouteView } from '../../src/routes/route-inputs.ts';
 import { reviewedResources, reviewRouteObject } from '../../src/routes/route-review.ts';
 import { RouteCluster } from './route-cluster.ts';
+import { certificatePem, tlsData } from './test-certificate.ts';
 
 const group = 'gateway.networking.k8s.io';
 const acme = { 'kubernetes.io/tls-acme': 'true' };
 const tooLarge = `/${'x{1000}'.repeat(40)}`;
-const pem = pemText('CERTIFICATE', 'AA');
+const pem = certificatePem('web');
 type Choose = <T>(...values: readonly T[]) => T;
 
 const host = (one: Choose): string => one('x.test', 'y.test', '*.test');
@@ -30,18 +43,41 @@ const contents: Readonly<
 > = {
   Namespace: (one) => ({ metadata: { labels: { open: one('yes', 'no') } } }),
   Service: (one) => ({ spec: { ports: [{ port: one(80, 80, 81) }] } }),
-  Secret: (one) => ({ data: { 'tls.crt': btoa(pem), 'tls.key': btoa(pemText(one('PRIVATE KEY', 'OTHER'), 'AA')) } }),
+  Secret: (one) => ({ data: tlsData(pem, one(undefined, 'no key')) }),
   ConfigMap: (one) => ({ data: { 'ca.crt': one(pem, '') } }),
   Ingress(one) {
     const path = { path: one('/', '/api', tooLarge), backend: { service: { name: 'web', port: { number: 80 } } } };
     const annotations = {
-      ...acme,
+      ...one<object>(acme, {}),
+      'traefik.ingress.kubernetes.io/router.entrypoints': one('', '', 'web', 'websecure', 'vpn'),
       'berth.dev/share-hosts': one('*', 'c'),
       'nginx.ingress.kubernetes.io/use-regex': one('true', 'false'),
     };
-    const tls = [{ secretName: one('web', ''), hosts: one([], [host(one)]) }];
-    return { metadata: { annotations }, spec: { rules: [{ host: host(one), http: { paths: [path] } }], tls } };
+    const tls = one([{ secretName: one('web', 'web', ''), hosts: one([], [host(one)], ['*.test']) }], []);
+    return {
+      metadata: { annotations },
+      spec: { rules: [{ host: one(host(one), host(one), host(one), undefined), http: { paths: [path] } }], tls },
+    };
   },
+  Entrance: (one) => ({
+    spec: {
+      ...one<object>({}, { ports: { http: 8080, https: 8443 } }, { sourceRanges: ['10.0.0.0/8'] }),
+      ...one<object>(
+        {},
+        { defaultCertificate: reference(one) },
+        { hsts: { maxAgeSeconds: 60 } },
+        { trustedProxies: ['10.0.0.0/8'] },
+      ),
+      https: { acme: one(true, false), redirect: one(true, false) },
+      entryPoints: one({ http: ['vpn'] }, {}),
+    },
+  }),
+  EndpointSlice: (one) => ({
+    metadata: { labels: { 'kubernetes.io/service-name': one('web', 'web', 'other') } },
+    addressType: 'IPv4',
+    ports: [{ port: 8080 }],
+    endpoints: [{ addresses: [one('10.244.0.2', '10.244.0.3')] }],
+  }),
   Gateway: (one) => ({
     metadata: { annotations: acme },
     spec: {
@@ -77,46 +113,138 @@ const contents: Readonly<
 };
 
 /** Creates, changes or deletes an object, or only proposes the change to admission. */
-function change(cluster: RouteCluster, kind: string, namespace: string, one: Choose): void {
+function change(cluster: RouteCluster, kind: string, namespace: string, one: Choose, view: RouteView = cluster): void {
   const { resource } = cluster.kinds().find((each) => each.kind === kind) as Kind;
-  const key = kind === 'Namespace' ? namespace : `${namespace}/web`;
+  const keys: Record<string, string> = {
+    Namespace: namespace,
+    Entrance: one('default', 'lan'),
+    Ingress: `${namespace}/${one('web', 'api')}`,
+  };
+  const key = keys[kind] ?? `${namespace}/web`;
   const content = contents[kind]?.(one) ?? {};
   const stored = cluster.get(resource, key);
   const changed = { ...stored, ...content, metadata: { ...stored?.metadata, ...content.metadata } } as AnyObject;
   const action = one('edit', 'edit', 'delete', 'propose');
   if (stored === undefined) cluster.add(kind, key, content);
   else if (action === 'delete') cluster.delete(resource, key);
-  else if (action === 'propose' && reviewedResources.includes(resource)) reviewRouteObject(cluster, resource, changed);
+  else if (action === 'propose' && reviewedResources.includes(resource)) reviewRouteObject(view, resource, changed);
   else cluster.edit(resource, key, () => changed);
 }
 
 /** The text of everything that the compiler returns. */
 function compiledText(view: RouteView): string {
   return JSON.stringify(compileRoutes(view), (key, value) => {
+    if (key === 'table') return undefined;
     if (key === 'gateway' && value?.key !== undefined) return value.key;
     if (value?.metadata?.resourceVersion !== undefined) return value.metadata.resourceVersion;
-    return value instanceof Map || value instanceof Set ? [...value] : value;
+    return value instanceof PersistentMap || value instanceof Map || value instanceof Set ? [...value] : value;
   });
 }
 
-test('after any changes, the cached compilation equals a full one', () => {
+/** A server's indexes of the cluster, which record their changes, and what a proxy node has received from it. */
+class Server {
+  readonly #indexes = new Map<string, ObjectIndex>();
+  readonly #received = new Map<string, string>();
+  readonly #feed: SectionFeed;
+  #sent: SerializedEntries | undefined;
+  readonly view: RouteView;
+  reads = 0;
+
+  constructor(cluster: RouteCluster) {
+    const of = (kind: Kind | string) => {
+      const resource = typeof kind === 'string' ? kind : kind.resource;
+      const index = this.#indexes.get(resource) ?? new ObjectIndex(resource);
+      if (!this.#indexes.has(resource))
+        for (const object of cluster.list(resource)) index.put(objectKey(object), object);
+      this.#indexes.set(resource, index);
+      this.reads += 1;
+      return index;
+    };
+    this.view = { of } as unknown as RouteView;
+    const context = { cache: this.view, world: { timers: { after: () => undefined } } } as unknown as SectionContext;
+    this.#feed = new SectionFeed(proxyProvider(routeCompiler), context, () => undefined);
+  }
+
+  static following(cluster: RouteCluster): Server {
+    const server = new Server(cluster);
+    cluster.onChange((resource, before, after) => {
+      const key = objectKey((after ?? before) as AnyObject);
+      if (after === undefined) server.#indexes.get(resource)?.delete(key);
+      else server.#indexes.get(resource)?.put(key, after);
+      server.#feed.consider({ resource, key, before, after, revision: 1 } as ObjectChange);
+    });
+    return server;
+  }
+
+  updateNode(): Readonly<Record<string, string>> {
+    const section = this.#feed.read('n1');
+    for (const { entries, removedKeys } of sectionUpdates('ingress', this.#sent, section)) {
+      for (const key of removedKeys) this.#received.delete(key);
+      for (const { json, key } of entries) this.#received.set(key, json);
+    }
+    this.#sent = section.entries;
+    return Object.fromEntries(this.#received);
+  }
+}
+
+test('after any changes, the cached compilation and the entries of a node equal fresh ones', () => {
   fc.assert(
     fc.property(fc.noBias(fc.infiniteStream(fc.nat())), (numbers) => {
       const one: Choose = (...values) => values[numbers.next().value % values.length] as never;
       const cluster = new RouteCluster();
+      const [server, services] = [Server.following(cluster), proxyServiceController(routeCompiler)];
+      cluster.add('Namespace', 'kube-system', {});
+      cluster.add('Node', 'n1', { spec: {} });
       cluster.add('ConfigMap', 'kube-system/berth-acme', {
         data: { directory: 'https://ca.test', acceptTerms: 'true' },
       });
-      // New indexes have no cached results.
-      const uncached = { of: (resource: string) => ({ ...cluster.of(resource) }) } as unknown as RouteView;
-      for (let step = 0; step < 80; step += 1) {
-        change(cluster, one(...Object.keys(contents), 'Ingress'), one('a', 'b'), one);
+      for (let step = 0; step < 120; step += 1) {
+        change(cluster, one(...Object.keys(contents), 'Ingress', 'Ingress', 'Secret'), one('a', 'b'), one, server.view);
         if (one(true, false)) cluster.settle();
-        expect(compiledText(cluster)).toBe(compiledText(uncached));
+        if (one(true, false)) cluster.apply(services.reconcile(cluster, '', cluster.now));
+        if (one(true, false, false)) continue;
+        const fresh = new Server(cluster);
+        const expected = compiledText(fresh.view);
+        if (step % 10 === 0) expect(compiledText(cluster)).toBe(expected);
+        expect(compiledText(server.view)).toBe(expected);
+        expect(server.updateNode()).toEqual(fresh.updateNode());
       }
     }),
-    { numRuns: 10 },
+    { numRuns: randomCases(20) },
   );
+});
+
+function addSites(cluster: RouteCluster, count: number): void {
+  for (let at = 0; at < count; at += 1)
+    cluster.create('ingresses.networking.k8s.io', {
+      metadata: { namespace: `n${at}`, name: 'web' },
+      spec: { rules: [{ host: `h${at}.test` }] },
+    });
+}
+
+test('a changed Ingress causes as many reads among 200 namespaces as among 2', () => {
+  const [few, many] = [2, 200].map((count) => {
+    const cluster = new RouteCluster();
+    addSites(cluster, count);
+    const server = Server.following(cluster);
+    const before = compileRoutes(server.view);
+    server.reads = 0;
+    cluster.edit('ingresses.networking.k8s.io', 'n1/web', ({ metadata }) => ({
+      metadata: { ...metadata, labels: { a: 'b' } },
+    }));
+    return { changed: compileRoutes(server.view).namespaces.changedKeys(before.namespaces), reads: server.reads };
+  });
+  expect(many).toEqual({ changed: ['n1'], reads: few?.reads });
+});
+
+test('a change is found even if the index no longer has its record', () => {
+  const cluster = new RouteCluster();
+  const server = Server.following(cluster);
+  change(cluster, 'Ingress', 'a', (value) => value);
+  compileRoutes(server.view);
+  cluster.create('secrets', { metadata: { namespace: 'a', name: 'web' }, data: tlsData(pem) });
+  for (let at = 0; at < 1_100; at += 1) cluster.create('secrets', { metadata: { namespace: 'b', name: `s${at}` } });
+  expect(compileRoutes(server.view).entries.has('certificate a/web')).toBe(true);
 });
 
 test('a change recompiles only what has read the object, for all views of the cluster', () => {
@@ -136,4 +264,16 @@ test('a change recompiles only what has read the object, for all views of the cl
     entry.kind === 'route' && entry !== before.table[key] ? entry.source.namespace : [],
   );
   expect(rebuilt).toEqual(['b']);
+});
+
+test.each([
+  ['a', {}],
+  ['b', { 'berth.dev/share-hosts': 'b' }],
+])('a new wildcard certificate reaches the unchanged Ingresses of namespace %s', (namespace, annotations) => {
+  const cluster = new RouteCluster();
+  const tls = [{ hosts: ['*.test'], secretName: 'web' }];
+  cluster.add('Ingress', 'a/web', { metadata: { annotations }, spec: { rules: [{ host: 'x.test' }], tls } });
+  cluster.add('Ingress', `${namespace}/api`, { spec: { rules: [{ host: 'y.test' }] } });
+  cluster.create('secrets', { metadata: { namespace: 'a', name: 'web' }, data: tlsData(pem) });
+  expect(compiledText(cluster)).toBe(compiledText(new Server(cluster).view));
 });

@@ -201,10 +201,10 @@ describe('tenants', () => {
 describe('annotations of ingress-nginx', () => {
   test.each([
     [{ 'configuration-snippet': 'deny all;' }, 'configuration-snippet is not supported'],
-    [{ 'auth-type': 'basic' }, 'auth-type is not supported'],
-    [{ 'auth-tls-secret': 'a/ca' }, 'auth-tls-secret is not supported'],
+    [{ 'auth-type': 'digest' }, 'auth-type is "digest", but must be "basic"'],
+    [{ 'proxy-ssl-secret': 'a/ca' }, 'proxy-ssl-secret is not supported'],
     [{ 'whitelist-source-range': '10.0.0.0/33' }, 'is "10.0.0.0/33", but must be IP addresses or CIDRs'],
-    [{ 'auth-url': 'http://auth/$uri' }, 'no other variable than $host'],
+    [{ 'auth-url': 'http://$http_x_server/' }, 'no other variable than $host'],
     [{ 'ssl-passthrough': 'true', 'whitelist-source-range': '10.0.0.1' }, 'cannot be combined with access control'],
   ])('with %j the Ingress is not served, and its path reaches no other Ingress', (annotations, message) => {
     const cluster = clusterWith({ rules: [rule('shop.test', 'Prefix /admin one')] }, nginx(annotations));
@@ -230,7 +230,7 @@ describe('annotations of ingress-nginx', () => {
     [{ 'enable-cors': 'true' }, { cors: { allowOrigins: ['*'], allowCredentials: false } }],
     [
       { 'auth-url': 'https://$host/auth', 'auth-signin': 'https://$host/start?rd=$escaped_request_uri' },
-      { auth: { url: 'https://shop.test/auth', signInUrl: 'https://shop.test/start' } },
+      { auth: { url: 'https://shop.test/auth', signInUrl: 'https://$host/start?rd=$escaped_request_uri' } },
     ],
   ])('%j', (annotations, route) => {
     expect(clusterWith(shop, nginx(annotations)).routeFor('http://shop.test/')).toMatchObject(route);
@@ -257,9 +257,9 @@ describe('annotations of ingress-nginx', () => {
   });
 
   test('an unknown annotation causes a warning', () => {
-    const cluster = clusterWith(shop, nginx({ affinity: 'cookie' }));
+    const cluster = clusterWith(shop, nginx({ afinity: 'cookie' }));
     expect(stateOf(cluster)).toBe(
-      'Served\nannotation nginx.ingress.kubernetes.io/affinity is not supported, and is ignored',
+      'Served\nannotation nginx.ingress.kubernetes.io/afinity is not supported, and is ignored; did you mean nginx.ingress.kubernetes.io/affinity?',
     );
   });
 });

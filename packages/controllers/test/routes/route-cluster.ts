@@ -1,3 +1,4 @@
+import { X509Certificate } from 'node:crypto';
 import {
   type ApiObject,
   customKinds,
@@ -8,15 +9,16 @@ import {
   type ProxyRoute,
   type ProxyRule,
   type ProxyTlsHost,
-  pemText,
 } from '@berth/api';
 import type { KindView } from '../../src/controller.ts';
+import { certificateCopyController } from '../../src/routes/certificate-copy-controller.ts';
 import { ingressClassController } from '../../src/routes/default-classes.ts';
 import type { ProxyReach } from '../../src/routes/gateway-status.ts';
 import { routeTable } from '../../src/routes/route-compiler.ts';
 import { routeStatusController } from '../../src/routes/route-status-controller.ts';
 import { FakeCluster } from '../fake-cluster.ts';
 import { Loops } from '../loops.ts';
+import { type CertificateDetails, certificatePem, tlsData } from './test-certificate.ts';
 
 const allKinds = [...kinds, ...gatewayDefinitions.flatMap((definition) => customKinds(definition))];
 
@@ -30,7 +32,11 @@ export interface RequestDetails {
 export class RouteCluster extends FakeCluster {
   reach: ProxyReach = { addresses: ['192.0.2.1'] };
   readonly #indexes = new Map<string, KindView<ApiObject>>();
-  readonly #loops = new Loops(this, [ingressClassController, routeStatusController(() => this.reach)]);
+  readonly #loops = new Loops(this, [
+    ingressClassController,
+    certificateCopyController,
+    routeStatusController(() => this.reach),
+  ]);
 
   constructor(ingress = 'on') {
     super();
@@ -73,14 +79,30 @@ export class RouteCluster extends FakeCluster {
     this.#loops.settle();
   }
 
-  addServices(...keys: readonly string[]): void {
-    for (const key of keys) this.add('Service', key, { spec: { ports: [{ name: 'web', port: 80 }] } });
+  wait(ms: number): void {
+    this.advance(ms);
+    this.#loops.wakeDue();
+    this.settle();
   }
 
-  /** The certificate's body is the key of the Secret, so that a test can see which one is served. */
-  addCertificate(key: string): void {
-    const data = { 'tls.crt': btoa(pemText('CERTIFICATE', key)), 'tls.key': btoa(pemText('PRIVATE KEY', 'AA')) };
-    this.add('Secret', key, { data });
+  /** Each Service has a ready endpoint. */
+  addServices(...keys: readonly string[]): void {
+    const ports = [{ name: 'web', port: 80 }];
+    for (const key of keys) {
+      const metadata = { labels: { 'kubernetes.io/service-name': key.split('/')[1] } };
+      this.add('EndpointSlice', key, {
+        metadata,
+        addressType: 'IPv4',
+        ports,
+        endpoints: [{ addresses: ['192.0.2.9'] }],
+      });
+      this.add('Service', key, { spec: { ports } });
+    }
+  }
+
+  /** The certificate's subject is the key of the Secret, so that a test can see which one is served. */
+  addCertificate(key: string, details?: CertificateDetails): void {
+    this.add('Secret', key, { data: tlsData(certificatePem(key, details)) });
   }
 
   /** The key of the Secret for a server name, `passthrough to SERVICE`, or undefined if the handshake fails. */
@@ -88,7 +110,7 @@ export class RouteCluster extends FakeCluster {
     const table = routeTable(this);
     const { certificate = '', route = '' } = this.#entryFor<ProxyTlsHost>('tlsHost', gateway, 443, name) ?? {};
     const [found, stream] = [table[certificate], table[route]];
-    if (found?.kind === 'certificate') return found.chainPem.split('\n')[1];
+    if (found?.kind === 'certificate') return new X509Certificate(found.chainPem).subject.slice('CN='.length);
     return stream?.kind === 'route' ? `passthrough to ${outcomeOf(stream)}` : undefined;
   }
 

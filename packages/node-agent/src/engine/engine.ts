@@ -206,6 +206,8 @@ export interface ImageRecord {
   /** Paths of its `VOLUME` instructions; only known from `inspectImage`, as is its `HEALTHCHECK`. */
   readonly volumes?: readonly string[];
   readonly healthcheck?: ImageHealthcheck;
+  /** The TCP ports of its `EXPOSE` instructions. */
+  readonly ports?: readonly number[];
 }
 
 export interface RegistryCredentials {

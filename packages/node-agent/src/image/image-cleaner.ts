@@ -4,6 +4,7 @@ import type { Engine } from '../engine/engine.ts';
 import { EngineError, messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';
 import type { DiskSpace } from '../node/host-facts.ts';
+import { imageBytes, imagesOfNamespace, namespaceImageBytesKept } from './image-allowance.ts';
 import type { ImageUse } from './image-use.ts';
 
 /** As often as the kubelet. */
@@ -59,6 +60,20 @@ export class ImageCleaner implements AsyncDisposable {
       }),
     );
     return this.#scanning;
+  }
+
+  /** Removes unused images of a namespace that is near its limit, as a full disk would. */
+  async makeRoom(namespace: string): Promise<void> {
+    const { engine, highPercent, minimumAgeMs, use, world } = this.#options;
+    let own = await imagesOfNamespace(engine, namespace);
+    if (highPercent >= 100) return;
+    for (const imageId of use.before(world.clock.wallMs() - minimumAgeMs)) {
+      if (this.#isClosed || imageBytes(own) <= namespaceImageBytesKept) return;
+      const image = own.find(({ id }) => id === imageId);
+      if (image?.names.every((name) => imageNamespace(name) === namespace) !== true) continue;
+      await this.#remove(imageId);
+      own = await imagesOfNamespace(engine, namespace);
+    }
   }
 
   async #clean(): Promise<void> {

@@ -9,11 +9,13 @@ import {
 } from '@berth/api';
 import type { Engine, ImageRecord } from '../engine/engine.ts';
 import { EngineError, messageOf } from '../engine/engine-error.ts';
+import type { ImageAllowance } from './image-allowance.ts';
 import { ArchiveError, bounded, confinedArchive } from './image-archive.ts';
 import { findImageFor, type ImageOwner, markOwner, mayUse } from './image-ownership.ts';
 
 export interface ImageEndpointsOptions {
   readonly engine: Pick<Engine, 'importImage' | 'inspectImage' | 'listImages' | 'loadImages' | 'tagImage'>;
+  readonly allowance: ImageAllowance;
   /** Finds a shared image as a pod with these pull secrets would, and pulls it if the request says so. */
   readonly provide: (
     request: ImageInspection,
@@ -98,7 +100,7 @@ async function handleNamespaceImages(
       return [200, listOf(own, (name) => isNamespaceImage(namespace, name))];
     }
     case 'POST load':
-      await load(options, call, owner);
+      await options.allowance.load(namespace, call.upload, (upload) => load(options, { ...call, upload }, owner));
       return [200, 'loaded'];
     case 'POST inspect': {
       const request = await inspectionOf(call.upload);
@@ -176,7 +178,7 @@ function fieldsOf(text: string): Readonly<Record<string, unknown>> {
   }
 }
 
-function inspected({ healthcheck, id, names, volumes = [] }: ImageRecord): InspectedImage {
+function inspected({ healthcheck, id, names, ports, volumes = [] }: ImageRecord): InspectedImage {
   const digests = [...new Set(names.flatMap((name) => name.split('@').slice(1)))];
-  return { id, digests, volumes, ...(healthcheck && { healthcheck }) };
+  return { id, digests, volumes, ...(healthcheck && { healthcheck }), ...(ports && { ports }) };
 }

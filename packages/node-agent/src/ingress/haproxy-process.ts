@@ -93,6 +93,21 @@ export class HaproxyProcess {
     return output;
   }
 
+  /** Whether the program accepts this line in its `defaults`. Distributions add keywords to older versions. */
+  async accepts(line: string): Promise<boolean> {
+    const { commands, directory } = this.#options;
+    const file = join(directory, 'trial.cfg');
+    await mkdir(directory, { recursive: true, mode: 0o700 });
+    await writeFile(file, `defaults\n  mode http\n  ${line}\nfrontend trial\n  bind abns@berth-trial\n`);
+    try {
+      await commands.run('haproxy', ['-c', '-f', file]);
+      return true;
+    } catch (error) {
+      if (error instanceof CommandError && error.exitCode !== undefined) return false;
+      throw error;
+    }
+  }
+
   /** Writes the plan for the next start or reload. If HAProxy rejects it, resolves with the messages instead. */
   async install(plan: ProxyPlan): Promise<string | undefined> {
     const { commands, directory } = this.#options;

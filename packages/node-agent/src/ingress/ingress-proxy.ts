@@ -2,6 +2,7 @@ import { access, readFile } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';
 import { backoffDelay, type ProxyReport, type ProxyStatus } from '@berth/api';
 import {
+  ConnectionFailures,
   deletionCommands,
   type ProxyEntries,
   type ProxyPlan,
@@ -9,6 +10,7 @@ import {
   parseBuild,
   proxyPlan,
   rejectedEntries,
+  reportedFaults,
   type StatRow,
   serverCommands,
   TrafficCounter,
@@ -17,6 +19,7 @@ import { messageOf, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
 import { type HaproxyOptions, HaproxyProcess, structureId, type Worker } from './haproxy-process.ts';
 import { keyFaults } from './key-faults.ts';
+import { PasswordChecks } from './password-checks.ts';
 import type { ProxyNetwork } from './proxy-network.ts';
 import { type TrafficInstruments, TrafficMeter } from './traffic-meter.ts';
 
@@ -45,12 +48,16 @@ const threadsMax = 8;
 const connectionsMax = 20_000;
 /** The user `nobody`. */
 const workerUid = 65_534;
+/** Relative to the workers' root directory. */
+const passwordSocket = '/pw';
 const caBundles = ['/etc/ssl/certs/ca-certificates.crt', '/etc/pki/tls/certs/ca-bundle.crt'];
 
 interface Running {
   readonly plan: ProxyPlan;
   readonly workerPid: number;
   readonly counter: TrafficCounter;
+  /** Version 2.4 cannot delete the servers of its configuration file. They stay disabled until the next reload. */
+  readonly refusedDeletions: Set<string>;
 }
 
 /** Runs HAProxy while there are frontends, and keeps it in step with the entries. */
@@ -58,6 +65,8 @@ export class IngressProxy implements AsyncDisposable {
   readonly #options: IngressProxyOptions;
   readonly #haproxy: HaproxyProcess;
   readonly #meter: TrafficMeter;
+  readonly #passwords: PasswordChecks;
+  readonly #connections = new ConnectionFailures();
   readonly #stop = new AbortController();
   readonly #timer: Disposable;
   #settings: ProxySettings | undefined;
@@ -80,6 +89,7 @@ export class IngressProxy implements AsyncDisposable {
   constructor(options: IngressProxyOptions) {
     this.#options = options;
     this.#haproxy = new HaproxyProcess(options);
+    this.#passwords = new PasswordChecks(this.#haproxy.emptyDirectory + passwordSocket, options.world);
     this.#meter = new TrafficMeter(options.metrics, options.world.clock);
     this.#timer = options.world.timers.every(livenessIntervalMs, () => void this.#check());
   }
@@ -90,6 +100,7 @@ export class IngressProxy implements AsyncDisposable {
     this.#timer[Symbol.dispose]();
     this.#retry?.[Symbol.dispose]();
     await this.#queue;
+    this.#passwords[Symbol.dispose]();
   }
 
   /** Resolves when no new request can be routed by earlier entries, which is also true if HAProxy cannot start. */
@@ -107,8 +118,16 @@ export class IngressProxy implements AsyncDisposable {
       if (running === undefined) return;
       const rows = await this.#count(running);
       this.#report();
-      await this.#haproxy.execute(deletionCommands(running.plan, rows));
+      await this.#deleteServers(running, rows);
     }).catch(() => this.#schedule());
+  }
+
+  async #deleteServers({ plan, refusedDeletions }: Running, rows: readonly StatRow[]): Promise<void> {
+    const isRefused = async (commands: readonly string[]) =>
+      (await this.#haproxy.execute(commands)).includes('Only servers added at runtime');
+    const commands = deletionCommands(plan, rows).filter((command) => !refusedDeletions.has(command));
+    if (!(await isRefused(commands))) return;
+    for (const command of commands) if (await isRefused([command])) refusedDeletions.add(command);
   }
 
   #enqueue(operation: () => Promise<void>): Promise<void> {
@@ -154,7 +173,13 @@ export class IngressProxy implements AsyncDisposable {
       this.#failures += 1;
       const isRunning = (await this.#haproxy.masterPid()) !== undefined;
       // It stays in service: the same fault may affect every node, and earlier routes are better than none.
-      if (isRunning && !this.#needsConnecting) throw error;
+      if (isRunning && !this.#needsConnecting) {
+        if (this.#status?.state === 'ready') {
+          this.#status = { ...this.#status, stale: message };
+          this.#report();
+        }
+        throw error;
+      }
       this.#running = undefined;
       this.#meter.clear();
       this.#status = { state: 'failed', message };
@@ -163,7 +188,12 @@ export class IngressProxy implements AsyncDisposable {
   }
 
   #report(): void {
-    const report = { status: this.#status, traffic: this.#meter.recent() };
+    const faults = new Map([...(this.#running?.plan.faults ?? []), ...this.#connections.faults(this.#entries)]);
+    const status =
+      this.#status?.state === 'ready'
+        ? { ...this.#status, faults: reportedFaults(faults, this.#entries) }
+        : this.#status;
+    const report = { status, traffic: this.#meter.recent() };
     const text = JSON.stringify(report);
     if (text !== this.#reported) this.#options.onReport(report);
     this.#reported = text;
@@ -173,6 +203,7 @@ export class IngressProxy implements AsyncDisposable {
     if (!isNeeded(entries)) {
       this.#running = undefined;
       this.#meter.clear();
+      this.#passwords[Symbol.dispose]();
       await this.#haproxy.remove();
       return undefined;
     }
@@ -186,6 +217,7 @@ export class IngressProxy implements AsyncDisposable {
     this.#settings ??= await this.#inspect(network);
     const settings = this.#settings;
     let plan = this.#plan(entries, settings);
+    await this.#passwords.listen();
     if (masterPid === undefined) {
       plan = await this.#install(entries, settings, plan);
       this.#needsConnecting = true;
@@ -228,9 +260,9 @@ export class IngressProxy implements AsyncDisposable {
   /** Resolves with false if runtime commands cannot make the change, as with TLS endpoints in version 2.4. */
   async #updateServers(plan: ProxyPlan, worker: Worker): Promise<boolean> {
     const before = this.#running;
-    const { counter } = before?.workerPid === worker.pid ? before : await this.#adopt(plan, worker);
+    const running = before?.workerPid === worker.pid ? before : await this.#adopt(plan, worker);
     const commands = serverCommands(plan, await this.#haproxy.stats());
-    this.#running = { plan, workerPid: worker.pid, counter };
+    this.#running = { ...running, plan };
     if (commands.length === 0) return true;
     const output = await this.#haproxy.execute(commands);
     if (serverCommands(plan, await this.#count(this.#running)).length === 0) return true;
@@ -261,13 +293,14 @@ export class IngressProxy implements AsyncDisposable {
     for (const [entry, fault] of plan.faults)
       if (this.#running?.plan.faults.get(entry) !== fault)
         this.#options.log.warn({ entry, fault }, 'the ingress proxy cannot serve an entry of the route table');
-    this.#running = { plan, workerPid: worker.pid, counter: new TrafficCounter() };
+    this.#running = { plan, workerPid: worker.pid, counter: new TrafficCounter(), refusedDeletions: new Set() };
     return this.#running;
   }
 
-  async #count({ plan, counter }: Running): Promise<readonly StatRow[]> {
+  async #count({ plan, counter, workerPid }: Running): Promise<readonly StatRow[]> {
     const rows = await this.#haproxy.stats();
     this.#meter.record(counter.read(plan, rows));
+    this.#connections.read(plan, workerPid, rows, this.#options.world.clock.monotonicMs());
     return rows;
   }
 
@@ -283,7 +316,10 @@ export class IngressProxy implements AsyncDisposable {
     const { socketPath, emptyDirectory } = this.#haproxy;
     return {
       ...parseBuild(build),
-      ...(process.getuid?.() === 0 ? { confinement: { uid: workerUid, emptyDirectory } } : {}),
+      ...(process.getuid?.() === 0
+        ? { confinement: { uid: workerUid, emptyDirectory }, passwordSocket }
+        : { passwordSocket: emptyDirectory + passwordSocket }),
+      keepsIdleConnections: await this.#haproxy.accepts('option idle-close-on-response'),
       threads: Math.min(Math.ceil(availableParallelism() / cpusPerThread), threadsMax),
       // Each connection needs two file descriptors.
       connectionsMax: Math.min(connectionsMax, Math.floor(Number(filesMax) * 0.45)),

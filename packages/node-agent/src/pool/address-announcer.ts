@@ -62,15 +62,7 @@ export class AddressAnnouncer implements Disposable {
     const { commands, nodeName, commandDirectory: directory } = this.#options;
     const run: Run = { stop: new AbortController(), isRepeated: true, problems: new Map() };
     this.#runs.set(address, run);
-    const sendArp = () =>
-      commands.run('arping', ['-q', '-U', '-c', '2', '-I', device, address]).catch((error: unknown) => {
-        if (!(error instanceof CommandError)) throw error;
-        if (error.message.includes('ENOENT'))
-          throw new Error('the program arping is missing: install the package iputils-arping');
-        // Some versions exit with 1 because nobody replies to an announcement.
-        if (error.exitCode !== 1) throw error;
-      });
-    const steps = new Map<string, () => Promise<unknown>>([['by ARP', sendArp]]);
+    const steps = new Map<string, () => Promise<unknown>>([['by ARP', () => sendArp(commands, address, device)]]);
     if (command !== undefined)
       steps.set(`with the command ${command}`, () =>
         commands.runOnHost(`${directory}/${command}`, [address, nodeName]),
@@ -98,5 +90,20 @@ export class AddressAnnouncer implements Disposable {
       if (problems.get(name) !== problem) this.#options.log.warn({}, problem);
       problems.set(name, problem);
     }
+  }
+}
+
+async function sendArp(commands: HostCommands, address: string, device: string): Promise<void> {
+  // The program of the package `arping` has other options, and by default announces the device's first address.
+  const usage = await commands.run('arping', ['-h']).catch(messageOf);
+  const place = /\bARPing \d/.test(usage) ? ['-i', device, '-S', address] : ['-I', device];
+  try {
+    await commands.run('arping', ['-q', '-U', '-c', '2', ...place, address]);
+  } catch (error) {
+    if (!(error instanceof CommandError)) throw error;
+    if (error.message.includes('ENOENT'))
+      throw new Error('the program arping is missing: install the package iputils-arping', { cause: error });
+    // Some versions exit with 1 because nobody replies to an announcement. They then print nothing.
+    if (error.exitCode !== 1 || /: arping: /.test(error.message)) throw error;
   }
 }

@@ -13,6 +13,7 @@ import type {
   ProxyRoute,
   ProxyRule,
   ProxySectionEntry,
+  RouteFilter,
   RouteTarget,
 } from '@berth/api';
 import { freePorts, temporaryDirectory } from '@berth/testing';
@@ -105,7 +106,7 @@ export class ProxyLab implements AsyncDisposable {
     if (this.report?.status?.state === 'failed') throw new Error(this.report.status.message);
   }
 
-  get(host: string, path: string, options: RequestOptions = {}): Promise<Reply> {
+  get(host: string, path: string, options: RequestOptions & { body?: string } = {}): Promise<Reply> {
     const { promise, resolve, reject } = Promise.withResolvers<Reply>();
     const target = { host: '127.0.0.1', port: this.httpPort, path, agent: false };
     request({ ...target, ...options, headers: { host, ...options.headers } }, (response) => {
@@ -115,7 +116,7 @@ export class ProxyLab implements AsyncDisposable {
       );
     })
       .on('error', reject)
-      .end();
+      .end(options.body);
     return promise;
   }
 
@@ -142,9 +143,9 @@ export class ProxyLab implements AsyncDisposable {
     return { [`endpoints-${name}`]: endpoints(name, [await this.listen(createServer(handler))]) };
   }
 
-  async certificate(name: string): Promise<ProxyCertificate> {
+  async certificate(name: string, keyType = 'ec -pkeyopt ec_paramgen_curve:P-256'): Promise<ProxyCertificate> {
     const [key, chain] = [join(this.#directory, 'key.pem'), join(this.#directory, 'chain.pem')];
-    const args = `req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=${name} -addext subjectAltName=DNS:${name}`;
+    const args = `req -x509 -newkey ${keyType} -nodes -subj /CN=${name} -addext subjectAltName=DNS:${name}`;
     await promisify(execFile)('openssl', [...args.split(' '), '-keyout', key, '-out', chain]);
     return { kind: 'certificate', chainPem: await readFile(chain, 'utf8'), keyPem: await readFile(key, 'utf8') };
   }
@@ -190,4 +191,14 @@ export function host(name: string, rules: readonly ProxyRule[], more: object = {
 /** A host whose every request goes to the route. */
 export function site(name: string, served: ProxyRoute, path = '/'): Entries {
   return { ...host(name, [prefix(path, `route-${name}`)]), [`route-${name}`]: served };
+}
+
+/** A host whose requests pass the filters on their way to the Service `a`. */
+export function filtered(name: string, ...filters: readonly RouteFilter[]): Entries {
+  return site(name, route('a', { filters }));
+}
+
+/** The same in a second namespace. */
+export function filteredInBlog(name: string, ...filters: readonly RouteFilter[]): Entries {
+  return site(name, route('a', { filters, source: { kind: 'Ingress', namespace: 'blog', name: 'web' } }));
 }

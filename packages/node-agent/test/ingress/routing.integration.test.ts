@@ -160,6 +160,7 @@ test('header filters apply, and forwarding headers describe the real client', as
     ...{ host: 'headers.test', set: '1', add: '1, 2', target: 'a', 'x-real-ip': '127.0.0.1' },
     ...{ 'x-forwarded-for': '127.0.0.1', 'x-forwarded-proto': 'http', 'x-forwarded-port': '80' },
     'x-forwarded-host': 'headers.test',
+    'x-request-id': expect.stringMatching(/^[0-9a-f]{32}$/),
   });
   expect([reply.headers['reply'], reply.headers.date]).toEqual(['3', undefined]);
   expect((await lab.echo('strip.test', '/api')).headers['host']).toBe('in.test');

@@ -17,20 +17,28 @@ test('endpoints change without a reload, and their connections are reused', asyn
   const second = await lab.listen(createServer(echoing('second')).on('connection', () => connections++));
   await lab.serve({ ...web, web: endpoints('web', [first]) });
   const worker = await lab.haproxy.worker();
+  // Version 2.4 cannot delete the servers of its configuration file.
+  const kept = (await lab.haproxy.execute(['show info'])).includes('Version: 2.4.') ? [{ isDisabled: true }] : [];
   await lab.serve({ ...web, web: endpoints('web', [second]) });
   const agent = new Agent({ keepAlive: true });
   for (let count = 0; count < 20; count += 1) expect((await lab.echo('web.test', '/', { agent })).name).toBe('second');
   agent.destroy();
   expect(connections).toBeLessThan(10);
   await lab.proxy.measure();
-  expect((await lab.haproxy.stats()).map(({ server }) => server).join()).not.toContain(`web-${first}`);
+  expect((await lab.haproxy.stats()).filter(({ server }) => server?.includes(`web-${first}`))).toMatchObject(kept);
   await lab.serve({ ...web, web: endpoints('web', [first]) });
   expect((await lab.echo('web.test', '/')).name).toBe('first');
   expect(await lab.haproxy.worker()).toEqual(worker);
 });
 
 test('a connection that was idle during a reload is routed by the new endpoints', async () => {
-  await using lab = await ProxyLab.open();
+  // The option for this does not depend on the version, because later releases of 2.4 have it too.
+  const commands = new HostCommands(undefined);
+  await using lab = await ProxyLab.open({
+    run: async (program, args) =>
+      (await commands.run(program, args)).replace(/Proxy version \S+/, 'Proxy version 2.4.24'),
+  });
+  expect(await lab.haproxy.accepts('option unknown')).toBe(false);
   const [first, second] = [
     await lab.listen(createServer(echoing('first'))),
     await lab.listen(createServer(echoing('second'))),
@@ -137,4 +145,16 @@ test('certificates with a wrong key are all found before HAProxy checks the conf
   }));
   await own.serve(Object.assign({}, ...hosts));
   expect(JSON.stringify(own.warnings).match(/the key does not belong to the certificate/g)).toHaveLength(40);
+});
+
+test('a proxy that cannot load new routes reports that it serves earlier ones', async () => {
+  const commands = new HostCommands(undefined);
+  let suffix = '';
+  await using lab = await ProxyLab.open({ run: (program, args) => commands.run(program + suffix, args) });
+  await lab.serve(web);
+  suffix = '-missing';
+  await expect(lab.serve(site('more.test', route('web')))).rejects.toThrow();
+  expect(lab.report?.status).toMatchObject({ state: 'ready', stale: expect.stringContaining('ENOENT') });
+  suffix = '';
+  await expect.poll(() => lab.report?.status).not.toHaveProperty('stale');
 });

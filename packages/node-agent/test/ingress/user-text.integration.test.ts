@@ -79,12 +79,35 @@ test('random text in matches, headers and paths arrives as that text', async () 
   }
 });
 
+test('random text in the pattern and location of a redirect arrives as that text', async () => {
+  const samples = fc.sample(printable, 100);
+  const entries = samples.map((text, index) => {
+    const pattern = `^.*=${asPath(text).replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&')}(.)$`;
+    return site(
+      `h${index}.test`,
+      route('a', { filters: [{ type: 'redirectUrl', status: 302, pattern, value: `/$1${text}` }] }),
+    );
+  });
+  await lab.serve(Object.assign({}, good, ...entries));
+  for (const [index, text] of samples.entries())
+    expect((await lab.get(`h${index}.test`, `/?a=${asPath(text)}z`)).headers.location).toBe(asBytes(`/z${text}`));
+});
+
 test('random text in every other field breaks no other route', async () => {
   const entries = fc.sample(anything, 25).flatMap((text, sample) => {
     const routes = [
       route('a', { requestHeaders: { add: [{ name: text, value: 'v' }] } }),
       route('a', { responseHeaders: { set: [{ name: 'n', value: text }], remove: [text] } }),
       route('a', { rewrite: { host: text } }),
+      route('a', { affinity: { type: 'hash', key: text } }),
+      route('a', { affinity: { type: 'cookie', name: 'a', path: `/${text}` } }),
+      route('a', { filters: [{ type: 'respond', status: 200, body: text, pathPattern: text }] }),
+      route('a', { filters: [{ type: 'stripPrefix', prefixes: [text] }] }),
+      route('a', { filters: [{ type: 'redirectUrl', status: 302, pattern: text, value: text }] }),
+      route('a', { filters: [{ type: 'concurrencyLimit', requestsMax: 1, key: text, scope: text }] }),
+      route('a', {
+        filters: [{ type: 'basicAuth', realm: text, users: [{ name: text, hash: `{SHA}${'A'.repeat(27)}=` }] }],
+      }),
       route('a', { rewrite: { path: { type: 'regex', pattern: text, value: text } } }),
       route('a', { allowSources: [text] }),
       route('a', { cors: { allowOrigins: [`https://${text}`] } }),
@@ -110,7 +133,7 @@ test('random text in every other field breaks no other route', async () => {
 test('entries that only HAProxy rejects are left out, and their routes respond with 500', async () => {
   const [one, other] = [await lab.certificate('one.test'), await lab.certificate('other.test')];
   const bad: Entries = {
-    ...site('range.test', route('a', { allowSources: ['10.0.0.0/99'] })),
+    ...site('rewrite.test', route('a', { rewrite: { path: { type: 'regex', pattern: '/\\x{1000}', value: '/' } } })),
     // RE2 accepts this code point, but PCRE without UTF mode does not.
     ...host('pattern.test', [
       { route: 'pattern', path: { type: 'regex', value: '/\\x{1000}' } },
@@ -124,16 +147,16 @@ test('entries that only HAProxy rejects are left out, and their routes respond w
   lab.warnings.length = 0;
   await lab.serve({ ...good, ...bad });
   const statuses = await Promise.all(
-    ['good', 'range', 'pattern'].map(async (name) => (await lab.get(`${name}.test`, '/')).status),
+    ['good', 'rewrite', 'pattern'].map(async (name) => (await lab.get(`${name}.test`, '/')).status),
   );
   expect(statuses).toEqual([200, 500, 500]);
   expect(lab.warnings.map((each) => (each as { entry: string }).entry).sort()).toEqual([
     'mismatched',
     'pattern',
-    'route-range.test',
+    'route-rewrite.test',
   ]);
-  await lab.serve({ ...good, ...site('range.test', route('a', { allowSources: ['127.0.0.0/8'] })) });
-  expect((await lab.get('range.test', '/')).status).toBe(200);
+  await lab.serve({ ...good, ...site('rewrite.test', route('a', { allowSources: ['127.0.0.0/8'] })) });
+  expect((await lab.get('rewrite.test', '/')).status).toBe(200);
 });
 
 test('a fault names the field, the value and what is expected', () => {

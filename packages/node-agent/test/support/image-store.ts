@@ -38,6 +38,8 @@ export class ImageStore extends FakeEngine {
   readonly names: Map<string, string> = new Map();
   /** The names of the files of the last archive. */
   files: readonly string[] = [];
+  /** Of each image. */
+  sizeBytes = 1;
   /** By id: the archive of an imported image. */
   readonly #imported = new Map<string, Buffer>();
 
@@ -75,7 +77,7 @@ export class ImageStore extends FakeEngine {
 
   override async listImages(): Promise<readonly ImageRecord[]> {
     const byId = Map.groupBy(this.names.keys(), (name) => this.names.get(name) ?? '');
-    return [...byId].map(([id, names]) => ({ id, names, sizeBytes: 1, user: '' }));
+    return [...byId].map(([id, names]) => ({ id, names, sizeBytes: this.sizeBytes, user: '' }));
   }
 
   override async inspectImage(reference: string): Promise<ImageRecord | undefined> {

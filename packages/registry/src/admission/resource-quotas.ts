@@ -1,14 +1,17 @@
 import {
   type Amounts,
   type ApiObject,
+  accountedNamespace,
   addQuantities,
   compareQuantities,
   encodeObject,
   forbidden,
   formatQuantity,
+  gatewayOfService,
   isInScope,
   isMeasuredIn,
   type Kind,
+  loadBalancersQuota,
   type Pod,
   type PodSpec,
   parseQuantity,
@@ -52,7 +55,7 @@ export function resourceQuotas(): AdmissionStep {
       const { before, additionalOps, kind, name, operation } = request;
       if (operation === 'delete') return;
       if (operation === 'update' && kind.resource === 'pods' && hasDeadline(draft) === hasDeadline(before)) return;
-      const { namespace = '' } = name;
+      const namespace = gatewayOfService(draft) === undefined ? (name.namespace ?? '') : accountedNamespace(draft);
       const range = storageRange(quotaKind, namespace);
       if ((await additionalOps.reader.keys(range)).length === 0) return;
       // Serialize the writes: concurrent ones would only conflict on the quota object.
@@ -100,7 +103,10 @@ async function usedWith(
 ): Promise<Readonly<Record<string, string>> | undefined> {
   const { spec = {}, status } = quota;
   if (!isInScope(spec, kind, draft)) return undefined;
-  const hard = Object.entries(spec.hard ?? {}).filter(([resource]) => isMeasuredIn(kind, resource));
+  // The Service of a Gateway is in another namespace, and counts only as a load balancer.
+  const hard = Object.entries(spec.hard ?? {}).filter(([resource]) =>
+    quota.metadata.namespace === name.namespace ? isMeasuredIn(kind, resource) : resource === loadBalancersQuota,
+  );
   const reject = (why: string) => forbidden({ group: kind.group, resource: kind.plural }, name.name, why);
   const open = kind.resource === 'pods' ? unspecifiedResources(draft, hard) : [];
   if (open.length > 0) throw reject(`failed quota: ${quota.metadata.name}: must specify ${open.join('; ')}`);

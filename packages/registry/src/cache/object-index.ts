@@ -68,6 +68,8 @@ export interface KindCache<T extends ApiObject> {
   by(index: IndexName, value: string): readonly Stored<T>[];
 }
 
+/** A reader that is further behind compares all objects. */
+const keptChanges = 512;
 const nothing: readonly StoredObject[] = Object.freeze([]);
 
 /** An index and the value that selects one group of objects in it. */
@@ -83,6 +85,9 @@ export class ObjectIndex implements KindCache<ApiObject> {
   readonly #resource: string;
   /** Built on first use: most kinds are never looked up by label. */
   #labels: LabelIndex | undefined;
+  /** The keys of the latest changes, the oldest first. */
+  readonly #changes: string[] = [];
+  #version = 0;
 
   constructor(resource: string) {
     this.#resource = resource;
@@ -92,6 +97,17 @@ export class ObjectIndex implements KindCache<ApiObject> {
 
   get size(): number {
     return this.#all.size;
+  }
+
+  /** Counts the changes. */
+  get version(): number {
+    return this.#version;
+  }
+
+  /** The keys that were written or deleted after a version. Undefined if it is too old. */
+  changedSince(version: number): readonly string[] | undefined {
+    const start = this.#changes.length - (this.#version - version);
+    return start < 0 ? undefined : this.#changes.slice(start);
   }
 
   get(key: string): StoredObject | undefined {
@@ -142,6 +158,7 @@ export class ObjectIndex implements KindCache<ApiObject> {
     if (before !== undefined)
       for (const old of this.#groupsOf(before)) if (!next.some((each) => isSame(each, old))) dropFrom(old, key);
     this.#all.set(key, object);
+    this.#record(key);
     for (const [groups, name] of next) {
       const group = groups.get(name) ?? new OrderedObjects();
       groups.set(name, group);
@@ -154,8 +171,14 @@ export class ObjectIndex implements KindCache<ApiObject> {
     const before = this.#all.get(key);
     if (before === undefined) return;
     this.#all.delete(key);
+    this.#record(key);
     for (const group of this.#groupsOf(before)) dropFrom(group, key);
     this.#labels?.update(key, before, undefined);
+  }
+
+  #record(key: string): void {
+    this.#version += 1;
+    if (this.#changes.push(key) > 2 * keptChanges) this.#changes.splice(0, keptChanges);
   }
 
   #groupsOf(object: StoredObject): readonly Group[] {

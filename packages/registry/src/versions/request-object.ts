@@ -51,7 +51,8 @@ function ownDraft(kind: Kind, value: unknown, context: WriteContext): ObjectDraf
     context.isPatched === true ? invalidPatch(kind, all) : strictDecodingError(kind, all);
   // Kubernetes parses a patch or a custom resource before it looks for unknown fields.
   const order = context.isPatched === true || kind.isCustom === true ? 'duplicates-first' : 'document';
-  checkFieldProblems(problems, context, rejection, order);
+  const isStrict = kind.rejectsUnknownFields === true && context.fieldValidation !== undefined;
+  checkFieldProblems(problems, isStrict ? { ...context, fieldValidation: 'Strict' } : context, rejection, order);
   applyObjectDefaults(kind, object);
   return object as ObjectDraft;
 }

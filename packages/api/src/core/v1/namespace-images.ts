@@ -84,10 +84,13 @@ export interface InspectedImage {
   /** Paths of its `VOLUME` instructions. */
   readonly volumes: readonly string[];
   readonly healthcheck?: ImageHealthcheck;
+  /** The TCP ports of its `EXPOSE` instructions. */
+  readonly ports?: readonly number[];
 }
 
 /** The part of an OCI image configuration that a stack needs. Durations are in nanoseconds. */
 export interface ImageConfiguration {
+  readonly ExposedPorts?: object | null | undefined;
   readonly Volumes?: object | null | undefined;
   readonly Healthcheck?:
     | ({ readonly Test?: readonly string[] | null | undefined } & {
@@ -99,10 +102,14 @@ export interface ImageConfiguration {
 
 export function imageDeclarations(
   config: ImageConfiguration | undefined,
-): Pick<InspectedImage, 'volumes' | 'healthcheck'> {
+): Pick<InspectedImage, 'volumes' | 'healthcheck' | 'ports'> {
   const volumes = Object.keys(config?.Volumes ?? {}).sort();
+  const ports = Object.keys(config?.ExposedPorts ?? {})
+    .filter((port) => /^[1-9]\d*(?:\/tcp)?$/.test(port))
+    .map((port) => Number.parseInt(port, 10));
+  const declared = { volumes, ...(ports.length > 0 && { ports }) };
   const check = config?.Healthcheck;
-  if (check === undefined || check === null) return { volumes };
+  if (check === undefined || check === null) return declared;
   const seconds = (nanoseconds = 0): number => nanoseconds / 1e9;
   const healthcheck = {
     test: check.Test ?? [],
@@ -112,5 +119,5 @@ export function imageDeclarations(
     startInterval: seconds(check.StartInterval),
     retries: check.Retries ?? 0,
   };
-  return { volumes, healthcheck };
+  return { ...declared, healthcheck };
 }

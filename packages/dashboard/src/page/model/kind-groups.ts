@@ -15,7 +15,8 @@ const builtInGroups: readonly { title: string; resources: string; apiGroups: Reg
   },
   {
     title: 'Network',
-    resources: 'services ingresses httproutes gateways networkpolicies endpointslices endpoints',
+    resources:
+      'services ingresses httproutes routemiddlewares gateways entrances networkpolicies endpointslices endpoints',
     apiGroups: /networking\.k8s\.io$/,
   },
   {

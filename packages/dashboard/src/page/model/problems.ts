@@ -13,6 +13,7 @@ export function problemTarget({ pod, subject }: HealthProblem): Pick<Route, 'cho
   if (kind === 'Node') return { view: 'fleet', chosen: ['node', name] };
   if (kind === 'Zone') return { view: 'map', chosen: ['zone', name] };
   if (kind === 'Backup' || kind === 'BackupSchedule') return { view: 'backups', chosen: [] };
+  if (/^(?:Ingress|Gateway|ListenerSet|NetworkPolicy|\w+Route)$/.test(kind)) return { view: 'network', chosen: [] };
   const isWorkload = ['Deployment', 'StatefulSet', 'DaemonSet'].includes(kind);
   return isWorkload
     ? { view: 'applications', chosen: [`${kind.toLowerCase()}s`, namespace, name] }

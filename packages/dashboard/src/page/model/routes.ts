@@ -1,9 +1,12 @@
 import {
+  degradedCondition,
   formatDuration,
   type Gateway,
   type GatewayRoute,
   type Ingress,
   type IngressBackend,
+  ingressStatusOf,
+  isProblemCondition,
   parseTime,
   type RouteCertificate,
   type Service,
@@ -37,14 +40,16 @@ export interface NetworkRoute extends Condition {
 
 const ingressStates: Readonly<Record<string, Condition>> = {
   Served: { health: 'good', label: 'Served' },
+  ServedWithErrors: { health: 'bad', label: 'Served with errors' },
   Pending: { health: 'waiting', label: 'Pending' },
   NotServed: { health: 'bad', label: 'Not served' },
 };
 const withProblems: Condition = { health: 'waiting', label: 'Served with problems' };
 
-export function ingressRoute({ metadata, spec, status }: Stored<Ingress>): NetworkRoute {
-  const { annotations, name, namespace = '' } = metadata;
-  const [state = '', ...problems] = annotations?.['berth.dev/ingress-status']?.split('\n') ?? [];
+export function ingressRoute(ingress: Stored<Ingress>): NetworkRoute {
+  const { metadata, spec, status } = ingress;
+  const { name, namespace = '' } = metadata;
+  const { problems, state } = ingressStatusOf(ingress);
   const backendOf = (match: string, { service }: IngressBackend = {}): readonly RouteBackend[] =>
     service === undefined
       ? []
@@ -85,7 +90,7 @@ export function gatewayRoute(
   const { hostnames: hosts = [], rules = [] } = route.spec ?? {};
   const conditions = route.status?.parents?.flatMap((parent) => parent.conditions ?? []) ?? [];
   const problems = conditions
-    .filter(({ status, type }) => status === (type === 'PartiallyInvalid' ? 'True' : 'False'))
+    .filter((each) => isProblemCondition(each) || each.type === degradedCondition)
     .map(({ message, reason }) => message || reason);
   const isAccepted = conditions.some(({ status, type }) => type === 'Accepted' && status === 'True');
   // A route's own status does not say whether its Gateway listens, so it is not called served.

@@ -1,0 +1,59 @@
+import { type AnnotationRule, anyText, matching, oneOf } from './annotation-rule.ts';
+
+const boolean = oneOf('true', 'false');
+const option = { kinds: ['Ingress'], onInvalid: 'warn', setBy: 'writer' } as const;
+const checked = { ...option, onInvalid: 'refuse' } as const;
+
+export const ingressRules: readonly AnnotationRule[] = [
+  {
+    ...option,
+    key: 'ingressclass.kubernetes.io/is-default-class',
+    kinds: ['IngressClass'],
+    schema: boolean,
+    effect: 'A new Ingress without a class gets this one.',
+  },
+  {
+    ...option,
+    key: 'kubernetes.io/ingress.class',
+    schema: anyText('a name'),
+    effect: 'The deprecated way to select a class. The Ingress gets no default class.',
+  },
+  {
+    ...option,
+    key: 'berth.dev/share-hosts',
+    schema: anyText('namespaces, separated by commas, or `*`'),
+    effect: 'Ingresses in these namespaces may [use its hosts too](ingress.md).',
+  },
+  {
+    ...checked,
+    key: 'berth.dev/hsts',
+    schema: matching(
+      /^max-age=\d{1,10}(?:; ?(?:includeSubDomains|preload)){0,2}$/i,
+      '`max-age=SECONDS`, optionally with `; includeSubDomains` and `; preload`',
+    ),
+    effect: 'The header `Strict-Transport-Security` of its HTTPS responses.',
+  },
+  {
+    ...checked,
+    key: 'berth.dev/keep-path',
+    kinds: ['Ingress', 'HTTPRoute'],
+    schema: boolean,
+    effect: "Pods receive the client's path unchanged.",
+  },
+  {
+    key: 'berth.dev/request-match',
+    kinds: ['Ingress'],
+    schema: anyText('JSON with `pathPattern`, `method`, `headers` or `query`'),
+    effect: 'The further conditions in the rule of a [Traefik router](stacks.md#traefik-labels).',
+    onInvalid: 'warn',
+    setBy: 'writer',
+  },
+  {
+    key: 'berth.dev/refused-router',
+    kinds: ['Ingress'],
+    schema: anyText(),
+    effect: 'Why a Traefik router could not be converted. Its paths respond with 503.',
+    onInvalid: 'warn',
+    setBy: 'writer',
+  },
+];

@@ -1,0 +1,123 @@
+import type { Entrance } from '../berth/v1/entrance.ts';
+import type { Service } from '../core/v1/service.ts';
+import { type Gateway, type GatewayRoute, gatewayGroup } from '../gateway/gateway-objects.ts';
+import { ingressStatusOf, isProblemCondition } from '../ingress/route-status.ts';
+import type { ApiObject } from '../kind/api-object.ts';
+import type { Kind } from '../kind/kind.ts';
+import type { Condition } from '../meta/v1/condition.ts';
+import { gatewayOfService } from '../network/balancer-owner.ts';
+import { policyExcesses } from '../network-policy/policy-budget.ts';
+import * as resources from '../resources.ts';
+import { type HealthProblem, healthProblem, type ListObjects, type ProblemSubject } from './health-problem.ts';
+
+/** These kinds have no entry in `resources`. The result has only what is needed to list their objects. */
+function gatewayKind<T extends ApiObject>(kind: string): Kind<T> {
+  const [group, plural, version] = [gatewayGroup, `${kind.toLowerCase()}s`, 'v1'];
+  return {
+    kind,
+    group,
+    plural,
+    version,
+    apiVersion: `${group}/${version}`,
+    resource: `${plural}.${group}`,
+    namespaced: true,
+  } as Kind<T>;
+}
+
+const listenerKinds = ['Gateway', 'ListenerSet'].map(gatewayKind<Gateway>);
+const routeKinds = ['HTTPRoute', 'GRPCRoute', 'TLSRoute'].map(gatewayKind<GatewayRoute>);
+const balancerConditions: ReadonlySet<string> = new Set([
+  'LoadBalancerPoolError',
+  'LoadBalancerPortsError',
+  'LoadBalancerWarning',
+]);
+/** The object's status has the others. */
+const messagesMax = 3;
+
+export const networkHealthKinds: readonly Kind[] = [
+  resources.entrances,
+  resources.ingresses,
+  resources.networkPolicies,
+  resources.services,
+  ...listenerKinds,
+  ...routeKinds,
+];
+
+/** The problems that controllers have recorded on routes and load balancers, and the policies that are over the limit. */
+export function networkProblems(list: ListObjects): readonly HealthProblem[] {
+  return [
+    ...list(resources.entrances).flatMap(entranceProblems),
+    ...list(resources.ingresses).flatMap(ingressProblems),
+    ...listenerKinds.flatMap((kind) => list(kind).flatMap(gatewayProblems)),
+    ...routeKinds.flatMap((kind) => list(kind).flatMap(routeProblems)),
+    ...list(resources.services).flatMap(balancerProblems),
+    ...[...policyExcesses(list(resources.networkPolicies))].map(([policy, excess]) =>
+      healthProblem('PolicyOverLimit', subjectOf(policy), `the policy allows nothing: ${excess}`),
+    ),
+  ];
+}
+
+function subjectOf({ kind, metadata: { name = '', namespace = '' } }: ApiObject): ProblemSubject {
+  return { kind, namespace, name };
+}
+
+function summaryOf(messages: readonly string[]): string {
+  return [...new Set(messages)].slice(0, messagesMax).join('; ');
+}
+
+function entranceProblems({ kind, metadata: { name = '' }, status }: Entrance): readonly HealthProblem[] {
+  return (status?.conditions ?? [])
+    .filter(({ reason }) => reason === 'InvalidSettings' || reason === 'Degraded')
+    .map(({ lastTransitionTime, message }) =>
+      healthProblem('RouteDegraded', { kind, name }, message, lastTransitionTime),
+    );
+}
+
+function ingressProblems(ingress: ApiObject): readonly HealthProblem[] {
+  const { problems, state } = ingressStatusOf(ingress);
+  if (state === 'Served' || problems.length === 0) return [];
+  const code = state === 'ServedWithErrors' ? 'RouteDegraded' : 'RouteNotServed';
+  return [healthProblem(code, subjectOf(ingress), summaryOf(problems))];
+}
+
+function conditionProblems(
+  object: ApiObject,
+  conditions: readonly Condition[],
+  servedType: string,
+): readonly HealthProblem[] {
+  const failing = conditions.filter(isProblemCondition);
+  if (failing.length === 0) return [];
+  const isServed = conditions.some(({ status, type }) => type === servedType && status === 'True');
+  const message = summaryOf(failing.map((each) => each.message || each.reason));
+  return [
+    healthProblem(
+      isServed ? 'RouteDegraded' : 'RouteNotServed',
+      subjectOf(object),
+      message,
+      failing[0]?.lastTransitionTime,
+    ),
+  ];
+}
+
+function gatewayProblems(gateway: Gateway): readonly HealthProblem[] {
+  const { conditions = [], listeners = [] } = gateway.status ?? {};
+  const ofListeners = listeners.flatMap(({ conditions: own = [], name }) =>
+    own.map((each) => ({ ...each, message: `listener ${name}: ${each.message}` })),
+  );
+  return conditionProblems(gateway, [...conditions, ...ofListeners], 'Programmed');
+}
+
+function routeProblems(route: GatewayRoute): readonly HealthProblem[] {
+  const conditions = route.status?.parents?.flatMap((parent) => parent.conditions ?? []) ?? [];
+  return conditionProblems(route, conditions, 'Accepted');
+}
+
+function balancerProblems(service: Service): readonly HealthProblem[] {
+  const [namespace = '', name] = gatewayOfService(service)?.split('/') ?? [];
+  const subject = name === undefined ? subjectOf(service) : { kind: 'Gateway', namespace, name };
+  return (service.status?.conditions ?? [])
+    .filter(({ status, type }) => status === 'True' && balancerConditions.has(type))
+    .map(({ lastTransitionTime, message }) =>
+      healthProblem('LoadBalancerCondition', subject, message, lastTransitionTime),
+    );
+}

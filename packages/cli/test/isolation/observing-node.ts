@@ -1,0 +1,58 @@
+import { type PolicySectionEntry, type ProxySectionEntry, policySection, proxySection } from '@berth/api';
+import {
+  type AgentIdentity,
+  type FromServer,
+  ScriptedAgent,
+} from '../../../control-plane/test/gateway/scripted-agent.ts';
+
+export const nodeAddress = '127.0.0.1';
+
+/** The agent of the node `n1`. It keeps the sections that it receives, and reports a proxy that serves them. */
+export class ObservingNode implements Disposable {
+  readonly proxy: Map<string, ProxySectionEntry> = new Map();
+  readonly policies: Map<string, PolicySectionEntry> = new Map();
+  readonly #agent: ScriptedAgent;
+  #isContinued = false;
+
+  constructor(address: string, identity: AgentIdentity) {
+    this.#agent = new ScriptedAgent(address, 'n1', identity);
+    const capacity = { cpu: '4', memory: '8Gi', pods: '500' };
+    const status = { capacity, allocatable: capacity, addresses: [{ type: 'InternalIP', address: nodeAddress }] };
+    this.#agent.hello({ features: { sections: [proxySection.name, policySection.name] } }, { status });
+    this.#agent.keepAlive();
+    // It ends with the session.
+    this.#follow().catch(() => undefined);
+  }
+
+  [Symbol.dispose](): void {
+    this.#agent[Symbol.dispose]();
+  }
+
+  async #follow(): Promise<void> {
+    this.#apply(await this.#agent.next('section'));
+    await this.#follow();
+  }
+
+  #apply({
+    complete,
+    entries,
+    hasMoreParts = false,
+    name,
+    removedKeys,
+    version,
+  }: Extract<FromServer, { $case: 'section' }>['value']): void {
+    const section: Map<string, unknown> = name === proxySection.name ? this.proxy : this.policies;
+    if (complete && !this.#isContinued) section.clear();
+    for (const key of removedKeys) section.delete(key);
+    for (const { json, key } of entries) section.set(key, JSON.parse(json));
+    this.#isContinued = hasMoreParts;
+    if (hasMoreParts) return;
+    this.#agent.send({ $case: 'sectionApplied', value: { name, version } });
+    if (name !== proxySection.name) return;
+    const all = [...this.proxy.values()];
+    const ports = all.flatMap((entry) => (entry.kind === 'binding' ? entry.port : []));
+    const challenges = all.flatMap((entry) => (entry.kind === 'challenge' ? entry.token : []));
+    const json = JSON.stringify({ status: { state: 'ready', ports, challenges, faults: {} }, traffic: [] });
+    this.#agent.send({ $case: 'sectionReport', value: { name, json } });
+  }
+}

@@ -1,0 +1,123 @@
+import {
+  type ApiObject,
+  base64Encode,
+  type MiddlewareOption,
+  middlewareObjectName,
+  middlewareOptions,
+  type ObjectMeta,
+  type RouteMiddleware,
+  type Secret,
+  traefikFlag,
+} from '@berth/api';
+import { objectErrors } from './object-check.ts';
+import { splitList } from './traefik-labels.ts';
+
+type Tree = Readonly<Record<string, unknown>>;
+
+interface Surroundings {
+  readonly metadata: ObjectMeta;
+  /** The reference by which the cluster finds a member of a chain. */
+  reference(name: string): string;
+  readonly readFile?: ((path: string) => string | undefined) | undefined;
+}
+
+/** Labels and files have the users themselves, and plain names in a chain. */
+const writtenOptions: MiddlewareOption = {
+  ...middlewareOptions,
+  basicAuth: { ...middlewareOptions.basicAuth, users: 'texts', usersFile: 'text' },
+  chain: { middlewares: 'texts' },
+};
+
+export function isTree(value: unknown): value is Tree {
+  return typeof value === 'object' && value !== null && !Array.isArray(value);
+}
+
+/** Restores the case of names and the types of values. Anything unknown stays, so that the validation reports it. */
+function typed(value: unknown, option: MiddlewareOption | undefined): unknown {
+  const isScalar = typeof value !== 'object' || value === null;
+  const text = isScalar ? `${value ?? ''}` : '';
+  if (typeof option === 'object') {
+    if (!isTree(value)) return isScalar && (text === '' || traefikFlag(text)) ? {} : value;
+    const entries = Object.entries(value).map(([key, inner]) => {
+      const [name = key, known] =
+        Object.entries(option).find(([each]) => each.toLowerCase() === key.toLowerCase()) ?? [];
+      return [name, typed(inner, known)];
+    });
+    return Object.fromEntries(entries);
+  }
+  if (option === 'headers' && isTree(value))
+    return Object.fromEntries(Object.entries(value).map(([name, inner]) => [name, typed(inner, 'text')]));
+  if (!isScalar) return value;
+  if (option === 'texts' || option === 'ranges') return splitList(text);
+  if (option === 'flag') return traefikFlag(text) ?? text;
+  return option === 'count' && /^\d+$/.test(text) ? Number(text) : text;
+}
+
+export interface MiddlewareObjects {
+  readonly middleware: RouteMiddleware;
+  readonly secrets: readonly Secret[];
+}
+
+/** Converts one middleware of Traefik's dynamic configuration, or returns why that is impossible. */
+export function middlewareObjects(
+  written: unknown,
+  { metadata, readFile, reference }: Surroundings,
+): MiddlewareObjects | string {
+  const tree = typed(written, writtenOptions);
+  const spec: Record<string, unknown> = isTree(tree) ? { ...tree } : {};
+  const { basicAuth, chain } = spec;
+  const secrets: Secret[] = [];
+  if (isTree(chain) && Array.isArray(chain['middlewares']))
+    spec['chain'] = { ...chain, middlewares: chain['middlewares'].map((name) => ({ name: reference(`${name}`) })) };
+  if (isTree(basicAuth)) {
+    const { users = [], usersFile, ...rest } = basicAuth;
+    const file = usersFile ? readFile?.(`${usersFile}`) : '';
+    if (file === undefined) return `its usersFile ${usersFile} cannot be read; put its lines into the option users`;
+    const lines = [file, users].flat().join('\n').trim();
+    if (lines === '' && !rest['secret']) return 'it has no users; set the option users to the output of htpasswd';
+    const name = `${metadata.name}.users`;
+    spec['basicAuth'] = lines === '' ? rest : { ...rest, secret: name };
+    const data = { users: base64Encode(new TextEncoder().encode(lines)) };
+    if (lines !== '') secrets.push({ apiVersion: 'v1', kind: 'Secret', metadata: { ...metadata, name }, data });
+  }
+  const middleware: RouteMiddleware = { apiVersion: 'berth.dev/v1', kind: 'RouteMiddleware', metadata, spec };
+  return [middleware, ...secrets].flatMap(objectErrors)[0]?.replace(/^spec\./, '') ?? { middleware, secrets };
+}
+
+export interface FileMiddlewares {
+  /** RouteMiddlewares, and the Secrets with their users. */
+  readonly objects: readonly ApiObject[];
+  /** What was not converted, each with a remedy. */
+  readonly problems: readonly string[];
+}
+
+/** Converts the middlewares of a parsed dynamic configuration file. Routes find them as `NAME@file`. */
+export function traefikFileMiddlewares(
+  document: unknown,
+  { namespace, readFile }: { readonly namespace: string } & Pick<Surroundings, 'readFile'>,
+): FileMiddlewares {
+  const entriesOf = (value: unknown) => (isTree(value) ? Object.entries(value) : []);
+  const section = (...path: readonly string[]) =>
+    entriesOf(
+      path.reduce((value, name) => entriesOf(value).find(([key]) => key.toLowerCase() === name)?.[1], document),
+    );
+  const [objects, problems]: [ApiObject[], string[]] = [[], []];
+  for (const [name, same] of Map.groupBy(section('http', 'middlewares'), ([key]) => middlewareObjectName(key))) {
+    const written = same[0]?.[1];
+    let result = middlewareObjects(written, { metadata: { name, namespace }, readFile, reference: (each) => each });
+    if (JSON.stringify(written ?? '').includes('{{')) result = 'it has a Go template; replace that with its value';
+    if (same.length > 1) result = `each would be named ${name}; rename one`;
+    if (typeof result === 'string')
+      problems.push(`middleware ${same.map(([key]) => key).join(' and ')} is not converted: ${result}`);
+    else objects.push(...result.secrets, result.middleware);
+  }
+  for (const [name] of section('http', 'routers'))
+    problems.push(`router ${name} is not converted; write an Ingress for it`);
+  for (const [name] of [...section('tcp', 'routers'), ...section('udp', 'routers')])
+    problems.push(`router ${name} is not converted; publish its port with a LoadBalancer Service`);
+  for (const [name] of section('tls', 'options'))
+    problems.push(
+      `the TLS options ${name} are not converted; if they require client certificates, protect the routes with a middleware`,
+    );
+  return { objects, problems };
+}

@@ -1,0 +1,39 @@
+import { addressPoolsKey, isIpv4, type LoadBalancerPool, loadBalancerPools, resources } from '@berth/api';
+import type { ClaimRecord } from '../claim-record.ts';
+import type { View } from '../controller.ts';
+import { type OwnGateway, ownGateways } from './balancers.ts';
+
+/**
+ * The ConfigMap in `kube-system` that records the holder of each port of the nodes, such as `80.TCP`, and of each pool
+ * address. A Service's status cannot do that, because it is empty while no node serves the Service.
+ */
+export const balancerClaimsName = 'berth-load-balancer-claims';
+
+/** What decisions about ports and addresses are made from. */
+export interface ClaimState {
+  readonly view: Pick<View, 'of'>;
+  readonly recorded: ClaimRecord;
+  /** The recorded pool address of each holder. */
+  readonly addresses: ReadonlyMap<string, string>;
+  /** The holders of recorded ports. */
+  readonly onNodes: ReadonlySet<string>;
+  readonly gateways: ReadonlyMap<string, OwnGateway>;
+  readonly pools: readonly LoadBalancerPool[];
+  readonly nodeIps: ReadonlySet<string>;
+}
+
+export function claimState(view: Pick<View, 'of'>): ClaimState {
+  const configMaps = view.of(resources.configMaps);
+  const recorded = configMaps.get(`kube-system/${balancerClaimsName}`)?.data ?? {};
+  const entries = Object.entries(recorded);
+  const nodes = view.of(resources.nodes).list();
+  return {
+    view,
+    recorded,
+    addresses: new Map(entries.filter(([key]) => isIpv4(key)).map(([address, holder]) => [holder, address])),
+    onNodes: new Set(entries.filter(([key]) => /^\d+\.[A-Z]+$/.test(key)).map(([, holder]) => holder)),
+    gateways: ownGateways(view),
+    pools: loadBalancerPools(configMaps.get(addressPoolsKey)),
+    nodeIps: new Set(nodes.flatMap(({ status }) => status?.addresses ?? []).map(({ address }) => address)),
+  };
+}

@@ -1,0 +1,28 @@
+import type { HostPattern, Ingress, ProxyRoute, RouteAction, Stored } from '@berth/api';
+import { everyHost } from './host-patterns.ts';
+import type { IngressOptions } from './ingress-annotations.ts';
+import type { RouteMeter } from './route-meter.ts';
+import type { TraefikOptions } from './traefik-options.ts';
+
+/** An Ingress while it is being compiled. */
+export interface IngressDraft {
+  readonly ingress: Stored<Ingress>;
+  readonly options: IngressOptions;
+  readonly traefik: TraefikOptions;
+  readonly meter: RouteMeter;
+  /** Any error keeps the whole Ingress from being served. */
+  readonly errors: Set<string>;
+  readonly warnings: Set<string>;
+  /** Warnings about objects that the Ingress refers to, which may be created after it. */
+  readonly unresolved: Set<string>;
+}
+
+export type RouteSteps = Omit<ProxyRoute, 'kind' | 'source'>;
+
+export const unavailable: RouteAction = { type: 'respond', status: 503 };
+
+/** The hosts of the rules. The default backend of an Ingress without rules serves every host. */
+export function ruleHosts({ spec }: Ingress): readonly HostPattern[] {
+  const hosts = (spec?.rules ?? []).map(({ host }) => host || everyHost);
+  return hosts.length === 0 ? [everyHost] : [...new Set(hosts)];
+}

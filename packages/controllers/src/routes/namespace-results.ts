@@ -1,0 +1,90 @@
+import { type HostPattern, PersistentMap } from '@berth/api';
+import { type CertificateOwners, certificateOwners } from './certificate-owners.ts';
+import type { CertificateRequest } from './certificate-requests.ts';
+import { ingressClaims } from './cluster-fragments.ts';
+import { allGateways, type MergedGateways, mergedGateways } from './gateway-merge.ts';
+import type { CompiledRoute } from './gateway-routes.ts';
+import { type MergedIngresses, mergedIngresses, type PlacedIngress } from './ingress-merge.ts';
+import { namespaceOf } from './route-inputs.ts';
+import { incremental, isIdentical, type Step, type StepView } from './step-cache.ts';
+
+/** An Ingress after the merge. Its warnings include why ACME refuses a certificate. */
+export interface IngressReport extends PlacedIngress {
+  /** The key of the certificate that clients get, by host. */
+  readonly certificates: ReadonlyMap<HostPattern, string>;
+  /** Those that its namespace may make. */
+  readonly requests: readonly CertificateRequest[];
+}
+
+/** It is the same value until the result for one of the namespace's Ingresses or routes changes. */
+export interface NamespaceResult {
+  readonly reports: readonly IngressReport[];
+  readonly routes: readonly CompiledRoute[];
+  /** For each route. */
+  readonly omissions: readonly (string | undefined)[];
+}
+
+interface Results {
+  readonly ingresses: MergedIngresses;
+  readonly omissions: MergedGateways['omissions'];
+  readonly owners: CertificateOwners;
+  readonly byNamespace: PersistentMap<NamespaceResult>;
+}
+
+export function allCertificateOwners(view: StepView): CertificateOwners {
+  return certificateOwners(view, view.result(ingressClaims), view.result(allGateways));
+}
+
+export const namespaceResults: Step<Results> = incremental((view, previous) => {
+  const [ingresses, owners] = [view.result(mergedIngresses), view.result(allCertificateOwners)];
+  const { omissions } = view.result(mergedGateways);
+  const { byNamespace, fragments, hosts } = ingresses;
+  const merged = hosts.changedKeys(previous?.ingresses.hosts).flatMap((host) => hosts.get(host)?.uses ?? []);
+  const mergedSources = new Set(merged.map(({ source }) => source));
+  const omitted = omissions === previous?.omissions ? [] : [...omissions.keys(), ...(previous?.omissions.keys() ?? [])];
+  const namespaces = new Set([
+    ...fragments.changedKeys(previous?.ingresses.fragments),
+    ...merged.map(({ source }) => source.namespace),
+    ...omitted.map(({ route }) => namespaceOf(route)),
+    ...(owners === previous?.owners ? [] : fragments.keys()),
+  ]);
+  const resultOf = (namespace: string): NamespaceResult | undefined => {
+    const [before, routes] = [previous?.byNamespace.get(namespace), fragments.get(namespace)?.routes];
+    if (routes === undefined) return undefined;
+    const known = new Map(before?.reports.map((report) => [report.usable, report]));
+    const reports = (byNamespace.get(namespace) ?? []).map((placed) => {
+      const old = mergedSources.has(placed.source) ? undefined : known.get(placed.usable);
+      const isCurrent = placed.usable.every(
+        ({ host }) =>
+          owners === previous?.owners || owners.refusal(namespace, host) === previous?.owners.refusal(namespace, host),
+      );
+      return old !== undefined && isCurrent ? old : reportOf(placed, hosts, owners);
+    });
+    const result = { reports, routes, omissions: routes.map((route) => omissions.get(route)) };
+    const fields = ['reports', 'routes', 'omissions'] as const;
+    return fields.every((field) => isIdentical(before?.[field], result[field])) ? before : result;
+  };
+  const changes = namespaces.values().map((namespace) => [namespace, resultOf(namespace)] as const);
+  return {
+    ingresses,
+    omissions,
+    owners,
+    byNamespace: (previous?.byNamespace ?? new PersistentMap<NamespaceResult>()).with(changes),
+  };
+});
+
+function reportOf(placed: PlacedIngress, hosts: MergedIngresses['hosts'], owners: CertificateOwners): IngressReport {
+  const { source, usable } = placed;
+  const outcomes = usable.map(({ host }) => {
+    const { certificate, requests = [], warnings = [] } = hosts.get(host)?.outcomes.get(source) ?? {};
+    const refusal = requests.length > 0 ? owners.refusal(source.namespace, host) : undefined;
+    return { host, certificate, refusal, warnings, requests: refusal === undefined ? requests : [] };
+  });
+  const refusals = outcomes.flatMap(({ refusal }) => refusal ?? []);
+  return {
+    ...placed,
+    warnings: [...refusals, ...placed.warnings, ...outcomes.flatMap(({ warnings }) => [...warnings])],
+    requests: outcomes.flatMap(({ requests }) => requests),
+    certificates: new Map(outcomes.flatMap(({ certificate, host }) => (certificate ? [[host, certificate]] : []))),
+  };
+}

@@ -1,0 +1,42 @@
+import type { ProxyEntries } from './entry-faults.ts';
+import type { ProxyPlan } from './proxy-plan.ts';
+import { serviceKey } from './route-filters.ts';
+import type { StatRow } from './server-stats.ts';
+
+/** A failure is forgotten after this time without another one. */
+const memoryMs = 60_000;
+
+/** Finds the Service ports whose endpoints accept no connection, as with a wrong `targetPort`. */
+export class ConnectionFailures {
+  #worker: number | undefined;
+  #counted = new Map<string, StatRow>();
+  readonly #failing = new Map<string, { readonly servers: string; readonly atMs: number }>();
+
+  read({ backends }: ProxyPlan, worker: number, rows: readonly StatRow[], nowMs: number): void {
+    const earlier = worker === this.#worker ? this.#counted : undefined;
+    this.#worker = worker;
+    this.#counted = new Map(rows.map((row) => [`${row.backend}/${row.server}`, row]));
+    const working = new Set<string>();
+    for (const [backend, { service, servers }] of backends) {
+      if (service === undefined) continue;
+      const [key, names] = [serviceKey(service), [...servers.keys()].sort().join()];
+      if (this.#failing.get(key)?.servers !== names) this.#failing.delete(key);
+      const hasGrown = (counter: 'failedConnections' | 'answers') =>
+        servers.keys().some((server) => {
+          const id = `${backend}/${server}`;
+          return (this.#counted.get(id)?.[counter] ?? 0) > (earlier?.get(id)?.[counter] ?? 0);
+        });
+      if (hasGrown('answers')) working.add(key);
+      else if (hasGrown('failedConnections')) this.#failing.set(key, { servers: names, atMs: nowMs });
+    }
+    for (const [key, { atMs }] of this.#failing)
+      if (working.has(key) || nowMs - atMs > memoryMs) this.#failing.delete(key);
+  }
+
+  /** By the keys of the `endpoints` entries. */
+  faults(entries: ProxyEntries): [string, string][] {
+    return Object.entries(this.#failing.size === 0 ? {} : entries)
+      .filter(([, entry]) => entry.kind === 'endpoints' && this.#failing.has(serviceKey(entry.service)))
+      .map(([key]) => [key, 'connections to its endpoints fail']);
+  }
+}

@@ -1,0 +1,113 @@
+import { type ProxyRoute, type RouteFilter, type SourcesFilter, unreachable } from '@berth/api';
+import { basicAuthRules, forwardAuthRules } from './auth-rules.ts';
+import { regex, word } from './config-text.ts';
+import {
+  type FilterContext,
+  type FilterRules,
+  inRanges,
+  isAdmitted,
+  isSet,
+  type RouteContext,
+  when,
+} from './filter-context.ts';
+import { corsRules, requestHeaderRules, responseHeaderRules } from './header-rules.ts';
+import { bodyLimitRules, concurrencyLimitRules, rateLimitRules } from './limit-rules.ts';
+import { filtersOf, isProtection } from './route-filters.ts';
+import { pathFilterRules, schemeRedirectRules, urlRedirectRules } from './url-rules.ts';
+
+/** Event streams are left out, because compression would delay their events. */
+const compressedTypes = [
+  ...['html', 'plain', 'css', 'csv', 'xml', 'javascript', 'markdown'].map((type) => `text/${type}`),
+  ...['json', 'ld+json', 'manifest+json', 'javascript', 'xml', 'xhtml', 'rss', 'atom', 'wasm'].map(
+    (type) => `application/${type}`,
+  ),
+  'image/svg',
+];
+
+/** The rules of the filters. `prefix` tells several lists in one backend apart. */
+export function filterRules(filters: readonly RouteFilter[], context: RouteContext, prefix = 'f'): string[] {
+  const counts = new Map<string, number>();
+  const requests: (readonly string[])[] = [];
+  const responses: string[][] = [];
+  for (const [position, filter] of filters.entries()) {
+    const [id, ordinal] = [`${prefix}${position}`, counts.get(filter.type) ?? 0];
+    counts.set(filter.type, ordinal + 1);
+    const { request, response = [] } = rulesOf(filter, { ...context, id, ordinal });
+    const reached = response.length > 0 && requests.some(({ length }) => length > 0) ? [isSet(id)] : [];
+    requests.push(
+      reached.map(() => `http-request set-var(txn.${id}) bool(1)`),
+      request,
+    );
+    // `http-after-response` also covers the responses that the proxy makes itself.
+    responses.unshift(
+      response.map(([action, ...conditions]) => `http-after-response ${action}${when(...reached, ...conditions)}`),
+    );
+  }
+  return [...requests, ...responses].flat();
+}
+
+function rulesOf(filter: RouteFilter, context: FilterContext): FilterRules {
+  switch (filter.type) {
+    case 'sources':
+      return { request: sourceRules(filter, context) };
+    case 'basicAuth':
+      return { request: basicAuthRules(filter, context) };
+    case 'forwardAuth':
+      return { request: forwardAuthRules(filter, context) };
+    case 'rateLimit':
+      return { request: rateLimitRules(filter, context) };
+    case 'concurrencyLimit':
+      return { request: concurrencyLimitRules(filter, context) };
+    case 'bodyLimit':
+      return { request: bodyLimitRules(filter.bytesMax) };
+    case 'requestHeaders':
+      return { request: requestHeaderRules(filter) };
+    case 'responseHeaders':
+      return responseHeaderRules(filter, context);
+    case 'cors':
+      return corsRules(filter, context);
+    case 'rewritePath':
+    case 'replaceInPath':
+    case 'stripPrefix':
+      return { request: pathFilterRules(filter, context) };
+    case 'redirectScheme':
+      return { request: schemeRedirectRules(filter) };
+    case 'redirectUrl':
+      return { request: urlRedirectRules(filter, context) };
+    case 'compress': {
+      const types = filter.contentTypes?.length ? filter.contentTypes : compressedTypes;
+      return { request: ['compression algo gzip', `compression type ${types.map(word).join(' ')}`] };
+    }
+    case 'respond': {
+      const { status, body = '', pathPattern } = filter;
+      const content = body === '' ? '' : ` content-type text/plain string ${word(body)}`;
+      // The double negation also responds if the match reaches its limit.
+      const condition =
+        pathPattern === undefined ? '' : ` unless { path -m reg -- ${regex(`(?!.*?(?:${pathPattern}))`, 'start')} }`;
+      return { request: [`http-request return status ${status}${content}${condition}`] };
+    }
+    default:
+      return unreachable(filter);
+  }
+}
+
+function sourceRules({ allow, deny = [], status = 403 }: SourcesFilter, context: RouteContext): string[] {
+  const refusal = `http-request ${status === 403 ? 'deny deny_status' : 'return status'} ${status}`;
+  return [
+    ...(allow === undefined ? [] : [`${refusal} unless ${isAdmitted(context, allow)}`]),
+    ...(deny.length === 0 ? [] : [`${refusal} if ${inRanges(context, 'var(txn.client)', deny)}`]),
+  ];
+}
+
+/** A TLS stream has no requests, so a route that needs authentication admits none. */
+export function streamRules(route: ProxyRoute, context: RouteContext): string[] {
+  const refusal = 'tcp-request content reject';
+  return filtersOf(route).flatMap((filter) => {
+    if (filter.type !== 'sources') return isProtection(filter) ? [refusal] : [];
+    const { allow, deny = [] } = filter;
+    return [
+      ...(allow === undefined ? [] : [`${refusal} unless ${inRanges(context, 'src', allow)}`]),
+      ...(deny.length === 0 ? [] : [`${refusal} if ${inRanges(context, 'src', deny)}`]),
+    ];
+  });
+}

@@ -1,0 +1,65 @@
+// Requires: haproxy
+import { readFileSync } from 'node:fs';
+import type { Ingress, Service } from '@berth/api';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { convert } from '../../packages/compose/test/converted.ts';
+import { routeTable } from '../../packages/controllers/src/index.ts';
+import { RouteCluster } from '../../packages/controllers/test/routes/route-cluster.ts';
+import { type Entries, endpoints, ProxyLab } from '../../packages/node-agent/test/ingress/proxy-lab.ts';
+import { sectionEntry } from '../../packages/proxy/src/index.ts';
+import { cases, containerPorts, labelsOf } from './cases.ts';
+import { answersFile, answersOf, containerServer } from './exchange.ts';
+
+const recorded = readFileSync(answersFile, 'utf8')
+  .trim()
+  .split('\n')
+  .map((line) => JSON.parse(line));
+const containers = Object.entries(containerPorts);
+const services = Object.fromEntries(containers.map(([name]) => [name, { image: name, labels: labelsOf(name) }]));
+const images = new Map(containers.map(([name, port]) => [name, { volumes: [], ports: [port] }]));
+const { errors, stack, warnings } = convert(
+  JSON.stringify({ services }).replaceAll('$', () => '$$'),
+  { cluster: { images } },
+);
+
+let lab: ProxyLab;
+afterAll(() => lab[Symbol.asyncDispose]());
+beforeAll(async () => {
+  lab = await ProxyLab.open();
+  const certificate = await lab.certificate('*.example.test');
+  const cluster = new RouteCluster();
+  const data = { 'tls.crt': btoa(certificate.chainPem), 'tls.key': btoa(certificate.keyPem) };
+  const secrets = stack.shared
+    .flatMap((object) => (object as Ingress).spec?.tls ?? [])
+    .map(({ secretName }) => secretName);
+  for (const name of new Set(secrets)) cluster.add('Secret', `shop/${name}`, { data });
+  for (const object of stack.shared) cluster.add(object.kind, `shop/${object.metadata.name}`, { ...object });
+  const entries: Entries = {};
+  for (const [key, entry] of Object.entries(routeTable(cluster))) {
+    entries[key] = sectionEntry(entry);
+    if (entry.kind === 'frontend')
+      entries[`bind ${key}`] = {
+        kind: 'binding',
+        frontend: key,
+        port: entry.protocol === 'tls' ? lab.tlsPort : lab.httpPort,
+      };
+  }
+  for (const [container, port] of containers) {
+    const pods = endpoints(container, [await lab.listen(containerServer(container, certificate))]);
+    for (const {
+      metadata: { name = '' },
+      spec,
+    } of stack.shared.filter(({ kind }) => kind === 'Service') as Service[])
+      if (spec.selector?.['berth.dev/service'] === container)
+        entries[`endpoints ${name}`] = { ...pods, service: { namespace: 'shop', name, port } };
+  }
+  await lab.proxy.apply(entries);
+});
+
+test('the labels are converted and loaded without a problem', () => {
+  expect([errors, warnings, lab.warnings]).toEqual([[], [], []]);
+});
+
+test.each(Object.keys(cases))('%s: Berth answers as Traefik does', async (name) => {
+  expect(await answersOf(lab, name)).toEqual(recorded.filter((answer) => answer.case === name));
+});
