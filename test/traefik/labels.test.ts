@@ -1,6 +1,6 @@
 import type { Ingress } from '@berth/api';
 import { expect, test } from 'vitest';
-import { traefikFileMiddlewares } from '../../packages/compose/src/index.ts';
+import { traefikDynamicFile } from '../../packages/compose/src/index.ts';
 import { type ConversionOptions, convert } from '../../packages/compose/test/converted.ts';
 import { RouteCluster } from '../../packages/controllers/test/routes/route-cluster.ts';
 
@@ -167,14 +167,14 @@ test('the middlewares of a file are converted, and the rest is named', () => {
     geo: { plugin: {} },
     key: { headers: { customRequestHeaders: { 'X-Key': '{{ env "KEY" }}' } } },
   };
-  const { objects, problems } = traefikFileMiddlewares(
+  const { objects, rejected, routers } = traefikDynamicFile(
     { http: { middlewares, routers: { nas: {} } } },
     { namespace: 'kube-system', readFile: () => user },
   );
-  expect(problems.map((problem) => problem.split(' is ')[0])).toEqual([
-    'middleware geo',
-    'middleware key',
-    'router nas',
+  expect([...rejected, ...routers].map(({ path }) => path)).toEqual([
+    'http.middlewares.geo',
+    'http.middlewares.key',
+    'http.routers.nas',
   ]);
   const { cluster, route } = deployed({ web: service(router('web', host, 'middlewares=Staff_Only@file')) });
   for (const object of objects) cluster.add(object.kind, `kube-system/${object.metadata.name}`, { ...object });

@@ -13,6 +13,7 @@ import { healthCommand } from './commands/health-command.ts';
 import { imageCommand } from './commands/image-command.ts';
 import { supportBundleCommand } from './commands/machine-commands.ts';
 import { memberCommand } from './commands/member-command.ts';
+import { migrateCommand } from './commands/migrate-command.ts';
 import { networkCommand } from './commands/network-command.ts';
 import { nodeCommand } from './commands/node-command.ts';
 import { type ObjectCommands, objectCommands } from './commands/object-commands.ts';
@@ -98,6 +99,7 @@ export async function berthCommand(terminal: Terminal): Promise<Command> {
   healthCommand(berth.command('health'), commands);
   supportBundleCommand(berth, commands);
   stackCommand(berth.command('stack'), commands);
+  migrateCommand(berth.command('migrate'), commands);
   imageCommand(berth.command('image'), commands);
   berth
     .command('kubeconfig')

@@ -35,7 +35,7 @@ export { type JoinClusterOptions, JoinError, type Joined, joinCluster } from './
 export { whileLeader } from './loops/while-leader.ts';
 export type { ModelledNetwork } from './overlay/network-status-route.ts';
 export { printKubeconfig } from './pki/kubeconfig.ts';
-export { createCertificateRequest, generateKeyPair } from './pki/x509.ts';
+export { createCaCertificate, createCertificateRequest, generateKeyPair } from './pki/x509.ts';
 export {
   blankSecret,
   type ClusterExport,

@@ -22,8 +22,16 @@ export { clusterAddresses, nodeRanges } from './proxy/cluster-addresses.ts';
 export type { RouteCompiler } from './proxy/proxy-service-controller.ts';
 export { listenPortOf, proxyServices } from './proxy/proxy-services.ts';
 export type { CertificateRequest } from './routes/certificate-requests.ts';
+export { suggestsInternal } from './routes/entrances.ts';
 export { certificateRequests, routeCompiler, routeTable, servedCertificates } from './routes/route-compiler.ts';
-export { routeInputs, servedSecret } from './routes/route-inputs.ts';
+export {
+  entranceFindings,
+  type MissingReference,
+  missingReference,
+  type RouteFindings,
+  routeFindings,
+} from './routes/route-findings.ts';
+export { controllerName, routeInputs, servedSecret, systemNamespace } from './routes/route-inputs.ts';
 export { reviewedResources, reviewRouteObject } from './routes/route-review.ts';
 export { type ControllerSettings, defaultTimings, type NodeLossSettings } from './settings.ts';
 export { cloneTaskSources } from './snapshot/clone-tasks.ts';

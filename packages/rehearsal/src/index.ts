@@ -1,4 +1,7 @@
 export type { Fork } from './fork/fork.ts';
+export { fieldAt, kindRole, migrationGroups } from './migration/input-kinds.ts';
+export type * from './migration/migration-report.ts';
+export { traefikSettings } from './migration/traefik-settings.ts';
 export type { PlanLimits } from './plan/plan-messages.ts';
 export { type PlanOptions, runPlan, serverPlanner } from './plan/plan-process.ts';
 export type { SimulationStatus } from './serve/fork-server.ts';

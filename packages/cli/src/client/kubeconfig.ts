@@ -23,7 +23,7 @@ export function hasKubeconfig(flag: string | undefined, devKubeconfig: string): 
   return flag !== undefined || [...listedKubeconfigs(), devKubeconfig].some((path) => existsSync(path));
 }
 
-function listedKubeconfigs(): readonly string[] {
+export function listedKubeconfigs(): readonly string[] {
   return (process.env['KUBECONFIG'] ?? '').split(':').filter((path) => path !== '');
 }
 
@@ -46,8 +46,26 @@ export function findKubeconfig(flag: string | undefined, devKubeconfig: string):
   return found;
 }
 
+/** A context of a kubeconfig, with the entries that it names. */
+export interface KubeconfigContext {
+  readonly name: string;
+  readonly userName: string;
+  readonly cluster: Fields;
+  readonly user: Fields;
+  readonly access: ClusterAccess;
+}
+
 /** Throws an error that names the file if a required entry is missing. */
 export function loadKubeconfig(path: string, contextName?: string): ClusterAccess {
+  const { access, user, userName } = kubeconfigContext(path, contextName);
+  if (user['exec'] !== undefined || user['auth-provider'] !== undefined)
+    throw new Error(
+      `${path}: user "${userName}" requires an authentication plugin; berth supports only client certificates and tokens`,
+    );
+  return access;
+}
+
+export function kubeconfigContext(path: string, contextName?: string): KubeconfigContext {
   const config = readFields(path);
   const wanted = contextName ?? config['current-context'];
   const context = entry(config, 'contexts', 'context', wanted, path);
@@ -56,11 +74,7 @@ export function loadKubeconfig(path: string, contextName?: string): ClusterAcces
   const base = dirname(resolve(path));
   const server = textOf(cluster, 'server');
   if (server === undefined) throw new Error(`${path}: cluster "${context['cluster']}" has no server`);
-  if (user['exec'] !== undefined || user['auth-provider'] !== undefined)
-    throw new Error(
-      `${path}: user "${context['user']}" requires an authentication plugin; berth supports only client certificates and tokens`,
-    );
-  return {
+  const access = {
     server: server.replace(/\/+$/, ''),
     ca: inlineOrFile(cluster, 'certificate-authority', base),
     clientCertificate: inlineOrFile(user, 'client-certificate', base),
@@ -68,6 +82,7 @@ export function loadKubeconfig(path: string, contextName?: string): ClusterAcces
     token: textOf(user, 'token'),
     namespace: textOf(context, 'namespace') ?? 'default',
   };
+  return { name: String(wanted), userName: String(context['user']), cluster, user, access };
 }
 
 function readFields(path: string): Fields {

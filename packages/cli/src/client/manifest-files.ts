@@ -21,6 +21,7 @@ export interface LoadedManifests {
   readonly errors: readonly string[];
 }
 
+export const standardInput = 'standard input';
 /** The timeout for downloading a manifest from a URL. */
 const downloadTimeoutMs = 30_000;
 const kustomizedBytesMax = 256 * 1024 * 1024;
@@ -31,27 +32,45 @@ export async function loadManifests(
   warn: (message: string) => void,
   input: AsyncIterable<Uint8Array> = process.stdin,
 ): Promise<LoadedManifests> {
-  const { filename = [], kustomize, recursive = false } = choice;
+  const { filename = [], kustomize } = choice;
   if (kustomize !== undefined && filename.length > 0)
     throw new Error('specify files with -f or a directory with -k, not both');
   const manifests: Manifest[] = [];
+  const errors = await readSources(choice, (source, text) => manifests.push(...parseManifests(source, text, warn)), {
+    input,
+  });
+  if (manifests.length === 0 && errors.length === 0)
+    throw new Error(`${kustomize ?? filename.join(', ')}: no objects found`);
+  return { manifests, errors };
+}
+
+interface SourceOptions {
+  readonly input: AsyncIterable<Uint8Array>;
+  /** Selects the files of a directory. */
+  readonly names?: RegExp;
+}
+
+/** Passes the text of each source to `use`. Resolves to a message for each one that is unreadable, or for which `use` throws. */
+export async function readSources(
+  { filename = [], kustomize, recursive = false }: ManifestChoice,
+  use: (source: string, text: string) => unknown,
+  { input, names = /\.(?:ya?ml|json)$/ }: SourceOptions,
+): Promise<readonly string[]> {
   const errors: string[] = [];
   const read = async (source: string, open: () => Uint8Array | Promise<Uint8Array>): Promise<void> => {
     try {
-      manifests.push(...parseManifests(source, decoded(source, await open()), warn));
+      use(source, decoded(source, await open()));
     } catch (error) {
       errors.push(messageOf(error));
     }
   };
   if (kustomize !== undefined) await read(kustomize, () => kustomized(kustomize));
   for (const name of filename) {
-    if (name === '-') await read('standard input', () => buffer(input));
+    if (name === '-') await read(standardInput, () => buffer(input));
     else if (/^https?:\/\//.test(name)) await read(name, () => download(name));
-    else for (const path of filesOf(name, recursive, errors)) await read(path, () => readFileSync(path));
+    else for (const path of filesOf(name, { names, recursive }, errors)) await read(path, () => readFileSync(path));
   }
-  if (manifests.length === 0 && errors.length === 0)
-    throw new Error(`${kustomize ?? filename.join(', ')}: no objects found`);
-  return { manifests, errors };
+  return errors;
 }
 
 function decoded(source: string, bytes: Uint8Array): string {
@@ -63,11 +82,12 @@ function decoded(source: string, bytes: Uint8Array): string {
   }
 }
 
-/**
- * Expands a name to the file itself, the `.yaml`, `.yml` and `.json` files of a directory, or the matches of a glob
- * pattern.
- */
-function filesOf(name: string, recursive: boolean, errors: string[]): readonly string[] {
+/** Expands a name to the file itself, the chosen files of a directory, or the matches of a glob pattern. */
+function filesOf(
+  name: string,
+  choice: { readonly names: RegExp; readonly recursive: boolean },
+  errors: string[],
+): readonly string[] {
   if (!existsSync(name)) {
     const found = globSync(name).sort();
     if (found.length === 0) errors.push(`${name}: no such file or directory`);
@@ -77,8 +97,8 @@ function filesOf(name: string, recursive: boolean, errors: string[]): readonly s
   const entries = readdirSync(name, { withFileTypes: true }).sort((a, b) => (a.name < b.name ? -1 : 1));
   return entries.flatMap((entry) => {
     const path = join(name, entry.name);
-    if (entry.isDirectory()) return recursive ? filesOf(path, recursive, errors) : [];
-    return /\.(?:ya?ml|json)$/.test(entry.name) ? [path] : [];
+    if (entry.isDirectory()) return choice.recursive ? filesOf(path, choice, errors) : [];
+    return choice.names.test(entry.name) ? [path] : [];
   });
 }
 

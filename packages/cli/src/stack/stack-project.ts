@@ -96,7 +96,7 @@ export async function convertStack(name: string, flags: ProjectFlags, terminal: 
   return 0;
 }
 
-function projectFiles(typed: Uint8Array | undefined): ProjectFiles {
+export function projectFiles(typed: Uint8Array | undefined): ProjectFiles {
   const measured = new Map<string, ReturnType<typeof measure>>();
   return {
     measure(path) {

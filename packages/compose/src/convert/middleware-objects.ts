@@ -1,8 +1,6 @@
 import {
-  type ApiObject,
   base64Encode,
   type MiddlewareOption,
-  middlewareObjectName,
   middlewareOptions,
   type ObjectMeta,
   type RouteMiddleware,
@@ -14,7 +12,7 @@ import { splitList } from './traefik-labels.ts';
 
 type Tree = Readonly<Record<string, unknown>>;
 
-interface Surroundings {
+export interface Surroundings {
   readonly metadata: ObjectMeta;
   /** The reference by which the cluster finds a member of a chain. */
   reference(name: string): string;
@@ -82,42 +80,4 @@ export function middlewareObjects(
   }
   const middleware: RouteMiddleware = { apiVersion: 'berth.dev/v1', kind: 'RouteMiddleware', metadata, spec };
   return [middleware, ...secrets].flatMap(objectErrors)[0]?.replace(/^spec\./, '') ?? { middleware, secrets };
-}
-
-export interface FileMiddlewares {
-  /** RouteMiddlewares, and the Secrets with their users. */
-  readonly objects: readonly ApiObject[];
-  /** What was not converted, each with a remedy. */
-  readonly problems: readonly string[];
-}
-
-/** Converts the middlewares of a parsed dynamic configuration file. Routes find them as `NAME@file`. */
-export function traefikFileMiddlewares(
-  document: unknown,
-  { namespace, readFile }: { readonly namespace: string } & Pick<Surroundings, 'readFile'>,
-): FileMiddlewares {
-  const entriesOf = (value: unknown) => (isTree(value) ? Object.entries(value) : []);
-  const section = (...path: readonly string[]) =>
-    entriesOf(
-      path.reduce((value, name) => entriesOf(value).find(([key]) => key.toLowerCase() === name)?.[1], document),
-    );
-  const [objects, problems]: [ApiObject[], string[]] = [[], []];
-  for (const [name, same] of Map.groupBy(section('http', 'middlewares'), ([key]) => middlewareObjectName(key))) {
-    const written = same[0]?.[1];
-    let result = middlewareObjects(written, { metadata: { name, namespace }, readFile, reference: (each) => each });
-    if (JSON.stringify(written ?? '').includes('{{')) result = 'it has a Go template; replace that with its value';
-    if (same.length > 1) result = `each would be named ${name}; rename one`;
-    if (typeof result === 'string')
-      problems.push(`middleware ${same.map(([key]) => key).join(' and ')} is not converted: ${result}`);
-    else objects.push(...result.secrets, result.middleware);
-  }
-  for (const [name] of section('http', 'routers'))
-    problems.push(`router ${name} is not converted; write an Ingress for it`);
-  for (const [name] of [...section('tcp', 'routers'), ...section('udp', 'routers')])
-    problems.push(`router ${name} is not converted; publish its port with a LoadBalancer Service`);
-  for (const [name] of section('tls', 'options'))
-    problems.push(
-      `the TLS options ${name} are not converted; if they require client certificates, protect the routes with a middleware`,
-    );
-  return { objects, problems };
 }

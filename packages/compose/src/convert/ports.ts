@@ -111,7 +111,9 @@ function exposedPorts(fields: Fields): readonly { readonly target: number; reado
 }
 
 /** The container ports that `ports` opens to the outside. */
-export function publishedTargets({ fields }: ComposeService): readonly Pick<PublishedPort, 'protocol' | 'target'>[] {
+export function publishedTargets({
+  fields,
+}: ComposeService): readonly Pick<PublishedPort, 'hostIp' | 'protocol' | 'published' | 'target'>[] {
   return publishedPorts(fields);
 }
 

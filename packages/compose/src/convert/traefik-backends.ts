@@ -22,6 +22,8 @@ const remedies: readonly (readonly [RegExp, string])[] = [
     "remove it, unless the container's certificate must be verified, which needs a BackendTLSPolicy",
   ],
 ];
+const portRemedy = 'set traefik.http.services.NAME.loadbalancer.server.port';
+export const unknownImagePort: string = `it uses port 80 until a deploy finds an EXPOSE in the image; ${portRemedy}`;
 const cookieOption = /^sticky\.cookie(?:\.(?:name|secure|httponly|samesite|maxage|path|domain))?$/;
 
 /** Follows the router's reference as Traefik does. A text says why there is no backend, with a remedy. */
@@ -86,15 +88,13 @@ function definedBackend(
 
 /** Traefik takes the lowest port. Port 80 and the only port in the file come first, as in earlier versions of Berth. */
 function defaultPort(service: ComposeService, conversion: Conversion): Pick<Backend, 'differences' | 'port'> {
-  const remedy = 'set traefik.http.services.NAME.loadbalancer.server.port';
   const declared = knownPorts(service).flatMap(({ port, protocol }) => (protocol === 'TCP' ? port : []));
   const all = [...declared, ...(conversion.cluster?.images.get(imageName(service, conversion))?.ports ?? [])];
   const [lowest] = all.sort((one, other) => one - other);
-  if (lowest === undefined)
-    return { port: 80, differences: [`it uses port 80 until a deploy finds an EXPOSE in the image; ${remedy}`] };
+  if (lowest === undefined) return { port: 80, differences: [unknownImagePort] };
   const port = (declared.length === 1 ? declared[0] : all.find((each) => each === 80)) ?? lowest;
   return {
     port,
-    differences: port === lowest ? [] : [`it uses port ${port}, but Traefik would use ${lowest}; ${remedy}`],
+    differences: port === lowest ? [] : [`it uses port ${port}, but Traefik would use ${lowest}; ${portRemedy}`],
   };
 }

@@ -16,6 +16,8 @@ export interface Definition {
   readonly section: string;
   readonly name: string;
   readonly owner: ComposeService;
+  /** The owner has the label `traefik.enable`. */
+  readonly isEnabled: boolean;
   readonly at: Origin;
   /** By their keys in lower case, because Traefik ignores case. */
   readonly options: ReadonlyMap<string, Label>;
@@ -50,7 +52,14 @@ export function traefikLabels(services: readonly ComposeService[], conversion: C
       faults.set(owner, `traefik.enable is ${JSON.stringify(enable)}; set it to true or false`);
     const define = (section: string, name: string, at: Origin) => {
       const id = `${owner.name} ${section} ${name}`;
-      const definition = definitions.get(id) ?? { section, name, owner, at, options: new Map<string, Label>() };
+      const definition = definitions.get(id) ?? {
+        section,
+        name,
+        owner,
+        at,
+        isEnabled: enableAt !== undefined,
+        options: new Map<string, Label>(),
+      };
       definitions.set(id, definition);
       return definition;
     };

@@ -1,5 +1,5 @@
 import { type ApiObject, dnsAliasesOf, type Service } from '@berth/api';
-import { Problems } from '../document/problems.ts';
+import { Problems, placeOf } from '../document/problems.ts';
 import { type ComposeService, type Conversion, metadataOf, objectName, serviceLabel } from './object-parts.ts';
 import { type RouterObjects, routerObjects, webRouteOf } from './traefik-ingresses.ts';
 import { type Definition, traefikLabels } from './traefik-labels.ts';
@@ -13,7 +13,13 @@ export interface RouterResult {
   readonly protocol: 'http' | 'tcp' | 'udp';
   /** The Compose service that has the labels. */
   readonly service: string;
+  /** `compose.yaml:12:5` */
+  readonly place: string;
   readonly rule: string;
+  /** Its service has `traefik.enable`, without which Traefik may be configured to ignore it. */
+  readonly isEnabled: boolean;
+  /** It only sends the clients of every host to HTTPS. */
+  readonly redirectsAll?: true;
   /** An `unneeded` router belongs to Traefik itself, or `x-berth-host` replaces it. */
   readonly outcome: 'converted' | 'refused' | 'unneeded';
   /** Their names. Those of a refused router respond with 503. */
@@ -31,7 +37,7 @@ export interface TraefikStack {
 }
 
 type SelectorOf = (service: ComposeService) => Readonly<Record<string, string>>;
-type Verdict = Pick<RouterResult, 'differences' | 'outcome'>;
+type Verdict = Pick<RouterResult, 'differences' | 'outcome' | 'redirectsAll'>;
 
 /** Labels cause only warnings, because files with any labels could be deployed before they had an effect. */
 export function traefikStack(
@@ -39,7 +45,7 @@ export function traefikStack(
   selectorOf: SelectorOf,
   conversion: Conversion,
 ): TraefikStack {
-  const traefik = services.find(({ fields }) => /(?:^|\/)traefik(?:[:@]|$)/.test(fields.text('image') ?? ''));
+  const traefik = services.find(isTraefik);
   if (traefik !== undefined && !conversion.replacesTraefik) return leftToTraefik(traefik, services, conversion);
   const labels = traefikLabels(services, conversion);
   const middlewares = stackMiddlewares(labels.definitions, conversion);
@@ -74,6 +80,10 @@ export function traefikStack(
   };
 }
 
+export function isTraefik({ fields }: ComposeService): boolean {
+  return /(?:^|\/)traefik(?:[:@]|$)/.test(fields.text('image') ?? '');
+}
+
 function isRouter({ section }: Definition): boolean {
   return section.endsWith('.routers');
 }
@@ -103,15 +113,16 @@ function omission(router: Router, traefik: ComposeService | undefined): Verdict 
     };
   if (owner.fields.has(hostKey)) return unneeded(`${hostKey} replaces it and its middlewares; remove one of the two`);
   if (onlyRedirects(router) && router.alternatives.every((each) => Object.keys(each).length === 0))
-    return unneeded('it redirects every host to HTTPS; set that on the Entrance');
+    return { ...unneeded('it redirects every host to HTTPS; set that on the Entrance'), redirectsAll: true };
   const isInternal = /^(?!noop@).*@internal$/.test(options.get('service')?.value ?? '');
-  if (isInternal || (traefik !== undefined && router.backend?.service.name === traefik.name))
+  const redirects = router.middlewares.some(({ type }) => type === 'redirectRegex');
+  if (isInternal || (traefik !== undefined && router.backend?.service.name === traefik.name && !redirects))
     return unneeded("it leads to Traefik itself; remove it, and use Berth's dashboard");
   return undefined;
 }
 
 function reported(
-  { at, name, options, owner, section }: Definition,
+  { at, isEnabled, name, options, owner, section }: Definition,
   verdict: Verdict,
   ingresses: readonly ApiObject[],
   { problems }: Conversion,
@@ -122,6 +133,8 @@ function reported(
     name,
     protocol: section.split('.')[0] as RouterResult['protocol'],
     service: owner.name,
+    place: placeOf(at),
+    isEnabled,
     rule: options.get('rule')?.value ?? '',
     ingresses: ingresses.map(({ metadata }) => metadata.name ?? ''),
     ...verdict,

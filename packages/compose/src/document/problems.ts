@@ -9,13 +9,16 @@ export interface Problem {
   readonly message: string;
 }
 
-/** The maximum number of errors, and of warnings, that are collected. */
-const problemsMax = 100;
-
 /** Collects the errors and warnings of a project, without duplicates. Nothing is deployed if there is an error. */
 export class Problems {
   readonly #errors = new Map<string, Problem>();
   readonly #warnings = new Map<string, Problem>();
+  readonly #countMax: number;
+
+  /** Further errors, and further warnings, are dropped. */
+  constructor(countMax = 100) {
+    this.#countMax = countMax;
+  }
 
   get errors(): readonly Problem[] {
     return [...this.#errors.values()];
@@ -26,11 +29,11 @@ export class Problems {
   }
 
   error(at: Origin, message: string): void {
-    add(this.#errors, at, message);
+    if (this.#errors.size < this.#countMax) add(this.#errors, at, message);
   }
 
   warn(at: Origin, message: string): void {
-    add(this.#warnings, at, message);
+    if (this.#warnings.size < this.#countMax) add(this.#warnings, at, message);
   }
 }
 
@@ -38,10 +41,13 @@ export function problemText({ message, path, place }: Problem): string {
   return [place, path, message].filter((part) => part !== '').join(': ');
 }
 
-function add(problems: Map<string, Problem>, { path, source, start }: Origin, message: string): void {
-  if (problems.size >= problemsMax) return;
+/** `compose.yaml:12:5` */
+export function placeOf({ source, start }: Origin): string {
   const place = source.placeOf(start);
-  const where = place === undefined ? source.name : `${source.name}:${place.line}:${place.column}`;
-  const problem = { place: where, path, message };
+  return place === undefined ? source.name : `${source.name}:${place.line}:${place.column}`;
+}
+
+function add(problems: Map<string, Problem>, at: Origin, message: string): void {
+  const problem = { place: placeOf(at), path: at.path, message };
   problems.set(problemText(problem), problem);
 }

@@ -81,10 +81,14 @@ export function namespaceRefusal(
   return `the namespace ${namespace} may not use the Entrance ${name}; an administrator can add it to spec.namespaces`;
 }
 
+export function suggestsInternal(name: string): boolean {
+  return /internal|private|intranet|tailscale|(^|[.-])(lan|vpn)($|[.-])/.test(name);
+}
+
 /** For a class or Gateway that nothing restricts, although its name suggests that. */
 export function publicNameWarning(kind: string, name: string, { gateway, spec }: EntranceSettings): string | undefined {
   const isRestricted = gateway !== undefined || (spec.sourceRanges ?? []).length > 0;
-  if (isRestricted || !/internal|private|intranet|(^|[.-])(lan|vpn)($|[.-])/.test(name)) return undefined;
+  if (isRestricted || !suggestsInternal(name)) return undefined;
   return `the ${kind} ${name} has no Entrance that restricts it, so it is served on the public addresses to every client; name an Entrance with sourceRanges or an address in the parameters of its class`;
 }
 

@@ -1,7 +1,9 @@
 import {
   type HostPattern,
   type HTTPIngressPath,
+  type Ingress,
   type IngressBackend,
+  ingressClassAnnotation,
   literalPattern,
   type PathMatch,
   type PathRewrite,
@@ -184,6 +186,11 @@ function widerPath(
   const { type, value } = own.match;
   const isRestricted = draft.options.isRestricted || draft.errors.size > 0;
   const isPattern = patternSyntax.test(value);
+  const isText = pathType === 'ImplementationSpecific' && !value.endsWith('/');
+  if (type === 'prefix' && isText && !isRestricted && !isPattern && hasOtherControllersClass(draft.ingress))
+    draft.warnings.add(
+      `path ${value.slice(0, 200)} matches only whole segments, but ingress-nginx and Traefik match any path that begins with it; set pathType: Prefix, or ${nginxPrefix}use-regex for the wider match`,
+    );
   if (type === 'regex' || value === '/' || !(isRestricted || isPattern)) return [];
   const ignoreCase = hostIs(view, 'regex', draft.ingress, own.host);
   const rank = rankOf(value);
@@ -195,10 +202,14 @@ function widerPath(
     draft.warnings.add(
       `path ${value.slice(0, 200)} is compared as plain text; if it is a pattern, set ${nginxPrefix}use-regex`,
     );
-  const isWider = isRestricted && (ignoreCase || (pathType === 'ImplementationSpecific' && !value.endsWith('/')));
+  const isWider = isRestricted && (ignoreCase || isText);
   // ingress-nginx counts the slash after a prefix, so `/api` takes precedence over `/(.*)`.
   const slashRank = ignoreCase && (pathType === 'Prefix' || value.endsWith('/')) ? 0.75 : 0;
   return isWider ? [{ ...own, ...startingWith(literalPattern(value), { ignoreCase }), rank: rank + slashRank }] : [];
+}
+
+function hasOtherControllersClass({ metadata, spec }: Ingress): boolean {
+  return /nginx|traefik/.test(spec?.ingressClassName ?? metadata.annotations?.[ingressClassAnnotation] ?? '');
 }
 
 function withoutGroups(target: string): string {

@@ -34,6 +34,7 @@ export interface EntranceSpec {
   readonly entryPoints?: { readonly http?: readonly string[]; readonly https?: readonly string[] };
   readonly namespaces?: readonly string[];
   readonly middlewareNamespaces?: readonly string[];
+  readonly maxRequestBodyBytes?: number;
 }
 
 interface EntranceStatus {
@@ -119,6 +120,13 @@ const spec: Message<EntranceSpec> = message({
     entryPoints: nested(12, 'Its names in Traefik labels and annotations.', entryPoints),
     namespaces: texts(13, 'The namespaces that may use it. If empty, all may.'),
     middlewareNamespaces: texts(14, 'The namespaces whose middlewares every route may name. Default: kube-system.'),
+    maxRequestBodyBytes: int32(
+      15,
+      'The largest request body for Ingresses without proxy-body-size. Default: no limit.',
+      {
+        min: 0,
+      },
+    ),
   },
   check: checkSpec,
 });

@@ -1,0 +1,124 @@
+import { basename } from 'node:path';
+import { type ApiObject, readYaml, YamlError } from '@berth/api';
+import { parseManifests, placeText } from '@berth/client';
+import { fieldAt, kindRole, type Note, type PlacedObject } from '@berth/rehearsal';
+import { messageOf } from '@berth/world';
+import { parse as parseToml } from 'smol-toml';
+import { readSources, standardInput } from '../client/manifest-files.ts';
+
+export interface SourceText {
+  readonly source: string;
+  readonly text: string;
+}
+
+/** The sources of `-f` and `-k`, by what they contain. */
+export interface InputFiles {
+  readonly objects: PlacedObject[];
+  readonly compose: SourceText[];
+  /** The files of Traefik's static and dynamic configuration. */
+  readonly static: SourceText[];
+  readonly dynamic: SourceText[];
+  readonly notChecked: Note[];
+}
+
+export interface FileChoice {
+  readonly filename?: readonly string[];
+  readonly kustomize?: readonly string[];
+  readonly recursive?: boolean;
+}
+
+export interface ParsedFile {
+  readonly values: readonly unknown[];
+  placeOf(path: string): string;
+}
+
+const bounds = { depth: 500, entries: 10_000_000 };
+const routeWords = /ingress|traefik|httproute/i;
+
+export async function readInputFiles(choice: FileChoice, input: AsyncIterable<Uint8Array>): Promise<InputFiles> {
+  const { filename = [], kustomize = [], recursive = false } = choice;
+  const files: InputFiles = { objects: [], compose: [], static: [], dynamic: [], notChecked: [] };
+  const use = (source: string, text: string): void =>
+    classify({ source, text }, files, { isNamed: source === standardInput || filename.includes(source) });
+  for (const each of [{ filename, recursive }, ...kustomize.map((directory) => ({ kustomize: directory }))])
+    for (const error of await readSources(each, use, { input, names: /\.(?:ya?ml|json|toml)$/ }))
+      files.notChecked.push(noteOf(error));
+  return files;
+}
+
+/** Most errors begin with their place. */
+export function noteOf(error: string): Note {
+  const [, place = '', message = error] = /^(.+?): (.*)$/s.exec(error) ?? [];
+  return { place, message };
+}
+
+/** Throws an error that begins with the place. */
+export function parseFile({ source, text }: SourceText): ParsedFile {
+  try {
+    if (source.endsWith('.toml')) return { values: [parseToml(text)], placeOf: () => source };
+    const documents = readYaml(text, bounds, 'text');
+    const placeOf = (path: string): string => (documents[0] ? placeText(source, documents[0].placeOf(path)) : source);
+    return { values: documents.map(({ value }) => value), placeOf };
+  } catch (error) {
+    const place = error instanceof YamlError ? placeText(source, error.place) : source;
+    const hint = text.includes('{{') ? '; if it is a template, render it first' : '';
+    // The further lines of a TOML error quote the file.
+    throw new Error(`${place}: ${messageOf(error).split('\n')[0]}${hint}`, { cause: error });
+  }
+}
+
+function classify(file: SourceText, files: InputFiles, { isNamed }: { readonly isNamed: boolean }): void {
+  const { source, text } = file;
+  const mayHaveRoutes = isNamed || routeWords.test(text);
+  // Traefik's own templates are filled in later, with its environment.
+  const isDynamic = /^(?:\[+(?:http|tcp|udp|tls)[.\]]|(?:http|tcp|udp|tls):\s*(?:#.*)?$)/m.test(text);
+  if (isDynamic && /^[\s[\w.]*\b(?:routers|middlewares|options)\b/m.test(text) && !/^\[?entrypoints/im.test(text))
+    return void files.dynamic.push(file);
+  if (/\{\{-?\s*(?:\.Values|\.Release|include )/.test(text) && /^kind:/m.test(text) && !/^kind: \w*List/m.test(text)) {
+    const isQuoted = !/(?:^|: |- )\{\{/m.test(text);
+    if (!isQuoted && !/^kind: (?:ConfigMap|HelmRelease)/m.test(text))
+      throw new Error(`${source}: it is a Helm template; pass the output of "helm template"`);
+  }
+  if (!mayHaveRoutes && !/^\s*"?(?:kind|services|include)"?\s*:/m.test(text)) return;
+  const { values } = parseFile(file);
+  const some = (test: (value: unknown) => boolean): boolean => values.some(test);
+  if (
+    some((value) => /^kustomize\.config\./.test(`${fieldAt(value, 'apiVersion')}`)) ||
+    /^kustomization\./.test(basename(source))
+  ) {
+    if (
+      some((value) =>
+        Object.keys(Object(value)).some((key) => !/^(?:apiVersion|kind|resources|images|metadata)$/.test(key)),
+      )
+    )
+      throw new Error(`${source}: its changes to the objects are not applied; pass its directory with -k`);
+  } else if (some((value) => fieldAt(value, 'apiVersion') !== undefined && fieldAt(value, 'kind') !== undefined))
+    files.objects.push(...placedObjects(file));
+  else if (some((value) => isCompose(value, source))) files.compose.push(file);
+  else if (some((value) => Object.keys(Object(value)).some((key) => /^entrypoints$/i.test(key))))
+    files.static.push(file);
+  else if (
+    some((value) =>
+      ['http', 'tcp', 'udp'].some((key) => fieldAt(value, `${key}.routers`) ?? fieldAt(value, `${key}.middlewares`)),
+    )
+  )
+    files.dynamic.push(file);
+  else if (mayHaveRoutes && values.length > 0)
+    throw new Error(
+      `${source}: it is no manifest, Compose file or file of Traefik; if it has Helm values, pass the output of "helm template"`,
+    );
+}
+
+function isCompose(value: unknown, source: string): boolean {
+  const services = fieldAt(value, 'services');
+  const isService = (each: unknown): boolean =>
+    ['image', 'build', 'extends', 'labels', 'deploy', '<<'].some((key) => fieldAt(each, key) !== undefined);
+  if (!Array.isArray(services) && Object.values(Object(services)).some(isService)) return true;
+  return /compose/.test(basename(source)) && (services ?? fieldAt(value, 'include')) !== undefined;
+}
+
+function placedObjects({ source, text }: SourceText): readonly PlacedObject[] {
+  return parseManifests(source, text)
+    .filter(({ object }) => kindRole(object) !== undefined)
+    .map(({ locate, object }) => ({ place: locate(''), object: object as ApiObject }));
+}

@@ -1,0 +1,126 @@
+import { type Pod, resources, type ServicePortReference } from '@berth/api';
+import type { AnyObject, View } from '../controller.ts';
+import { certificateProblems } from './certificate-problems.ts';
+import { entranceEffects } from './entrance-effects.ts';
+import type { CompiledRoute } from './gateway-routes.ts';
+import type { IngressReport } from './namespace-results.ts';
+import { ProxyAccess } from './proxy-access.ts';
+import { type Compilation, compileRoutes } from './route-compiler.ts';
+import { certificatePrefix, servicePort } from './route-inputs.ts';
+import { listenersOf, needsOf, type RouteNeeds, servicesOf } from './route-needs.ts';
+import { StepPass } from './step-cache.ts';
+
+/** What the status of an Ingress or route would say, apart from what depends on running pods and proxies. */
+export interface RouteFindings {
+  readonly object: AnyObject;
+  /** The names of the Entrances that serve it. */
+  readonly entrances: readonly string[];
+  /** With one of these, nothing of the object is served. */
+  readonly errors: readonly string[];
+  readonly warnings: readonly string[];
+}
+
+export interface FindingOptions {
+  readonly nowMs: number;
+  /** Whether the names and dates of the certificate in this Secret mean anything. */
+  isKnownSecret(secretKey: string): boolean;
+  /** Pods like those that a Service will select, for the comparison with network policies. */
+  podsOf(serviceKey: string): readonly Pod[];
+}
+
+type Problems = Omit<RouteFindings, 'object'>;
+
+/** An object that the built-in controller does not serve is absent. */
+export function routeFindings(view: Pick<View, 'of'>, options: FindingOptions): readonly RouteFindings[] {
+  const compilation = compileRoutes(view);
+  const access = new ProxyAccess(view);
+  const blocked = ({ name, namespace, port }: ServicePortReference): readonly string[] => {
+    const key = `${namespace}/${name}`;
+    const declared = servicePort(view, key, port);
+    const target = 'reason' in declared ? port : (declared.targetPort ?? port);
+    return options.podsOf(key).flatMap((pod) => {
+      const named = pod.spec.containers.flatMap(({ ports = [] }) => ports).find((each) => each.name === target);
+      const problem = access.problemOf(pod, typeof target === 'number' ? target : (named?.containerPort ?? port));
+      return problem === undefined ? [] : `Service ${key} ${problem.message}`;
+    });
+  };
+  const unmet = ({ certificates, routes }: RouteNeeds): readonly string[] => [
+    ...routes.flatMap(([, route]) => servicesOf(route)).flatMap(blocked),
+    ...certificates.flatMap(([host, key]) => {
+      const secret = key.slice(certificatePrefix.length);
+      if (!options.isKnownSecret(secret)) return [];
+      return certificateProblems(view, secret, [host], options.nowMs).map((text) => `Secret ${secret} ${text}`);
+    }),
+  ];
+  const routes = compilation.routes.filter(({ parents }) => parents.length > 0);
+  return [...compilation.ingresses.reports, ...routes].map((each) => {
+    const { entrances, errors, warnings } = 'ingress' in each ? ofIngress(each) : ofRoute(compilation, each);
+    return {
+      object: 'ingress' in each ? each.ingress : each.route,
+      entrances,
+      errors: [...new Set(errors)],
+      warnings: [...new Set([...warnings, ...needsOf(each).flatMap(unmet)])],
+    };
+  });
+}
+
+function ofIngress({ errors, source, warnings }: IngressReport): Problems {
+  return { entrances: [source.entrance.name], errors, warnings };
+}
+
+function ofRoute({ omissions }: Compilation, compiled: CompiledRoute): Problems {
+  const { parents, rules } = compiled;
+  const outcomes = parents.map((parent) => {
+    const { gateway, reference, rejection } = parent;
+    const cause = gateway.gateway.rejection ?? rejection;
+    const listeners = listenersOf(compiled, parent);
+    const faults = listeners.flatMap(({ isServed, rejection, spec, unresolved }) => {
+      const fault = rejection ?? unresolved;
+      return fault === undefined ? [] : `listener ${spec.name}${isServed ? '' : ' is not served'}: ${fault.message}`;
+    });
+    return {
+      isServed: rejection === undefined && listeners.some(({ isServed }) => isServed),
+      messages: [
+        ...(cause === undefined ? faults : [`parent ${reference.name} does not serve the route: ${cause.message}`]),
+        ...[gateway.entrance.warning ?? [], gateway.entrance.effects.warnings].flat(),
+      ],
+    };
+  });
+  const dropped = [rules?.invalid ?? [], rules?.rejected ?? [], omissions.get(compiled) ?? []].flat();
+  const ofParents = outcomes.flatMap(({ messages }) => messages);
+  const ofRules = [
+    ...dropped.map((fault) => `a rule is not served: ${fault}`),
+    ...(rules?.unresolved ?? []).map(({ message }) => message),
+    ...(rules?.warnings ?? []),
+  ];
+  const entrances = parents.map(({ gateway }) => gateway.entrance.name);
+  return outcomes.some(({ isServed }) => isServed)
+    ? { entrances, errors: [], warnings: [...ofParents, ...ofRules] }
+    : { entrances, errors: ofParents, warnings: ofRules };
+}
+
+/** The problems of each Entrance's own settings. Its routes repeat them. */
+export function entranceFindings(view: Pick<View, 'of'>): ReadonlyMap<string, readonly string[]> {
+  const pass = new StepPass(view);
+  const all = view.of(resources.entrances).list();
+  return new Map(all.map(({ metadata: { name } }) => [name, pass.result(entranceEffects, name).warnings]));
+}
+
+/** What a finding says is missing. `key` is `NAMESPACE/NAME`. */
+export type MissingReference =
+  | { readonly type: 'certificate' | 'users'; readonly key: string }
+  | { readonly type: 'service'; readonly key: string; readonly port?: string }
+  /** The compiler has looked for these in several namespaces. */
+  | { readonly type: 'middleware' | 'authServer'; readonly name: string };
+
+export function missingReference(finding: string): MissingReference | undefined {
+  const [, service, port] = /Service (\S+\/[\w-]+)(?:,? does not exist| has no TCP port (\S+))/.exec(finding) ?? [];
+  if (service !== undefined) return { type: 'service', key: service, ...(port !== undefined && { port }) };
+  const secret = /Secret (\S+\/[\w.-]+)(?:, which)? does not exist/.exec(finding)?.[1];
+  if (secret !== undefined)
+    return { type: /htpasswd|auth-secret/.test(finding) ? 'users' : 'certificate', key: secret };
+  const middleware = /middleware (\S+) does not exist in the namespace/.exec(finding)?.[1];
+  if (middleware !== undefined) return { type: 'middleware', name: middleware };
+  const server = /names the Service (\S+), which does not exist in the namespace/.exec(finding)?.[1];
+  return server === undefined ? undefined : { type: 'authServer', name: server };
+}
