@@ -33,7 +33,9 @@ export interface ParsedFile {
 }
 
 const bounds = { depth: 500, entries: 10_000_000 };
-const routeWords = /ingress|traefik|httproute/i;
+const routeWords = /ingress|traefik|httproute|entrypoints/i;
+
+const valuesWithRoutes = /^\s*"?(?:ingress\w*|(?:http)?routes?|additionalArguments)"?:/im;
 
 export async function readInputFiles(choice: FileChoice, input: AsyncIterable<Uint8Array>): Promise<InputFiles> {
   const { filename = [], kustomize = [], recursive = false } = choice;
@@ -103,7 +105,7 @@ function classify(file: SourceText, files: InputFiles, { isNamed }: { readonly i
     )
   )
     files.dynamic.push(file);
-  else if (mayHaveRoutes && values.length > 0)
+  else if (values.length > 0 && (isNamed || valuesWithRoutes.test(text)))
     throw new Error(
       `${source}: it is no manifest, Compose file or file of Traefik; if it has Helm values, pass the output of "helm template"`,
     );

@@ -46,9 +46,11 @@ export function printReport(report: MigrationReport, terminal: Terminal): void {
   );
   section(
     'Routes',
-    routes.flatMap(({ differences, kind, name, place, verdict }) => [
+    routes.flatMap(({ differences, kind, name, notes = [], place, verdict }) => [
       `  ${terminal.style(styles[verdict], verdict.padEnd(8))}  ${continuedText(`${kind} ${name}  (${place})`)}`,
-      ...differences.map((each) => `            - ${continuedText(each)}`),
+      ...[...differences, ...notes.map((each) => `note: ${each}`)].map(
+        (each) => `            - ${continuedText(each)}`,
+      ),
     ]),
   );
   section('Not needed in Berth', noteLines(report.unneeded));

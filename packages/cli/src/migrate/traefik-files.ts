@@ -1,5 +1,5 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
-import { join, posix, relative, resolve } from 'node:path';
+import { dirname, join, posix, relative, resolve } from 'node:path';
 import { type ApiObject, decodeYamlText, deepEqual } from '@berth/api';
 import { type TraefikContainer, traefikDynamicFile } from '@berth/compose';
 import { type Note, type RouterInput, type TraefikInput, traefikSettings } from '@berth/rehearsal';
@@ -41,7 +41,7 @@ export function readTraefik(
   const given = traefikSettings(container ?? {});
   const [mounted] = [given.get('configfile') ?? [], staticPaths].flat().flatMap((path) => filesAt(path, container));
   const hasOwn = given.keys().some((key) => key.startsWith('entrypoints.'));
-  const file = mounted ?? (hasOwn ? undefined : files.static[0]);
+  const file = mounted ?? (hasOwn ? undefined : nearestFirst(files.static, container)[0]);
   for (const { source } of files.static.filter((each) => resolve(each.source) !== resolve(file?.source ?? '')))
     notChecked.push({ place: source, message: 'Traefik has another static configuration in the input, which is used' });
   const document = file && attempt(() => parseFile(file).values[0]);
@@ -54,7 +54,11 @@ export function readTraefik(
       place: place ?? '',
       message: `Traefik reads ${paths.join(' and ')}, which is not in the input; add it with -f`,
     });
-  const dynamic = [...new Map([...provided, ...files.dynamic].map((each) => [resolve(each.source), each])).values()];
+  const dynamic = [
+    ...new Map(
+      [...provided, ...nearestFirst(files.dynamic, container)].map((each) => [resolve(each.source), each]),
+    ).values(),
+  ];
   const converted = dynamic.flatMap((each) => attempt(() => convertFile(each, container)) ?? []);
   const defined = [
     ...converted.flatMap(({ objects, source }) => objects.map((object) => ({ object, source }))),
@@ -79,6 +83,13 @@ export function readTraefik(
     ignored: converted.flatMap((each) => each.ignored),
     notChecked,
   };
+}
+
+/** A mount often names a path on the server. The files beside the Compose file are then the most likely copies. */
+function nearestFirst(files: readonly SourceText[], container: TraefikContainer | undefined): readonly SourceText[] {
+  const directory = dirname(container?.place ?? '.');
+  const stepsUp = ({ source }: SourceText): number => relative(directory, source).split('../').length;
+  return files.toSorted((one, other) => stepsUp(one) - stepsUp(other));
 }
 
 function convertFile({ source, text }: SourceText, container: TraefikContainer | undefined) {

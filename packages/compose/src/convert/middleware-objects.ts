@@ -16,6 +16,8 @@ export interface Surroundings {
   readonly metadata: ObjectMeta;
   /** The reference by which the cluster finds a member of a chain. */
   reference(name: string): string;
+  /** The name of the Compose service that Docker knows under another name. */
+  readonly serviceNamed?: (host: string) => string | undefined;
   readonly readFile?: ((path: string) => string | undefined) | undefined;
 }
 
@@ -59,11 +61,19 @@ export interface MiddlewareObjects {
 /** Converts one middleware of Traefik's dynamic configuration, or returns why that is impossible. */
 export function middlewareObjects(
   written: unknown,
-  { metadata, readFile, reference }: Surroundings,
+  { metadata, readFile, reference, serviceNamed }: Surroundings,
 ): MiddlewareObjects | string {
   const tree = typed(written, writtenOptions);
   const spec: Record<string, unknown> = isTree(tree) ? { ...tree } : {};
-  const { basicAuth, chain } = spec;
+  const { basicAuth, chain, forwardAuth } = spec;
+  if (isTree(forwardAuth) && typeof forwardAuth['address'] === 'string') {
+    // In Swarm, `tasks.NAME` resolves to the replicas, as `NAME` does here.
+    const address = forwardAuth['address'].replace(
+      /^(https?:\/\/)(?:tasks\.(?=[\w-]+:|[\w-]*_))?([\w-]+)(?=[:/?]|$)/,
+      (_all, scheme: string, host: string) => scheme + (serviceNamed?.(host) ?? host),
+    );
+    spec['forwardAuth'] = { ...forwardAuth, address };
+  }
   const secrets: Secret[] = [];
   if (isTree(chain) && Array.isArray(chain['middlewares']))
     spec['chain'] = { ...chain, middlewares: chain['middlewares'].map((name) => ({ name: reference(`${name}`) })) };

@@ -52,6 +52,10 @@ export function backendOf(
   return { name: service.name, service, annotations: {}, ...defaultPort(service, conversion) };
 }
 
+export function isAmbiguousService(refusal: string): boolean {
+  return refusal.startsWith('its container defines ');
+}
+
 function definedBackend(
   { name, options, owner }: Definition,
   services: readonly Definition[],

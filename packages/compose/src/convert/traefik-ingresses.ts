@@ -67,7 +67,8 @@ export function routerObjects(
         return ingressOf(
           metadata,
           target,
-          same.map((each) => webRouteOf(each, router)),
+          // Other namespaces could use the certificate of a shared wildcard.
+          same.map((each) => ({ ...webRouteOf(each, router), ...(sharesHost(each, routers) && { https: false }) })),
           conversion.cluster?.ingressClass,
         );
       });
@@ -152,9 +153,18 @@ function annotationsOf(
     // A refused router also wins against one of the same priority.
     [`${prefix}priority`]: `${priority + Math.sign(refusals.length) || 1}`,
     [`${prefix}tls`]: tls ? 'true' : entryPoints.length === 0 ? 'false' : undefined,
+    'berth.dev/share-hosts': sharesHost(alternative, all) ? '*' : undefined,
     [requestMatchAnnotation]: request === '{}' ? undefined : request,
     [refusedRouterAnnotation]: refusals[0] && `the router ${definition.name} is refused: ${refusals[0]}`,
   });
+}
+
+/** A stack that routes only some paths of a wildcard must not keep the other stacks from all names below it. */
+function sharesHost({ host }: Alternative, all: readonly Router[]): boolean {
+  const own = all.flatMap(({ alternatives }) => alternatives).filter((each) => each.host === host);
+  const isPartial = ({ path }: Alternative): boolean =>
+    path !== undefined && path.type !== 'regex' && path.value !== '/';
+  return host?.startsWith('*.') === true && own.length > 0 && own.every(isPartial);
 }
 
 /** A router without TLS is meant for HTTP if one with TLS has the same requests. It must not take them on HTTPS. */

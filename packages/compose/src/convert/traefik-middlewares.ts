@@ -22,11 +22,19 @@ export function stackMiddlewares(definitions: readonly Definition[], conversion:
       ? `${objectName(name)}.${conversion.stack}@docker`
       : `${name}@docker`;
   };
+  // Swarm and Compose put the name of the stack before that of the service.
+  const services = [...conversion.project.services.keys()].map(objectName);
+  const serviceNamed = (host: string): string | undefined =>
+    services.includes(objectName(host))
+      ? undefined
+      : services.find((name) => ['', '-1'].some((end) => objectName(host) === `${conversion.stack}-${name}${end}`));
   const byName = new Map<string, MiddlewareObjects | string>();
   for (const same of groups.values()) {
     const { at, name, owner } = same[0] as Definition;
     const metadata = metadataOf(conversion, middlewareObjectName(reference(name)), { service: owner.name });
-    const [first = '', ...others] = same.map((each) => middlewareObjects(treeOf(each), { metadata, reference }));
+    const [first = '', ...others] = same.map((each) =>
+      middlewareObjects(treeOf(each), { metadata, reference, serviceNamed }),
+    );
     const result = others.every((other) => deepEqual(other, first))
       ? first
       : 'it has several definitions that differ; rename one';

@@ -87,11 +87,13 @@ function optionProblems({ options }: Definition): { readonly differences: string
       refusals.push(
         `its TLS options ${value} may require client certificates, which the proxy cannot check; remove the label if they do not`,
       );
-    else if (option.startsWith('tls.domains'))
-      differences.push(
-        'tls.domains is ignored, and each host gets its own certificate; remove it, or set a default certificate on the Entrance',
-      );
-    else if (!optionNames.includes(option.replace(/(?<=s)\[\d+\]$/, '')) && !option.startsWith('observability.'))
+    else if (option.startsWith('tls.domains')) {
+      // Other names make no difference, because each host of the rule gets a certificate.
+      if (value.includes('*'))
+        differences.push(
+          'the wildcard in tls.domains is ignored, and each host gets its own certificate; remove it, or set a default certificate on the Entrance',
+        );
+    } else if (!optionNames.includes(option.replace(/(?<=s)\[\d+\]$/, '')) && !option.startsWith('observability.'))
       (/^tls\.(?!opt)/.test(option) ? differences : refusals).push(
         `its option ${key} is unknown${nameSuggestion(option, optionNames) || '; remove it'}`,
       );

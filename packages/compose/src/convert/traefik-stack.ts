@@ -1,6 +1,7 @@
 import { type ApiObject, dnsAliasesOf, type Service } from '@berth/api';
 import { Problems, placeOf } from '../document/problems.ts';
 import { type ComposeService, type Conversion, metadataOf, objectName, serviceLabel } from './object-parts.ts';
+import { isAmbiguousService } from './traefik-backends.ts';
 import { type RouterObjects, routerObjects, webRouteOf } from './traefik-ingresses.ts';
 import { type Definition, traefikLabels } from './traefik-labels.ts';
 import { authServers, stackMiddlewares } from './traefik-middlewares.ts';
@@ -114,6 +115,9 @@ function omission(router: Router, traefik: ComposeService | undefined): Verdict 
   if (owner.fields.has(hostKey)) return unneeded(`${hostKey} replaces it and its middlewares; remove one of the two`);
   if (onlyRedirects(router) && router.alternatives.every((each) => Object.keys(each).length === 0))
     return { ...unneeded('it redirects every host to HTTPS; set that on the Entrance'), redirectsAll: true };
+  // As a refused router, it would respond with 503 in place of the redirect that its host gets anyway.
+  if (onlyRedirects(router) && router.refusals.length > 0 && router.refusals.every(isAmbiguousService))
+    return unneeded(`${router.refusals[0]}, or remove it: Traefik ignores it too, and a host with TLS is redirected`);
   const isInternal = /^(?!noop@).*@internal$/.test(options.get('service')?.value ?? '');
   const redirects = router.middlewares.some(({ type }) => type === 'redirectRegex');
   if (isInternal || (traefik !== undefined && router.backend?.service.name === traefik.name && !redirects))

@@ -89,7 +89,10 @@ export function surveyStack(request: SurveyRequest, files: ProjectFiles): StackS
     traefik,
     ignoredLabels: ignored.filter((problem) => !routers.some(({ service }) => isOf(service, problem))),
     errors: problems.errors.filter(
-      (problem) => !proxies.some(({ name }) => isOf(name, problem) || problem.path.endsWith(`.depends_on.${name}`)),
+      (problem) =>
+        !proxies.some(
+          ({ name }) => isOf(name, problem) || problem.message === `the service ${name} is not in the file`,
+        ),
     ),
     unsetVariables: problems.warnings.flatMap(
       ({ message }) => /^the variable (\w+) is not set/.exec(message)?.[1] ?? [],

@@ -11,6 +11,9 @@ const limit = { 'limit-rps': '10' };
 const target = 'https://example.com$request_uri';
 const inApplication = 'configure this in the application';
 
+/** Such an annotation causes a warning, but no difference. */
+export const unknownToNginx = 'ingress-nginx does not know it either, so correct its name or remove it';
+
 export const nginxRows: readonly AnnotationRow[] = [
   applied('ssl-redirect', 'false', 'With `false`, HTTP is not redirected to HTTPS.'),
   applied('force-ssl-redirect', 'true', 'Redirects to HTTPS even without a certificate.'),
@@ -168,5 +171,5 @@ export const nginxRows: readonly AnnotationRow[] = [
     opentracing-* preserve-trailing-slash proxy-buffer* proxy-busy-buffers-size proxy-connect-timeout
     proxy-http-version proxy-max-temp-file-size proxy-next-upstream* proxy-request-buffering service-upstream
     session-cookie-change-on-failure session-cookie-hash ssl-prefer-server-ciphers`),
-  ignored('*', 'ingress-nginx does not know it either, so correct its name or remove it'),
+  ignored('*', unknownToNginx),
 ].flat();

@@ -4,6 +4,7 @@ import { certificateProblems } from './certificate-problems.ts';
 import { entranceEffects } from './entrance-effects.ts';
 import type { CompiledRoute } from './gateway-routes.ts';
 import type { IngressReport } from './namespace-results.ts';
+import { unknownToNginx } from './nginx-annotation-rows.ts';
 import { ProxyAccess } from './proxy-access.ts';
 import { type Compilation, compileRoutes } from './route-compiler.ts';
 import { certificatePrefix, servicePort } from './route-inputs.ts';
@@ -18,6 +19,8 @@ export interface RouteFindings {
   /** With one of these, nothing of the object is served. */
   readonly errors: readonly string[];
   readonly warnings: readonly string[];
+  /** Warnings about what the previous controller ignores too. */
+  readonly notes: readonly string[];
 }
 
 export interface FindingOptions {
@@ -28,7 +31,7 @@ export interface FindingOptions {
   podsOf(serviceKey: string): readonly Pod[];
 }
 
-type Problems = Omit<RouteFindings, 'object'>;
+type Problems = Omit<RouteFindings, 'notes' | 'object'>;
 
 /** An object that the built-in controller does not serve is absent. */
 export function routeFindings(view: Pick<View, 'of'>, options: FindingOptions): readonly RouteFindings[] {
@@ -55,13 +58,28 @@ export function routeFindings(view: Pick<View, 'of'>, options: FindingOptions): 
   const routes = compilation.routes.filter(({ parents }) => parents.length > 0);
   return [...compilation.ingresses.reports, ...routes].map((each) => {
     const { entrances, errors, warnings } = 'ingress' in each ? ofIngress(each) : ofRoute(compilation, each);
+    const all = [...new Set([...warnings, ...needsOf(each).flatMap(unmet)])];
     return {
       object: 'ingress' in each ? each.ingress : each.route,
       entrances,
-      errors: [...new Set(errors)],
-      warnings: [...new Set([...warnings, ...needsOf(each).flatMap(unmet)])],
+      errors: [...new Set(errors)].map(withRemedy),
+      warnings: all.filter((text) => !text.endsWith(unknownToNginx)).map(withRemedy),
+      notes: all.filter((text) => text.endsWith(unknownToNginx)),
     };
   });
+}
+
+/** For the messages that a status leaves without one. */
+const remedies: readonly (readonly [RegExp, string])[] = [
+  [/has no TCP port \S+$/, 'add the port to the Service, or to expose of its Compose service'],
+  [/does not exist$/, 'create it, or correct its name'],
+  [/is served by another Ingress$/, 'remove the path from one of them'],
+  [/share-hosts$/, 'annotate its Ingress, or move both into one namespace or stack'],
+];
+
+function withRemedy(message: string): string {
+  const remedy = remedies.find(([pattern]) => pattern.test(message))?.[1];
+  return remedy === undefined ? message : `${message}; ${remedy}`;
 }
 
 function ofIngress({ errors, source, warnings }: IngressReport): Problems {
@@ -114,7 +132,7 @@ export type MissingReference =
   | { readonly type: 'middleware' | 'authServer'; readonly name: string };
 
 export function missingReference(finding: string): MissingReference | undefined {
-  const [, service, port] = /Service (\S+\/[\w-]+)(?:,? does not exist| has no TCP port (\S+))/.exec(finding) ?? [];
+  const [, service, port] = /Service (\S+\/[\w-]+)(?:,? does not exist| has no TCP port ([\w-]+))/.exec(finding) ?? [];
   if (service !== undefined) return { type: 'service', key: service, ...(port !== undefined && { port }) };
   const secret = /Secret (\S+\/[\w.-]+)(?:, which)? does not exist/.exec(finding)?.[1];
   if (secret !== undefined)

@@ -211,9 +211,15 @@ class MigrationCheck {
     const owner = all.find((object) =>
       type === 'authServer' ? object.kind === 'Service' && object.metadata.name === name : defines(object, name),
     )?.metadata.namespace;
+    // In Swarm, this is a service of a stack in the input, which has another name in Berth.
+    const isRenamed = all.some(
+      ({ kind, metadata }) => kind === 'Service' && `${metadata.namespace}-${metadata.name}` === name,
+    );
     if (owner === undefined)
       return (
-        type === 'authServer' && (await this.#cluster.assume({ type: 'service', key: `${systemNamespace}/${name}` }))
+        type === 'authServer' &&
+        !isRenamed &&
+        (await this.#cluster.assume({ type: 'service', key: `${systemNamespace}/${name}` }))
       );
     const { middlewareNamespaces = [systemNamespace] } = this.#setup.specOf(defaultEntranceName);
     this.#setup.add('Traefik', defaultEntranceName, {
@@ -246,12 +252,14 @@ class MigrationCheck {
     ids: readonly string[],
     findings: ReadonlyMap<string, RouteFindings>,
     own: readonly string[],
-  ): Pick<RouteVerdict, 'differences' | 'verdict'> {
+  ): Pick<RouteVerdict, 'differences' | 'notes' | 'verdict'> {
     const parts = ids.map((id) => {
       const unserved = id.startsWith('Ingress ')
         ? 'its class does not belong to Berth; correct the class'
         : 'none of its parents is a Gateway of the input; add the Gateway, or correct spec.parentRefs';
-      return findings.get(id) ?? { entrances: [], errors: [this.#rejections.get(id) ?? unserved], warnings: [] };
+      return (
+        findings.get(id) ?? { entrances: [], errors: [this.#rejections.get(id) ?? unserved], warnings: [], notes: [] }
+      );
     });
     const exposed = parts
       .flatMap(({ entrances }) => entrances.filter((name) => this.#setup.unprotected.has(name)))
@@ -262,7 +270,9 @@ class MigrationCheck {
     const errors = parts.flatMap((each) => each.errors);
     const differences = [...new Set([...errors, ...exposed, ...own, ...parts.flatMap((each) => each.warnings)])];
     const isRefused = parts.length > 0 && parts.every((each) => each.errors.length > 0);
-    return { verdict: isRefused ? 'refused' : differences.length > 0 ? 'differs' : 'same', differences };
+    const verdict = isRefused ? 'refused' : differences.length > 0 ? 'differs' : 'same';
+    const notes = parts.flatMap((each) => each.notes);
+    return { verdict, differences, ...(notes.length > 0 && { notes }) };
   }
 
   #assumedObjects(): readonly string[] {

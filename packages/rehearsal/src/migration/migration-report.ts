@@ -65,6 +65,8 @@ export interface RouteVerdict {
   readonly place: string;
   /** Each has the form `problem; remedy`. */
   readonly differences: readonly string[];
+  /** Warnings that make no difference. */
+  readonly notes?: readonly string[];
 }
 
 /** A difference for all routes of a controller. */
