@@ -194,3 +194,34 @@ test.each([
   });
   expect(cluster.request(`${scheme}://a.test/admin`)).not.toBe('shop/web-ingress');
 });
+
+test.each([
+  ['PathPrefix(`/callback`)', 'blog/web-ingress'],
+  ['PathPrefix(`/`)', 'shop/sso-ingress'],
+])('with a wildcard router for %s, a host of another stack is served by %s', (path, expected) => {
+  const { cluster } = deployed({ sso: service(router('sso', `HostRegexp(\`{name:.+}.test\`) && ${path}`)) });
+  expect(deployed({ web: service(router('web', host)) }, {}, cluster, 'blog').answers('/')).toEqual([expected]);
+});
+
+test('a redirecting router that Traefik cannot link to a service does not close its host', () => {
+  const ports = ['a', 'b'].map((name, at) => `traefik.http.services.${name}.loadbalancer.server.port=${80 + at}`);
+  const { stack } = deployed({
+    vpn: service(
+      router('plain', host, 'entrypoints=web', 'middlewares=secure'),
+      router('web', host, 'entrypoints=websecure', 'tls=true', 'service=a'),
+      'traefik.http.middlewares.secure.redirectscheme.scheme=https',
+      ports,
+    ),
+  });
+  expect(stack.routers.map(({ ingresses, outcome }) => [outcome, ingresses.length])).toEqual([
+    ['unneeded', 0],
+    ['converted', 1],
+  ]);
+});
+
+test.each([
+  ['a.test', 0],
+  ['*.a.test', 1],
+])('tls.domains with %s causes %i warnings', (name, count) => {
+  expect(deployed({ web: service(router('web', host, `tls.domains[0].main=${name}`)) }).warnings).toHaveLength(count);
+});

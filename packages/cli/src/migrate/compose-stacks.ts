@@ -115,14 +115,9 @@ function defaultName(file: string, texts: ReadonlyMap<string, Buffer>): string {
   } catch {
     // The conversion reports the error.
   }
-  const own = basename(file)
-    .replace(/\.\w+$/, '')
-    .replace(/(?:docker-)?(?:compose|stack)/, '');
-  const candidates = [
-    typeof declared === 'string' && !declared.includes('$') ? declared : '',
-    own,
-    basename(dirname(resolve(file))),
-  ];
+  const [stem, directory] = [basename(file).replace(/\.\w+$/, ''), basename(dirname(resolve(file)))];
+  const own = stem.replace(/^(?:docker-)?(?:compose|stack)/, directory);
+  const candidates = [typeof declared === 'string' && !declared.includes('$') ? declared : '', own, directory];
   return candidates.map((each) => objectName(each.slice(0, nameLengthMax))).find(Boolean) ?? 'stack';
 }
 

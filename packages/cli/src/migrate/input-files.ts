@@ -33,8 +33,11 @@ export interface ParsedFile {
 }
 
 const bounds = { depth: 500, entries: 10_000_000 };
-const routeWords = /ingress|traefik|httproute|entrypoints/i;
-
+/** The other files of a directory are skipped, even if they are malformed. */
+const knownWords = /ingress|traefik|route|entrypoints|middlewares|\b(?:kind|services|include)["']?\s*:/i;
+const dynamicSection = /^(?:\[+(?:http|tcp|udp|tls)[.\]]|(?:http|tcp|udp|tls):\s*(?:#.*)?$)/m;
+const dynamicMember = /^[ \t[\w.]*\b(?:routers|middlewares|options)\b/m;
+const otherFile = /^(?:\[?entrypoints|kind:|services:|controller:|ingress:)/im;
 const valuesWithRoutes = /^\s*"?(?:ingress\w*|(?:http)?routes?|additionalArguments)"?:/im;
 
 export async function readInputFiles(choice: FileChoice, input: AsyncIterable<Uint8Array>): Promise<InputFiles> {
@@ -69,41 +72,29 @@ export function parseFile({ source, text }: SourceText): ParsedFile {
   }
 }
 
+/** Throws an error for a file that may have routes, but cannot be used. */
 function classify(file: SourceText, files: InputFiles, { isNamed }: { readonly isNamed: boolean }): void {
   const { source, text } = file;
-  const mayHaveRoutes = isNamed || routeWords.test(text);
-  // Traefik's own templates are filled in later, with its environment.
-  const isDynamic = /^(?:\[+(?:http|tcp|udp|tls)[.\]]|(?:http|tcp|udp|tls):\s*(?:#.*)?$)/m.test(text);
-  if (isDynamic && /^[\s[\w.]*\b(?:routers|middlewares|options)\b/m.test(text) && !/^\[?entrypoints/im.test(text))
+  // Such a file may be valid only after Traefik's templates are filled in.
+  if (dynamicSection.test(text) && dynamicMember.test(text) && !otherFile.test(text))
     return void files.dynamic.push(file);
-  if (/\{\{-?\s*(?:\.Values|\.Release|include )/.test(text) && /^kind:/m.test(text) && !/^kind: \w*List/m.test(text)) {
-    const isQuoted = !/(?:^|: |- )\{\{/m.test(text);
-    if (!isQuoted && !/^kind: (?:ConfigMap|HelmRelease)/m.test(text))
-      throw new Error(`${source}: it is a Helm template; pass the output of "helm template"`);
-  }
-  if (!mayHaveRoutes && !/^\s*"?(?:kind|services|include)"?\s*:/m.test(text)) return;
+  if (/(?:^|\/)templates\//.test(source) && /\{\{.*(?:\.Values|\.Release|include )/.test(text))
+    throw new Error(`${source}: it is a Helm template; pass the output of "helm template"`);
+  if (!isNamed && !knownWords.test(text)) return;
   const { values } = parseFile(file);
-  const some = (test: (value: unknown) => boolean): boolean => values.some(test);
+  const keys = values.flatMap((value) => Object.keys(Object(value)));
+  const has = (...paths: readonly string[]): boolean =>
+    values.some((value) => paths.every((path) => fieldAt(value, path) !== undefined));
   if (
-    some((value) => /^kustomize\.config\./.test(`${fieldAt(value, 'apiVersion')}`)) ||
+    values.some((value) => /^kustomize\.config\./.test(`${fieldAt(value, 'apiVersion')}`)) ||
     /^kustomization\./.test(basename(source))
   ) {
-    if (
-      some((value) =>
-        Object.keys(Object(value)).some((key) => !/^(?:apiVersion|kind|resources|images|metadata)$/.test(key)),
-      )
-    )
+    if (keys.some((key) => !/^(?:apiVersion|kind|resources|images|metadata)$/.test(key)))
       throw new Error(`${source}: its changes to the objects are not applied; pass its directory with -k`);
-  } else if (some((value) => fieldAt(value, 'apiVersion') !== undefined && fieldAt(value, 'kind') !== undefined))
-    files.objects.push(...placedObjects(file));
-  else if (some((value) => isCompose(value, source))) files.compose.push(file);
-  else if (some((value) => Object.keys(Object(value)).some((key) => /^entrypoints$/i.test(key))))
-    files.static.push(file);
-  else if (
-    some((value) =>
-      ['http', 'tcp', 'udp'].some((key) => fieldAt(value, `${key}.routers`) ?? fieldAt(value, `${key}.middlewares`)),
-    )
-  )
+  } else if (has('apiVersion', 'kind') || has('kind', 'metadata')) files.objects.push(...placedObjects(file));
+  else if (values.some((value) => isCompose(value, source))) files.compose.push(file);
+  else if (keys.some((key) => /^entrypoints$/i.test(key))) files.static.push(file);
+  else if (['http.routers', 'http.middlewares', 'tcp.routers', 'udp.routers'].some((path) => has(path)))
     files.dynamic.push(file);
   else if (values.length > 0 && (isNamed || valuesWithRoutes.test(text)))
     throw new Error(

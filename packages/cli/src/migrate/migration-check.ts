@@ -70,11 +70,7 @@ async function reportOf(
   return {
     ...report,
     assumptions: [...report.assumptions, ...stackAssumptions(stacks)],
-    ignored: [
-      ...traefik.ignored,
-      ...labels.map((problem) => ({ place: problem.place, message: problemText({ ...problem, place: '' }) })),
-      ...report.ignored,
-    ],
+    ignored: [...traefik.ignored, ...labels, ...report.ignored],
     notChecked: [
       ...[files.notChecked, unread, stacks.flatMap(deployObstacle), traefik.notChecked].flat(),
       ...[cluster?.notChecked ?? [], replaced, report.notChecked].flat(),
@@ -129,7 +125,8 @@ function stackAssumptions(stacks: readonly SurveyedStack[]): readonly string[] {
   return [
     stacks.length > 0 &&
       'Each stack is deployed with "berth stack deploy" into the namespace of its name, without its Traefik service.',
-    unset.length > 0 && `These variables are not set, and are empty: ${listed(unset)}. Pass --env-file to set them.`,
+    unset.length > 0 &&
+      `These variables of Traefik's labels and settings are not set, and are empty: ${listed(unset)}. Pass --env-file to set them.`,
     portless.length > 0 &&
       `These routers name no port, and their images expose the right one, which a deploy looks up: ${listed(portless)}.`,
   ].filter((each) => each !== false);

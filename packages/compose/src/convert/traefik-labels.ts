@@ -23,10 +23,18 @@ export interface Definition {
   readonly options: ReadonlyMap<string, Label>;
 }
 
+export interface IgnoredLabel {
+  /** The Compose service that has it. */
+  readonly service: string;
+  readonly at: Origin;
+  readonly message: string;
+}
+
 export interface TraefikLabels {
   readonly definitions: readonly Definition[];
   /** Why no router of a Compose service can be trusted, with a remedy. */
   readonly faults: ReadonlyMap<ComposeService, string>;
+  readonly ignored: readonly IgnoredLabel[];
 }
 
 const definitionKey = /^traefik\.(http\.(?:routers|services|middlewares)|(?:tcp|udp)\.routers)\.([^.]+)\.(.+)$/i;
@@ -40,6 +48,7 @@ export function traefikLabels(services: readonly ComposeService[], conversion: C
   const { problems } = conversion;
   const definitions = new Map<string, Definition & { readonly options: Map<string, Label> }>();
   const faults = new Map<ComposeService, string>();
+  const ignored: IgnoredLabel[] = [];
   for (const owner of services) {
     const pairs = [
       ...containerLabels(owner, conversion),
@@ -74,6 +83,7 @@ export function traefikLabels(services: readonly ComposeService[], conversion: C
         });
       else if (!needlessKey.test(full)) {
         problems.warn(at, `ignored: ${remedyFor(full)}`);
+        ignored.push({ service: owner.name, at, message: `the label ${full} is ignored: ${remedyFor(full)}` });
         if (/^traefik\.https?\..*(?:middleware|entrypoint|\.rule$)/i.test(full))
           faults.set(owner, `the label ${full} is unknown and may be meant to restrict it; correct its name`);
       }
@@ -81,7 +91,7 @@ export function traefikLabels(services: readonly ComposeService[], conversion: C
     // Traefik makes a router for an enabled container that defines none.
     if (enableAt !== undefined && definitions.size === count) define('http.routers', owner.name, enableAt);
   }
-  return { definitions: [...definitions.values()], faults };
+  return { definitions: [...definitions.values()], faults, ignored };
 }
 
 function remedyFor(key: string): string {

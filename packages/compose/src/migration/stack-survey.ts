@@ -5,6 +5,7 @@ import type { ComposeService, Conversion } from '../convert/object-parts.ts';
 import { publishedTargets } from '../convert/ports.ts';
 import { stackOf } from '../convert/stack.ts';
 import { unknownImagePort } from '../convert/traefik-backends.ts';
+import { traefikLabels } from '../convert/traefik-labels.ts';
 import { isTraefik, type RouterResult, traefikStack } from '../convert/traefik-stack.ts';
 import { type Problem, Problems, placeOf } from '../document/problems.ts';
 import { loadProject, type ProjectRequest } from '../project/load-project.ts';
@@ -33,10 +34,11 @@ export interface StackSurvey {
   readonly objects: readonly ApiObject[];
   readonly routers: readonly SurveyedRouter[];
   readonly traefik: TraefikContainer | undefined;
-  /** About Traefik's labels on services that have no router. */
-  readonly ignoredLabels: readonly Problem[];
+  /** About Traefik's labels on services that have no converted router. */
+  readonly ignoredLabels: readonly Omit<Problem, 'path'>[];
   /** They would stop a deploy. */
   readonly errors: readonly Problem[];
+  /** Only those of Traefik's labels and settings. */
   readonly unsetVariables: readonly string[];
 }
 
@@ -67,9 +69,7 @@ export function surveyStack(request: SurveyRequest, files: ProjectFiles): StackS
   const own = traefikStack(proxies, () => ({}), shared);
   const traefik = proxies[0] && containerOf(proxies[0], own.objects, conversion);
   const routers = [...stack.routers, ...own.routers.map(onTraefik)];
-  const ignored = problems.warnings.filter(
-    ({ message, path }) => /labels.*traefik\./i.test(path) && /^ignored:/.test(message),
-  );
+  const { ignored } = traefikLabels(all, conversion);
   const isOf = (service: string, { path }: Problem): boolean => path.startsWith(`services.${service}.`);
   return {
     objects: stack.shared.filter(({ kind = '' }) => routingKinds.includes(kind)),
@@ -78,26 +78,32 @@ export function surveyStack(request: SurveyRequest, files: ProjectFiles): StackS
       hasImagePort: router.differences.includes(unknownImagePort),
       differences: [
         ...router.differences.filter((each) => each !== unknownImagePort),
-        ...ignored
-          .filter((problem) => router.outcome === 'converted' && isOf(router.service, problem))
-          .map(
-            ({ message, path }) =>
-              `the label ${/traefik\..*/i.exec(path.replace(/^.*?labels/, ''))?.[0]} is ${message}`,
-          ),
+        ...ignored.flatMap(({ message, service }) =>
+          router.outcome === 'converted' && service === router.service ? message : [],
+        ),
       ],
     })),
     traefik,
-    ignoredLabels: ignored.filter((problem) => !routers.some(({ service }) => isOf(service, problem))),
+    ignoredLabels: ignored
+      .filter((label) => !routers.some(({ outcome, service }) => outcome === 'converted' && service === label.service))
+      .map(({ at, message }) => ({ place: placeOf(at), message })),
     errors: problems.errors.filter(
       (problem) =>
         !proxies.some(
           ({ name }) => isOf(name, problem) || problem.message === `the service ${name} is not in the file`,
         ),
     ),
-    unsetVariables: problems.warnings.flatMap(
-      ({ message }) => /^the variable (\w+) is not set/.exec(message)?.[1] ?? [],
-    ),
+    unsetVariables: problems.warnings.flatMap((problem) => unsetForTraefik(problem, files) ?? []),
   };
+}
+
+/** The warning about a variable has no path, so the text of its line decides. */
+function unsetForTraefik({ message, place }: Problem, files: ProjectFiles): string | undefined {
+  const name = /^the variable (\w+) is not set/.exec(message)?.[1];
+  const [, file, line] = /^(.*):(\d+):\d+$/.exec(place) ?? [];
+  if (name === undefined || file === undefined) return undefined;
+  const text = new TextDecoder().decode(files.read(file)).split('\n')[Number(line) - 1];
+  return /traefik|entrypoints|Host\(/i.test(text ?? '') ? name : undefined;
 }
 
 function onTraefik(router: RouterResult): RouterResult {

@@ -1,6 +1,6 @@
-import { type IngressBackend, type RouteTarget, resources, type Service } from '@berth/api';
+import { type IngressBackend, type RouteTarget, resources, type Service, traefikAnnotationPrefix } from '@berth/api';
 import { authDestination } from './auth-destination.ts';
-import { type IngressDraft, type RouteSteps, unavailable } from './ingress-draft.ts';
+import { className, type IngressDraft, type RouteSteps, unavailable } from './ingress-draft.ts';
 import { namespaceOf, protocolOf, servicePort } from './route-inputs.ts';
 import type { StepView } from './step-cache.ts';
 import { traefikService } from './traefik-service.ts';
@@ -35,6 +35,14 @@ export function forwardTo(
   const { backendProtocol, isPassthrough } = draft.options;
   const { tls, ...plain } = { ...address, ...settings.target };
   const isTls = !isPassthrough && (backendProtocol?.endsWith('S') ?? tls !== undefined);
+  const isTlsInTraefik = service?.spec.ports?.some(
+    (each) => each.port === address.service?.port && (each.port === 443 || each.name?.startsWith('https')),
+  );
+  const hasScheme = service?.metadata.annotations?.[`${traefikAnnotationPrefix}service.serversscheme`] !== undefined;
+  if (isTlsInTraefik && !isTls && !isPassthrough && !hasScheme && className(draft.ingress).includes('traefik'))
+    draft.warnings.add(
+      `Service ${namespace}/${name} receives plain HTTP on port ${wanted}, but Traefik would use HTTPS; set appProtocol: https on that port`,
+    );
   const target: RouteTarget = {
     weight: 1,
     ...plain,

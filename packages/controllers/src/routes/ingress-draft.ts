@@ -1,4 +1,11 @@
-import type { HostPattern, Ingress, ProxyRoute, RouteAction, Stored } from '@berth/api';
+import {
+  type HostPattern,
+  type Ingress,
+  ingressClassAnnotation,
+  type ProxyRoute,
+  type RouteAction,
+  type Stored,
+} from '@berth/api';
 import { everyHost } from './host-patterns.ts';
 import type { IngressOptions } from './ingress-annotations.ts';
 import type { RouteMeter } from './route-meter.ts';
@@ -25,4 +32,9 @@ export const unavailable: RouteAction = { type: 'respond', status: 503 };
 export function ruleHosts({ spec }: Ingress): readonly HostPattern[] {
   const hosts = (spec?.rules ?? []).map(({ host }) => host || everyHost);
   return hosts.length === 0 ? [everyHost] : [...new Set(hosts)];
+}
+
+/** Empty if the Ingress names no class. */
+export function className({ metadata, spec }: Ingress): string {
+  return spec?.ingressClassName ?? metadata.annotations?.[ingressClassAnnotation] ?? '';
 }

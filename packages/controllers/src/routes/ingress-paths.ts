@@ -1,9 +1,7 @@
 import {
   type HostPattern,
   type HTTPIngressPath,
-  type Ingress,
   type IngressBackend,
-  ingressClassAnnotation,
   literalPattern,
   type PathMatch,
   type PathRewrite,
@@ -13,7 +11,7 @@ import { nginxPrefix } from './annotation-row.ts';
 import { hostIs } from './host-neighbours.ts';
 import { everyHost, isWildcard } from './host-patterns.ts';
 import { forwardTo } from './ingress-backends.ts';
-import { type IngressDraft, type RouteSteps, ruleHosts, unavailable } from './ingress-draft.ts';
+import { className, type IngressDraft, type RouteSteps, ruleHosts, unavailable } from './ingress-draft.ts';
 import { authOn, type CommonSteps } from './ingress-filters.ts';
 import type { StepView } from './step-cache.ts';
 import { traefikMatch, traefikRank } from './traefik-options.ts';
@@ -187,7 +185,7 @@ function widerPath(
   const isRestricted = draft.options.isRestricted || draft.errors.size > 0;
   const isPattern = patternSyntax.test(value);
   const isText = pathType === 'ImplementationSpecific' && !value.endsWith('/');
-  if (type === 'prefix' && isText && !isRestricted && !isPattern && hasOtherControllersClass(draft.ingress))
+  if (type === 'prefix' && isText && !isRestricted && !isPattern && /nginx|traefik/.test(className(draft.ingress)))
     draft.warnings.add(
       `path ${value.slice(0, 200)} matches only whole segments, but ingress-nginx and Traefik match any path that begins with it; set pathType: Prefix, or ${nginxPrefix}use-regex for the wider match`,
     );
@@ -206,10 +204,6 @@ function widerPath(
   // ingress-nginx counts the slash after a prefix, so `/api` takes precedence over `/(.*)`.
   const slashRank = ignoreCase && (pathType === 'Prefix' || value.endsWith('/')) ? 0.75 : 0;
   return isWider ? [{ ...own, ...startingWith(literalPattern(value), { ignoreCase }), rank: rank + slashRank }] : [];
-}
-
-function hasOtherControllersClass({ metadata, spec }: Ingress): boolean {
-  return /nginx|traefik/.test(spec?.ingressClassName ?? metadata.annotations?.[ingressClassAnnotation] ?? '');
 }
 
 function withoutGroups(target: string): string {

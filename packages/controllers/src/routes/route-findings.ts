@@ -87,7 +87,7 @@ function ofIngress({ errors, source, warnings }: IngressReport): Problems {
 }
 
 function ofRoute({ omissions }: Compilation, compiled: CompiledRoute): Problems {
-  const { parents, rules } = compiled;
+  const { parents, route, rules } = compiled;
   const outcomes = parents.map((parent) => {
     const { gateway, reference, rejection } = parent;
     const cause = gateway.gateway.rejection ?? rejection;
@@ -105,7 +105,11 @@ function ofRoute({ omissions }: Compilation, compiled: CompiledRoute): Problems 
     };
   });
   const dropped = [rules?.invalid ?? [], rules?.rejected ?? [], omissions.get(compiled) ?? []].flat();
-  const ofParents = outcomes.flatMap(({ messages }) => messages);
+  const foreign = (route.spec?.parentRefs ?? []).filter((each) => !parents.some(({ reference }) => reference === each));
+  const ofParents = [
+    ...outcomes.flatMap(({ messages }) => messages),
+    ...foreign.map(({ name }) => `parent ${name} is no Gateway of Berth; add that Gateway, or correct spec.parentRefs`),
+  ];
   const ofRules = [
     ...dropped.map((fault) => `a rule is not served: ${fault}`),
     ...(rules?.unresolved ?? []).map(({ message }) => message),

@@ -17,6 +17,8 @@ export interface ForkOptions {
   readonly recordsEvents?: boolean;
   /** Default: the constant usage of the source. */
   readonly usage?: UsageModel;
+  /** The names of the controllers that react to changes. Default: all. */
+  readonly controllers?: readonly string[] | undefined;
 }
 
 /** A cluster in virtual time. Nothing happens unless its world runs. */
@@ -77,7 +79,7 @@ export async function openFork(state: ForkState, options: ForkOptions): Promise<
       timings: header.timings,
       apiServers: () => apiServers,
       adapt: (controller) =>
-        backupControllers.includes(controller)
+        backupControllers.includes(controller) || options.controllers?.includes(controller.name) === false
           ? { ...controller, watches: [] }
           : withheld.guard(withoutUnknownMetrics(controller, hasUsage, skip), (resource) =>
               skip(`controller ${controller.name}, which needs the withheld ${resource}`),

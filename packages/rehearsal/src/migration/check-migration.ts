@@ -1,6 +1,6 @@
 import { type ApiObject, defaultEntranceName, middlewareObjectName, resources } from '@berth/api';
 import { type MissingReference, missingReference, type RouteFindings, systemNamespace } from '@berth/controllers';
-import { fieldAt, type KindRole, keyOf, kindRole } from './input-kinds.ts';
+import { fieldAt, type KindRole, keyOf, kindRole, listAt } from './input-kinds.ts';
 import type {
   MigrationInput,
   MigrationReport,
@@ -116,6 +116,7 @@ class MigrationCheck {
       // A Secret may be encrypted, and the reason can quote its values. Routes report the ones that they miss.
       if (rejection !== undefined && object.kind !== 'Secret' && object.kind !== 'ConfigMap')
         notChecked.push({ place, message: `${idOf(object)}: ${rejection}` });
+      if (rejection !== undefined && object.kind === 'Entrance') this.#setup.unprotected.add(keyOf(object));
     }
     for (const object of this.#input.middlewares) await this.#addMiddleware(object, idOf(object));
     for (const { object, place } of this.#withRole('middleware')) {
@@ -221,7 +222,8 @@ class MigrationCheck {
         !isRenamed &&
         (await this.#cluster.assume({ type: 'service', key: `${systemNamespace}/${name}` }))
       );
-    const { middlewareNamespaces = [systemNamespace] } = this.#setup.specOf(defaultEntranceName);
+    const listed = listAt(this.#setup.specOf(defaultEntranceName), 'middlewareNamespaces').map(String);
+    const middlewareNamespaces = listed.length > 0 ? listed : [systemNamespace];
     this.#setup.add('Traefik', defaultEntranceName, {
       message: 'its routes use middlewares and authentication servers of other namespaces',
       entrance: { middlewareNamespaces: [...new Set([...middlewareNamespaces, owner])] },

@@ -91,7 +91,7 @@ export class MigrationSetup {
       });
     else if (protects) this.unprotected.add(entrance);
     const own = isRemoved
-      ? `${fields} of the Entrance ${entrance} does the same`
+      ? `see ${fields} of the Entrance ${entrance}`
       : `${needsPorts && !isGiven ? 'give it an address of its own, and ' : ''}set ${JSON.stringify(wanted)} in the spec of the Entrance ${entrance}`;
     const before = this.common.findIndex((each) => each.entrance === entrance && each.message === message);
     const text = [wanted === undefined ? [] : own, remedy ?? []].flat().join('; ');

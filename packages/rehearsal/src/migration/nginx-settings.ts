@@ -91,7 +91,7 @@ export function nginxController(
       ...(missing.length === 0
         ? []
         : [`ingress-nginx has its default settings, because the input lacks its ${missing.join(' and ')}.`]),
-      'The verdicts do not count these differences from ingress-nginx: the proxy has other error pages, it normalizes paths, a plain path stays case-sensitive and matches whole segments on a host with expressions, and a body without a declared length can exceed a limit.',
+      'The verdicts do not count these differences from ingress-nginx: the proxy has other error pages, it sends no X-Scheme header, it normalizes paths, a plain path stays case-sensitive and matches whole segments on a host with expressions, and a body without a declared length can exceed a limit.',
     ],
   };
 }

@@ -22,9 +22,11 @@ import type { Fork } from '../fork/fork.ts';
 import { modelContext } from '../fork/machines.ts';
 import { openSimulatedCluster } from '../serve/simulated-cluster.ts';
 import { selects } from './controller-workloads.ts';
-import { fieldAt, groupOf, keyOf, listAt, textsAt } from './input-kinds.ts';
+import { fieldAt, groupOf, keyOf, kindRole, listAt, textsAt } from './input-kinds.ts';
 
-/** Long enough for the cache, and for the controllers that serve kinds and record the owners of hosts. */
+/** The others would compile the routes again after each write. */
+const controllers = ['custom-definition', 'ingress-classes', 'network-settings', 'system-namespaces'];
+/** Long enough for the cache and for these controllers. */
 const settleMs = 1_000;
 /** The hash of an empty password. No proxy receives it. */
 const assumedUsers = 'user:{SHA}2jmj7l5rSw0yVb/vlWAYkK/YBwk=';
@@ -45,7 +47,7 @@ export class TrialCluster implements AsyncDisposable {
 
   static async open(nowMs: number): Promise<TrialCluster> {
     const topology = { dataCenters: 1, nodesPerDataCenter: 1, servers: 1, demo: false };
-    return new TrialCluster(await openSimulatedCluster(topology, nowMs));
+    return new TrialCluster(await openSimulatedCluster(topology, nowMs, { controllers }));
   }
 
   /** Creates or replaces an object. Resolves to the reason if the API rejects it. */
@@ -70,6 +72,8 @@ export class TrialCluster implements AsyncDisposable {
     });
     try {
       await world.run(write);
+      // The older of two routes gets a contested host or path, and ages are in seconds.
+      if (kindRole(object)?.role === 'route') await world.runFor(1_000);
       return undefined;
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
@@ -206,7 +210,7 @@ function podsBehind(service: Service, workloads: readonly ApiObject[]): readonly
   return (templates.length > 0 ? templates : [{ labels: selector, ports: [] }]).map(({ labels, ports }) => ({
     apiVersion: 'v1',
     kind: 'Pod',
-    metadata: { namespace: service.metadata.namespace ?? '', name: keyOf(service), labels },
+    metadata: { namespace: service.metadata.namespace ?? '', name: 'assumed', uid: keyOf(service), labels },
     spec: { nodeName: 'assumed', containers: [{ name: 'assumed', ports }] },
   }));
 }

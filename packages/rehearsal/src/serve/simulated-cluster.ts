@@ -1,6 +1,6 @@
 import { formatIpv4, hostnameLabel, type Node, parseCidr, regionLabel, resources, zoneLabel } from '@berth/api';
 import { parseSchedulers, serverVersion, standardSchedulers } from '@berth/control-plane';
-import { type Fork, openFork } from '../fork/fork.ts';
+import { type Fork, type ForkOptions, openFork } from '../fork/fork.ts';
 import { modelContext } from '../fork/machines.ts';
 import { plausibleUsage } from '../model/modelled-usage.ts';
 import { defaultSettings } from '../state/fork-source.ts';
@@ -24,7 +24,11 @@ const nodesPerRack = 10;
 const startMs = 20_000;
 
 /** A cluster of modelled nodes that has no source. Its clock has reached `nowWallMs` when this resolves. */
-export async function openSimulatedCluster(topology: SimulatedTopology, nowWallMs: number): Promise<Fork> {
+export async function openSimulatedCluster(
+  topology: SimulatedTopology,
+  nowWallMs: number,
+  { controllers }: Pick<ForkOptions, 'controllers'> = {},
+): Promise<Fork> {
   const { dataCenters, nodesPerDataCenter, schedulerConfig } = topology;
   const state = forkStateOf({
     header: {
@@ -49,7 +53,13 @@ export async function openSimulatedCluster(topology: SimulatedTopology, nowWallM
     objects: [],
     deletedPods: [],
   });
-  const fork = await openFork(state, { seed: 1, recordsEvents: true, usage: plausibleUsage, assume: demoAssumptions });
+  const fork = await openFork(state, {
+    seed: 1,
+    recordsEvents: true,
+    usage: plausibleUsage,
+    assume: demoAssumptions,
+    controllers,
+  });
   const { core, world } = fork;
   const { registry } = core;
   const count = dataCenters * nodesPerDataCenter;

@@ -1,0 +1,30 @@
+import { expect, test } from 'vitest';
+import { routeFindings } from '../../src/routes/route-findings.ts';
+import { AnnotatedSite, nginx } from './annotated-site.ts';
+
+test('the body limit of an Entrance applies unless the Ingress has its own', () => {
+  const site = new AnnotatedSite()
+    .addIngress('web', '/')
+    .addIngress('large', '/large', nginx({ 'proxy-body-size': '1m' }), { service: 'web' })
+    .addIngress('any', '/any', nginx({ 'proxy-body-size': '0' }), { service: 'web' });
+  site.add('Entrance', 'default', { spec: { maxRequestBodyBytes: 100 } });
+  const limits = ['/', '/large', '/any'].map((path) => site.routeFor(`http://shop.test${path}`)?.bodyBytesMax);
+  expect(limits).toEqual([100, 2 ** 20, undefined]);
+});
+
+test.each([
+  ['nginx', 'ImplementationSpecific', [/only whole segments/]],
+  ['nginx', 'Prefix', []],
+  ['traefik', 'Prefix', [/Traefik would use HTTPS/]],
+  ['own', 'ImplementationSpecific', []],
+])('an Ingress of the class %s with a path of type %s and port 443 has the warnings %s', (name, pathType, expected) => {
+  const site = new AnnotatedSite();
+  site.add('IngressClass', name, { spec: { controller: 'berth.dev/ingress' } });
+  site.add('Service', 'shop/secure', { spec: { ports: [{ port: 443 }] } });
+  const paths = [{ path: '/api', pathType, backend: { service: { name: 'secure', port: { number: 443 } } } }];
+  site.add('Ingress', 'shop/api', {
+    spec: { ingressClassName: name, rules: [{ host: 'shop.test', http: { paths } }] },
+  });
+  const [findings] = routeFindings(site, { nowMs: 0, isKnownSecret: () => true, podsOf: () => [] });
+  expect(findings?.warnings).toEqual(expected.map((pattern) => expect.stringMatching(pattern)));
+});
