@@ -30,7 +30,7 @@ function routed(name: string, ...labels: readonly string[]) {
 }
 
 test('each Ingress gets a verdict, and what is missing from the input is assumed', async () => {
-  const { assumptions, code, routes, verdicts } = await checkObjects(
+  const { assumptions, code, notChecked, routes, verdicts } = await checkObjects(
     ingress('shop/plain', { 'set-real-ip-from': '10.0.0.0/8' }, { tls: [{ secretName: 'tls' }] }),
     ingress('shop/staff', { 'auth-type': 'basic', 'auth-secret': 'users' }),
     ingress('shop/login', { 'auth-url': 'http://auth.sso.svc.cluster.local:4180/verify' }),
@@ -39,6 +39,7 @@ test('each Ingress gets a verdict, and what is missing from the input is assumed
     ingress('team/plain'),
     ingress('shop/typo', {}, { ingressClasName: 'internal' }),
     { ...ingress('shop/old'), apiVersion: 'extensions/v1beta1' },
+    { ...ingress('shop/lower'), kind: 'ingress' },
   );
   expect(verdicts).toEqual({
     'shop/plain': 'same',
@@ -50,6 +51,7 @@ test('each Ingress gets a verdict, and what is missing from the input is assumed
     'shop/typo': like(/^refused .*unknown field "spec.ingressClasName"/),
     'shop/old': like(/^refused .*convert it to networking.k8s.io\/v1/),
   });
+  expect(notChecked.map(({ message }) => message)).toEqual([like(/^lower has the unknown kind ingress/)]);
   expect(routes[0]?.notes).toEqual([like(/set-real-ip-from/)]);
   expect(assumptions).toContainEqual(like(/Secrets are not in the input.*shop\/users/));
   expect(code).toBe(1);

@@ -91,7 +91,7 @@ function classify(file: SourceText, files: InputFiles, { isNamed }: { readonly i
   ) {
     if (keys.some((key) => !/^(?:apiVersion|kind|resources|images|metadata)$/.test(key)))
       throw new Error(`${source}: its changes to the objects are not applied; pass its directory with -k`);
-  } else if (has('apiVersion', 'kind') || has('kind', 'metadata')) files.objects.push(...placedObjects(file));
+  } else if (has('apiVersion', 'kind') || has('kind', 'metadata')) addObjects(file, files);
   else if (values.some((value) => isCompose(value, source))) files.compose.push(file);
   else if (keys.some((key) => /^entrypoints$/i.test(key))) files.static.push(file);
   else if (['http.routers', 'http.middlewares', 'tcp.routers', 'udp.routers'].some((path) => has(path)))
@@ -110,8 +110,15 @@ function isCompose(value: unknown, source: string): boolean {
   return /compose/.test(basename(source)) && (services ?? fieldAt(value, 'include')) !== undefined;
 }
 
-function placedObjects({ source, text }: SourceText): readonly PlacedObject[] {
-  return parseManifests(source, text)
-    .filter(({ object }) => kindRole(object) !== undefined)
-    .map(({ locate, object }) => ({ place: locate(''), object: object as ApiObject }));
+/** A kind that only resembles a known one may be misspelled, or belong to an unknown controller. */
+function addObjects({ source, text }: SourceText, files: InputFiles): void {
+  for (const { locate, object } of parseManifests(source, text)) {
+    const { apiVersion, kind, metadata } = object;
+    if (kindRole(object) !== undefined) files.objects.push({ place: locate(''), object: object as ApiObject });
+    else if (/ingress|route|middleware/i.test(kind.normalize('NFKC')))
+      files.notChecked.push({
+        place: locate(''),
+        message: `${metadata.name} has the unknown kind ${kind} of ${apiVersion}; correct it, or write an Ingress for its routes`,
+      });
+  }
 }

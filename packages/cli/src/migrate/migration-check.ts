@@ -35,7 +35,13 @@ export async function checkRoutes(
   const report = await reportOf(flags, cluster, { input, nowMs: world.clock.wallMs() });
   if (report.routes.length === 0) {
     for (const { message, place } of [...report.notChecked, ...report.ignored]) terminal.error(`${place}: ${message}`);
-    throw new Error('the input has no Ingress, Gateway API route or Traefik router; for subdirectories, add -R');
+    const hint =
+      report.notChecked.length > 0
+        ? ' that could be read'
+        : flags.filename && !flags.recursive
+          ? '; for subdirectories, add -R'
+          : '';
+    throw new Error(`the input has no Ingress, Gateway API route or Traefik router${hint}`);
   }
   const counts = countsOf(report);
   if (flags.output === 'json') terminal.line(JSON.stringify({ ...report, counts }, undefined, 2));
