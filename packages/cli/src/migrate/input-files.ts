@@ -38,7 +38,7 @@ const knownWords = /ingress|traefik|route|entrypoints|middlewares|\b(?:kind|serv
 const dynamicSection = /^(?:\[+(?:http|tcp|udp|tls)[.\]]|(?:http|tcp|udp|tls):\s*(?:#.*)?$)/m;
 const dynamicMember = /^[ \t[\w.]*\b(?:routers|middlewares|options)\b/m;
 const otherFile = /^(?:\[?entrypoints|kind:|services:|controller:|ingress:)/im;
-const valuesWithRoutes = /^\s*"?(?:ingress\w*|(?:http)?routes?|additionalArguments)"?:/im;
+const valuesWithRoutes = /^\s*(?:ingress\w*|httproutes?|route|additionalArguments):/im;
 
 export async function readInputFiles(choice: FileChoice, input: AsyncIterable<Uint8Array>): Promise<InputFiles> {
   const { filename = [], kustomize = [], recursive = false } = choice;
