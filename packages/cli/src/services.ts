@@ -1,4 +1,4 @@
-import { messageOf, onDemand } from '@berth/world';
+import { messageOf, onDemand, raisePriority } from '@berth/world';
 
 const rehearsal = onDemand<typeof import('@berth/rehearsal')>(import.meta.url, '@berth/rehearsal');
 
@@ -8,6 +8,8 @@ const rehearsal = onDemand<typeof import('@berth/rehearsal')>(import.meta.url, '
  */
 export async function runService([role, ...args]: readonly string[]): Promise<boolean> {
   if ((role !== 'server' && role !== 'agent') || args[0] === 'install') return false;
+  // First, because loading the modules also takes long on a busy machine.
+  raisePriority();
   // Exit quietly when the reader closes the pipe, as in `berth server --help | head`.
   process.stdout.on('error', (error: NodeJS.ErrnoException) => process.exit(error.code === 'EPIPE' ? 0 : 1));
   try {

@@ -47,6 +47,7 @@ test('a server is installed, prints the next steps, lets another server join, an
   expect(readFileSync(join(machine.units, 'berth-server.service.d/data-dir.conf'), 'utf8')).toContain(
     `RequiresMountsFor=${machine.directory}/server-1/store`,
   );
+  expect(readFileSync(join(machine.units, 'berth-server.service'), 'utf8')).toContain('Nice=-7\nCPUWeight=500\n');
   const url = /berth server install --join (\S+) --token-file/.exec(out)?.[1] ?? '';
   expect(url).toBe(`https://${flags[4]?.split('=')[1]}`);
 

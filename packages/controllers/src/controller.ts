@@ -186,6 +186,8 @@ export interface Now {
    * process stall. On the monotonic clock.
    */
   readonly observingSinceMonotonicMs: number;
+  /** How long this process has not run since that time, including stalls that are too short for the field above. */
+  readonly stalledMsSince?: (monotonicMs: number) => number;
 }
 
 /** An object as a controller proposes it. The registry assigns its name, uid and defaults. */

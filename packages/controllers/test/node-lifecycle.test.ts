@@ -251,3 +251,13 @@ test('a pod that limits how long it tolerates an unreachable node is deleted the
   runTwice(cluster, controller, 'n1');
   expect(cluster.at('pods', 'default/web-1').metadata.deletionTimestamp).toBeDefined();
 });
+
+test('the time in which the leader did not run does not count against a node', () => {
+  const cluster = clusterWithPod();
+  cluster.disconnect('n1');
+  cluster.advance(3_000);
+  const after = (stalledMs: number) =>
+    controller.reconcile(cluster, 'n1', { ...cluster.now, stalledMsSince: () => stalledMs });
+  expect(after(1_500)).toEqual({ writes: [], requeueAfterMs: 500 });
+  expect(after(1_000).writes).not.toEqual([]);
+});

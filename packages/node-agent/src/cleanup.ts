@@ -1,4 +1,5 @@
 import { messageOf, realWorld } from '@berth/world';
+import { HostPodCgroups } from './cgroup/pod-cgroups.ts';
 import { LogDirectory } from './container-logs/log-directory.ts';
 import { LogRecords } from './container-logs/log-records.ts';
 import { DockerEngine } from './engine/docker-engine.ts';
@@ -43,7 +44,7 @@ export interface CleanupOptions {
 }
 
 /**
- * Removes everything that this node's agent created on the host: containers, bridge, rules, mounts, log files and pod
+ * Removes everything that this node's agent created on the host: containers, cgroups, bridge, rules, mounts, log files and pod
  * directories. The agent must be stopped. The node identity is kept so that the node can rejoin; delete the data
  * directory to remove it. Idempotent. If the containers cannot be listed or removed, it rejects and changes nothing
  * else, because they may still be running. Otherwise it tries every step, and rejects if one failed.
@@ -62,7 +63,8 @@ export async function cleanup({ nodeName, dataDir, machinePid }: CleanupOptions)
       'Its containers may still be running, so their files and network were kept. Start the container engine and try again';
     throw new Error(`node ${nodeName} was not cleaned up: ${messageOf(cause)}. ${advice}`, { cause });
   });
-  const pids = await processesOfPods(await listNames(directories.own(directories.onDisk)));
+  const uids = await listNames(directories.own(directories.onDisk));
+  const pids = await processesOfPods(uids);
   if (pids.length > 0) {
     const advice = 'Their files and network were kept. Stop these processes and try again';
     throw new Error(
@@ -80,6 +82,12 @@ export async function cleanup({ nodeName, dataDir, machinePid }: CleanupOptions)
   await attempt(() =>
     new HaproxyProcess({ commands, directory: proxyDirectory(commands, scope), world: realWorld }).remove(),
   );
+  await attempt(async () => {
+    const engine = new DockerEngine({ socketPath: engineSocket, world: realWorld });
+    const groups = new HostPodCgroups(commands, await engine.info());
+    for (const uid of uids) await groups.remove(uid);
+    await groups.removeParent();
+  });
   await attempt(() => removeNetwork(commands, directories.own(runtimeDir), scope, identity?.settings.podCidr));
   await attempt(async () => {
     await new LogRecords(directories, dataDir).removeAll();

@@ -83,7 +83,7 @@ export function hostPodPorts(context: NodeContext, components: PodComponents): P
     files,
     network: network.pods,
     processes: new ContainerProcesses(host.commands),
-    groups: new HostPodCgroups(host.commands, engineInfo.cgroupDriver),
+    groups: new HostPodCgroups(host.commands, engineInfo),
     devices: new DeviceAllocator({ inventory: devices, given: (uid) => devicesOfOthers(components, uid) }),
     served: components.served,
     images: components.images,
@@ -99,7 +99,7 @@ export function hostPodPorts(context: NodeContext, components: PodComponents): P
       access: components.storage.access,
       imageVolumes: components.storage.imageVolumes,
       config,
-      cgroupDriver: engineInfo.cgroupDriver,
+      cgroups: engineInfo,
       inventory: devices,
       profiles: {
         seccompDirectory: directories.own(join(context.options.kubeletDir, 'seccomp')),

@@ -1,6 +1,7 @@
 import { access, constants } from 'node:fs/promises';
 import { join } from 'node:path';
 import { BuildDirectory } from '@berth/upgrade';
+import { parentCgroupName } from './cgroup/pod-cgroups.ts';
 import type { NodeContext } from './host-pod-ports.ts';
 import { PooledEngine } from './sandbox/pooled-engine.ts';
 import { SandboxClaims } from './sandbox/sandbox-claims.ts';
@@ -21,6 +22,7 @@ export async function openPooledEngine(context: SandboxContext): Promise<PooledE
   return new PooledEngine({
     ...{ socketPath: options.engineSocket, filePrefix: commands.filePrefix, architecture: engineInfo.architecture },
     ...{ commands, directories, scope, image, world, log },
+    cgroupParent: parentCgroupName(engineInfo),
     claims: await SandboxClaims.open(options.dataDir),
     size: obstacle === undefined ? size : 0,
     // The previous build may not know spare sandboxes, and would restart their pods after an automatic rollback.

@@ -348,3 +348,16 @@ test('gRPC checks the health service, however long the service name', async () =
   }
   server.forceShutdown();
 });
+
+test.each([
+  { stallMs: 0, restarts: 1 },
+  { stallMs: 900, restarts: 0 },
+])('a timeout counts only if the agent ran: a stall of $stallMs ms', async ({ restarts, stallMs }) => {
+  const { world, reports, prober, set } = proberOf({ livenessProbe: { ...any, failureThreshold: 1 } });
+  using _prober = prober;
+  set(world.timers.sleep(second).then(() => ({ ok: false, message: 'i/o timeout' })));
+  await world.advance(100);
+  world.stall(stallMs);
+  await world.advance(2 * second);
+  expect(reports).toHaveLength(restarts);
+});

@@ -30,7 +30,7 @@ beforeAll(async () => {
     access: directAccess(),
     config: new ConfigStore(),
     nodeMemoryBytes: 2 ** 34,
-    cgroupDriver: 'cgroupfs',
+    cgroups: { cgroupDriver: 'cgroupfs' },
     inventory: new Map(),
     profiles: { seccompDirectory: root, features },
     podPidsMax: 6000,
@@ -58,6 +58,7 @@ test('a default container has no privileges and no limits, and shares only the n
   expect(body.HostConfig).toEqual({
     NetworkMode: 'container:s',
     IpcMode: 'container:s',
+    CgroupParent: '/berth',
     PidMode: '',
     Mounts: ['/etc/hosts', '/etc/hostname', '/etc/resolv.conf', '/dev/termination-log'].map((Target) =>
       expect.objectContaining({ Target, ReadOnly: false }),
@@ -131,7 +132,7 @@ test.each<[Partial<PodSpec>, object]>([
     { securityContext: { seccompProfile: { type: 'Unconfined' } } },
     { HostConfig: { SecurityOpt: ['seccomp=unconfined'] } },
   ],
-  [{ resources: { limits: { memory: '1Gi' } } }, { HostConfig: { CgroupParent: expect.stringContaining('u1') } }],
+  [{ resources: { limits: { memory: '1Gi' } } }, { HostConfig: { CgroupParent: '/berth/podu1' } }],
 ])('the pod setting %j applies to its containers', async (ofPod, wanted) => {
   expect(await bodyOf({}, ofPod)).toMatchObject(wanted);
 });

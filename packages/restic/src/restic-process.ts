@@ -5,7 +5,7 @@ import { getPriority } from 'node:os';
 import { basename, join } from 'node:path';
 import { createInterface } from 'node:readline';
 import { targetLocation, targetUrlError } from '@berth/api';
-import type { Timers, World } from '@berth/world';
+import { normalPriority, type Timers, type World } from '@berth/world';
 import { ActivityWatch, idleMaxMs } from './activity-watch.ts';
 import { isFinalError, timeoutError } from './restic-error.ts';
 
@@ -109,9 +109,9 @@ async function removeLeftCaches(directory: string): Promise<void> {
 
 /** restic must inherit neither the raised priority of a server or agent, nor its protection from the OOM killer. */
 function lowPriority({ isBackground }: Invocation): readonly string[] {
-  const increment = Math.max(0, (isBackground ? backgroundNiceness : 0) - getPriority());
+  const increment = Math.max(0, (isBackground ? backgroundNiceness : 0) - Math.max(0, getPriority()));
   const script = `{ echo 1000 >/proc/self/oom_score_adj; ${isBackground ? 'ionice -c 2 -n 7 -p $$;' : ''} } 2>/dev/null; exec "$@"`;
-  return ['nice', '-n', String(increment), 'sh', '-c', script, 'sh'];
+  return [...normalPriority(), 'nice', '-n', String(increment), 'sh', '-c', script, 'sh'];
 }
 
 interface Backend {

@@ -71,6 +71,11 @@ export class FakeWorld implements World {
     this.#nowMs = endMs;
   }
 
+  /** Moves the time without running timers, as in a process that gets no CPU time. They run with the next `advance`. */
+  stall(ms: number): void {
+    this.#nowMs += ms;
+  }
+
   #set(delayMs: number, run: () => void): Disposable {
     const alarm = { dueMs: this.#nowMs + delayMs, order: this.#order++, run };
     this.#alarms.add(alarm);

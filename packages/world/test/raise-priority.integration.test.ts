@@ -1,27 +1,40 @@
-import { execFileSync } from 'node:child_process';
+import { spawn } from 'node:child_process';
+import { existsSync } from 'node:fs';
 import { getPriority } from 'node:os';
+import { json } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 
 const source = fileURLToPath(new URL('../src/raise-priority.ts', import.meta.url));
+const mayRaise = process.getuid?.() === 0;
+const nice = mayRaise ? -7 : getPriority();
+const sessionNice = (value: number): string => (existsSync('/proc/self/autogroup') ? String(value) : '');
 
 const program = `
+  import { execFileSync } from 'node:child_process';
+  import { readdirSync } from 'node:fs';
   import { getPriority } from 'node:os';
-  import { readFileSync } from 'node:fs';
-  import { Worker } from 'node:worker_threads';
-  const { raisePriority } = await import(process.argv[1]);
+  const { normalPriority, raisePriority } = await import(process.argv[1]);
   raisePriority();
-  const niceOf = (stat) => Number(stat.slice(stat.lastIndexOf(')') + 2).split(' ')[16]);
-  const worker = new Worker(
-    "require('node:worker_threads').parentPort.postMessage(require('node:fs').readFileSync('/proc/thread-self/stat', 'utf8'))",
-    { eval: true, execArgv: [] },
-  );
-  worker.on('message', (stat) => console.log(getPriority(), niceOf(stat)));
+  const script = 'echo "$(nice) $(cut -d" " -f3 /proc/self/autogroup 2>/dev/null)"';
+  const shown = (prefix) => execFileSync('env', [...prefix, 'sh', '-c', script], { encoding: 'utf8' }).slice(0, -1);
+  const threads = [...new Set(readdirSync('/proc/self/task').map((id) => getPriority(Number(id))))];
+  console.log(JSON.stringify({ threads, child: shown([]), task: shown(normalPriority()) }));
 `;
 
-test('the priority of the process and its threads is raised if permitted, and it runs normally otherwise', () => {
-  const mayRaise = process.getuid?.() === 0;
-  const expected = mayRaise ? -7 : getPriority();
-  const shown = execFileSync(process.execPath, ['--input-type=module', '-e', program, source], { encoding: 'utf8' });
-  expect(shown.trim()).toBe(`${expected} ${expected}`);
+function prioritiesOf({ ownsSession }: { readonly ownsSession: boolean }): Promise<unknown> {
+  const args = ['--input-type=module', '-e', program, source];
+  return json(spawn(process.execPath, args, { detached: ownsSession }).stdout);
+}
+
+test('all threads and the session get the raised priority if permitted, and a task does not inherit it', async () => {
+  expect(await prioritiesOf({ ownsSession: true })).toEqual({
+    threads: [nice],
+    child: `${nice} ${sessionNice(mayRaise ? -7 : 0)}`,
+    task: `${Math.max(0, nice)} ${sessionNice(0)}`,
+  });
+});
+
+test('a session that belongs to another process keeps its priority', async () => {
+  expect(await prioritiesOf({ ownsSession: false })).toMatchObject({ child: `${nice} ${sessionNice(0)}` });
 });

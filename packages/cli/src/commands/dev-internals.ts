@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { realWorld, writeFileAtomicallySync } from '@berth/world';
+import { raisePriority, realWorld, writeFileAtomicallySync } from '@berth/world';
 import type { Command } from 'commander';
 import { loadKubeconfig } from '../client/kubeconfig.ts';
 import type { WanDelays } from '../dev/isolated/wan-emulator.ts';
@@ -53,6 +53,8 @@ export function addInternals(dev: Command): void {
     .requiredOption('--config <file>')
     .requiredOption('--port-file <file>')
     .action(async (flags: { config: string; portFile: string }) => {
+      // Heartbeats between data centers pass through this process.
+      raisePriority();
       const { openWanEmulator } = await import('../dev/isolated/wan-emulator.ts');
       const read = (): WanDelays => JSON.parse(readFileSync(flags.config, 'utf8')) as WanDelays;
       const emulator = await openWanEmulator(realWorld, read());

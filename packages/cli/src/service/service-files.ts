@@ -1,5 +1,6 @@
 import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
+import { raisedPriority } from '@berth/world';
 import { removeEmptyDirectory } from '../machine/empty-directory.ts';
 
 export type ServiceRole = 'server' | 'agent';
@@ -78,6 +79,9 @@ export function unitText(role: ServiceRole, program: string, settings: string = 
     'LimitNOFILE=1048576',
     '# Under memory pressure, the kernel should kill a pod instead of this process.',
     'OOMScoreAdjust=-900',
+    '# A busy machine must not delay heartbeats. The nice value counts only within the cgroup of the service.',
+    `Nice=${raisedPriority.nice}`,
+    `CPUWeight=${raisedPriority.cpuWeight}`,
     '',
     '[Install]',
     'WantedBy=multi-user.target',

@@ -1,7 +1,7 @@
 import { activeDrillFaults, type Node, resources } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 import type { agentV1, serverV1 } from '@berth/wire';
-import type { World } from '@berth/world';
+import { responseTimeout, type World } from '@berth/world';
 import { status } from '@grpc/grpc-js';
 import { parseNode } from './agent-message.ts';
 import type { SessionCall } from './agent-session.ts';
@@ -81,7 +81,7 @@ function firstMessage(
   { world, helloMs }: AdmissionOptions,
 ): Promise<agentV1.AgentMessage['message']> {
   const { promise, resolve } = Promise.withResolvers<agentV1.AgentMessage['message']>();
-  const timeout = world.timers.after(helloMs, () => resolve(undefined));
+  const timeout = responseTimeout(world.timers, helloMs, () => resolve(undefined));
   call.once('data', ({ message }: agentV1.AgentMessage) => {
     call.pause();
     resolve(message);

@@ -11,14 +11,13 @@ import {
 } from '@berth/controllers';
 import { controllerCause, type ObjectChange, type Trigger, type WriteContext } from '@berth/registry';
 import type { Fence } from '@berth/store';
-import type { World } from '@berth/world';
+import type { StallDetector, World } from '@berth/world';
 import type { Logger } from 'pino';
 import { untilSeen } from './cache-barrier.ts';
 import type { LoopMetrics, ReconcileResult } from './loop-metrics.ts';
 import type { LoopCache, LoopExtensions, LoopRegistry } from './loop-ports.ts';
 import { PlanExecution, type PlanOutcome } from './plan-execution.ts';
 import { RetryBackoff } from './retry-backoff.ts';
-import type { StallDetector } from './stall-detector.ts';
 import { WakeReasons, type WokenBy, wokenByChange } from './wake-reasons.ts';
 import { WorkQueue } from './work-queue.ts';
 
@@ -34,7 +33,7 @@ export interface Leadership {
   readonly log: Logger;
   readonly metrics: LoopMetrics;
   /** Started with the leadership term. */
-  readonly stallDetector: Pick<StallDetector, 'sinceMonotonicMs'>;
+  readonly stallDetector: Pick<StallDetector, 'sinceMonotonicMs' | 'stalledMsSince'>;
   /** Aborted when the leadership term ends. */
   readonly signal: AbortSignal;
   /** Records an event. Best effort, and never blocks. */
@@ -301,11 +300,13 @@ export class ControlLoop implements AsyncDisposable {
   }
 
   #now(): Now {
-    const { clock } = this.#leadership.world;
+    const { stallDetector, world } = this.#leadership;
+    const { clock } = world;
     return {
       wallMs: clock.wallMs(),
       monotonicMs: clock.monotonicMs(),
-      observingSinceMonotonicMs: this.#leadership.stallDetector.sinceMonotonicMs,
+      observingSinceMonotonicMs: stallDetector.sinceMonotonicMs,
+      stalledMsSince: (monotonicMs) => stallDetector.stalledMsSince(monotonicMs),
     };
   }
 

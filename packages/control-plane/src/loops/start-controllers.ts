@@ -10,6 +10,7 @@ import {
 import type { ObjectChange } from '@berth/registry';
 import type { Fence } from '@berth/store';
 import type { World } from '@berth/world';
+import { StallDetector } from '@berth/world';
 import type { Logger } from 'pino';
 import { catchUp } from './cache-barrier.ts';
 import { clusterView } from './cluster-view.ts';
@@ -18,7 +19,6 @@ import type { EventReport, RecordEvent } from './event-report.ts';
 import { LoopDispatcher } from './loop-dispatcher.ts';
 import type { LoopMetrics } from './loop-metrics.ts';
 import type { ApiServers, LoopCache, LoopExtensions, LoopRegistry, NodeSessions, PodUsages } from './loop-ports.ts';
-import { StallDetector } from './stall-detector.ts';
 
 export interface ControllersOptions {
   readonly registry: LoopRegistry;

@@ -16,17 +16,23 @@ const gatewayWritesWithinMs = 1_000;
 
 /**
  * A leader that is new or was stalled has no session information yet, so every node gets `newLeaderGraceMs` to report.
+ * The time in which the leader did not run extends both periods, because it could not accept a session then.
  */
 export function livenessOf(nodeName: string, view: View, now: Now, settings: NodeLossSettings): Liveness {
   const session = view.nodeSession(nodeName);
   if (session?.connected === true) {
     return { kind: 'connected', connectedForMs: now.monotonicMs - session.sinceMonotonicMs };
   }
-  const graceEndsMs = now.observingSinceMonotonicMs + settings.newLeaderGraceMs;
+  const stalledMs = now.stalledMsSince ?? (() => 0);
+  const graceEndsMs =
+    now.observingSinceMonotonicMs + settings.newLeaderGraceMs + stalledMs(now.observingSinceMonotonicMs);
   const lostAtMs =
     session === undefined
       ? graceEndsMs
-      : Math.max(graceEndsMs, session.sinceMonotonicMs + nodeGraceMs(session, settings));
+      : Math.max(
+          graceEndsMs,
+          session.sinceMonotonicMs + nodeGraceMs(session, settings) + stalledMs(session.sinceMonotonicMs),
+        );
   if (now.monotonicMs < lostAtMs) return { kind: 'silent', lostInMs: lostAtMs - now.monotonicMs };
   const silentForMs = now.monotonicMs - (session?.sinceMonotonicMs ?? now.observingSinceMonotonicMs);
   return { kind: 'lost', silentForMs, sinceMonotonicMs: lostAtMs };

@@ -1,6 +1,7 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { ContainerLimits } from '../engine/container-spec.ts';
+import type { EngineInfo } from '../engine/engine.ts';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { PodCgroups } from '../pod-model/pod-ports.ts';
 import { type CgroupController, type CgroupDirectory, cgroupDirectory, cgroupMounts } from './cgroups.ts';
@@ -8,19 +9,28 @@ import { cgroupMemoryBytes } from './usage-source.ts';
 
 const periodMicros = 100_000;
 
-/** The name of a pod's cgroup for the cgroup driver `cgroupfs` or `systemd`. */
-export function podCgroupName(uid: string, driver: string): string {
-  return driver === 'systemd' ? `berth-pod${uid.replaceAll('-', '_')}.slice` : `/berth/pod${uid}`;
+export type EngineCgroups = Pick<EngineInfo, 'cgroupDriver' | 'cgroupParent'>;
+
+/** The cgroup that contains all pods. Their requests compare within it, and together they have the weight of one cgroup. */
+export function parentCgroupName({ cgroupDriver, cgroupParent }: EngineCgroups): string {
+  return cgroupParent ?? (cgroupDriver === 'systemd' ? 'berth.slice' : '/berth');
+}
+
+/** The name of the cgroup of a pod with pod-level resources. */
+export function podCgroupName(uid: string, engine: EngineCgroups): string {
+  const parent = parentCgroupName(engine);
+  if (engine.cgroupDriver !== 'systemd') return `${parent}/pod${uid}`;
+  return `${basename(parent, '.slice')}-pod${uid.replaceAll('-', '_')}.slice`;
 }
 
 /** Manages pod cgroups (v1 or v2). The engine creates a pod's cgroup together with its first container. */
 export class HostPodCgroups implements PodCgroups {
   readonly #commands: HostCommands;
-  readonly #driver: string;
+  readonly #engine: EngineCgroups;
 
-  constructor(commands: HostCommands, driver: string) {
+  constructor(commands: HostCommands, engine: EngineCgroups) {
     this.#commands = commands;
-    this.#driver = driver;
+    this.#engine = engine;
   }
 
   async limit(pid: number, limits: ContainerLimits): Promise<void> {
@@ -40,7 +50,7 @@ export class HostPodCgroups implements PodCgroups {
     }
     if (memory.version === 1) await this.#write(memory, 'memory.limit_in_bytes', bytes === 0 ? -1 : bytes);
     else await this.#write(memory, 'memory.max', bytes === 0 ? 'max' : bytes);
-    if (this.#driver === 'systemd') await this.#updateSystemd(basename(cpu.path), limits);
+    if (this.#engine.cgroupDriver === 'systemd') await this.#updateSystemd(basename(cpu.path), limits);
   }
 
   async memoryInUse(pid: number): Promise<number | undefined> {
@@ -50,12 +60,19 @@ export class HostPodCgroups implements PodCgroups {
 
   /** Does nothing if the cgroup does not exist. */
   async remove(uid: string): Promise<void> {
-    const name = podCgroupName(uid, this.#driver);
-    const [program, args]: [string, string[]] =
-      this.#driver === 'systemd'
-        ? ['systemctl', ['stop', name]]
-        : ['sh', ['-c', 'rmdir "/sys/fs/cgroup$0" /sys/fs/cgroup/*"$0"', name]];
-    await this.#commands.runOnHost(program, args).catch(() => undefined);
+    const name = podCgroupName(uid, this.#engine);
+    if (this.#engine.cgroupDriver !== 'systemd') await this.#removeIfEmpty(name);
+    else await this.#commands.runOnHost('systemctl', ['stop', name]).catch(() => undefined);
+  }
+
+  /** Other nodes on this machine may still use the parent. So a slice stays, because stopping it would stop their pods. */
+  async removeParent(): Promise<void> {
+    if (this.#engine.cgroupDriver !== 'systemd') await this.#removeIfEmpty(parentCgroupName(this.#engine));
+  }
+
+  async #removeIfEmpty(name: string): Promise<void> {
+    const script = 'rmdir "/sys/fs/cgroup$0" /sys/fs/cgroup/*"$0"';
+    await this.#commands.runOnHost('sh', ['-c', script, name]).catch(() => undefined);
   }
 
   /** Without this, systemd would restore its own values on the next daemon reload. */

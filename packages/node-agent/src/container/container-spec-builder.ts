@@ -1,6 +1,6 @@
 import { type Container, type EngineSettings, engineSettingsOf, type Pod } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
-import { podCgroupName } from '../cgroup/pod-cgroups.ts';
+import { type EngineCgroups, parentCgroupName, podCgroupName } from '../cgroup/pod-cgroups.ts';
 import { containerDevices } from '../device/device-allocator.ts';
 import type { Device, DeviceInventory } from '../device/device-inventory.ts';
 import type { BindMount, ContainerSpec, DeviceMapping, NamespaceChoice } from '../engine/container-spec.ts';
@@ -51,8 +51,7 @@ export interface ContainerSpecBuilderOptions extends VolumeTools {
   readonly hasSpare?: () => boolean;
   readonly config: ConfigView;
   readonly nodeMemoryBytes: number;
-  /** See `EngineInfo`. */
-  readonly cgroupDriver: string;
+  readonly cgroups: EngineCgroups;
   readonly inventory: DeviceInventory;
   readonly imageVolumes: Pick<ImageVolumes, 'prepare'>;
   readonly profiles: NodeProfiles;
@@ -78,7 +77,7 @@ export class ContainerSpecBuilder implements ContainerComposer {
     const runtime = await chosenRuntime(pod, config, engine);
     const identity: SandboxIdentity = { ...podOf(pod), role: 'sandbox', attempt, ...given, hostPorts, runtime };
     const { hostNetwork, hostPID, hostIPC } = pod.spec;
-    const plain = plainSandbox(sandboxImage);
+    const plain = plainSandbox(sandboxImage, parentCgroupName(this.#options.cgroups));
     const mayUseSpare = hasSpare?.() === true && runtime === '' && (await fitsSpareSandbox(pod, engine, profiles));
     return {
       ...plain,
@@ -102,10 +101,11 @@ export class ContainerSpecBuilder implements ContainerComposer {
     return needsLabel ? { ...mount, relabel: true } : mount;
   }
 
-  /** Containers that share pod-level resources get a common parent cgroup. */
+  /** Containers that share pod-level resources get a cgroup of their own below the parent of all pods. */
   #group(pod: Pod): Pick<ContainerSpec, 'cgroupParent'> {
-    if (podCgroupLimits(pod) === undefined) return {};
-    return { cgroupParent: podCgroupName(pod.metadata.uid ?? '', this.#options.cgroupDriver) };
+    const { cgroups } = this.#options;
+    if (podCgroupLimits(pod) === undefined) return { cgroupParent: parentCgroupName(cgroups) };
+    return { cgroupParent: podCgroupName(pod.metadata.uid ?? '', cgroups) };
   }
 
   async container(pod: Pod, container: SpecifiedContainer, place: ContainerPlacement): Promise<ContainerSpec> {

@@ -81,6 +81,7 @@ export class DockerEngine implements Engine {
       hasSystemContainerdStore: hasSystemContainerdStore(info),
       defaultRegistry: registryHost(info.IndexServerAddress ?? ''),
       cgroupDriver: info.CgroupDriver ?? 'cgroupfs',
+      cgroupParent: /^berth\.dev\/cgroup-parent=(.+)$/m.exec((info.Labels ?? []).join('\n'))?.[1],
       runtimes: Object.keys(info.Runtimes ?? {}),
       securityFeatures: securityFeaturesOf(info.SecurityOptions ?? []),
       hindrances: [

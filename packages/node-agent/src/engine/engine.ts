@@ -124,6 +124,8 @@ export interface EngineInfo {
   readonly defaultRegistry: string;
   /** The cgroup driver: `cgroupfs` or `systemd`. */
   readonly cgroupDriver: string;
+  /** The parent cgroup for pods that the engine's label `berth.dev/cgroup-parent` names. */
+  readonly cgroupParent?: string | undefined;
   /** The names of the configured runtimes, e.g. `runc`. */
   readonly runtimes: readonly string[];
   /** The enabled security features, such as `seccomp`, `apparmor` and `selinux`. */

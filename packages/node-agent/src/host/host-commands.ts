@@ -1,7 +1,7 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { access, constants, readFile, readlink } from 'node:fs/promises';
 import { join } from 'node:path';
-import { ProcessError, runProcess } from '@berth/world';
+import { normalPriority, ProcessError, runProcess } from '@berth/world';
 
 /** A host command failed. The message contains its output. */
 export class CommandError extends Error {
@@ -87,11 +87,14 @@ export class HostCommands {
     return spawn('nsenter', args, { env: environment, stdio: ['ignore', 'ignore', 'ignore', 'ipc'] });
   }
 
-  /** Starts a long-running program in the host's mount namespace. Descriptors 0 to 3 are sockets to this process. */
+  /**
+   * Starts a long-running program in the host's mount namespace, without the agent's priority. Descriptors 0 to 3 are
+   * sockets to this process.
+   */
   startOnHost(program: string, args: readonly string[]): ChildProcess {
     const entry =
       this.#machinePid === undefined ? [] : ['nsenter', '--target', String(this.#machinePid), '--mount', '--'];
-    const [first = '', ...rest] = [...entry, '/bin/sh', '-c', 'exec "$0" "$@"', program, ...args];
+    const [first = '', ...rest] = [...normalPriority(), ...entry, '/bin/sh', '-c', 'exec "$0" "$@"', program, ...args];
     return spawn(first, rest, { env: environment, stdio: ['pipe', 'pipe', 'pipe', 'pipe'] });
   }
 

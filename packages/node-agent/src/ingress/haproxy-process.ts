@@ -11,8 +11,9 @@ import {
   statCommand,
   structureOf,
 } from '@berth/proxy';
-import type { World } from '@berth/world';
+import { messageOf, raiseDaemonPriority, type World } from '@berth/world';
 import { CommandError, type HostCommands } from '../host/host-commands.ts';
+import type { Log } from '../logging/log.ts';
 
 export interface HaproxyOptions {
   readonly commands: Pick<HostCommands, 'run'>;
@@ -47,6 +48,7 @@ export class HaproxyProcess {
   readonly emptyDirectory: string;
   readonly #options: HaproxyOptions;
   readonly #pidFile: string;
+  #raisedPid: number | undefined;
 
   constructor(options: HaproxyOptions) {
     this.#options = options;
@@ -137,6 +139,15 @@ export class HaproxyProcess {
       await this.worker();
       return this.masterPid();
     });
+  }
+
+  /** Acts once for each master, also for one that an earlier agent started. Later workers inherit from the master. */
+  async raisePriority(masterPid: number, log: Log): Promise<void> {
+    if (this.#raisedPid === masterPid) return;
+    this.#raisedPid = masterPid;
+    await raiseDaemonPriority('berth-ingress', masterPid).catch((error: unknown) =>
+      log.warn({ error: messageOf(error) }, 'cannot move the ingress proxy into a systemd scope of its own'),
+    );
   }
 
   /** Resolves when a worker with that configuration accepts the connections. */

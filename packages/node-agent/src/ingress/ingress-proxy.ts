@@ -224,6 +224,7 @@ export class IngressProxy implements AsyncDisposable {
       masterPid = await this.#haproxy.start(network.launcher);
       await this.#adopt(plan, await this.#haproxy.worker());
     }
+    await this.#haproxy.raisePriority(masterPid, this.#options.log);
     if (this.#needsConnecting) await network.connect(masterPid);
     this.#needsConnecting = false;
     const worker = await this.#haproxy.worker().catch((error: unknown) => this.#replaceHung(error));

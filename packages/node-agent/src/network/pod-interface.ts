@@ -17,8 +17,8 @@ export interface PodInterface {
   readonly sysctls: Readonly<Record<string, string>>;
 }
 
-/** The sandbox unshares its network namespace as its first action, so a longer wait indicates a failure. */
-const unshareLimitMs = 2000;
+/** The sandbox unshares its network namespace as its first action, so a longer wait indicates a failure even on a busy node. */
+const unshareLimitMs = 10_000;
 const pollIntervalMs = 1;
 
 /** Connects a sandbox to the node's bridge with a veth pair. Runs two short-lived processes and takes about 5 ms. */

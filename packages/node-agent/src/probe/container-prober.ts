@@ -1,4 +1,4 @@
-import type { World } from '@berth/world';
+import { StallDetector, type World } from '@berth/world';
 import type { CheckTarget, HealthChecker, HealthResult } from './health-check.ts';
 import type { ProbeKind, ProbeSettings } from './probe-settings.ts';
 
@@ -24,6 +24,9 @@ export interface ContainerProberOptions {
 
 /** Until a container first becomes ready, readiness probes start at this interval and back off up to the period. */
 const firstPauseMs = 250;
+
+/** A timeout does not count if the agent did not run for more than this share of it. */
+const stalledShareMax = 0.1;
 
 /** A probe that succeeded. */
 export interface ProbeSample {
@@ -99,8 +102,7 @@ export class ContainerProber implements Disposable {
     const { clock } = this.#options.world;
     if (probe.kind !== 'readiness' && this.#terminating) return;
     const beganMs = clock.monotonicMs();
-    const { checker, target } = this.#options;
-    const verdict = await checker.check(probe.probe, target, probe.timeoutMs);
+    const verdict = await this.#check(probe, beganMs);
     if (this.#closed) return;
     if (!verdict.ok && verdict.isInconclusive) {
       this.#schedule(probe, probe.periodMs);
@@ -114,6 +116,15 @@ export class ContainerProber implements Disposable {
     if (!this.#take(probe, verdict)) return;
     const pauseMs = this.#pauseMs(probe, verdict);
     this.#schedule(probe, Math.max(0, beganMs + pauseMs - clock.monotonicMs()));
+  }
+
+  /** After a stall, the timeout fires before the agent has read the response, which may have arrived in time. */
+  async #check({ probe, timeoutMs }: ProbeSettings, beganMs: number): Promise<HealthResult> {
+    const { checker, target, world } = this.#options;
+    using stalls = new StallDetector(world);
+    const result = await checker.check(probe, target, timeoutMs);
+    if (result.ok || result.responded || world.clock.monotonicMs() - beganMs < timeoutMs) return result;
+    return stalls.stalledMsSince(beganMs) > timeoutMs * stalledShareMax ? { ...result, isInconclusive: true } : result;
   }
 
   /**

@@ -20,6 +20,7 @@ export interface SandboxPoolOptions {
   readonly claims: SandboxClaims;
   readonly scope: NodeScope;
   readonly image: string;
+  readonly cgroupParent: string;
   readonly architecture: Architecture;
   /** The number of spare sandboxes to keep. */
   readonly size: number;
@@ -84,10 +85,11 @@ export class SandboxPool implements AsyncDisposable {
 
   /** Gives a spare sandbox the identity of `spec`. Undefined if the caller has to create the sandbox. */
   async take(spec: ContainerSpec): Promise<string | undefined> {
-    const { image, onResult, size } = this.#options;
+    const { cgroupParent, image, onResult, size } = this.#options;
     const { hostname = '', labels, mayUseSpare, name, ...settings } = spec;
     const [id] = this.#ready;
-    const fits = mayUseSpare === true && hostname !== '' && isDeepStrictEqual(settings, plainSandbox(image));
+    const fits =
+      mayUseSpare === true && hostname !== '' && isDeepStrictEqual(settings, plainSandbox(image, cgroupParent));
     const isHit = id !== undefined && fits && (await this.#claim(id, name, { hostname, labels }));
     if (size > 0) onResult(isHit ? 'hit' : id === undefined || fits ? 'miss' : 'unsuitable');
     return isHit ? id : undefined;
@@ -183,9 +185,9 @@ export class SandboxPool implements AsyncDisposable {
   }
 
   async #add(): Promise<void> {
-    const { architecture, engine, scope, world } = this.#options;
+    const { architecture, cgroupParent, engine, scope, world } = this.#options;
     const id = await engine.create({
-      ...plainSandbox(await ensureSandboxImage(engine, architecture)),
+      ...plainSandbox(await ensureSandboxImage(engine, architecture), cgroupParent),
       name: `${sparePrefix}${scope.nodeName}_${world.random.uuid()}`,
       labels: { ...scopeLabels(scope), [label.role]: spareRole },
       hostname: spareRole,

@@ -1,9 +1,10 @@
 import type { ContainerSpec } from '../engine/container-spec.ts';
 
 /** The settings of the sandbox of a pod that asks for nothing special. */
-export function plainSandbox(image: string): Omit<ContainerSpec, 'name' | 'labels'> {
+export function plainSandbox(image: string, cgroupParent: string): Omit<ContainerSpec, 'name' | 'labels'> {
   return {
     image,
+    cgroupParent,
     environment: [],
     // The sandbox program unshares the host's network namespace itself. See sandbox-program.ts.
     network: { kind: 'host' },
@@ -22,7 +23,8 @@ export function plainSandbox(image: string): Omit<ContainerSpec, 'name' | 'label
       appArmor: 'default',
       seLinux: [],
     },
-    resources: { cpuShares: 2, cpuQuotaMicros: 0, memoryBytes: 0, oomScoreAdjust: 0 },
+    // The sandbox runs only while it starts. With the minimum weight, busy pods would delay that by seconds.
+    resources: { cpuShares: 1024, cpuQuotaMicros: 0, memoryBytes: 0, oomScoreAdjust: 0 },
     terminal: { tty: false, stdin: false, stdinOnce: false },
     sysctls: {},
     log: { kind: 'none' },

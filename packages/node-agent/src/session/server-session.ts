@@ -1,5 +1,5 @@
 import { agentV1, channelOptions, grpcNetwork, type RpcNetwork } from '@berth/wire';
-import type { World } from '@berth/world';
+import { responseTimeout, type World } from '@berth/world';
 import { type ClientDuplexStream, connectivityState, credentials, type ServiceError, status } from '@grpc/grpc-js';
 import type { NodeIdentity } from '../identity/node-identity.ts';
 import { checkServerCertificate } from '../identity/server-certificate.ts';
@@ -73,7 +73,7 @@ export class ServerSession {
     });
     this.#call.on('error', (error: ServiceError) => this.#end(endOf(error)));
     this.#call.on('end', () => this.#end({ kind: 'lost', reason: 'the server has closed the session' }));
-    this.#timers.push(world.timers.after(options.connectMs, () => this.#giveUp('no connection')));
+    this.#timers.push(responseTimeout(world.timers, options.connectMs, () => this.#giveUp('no connection')));
     this.#watchConnection();
     this.#welcome.promise.catch(() => undefined);
     this.send({ $case: 'hello', value: options.hello });
@@ -115,7 +115,7 @@ export class ServerSession {
       return;
     }
     this.#stopTimers();
-    this.#timers.push(this.#options.world.timers.after(welcomeMs, () => this.#giveUp('no welcome')));
+    this.#timers.push(responseTimeout(this.#options.world.timers, welcomeMs, () => this.#giveUp('no welcome')));
   }
 
   #receive({ message }: agentV1.ServerMessage): void {

@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import type { Container, Pod, PodSpec } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { AgentOptions } from '../../src/agent-options.ts';
+import { parentCgroupName } from '../../src/cgroup/pod-cgroups.ts';
 import { ensureSandboxImage } from '../../src/sandbox/sandbox-image.ts';
 import { plainSandbox } from '../../src/sandbox/sandbox-spec.ts';
 import { EngineNode, engine, machine, sandboxesOf, testImage, untilTerminated } from '../support/engine-node.ts';
@@ -75,7 +76,11 @@ async function boot(pods: readonly Pod[], overrides: Partial<AgentOptions> = {})
 async function leaveSpare(name: string): Promise<string> {
   const image = await ensureSandboxImage(engine, (await engine.info()).architecture);
   const labels = { 'berth.dev/cluster': node.clusterId, 'berth.dev/node': node.name, 'berth.dev/role': 'spare' };
-  const id = await engine.create({ ...plainSandbox(image), name: `berth_spare_${node.name}_${name}`, labels });
+  const id = await engine.create({
+    ...plainSandbox(image, parentCgroupName(await engine.info())),
+    name: `berth_spare_${node.name}_${name}`,
+    labels,
+  });
   await engine.start(id);
   return id;
 }

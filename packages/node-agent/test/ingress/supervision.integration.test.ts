@@ -3,6 +3,7 @@
 import { existsSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { Agent, createServer } from 'node:http';
+import { getPriority } from 'node:os';
 import { eventually } from '@berth/testing';
 import { expect, test } from 'vitest';
 import { HostCommands } from '../../src/host/host-commands.ts';
@@ -29,6 +30,16 @@ test('endpoints change without a reload, and their connections are reused', asyn
   await lab.serve({ ...web, web: endpoints('web', [first]) });
   expect((await lab.echo('web.test', '/')).name).toBe('first');
   expect(await lab.haproxy.worker()).toEqual(worker);
+});
+
+test('the master, its worker and their session have the raised priority if the agent may raise it', async () => {
+  await using lab = await ProxyLab.open();
+  await lab.serve(web);
+  const pids = [(await lab.haproxy.masterPid()) ?? 0, (await lab.haproxy.worker()).pid];
+  const nice = process.getuid?.() === 0 ? -7 : getPriority();
+  expect(pids.map((pid) => getPriority(pid))).toEqual([nice, nice]);
+  const session = `/proc/${pids[1]}/autogroup`;
+  if (existsSync(session)) expect(await readFile(session, 'utf8')).toContain(`nice ${Math.min(0, nice)}`);
 });
 
 test('a connection that was idle during a reload is routed by the new endpoints', async () => {

@@ -1,9 +1,8 @@
 import { fork } from 'node:child_process';
-import { setPriority } from 'node:os';
 import type { Access } from '@berth/api';
 import type { Planner } from '@berth/control-plane';
 import { durationText, type PlanRequest, type PlanResult, ScenarioError } from '@berth/scenario';
-import { fastImportsFlag } from '@berth/world';
+import { fastImportsFlag, lowerPriority } from '@berth/world';
 import type { ForkSource } from '../state/fork-source.ts';
 import type { FromWorker, PlanLimits, ToWorker } from './plan-messages.ts';
 
@@ -80,7 +79,7 @@ export async function runPlan(
     }
   });
   try {
-    if (options.isBackground === true && worker.pid !== undefined) setPriority(worker.pid, 10);
+    lowerPriority(worker.pid, options.isBackground === true ? 10 : 0);
     send({ kind: 'plan', source, request, limits });
     return await promise;
   } finally {

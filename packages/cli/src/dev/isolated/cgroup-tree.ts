@@ -1,10 +1,10 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, rmdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { World } from '@berth/world';
+import { raisedPriority, type World } from '@berth/world';
 
 const defaultRoot = '/sys/fs/cgroup';
-/** The default CPU weight of both a single thread and a whole new cgroup. */
-const defaultCpuShares = 1024;
+/** The largest CPU weight of cgroup v2. */
+const cpuWeightMax = 10_000;
 const legacyControllers = ['memory', 'cpu', 'cpuacct', 'cpuset', 'freezer', 'pids'];
 
 /**
@@ -41,7 +41,7 @@ function legacyTree(root: string, tree: string): CgroupTree {
           if (controller === 'cpuset') inheritCpuset(group(controller, ...path));
         }
       }
-      if (controllers.includes('cpu')) weigh(group('cpu'));
+      if (controllers.includes('cpu')) weigh(group('cpu'), host);
     },
     procsFiles: (host) => controllers.map((controller) => join(group(controller, host, 'sys'), 'cgroup.procs')),
     freeze(host, frozen) {
@@ -62,6 +62,7 @@ function unifiedTree(root: string, tree: string): CgroupTree {
     make(host) {
       mkdirSync(group(host, 'sys'), { recursive: true });
       for (const parent of [root, group(), group(host)]) delegateControllers(parent);
+      weigh(group(), host);
     },
     procsFiles: (host) => [join(group(host, 'sys'), 'cgroup.procs')],
     freeze(host, frozen) {
@@ -74,10 +75,20 @@ function unifiedTree(root: string, tree: string): CgroupTree {
   };
 }
 
-/** Gives each host the CPU weight of one thread. By default, all hosts together would get only that much. */
-function weigh(path: string): void {
+/**
+ * Gives each host the CPU weight of a server or agent, against the host's pods and against the rest of the machine. By
+ * default, all hosts together would get only the weight of one ordinary thread.
+ */
+function weigh(path: string, host: string): void {
   const hosts = readdirSync(path, { withFileTypes: true }).filter((entry) => entry.isDirectory());
-  writeFileSync(join(path, 'cpu.shares'), String(defaultCpuShares * hosts.length));
+  for (const [group, count] of [
+    [path, hosts.length],
+    [join(path, host, 'sys'), 1],
+  ] as const) {
+    const weight = Math.min(cpuWeightMax, raisedPriority.cpuWeight * count);
+    writeIfThere(join(group, 'cpu.weight'), String(weight));
+    writeIfThere(join(group, 'cpu.shares'), String(Math.round((weight * 1024) / 100)));
+  }
 }
 
 /** A new cpuset cgroup rejects processes until it has CPUs and memory nodes. */

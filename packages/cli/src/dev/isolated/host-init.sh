@@ -57,7 +57,8 @@ mount -n --make-rshared /
 
 if [ "$engine" = yes ]; then
   dockerd --host unix:///run/host/docker.sock --data-root "$data/docker" --exec-root /run/docker --pidfile /run/docker.pid \
-    --cgroup-parent "$cgroup/pods" --log-level warn >>/run/host/dockerd.log 2>&1 &
+    --cgroup-parent "$cgroup/pods" --label "berth.dev/cgroup-parent=$cgroup/pods" \
+    --log-level warn >>/run/host/dockerd.log 2>&1 &
 fi
 touch /run/host/booted
 

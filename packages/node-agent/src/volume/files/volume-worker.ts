@@ -1,6 +1,6 @@
 import { type ChildProcess, fork } from 'node:child_process';
 import { fileURLToPath } from 'node:url';
-import { messageOf, type World } from '@berth/world';
+import { lowerPriority, messageOf, type World } from '@berth/world';
 import type {
   OperationCallback,
   OperationInput,
@@ -113,6 +113,7 @@ class WorkerProcess {
       serialization: 'advanced',
       stdio: ['ignore', 'ignore', 'inherit', 'ipc'],
     });
+    lowerPriority(this.#child.pid);
     this.#child.on('message', (message: FromWorker) => this.#receive(message));
     this.#child.on('error', (error) => this.#failAll(`could not be started: ${error.message}`));
     this.#child.on('exit', (code, signal) => this.#failAll(`stopped (${signal ?? `exit code ${code}`})`));
