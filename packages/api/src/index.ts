@@ -338,7 +338,14 @@ export { getsNodePorts, needsHealthCheckPort } from './core/v1/service-defaults.
 export type { ClientIPConfig, ServicePort, ServiceSpec, SessionAffinityConfig } from './core/v1/service-spec.ts';
 export type { LoadBalancerIngress, LoadBalancerStatus, PortStatus, ServiceStatus } from './core/v1/service-status.ts';
 export { type Taint, type Toleration, tolerates } from './core/v1/taint.ts';
-export { buildVersionAnnotation, hostnameLabel, regionLabel, zoneLabel } from './core/v1/topology-labels.ts';
+export {
+  buildVersionAnnotation,
+  hostnameLabel,
+  offlineStartLabel,
+  offlineStartMinutesMin,
+  regionLabel,
+  zoneLabel,
+} from './core/v1/topology-labels.ts';
 export type { TopologySpreadConstraint } from './core/v1/topology-spread.ts';
 export type { Volume, VolumeSource } from './core/v1/volume.ts';
 export {

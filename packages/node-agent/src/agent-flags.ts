@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import {
   checkQualifiedName,
+  offlineStartMinutesMin,
   parseIpv4,
   parseQuantity,
   regionLabel,
@@ -77,6 +78,10 @@ export const agentFlags: FlagTable = {
   'shutdown-grace-period': {
     value: 'DURATION',
     help: 'time for stopping all pods when the host shuts down; off to leave them to Docker (default: 1m)',
+  },
+  'offline-start': {
+    value: 'DURATION',
+    help: "save the node's pods and their Secrets to disk, and start them after a boot without a server, up to this long after the last contact, such as 7d (default: never)",
   },
   'verify-image-credentials': {
     value: '',
@@ -155,6 +160,7 @@ export function parseAgentOptions(args: readonly string[]): AgentOptions {
     ...(flags.has('verify-image-credentials') ? { verifiesImageCredentials: true } : {}),
     ...parseEvictionMemory(flags),
     ...parseShutdownGrace(flags),
+    ...parseOfflineStart(flags),
     imageCleaning: parseImageCleaning(flags),
     metricsListen,
     kubeletPort: kubeletPort === 0 ? undefined : kubeletPort,
@@ -246,6 +252,16 @@ function parseEvictionMemory(flags: Flags): Pick<AgentOptions, 'evictionMemoryBy
 function parseShutdownGrace(flags: Flags): Pick<AgentOptions, 'shutdownGraceMs'> {
   const shutdownGraceMs = flags.raw('shutdown-grace-period') === 'off' ? 0 : flags.durationMs('shutdown-grace-period');
   return shutdownGraceMs === undefined ? {} : { shutdownGraceMs };
+}
+
+function parseOfflineStart(flags: Flags): Pick<AgentOptions, 'offlineStartMs'> {
+  const offlineStartMs = flags.durationMs('offline-start');
+  if (offlineStartMs === undefined) return {};
+  if (offlineStartMs < offlineStartMinutesMin * 60_000)
+    throw new UsageError(
+      `--offline-start must be at least ${offlineStartMinutesMin}m, got ${JSON.stringify(flags.raw('offline-start'))}`,
+    );
+  return { offlineStartMs };
 }
 
 function parseImageCleaning(flags: Flags): ImageCleaningOptions {

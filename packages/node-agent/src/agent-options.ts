@@ -43,6 +43,8 @@ export interface AgentOptions {
   readonly evictionMemoryBytes?: number;
   /** The time for stopping all pods when the host shuts down. 0 leaves them running; the default is a minute. */
   readonly shutdownGraceMs?: number;
+  /** After a boot without a server, pods start from the disk if the last contact is at most this long ago. */
+  readonly offlineStartMs?: number | undefined;
   /** A private image that is on the node is used only by pods that have credentials for it. */
   readonly verifiesImageCredentials?: boolean;
   readonly imageCleaning: ImageCleaningOptions;

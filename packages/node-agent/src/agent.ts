@@ -21,8 +21,9 @@ import type { NodeFacts } from './node/node-status.ts';
 import { openVolumeTasks } from './node-backups.ts';
 import { nodeEndpoints } from './node-endpoints.ts';
 import { describeNode } from './node-facts.ts';
+import { openOfflineStart, registerOfflineMetrics } from './node-offline-start.ts';
 import { openMemoryGuard, shutDownNode } from './node-protection.ts';
-import { writeNodeRecord } from './node-record.ts';
+import { readNodeRecord, writeNodeRecord } from './node-record.ts';
 import { openPooledEngine } from './node-sandboxes.ts';
 import { openNodeUpgrades } from './node-upgrades.ts';
 import { openVolumeCopies } from './node-volume-copies.ts';
@@ -31,6 +32,7 @@ import { type Host, openHost } from './open-host.ts';
 import type { NodeScope } from './pod-model/container-identity.ts';
 import { ensureSandboxImage } from './sandbox/sandbox-image.ts';
 import { openServerLink } from './server-link.ts';
+import { Checkpoint } from './session/checkpoint.ts';
 import { KnownServers } from './session/known-servers.ts';
 import { ReportQueue } from './session/report-queue.ts';
 import { ServerDiscovery } from './session/server-discovery.ts';
@@ -83,8 +85,14 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const pool = stack.use(engine.pool);
   const host = { ...plainHost, engine };
 
+  const checkpoint = new Checkpoint(host.directories.own(options.runtimeDir));
+  const hasContact = (): boolean => session.healthyAddress !== undefined;
+  const flush = (): void => session.flush();
+  const offline = stack.use(
+    await openOfflineStart(options, files, { scope, checkpoint, hasContact, onSaved: flush, world, log }),
+  );
   // The session is constructed first, because the node's components send requests through it. The link starts it.
-  const reports = new ReportQueue(() => session.flush());
+  const reports = new ReportQueue(flush, offline?.saved);
   const session: SessionClient = new SessionClient({
     identity: () => identityRef.current,
     servers,
@@ -103,6 +111,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
       facts,
       sandboxImage,
       hasSpareSandbox: () => pool.hasSpare,
+      offline,
       metrics: instruments,
       reports,
       reservedAddresses: () => [...serverAddresses(servers.list.current), ...kubeletAddresses],
@@ -134,10 +143,13 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const images = { engine: host.engine, allowance, provide: work.images.provide.bind(work.images) };
   const kubelet = nodeEndpoints({ options, work, metrics, identity: () => identityRef.current, world });
   const containersOf = (uid: string) => work.containers.ofPod(uid);
-  const policies = { enforcer: work.network.policies, commands: host.commands, containersOf };
+  // Users take this state as the confirmation of a policy, so a boot must not return to a weaker one.
+  const state = () => Promise.resolve(offline?.saved.revocationsSaved()).then(() => work.network.policies.state());
+  const policies = { enforcer: { state }, commands: host.commands, containersOf };
   const volumeTasks = openVolumeTasks(options, work, world, log);
   const network = () => work.network.status();
   registerNetworkMetrics(metrics.registry, network);
+  registerOfflineMetrics(metrics.registry, offline);
   const endpoints = agentEndpoints({
     registry: metrics.registry,
     kubelet,
@@ -154,7 +166,8 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const identity = () => identityRef.current;
   stack.use(openNodeUpgrades(options, { sections: work.sections, servers, identity, notReady, world, log }));
   stack.use(openMemoryGuard(options, linked));
-  const machine = stack.use(openHostLink({ ...linked, endpoints, sender }));
+  const beforeCopy = (directory: string) => offline?.saved.beforeCopy(directory);
+  const machine = stack.use(openHostLink({ ...linked, checkpoint, beforeCopy, endpoints, sender }));
   stack.use(
     openServerLink({
       session,
@@ -163,6 +176,11 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
       },
       onRemoved,
       onUnreachable,
+      offline,
+      onBackOnline() {
+        work.tokens.renewAll();
+        work.podManager.retryAll();
+      },
       facts,
       work,
       machine,
@@ -222,9 +240,20 @@ async function prepareNode(
 ): Promise<NodeFacts> {
   const { containerLogDir, dataDir, runtimeDir, engineSocket, machinePid, nodeIp } = options;
   const hostProcess = machinePid === undefined ? {} : { machinePid };
-  await writeNodeRecord(dataDir, { ...scope, runtimeDir, engineSocket, containerLogDir, ...hostProcess });
+  const address = nodeIp ?? (await ownAddress(dataDir, identity));
+  await writeNodeRecord(dataDir, { ...scope, runtimeDir, engineSocket, containerLogDir, address, ...hostProcess });
   if (options.createNodeIp && nodeIp !== undefined) await addNodeAddress(host.commands, bridgeName(scope), nodeIp);
-  return describeNode(options, host, nodeIp ?? (await addressTowards(serverHost(identity))));
+  return describeNode(options, host, address);
+}
+
+/** A site without its uplink may have neither a route to the servers nor a name server. The node then keeps its address. */
+async function ownAddress(dataDir: string, identity: NodeIdentity): Promise<string> {
+  const server = serverHost(identity);
+  return await addressTowards(server).catch(async (cause: unknown) => {
+    const last = (await readNodeRecord(dataDir).catch(() => undefined))?.address;
+    if (last !== undefined) return last;
+    throw new Error(`cannot find the node's address towards ${server}: ${messageOf(cause)}. Set --node-ip`, { cause });
+  });
 }
 
 interface IdentityDependencies {

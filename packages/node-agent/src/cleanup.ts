@@ -24,6 +24,7 @@ import { NftTool } from './network/nft-tool.ts';
 import { closeLoopback } from './network/node-routes.ts';
 import { SharedDirectory } from './network/shared-directory.ts';
 import { readNodeRecord } from './node-record.ts';
+import { generationFile } from './offline/generation-file.ts';
 import { removeOverlay } from './overlay/overlay-removal.ts';
 import { label, type NodeScope, scopeLabels, spareRole } from './pod-model/container-identity.ts';
 import { deleteAddresses, listPoolAddresses, removePoolRules } from './pool/pool-kernel.ts';
@@ -46,12 +47,14 @@ export interface CleanupOptions {
 /**
  * Removes everything that this node's agent created on the host: containers, cgroups, bridge, rules, mounts, log files and pod
  * directories. The agent must be stopped. The node identity is kept so that the node can rejoin; delete the data
- * directory to remove it. Idempotent. If the containers cannot be listed or removed, it rejects and changes nothing
- * else, because they may still be running. Otherwise it tries every step, and rejects if one failed.
+ * directory to remove it. Idempotent. If the containers cannot be listed or removed, it rejects and only erases the
+ * state for an offline start, because they may still be running. Otherwise it tries every step, and rejects if one failed.
  */
 export async function cleanup({ nodeName, dataDir, machinePid }: CleanupOptions): Promise<void> {
   const record = await readNodeRecord(dataDir);
   if (record === undefined || record.nodeName !== nodeName) return;
+  // First, so that no boot starts the pods again, even if the rest fails.
+  await generationFile(dataDir).erase();
   const { clusterId, runtimeDir, engineSocket } = record;
   const identity = await new IdentityFiles(dataDir).load();
   const scope = { clusterId, nodeName };

@@ -5,7 +5,6 @@ import type { Log } from './logging/log.ts';
 import type { NodeWork } from './node-work.ts';
 import { isMember, isSandbox } from './pod-model/observed-container.ts';
 import type { LinkedMachine } from './server-link.ts';
-import { Checkpoint } from './session/checkpoint.ts';
 import { NetworkDialer } from './tunnel/network-dialer.ts';
 import { TunnelHandler } from './tunnel/tunnel-handler.ts';
 import type { CopySender } from './volume/copy/copy-sender.ts';
@@ -13,6 +12,9 @@ import type { CopySender } from './volume/copy/copy-sender.ts';
 export interface HostLinkOptions {
   readonly identity: () => NodeIdentity;
   readonly work: NodeWork;
+  readonly checkpoint: LinkedMachine['checkpoint'];
+  /** Resolves when the volume in this directory may be sent to another node. */
+  readonly beforeCopy: (directory: string) => Promise<void> | undefined;
   /** Serves the HTTP requests that a server proxies to the node itself. */
   readonly endpoints: Server;
   readonly sender: Pick<CopySender, 'serve'>;
@@ -24,6 +26,8 @@ export interface HostLinkOptions {
 export function openHostLink({
   identity,
   work,
+  checkpoint,
+  beforeCopy,
   endpoints,
   sender,
   world,
@@ -36,7 +40,10 @@ export function openHostLink({
     dialer,
     untilResumed: (containerId) => work.pauses.enter(containerId),
     pages: endpoints,
-    sendVolume: (client, request) => sender.serve(client, request),
+    async sendVolume(client, request) {
+      await beforeCopy(request.directory);
+      await sender.serve(client, request);
+    },
     identity,
     world,
     log,
@@ -57,7 +64,7 @@ export function openHostLink({
   const stack = new AsyncDisposableStack();
   stack.use(dialer);
   return {
-    checkpoint: new Checkpoint(work.runtimeDir),
+    checkpoint,
     health: () => watch.health,
     openTunnel: (request, client) => tunnels.open(request, client),
     async killContainer(containerId) {

@@ -10,16 +10,18 @@ import { handOver } from './container/volume-seeds.ts';
 import { DeviceAllocator, type DeviceHolder } from './device/device-allocator.ts';
 import type { NodeIdentity } from './identity/node-identity.ts';
 import { ownerOfPod } from './image/image-ownership.ts';
+import type { EngineImageProvider } from './image/image-provider.ts';
 import type { Log } from './logging/log.ts';
 import type { AgentInstruments } from './metrics/agent-metrics.ts';
 import { defaultPodPidsMax } from './node/node-resources.ts';
 import type { NodeFacts } from './node/node-status.ts';
 import type { NodeNetwork } from './node-network.ts';
 import type { NodeStorage } from './node-storage.ts';
+import type { OfflineStart } from './offline/offline-start.ts';
 import type { Host } from './open-host.ts';
 import type { NodeScope } from './pod-model/container-identity.ts';
 import type { ContainerTable } from './pod-model/container-table.ts';
-import type { EventSink, ImageProvider, PodPorts } from './pod-model/pod-ports.ts';
+import type { EventSink, PodPorts } from './pod-model/pod-ports.ts';
 import type { ConfigStore } from './pod-spec/config-store.ts';
 import type { HealthChecker } from './probe/health-check.ts';
 import { LifecycleHooks } from './probe/lifecycle-hooks.ts';
@@ -38,6 +40,8 @@ export interface NodeContext {
   readonly facts: NodeFacts;
   readonly sandboxImage: string;
   readonly hasSpareSandbox: () => boolean;
+  /** Absent without `--offline-start`. */
+  readonly offline?: OfflineStart | undefined;
   readonly metrics: AgentInstruments;
   readonly world: World;
   readonly log: Log;
@@ -50,7 +54,7 @@ export interface PodComponents {
   readonly served: PodPorts['served'];
   readonly files: HostPodFiles;
   readonly storage: NodeStorage;
-  readonly images: ImageProvider;
+  readonly images: EngineImageProvider;
   readonly holdLog: PodPorts['holdLog'];
   readonly events: EventSink;
   readonly checker: HealthChecker;
@@ -86,6 +90,7 @@ export function hostPodPorts(context: NodeContext, components: PodComponents): P
     groups: new HostPodCgroups(host.commands, engineInfo),
     devices: new DeviceAllocator({ inventory: devices, given: (uid) => devicesOfOthers(components, uid) }),
     served: components.served,
+    previous: context.offline,
     images: components.images,
     handOver: (pod, container) => handOver(engine, pod, container, ownerOfPod(pod, config)),
     hooks: new LifecycleHooks({ checker, world, hostIps: () => hostIps }),
@@ -94,6 +99,7 @@ export function hostPodPorts(context: NodeContext, components: PodComponents): P
       scope,
       sandboxImage,
       hasSpare: context.hasSpareSandbox,
+      keptImage: (pod, container) => components.images.keptImage(pod, container),
       directories,
       mounts,
       access: components.storage.access,

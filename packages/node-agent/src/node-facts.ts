@@ -1,4 +1,4 @@
-import { buildVersionAnnotation, hostnameLabel, overlayVersionAnnotation } from '@berth/api';
+import { buildVersionAnnotation, hostnameLabel, offlineStartLabel, overlayVersionAnnotation } from '@berth/api';
 import { ownBuild } from '@berth/upgrade';
 import type { AgentOptions } from './agent-options.ts';
 import { deviceCapacity } from './device/device-inventory.ts';
@@ -27,6 +27,7 @@ export async function describeNode(options: AgentOptions, host: Host, nodeIp: st
       'beta.kubernetes.io/os': 'linux',
       'beta.kubernetes.io/arch': architecture,
       ...options.labels,
+      ...(options.offlineStartMs === undefined ? {} : { [offlineStartLabel]: 'true' }),
     },
     annotations: { [overlayVersionAnnotation]: '1', [buildVersionAnnotation]: ownBuild().version },
     taints: options.taints,

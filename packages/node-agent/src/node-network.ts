@@ -19,7 +19,7 @@ import type { Host } from './open-host.ts';
 import { Overlay } from './overlay/overlay.ts';
 import type { NodeScope } from './pod-model/container-identity.ts';
 import type { ObservedContainer } from './pod-model/observed-container.ts';
-import type { EventSink } from './pod-model/pod-ports.ts';
+import type { EventSink, PreviousRuns } from './pod-model/pod-ports.ts';
 import { PolicyEnforcer } from './policy/policy-enforcer.ts';
 import { PoolAddresses } from './pool/pool-addresses.ts';
 import type { NodeSections } from './session/node-sections.ts';
@@ -43,6 +43,7 @@ export interface NodeNetworkOptions extends Required<Pick<ClusterNetworkOptions,
   readonly log: Log;
   readonly containers: () => readonly ObservedContainer[];
   readonly events: EventSink;
+  readonly previous?: PreviousRuns | undefined;
   /** Called when the kernel's rules reflect the table. */
   readonly onApplied: (table: agentV1.NetworkTable) => void;
 }
@@ -92,6 +93,7 @@ export class NodeNetwork implements AsyncDisposable {
     };
     this.pods = new HostPodNetwork({
       onFirewallReset,
+      previous: options.previous,
       policies,
       commands,
       nft,
@@ -124,7 +126,8 @@ export class NodeNetwork implements AsyncDisposable {
       hadPods: containers().length > 0,
       report: (facts) => options.sections.report(overlaySection, facts),
     });
-    this.#pool = new PoolAddresses({ commands, nft, scope, nodeIp, world, log });
+    const isOffline = () => options.previous?.isOffline === true;
+    this.#pool = new PoolAddresses({ commands, nft, scope, nodeIp, isOffline, world, log });
     this.#subscriptions.use(options.sections.subscribe(overlaySection, (entries) => this.#overlay.configure(entries)));
     this.#subscriptions.use(
       options.sections.subscribe(poolAddressSection, (entries) => {

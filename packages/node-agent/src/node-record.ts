@@ -11,6 +11,8 @@ export interface NodeRecord {
   readonly engineSocket: string;
   readonly containerLogDir?: string | undefined;
   readonly machinePid?: number;
+  /** The node's address, for a start without a route to the servers. */
+  readonly address?: string;
 }
 
 function pathOf(dataDir: string): string {

@@ -84,7 +84,7 @@ export interface NodeWork extends AsyncDisposable {
  * engine's containers are known. No pod is assigned before that, because the caller connects to a server afterwards.
  */
 export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> {
-  const { options, host, scope, reports, world, log } = context;
+  const { options, host, scope, offline, reports, world, log } = context;
   await using stack = new AsyncDisposableStack();
 
   const imageUse = await ImageUse.open(join(options.dataDir, 'images.json'), world, log);
@@ -108,7 +108,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   // Not awaited: a slow nft must not hold back the next section, which may make new pods wait.
   stack.use(sections.subscribe(policySection, (entries) => void network.policies.update(entries)));
   stack.use(openNodeIngress(context, { sections, containers, podCidr: network.podCidr }));
-  const tokens = new TokenManager({ ask: context.requestToken, world, onDue });
+  const tokens = new TokenManager({ ask: context.requestToken, saved: offline, world, onDue });
   const certificates = new PodCertificateManager({
     ask: context.requestCertificate,
     config,
@@ -136,6 +136,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     events: new EventReports(reports),
     world,
     privateImages,
+    previous: offline,
     verifiesCredentials: options.verifiesImageCredentials === true,
     onUse: (imageId) => imageUse.record(imageId),
   });
@@ -214,6 +215,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   containers.subscribe({
     onChange(uid) {
       for (const imageId of imagesOf(containers.ofPod(uid))) imageUse.record(imageId);
+      offline?.saved.containersChanged(uid, containers.ofPod(uid));
       logs?.update(containers.existing());
       network.policies.containersChanged();
       network.pods.containersChanged();
@@ -222,6 +224,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   });
   // The subscription reports only later changes, so pass on the current state.
   logs?.update(containers.existing());
+  for (const uid of containers.uids()) offline?.saved.containersChanged(uid, containers.ofPod(uid));
   if (!containers.isHealthy) watch.engineResponds(false);
   sections.report(policySection, {});
   // Not awaited: a post hook can take minutes.
@@ -281,7 +284,7 @@ function imagesOf(containers: readonly ObservedContainer[]): readonly string[] {
 }
 
 function createNetwork(
-  { options, host, identity, scope, facts, metrics, reports, reservedAddresses, world, log }: NodeWorkOptions,
+  { options, host, identity, scope, facts, metrics, offline, reports, reservedAddresses, world, log }: NodeWorkOptions,
   containers: ContainerTable,
   sections: NodeSections,
   onChange: NodeNetworkOptions['onApplied'],
@@ -296,6 +299,7 @@ function createNetwork(
     dataDir: options.dataDir,
     sections,
     reservedAddresses,
+    previous: offline,
     world,
     log,
     containers: () => containers.existing(),

@@ -1,9 +1,10 @@
 import type { agentV1 } from '@berth/wire';
-import type { World } from '@berth/world';
+import { messageOf, type World } from '@berth/world';
 import type { Log } from './logging/log.ts';
 import { nodeVersion } from './node/host-facts.ts';
 import { describedNode, type NodeFacts, type NodeHealth } from './node/node-status.ts';
 import type { NodeWork } from './node-work.ts';
+import { type OfflineStart, offlineWaitMs } from './offline/offline-start.ts';
 import type { CheckpointStore } from './session/checkpoint.ts';
 import { followDrills } from './session/drill-faults.ts';
 import { NodeAssignment, type NodeAssignmentOptions } from './session/node-assignment.ts';
@@ -33,6 +34,10 @@ export interface ServerLinkOptions {
   readonly onCaBundle: (caBundle: string) => void;
   /** Called when this node was removed from the cluster. */
   readonly onRemoved: () => void;
+  /** Absent without `--offline-start`. */
+  readonly offline?: OfflineStart | undefined;
+  /** Called when a node that started from the disk has reached a server. */
+  readonly onBackOnline?: () => void;
   readonly facts: NodeFacts;
   readonly work: Pick<NodeWork, 'podManager' | 'config' | 'reports' | 'sections' | 'drain'>;
   readonly machine: LinkedMachine;
@@ -42,10 +47,11 @@ export interface ServerLinkOptions {
 
 /** Connects the node to the control plane: applies the servers' messages and sends the node's reports. */
 export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
-  const { session, facts, work, machine, world, log, onCaBundle, onRemoved, onUnreachable } = options;
+  const { session, facts, work, machine, offline, world, log, onCaBundle, onRemoved, onUnreachable } = options;
   const { podManager, config, reports } = work;
   const processId = world.random.uuid();
-  const { checkpoint } = machine;
+  const checkpoint = offline?.saved.following(machine.checkpoint) ?? machine.checkpoint;
+  let awaitsFullState = false;
   const assignment = new NodeAssignment({
     podManager,
     config,
@@ -78,7 +84,12 @@ export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
       case 'network':
       case 'volumes':
       case 'removeFolder':
+        assignment.take(message);
+        return;
       case 'synced':
+        if (awaitsFullState) offline?.saved.replace();
+        awaitsFullState = false;
+        if (offline?.end(reports) === true) options.onBackOnline?.();
         assignment.take(message);
         return;
       case 'welcome':
@@ -101,10 +112,14 @@ export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
     onUnreachable,
     onCaBundle,
     onRemoved() {
+      offline?.saved.erase();
       assignment.end();
       onRemoved();
     },
-    onDuplicate: () => void assignment.yieldToDuplicate(),
+    onDuplicate() {
+      offline?.saved.erase();
+      void assignment.yieldToDuplicate();
+    },
     hello: () => ({
       nodeName: facts.name,
       processId,
@@ -118,6 +133,7 @@ export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
     onWelcome(welcome) {
       work.drain.welcomed(welcome);
       assignment.begin();
+      awaitsFullState = true;
     },
     onMessage: dispatch,
   });
@@ -126,5 +142,10 @@ export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
       if (!assignment.wasSynced) void assignment.restore();
     }),
   );
+  const startOffline = () =>
+    offline
+      ?.start(assignment)
+      .catch((error: unknown) => log.error({ error: messageOf(error) }, 'the offline start failed'));
+  if (offline !== undefined) stack.use(world.timers.after(offlineWaitMs, () => void startOffline()));
   return stack;
 }

@@ -13,6 +13,8 @@ export type { Log } from './logging/log.ts';
 export { agentInstruments } from './metrics/agent-metrics.ts';
 export { AddressPool } from './network/address-pool.ts';
 export { type NodeFacts, nodeStatus } from './node/node-status.ts';
+export type { GenerationDisk } from './offline/generation-file.ts';
+export { OfflineStart } from './offline/offline-start.ts';
 export { configHash } from './pod-model/config-hash.ts';
 export { containerName, identityLabels, parseIdentity } from './pod-model/container-identity.ts';
 export { ContainerTable } from './pod-model/container-table.ts';

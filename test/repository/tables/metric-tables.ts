@@ -6,6 +6,7 @@ import {
 } from '../../../packages/control-plane/test/server/running-server.ts';
 import { agentMetrics } from '../../../packages/node-agent/src/metrics/agent-metrics.ts';
 import { registerNetworkMetrics } from '../../../packages/node-agent/src/metrics/network-metrics.ts';
+import { registerOfflineMetrics } from '../../../packages/node-agent/src/node-offline-start.ts';
 import type { PageTable } from '../markdown.ts';
 import { code, type PageRow, type TableSource } from './page-rows.ts';
 
@@ -103,6 +104,8 @@ function scrapeAgent(): Promise<string> {
     mtu: 1420,
   } as const;
   registerNetworkMetrics(registry, () => ({ problems: [], peers: [peer], addresses: [{ address: '', pool: '' }] }));
+  const omitted = [{ uid: '', namespace: '', name: '', reason: 'Ended' } as const];
+  registerOfflineMetrics(registry, { run: { startedMs: 0, contactMs: 0, startedPods: 0, omitted } });
   probes.inc({ kind: 'startup', outcome: 'success' });
   return registry.metrics();
 }

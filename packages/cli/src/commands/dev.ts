@@ -13,7 +13,7 @@ import { asRoot, canBecomeRoot, onClusterHost } from './as-root.ts';
 import { addFaults } from './dev-faults.ts';
 import { addInternals } from './dev-internals.ts';
 import { byClusterKind, loadSimulated } from './dev-simulated.ts';
-import { wholeNumber } from './flag-values.ts';
+import { offlineDuration, offlineStartHelp, wholeNumber } from './flag-values.ts';
 
 /**
  * `berth dev`: a complete local cluster with fault injection. The implementation is loaded only when a command runs.
@@ -61,6 +61,7 @@ interface UpFlags {
   readonly demo: boolean;
   readonly optionalPrograms: boolean;
   readonly schedulerConfig?: string;
+  readonly offlineStart?: string;
 }
 
 function addLifecycle(dev: Command, terminal: Terminal, context: DevContext): void {
@@ -105,9 +106,12 @@ function addLifecycle(dev: Command, terminal: Terminal, context: DevContext): vo
     .option('--simulated', 'simulate the nodes in one process, without Docker or root; no container runs')
     .option('--port <port>', 'loopback port for kubectl; 0 picks a free port (default 6443 if free)', wholeNumber)
     .option('--scheduler-config <file>', 'scheduler profiles for all servers')
+    .option('--offline-start <duration>', offlineStartHelp, offlineDuration)
     .option('--demo', 'deploy a small web application and wait until it responds', false)
     .addOption(new Option('--no-optional-programs').hideHelp())
     .action(async (flags: UpFlags) => {
+      if (flags.simulated === true && flags.offlineStart !== undefined)
+        throw new Error('--offline-start cannot be used with --simulated, because simulated nodes have no disk');
       if (flags.simulated === true) return await (await loadSimulated()).upSimulated(terminal, context, flags);
       if (isSimulated(context.directory))
         throw new Error('the existing local cluster is simulated: add --simulated, or remove it with `berth dev down`');
@@ -188,7 +192,7 @@ async function explained<T>(
   }
 }
 
-function upOptions({ dcs, demo, isolated, nodes, port, schedulerConfig, servers }: UpFlags): UpOptions {
+function upOptions({ dcs, demo, isolated, nodes, offlineStart, port, schedulerConfig, servers }: UpFlags): UpOptions {
   return {
     topology: {
       ...(isolated === undefined ? {} : { isolated }),
@@ -196,6 +200,7 @@ function upOptions({ dcs, demo, isolated, nodes, port, schedulerConfig, servers 
       ...(nodes === undefined ? {} : { nodesPerDataCenter: nodes }),
       ...(servers === undefined ? {} : { servers }),
       ...(schedulerConfig === undefined ? {} : { schedulerConfig: resolve(schedulerConfig) }),
+      ...(offlineStart === undefined ? {} : { offlineStart }),
     },
     proxyPort: port,
     demo,

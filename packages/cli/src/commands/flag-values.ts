@@ -1,4 +1,4 @@
-import { parseDurationMs } from '@berth/api';
+import { offlineStartMinutesMin, parseDurationMs } from '@berth/api';
 import { InvalidArgumentError } from 'commander';
 
 // Parsers of flag values. Commander prints their errors after the name of the flag.
@@ -30,6 +30,15 @@ export function percent(text: string): number {
 /** A duration in seconds, rounded up to a whole number. */
 export function seconds(text: string): number {
   return Math.ceil((parseDurationMs(text) ?? invalid('a duration such as 90s, 1h30m or 7d', text)) / 1_000);
+}
+
+export const offlineStartHelp =
+  'save pods and their Secrets to disk, and start them after a boot without a server, up to this long after the last contact';
+
+/** Returns the text, which is passed to an agent. */
+export function offlineDuration(text: string): string {
+  const isValid = (parseDurationMs(text) ?? 0) >= offlineStartMinutesMin * 60_000;
+  return isValid ? text : invalid(`a duration of at least ${offlineStartMinutesMin}m, such as 7d`, text);
 }
 
 /** The number in `dc-2`, `dc2` or `2`. */

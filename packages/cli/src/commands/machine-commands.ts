@@ -2,7 +2,7 @@ import type { Command } from 'commander';
 import { installationDirectory, isInstalled } from '../installation.ts';
 import type { NodeAdditionFlags } from '../remote/node-addition.ts';
 import type { BundleFlags } from '../support/support-bundle.ts';
-import { collected, seconds } from './flag-values.ts';
+import { collected, offlineDuration, offlineStartHelp, seconds } from './flag-values.ts';
 import type { ObjectCommands } from './object-commands.ts';
 
 const sshOptionHelp = 'option for ssh -o, such as Port=2222; can be repeated';
@@ -17,6 +17,7 @@ export function nodeAddCommand(node: Command, { terminal, withClient, world }: O
     .option('--prefix <dir>', 'where a copy or a .tgz package is installed', '/usr/local')
     .option('--server <url>', 'server to join; can be repeated (default: all servers)', collected)
     .option('--ssh-option <option>', sshOptionHelp, collected)
+    .option('--offline-start <duration>', offlineStartHelp, offlineDuration)
     .option('--reinstall', 'continue if the machine already has an agent service')
     .option('--timeout <time>', 'how long to wait until the node is Ready (default 5m)', seconds, 300)
     .action(async (destination: string, agentFlags: readonly string[], flags: NodeAdditionFlags) =>

@@ -25,6 +25,8 @@ export interface ClusterPlan {
   readonly serviceCidr: string;
   /** The file with the scheduler profiles. */
   readonly schedulerConfig?: string;
+  /** The agents' `--offline-start`. */
+  readonly offlineStart?: string;
   /** The address of the API proxy, if it is not loopback. */
   readonly doorAddress?: string;
 }
@@ -40,6 +42,7 @@ export interface ClusterTopology {
   readonly serverDataCenters?: readonly number[];
   /** The absolute path of the file with the scheduler profiles. */
   readonly schedulerConfig?: string;
+  readonly offlineStart?: string;
 }
 
 export const defaultTopology: ClusterTopology = { isolated: false, dataCenters: 2, nodesPerDataCenter: 2, servers: 3 };
@@ -89,6 +92,7 @@ export function planCluster(topology: ClusterTopology, networks: ClusterNetworks
     podCidr: networks.podCidr,
     serviceCidr: networks.serviceCidr,
     ...(topology.schedulerConfig === undefined ? {} : { schedulerConfig: topology.schedulerConfig }),
+    ...(topology.offlineStart === undefined ? {} : { offlineStart: topology.offlineStart }),
   };
 }
 
@@ -110,6 +114,7 @@ export function topologyOf(plan: ClusterPlan): ClusterTopology {
     nodesPerDataCenter: nodesOf(plan).length / dataCenters,
     servers: serversOf(plan).length,
     ...(plan.schedulerConfig === undefined ? {} : { schedulerConfig: plan.schedulerConfig }),
+    ...(plan.offlineStart === undefined ? {} : { offlineStart: plan.offlineStart }),
   };
 }
 
@@ -120,9 +125,13 @@ export function expectTopology(plan: ClusterPlan, asked: Partial<ClusterTopology
     const has = topology.isolated ? 'has isolated hosts' : 'has no isolated hosts';
     throw new Error(`the existing local cluster ${has}; \`berth dev down\` removes it`);
   }
-  if (asked.schedulerConfig !== undefined && asked.schedulerConfig !== topology.schedulerConfig) {
-    const has = topology.schedulerConfig === undefined ? 'without' : 'with a different';
-    throw new Error(`the existing local cluster was created ${has} --scheduler-config; \`berth dev down\` removes it`);
+  for (const [field, flag] of [
+    ['schedulerConfig', '--scheduler-config'],
+    ['offlineStart', '--offline-start'],
+  ] as const) {
+    if (asked[field] === undefined || asked[field] === topology[field]) continue;
+    const has = topology[field] === undefined ? 'without' : 'with a different';
+    throw new Error(`the existing local cluster was created ${has} ${flag}; \`berth dev down\` removes it`);
   }
   for (const [field, flag] of Object.entries(flagOf)) {
     const [has, wanted] = [topology[field as keyof typeof flagOf], asked[field as keyof typeof flagOf]];

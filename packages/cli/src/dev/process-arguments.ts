@@ -87,6 +87,7 @@ function agentArguments(
       // CSI drivers serve a whole machine. When nodes share one, keep the drivers' files in the data directory.
       'kubelet-dir': kubeletDir ?? join(dataDir, 'kubelet'),
       ...(containerLogDir === undefined ? {} : { 'container-log-dir': containerLogDir }),
+      ...(plan.offlineStart === undefined ? {} : { 'offline-start': plan.offlineStart }),
       // Disable image GC: a local cluster's images are built here and may not be available elsewhere.
       'image-gc-high-threshold': '100',
     }),

@@ -12,6 +12,7 @@ export interface NodeAdditionFlags extends PackageFlags, SshOptions {
   readonly name?: string;
   readonly server?: readonly string[];
   readonly reinstall?: boolean;
+  readonly offlineStart?: string;
   /** How long to wait for the node, in seconds. */
   readonly timeout: number;
   /** More flags for `berth agent install`. */
@@ -59,6 +60,7 @@ export async function addNode(context: Context, destination: string, flags: Node
   const { id, token } = await createToken(client, { role: 'agent', ttlSeconds: tokenTtlSeconds, description });
   try {
     const own = ['--name', name, ...servers.flatMap((url) => ['--server', url])];
+    if (flags.offlineStart !== undefined) own.push('--offline-start', flags.offlineStart);
     await host.run(joining, [program, 'agent', 'install', ...own, ...flags.agentFlags], {
       input: `${token}\n`,
       onLine: (line) => terminal.line(`  ${line}`),

@@ -1,4 +1,4 @@
-import { hostnameLabel, type Node, proxyNodeLabel, regionLabel, zoneLabel } from '@berth/api';
+import { hostnameLabel, type Node, offlineStartLabel, proxyNodeLabel, regionLabel, zoneLabel } from '@berth/api';
 
 type StringMap = Readonly<Record<string, string>>;
 
@@ -48,10 +48,14 @@ export function withLabelsOfAgent(
   const before = previousLabels(metadata.annotations?.[agentLabelsAnnotation]);
   // If the last chosen proxy node withdrew, all other nodes would get the keys.
   const isChosen = (key: string): boolean => key === proxyNodeLabel && metadata.labels?.[key] === 'true';
-  const changed = Object.entries(reported).filter(([key, value]) => before[key] !== value && !isChosen(key));
+  // Tenants rely on this label to keep their Secrets off disks, so it always follows the agent.
+  const { [offlineStartLabel]: _, ...kept } = metadata.labels ?? {};
+  const changed = Object.entries(reported).filter(
+    ([key, value]) => key === offlineStartLabel || (before[key] !== value && !isChosen(key)),
+  );
   const sorted = Object.fromEntries(Object.entries(reported).sort(([left], [right]) => (left < right ? -1 : 1)));
   return {
-    labels: { ...metadata.labels, ...Object.fromEntries(changed) },
+    labels: { ...kept, ...Object.fromEntries(changed) },
     annotations: { ...metadata.annotations, ...reportedAnnotations, [agentLabelsAnnotation]: JSON.stringify(sorted) },
   };
 }

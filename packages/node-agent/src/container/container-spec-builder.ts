@@ -49,6 +49,8 @@ export interface ContainerSpecBuilderOptions extends VolumeTools {
   readonly sandboxImage: string;
   /** Whether the engine has a sandbox that was started in advance. */
   readonly hasSpare?: () => boolean;
+  /** The ID of an image to use in place of the container's reference, whose tag may have moved. */
+  readonly keptImage?: (pod: Pod, container: Container) => Promise<string | undefined>;
   readonly config: ConfigView;
   readonly nodeMemoryBytes: number;
   readonly cgroups: EngineCgroups;
@@ -111,6 +113,7 @@ export class ContainerSpecBuilder implements ContainerComposer {
   async container(pod: Pod, container: SpecifiedContainer, place: ContainerPlacement): Promise<ContainerSpec> {
     const { engine, scope, directories, access, config, nodeMemoryBytes, facts, inventory, services } = this.#options;
     const { spec } = container;
+    const image = (await this.#options.keptImage?.(pod, spec)) ?? spec.image ?? '';
     const { attempt, sandboxId, podIp, runtime, targetId } = place;
     const sources = { config, facts: { ...facts(), podIp }, services: serviceEnvironment(pod, services()) };
     const environment = environmentOf(pod, spec, sources);
@@ -122,7 +125,7 @@ export class ContainerSpecBuilder implements ContainerComposer {
     checkDeviceVolumes(pod, spec, devices);
     for (const { name, reference } of imageVolumesOf(pod, spec))
       await this.#options.imageVolumes.prepare(pod.metadata.uid ?? '', name, reference);
-    const request = { engine, access, directories, image: spec.image ?? '', labels: scopeLabels(scope) };
+    const request = { engine, access, directories, image, labels: scopeLabels(scope) };
     await seedVolumes({ ...request, owner: ownerOfPod(pod, config) }, pod, seeds);
     const allMounts = [...(await containerMounts(this.#options, pod, spec, attempt, environment))];
     for (const mount of allMounts)
@@ -130,7 +133,7 @@ export class ContainerSpecBuilder implements ContainerComposer {
     const start = entry(spec.command?.map(expand), spec.args?.map(expand));
     const binary = binaryVariables(pod, spec, config, environment);
     if (binary.size > 0) {
-      const wanted = { image: spec.image ?? '', ...start, searchPath: environment.get('PATH') };
+      const wanted = { image, ...start, searchPath: environment.get('PATH') };
       const replaced = await binaryStart({ engine, directories }, pod.metadata.uid ?? '', spec.name, binary, wanted);
       allMounts.push(...replaced.mounts);
       Object.assign(start, replaced.start);
@@ -138,11 +141,11 @@ export class ContainerSpecBuilder implements ContainerComposer {
     const isDevice = ({ target }: BindMount): boolean => devices.includes(target);
     const imageUser =
       needsImageUser(pod, container) || settings.group !== undefined
-        ? ((await engine.inspectImage(spec.image ?? ''))?.user ?? '')
+        ? ((await engine.inspectImage(image))?.user ?? '')
         : '';
     return {
       name: containerName(identity),
-      image: spec.image ?? '',
+      image,
       labels: identityLabels(scope, identity),
       ...start,
       environment: [...environment].map(([name, value]) => `${name}=${value}`),

@@ -1,8 +1,8 @@
-import { type ImageInspection, imageNamespace, type Pod } from '@berth/api';
+import { type Container, type ImageInspection, imageNamespace, type Pod } from '@berth/api';
 import type { World } from '@berth/world';
 import type { Engine, ImageRecord, RegistryCredentials } from '../engine/engine.ts';
 import { EngineError } from '../engine/engine-error.ts';
-import { type EventSink, type ImageProvider, PodStepError } from '../pod-model/pod-ports.ts';
+import { type EventSink, type ImageProvider, PodStepError, type PreviousRuns } from '../pod-model/pod-ports.ts';
 import type { SpecifiedContainer } from '../pod-model/pod-situation.ts';
 import type { ConfigView } from '../pod-spec/config-store.ts';
 import { imageVolumesOf } from '../volume/image-volumes.ts';
@@ -23,6 +23,7 @@ export interface EngineImageProviderOptions {
   readonly privateImages?: PrivateImages;
   /** A pod may use a private image that is on the node only if it has credentials for it. */
   readonly verifiesCredentials?: boolean;
+  readonly previous?: Pick<PreviousRuns, 'imageOf' | 'isOffline'> | undefined;
   /** Called for each image that a pod is going to use. */
   readonly onUse?: (imageId: string) => void;
 }
@@ -61,8 +62,17 @@ export class EngineImageProvider implements ImageProvider {
       });
     }
     const { image = '', imagePullPolicy } = container.spec;
-    for (const wanted of [{ reference: image, pullPolicy: imagePullPolicy }, ...imageVolumesOf(pod, container.spec)])
+    const isKept = (await this.keptImage(pod, container.spec)) !== undefined;
+    const own = isKept ? [] : [{ reference: image, pullPolicy: imagePullPolicy }];
+    for (const wanted of [...own, ...imageVolumesOf(pod, container.spec)])
       await this.#ensureImage(pod, container, wanted, signal);
+  }
+
+  /** After a start without a server, the ID of the container's last image if the node still has it. */
+  async keptImage({ metadata: { uid = '' } }: Pod, container: Container): Promise<string | undefined> {
+    const { engine, previous } = this.#options;
+    const id = previous?.imageOf(uid, container);
+    return id === undefined ? undefined : (await engine.inspectImage(id))?.id;
   }
 
   async #ensureImage(pod: Pod, container: SpecifiedContainer, wanted: WantedImage, signal: AbortSignal): Promise<void> {
@@ -74,7 +84,8 @@ export class EngineImageProvider implements ImageProvider {
       events.emit(pod, { type, container: name, role: container.role, reason, message });
     const isLoaded = imageNamespace(image) !== undefined;
     const owner = ownerOfPod(pod, config);
-    const found = imagePullPolicy === 'Always' && !isLoaded ? undefined : await this.#find(image, owner);
+    const mustPull = imagePullPolicy === 'Always' && !isLoaded && this.#options.previous?.isOffline !== true;
+    const found = mustPull ? undefined : await this.#find(image, owner);
     if (found !== undefined && (isLoaded || (await this.#hasCredentialsFor(found, credentials)))) {
       onUse?.(found.id);
       emit('Normal', 'Pulled', `Container image "${image}" already present on machine`);

@@ -1,8 +1,15 @@
 import { type Cidr, cidrSize, formatIpv4, parseIpv4 } from '@berth/api';
+import type { PreviousRuns } from '../pod-model/pod-ports.ts';
 
 /** The first address of a node's range belongs to its bridge, which is the pods' gateway and DNS server. */
 export function gatewayOf(range: Cidr): string {
   return formatIpv4(range.base + 1);
+}
+
+export interface AddressPoolOptions {
+  /** Addresses that only their last pod may get. */
+  readonly held?: () => Iterable<string>;
+  readonly previous?: Pick<PreviousRuns, 'addresses' | 'addressOf' | 'isOffline'> | undefined;
 }
 
 /**
@@ -10,36 +17,63 @@ export function gatewayOf(range: Cidr): string {
  * reservations without a sandbox are kept in memory.
  */
 export class AddressPool {
-  readonly #range: Cidr;
+  readonly #first: number;
+  readonly #count: number;
   readonly #inUse: () => Iterable<string>;
+  readonly #options: AddressPoolOptions;
   readonly #reserved = new Set<number>();
-  #last: number;
+  /** For each address, the number of the last allocation during which it was in use. */
+  readonly #lastUse = new Map<number, number>();
+  #allocations = 0;
 
-  constructor(range: Cidr, inUse: () => Iterable<string>) {
-    this.#range = range;
+  /** The network, gateway and broadcast addresses and that of the ingress proxy are never allocated. */
+  constructor(range: Cidr, inUse: () => Iterable<string>, options: AddressPoolOptions = {}) {
+    this.#first = range.base + 2;
+    this.#count = cidrSize(range) - 4;
     this.#inUse = inUse;
-    this.#last = range.base + 1;
+    this.#options = options;
+    for (const address of numbersOf(inUse())) this.#lastUse.set(address, 0);
   }
 
   /**
-   * Allocates round-robin, so that a released address is reused as late as possible. Returns undefined if the range is
-   * exhausted. The network, gateway and broadcast addresses and that of the ingress proxy are never allocated.
+   * Gives a pod its previous address, or else the one that has been free the longest, because other nodes may still
+   * list a released address. Returns undefined if the range is exhausted.
    */
-  reserve(): string | undefined {
-    const taken = new Set([...this.#inUse()].filter((text) => text !== '').map(parseIpv4));
-    const first = this.#range.base + 2;
-    const count = cidrSize(this.#range) - 4;
-    for (let step = 1; step <= count; step += 1) {
-      const candidate = first + ((this.#last - first + step + count) % count);
-      if (taken.has(candidate) || this.#reserved.has(candidate)) continue;
-      this.#reserved.add(candidate);
-      this.#last = candidate;
-      return formatIpv4(candidate);
-    }
-    return undefined;
+  reserve(uid = ''): string | undefined {
+    const taken = numbersOf(this.#inUse()).union(this.#reserved);
+    const address = this.#previous(uid, taken) ?? this.#oldest(taken);
+    if (address === undefined) return undefined;
+    this.#allocations += 1;
+    for (const each of [...taken, address]) this.#lastUse.set(each, this.#allocations);
+    this.#reserved.add(address);
+    return formatIpv4(address);
   }
 
   release(address: string): void {
     this.#reserved.delete(parseIpv4(address));
   }
+
+  #previous(uid: string, taken: ReadonlySet<number>): number | undefined {
+    const [address = -1] = numbersOf([this.#options.previous?.addressOf(uid) ?? '']);
+    return address >= this.#first && address < this.#first + this.#count && !taken.has(address) ? address : undefined;
+  }
+
+  #oldest(taken: ReadonlySet<number>): number | undefined {
+    const { held, previous } = this.#options;
+    // No other node would learn of a new address, and their rules may give it to another pod.
+    if (previous?.isOffline === true) return undefined;
+    const kept = numbersOf([...(held?.() ?? []), ...(previous?.addresses() ?? [])]);
+    let oldest: { readonly address: number; readonly lastUse: number } | undefined;
+    for (let address = this.#first; address < this.#first + this.#count; address += 1) {
+      if (taken.has(address) || kept.has(address)) continue;
+      const lastUse = this.#lastUse.get(address);
+      if (lastUse === undefined) return address;
+      if (oldest === undefined || lastUse < oldest.lastUse) oldest = { address, lastUse };
+    }
+    return oldest?.address;
+  }
+}
+
+function numbersOf(addresses: Iterable<string>): Set<number> {
+  return new Set([...addresses].filter((text) => text !== '').map(parseIpv4));
 }

@@ -7,7 +7,7 @@ import type { Log } from '../logging/log.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';
 import type { ObservedContainer } from '../pod-model/observed-container.ts';
 import { type AddressReservation, type EventSink, type PodNetwork, PodStepError } from '../pod-model/pod-ports.ts';
-import { AddressPool, gatewayOf } from './address-pool.ts';
+import { AddressPool, type AddressPoolOptions, gatewayOf } from './address-pool.ts';
 import { attachedVeths, reattachVeths } from './bridge-veths.ts';
 import { dropPolicyChains } from './drop-policy-chains.ts';
 import { joinFirewalld } from './firewalld.ts';
@@ -24,7 +24,7 @@ import { createPodInterface } from './pod-interface.ts';
 /** How long a pod waits for the node to get its pod CIDR. */
 const rangeLimitMs = 10_000;
 
-export interface HostPodNetworkOptions {
+export interface HostPodNetworkOptions extends Pick<AddressPoolOptions, 'previous'> {
   readonly commands: HostCommands;
   readonly nft: NftTool;
   readonly world: World;
@@ -72,7 +72,7 @@ export class HostPodNetwork implements PodNetwork {
 
   /** Sets up the network for the node's pod CIDR, which never changes. If it rejects, call it again. */
   async open(range: Cidr): Promise<void> {
-    const { commands, containers } = this.#options;
+    const { commands, containers, policies, previous } = this.#options;
     await this.#configureNetworkd();
     await ensureBridge(commands, this.#bridge, range);
     await this.#openFirewalls();
@@ -81,17 +81,15 @@ export class HostPodNetwork implements PodNetwork {
     this.#mtu = await hostMtu();
     this.#attached = await attachedVeths(commands, this.#bridge);
     this.#range = range;
-    this.#pool = new AddressPool(range, () => [
-      ...containers().flatMap(({ identity }) => (identity.role === 'sandbox' ? [identity.podIp] : [])),
-      ...(this.#options.policies?.heldAddresses() ?? []),
-    ]);
+    const inUse = () => containers().flatMap(({ identity }) => (identity.role === 'sandbox' ? [identity.podIp] : []));
+    this.#pool = new AddressPool(range, inUse, { held: () => policies?.heldAddresses() ?? [], previous });
     this.#ready.resolve();
   }
 
-  async reserve(_uid: string): Promise<AddressReservation> {
+  async reserve(uid: string): Promise<AddressReservation> {
     await this.#opened();
     const pool = this.#pool;
-    const podIp = pool?.reserve();
+    const podIp = pool?.reserve(uid);
     if (pool === undefined || podIp === undefined) {
       const range = this.#range === undefined ? '' : formatCidr(this.#range);
       throw new PodStepError('FailedCreatePodSandBox', `no IP address is available in this node's pod CIDR ${range}`);

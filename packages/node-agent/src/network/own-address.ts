@@ -7,6 +7,6 @@ export function addressTowards(peer: string): Promise<string> {
   const { promise, resolve, reject } = Promise.withResolvers<string>();
   const socket = createSocket('udp4');
   socket.once('error', reject);
-  socket.connect(anyPort, peer, () => resolve(socket.address().address));
+  socket.connect(anyPort, peer, (error?: Error) => (error ? reject(error) : resolve(socket.address().address)));
   return promise.finally(() => socket.close());
 }

@@ -1,4 +1,4 @@
-import type { LifecycleHandler, Pod } from '@berth/api';
+import type { Container, LifecycleHandler, Pod } from '@berth/api';
 import type { World } from '@berth/world';
 import type { StartLimiter } from '../concurrency/start-limiter.ts';
 import type { ContainerLimits, ContainerSpec } from '../engine/container-spec.ts';
@@ -31,11 +31,26 @@ export interface PodPorts {
   readonly resumeFailureOf?: (uid: string) => string | undefined;
   /** Resolves when the container can be removed without a loss to its log file. Absent without log files. */
   readonly holdLog?: ((containerId: string) => Promise<void>) | undefined;
+  /** Absent without `--offline-start`. */
+  readonly previous?: Pick<PreviousRuns, 'startsAfterBoot'> | undefined;
   /** Counts a container restart. */
   readonly countRestart: () => void;
   readonly starts: StartLimiter;
   readonly world: World;
   readonly log: Log;
+}
+
+/** What a node with `--offline-start` remembers of its pods, also across a boot. */
+export interface PreviousRuns {
+  /** True from a start without a server until a server with a quorum is reached. */
+  readonly isOffline: boolean;
+  addressOf(uid: string): string | undefined;
+  /** The addresses of all pods that have not ended. */
+  addresses(): readonly string[];
+  /** The ID of the image that the container last ran. Undefined unless `isOffline`. */
+  imageOf(uid: string, container: Pick<Container, 'image' | 'name'>): string | undefined;
+  /** Whether a shutdown of the host must leave the pod to this node instead of failing it. */
+  startsAfterBoot(pod: Pod): boolean;
 }
 
 /** A step failure that is reported to the user in the pod's status or events. */

@@ -1,4 +1,5 @@
 import { formatTime, type Pod, type PodStatus } from '@berth/api';
+import type { PodPorts } from '../pod-model/pod-ports.ts';
 import { terminated } from '../pod-plan/teardown-plan.ts';
 
 /** How a pod is stopped for the shutdown of its host: with its own grace period, or at once. */
@@ -11,7 +12,8 @@ export function isDaemonPod({ metadata }: Pod): boolean {
 }
 
 /** Other pods keep their phase, so that they start again when the host is back. */
-export function failsOnShutdown(pod: Pod): boolean {
+export function failsOnShutdown(pod: Pod, { previous }: Pick<PodPorts, 'previous'>): boolean {
+  if (previous?.startsAfterBoot(pod) === true) return false;
   return pod.metadata.ownerReferences?.some(({ controller }) => controller) === true && !isDaemonPod(pod);
 }
 

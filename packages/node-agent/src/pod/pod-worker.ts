@@ -227,7 +227,8 @@ export class PodWorker implements Disposable {
     this.#reportBackoffs(situation, goal.pod);
     if (unreadTerminationMessages(situation).length > 0) return;
     this.#workerState.resumeFailure = this.#options.ports.resumeFailureOf?.(this.#options.uid);
-    const keepsPhase = this.#shutdown !== undefined && (this.isRunning || !failsOnShutdown(goal.pod));
+    const keepsPhase =
+      this.#shutdown !== undefined && (this.isRunning || !failsOnShutdown(goal.pod, this.#options.ports));
     const status = keepsPhase
       ? stoppingStatus(this.#status, situation.wallMs)
       : podStatus(situation, goal.pod, this.#status, this.#options.hostIps());

@@ -93,10 +93,14 @@ export class AddressAnnouncer implements Disposable {
   }
 }
 
+/** Whether the program comes from the package `arping`, whose options differ from those of `iputils-arping`. */
+export async function isOtherArping(commands: HostCommands): Promise<boolean> {
+  return /\bARPing \d/.test(await commands.run('arping', ['-h']).catch(messageOf));
+}
+
 async function sendArp(commands: HostCommands, address: string, device: string): Promise<void> {
-  // The program of the package `arping` has other options, and by default announces the device's first address.
-  const usage = await commands.run('arping', ['-h']).catch(messageOf);
-  const place = /\bARPing \d/.test(usage) ? ['-i', device, '-S', address] : ['-I', device];
+  // By default, the other program announces the device's first address.
+  const place = (await isOtherArping(commands)) ? ['-i', device, '-S', address] : ['-I', device];
   try {
     await commands.run('arping', ['-q', '-U', '-c', '2', ...place, address]);
   } catch (error) {

@@ -20,6 +20,7 @@ import { bindUdp } from '../network/udp-socket.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';
 import { AddressAnnouncer, type Announcement, commandDirectory } from './address-announcer.ts';
 import { AddressElection, type Claim, heartbeatMs } from './address-election.ts';
+import { LinkCheck } from './link-check.ts';
 import {
   addAddresses,
   type DeviceAddress,
@@ -43,6 +44,8 @@ export interface PoolAddressesOptions {
   readonly nodeIp: string;
   /** Replaces the directory of the pools' commands. */
   readonly commandDirectory?: string;
+  /** Whether the entries come from the disk, and may be days old. */
+  readonly isOffline?: () => boolean;
   readonly world: World;
   readonly log: Log;
 }
@@ -56,6 +59,7 @@ export class PoolAddresses implements AsyncDisposable {
   readonly #election: AddressElection;
   readonly #announcer: AddressAnnouncer;
   readonly #firewall: FirewallOpenings;
+  readonly #link: LinkCheck;
   readonly #loop: ReconcileLoop;
   #entries: SectionEntries<PoolAddress> = new Map();
   #isConfigured = true;
@@ -74,6 +78,7 @@ export class PoolAddresses implements AsyncDisposable {
     const { commands, scope, world, log } = options;
     this.#options = options;
     this.#firewall = new FirewallOpenings(commands, poolOpenings(scope), log);
+    this.#link = new LinkCheck(commands);
     this.#announcer = new AddressAnnouncer({ commandDirectory, ...options, nodeName: scope.nodeName });
     const failure = 'cannot set up load balancer addresses';
     this.#loop = new ReconcileLoop({ reconcile: () => this.#reconcile(), failure, world, log });
@@ -119,8 +124,17 @@ export class PoolAddresses implements AsyncDisposable {
   status(): Pick<AgentNetworkStatus, 'addresses' | 'problems'> {
     return {
       addresses: [...this.#added.keys()].map((address) => ({ address, pool: this.#served.get(address)?.pool ?? '' })),
-      problems: [...this.#problems, ...this.#announcer.problems(), this.#loop.problem ?? []].flat(),
+      problems: [
+        ...this.#problems,
+        ...this.#announcer.problems(),
+        ...this.#link.problems(),
+        this.#loop.problem ?? [],
+      ].flat(),
     };
+  }
+
+  get #isOffline(): boolean {
+    return this.#options.isOffline?.() === true;
   }
 
   async #reconcile(): Promise<void> {
@@ -132,7 +146,9 @@ export class PoolAddresses implements AsyncDisposable {
         throw error;
       });
     }
-    const held = this.#election.held().flatMap((address) => this.#served.get(address) ?? []);
+    const won = this.#election.held().flatMap((address) => this.#served.get(address) ?? []);
+    const unused = this.#link.unused(this.#isOffline ? won : []);
+    const held = this.#isOffline ? unused : won;
     const before = this.#added;
     const lost = [...before.values()].filter(
       (old) => !held.some(({ address, device }) => address === old.address && device === old.device),
@@ -167,7 +183,12 @@ export class PoolAddresses implements AsyncDisposable {
         problems.push(`cannot hold ${address} of the pool ${pool}: the machine's own configuration has that address`);
       else if (device === undefined || (named !== undefined && !(await hasDevice(commands, named))))
         problems.push(`cannot hold ${address} of the pool ${pool}: the node has no device ${named ?? 'in its subnet'}`);
-      else served.set(address, { address, device, command, candidates, pool, isPermanent: candidates.length === 1 });
+      else if (command !== undefined && this.#isOffline)
+        problems.push(`cannot hold ${address} without a server: the pool's command would take it from any other node`);
+      else {
+        const isPermanent = candidates.length === 1 && !this.#isOffline;
+        served.set(address, { address, device, command, candidates, pool, isPermanent });
+      }
     }
     for (const problem of problems) if (!this.#problems.includes(problem)) log.warn({}, problem);
     this.#problems = problems;
@@ -217,7 +238,7 @@ export class PoolAddresses implements AsyncDisposable {
       this.#election.tick(world.clock.wallMs());
       this.#flush();
       this.#ticks += 1;
-      if (this.#ticks % renewalTicks === 0 && this.#added.size > 0) this.#loop.request();
+      if (this.#ticks % renewalTicks === 0 && this.#election.held().length > 0) this.#loop.request();
     });
   }
 

@@ -2,7 +2,7 @@ import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { unfinishedSuffix, writeFileAtomically } from '@berth/world';
 
-export type CheckpointKind = 'pods' | 'config' | 'node' | 'network' | 'sections';
+export type CheckpointKind = 'pods' | 'config' | 'node' | 'network' | 'sections' | 'offline';
 
 /** The methods of a checkpoint, for one that is not kept in files. */
 export type CheckpointStore = Pick<Checkpoint, keyof Checkpoint>;
@@ -10,6 +10,10 @@ export type CheckpointStore = Pick<Checkpoint, keyof Checkpoint>;
 export interface CheckpointEntry {
   readonly key: string;
   readonly bytes: Uint8Array;
+}
+
+export interface StoredEntry extends CheckpointEntry {
+  readonly kind: CheckpointKind;
 }
 
 /**

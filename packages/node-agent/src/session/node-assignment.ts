@@ -5,7 +5,7 @@ import type { Log } from '../logging/log.ts';
 import type { PodManager } from '../pod/pod-manager.ts';
 import { type ConfigObject, type ConfigStore, configKey, isConfigKind } from '../pod-spec/config-store.ts';
 import { affectedClaims } from '../volume/affected-claims.ts';
-import type { CheckpointStore } from './checkpoint.ts';
+import type { CheckpointStore, StoredEntry } from './checkpoint.ts';
 import { completeTable } from './network-difference.ts';
 import type { NodeSections } from './node-sections.ts';
 import type { ServerPayload } from './server-session.ts';
@@ -44,6 +44,9 @@ export interface NodeAssignmentOptions {
   readonly leftovers: () => Promise<readonly string[]>;
 }
 
+/** The order in which a checkpoint is applied. Pods come last, so that none is connected before its policies are known. */
+const restoreOrder = ['node', 'sections', 'network', 'config', 'pods'] as const;
+
 /** Applies the server's messages for this node: its pods, the objects that they reference, and the network table. */
 export class NodeAssignment {
   readonly #options: NodeAssignmentOptions;
@@ -52,6 +55,8 @@ export class NodeAssignment {
   #configs = new Set<string>();
   #table: agentV1.NetworkTable | undefined;
   #wasSynced = false;
+  /** The entries that `restoreFrom` has added to the checkpoint. */
+  #added: readonly StoredEntry[] = [];
   /** The messages of a session until its server says `synced`: before that, the server may be behind. */
   #held: AssignmentMessage[] | undefined;
 
@@ -106,20 +111,35 @@ export class NodeAssignment {
   async restore(): Promise<void> {
     const { checkpoint, log } = this.#options;
     log.warn({}, 'no server with a quorum can be reached: continuing with the last known state');
-    const [sections, nodes, networks, configs, pods] = await Promise.all([
-      checkpoint.load('sections'),
-      checkpoint.load('node'),
-      checkpoint.load('network'),
-      checkpoint.load('config'),
-      checkpoint.load('pods'),
-    ]);
+    const loading = restoreOrder.map(async (kind) =>
+      (await checkpoint.load(kind)).map((entry) => ({ ...entry, kind })),
+    );
+    this.#restore((await Promise.all(loading)).flat());
+  }
+
+  /** Like `restore`, for the state from before a boot. It becomes the checkpoint, from which a later agent continues. */
+  async restoreFrom(entries: readonly StoredEntry[]): Promise<void> {
+    const { checkpoint } = this.#options;
+    if (this.#wasSynced) return;
+    // These are written first, so that no later agent finds pods without their policies.
+    for (const { bytes, key, kind } of entries)
+      if (kind === 'sections' || kind === 'network') checkpoint.put(kind, key, bytes);
+    await checkpoint.idle();
+    if (!this.#wasSynced) this.#added = entries;
+    this.#restore(entries);
+  }
+
+  #restore(entries: readonly StoredEntry[]): void {
     // A server has synced in the meantime, and its state is newer.
     if (this.#wasSynced) return;
-    for (const { bytes } of nodes) this.#node(bytes);
-    for (const { key, bytes } of sections) this.#options.sections?.restore(key, Buffer.from(bytes).toString());
-    for (const { bytes } of networks) this.#options.onNetwork(agentV1.NetworkTable.decode(bytes));
-    for (const { key, bytes } of configs) this.#config(key.split('/')[0] ?? '', bytes);
-    for (const { bytes } of pods) this.#pod(bytes);
+    const apply: Record<(typeof restoreOrder)[number], (entry: StoredEntry) => void> = {
+      node: ({ bytes }) => this.#node(bytes),
+      sections: ({ bytes, key }) => this.#options.sections?.restore(key, Buffer.from(bytes).toString()),
+      network: ({ bytes }) => this.#options.onNetwork(agentV1.NetworkTable.decode(bytes)),
+      config: ({ bytes, key }) => this.#config(key.split('/')[0] ?? '', bytes),
+      pods: ({ bytes }) => this.#pod(bytes),
+    };
+    for (const kind of restoreOrder) for (const entry of entries) if (entry.kind === kind) apply[kind](entry);
   }
 
   #take(payload: AssignmentMessage): void {
@@ -182,6 +202,11 @@ export class NodeAssignment {
     this.#pods.clear();
     this.#configs.clear();
     for (const payload of held) this.take(payload);
+    // Their files may not exist yet, so `retainOnly` could miss them.
+    for (const { key, kind } of this.#added)
+      if ((kind === 'pods' && !this.#pods.has(key)) || (kind === 'config' && !this.#configs.has(key)))
+        this.#options.checkpoint.delete(kind, key);
+    this.#added = [];
   }
 
   #pod(bytes: Uint8Array): void {

@@ -5,6 +5,12 @@ type Message = NonNullable<agentV1.AgentMessage['message']>;
 /** Events are best effort. Beyond this limit the oldest are dropped. */
 const eventsMax = 500;
 
+/** Sees each pod status when it is queued, and can delay it. Whoever releases a status must wake the sender. */
+export interface StatusGate {
+  queued(report: agentV1.PodStatus): void;
+  holds(uid: string): boolean;
+}
+
 /**
  * The reports waiting to be sent to a server. Only the latest status of each pod is kept, so the queue is bounded by
  * the number of pods however long the servers are unreachable.
@@ -26,8 +32,10 @@ export class ReportQueue {
   #barrierRevision = 0;
   #dropped = 0;
   readonly #wake: () => void;
+  readonly #gate: StatusGate | undefined;
 
-  constructor(wake: () => void) {
+  constructor(wake: () => void, gate?: StatusGate) {
+    this.#gate = gate;
     this.#wake = wake;
   }
 
@@ -40,6 +48,7 @@ export class ReportQueue {
   }
 
   podStatus(value: agentV1.PodStatus): void {
+    this.#gate?.queued(value);
     this.#pods.set(value.uid, { $case: 'podStatus', value });
     this.#waiting.add(value.uid);
     this.#wake();
@@ -133,7 +142,7 @@ export class ReportQueue {
 
   /** The next message to send. Undefined if the queue is empty. */
   next(): Message | undefined {
-    const { value: uid } = this.#waiting.values().next();
+    const uid = this.#waiting.values().find((each) => this.#gate?.holds(each) !== true);
     if (uid !== undefined) {
       this.#waiting.delete(uid);
       return this.#pods.get(uid);

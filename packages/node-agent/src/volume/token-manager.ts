@@ -7,8 +7,16 @@ import { mountError } from './volume-payload.ts';
 /** Requests a token from a server. Rejects with a readable message. */
 export type RequestToken = (request: agentV1.PodTokenRequest) => Promise<string>;
 
+/** Keeps tokens across a boot. */
+export interface LastTokens {
+  /** Undefined unless the node has started without a server. The token may have expired. */
+  lastToken(podUid: string, key: string): DatedToken | undefined;
+  tokenIssued(podUid: string, key: string, token: DatedToken): void;
+}
+
 export interface TokenManagerOptions {
   readonly ask: RequestToken;
+  readonly saved?: LastTokens | undefined;
   readonly world: Pick<World, 'clock' | 'timers' | 'random'>;
   /** A token of this pod is to be renewed: its volumes have to be prepared again. */
   readonly onDue: (podUid: string) => void;
@@ -20,7 +28,7 @@ export type VolumeTokens = ReadonlyMap<ServiceAccountTokenProjection, string>;
 type WantedToken = Pick<ServiceAccountTokenProjection, 'audience' | 'expirationSeconds'>;
 
 /** The format that CSI drivers expect. */
-interface DatedToken {
+export interface DatedToken {
   readonly token: string;
   readonly expirationTimestamp: string;
 }
@@ -85,7 +93,7 @@ export class TokenManager implements Disposable {
     }
   }
 
-  /** Renews all tokens, because their signing key is being rotated. */
+  /** Renews all tokens, because their signing key is being rotated or they came from the disk. */
   renewAll(): void {
     const { random } = this.#options.world;
     for (const kept of this.#tokens.values()) {
@@ -102,8 +110,12 @@ export class TokenManager implements Disposable {
     const known = this.#tokens.get(key);
     if (known?.isDue === false) return known;
     const lifeMs = expirationSeconds * 1000;
-    const expirationTimestamp = formatTime(this.#options.world.clock.wallMs() + lifeMs);
-    const token = await this.#options.ask({ podUid, audience, expirationSeconds });
+    const { ask, saved, world } = this.#options;
+    const { expirationTimestamp, token } = saved?.lastToken(podUid, key) ?? {
+      expirationTimestamp: formatTime(world.clock.wallMs() + lifeMs),
+      token: await ask({ podUid, audience, expirationSeconds }),
+    };
+    saved?.tokenIssued(podUid, key, { token, expirationTimestamp });
     this.#tokens.get(key)?.timer[Symbol.dispose]();
     const kept: CachedToken = {
       podUid,

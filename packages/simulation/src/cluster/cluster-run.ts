@@ -136,7 +136,8 @@ class ClusterRun {
     this.#user.deleteNamespaces();
     createConcurrently(this.#cluster, observer, 'open');
     const fenceTimers = hasDatabase(this.#scenario) ? 1 : 0;
-    const before = { namespaces, keys, agentTimers: idleAgentTimers + fenceTimers };
+    const offlineTimers = this.#scenario.settings.startsOffline ? 1 : 0;
+    const before = { namespaces, keys, agentTimers: idleAgentTimers + fenceTimers + offlineTimers };
     await this.#until('after the deletion of the namespaces', () => leftovers(this.#expectation, before));
     // Node.js keeps every signal from `AbortSignal.any` that has a listener, and with it the whole run.
     for (const node of this.#cluster.nodes) node.kill();

@@ -6,11 +6,12 @@ import { NodeDisk } from '../volumes/node-disk.ts';
 import { VolumeAgent } from '../volumes/volume-agent.ts';
 import { type ClusterHost, clusterSettings, type Environment, logOf } from './environment.ts';
 import { NodeEngine } from './node-engine.ts';
-import { MemoryCheckpoint, ModelNetwork, modelComposer, modelFiles } from './node-model.ts';
+import { MemoryCheckpoint, ModelGenerationFile, ModelNetwork, modelComposer, modelFiles } from './node-model.ts';
 
 export interface RunningAgent {
   readonly session: agentParts.SessionClient;
   readonly network: ModelNetwork;
+  readonly offline: agentParts.OfflineStart | undefined;
   readonly config: agentParts.ConfigStore;
   readonly podManager: ReturnType<typeof agentParts.openPodRuntime>['podManager'];
 }
@@ -31,6 +32,7 @@ export class NodeHost implements ClusterHost {
   /** The UIDs of the pods that have files on the disk. */
   readonly podDirectories: Set<string> = new Set();
   readonly #disk: NodeDisk | undefined;
+  readonly #generations = new ModelGenerationFile();
   readonly #environment: Environment;
   readonly #identity: agentParts.NodeIdentity;
   #starts = 0;
@@ -80,17 +82,26 @@ export class NodeHost implements ClusterHost {
       log,
     );
     const containers = await agentParts.ContainerTable.open({ engine, world, scope, log });
-    const reports = new agentParts.ReportQueue(() => session.flush());
+    const offline: agentParts.OfflineStart | undefined = this.#environment.scenario.settings.startsOffline
+      ? await agentParts.OfflineStart.open({
+          ...{ scope, world, log, checkpoint: this.checkpoint, durationMs: 3_600_000 },
+          disk: this.#generations.open(process),
+          hasContact: () => session.healthyAddress !== undefined,
+          onSaved: () => session.flush(),
+        })
+      : undefined;
+    const reports: agentParts.ReportQueue = new agentParts.ReportQueue(() => session.flush(), offline?.saved);
     const rpc = simulatedRpc(this.#environment.network, process);
     const session = new agentParts.SessionClient({ identity: () => identity, servers, reports, rpc, world, log });
     const config = new agentParts.ConfigStore();
-    const network = new ModelNetwork(containers);
+    const network = new ModelNetwork(containers, offline);
     const sections = new agentParts.NodeSections({ reports, world, log });
     for (const section of allSections) sections.subscribe(section, resolved);
     const drain = new agentParts.EndpointDrain({ nodeName: scope.nodeName, reports, world });
     const disk = this.#disk;
     const volumes: VolumeAgent | undefined =
-      disk && new VolumeAgent({ disk, process, engine, containers, sections, session, log, pods: () => podManager });
+      disk &&
+      new VolumeAgent({ disk, process, engine, containers, sections, session, offline, log, pods: () => podManager });
     const plainChecker = new agentParts.HostHealthChecker(engine, world);
     const checker = volumes ? agentParts.pauseAwareChecker(plainChecker, volumes.suspension.gate) : plainChecker;
     const files = modelFiles(config, reports, this.podDirectories, disk);
@@ -140,13 +151,13 @@ export class NodeHost implements ClusterHost {
       },
     };
     agentParts.openServerLink({
-      ...{ session, facts, machine, world, log },
+      ...{ session, facts, machine, offline, world, log },
       work: { podManager, config, reports, sections, drain },
       onUnreachable: ignore,
       onCaBundle: ignore,
       onRemoved: ignore,
     });
-    if (process.isAlive) this.running = { session, network, config, podManager };
+    if (process.isAlive) this.running = { session, network, offline, config, podManager };
   }
 
   #facts(): agentParts.NodeFacts {

@@ -1,6 +1,7 @@
 import { type Node, type Pod, parseCidr, podClaims } from '@berth/api';
 import { agentParts } from '@berth/node-agent';
 import type { agentV1 } from '@berth/wire';
+import type { SimProcess } from '../machine/host.ts';
 import type { NodeDisk } from '../volumes/node-disk.ts';
 
 const { AddressPool, configHash, containerName, identityLabels, PodStepError, resourceSettings } = agentParts;
@@ -40,25 +41,44 @@ export class MemoryCheckpoint implements agentParts.CheckpointStore {
   async idle(): Promise<void> {}
 }
 
+/** The file for an offline start. A change takes effect at some point of its call, and outlives a power loss. */
+export class ModelGenerationFile {
+  #bytes: Uint8Array | undefined;
+
+  open(process: SimProcess): agentParts.GenerationDisk {
+    const delayMs = (): number => 1 + process.world.random.integer(400);
+    const replace = async (bytes?: Uint8Array): Promise<void> => {
+      await process.later(delayMs(), () => {
+        this.#bytes = bytes;
+      });
+      await process.later(delayMs(), () => undefined);
+    };
+    return { read: () => process.later(1, () => this.#bytes), write: replace, erase: replace };
+  }
+}
+
 /** The pod addresses and the service table of one agent process. */
 export class ModelNetwork {
   readonly #containers: agentParts.ContainerTable;
   readonly #pool = Promise.withResolvers<agentParts.AddressPool>();
+  readonly #previous: agentParts.OfflineStart | undefined;
   table: agentV1.NetworkTable | undefined;
 
-  constructor(containers: agentParts.ContainerTable) {
+  constructor(containers: agentParts.ContainerTable, previous: agentParts.OfflineStart | undefined) {
+    this.#previous = previous;
     this.#containers = containers;
   }
 
   nodeChanged({ spec: { podCIDR } }: Node): void {
     const inUse = (): string[] =>
       this.#containers.existing().flatMap(({ identity }) => (identity.role === 'sandbox' ? [identity.podIp] : []));
-    if (podCIDR !== undefined) this.#pool.resolve(new AddressPool(parseCidr(podCIDR), inUse));
+    if (podCIDR !== undefined)
+      this.#pool.resolve(new AddressPool(parseCidr(podCIDR), inUse, { previous: this.#previous }));
   }
 
-  async reserve(): Promise<{ readonly podIp: string } & Disposable> {
+  async reserve(uid: string): Promise<{ readonly podIp: string } & Disposable> {
     const pool = await this.#pool.promise;
-    const podIp = pool.reserve();
+    const podIp = pool.reserve(uid);
     if (podIp === undefined) throw new PodStepError('FailedCreatePodSandBox', 'no pod address is free');
     return { podIp, [Symbol.dispose]: () => pool.release(podIp) };
   }

@@ -114,6 +114,8 @@ export class ContainerChecks {
         other.state.kind === 'running' && other !== container ? agentParts.parseIdentity(other.labels) : undefined;
       if (rival !== undefined) this.#checkRival(identity, pod, rival);
     }
+    const isOffline = nodes().some(({ host, running }) => host.name === node && running?.offline?.isOffline);
+    if (isOffline) this.#checkOfflineStart(identity, record);
     if (identity.role === 'sandbox') return;
     if (identity.role === 'container') {
       if (pod.spec.initContainers?.some(({ name }) => !startedMs.has(name)))
@@ -196,6 +198,23 @@ export class ContainerChecks {
           record.assignment = 'dropped';
       }
     }
+  }
+
+  /** Other nodes still send traffic to the addresses that the servers know. */
+  #checkOfflineStart(identity: Identity, { pod }: PodRecord): void {
+    const { abandoned, fail, state } = this.#ports;
+    const { name, uid } = pod.metadata;
+    if (state.podWithUid(uid) === undefined && !abandoned.has(uid))
+      fail(22, `pod ${name} started from the disk, although its node had reported its removal`);
+    if (pod.spec.restartPolicy !== 'Always') fail(22, `pod ${name} of a Job started from the disk`);
+    if (identity.role !== 'sandbox') return;
+    const { podIp } = identity;
+    if ((pod.status?.podIP ?? podIp) !== podIp)
+      fail(22, `pod ${name} started from the disk with the address ${podIp} instead of ${pod.status?.podIP}`);
+    const owner = state.pods.find(
+      (other) => other.metadata.uid !== uid && isActive(other) && other.status?.podIP === podIp,
+    );
+    if (owner !== undefined) fail(22, `pod ${name} started from the disk with the address of ${owner.metadata.name}`);
   }
 
   #checkRival(identity: Identity, pod: StoredPod, rival: Identity): void {

@@ -22,6 +22,7 @@ export const invariantNames = {
   19: 'the last good copy exists',
   20: 'no pod stays suspended, and operations end',
   21: 'what is reported healthy is healthy',
+  22: 'an offline start revives no removed pod and keeps addresses',
 } as const;
 
 export type Invariant = keyof typeof invariantNames;

@@ -165,7 +165,7 @@ function podSpec(workload: Workload): object {
     volumes,
     nodeSelector: zone && { [zoneLabel]: zone },
     affinity: workload.onePerNode && { podAntiAffinity: { requiredDuringSchedulingIgnoredDuringExecution: [apart] } },
-    tolerations: tolerationSeconds && [
+    tolerations: (tolerationSeconds ?? workload.staysOnLostNode) && [
       { key: 'node.kubernetes.io/unreachable', operator: 'Exists', effect: 'NoExecute', tolerationSeconds },
     ],
   };

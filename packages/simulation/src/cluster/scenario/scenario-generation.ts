@@ -43,7 +43,34 @@ export function generateScenario(
     ...(hasOperations ? drawOperations(seed, settings, durationMs) : []),
     ...(hasOperations ? drawDatabase(seed, settings, durationMs) : []),
   ];
-  return { seed, settings, steps: steps.sort((a, b) => a.atMs - b.atMs) };
+  const offline = new SeededRandom(seed, 'offline start');
+  const startsOffline = !isBusy && !isShort && offline.chance(0.4);
+  const all = startsOffline ? withOfflineBoot(offline, steps, settings, durationMs) : steps;
+  return { seed, settings: { ...settings, startsOffline }, steps: all.sort((a, b) => a.atMs - b.atMs) };
+}
+
+/**
+ * A node loses its power and its link at about the same time, and boots without a server. Often that happens just after a
+ * change, which its disk may lack. StatefulSets tolerate the loss, so that their pods may start from the disk.
+ */
+function withOfflineBoot(random: SeededRandom, steps: readonly Step[], settings: Settings, durationMs: number): Step[] {
+  const nodes = hostNames('node', settings.nodes);
+  const hosts = random.shuffled(nodes).slice(0, random.between(1, Math.min(2, nodes.length - 1)));
+  // By then, the pods that were created early have reached the disk.
+  const savedMs = 22_000;
+  const atMs = savedMs + random.between(0, durationMs);
+  const kind = random.pick(['delete-pod', 'delete-pod', 'evict-pod', 'force-delete-pod'] as const);
+  const tolerant = steps.map((step) =>
+    'change' in step && 'workload' in step.change && step.change.workload.kind === 'StatefulSet'
+      ? { ...step, change: { ...step.change, workload: { ...step.change.workload, staysOnLostNode: true as const } } }
+      : step,
+  );
+  return [
+    ...tolerant,
+    ...[0, 1, 2].map(() => ({ atMs: atMs - random.between(0, 3_000), change: { kind, pick: random.between(0, 99) } })),
+    { atMs, fault: { kind: 'cut', hosts, from: 'all' }, forMs: random.between(38_000, 48_000) },
+    { atMs: atMs + random.between(0, 2_000), fault: { kind: 'power-loss', hosts }, forMs: random.between(200, 3_000) },
+  ];
 }
 
 function drawSettings(random: SeededRandom): Settings {
@@ -62,6 +89,7 @@ function drawSettings(random: SeededRandom): Settings {
     hasShortLog: random.chance(0.4),
     lostPodLifetimeMs: random.pick([15_000, 600_000, 600_000]),
     hasDefaultObjects: random.chance(0.1),
+    startsOffline: false,
     isCompared: random.chance(0.2),
   };
 }

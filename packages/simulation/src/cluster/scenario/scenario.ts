@@ -25,6 +25,8 @@ export interface Settings {
   readonly lostPodLifetimeMs: number;
   /** The servers create their default roles, flow schemas and APIServices, which takes a fifth of a run's writes. */
   readonly hasDefaultObjects: boolean;
+  /** The agents have `--offline-start`. */
+  readonly startsOffline: boolean;
   /** Whether the result is compared with that of a second run without faults. */
   readonly isCompared: boolean;
 }
@@ -44,6 +46,7 @@ export const plainSettings: Settings = {
   hasShortLog: false,
   lostPodLifetimeMs: 600_000,
   hasDefaultObjects: false,
+  startsOffline: false,
   isCompared: false,
 };
 
@@ -79,6 +82,8 @@ export interface Workload {
   readonly secondContainer?: true;
   readonly ignoresSigterm?: true;
   readonly tolerationSeconds?: number;
+  /** Its pods tolerate an unreachable node without a limit. */
+  readonly staysOnLostNode?: true;
   readonly onePerNode?: true;
   readonly hostPort?: number;
   readonly zone?: string;

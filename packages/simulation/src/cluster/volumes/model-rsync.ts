@@ -38,11 +38,12 @@ export async function receiveCopy(
 
 /** Follows the rules of the agent's `CopySender`. */
 async function send(
-  { ports: { disk, process }, refreshes }: VolumeAgent,
+  { ports: { disk, offline, process }, refreshes }: VolumeAgent,
   directory: string,
   { mode, pauseSeconds, refresh }: CopyTask,
   signal: AbortSignal,
 ): Promise<{ readonly content: Content | undefined; readonly result: agentParts.CopyResult }> {
+  await offline?.saved.beforeCopy(directory);
   if (pauseSeconds !== undefined && refresh !== undefined) {
     const request = { refreshId: refresh.id, directories: [...refresh.directories], pauseSeconds, isLast: true };
     using reader = refreshes.read(request, directory);

@@ -13,6 +13,7 @@ export interface VolumeAgentPorts {
   readonly containers: agentParts.ContainerTable;
   readonly sections: agentParts.NodeSections;
   readonly session: agentParts.SessionClient;
+  readonly offline: agentParts.OfflineStart | undefined;
   readonly log: agentParts.Log;
   /** Available from `start` on. */
   pods(): ReturnType<typeof agentParts.openPodRuntime>['podManager'];
