@@ -83,6 +83,16 @@ test('the scheduler profiles are passed to every server, also after a restart, a
   );
 });
 
+test('--offline-start is passed to every agent, and cannot be added to an existing cluster', () => {
+  const plan = planCluster({ ...defaultTopology, offlineStart: '1h' }, networks);
+  const files = { dataDir: '/data', engineSocket: '/run/docker.sock' };
+  const flagged = plan.hosts.filter((host) => processArguments(plan, host, files, undefined).includes('1h'));
+  expect(flagged.map(({ name }) => name)).toEqual(['node-1', 'node-2', 'node-3', 'node-4']);
+  expect(topologyOf(plan).offlineStart).toBe('1h');
+  const plain = planCluster(defaultTopology, networks);
+  expect(() => expectTopology(plain, { offlineStart: '1h' })).toThrow('without --offline-start');
+});
+
 test('the error for an unknown host lists the existing hosts', () => {
   expect(() => hostNamed(planCluster(defaultTopology, networks), 'node-9')).toThrow(
     'host "node-9" not found; available hosts: server-1,',

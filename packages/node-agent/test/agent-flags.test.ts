@@ -157,3 +157,9 @@ test('the token file may be missing if the node has already joined', async () =>
   await files.saveRemoval({});
   expect(parse).toThrow(/^--token-file .*gone: ENOENT/);
 });
+
+test('--offline-start is off by default, and needs a duration in which a machine can boot', () => {
+  expect(parseAgentOptions(least).offlineStartMs).toBeUndefined();
+  expect(parseAgentOptions([...least, '--offline-start', '7d']).offlineStartMs).toBe(604_800_000);
+  expect(() => parseAgentOptions([...least, '--offline-start', '30s'])).toThrow('must be at least 5m, got "30s"');
+});

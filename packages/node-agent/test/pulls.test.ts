@@ -71,6 +71,13 @@ function openNode() {
   return { engine, inspect, ensure, images, restart, recorded, world };
 }
 
+test('after a start without a server, an image of the node is not pulled again, whatever the policy', async () => {
+  const { ensure, recorded, restart } = openNode();
+  restart({ previous: { isOffline: true, imageOf: () => undefined } });
+  expect(await ensure('here', 'Always')).toBe('ready');
+  expect(recorded).toEqual(['Pulled']);
+});
+
 test.each([
   ['IfNotPresent', 'here', 'ready', ['Pulled']],
   ['IfNotPresent', 'there', 'ready', ['Pulling', 'Pulled']],

@@ -112,6 +112,21 @@ describe('session start', () => {
     expect(node.spec).toEqual({ unschedulable: true });
   });
 
+  test.each([[{ 'berth.dev/offline-start': 'true' }], [{}]])(
+    'the label of an offline start follows the agent: %j',
+    async (labels) => {
+      const annotations = { 'berth.dev/labels-of-agent': '{"berth.dev/offline-start":"true"}' };
+      const metadata = { labels: { 'berth.dev/offline-start': 'edited' }, annotations };
+      await fixture.registry.put(
+        { resource: 'nodes', name: 'n1' },
+        { kind: 'Node', apiVersion: 'v1', metadata, spec: {} },
+      );
+      (await fixture.agent('n1')).hello({}, { metadata: { labels } });
+      const node = await fixture.settled<Node>('nodes', 'n1', ({ status }) => status?.conditions !== undefined);
+      expect(node.metadata.labels).toEqual({ ...labels, 'kubernetes.io/hostname': 'n1' });
+    },
+  );
+
   test('an agent that reports nothing new costs no write', async () => {
     const agent = await fixture.agent('n1');
     agent.hello();

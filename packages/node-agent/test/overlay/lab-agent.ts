@@ -25,6 +25,8 @@ export interface AgentCalls {
   facts(): Promise<NodeNetworkFacts | undefined>;
   configure(entries: ReadonlyMap<string, OverlaySettings | OverlayNode>): Promise<void>;
   serve(services: readonly agentV1.ServiceEntry[], pool: ReadonlyMap<string, PoolAddress>): Promise<void>;
+  /** Makes the agent act as after a start from its disk. */
+  setOffline(value: boolean): Promise<void>;
   status(): Promise<AgentNetworkStatus>;
   /** Stops the overlay and removes it, as `berth cleanup` does. */
   remove(): Promise<void>;
@@ -65,7 +67,8 @@ const overlay = new Overlay({
     facts = reported;
   },
 });
-const pool = new PoolAddresses({ ...parts, commandDirectory: dataDir });
+let isOffline = false;
+const pool = new PoolAddresses({ ...parts, commandDirectory: dataDir, isOffline: () => isOffline });
 await ensureBridge(commands, bridgeName(scope), parseCidr(podCidr));
 overlay.open();
 async function check(): Promise<void> {
@@ -90,6 +93,9 @@ serveCalls({
     });
     await nft.apply(rulesetReplacement('services', ruleset));
     pool.configure(addresses);
+  },
+  async setOffline(value) {
+    isOffline = value;
   },
   async status() {
     const [ofOverlay, ofPool] = [overlay.status(), pool.status()];

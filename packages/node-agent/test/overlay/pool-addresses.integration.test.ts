@@ -70,4 +70,24 @@ describe('a pool address on a link with three nodes, without the overlay', () =>
     await serve([]);
     await expect.poll(holders).toEqual([]);
   });
+
+  test('a node that runs from its disk holds an address only while no other machine has it, and runs no command', async () => {
+    const calls = lab.node('n2').agent?.calls;
+    const problems = async () => (await calls?.status())?.problems;
+    const offer = (more: Partial<PoolAddress> = {}) => {
+      const candidates = [{ name: 'n2', address: lab.node('n2').address }];
+      return calls?.serve([], new Map([[address, { family: 'IPv4', pool: 'office', candidates, ...more }]]));
+    };
+    await lab.shell('n3', `ip address add ${address}/32 dev eth0`);
+    await calls?.setOffline(true);
+    await offer();
+    await expect.poll(problems).toEqual([expect.stringContaining('another machine on the link has it')]);
+    expect(await holders()).toEqual(['n3']);
+    await lab.shell('n3', `ip address delete ${address}/32 dev eth0`);
+    await expect.poll(holders).toEqual(['n2']);
+    await lab.shell('n3', `ip address add ${address}/32 dev eth0`);
+    await expect.poll(holders).toEqual(['n3']);
+    await offer({ command: 'move' });
+    await expect.poll(problems).toEqual([expect.stringContaining("the pool's command would take it")]);
+  });
 });

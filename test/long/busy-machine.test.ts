@@ -1,0 +1,82 @@
+import { spawn } from 'node:child_process';
+import { readdirSync, readFileSync } from 'node:fs';
+import { getPriority } from 'node:os';
+import { setTimeout as pause } from 'node:timers/promises';
+import type { Event, Node, Pod } from '@berth/api';
+import { expect, test } from 'vitest';
+import { untilLost } from '../system/scenarios/node-loss.ts';
+import { suiteWithCluster } from '../system/support/cluster-suite.ts';
+import { singlePod, webDeployment } from '../system/support/manifests.ts';
+import { record } from '../system/support/measured-times.ts';
+import { containerIds, nodeOf, untilReady } from '../system/support/pod-status.ts';
+import { exitingOnSigterm } from '../system/support/test-image.ts';
+import { elapsed } from '../system/support/waiting.ts';
+
+const namespace = 'default';
+const withinMs = 120_000;
+const loadMs = 5 * 60_000;
+
+const cluster = suiteWithCluster((each) => each.dev('up', '--port', '0'));
+const kubectl = cluster.kubectl.in(namespace);
+const ready = (app: string, count: number): Promise<Pod[]> => untilReady(kubectl, namespace, { app, count, withinMs });
+
+/** Each loop has a session of its own, because the kernel gives all loops of one session the weight of a single one. */
+function busyLoops(count: number): Disposable {
+  const stack = new DisposableStack();
+  for (let started = 0; started < count; started += 1) {
+    // It also ends if the test is killed.
+    const loop = spawn('sh', ['-c', `while [ -d /proc/${process.pid} ]; do :; done`], {
+      detached: true,
+      stdio: 'ignore',
+    });
+    stack.defer(() => void loop.kill('SIGKILL'));
+  }
+  return stack;
+}
+
+async function readyConditions(): Promise<readonly unknown[]> {
+  const { items } = await kubectl.json<{ items: Node[] }>('get', 'nodes');
+  return items.map(({ status }) => status?.conditions?.find(({ type }) => type === 'Ready'));
+}
+
+test('every thread of the servers and agents has the raised priority, and pods have neither it nor their cgroup', async () => {
+  for (const { pid } of await cluster.hosts())
+    expect(new Set(readdirSync(`/proc/${pid}/task`).map((id) => getPriority(Number(id))))).toEqual(new Set([-7]));
+  await kubectl.apply(webDeployment({ name: 'web', replicas: 6 }));
+  await ready('web', 6);
+  for (const { State } of await cluster.engineOf('node-1').runningOf({ namespace })) {
+    expect(getPriority(State.Pid)).toBe(0);
+    expect(readFileSync(`/proc/${State.Pid}/cgroup`, 'utf8')).toMatch(/:\/berth(\.slice)?\//);
+  }
+});
+
+test('with 30 busy loops and a busy pod for five minutes, no node is lost, no pod is replaced, and a pod starts', async () => {
+  const [pods, conditions] = [await ready('web', 6), await readyConditions()];
+  const spinning = exitingOnSigterm('for each in 1 2 3 4; do while :; do :; done & done; wait');
+  await kubectl.apply(singlePod('busy', { command: spinning, resources: { requests: { cpu: '1' } } }));
+  await ready('busy', 1);
+  {
+    using _loops = busyLoops(30);
+    const loaded = pause(loadMs);
+    const start = () => kubectl.apply(singlePod('late', { resources: { requests: { cpu: '100m' } } }));
+    record({ what: 'a pod starts beside 30 busy loops' }, await elapsed(() => start().then(() => ready('late', 1))));
+    await loaded;
+  }
+  await kubectl.run('delete', 'pod', 'busy', 'late');
+  expect(await readyConditions()).toEqual(conditions);
+  expect(containerIds(await ready('web', 6))).toEqual(containerIds(pods));
+  const { items: events } = await kubectl.json<{ items: Event[] }>('get', 'events');
+  const reasons = events.map(({ reason }) => reason);
+  expect(reasons).not.toContain('FailedCreatePodSandBox');
+  expect(reasons.filter((reason) => reason === 'Scheduled')).toHaveLength(8);
+});
+
+test('beside the busy loops, a node that loses power is still found', async () => {
+  const [node = ''] = (await ready('web', 6)).map(nodeOf);
+  using _loops = busyLoops(30);
+  await cluster.killProcess(node);
+  record(
+    { what: 'a node is lost beside 30 busy loops' },
+    await elapsed(() => untilLost(cluster.kubectl, node, 30_000)),
+  );
+});
