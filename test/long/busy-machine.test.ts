@@ -71,7 +71,7 @@ test('with 30 busy loops and a busy pod for five minutes, no node is lost, no po
   expect(reasons.filter((reason) => reason === 'Scheduled')).toHaveLength(8);
 });
 
-test('beside the busy loops, a node that loses power is still found', async () => {
+test('beside the busy loops, a node without an agent is still declared lost', async () => {
   const [node = ''] = (await ready('web', 6)).map(nodeOf);
   using _loops = busyLoops(30);
   await cluster.killProcess(node);

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { setTimeout as pause } from 'node:timers/promises';
 import type { Event, Node, Pod } from '@berth/api';
 import { beforeAll, expect, test } from 'vitest';
+import { devDirectory } from '../../packages/cli/src/dev/cluster-state.ts';
 import { untilLost, untilReadyNode } from '../system/scenarios/node-loss.ts';
 import { suiteWithCluster } from '../system/support/cluster-suite.ts';
 import { run } from '../system/support/command.ts';
@@ -152,17 +153,13 @@ beforeAll(async () => {
   await inPod('db', 'echo -n order-1 >/data/index.html');
   await untilShopServes('order-1', withinMs);
   await kubectl.run('wait', '--for=condition=berth.dev/Standby', 'pvc/data-copied-0', '--timeout=120s');
-  const saved = () => Promise.all(site.map((node) => readFile(join(cluster.directory, 'data', node, 'offline-start'))));
-  const wanted = ['berth.dev/standby-interval', 'shop.test', ...Object.values(addresses).map((each) => `"${each}"`)];
-  const before = Buffer.concat(await saved());
-  await until({
-    what: 'both nodes have saved the workloads',
-    withinMs,
-    poll: async () => Buffer.concat(await saved()),
-    condition: (bytes) => !bytes.equals(before) && wanted.every((text) => bytes.includes(text)),
-  });
-  // The nodes save at different moments of their interval.
-  await pause(20_000);
+  // A generation that has this label also has everything before it.
+  await kubectl.run('label', 'node', ...site, 'workloads=are-complete');
+  for (const node of site) {
+    const file = join(devDirectory(cluster.directory).dataOf(node), 'offline-start');
+    const condition = (bytes: Buffer): boolean => bytes.includes('are-complete');
+    await until({ what: `${node} has saved its state`, withinMs, poll: () => readFile(file), condition });
+  }
 });
 
 test('the site serves HTTPS with its data within a minute of its boot', async () => {

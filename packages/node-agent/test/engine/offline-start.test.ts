@@ -8,7 +8,9 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { type Agent, startAgent } from '../../src/agent.ts';
 import { cleanup } from '../../src/cleanup.ts';
 import { IdentityFiles, type NodeIdentity } from '../../src/identity/node-identity.ts';
+import { decodeGeneration } from '../../src/offline/generation.ts';
 import { offlineWaitMs } from '../../src/offline/offline-start.ts';
+import { decideStart } from '../../src/offline/start-decision.ts';
 import { EngineNode, engine, machine, testImage, untilTerminated } from '../support/engine-node.ts';
 
 /** Shortens the wait for a server. */
@@ -28,7 +30,7 @@ beforeAll(async () => {
 });
 afterAll(async () => {
   await node[Symbol.asyncDispose]();
-  machine('docker', 'image', 'rm', '--force', tag);
+  if ((await engine.inspectImage(tag)) !== undefined) machine('docker', 'image', 'rm', tag);
 });
 
 async function running(pod: string): Promise<string | undefined> {
@@ -90,7 +92,8 @@ test('a node with an expired certificate starts a pod with its address, Secret, 
     { reason: 'OfflineStartOmitted', podName: 'bare' },
   ]);
   await node.delete(web);
-  expect(readFileSync(file, 'utf8')).not.toContain(`"address":"${address}"`);
+  const saved = decideStart(decodeGeneration(readFileSync(file))).values();
+  expect([...saved].filter(({ omission }) => omission === undefined)).toEqual([]);
 });
 
 test('the state is erased without the flag, by a cleanup, and when the node is removed', async () => {
