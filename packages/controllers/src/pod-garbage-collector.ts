@@ -49,6 +49,9 @@ function podsOfGoneNode({ metadata }: AnyObject, view: View): readonly ObjectKey
     : [];
 }
 
+/** How often a marked pod of a connected node is checked, because the node may be lost again before it reports. */
+const returnCheckMs = 10_000;
+
 function collect(pod: Stored<Pod>, view: View, now: Now, settings: Settings): Plan {
   const deletionPlan = { writes: [...failure(pod, now), ...(isRemoved(pod) ? [] : [removal(pod)])] };
   const nodeName = pod.spec.nodeName ?? '';
@@ -62,6 +65,8 @@ function collect(pod: Stored<Pod>, view: View, now: Now, settings: Settings): Pl
   // The next user of the pod's volume would be a second writer. Only the node can confirm that the pod has stopped, or
   // an administrator that the node is down.
   if (tolerated === Number.POSITIVE_INFINITY || usesExclusiveClaim(pod, view)) return { writes: [] };
+  // A node that has just returned no longer waits for its turn to be evicted, and its pods are about to lose the mark.
+  if (view.nodeSession(nodeName)?.connected === true) return { writes: [], requeueAfterMs: returnCheckMs };
   const since = parseTime(disconnected.lastTransitionTime ?? '') ?? now.wallMs;
   const lifetimeMs = Math.max(settings.lostPodLifetimeMs, tolerated ?? 0);
   const remainingMs =

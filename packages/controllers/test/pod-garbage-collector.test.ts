@@ -56,6 +56,14 @@ test('a pod whose node stays away is removed after ten minutes', () => {
   expect(cluster.all('pods')).toEqual([]);
 });
 
+test('an overdue lost pod is kept when its node has just returned', () => {
+  const lost = { type: 'berth.dev/Disconnected', status: 'True', lastTransitionTime: formatTime(cluster.now.wallMs) };
+  cluster.create('pods', pod('lost', { spec: { nodeName: 'n1' }, status: { phase: 'Running', conditions: [lost] } }));
+  cluster.advance(600_000);
+  cluster.connect('n1');
+  expect(runTwice(cluster, controller, 'default/lost')).toEqual({ writes: [], requeueAfterMs: 10_000 });
+});
+
 test('a lost pod is kept while no node is connected, and for ten minutes after that', () => {
   const conditions = [
     {
