@@ -1,4 +1,4 @@
-import type { Node, NodeMaintenance } from '@berth/api';
+import { type Node, type NodeMaintenance, snapshotGroup } from '@berth/api';
 import { ApiFailure, deleteMaintenance, type JsonClient, maintenancesPath, startDrain } from '@berth/client';
 import { eventually } from '@berth/testing';
 import { realWorld } from '@berth/world';
@@ -87,6 +87,37 @@ test('a node is not removed if an eviction is denied, or if it is uncordoned mea
   await expect.poll(async () => (await maintenance()).spec.action).toBe('Drain');
   await patch('/api/v1/nodes/c', { spec: { unschedulable: null } });
   expect([await outcome, await isCordoned()]).toEqual([expect.stringContaining('the node was uncordoned'), false]);
+});
+
+test('a drain names the snapshots that stay, and a removal needs a confirmation for them', async () => {
+  const { drain, maintenance, node, remove, terminal } = await nodeWithPod('s');
+  const contents = `/apis/${snapshotGroup}/v1/volumesnapshotcontents`;
+  await eventually(() =>
+    post(contents, {
+      apiVersion: `${snapshotGroup}/v1`,
+      kind: 'VolumeSnapshotContent',
+      metadata: { name: 'kept' },
+      spec: {
+        driver: 'folder.berth.dev',
+        deletionPolicy: 'Retain',
+        source: { snapshotHandle: 's/.snapshot-1' },
+        volumeSnapshotRef: { namespace: 'shop', name: 'before' },
+      },
+    }),
+  );
+  await expect.poll(async () => JSON.stringify(await client.json({ path: `${contents}/kept` }))).toContain('/clone');
+  const line = '  snapshot shop/before (content kept)';
+  await drain();
+  expect(terminal.take().out.slice(-2)).toEqual([
+    '1 snapshot stays on node s, and will be lost if the node is removed:',
+    line,
+  ]);
+  expect((await maintenance()).status?.snapshots).toEqual([{ namespace: 'shop', name: 'before', contentName: 'kept' }]);
+  await expect(remove(60)).rejects.toThrow('nothing was changed: pass --yes');
+  expect(terminal.take().out).toContain(line);
+  await node();
+  await removeNode(client, terminal, realWorld, 's', { drain: false, timeout: 60, yes: true });
+  await expect(node()).rejects.toThrow('not found');
 });
 
 test('a cordon during a maintenance outlasts it', async () => {

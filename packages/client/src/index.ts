@@ -2,7 +2,7 @@ export { type Applied, type ApplyCommand, type ApplyOutcome, applyOne, type Live
 export { cordon, evict, isUnmanaged, podsToMove } from './eviction.ts';
 export { ApiFailure, type FailureCause, found, type JsonClient, type JsonRequest } from './json-client.ts';
 export { type Manifest, type ManifestObject, parseManifests, placeText } from './manifests.ts';
-export { volumesOnlyOn } from './node-data.ts';
+export { snapshotsOnlyOn, volumesOnlyOn } from './node-data.ts';
 export {
   deleteMaintenance,
   drainStatus,

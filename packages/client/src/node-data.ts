@@ -1,5 +1,15 @@
-import { formatTime, hostnameLabel, type Node, type PersistentVolume, volumeCopiesOf } from '@berth/api';
-import { ApiFailure, type JsonClient } from './json-client.ts';
+import {
+  formatTime,
+  hostnameLabel,
+  type Node,
+  type PersistentVolume,
+  snapshotGroup,
+  snapshotsOn,
+  snapshotText,
+  type VolumeSnapshotContent,
+  volumeCopiesOf,
+} from '@berth/api';
+import { ApiFailure, found, type JsonClient } from './json-client.ts';
 
 /** The persistent volumes that only this node can reach, each as a line that names its claim and size. */
 export async function volumesOnlyOn(client: JsonClient, nodeName: string): Promise<readonly string[]> {
@@ -18,6 +28,19 @@ export async function volumesOnlyOn(client: JsonClient, nodeName: string): Promi
         complete === undefined ? '' : `; standby copy on ${standbyNode} from ${formatTime(complete.asOfMs)}`;
       return `${claim} (volume ${metadata.name}, ${spec?.capacity?.['storage'] ?? 'unknown size'}${standby})`;
     });
+}
+
+/** The snapshots whose data is on this node, each as a line. Undefined if the user may not list them. */
+export async function snapshotsOnlyOn(client: JsonClient, nodeName: string): Promise<readonly string[] | undefined> {
+  try {
+    const path = `/apis/${snapshotGroup}/v1/volumesnapshotcontents`;
+    // The servers of an earlier release have no snapshots.
+    const list = await found<{ readonly items: readonly VolumeSnapshotContent[] }>(client, path);
+    return snapshotsOn(list?.items ?? [], nodeName).map(snapshotText);
+  } catch (error) {
+    if (error instanceof ApiFailure && error.code === 403) return undefined;
+    throw error;
+  }
 }
 
 async function hostnameOf(client: JsonClient, nodeName: string): Promise<string> {

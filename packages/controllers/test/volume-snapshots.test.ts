@@ -161,6 +161,12 @@ test('the snapshot of a removed node is checked when the node returns, and can b
   cluster.delete('nodes', 'n1');
   settle();
   expect(status()).toMatchObject(failure('was removed'));
+  copy(fromSnapshot);
+  settle();
+  expect(JSON.stringify(cluster.at(claims, 'default/copy').status)).toContain(
+    'node n1, which stores the data, was removed',
+  );
+  cluster.delete(claims, 'default/copy');
   cluster.create('nodes', node);
   expect(tasks()).toEqual([{ kind: 'clone', directory: expect.any(String) }]);
   finish();

@@ -1,4 +1,11 @@
-import { type DrainItem, moveFromAnnotation, type Pod, podClaims, type Stored } from '@berth/api';
+import {
+  type DrainItem,
+  moveFromAnnotation,
+  type NodeMaintenanceStatus,
+  type Pod,
+  podClaims,
+  type Stored,
+} from '@berth/api';
 import { drainStatus, podsToMove, stopDrain } from '@berth/client';
 import type { VolumeContext } from '../volume/volume-access.ts';
 import { followRequest } from '../volume/volume-requests.ts';
@@ -17,7 +24,7 @@ export interface FollowedDrain {
 const pollIntervalMs = 400;
 
 /** Prints the progress until the node is drained. After the timeout or a denied eviction, it stops the drain and throws. */
-export async function followDrain(context: VolumeContext, drain: FollowedDrain): Promise<void> {
+export async function followDrain(context: VolumeContext, drain: FollowedDrain): Promise<NodeMaintenanceStatus> {
   const { terminal, world } = context;
   const { nodeName, outcome, timeoutSeconds } = drain;
   const client = context.client.withRetries(world);
@@ -30,7 +37,8 @@ export async function followDrain(context: VolumeContext, drain: FollowedDrain):
   let running = drain.pods.filter(isRunning);
   let isCordoned = false;
   for (let endMs = world.clock.monotonicMs() + timeoutMs; ; await world.timers.sleep(pollIntervalMs)) {
-    const { claims = [], message, phase, pods = [] } = await drainStatus(client, nodeName);
+    const status = await drainStatus(client, nodeName);
+    const { claims = [], message, phase, pods = [] } = status;
     if (!isCordoned && (phase === 'Draining' || phase === 'Drained')) {
       isCordoned = true;
       drain.onCordoned?.();
@@ -48,7 +56,7 @@ export async function followDrain(context: VolumeContext, drain: FollowedDrain):
       for (const pod of before)
         if (!uids.has(pod.metadata.uid) && !usesAny(pod, claims)) terminal.line(`${titleOf(pod.metadata)} evicted`);
     }
-    if (phase === 'Drained') return;
+    if (phase === 'Drained') return status;
     const denied = pods.find(({ state }) => state === 'Denied');
     if (denied !== undefined)
       await stop(new Error(`${nodeName} is cordoned but ${outcome}: ${titleOf(denied)}: ${denied.message}`));

@@ -42,7 +42,7 @@ export function nodeCommand(node: Command, { terminal, withClient, world }: Obje
       seconds,
       600,
     )
-    .option('--yes', 'do not ask for confirmation before abandoning volumes that exist only on this node')
+    .option('--yes', 'do not ask for confirmation before abandoning volumes and snapshots that exist only on this node')
     .action(async (name: string, flags: NodeRemovalFlags) =>
       withClient(async (client) =>
         (await import('./node-removal.ts')).removeNode(client, terminal, world, name, flags),

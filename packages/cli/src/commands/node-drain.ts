@@ -1,4 +1,12 @@
-import { isUnmanaged, MaintenanceUnavailable, podsToMove, startDrain, volumesOnlyOn } from '@berth/client';
+import { type NodeMaintenanceStatus, snapshotText } from '@berth/api';
+import {
+  isUnmanaged,
+  MaintenanceUnavailable,
+  podsToMove,
+  snapshotsOnlyOn,
+  startDrain,
+  volumesOnlyOn,
+} from '@berth/client';
 import type { VolumeContext } from '../volume/volume-access.ts';
 import { drainDirectly } from './direct-drain.ts';
 import { type FollowedDrain, followDrain } from './drain-progress.ts';
@@ -22,7 +30,7 @@ export async function drainNode(context: VolumeContext, name: string, flags: Dra
     );
   }
   const onCordoned = () => terminal.line(`${name} is cordoned`);
-  await runDrain(
+  const status = await runDrain(
     context,
     { nodeName: name, pods, timeoutSeconds: flags.timeout, outcome: 'not drained', onCordoned },
     { moveVolumes: flags.moveVolumes, unmanagedPods: flags.force ? 'Evict' : 'Block' },
@@ -31,21 +39,25 @@ export async function drainNode(context: VolumeContext, name: string, flags: Dra
   const left = await volumesOnlyOn(client, name);
   if (left.length > 0) terminal.line(`These volumes stay on ${name}, and their pods wait until it is uncordoned:`);
   for (const volume of left) terminal.line(`  ${volume}`);
+  const snapshots = status ? (status.snapshots ?? []).map(snapshotText) : ((await snapshotsOnlyOn(client, name)) ?? []);
+  if (snapshots.length > 0) terminal.line(`${status?.message ?? `These snapshots stay on ${name}`}:`);
+  for (const snapshot of snapshots) terminal.line(`  ${snapshot}`);
   return 0;
 }
 
-/** Starts a drain, and prints its progress until the node is drained. */
+/** Starts a drain, and prints its progress until the node is drained. Undefined if it had no NodeMaintenance. */
 export async function runDrain(
   context: VolumeContext,
   drain: FollowedDrain,
   options: Parameters<typeof startDrain>[2],
-): Promise<void> {
+): Promise<NodeMaintenanceStatus | undefined> {
   try {
     await startDrain(context.client, drain.nodeName, options);
   } catch (error) {
     if (!(error instanceof MaintenanceUnavailable)) throw error;
     context.terminal.error(`Warning: this drain ends if you interrupt the command, because ${error.obstacle}`);
-    return drainDirectly(context, drain, options);
+    await drainDirectly(context, drain, options);
+    return undefined;
   }
-  await followDrain(context, drain);
+  return await followDrain(context, drain);
 }

@@ -1,4 +1,4 @@
-import { podsToMove, volumesOnlyOn } from '@berth/client';
+import { podsToMove, snapshotsOnlyOn, volumesOnlyOn } from '@berth/client';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
 import type { JoinToken } from '../client/token.ts';
@@ -11,7 +11,7 @@ export interface NodeRemovalFlags {
   readonly drain: boolean;
   /** The drain timeout in seconds. */
   readonly timeout: number;
-  /** Do not ask for confirmation before abandoning volumes. */
+  /** Do not ask for confirmation before abandoning volumes and snapshots. */
   readonly yes?: boolean;
 }
 
@@ -23,14 +23,8 @@ export async function removeNode(
   { drain, timeout, yes }: NodeRemovalFlags,
 ): Promise<number> {
   const node = encodeURIComponent(name);
-  const volumes = await volumesOnlyOn(client, name);
-  if (volumes.length > 0) {
-    terminal.line(`${name} holds the only copy of these volumes:`);
-    for (const volume of volumes) terminal.line(`  ${volume}`);
-    const warning =
-      'After the removal their data is unreachable, and pods that use them stay Pending. Volumes with a standby copy fail over to it.';
-    if (!(await confirmed(terminal, warning, yes === true))) return 1;
-  }
+  const warnings = await printLosses(client, terminal, name);
+  if (warnings.length > 0 && !(await confirmed(terminal, warnings.join(' '), yes === true))) return 1;
   const credentials = await credentialsOnNode(client, name);
   if (drain) {
     const pods = await podsToMove(client, name);
@@ -51,4 +45,32 @@ export async function removeNode(
       `Anyone with one of these join tokens can still join: ${usable.join(', ')}. Revoke a token with "berth token revoke ID".`,
     );
   return 0;
+}
+
+/** Lists the data that only this node has, and returns the warnings that need a confirmation. */
+async function printLosses(client: ApiClient, terminal: Terminal, name: string): Promise<readonly string[]> {
+  const section = (kind: string, lines: readonly string[], warning: string): readonly string[] => {
+    if (lines.length === 0) return [];
+    terminal.line(`${name} holds the only copy of these ${kind}:`);
+    for (const line of lines) terminal.line(`  ${line}`);
+    return [warning];
+  };
+  const volumes = await volumesOnlyOn(client, name);
+  const snapshots = await snapshotsOnlyOn(client, name);
+  return [
+    ...section(
+      'volumes',
+      volumes,
+      'After the removal their data is unreachable, and pods that use them stay Pending. Volumes with a standby copy fail over to it, unless it is older than a restore.',
+    ),
+    ...(snapshots === undefined
+      ? [
+          `Any snapshots on ${name} will be lost. They were not checked, because you may not list volumesnapshotcontents.`,
+        ]
+      : section(
+          'snapshots',
+          snapshots,
+          'The snapshots will be lost. To keep the data of one, create a claim from it and move that volume.',
+        )),
+  ];
 }

@@ -14,7 +14,7 @@ import { statusWrites } from '../status-write.ts';
 
 export type Maintenance = Stored<NodeMaintenance>;
 
-export interface Progress extends Pick<NodeMaintenanceStatus, 'claims' | 'message' | 'pods'> {
+export interface Progress extends Pick<NodeMaintenanceStatus, 'claims' | 'message' | 'pods' | 'snapshots'> {
   readonly phase: 'Waiting' | 'Reserved' | 'Cordoned' | 'Draining' | 'Drained' | 'Failed';
 }
 
@@ -40,7 +40,7 @@ export function isOpenDrill(uid: string, view: View): boolean {
 }
 
 export function progressWrites(maintenance: Maintenance, progress: Progress, now: Now): readonly Write[] {
-  const { claims = [], message = '', phase, pods = [] } = progress;
+  const { claims = [], message = '', phase, pods = [], snapshots = [] } = progress;
   const observedGeneration = maintenance.metadata.generation ?? 0;
   const shared = { observedGeneration, lastTransitionTime: formatTime(now.wallMs) };
   const admitted: Condition =
@@ -56,6 +56,7 @@ export function progressWrites(maintenance: Maintenance, progress: Progress, now
     ...(message !== '' && { message }),
     ...(pods.length > 0 && { pods }),
     ...(claims.length > 0 && { claims }),
+    ...(snapshots.length > 0 && { snapshots }),
   });
 }
 

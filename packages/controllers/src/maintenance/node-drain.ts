@@ -1,4 +1,12 @@
-import { cordonHoldersOf, currentMaintenanceStatus, type DrainItem, formatTime, resources } from '@berth/api';
+import {
+  cordonHoldersOf,
+  currentMaintenanceStatus,
+  type DrainItem,
+  formatTime,
+  resources,
+  snapshotResources,
+  snapshotsOn,
+} from '@berth/api';
 import type { Now, Plan, View, Write, WriteRejection } from '../controller.ts';
 import { controllerOf } from '../ownership.ts';
 import { evictions, isItemOf } from './drain-evictions.ts';
@@ -9,6 +17,8 @@ import { isAdmitted, type Maintenance, type Progress, progressWrites } from './m
 const recheckMs = 1_000;
 /** A longer message of a webhook is cut, so that the status stays small. */
 const messageLengthMax = 500;
+/** Further snapshots are only counted. */
+const snapshotsMax = 100;
 
 /** Carries out the action of an admitted maintenance, and reports its progress. */
 export function drainPlan(maintenance: Maintenance, view: View, now: Now): Plan {
@@ -28,11 +38,20 @@ export function drainPlan(maintenance: Maintenance, view: View, now: Now): Plan 
   // Pods run while their volumes are copied. But a move waits for pods that would not be recreated.
   const evicted = evictions(maintenance, (pod) => moved.kind === 'done' || controllerOf(pod) === undefined, view, now);
   const { pods } = evicted;
-  if (moved.kind === 'done' && pods.length === 0) return report({ phase: 'Drained', claims });
+  if (moved.kind === 'done' && pods.length === 0)
+    return report({ phase: 'Drained', claims, ...stayingSnapshots(nodeName, view) });
   const { message, writes } = moved.kind === 'moving' ? moved : { message: summaryOf(pods), writes: [] };
   // A move is requested before the status says so. Otherwise an interruption would look like its cancellation.
   const status = progressWrites(maintenance, { phase: 'Draining', message, pods, claims }, now);
   return { writes: [...writes, ...status, ...evicted.writes], requeueAfterMs: recheckMs };
+}
+
+function stayingSnapshots(nodeName: string, view: View): Pick<Progress, 'message' | 'snapshots'> {
+  const all = snapshotsOn(view.of(snapshotResources.contents).list(), nodeName);
+  if (all.length === 0) return {};
+  const subject = all.length === 1 ? '1 snapshot stays' : `${all.length} snapshots stay`;
+  const message = `${subject} on node ${nodeName}, and will be lost if the node is removed`;
+  return { message, snapshots: all.slice(0, snapshotsMax) };
 }
 
 /** A rejected eviction is repeated later. A rejected cordon or request for a move fails the maintenance. */

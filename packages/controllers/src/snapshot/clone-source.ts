@@ -58,7 +58,7 @@ export function snapshotSource(namespace: string | undefined, name: string, view
     return `VolumeSnapshot ${name} has the driver ${content.spec?.driver}, expected ${localVolumeDriver}: use a StorageClass of that driver`;
   const record = content && cloneRecordOf(content);
   if (record === undefined || content?.status?.readyToUse !== true)
-    return `VolumeSnapshot ${name} is not ready to use: its status has the details`;
+    return `VolumeSnapshot ${name} is not ready to use: ${content?.status?.error?.message ?? 'its status has the details'}`;
   const { nodeName, task } = record;
   return { nodeName, directory: task.directory, pauseSeconds: 0, sizeBytes: content.status.restoreSize ?? 0 };
 }

@@ -7,6 +7,7 @@ import { flag, int32, int64, list, nested, text, texts, time } from '../../schem
 import { atomicList } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
+import type { NodeSnapshot } from '../../snapshot/node-snapshots.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 
 export interface DrainOptions {
@@ -43,6 +44,7 @@ export interface NodeMaintenanceStatus {
   readonly conditions?: readonly Condition[];
   readonly pods?: readonly DrainItem[];
   readonly claims?: readonly DrainItem[];
+  readonly snapshots?: readonly NodeSnapshot[];
 }
 
 export interface NodeMaintenance extends ApiObject {
@@ -108,6 +110,16 @@ const item: Message<DrainItem> = message({
   },
 });
 
+const snapshot: Message<NodeSnapshot> = message({
+  name: 'berth.v1.NodeSnapshot',
+  description: 'A VolumeSnapshot whose data is on the node.',
+  fields: {
+    namespace: required(text(1, 'The namespace of the VolumeSnapshot.')),
+    name: required(text(2, 'The name of the VolumeSnapshot.')),
+    contentName: required(text(3, 'The name of its VolumeSnapshotContent, which may outlive it.')),
+  },
+});
+
 const status: Message<NodeMaintenanceStatus> = message({
   name: 'berth.v1.NodeMaintenanceStatus',
   description: 'The progress of a maintenance.',
@@ -116,10 +128,11 @@ const status: Message<NodeMaintenanceStatus> = message({
     phase: text(2, 'Drained and Failed are final until the spec changes.', {
       values: ['Waiting', 'Reserved', 'Cordoned', 'Draining', 'Drained', 'Failed'],
     }),
-    message: text(3, 'What the maintenance waits for, or why it has failed.'),
+    message: text(3, 'What the maintenance waits for, why it has failed, or how many snapshots stay.'),
     conditions: list(4, 'Admitted: it has a disruption slot. Drained: the drain has finished.', condition, atomicList),
     pods: list(5, 'The pods that must still leave the node.', item, atomicList),
     claims: list(6, 'The claims whose volumes the drain moves.', item, atomicList),
+    snapshots: list(7, 'The first 100 snapshots that stay on the drained node.', snapshot, atomicList),
   },
 });
 

@@ -1,4 +1,4 @@
-import type { DrainItem } from '@berth/api';
+import { type DrainItem, type NodeMaintenanceStatus, snapshotText } from '@berth/api';
 import { drainStatus, isUnmanaged, podsToMove, startDrain, stopDrain, volumesOnlyOn } from '@berth/client';
 import { counted } from '@berth/scenario';
 import { type ReactElement, useState } from 'react';
@@ -108,6 +108,11 @@ function Draining({ name, onClose, podCount }: DrainProps & { readonly podCount:
         {drain.kind === 'failed' && `Cannot follow the drain after ${evicted}: ${drain.message}`}
       </p>
       {isRunning && <progress aria-label="Removed pods" max={Math.max(1, total)} value={removed} />}
+      {drain.kind === 'done' && drain.value.snapshots !== undefined && (
+        <ConsequenceList
+          consequences={[{ text: `${drain.value.message}.`, names: drain.value.snapshots.map(snapshotText) }]}
+        />
+      )}
       {remaining.length > 0 && <ConsequenceList consequences={remaining} />}
       <div className="together">
         {/* biome-ignore lint/a11y/noAutofocus: the button that had the focus in this dialog is gone. */}
@@ -123,10 +128,11 @@ async function followDrain(
   name: string,
   report: (pods: readonly DrainItem[]) => void,
   signal: AbortSignal,
-): Promise<void> {
+): Promise<NodeMaintenanceStatus> {
   for (const client = jsonClient({ signal }); ; await pause(pollIntervalMs, signal)) {
-    const { phase, pods = [] } = await drainStatus(client, name);
+    const status = await drainStatus(client, name);
+    const { phase, pods = [] } = status;
     if (phase === 'Draining' || phase === 'Drained') report(pods);
-    if (phase === 'Drained') return;
+    if (phase === 'Drained') return status;
   }
 }

@@ -1,5 +1,5 @@
 import type { ApiObject, ObjectList, PersistentVolume, PersistentVolumeClaim, Pod, Stored } from '@berth/api';
-import { inParallel, volumesOnlyOn } from '@berth/client';
+import { inParallel, snapshotsOnlyOn, volumesOnlyOn } from '@berth/client';
 import { counted } from '@berth/scenario';
 import { type ApiKind, collectionPath, objectPath } from '../model/api-kind.ts';
 import {
@@ -144,10 +144,16 @@ async function nodeConsequences(name: string, signal: AbortSignal): Promise<read
   const query = new URLSearchParams({ fieldSelector: `spec.nodeName=${name}` });
   const pods = await itemsAt<Stored<Pod>>(`/api/v1/pods?${query}`, signal);
   const volumes = await volumesOnlyOn(jsonClient({ signal }), name);
-  return [
+  const snapshots = await snapshotsOnlyOn(jsonClient({ signal }), name);
+  const consequences = [
     {
       text: `Only this node can reach the data of ${counted(volumes.length, 'volume')}.`,
       names: volumes,
+      isDataLoss: true,
+    },
+    {
+      text: `Only this node has the data of ${counted(snapshots?.length ?? 0, 'snapshot')}.`,
+      names: snapshots ?? [],
       isDataLoss: true,
     },
     {
@@ -156,4 +162,7 @@ async function nodeConsequences(name: string, signal: AbortSignal): Promise<read
     },
     ...podLosses(pods),
   ].filter(({ names = [] }) => names.length > 0);
+  return snapshots
+    ? consequences
+    : [...consequences, { text: 'Not checked: the snapshots on this node.', isDataLoss: true }];
 }
