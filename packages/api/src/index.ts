@@ -202,9 +202,11 @@ export {
   backupExcludeAnnotation,
   backupHooksOf,
   backupPauseSecondsOf,
+  type CopyCaveats,
   lastBackupAnnotation,
   lastBackupBytesAnnotation,
   lastBackupErrorAnnotation,
+  lastBackupInconsistencyAnnotation,
   lastBackupOf,
   lastBackupTimeAnnotation,
   type RestoreSource,
@@ -223,9 +225,11 @@ export { bindingMessage, bindingResource } from './core/v1/binding.ts';
 export { pendingNodeSize } from './core/v1/claim-expansion.ts';
 export {
   failoverFromAnnotation,
+  isStandbyOlderThanRestore,
   moveFromAnnotation,
   moveToAnnotation,
   movingCondition,
+  olderThanRestoreReason,
   type StandbyRequest,
   standbyCondition,
   standbyGroupCondition,
@@ -356,6 +360,7 @@ export type * from './core/v1/volume-claim.ts';
 export type * from './core/v1/volume-cloud.ts';
 export type * from './core/v1/volume-configuration.ts';
 export {
+  afterRestore,
   type CopyAttempt,
   copyLocations,
   hasSucceeded,
@@ -790,7 +795,8 @@ export { type Restoration, writeRestoration } from './restore/restoration.ts';
 export { findObject, patchForRestore, type RestoreClient } from './restore/restore-client.ts';
 export { planRestoration, restoreObstacle } from './restore/restore-plan.ts';
 export { requestRestore, restoresPath } from './restore/restore-request.ts';
-export { restoreTaskOf, restoreTaskSource } from './restore/restore-tasks.ts';
+export { replacementDirectory, restoreTaskOf, restoreTaskSource } from './restore/restore-tasks.ts';
+export { restoreWarnings } from './restore/restore-warnings.ts';
 export type * from './scheduling/v1/priority-class.ts';
 export { systemPriorities } from './scheduling/v1/priority-class.ts';
 export { base64Decode, base64Encode } from './schema/base64.ts';

@@ -1,8 +1,17 @@
 // Requires: root, restic, rsync
 
-import { mkdir, readdir, writeFile } from 'node:fs/promises';
+import { mkdir, readdir, readFile, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
-import { type Backup, type BackupContents, type PersistentVolumeClaim, patchForRestore } from '@berth/api';
+import {
+  type Backup,
+  type BackupContents,
+  localVolumeLocation,
+  type PersistentVolume,
+  type PersistentVolumeClaim,
+  patchForRestore,
+  type Restore,
+  restoresPath,
+} from '@berth/api';
 import { eventually, until } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -146,4 +155,39 @@ test('a restore warns of a copy that is not consistent', async () => {
     wait: false,
   });
   expect(output()).toContain('Warning: the copy of claim data is not consistent: files changed');
+});
+
+test('a restore of one claim names the other claim of its former pod, and works after the removal of their node', async () => {
+  const root = '/api/v1/namespaces/db';
+  await post('/api/v1/namespaces', { metadata: { name: 'db' } });
+  const first = await nodes.claimWithData(admin, 'db', 'data', 'saved rows');
+  await nodes.claimWithData(admin, 'db', 'wal', 'saved log');
+  const volumes = ['data', 'wal'].map((name) => ({ name, persistentVolumeClaim: { claimName: name } }));
+  const spec = { nodeName: 'old-node', volumes, containers: [{ name: 'c', image: 'i' }] };
+  await post(`${root}/pods`, { metadata: { name: 'db' }, spec });
+  const flags = { target: 'default', namespace: 'db', wait: true };
+  await create(admin, terminal, realWorld, 'both', flags);
+  await admin.json({ method: 'DELETE', path: `${root}/pods/db`, query: { gracePeriodSeconds: 0 } });
+  const restore = (more: object) =>
+    restoreNamespace(admin, terminal, realWorld, 'both', { ...flags, claim: 'data', yes: true, ...more });
+  const warning = 'claim data is restored without claim wal';
+  terminal.take();
+  await restore({ as: 'copy', wait: false });
+  expect(output()).not.toContain('Warning');
+  await expect(restore({ replace: true, yes: false })).rejects.toThrow('nothing was changed');
+  expect(output()).toContain(`Warning: ${warning}`);
+
+  await post('/api/v1/nodes', { metadata: { name: 'new-node' } });
+  await admin.json({ method: 'DELETE', path: '/api/v1/nodes/edge' });
+  await post('/berth/v1/nodes/old-node/remove', {});
+  await patchForRestore(admin, '/api/v1/nodes/new-node/status', {
+    status: { conditions: [{ type: 'Ready', status: 'True' }] },
+  });
+  expect(await restore({ replace: true }), output()).toBe(0);
+  const { items } = await admin.json<{ items: Restore[] }>({ path: restoresPath('db') });
+  expect(items[0]?.status?.warnings).toEqual([expect.stringContaining(warning)]);
+  const volume = await admin.json<PersistentVolume>({ path: `/api/v1/persistentvolumes/${basename(first)}` });
+  const { directory, nodeName } = localVolumeLocation(volume) ?? {};
+  expect(await readFile(pathIn(`nodes/${nodeName}/volumes/${directory}/rows`), 'utf8')).toBe('saved rows');
+  expect(nodeName).toBe('new-node');
 });

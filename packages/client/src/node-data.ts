@@ -24,8 +24,9 @@ export async function volumesOnlyOn(client: JsonClient, nodeName: string): Promi
       const { name, namespace } = spec?.claimRef ?? {};
       const claim = name === undefined ? 'no claim' : `claim ${namespace}/${name}`;
       const { complete, nodeName: standbyNode } = volumeCopiesOf({ metadata }).standby ?? {};
+      const outdated = complete?.predatesRestore === true ? ', older than a restore' : '';
       const standby =
-        complete === undefined ? '' : `; standby copy on ${standbyNode} from ${formatTime(complete.asOfMs)}`;
+        complete === undefined ? '' : `; standby copy on ${standbyNode} from ${formatTime(complete.asOfMs)}${outdated}`;
       return `${claim} (volume ${metadata.name}, ${spec?.capacity?.['storage'] ?? 'unknown size'}${standby})`;
     });
 }

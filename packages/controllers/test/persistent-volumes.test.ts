@@ -241,13 +241,13 @@ describe('a bound claim reports what it waits for, since when, until when, and w
     cluster.advance(60_000);
     cluster.settle();
     expect(waits()).toBe(
-      `for node n1, which stores the volume's data, since ${since}; there is no timeout: if the node is permanently lost, run \`berth node remove n1\` and delete the claim`,
+      `for node n1, which stores the volume's data, since ${since}; there is no timeout: if the node is permanently lost, run \`berth node remove n1\`, and restore or delete the claim`,
     );
     silence('True');
     expect(waits()).toBeUndefined();
     cluster.delete('nodes', 'n1');
     cluster.settle();
-    expect(waits()).toContain('the node was removed: if its data is lost, delete the claim');
+    expect(waits()).toContain('the node was removed: if its data is lost, run `berth backup restore --replace`');
   });
 
   test('while an unreachable node may still be writing to a volume that other nodes could use', () => {

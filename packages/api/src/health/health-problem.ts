@@ -230,7 +230,7 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
     'Run "berth backup list" to see why its backups fail or do not finish.',
   ),
   StandbyStale: warning(
-    "A claim's standby copy is older than twice its interval, or no node can take it.",
+    "A claim's standby copy is older than twice its interval or than a restore, or no node can take it.",
     'Repair the cause in the message. If a refresh takes too long, raise berth.dev/standby-interval.',
   ),
   StandbyInconsistent: warning(

@@ -1,4 +1,10 @@
-import { standbyCondition, standbyGroupCondition, standbyRequestOf, standbyTimeMs } from '../core/v1/claim-requests.ts';
+import {
+  isStandbyOlderThanRestore,
+  standbyCondition,
+  standbyGroupCondition,
+  standbyRequestOf,
+  standbyTimeMs,
+} from '../core/v1/claim-requests.ts';
 import * as resources from '../resources.ts';
 import { formatDuration } from '../text/age.ts';
 import { formatTime, parseTime } from '../text/time.ts';
@@ -34,6 +40,10 @@ export function inspectStandbys(
     if (pauseSeconds !== undefined && condition?.reason === 'FilesChanged') {
       const message = `the claim has no consistent standby copy: ${condition.message}`;
       problems.push(healthProblem('StandbyInconsistent', subject, message, condition.lastTransitionTime));
+    }
+    if (isStandbyOlderThanRestore(claim)) {
+      problems.push(healthProblem('StandbyStale', subject, condition?.message ?? ''));
+      continue;
     }
     const sinceMs = copyMs ?? parseTime(condition?.lastTransitionTime ?? '') ?? nowMs;
     const dueMs = sinceMs + (condition?.reason === 'Unavailable' ? 0 : 2_000 * intervalSeconds);

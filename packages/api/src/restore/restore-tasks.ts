@@ -4,6 +4,11 @@ import { restoreSourceOf } from '../core/v1/backup-annotations.ts';
 import type { AssignedTask, ResticTask, TaskSource } from '../storage/v1/task-source.ts';
 import { formatTime } from '../text/time.ts';
 
+/** The new directory of a volume whose node was removed. */
+export function replacementDirectory({ metadata }: Restore, volumeName: string): string {
+  return `${volumeName.slice(0, 180).replace(/[.-]+$/, '')}-restored-${metadata.uid}`;
+}
+
 /** The task of the node for the current step of a claim, if that step has one. */
 export function restoreTaskOf(
   { metadata: { namespace = '', uid }, spec }: Restore,

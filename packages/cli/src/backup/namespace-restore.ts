@@ -14,6 +14,7 @@ import {
   requestRestore,
   restoreErrorAnnotation,
   restoreFromAnnotation,
+  restoreWarnings,
   specOf,
   withoutVolumeState,
   withSpec,
@@ -76,8 +77,9 @@ export async function restoreNamespace(
     terminal.line('Nothing was restored, because every object exists. Pass --replace to overwrite them.');
     return 0;
   }
-  for (const [name, reason] of Object.entries(contents.inconsistent ?? {}))
-    terminal.line(`Warning: the copy of claim ${name} is not consistent: ${reason}`);
+  const restored = [...planned.replaced.keys(), ...planned.filled].map(({ target }) => claim ?? target.name);
+  for (const warning of restoreWarnings(new Map(restored.map((name) => [name, contents.caveats?.[name]]))))
+    terminal.line(`Warning: ${warning}`);
   if (
     !(await confirmed(
       terminal,

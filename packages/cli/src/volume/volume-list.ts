@@ -6,6 +6,7 @@ import {
   localVolumeLocation,
   movingCondition,
   type Node,
+  olderThanRestoreReason,
   type PersistentVolume,
   type PersistentVolumeClaim,
   standbyCondition,
@@ -127,6 +128,7 @@ function rowOf(
 function standbyWarning({ status }: PersistentVolumeClaim): string | undefined {
   const reasonOf = (type: string) => status?.conditions?.find((each) => each.type === type)?.reason;
   if (reasonOf(standbyGroupCondition) === 'Incomplete') return 'group incomplete';
+  if (reasonOf(standbyCondition) === olderThanRestoreReason) return 'older than the restore';
   return reasonOf(standbyCondition) === 'FilesChanged' ? 'not consistent' : undefined;
 }
 

@@ -2,6 +2,7 @@ import {
   failoverFromAnnotation,
   formatDuration,
   isFinalPhase,
+  isStandbyOlderThanRestore,
   moveFromAnnotation,
   moveToAnnotation,
   movingCondition,
@@ -56,7 +57,10 @@ export async function failOver(context: VolumeContext, name: string, flags: Fail
   if (copyMs === undefined) throw new Error(`${titleOf(claim)} has no complete standby copy to fail over to`);
   for (const { message, type } of stored.status?.conditions ?? [])
     if (type === standbyCondition || type === standbyGroupCondition) terminal.line(`${titleOf(claim)}: ${message}`);
-  const warning = `The standby copy lacks the changes of the last ${formatDuration(world.clock.wallMs() - copyMs)}. Unless its agent is connected, make sure that ${flags.from} is switched off: if it is only cut off, its pods may still be running.`;
+  const loss = isStandbyOlderThanRestore(stored)
+    ? 'The standby copy is older than the last restore: a failover brings back the data that the restore has replaced'
+    : `The standby copy lacks the changes of the last ${formatDuration(world.clock.wallMs() - copyMs)}`;
+  const warning = `${loss}. Unless its agent is connected, make sure that ${flags.from} is switched off: if it is only cut off, its pods may still be running.`;
   if (!(await confirmed(terminal, warning, flags.yes === true))) return 1;
   const hadPods = (await podsOf(context, claim)).length > 0;
   await annotate(context, claim, { [failoverFromAnnotation]: flags.from });

@@ -1,5 +1,16 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type ApiObject, type BackupContents, type RestoreSource, resources, type Secret } from '@berth/api';
+import {
+  type ApiObject,
+  type BackupContents,
+  type CopyCaveats,
+  given,
+  type Pod,
+  podClaims,
+  type RestoreSource,
+  resources,
+  type Secret,
+} from '@berth/api';
+import { claimsToBackUp } from '@berth/controllers';
 import type { Requester } from '@berth/registry';
 import type { Authorize } from '../authz/access.ts';
 import { recentSecretsMs } from '../rest/read-scope.ts';
@@ -30,6 +41,9 @@ export interface ContentsRequest {
   readonly requester: Requester;
 }
 
+/** Further claims that share pods with one claim are not named in its warning. */
+const companionsMax = 50;
+
 /** What a backup holds of one namespace, as far as the user may read such objects there. */
 export async function backupContents(request: ContentsRequest): Promise<BackupContents> {
   const { claim, context, entry, into, manifest, namespace, target } = request;
@@ -43,13 +57,17 @@ export async function backupContents(request: ContentsRequest): Promise<BackupCo
   if (volumes.length > 0)
     await context.exclusively(repository.access.url, () => target.checkVolumes(namespace, volumes));
   const namespaceUid = cache.of(resources.namespaces).get(into)?.metadata.uid;
+  // A claim with another name does not take the place of the original in its pods.
+  const companions = claim?.from === claim?.to ? companionsByClaim(request, saved) : undefined;
+  const usedWith = (volume: SavedVolume) => companions?.get(volume.claim);
   const sources = volumes.map((volume) => {
     const name = claim?.to ?? volume.claim;
     const present = request.replaces ? cache.of(resources.persistentVolumeClaims).get(`${into}/${name}`) : undefined;
     const destination = { id: world.random.uuid(), claim: name, replaces: present?.metadata.uid ?? '' };
+    const others = present && usedWith(volume);
     return [
       volume.claim,
-      namespaceUid === undefined ? '' : signedSource(target, entry, volume, { ...destination, namespaceUid }),
+      namespaceUid === undefined ? '' : signedSource(target, entry, volume, { ...destination, namespaceUid }, others),
     ];
   });
   return {
@@ -57,25 +75,50 @@ export async function backupContents(request: ContentsRequest): Promise<BackupCo
     namespace: { ...saved.namespace, apiVersion: 'v1', kind: 'Namespace' },
     ...(await readableObjects(request, saved.objects)),
     sources: Object.fromEntries(sources),
-    inconsistent: Object.fromEntries(
-      volumes
-        .filter(({ isConsistent }) => isConsistent === false)
-        .map((volume) => [volume.claim, volume.inconsistency ?? '']),
-    ),
+    caveats: Object.fromEntries(volumes.map((volume) => [volume.claim, caveatsOf(volume, usedWith(volume))])),
     failed: Object.fromEntries(manifest.failed.filter(isWanted).map((volume) => [volume.claim, volume.reason])),
   };
+}
+
+/** The pods in the backup count too, because a database is often scaled down or deleted before its restore. */
+function companionsByClaim(
+  { context: { dependencies }, into, manifest, namespace }: ContentsRequest,
+  { objects }: SavedObjects,
+): ReadonlyMap<string, readonly string[]> {
+  const { cache } = dependencies;
+  const withData = new Set([
+    ...[...manifest.volumes, ...manifest.failed].flatMap((each) => (each.namespace === namespace ? each.claim : [])),
+    ...claimsToBackUp(cache, into).map(({ claim }) => claim.metadata.name),
+  ]);
+  const saved = objects.filter((each): each is Pod => each.apiVersion === 'v1' && each.kind === 'Pod');
+  const companions = new Map<string, readonly string[]>();
+  for (const pod of [...saved, ...cache.of(resources.pods).list(into)]) {
+    const names = podClaims(pod).flatMap(({ name }) => (withData.has(name) ? name : []));
+    for (const name of names) {
+      const others = new Set([...(companions.get(name) ?? []), ...names.filter((other) => other !== name)]);
+      if (others.size > 0) companions.set(name, [...others].slice(0, companionsMax));
+    }
+  }
+  return companions;
+}
+
+function caveatsOf({ inconsistency = '', isConsistent }: SavedVolume, usedWith?: readonly string[]): CopyCaveats {
+  return given({ inconsistency: isConsistent === false ? inconsistency : undefined, usedWith });
 }
 
 /** The value of the annotation `berth.dev/restore-from`. */
 export function signedSource(
   target: OpenedTarget,
   { name: backup, uid: backupUid }: CatalogEntry,
-  { bytes, directory, namespace, snapshot }: SavedVolume,
+  volume: SavedVolume,
   { claim, id, namespaceUid, replaces }: Readonly<Record<'claim' | 'id' | 'namespaceUid' | 'replaces', string>>,
+  usedWith?: readonly string[],
 ): string {
+  const { bytes, directory, namespace, snapshot } = volume;
   const source = { id, target: target.name, backup, backupUid, namespace, snapshot, directory, bytes, replaces };
   return JSON.stringify({
     ...source,
+    ...caveatsOf(volume, usedWith),
     signature: target.signature(source, namespaceUid, claim),
   } satisfies RestoreSource);
 }

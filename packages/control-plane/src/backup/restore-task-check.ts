@@ -4,6 +4,7 @@ import {
   localVolumeLocation,
   type ResticTask,
   type Restore,
+  replacementDirectory,
   resources,
   restoreSourceOf,
   restoreTaskOf,
@@ -29,8 +30,13 @@ export function checkRestoreTask(
   if (source === undefined || volume === undefined || volume.spec?.claimRef?.uid !== claim?.metadata.uid)
     throw new Error(`claim ${name} has no volume`);
   const location = localVolumeLocation(volume);
-  const isOwn = 'directory' in task && location?.directory === task.directory;
-  if (!isOwn || location.nodeName !== nodeName) throw new Error('the volume was moved meanwhile');
+  const directory = 'directory' in task ? task.directory : '';
+  const isOwn = location?.directory === directory && location.nodeName === nodeName;
+  const isLost = location !== undefined && cache.of(resources.nodes).get(location.nodeName) === undefined;
+  const isReplacement =
+    directory === replacementDirectory(restore, volume.metadata.name) &&
+    (task.kind === 'discard' || (task.kind === 'stage' && isLost));
+  if (!isOwn && !isReplacement) throw new Error('the volume was moved meanwhile');
   if (task.kind === 'commit') {
     const lock = volumeLock(volume);
     if (lock !== undefined) throw new Error(`the volume ${lock}`);

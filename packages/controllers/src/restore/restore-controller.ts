@@ -28,6 +28,16 @@ export const restoreController: Controller = {
   name: 'restore',
   watches: [
     { resource: restores.resource, keys: ({ metadata }) => [metadata.namespace ?? ''] },
+    {
+      resource: resources.nodes.resource,
+      keys: ({ metadata }, view) =>
+        view.of(resources.nodes).get(metadata.name) === undefined
+          ? view
+              .of(restores)
+              .list()
+              .flatMap((each) => (isRestoreFinished(each) ? [] : (each.metadata.namespace ?? '')))
+          : [],
+    },
     { resource: pods.resource, keys: ({ metadata }, view) => keysOf(metadata.namespace, [], view) },
     {
       resource: claims.resource,

@@ -59,7 +59,7 @@ export function mayReplace(member: Member): boolean {
   return hasOwnLock(member) || member.source.replaces === member.claim.metadata.uid;
 }
 
-export function podsOf(members: readonly Member[], view: View): readonly Stored<Pod>[] {
+export function podsOf(members: readonly ClaimedVolume[], view: View): readonly Stored<Pod>[] {
   const pods = new Set(members.flatMap(({ claim }) => view.of(resources.pods).by('claim', objectKey(claim))));
   return [...pods].filter((pod) => !isFinished(pod));
 }

@@ -1,4 +1,6 @@
 import {
+  afterRestore,
+  awaitsRestore,
   directoryCreatedAnnotation,
   formatTime,
   parseTime,
@@ -10,13 +12,19 @@ import {
   restoreErrorAnnotation,
   restoreFromAnnotation,
   restoreProgressAnnotation,
+  restoreWarnings,
   restoringAnnotation,
   type Stored,
   volumeLock,
 } from '@berth/api';
 import type { Now, Plan, View, Write } from '../controller.ts';
+import { keyOf } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
+import { sameValue } from '../semantic-equality.ts';
 import { remainingDelayMs } from '../stored-time.ts';
+import { isUnreachable } from '../volume/claim-wait.ts';
+import { companionsOf, copiesWrite } from '../volume-copy/claimed-volume.ts';
+import { isFailingOver } from '../volume-copy/failover.ts';
 import { podDeletion } from '../volume-copy/pod-stopping.ts';
 import {
   hasOwnLock,
@@ -31,15 +39,23 @@ import {
   replacementObstacle,
   requestOf,
 } from './restore-member.ts';
+import { type Placement, placementsOf, relocation } from './restore-placement.ts';
 import { isFromAnnotations } from './restore-requests.ts';
 import { annotateClaim, annotateVolume, endRequest, restoreStatus } from './restore-writes.ts';
 
 /** The pause before a failed step of an irreversible restore is tried again. */
 const retryMs = 10_000;
+/** A Restore whose volume has no node is reconciled this often. */
+const recheckMs = 2_000;
+/** Further warnings are left out of the status, and longer ones are truncated. */
+const warningsMax = 20;
+const warningLengthMax = 2_000;
 const cancelled = 'no data was changed, because the restore was cancelled';
 
 interface TrackedMember extends Member {
   readonly state: RestoreClaimStatus;
+  /** Undefined while the node of its volume exists. */
+  readonly placement: Placement | undefined;
 }
 
 interface Run {
@@ -54,25 +70,29 @@ interface Run {
 /** The next step of an unfinished Restore that no other one holds back. */
 export function planRestore(restore: Stored<Restore>, view: View, now: Now): Plan {
   const { phase, claims } = restore.status ?? {};
-  const members = membersOf(restore, view)
+  const present = membersOf(restore, view)
     // A claim that was created again under the same name is another claim.
-    .filter((member) => phase !== 'Committing' || mayReplace(member) || isRestored(member))
-    .map((member) => ({
-      ...member,
-      state: stateOf(
-        member,
-        claims?.find(({ name }) => name === member.name),
-      ),
-    }));
+    .filter((member) => phase !== 'Committing' || mayReplace(member) || isRestored(member));
+  const placements = placementsOf(restore, present, view, now);
+  const members = present.map((member) => {
+    const placement = placements.get(member.name);
+    const before = claims?.find(({ name }) => name === member.name);
+    return { ...member, placement, state: stateOf(member, placement, before) };
+  });
   const run = { restore, members, pending: members.filter((member) => !isRestored(member)), view, now };
-  if (phase === undefined) return { writes: begin(run) };
+  const recheck = placements.size > 0 && { requeueAfterMs: recheckMs };
+  if (phase === undefined) return { writes: begin(run), ...recheck };
   if (phase === 'Aborting') return { writes: cleanUp(run) };
-  return phase === 'Committing' ? commit(run) : { writes: prepare(run) };
+  return { ...(phase === 'Committing' ? commit(run) : { writes: prepare(run) }), ...recheck };
 }
 
 /** After a move or a failover, the files are staged again beside the new directory. */
-function stateOf(member: Member, before: RestoreClaimStatus | undefined): RestoreClaimStatus {
-  const { directory, nodeName } = member.location;
+function stateOf(
+  member: Member,
+  placement: Placement | undefined,
+  before: RestoreClaimStatus | undefined,
+): RestoreClaimStatus {
+  const { directory, nodeName } = placement?.kind === 'placed' ? placement.location : member.location;
   const wasLocked = before === undefined ? lockOf(member) !== undefined : before.wasLocked === true;
   const attempt = (before?.attempt ?? 0) + 1;
   const state =
@@ -88,6 +108,8 @@ function begin(run: Run): readonly Write[] {
   const isIrreversible = members.length === restore.spec.claims.length && pending.every(hasOwnLock);
   const failure = isIrreversible ? undefined : failureOf(run);
   if (failure !== undefined) return restoreStatus(restore, { phase: 'Aborting', message: failure }, now);
+  const [wait] = pending.flatMap(({ placement }) => (placement?.kind === 'waiting' ? placement.why : []));
+  if (wait !== undefined && !isIrreversible) return restoreStatus(restore, { message: wait }, now);
   // The annotation keeps the backup from expiring, and shows the restore to older clients and servers.
   const requests = pending
     .filter((member) => !isFromAnnotations(restore) || (isIrreversible && requestOf(member) === undefined))
@@ -97,7 +119,17 @@ function begin(run: Run): readonly Write[] {
   const replaced = pending.filter(({ claim, source }) => source.replaces === claim.metadata.uid);
   const start = isIrreversible ? { phase: 'Committing', podUids: podUidsOf(replaced, run.view) } : { phase: 'Staging' };
   const claims = members.map(({ state }) => state);
-  return [...requests, ...restoreStatus(restore, { ...start, claims, message: 'starting' }, now)];
+  return [...requests, ...restoreStatus(restore, { ...start, claims, ...warningsOf(run), message: 'starting' }, now)];
+}
+
+function warningsOf({ members, restore, view }: Run): Pick<RestoreStatus, 'warnings'> {
+  // A client creates the missing claims of a namespace after the Restore, and each of them gets its own.
+  const isRestoredSeparately = (name: string): boolean => {
+    const claim = view.of(resources.persistentVolumeClaims).get(keyOf(restore.metadata.namespace, name));
+    return claim === undefined || awaitsRestore(claim);
+  };
+  const all = restoreWarnings(new Map(members.map(({ name, source }) => [name, source])), isRestoredSeparately);
+  return all.length === 0 ? {} : { warnings: all.slice(0, warningsMax).map((text) => text.slice(0, warningLengthMax)) };
 }
 
 /** Stages the files, locks the volumes and stops their pods. All of this can be undone. */
@@ -127,20 +159,30 @@ function failureOf(run: Run): string | undefined {
   const because = (name: string, why: string) =>
     `no data was changed, because claim ${name} cannot be restored: ${why}`;
   const [missing] = missingClaims(run);
-  if (missing !== undefined) return because(missing, 'it does not exist, is being deleted, or has no local volume');
+  if (missing !== undefined)
+    return because(
+      missing,
+      'it does not exist, is being deleted, or has no local volume. If it has lost its volume, delete it and restore it again',
+    );
   for (const member of pending) {
     // A move that has started on one volume would wait forever for another that is locked.
     const moving = pending.some(hasOwnLock) ? volumeLock(member.volume) : undefined;
-    const why = member.state.error ?? replacementObstacle(member, view) ?? (moving && `its volume ${moving}`);
+    const why = errorOf(member, view) ?? replacementObstacle(member, view) ?? (moving && `its volume ${moving}`);
     if (why !== undefined) return because(member.name, why);
   }
   return undefined;
 }
 
+function errorOf({ placement, state: { error, nodeName } }: TrackedMember, view: View): string | undefined {
+  if (placement?.kind === 'impossible') return placement.why;
+  if (error === undefined || !isUnreachable(view.of(resources.nodes).get(nodeName))) return error;
+  return `${error}. If the node is permanently lost, run "berth node remove ${nodeName}", and a restore will use another node`;
+}
+
 /** Exchanges the directories, and retries until all are exchanged. Only then does it unlock any volume. */
 function commit(run: Run): Plan {
-  const { members, now, pending } = run;
-  if (pending.every(({ state }) => state.step === 'Committed')) return { writes: release(run) };
+  const { members, now, pending, view } = run;
+  if (pending.every(({ state }) => state.step === 'Committed')) return { writes: finish(run) };
   const locks = pending.filter((member) => !hasOwnLock(member)).flatMap(lock);
   if (locks.length > 0) return { writes: locks };
   const isStaged = pending.every(
@@ -148,6 +190,10 @@ function commit(run: Run): Plan {
   );
   const stopping = isStaged ? stopPods(run) : undefined;
   if (stopping !== undefined) return { writes: stopping };
+  const relocations = pending.flatMap((member) =>
+    isStaged && member.placement?.kind === 'placed' ? relocation(member, member.placement.location, view) : [],
+  );
+  if (relocations.length > 0) return { writes: relocations };
   const delayMs = ({ failedAt }: RestoreClaimStatus) => remainingDelayMs(parseTime(failedAt ?? '') ?? 0, retryMs, now);
   const claims = members.map(({ state }) => {
     if (state.step === 'Staged' && isStaged) return { ...state, step: 'Committing' };
@@ -157,6 +203,17 @@ function commit(run: Run): Plan {
   });
   const delays = claims.filter(({ step }) => step === 'Failed').map(delayMs);
   return { writes: report(run, { claims }), ...(delays.length > 0 && { requeueAfterMs: Math.min(...delays) }) };
+}
+
+/** All standby copies are marked before any volume is unlocked, so that no failover undoes a part of the restore. */
+function finish(run: Run): readonly Write[] {
+  // After a failover that has begun, the restore is repeated on the standby's node.
+  if (run.pending.some((member) => companionsOf(member, run.view).some(isFailingOver))) return report(run, {});
+  const marks = run.pending.flatMap(({ copies: { standby }, volume }) => {
+    const marked = standby && afterRestore(standby);
+    return sameValue(marked, standby) ? [] : [copiesWrite(volume, { standby: marked })];
+  });
+  return marks.length > 0 ? marks : release(run);
 }
 
 function release(run: Run): readonly Write[] {
@@ -238,15 +295,19 @@ function missingClaims({ members, restore }: Run): readonly string[] {
 }
 
 /** Writes the status, and shows the progress on the claims. `activity` applies to all of them. */
-function report({ members, now, pending, restore }: Run, changes: RestoreStatus, activity?: string): readonly Write[] {
-  const errorOf = ({ state }: TrackedMember) =>
-    state.error && `the restore failed and will be tried again: ${state.error}`;
-  const lines = members.map((member) => `${member.name}: ${errorOf(member) ?? progressOf(member)}`);
+function report(
+  { members, now, pending, restore, view }: Run,
+  changes: RestoreStatus,
+  activity?: string,
+): readonly Write[] {
+  const retryOf = (member: TrackedMember) =>
+    member.state.error && `the restore failed and will be tried again: ${errorOf(member, view)}`;
+  const lines = members.map((member) => `${member.name}: ${retryOf(member) ?? progressOf(member)}`);
   const status = { claims: members.map(({ state }) => state), message: activity ?? lines.join(' | '), ...changes };
   const shown = pending.flatMap((member) =>
     annotateClaim(member, {
       [restoreProgressAnnotation]: member.state.step === 'Failed' ? undefined : (activity ?? progressOf(member)),
-      [restoreErrorAnnotation]: errorOf(member),
+      [restoreErrorAnnotation]: retryOf(member),
     }),
   );
   return [...restoreStatus(restore, status, now), ...shown];

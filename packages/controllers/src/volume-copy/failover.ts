@@ -12,7 +12,14 @@ import {
   usersOf,
 } from './claimed-volume.ts';
 import { podDeletion } from './pod-stopping.ts';
-import { automaticSeconds, claimNameOf, fencedAfterSeconds, missingCopy, type StandbyGroup } from './standby-group.ts';
+import {
+  automaticSeconds,
+  claimNameOf,
+  fencedAfterSeconds,
+  missingCopy,
+  predatesRestore,
+  type StandbyGroup,
+} from './standby-group.ts';
 import { isFailoverRequested, recentChecks } from './volume-checks.ts';
 
 const { nodes, pods } = resources;
@@ -65,6 +72,7 @@ export function failoverDecision(group: StandbyGroup, view: View, now: Now): Fai
     const together = `, and the claims ${volumes.map(claimNameOf).join(', ')} can only fail over together. To continue without a claim, delete it, which gives up its data`;
     return reject(volumes.length > 1 ? missing + together : missing);
   }
+  if (predatesRestore(group) && !isFailoverRequested(group)) return reject('the standby copy is older than a restore');
   const target = members[0]?.standby.nodeName ?? '';
   if (!isReady(target, view)) return reject(`node ${target}, which has the standby copy, is not ready`);
   if (volumes.some(({ copies }) => copies.move?.phase === 'Committing')) return wait('waiting for a move to finish');

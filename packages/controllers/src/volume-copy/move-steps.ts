@@ -133,7 +133,7 @@ export function commitWrites(members: readonly MovingVolume[], view: View): read
 }
 
 /** Drops what concerns the old node. A finished refresh stays, because other volumes may already use its generation. */
-function afterMove({ check: _check, fence: _fence, ...standby }: VolumeStandby): VolumeStandby {
+export function afterMove({ check: _check, fence: _fence, ...standby }: VolumeStandby): VolumeStandby {
   const { attempt } = refreshTarget(standby);
   return attempt !== undefined && hasSucceeded(attempt) ? standby : withRefreshAttempt(standby, undefined);
 }

@@ -1,10 +1,11 @@
-import { formatTime, type PersistentVolumeClaimCondition } from '@berth/api';
+import { formatTime, olderThanRestoreReason, type PersistentVolumeClaimCondition } from '@berth/api';
 import type { View } from '../controller.ts';
 import { type ClaimedVolume, isReady } from './claimed-volume.ts';
 import {
   automaticSeconds,
   claimNameOf,
   missingCopy,
+  predatesRestore,
   type StandbyGroup,
   separateCopies,
   shareGeneration,
@@ -26,8 +27,10 @@ export function standbyState(own: ClaimedVolume, group: StandbyGroup, view: View
   const { complete, lastError, nodeName, replacement } = member.standby;
   const problem = refreshObstacle([member, ...refreshedMembers(group)], view) ?? lastError;
   const isMisplaced = 'obstacle' in choice && isReady(group.nodeName, view);
-  const seconds = missingCopy(group) === undefined ? automaticSeconds(group) : undefined;
+  const isOutdated = predatesRestore(group);
+  const seconds = missingCopy(group) === undefined && !isOutdated ? automaticSeconds(group) : undefined;
   const notes = [
+    isOutdated ? '; it is older than the last restore, so there is no automatic failover until it is refreshed' : '',
     seconds === undefined ? '' : `; failover is automatic after ${seconds}s`,
     replacement === undefined ? '' : `; a copy on node ${replacement.nodeName} will replace it`,
     problem === undefined ? '' : `; it cannot be refreshed: ${problem}`,
@@ -42,6 +45,7 @@ export function standbyState(own: ClaimedVolume, group: StandbyGroup, view: View
   const flaw = complete.isConsistent ? groupFlaw : (complete.inconsistency ?? 'files changed while it was made');
   const lastProbeTime = formatTime(complete.asOfMs);
   const message = `the copy on node ${nodeName} is from ${lastProbeTime}${flaw === undefined ? '' : `, and ${flaw}`}${notes}`;
+  if (isOutdated) return { status: 'True', reason: olderThanRestoreReason, message, lastProbeTime };
   const reason = flaw === undefined ? 'Consistent' : 'FilesChanged';
   return { status: 'True', reason: isMisplaced ? 'Unavailable' : reason, message, lastProbeTime };
 }

@@ -59,6 +59,11 @@ export function missingCopy({ members, nodeName, volumes }: StandbyGroup): strin
   return places[0] === nodeName ? `the standby copy is still on the volume's own node ${nodeName}` : undefined;
 }
 
+/** Whether a failover would bring back data that a restore has replaced. */
+export function predatesRestore({ members }: Pick<StandbyGroup, 'members'>): boolean {
+  return members.some(({ standby }) => standby.complete?.predatesRestore === true);
+}
+
 /** The time after which the group fails over by itself. Undefined unless the node has confirmed it for every volume. */
 export function automaticSeconds({ volumes }: StandbyGroup): number | undefined {
   return volumes.every(({ copies }) => copies.standby?.fence?.isConfirmed === true)

@@ -1,4 +1,5 @@
 import {
+  awaitsRestore,
   type CopyAttempt,
   directoryCreatedAnnotation,
   hasSucceeded,
@@ -11,6 +12,7 @@ import { sameValue } from '../semantic-equality.ts';
 import { remainingDelayMs } from '../stored-time.ts';
 import { copiesWrite, isReady, newAttempt, newDirectory, sourceObstacle, uniqueSuffix } from './claimed-volume.ts';
 import {
+  predatesRestore,
   type StandbyGroup,
   type StandbyMember,
   separateCopies,
@@ -37,11 +39,12 @@ export function pauseSecondsOf({ requesters }: StandbyGroup): number | undefined
   return all.length === 0 ? undefined : Math.min(...all);
 }
 
-/** Empty unless all members take part in one refresh, which includes exactly their volumes. */
+/** Empty unless all members take part in one refresh, which includes exactly their volumes and their present data. */
 function attemptsOf(members: readonly StandbyMember[]): readonly CopyAttempt[] {
   const attempts = members.flatMap(({ standby }) => refreshTarget(standby).attempt ?? []);
   const expected = { id: attempts[0]?.refresh?.id, directories: members.map(({ location }) => location.directory) };
-  return attempts.length === members.length && attempts.every(({ refresh }) => sameValue(refresh, expected))
+  return attempts.length === members.length &&
+    attempts.every((each) => sameValue(each.refresh, expected) && each.predatesRestore !== true)
     ? attempts
     : [];
 }
@@ -58,6 +61,8 @@ export function resultWrites(group: StandbyGroup, now: Now): readonly Write[] {
     return id === undefined || decided === undefined ? [] : promotion(member, decided, now);
   });
   if (remaining.length > 0) return remaining;
+  // The capture may have been taken after a restore replaced only some of the directories.
+  if (members.some(({ volume }) => awaitsRestore(volume))) return [];
   const attempts = attemptsOf(members);
   const fail = (lastError: string) => standbyWrites(members, ({ standby }) => ({ ...standby, lastError }));
   const error = attempts.find((attempt) => attempt.error !== undefined)?.error;
@@ -107,6 +112,7 @@ function promotion(
     isConsistent,
     generation: attempt.refresh.id,
     ...(inconsistency && { inconsistency }),
+    ...(attempt.predatesRestore === true && { predatesRestore: true }),
   };
   const spare = (replacement ? undefined : standby.complete?.directory) ?? newDirectory(volume, 'standby', now);
   const obsolete = [...(copies.obsolete ?? []), ...(replacement ? standbyLocations(rest) : [])];
@@ -134,10 +140,11 @@ export function refreshInMs(group: StandbyGroup, view: View, now: Now): number {
   const intervalMs = 1_000 * Math.min(...members.map(({ request }) => request.intervalSeconds));
   if (attempts.length > 0) {
     const afterErrorMs = pauseSecondsOf(group) === undefined ? retryMs : Math.min(pausingRetryMs, intervalMs / 2);
-    // A pause that was too short would probably be too short again.
-    const delayMs = attempts.every(hasSucceeded) ? intervalMs / 2 : afterErrorMs;
+    // A pause that was too short would probably be too short again. After a restore, it may have met the start of a pod.
+    const delayMs = attempts.every(hasSucceeded) && !predatesRestore(group) ? intervalMs / 2 : afterErrorMs;
     return remainingDelayMs(Math.max(...attempts.map(({ endedMs = 0 }) => endedMs)), delayMs, now);
   }
+  if (predatesRestore(group)) return 0;
   if (!shareGeneration(members) || members.some(({ standby }) => standby.replacement ?? standby.attempt)) return 0;
   const durationMs = Math.max(...members.map(({ standby }) => standby.complete?.durationMs ?? 0));
   const leadMs = Math.max(2 * durationMs, intervalMs / 4);

@@ -61,7 +61,7 @@ function userOnUnreachableNode({ metadata }: Claim, view: View): Stored<Pod> | u
     .find(({ spec }) => isUnreachable(view.of(resources.nodes).get(spec.nodeName ?? '')));
 }
 
-function isUnreachable(node: Node | undefined): boolean {
+export function isUnreachable(node: Node | undefined): boolean {
   return findCondition(node?.status?.conditions, 'Ready')?.status === 'Unknown';
 }
 
@@ -88,12 +88,13 @@ function waitForVolumeNode(nodeName: string, volume: PersistentVolume, view: Vie
     return {
       reason: 'NodeRemoved',
       what,
-      outlook: 'the node was removed: if its data is lost, delete the claim; a StatefulSet creates a new, empty one',
+      outlook:
+        'the node was removed: if its data is lost, run `berth backup restore --replace`, or delete the claim; a StatefulSet creates a new, empty one',
     };
   if (!isUnreachable(node)) return undefined;
   return {
     reason: 'NodeSilent',
     what,
-    outlook: `there is no timeout: if the node is permanently lost, run \`berth node remove ${nodeName}\` and delete the claim`,
+    outlook: `there is no timeout: if the node is permanently lost, run \`berth node remove ${nodeName}\`, and restore or delete the claim`,
   };
 }

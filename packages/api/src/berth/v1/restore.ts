@@ -38,6 +38,7 @@ export interface RestoreStatus {
   readonly podUids?: readonly string[];
   readonly finishedAt?: string;
   readonly conditions?: readonly Condition[];
+  readonly warnings?: readonly string[];
 }
 
 export interface Restore extends ApiObject {
@@ -65,7 +66,7 @@ const claimStatus: Message<RestoreClaimStatus> = message({
   description: 'The progress of one claim.',
   fields: {
     name: required(text(1, 'The name of the claim.')),
-    nodeName: required(text(2, 'The node of its volume.')),
+    nodeName: required(text(2, 'The node of its volume, or the one that takes the place of a removed node.')),
     directory: required(text(3, 'The directory of its volume.')),
     step: required(
       text(4, 'What the node is doing, or has done.', {
@@ -92,6 +93,7 @@ const status: Message<RestoreStatus> = message({
     podUids: texts(4, 'The pods that may have mounted a volume before it was locked.'),
     finishedAt: time(5, 'When the restore ended.'),
     conditions: list(6, 'Complete and Failed.', condition, mergedBy('type')),
+    warnings: texts(7, 'Why the restored data may be unusable. They are set before any data is replaced.'),
   },
 });
 
@@ -150,6 +152,9 @@ export const restore: Kind<Restore> = kind({
     textColumn('Claims', 'The claims that get data.', ({ spec }) => spec.claims.map(({ name }) => name).join(',')),
     textColumn('Phase', 'Its state.', ({ status }) => status?.phase ?? 'Waiting'),
     textColumn('Message', 'Its progress or result.', ({ status }) => status?.message ?? ''),
+    textColumn('Warnings', 'The number of entries in status.warnings.', ({ status }) =>
+      String(status?.warnings?.length ?? 0),
+    ),
     ageColumn,
   ],
   selectableFields: {},

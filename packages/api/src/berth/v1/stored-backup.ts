@@ -1,3 +1,4 @@
+import type { CopyCaveats } from '../../core/v1/backup-annotations.ts';
 import type { ApiObject } from '../../kind/api-object.ts';
 import { type BackupStatus, inconsistencyOf } from './backup.ts';
 
@@ -46,8 +47,8 @@ export interface BackupContents {
   readonly withheld: readonly string[];
   /** By claim: the value for `berth.dev/restore-from`. It is empty while the destination namespace does not exist. */
   readonly sources: Readonly<Record<string, string>>;
-  /** By claim: why its copy is not consistent. Servers of earlier releases omit it. */
-  readonly inconsistent?: Readonly<Record<string, string>>;
+  /** By claim. Servers of earlier releases omit it. */
+  readonly caveats?: Readonly<Record<string, CopyCaveats>>;
   /** By claim: why its data is not in the backup. */
   readonly failed: Readonly<Record<string, string>>;
 }

@@ -15,6 +15,7 @@ export const lastBackupAnnotation = 'berth.dev/last-backup';
 export const lastBackupTimeAnnotation = 'berth.dev/last-backup-time';
 export const lastBackupBytesAnnotation = 'berth.dev/last-backup-bytes';
 export const lastBackupErrorAnnotation = 'berth.dev/last-backup-error';
+export const lastBackupInconsistencyAnnotation = 'berth.dev/last-backup-inconsistency';
 export const restoreFromAnnotation = 'berth.dev/restore-from';
 export const restoreProgressAnnotation = 'berth.dev/restore-progress';
 export const restoreErrorAnnotation = 'berth.dev/restore-error';
@@ -82,8 +83,16 @@ function isCommand(value: unknown): value is readonly string[] {
   return isListOf(value, isText) && value.length > 0;
 }
 
-/** The data in a backup that a claim is to be filled with. A server signs it for one claim. */
-export interface RestoreSource {
+/** What a user has to know before the copy of a claim is restored. */
+export interface CopyCaveats {
+  /** Why the copy is not consistent. */
+  readonly inconsistency?: string;
+  /** The other claims that the claim's pods mount, and whose data belongs in a backup. */
+  readonly usedWith?: readonly string[];
+}
+
+/** The data in a backup that a claim is to be filled with. A server signs it for one claim, except for the caveats. */
+export interface RestoreSource extends CopyCaveats {
   /** Identifies this restore. */
   readonly id: string;
   readonly target: string;
@@ -114,7 +123,11 @@ export function restoreSourceOf(text: string | undefined): RestoreSource | undef
       'signature',
     ];
     return (
-      isFields(value) && typeof value['bytes'] === 'number' && texts.every((key) => typeof value[key] === 'string')
+      isFields(value) &&
+      typeof value['bytes'] === 'number' &&
+      texts.every((key) => typeof value[key] === 'string') &&
+      typeof (value['inconsistency'] ?? '') === 'string' &&
+      isListOf(value['usedWith'] ?? [], isText)
     );
   });
 }

@@ -56,6 +56,13 @@ export function standbyTimeMs({ status }: PersistentVolumeClaim): number | undef
   return condition?.status === 'True' ? parseTime(condition.lastProbeTime ?? '') : undefined;
 }
 
+/** The reason of the condition `berth.dev/Standby` while the copy has data that a restore has replaced. */
+export const olderThanRestoreReason = 'OlderThanRestore';
+
+export function isStandbyOlderThanRestore({ status }: PersistentVolumeClaim): boolean {
+  return status?.conditions?.find(({ type }) => type === standbyCondition)?.reason === olderThanRestoreReason;
+}
+
 interface ValueSchema {
   readonly description: string;
   validate(text: string): string | undefined;

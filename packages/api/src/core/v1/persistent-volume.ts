@@ -6,6 +6,7 @@ import { deepEqual } from '../../schema/deep-equal.ts';
 import { given, nested, text, time } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
+import { awaitsRestore } from './backup-annotations.ts';
 import { checkAccessAndClass, checkStorageSize, warnOfClassAnnotation } from './claim-validation.ts';
 import { namedStorageClass } from './class-choice.ts';
 import { type PersistentVolumeSpec, persistentVolumeSpec, volumeSourceOf } from './persistent-volume-spec.ts';
@@ -130,10 +131,14 @@ export const persistentVolume: Kind<PersistentVolume> = kind({
   selectableFields: {},
 });
 
-/** The stored spec to compare an update with. A local volume may switch to the copy that a move or failover has made ready. */
+/**
+ * The stored spec to compare an update with. A local volume may switch to the copy that a move or failover has made
+ * ready. While it is locked for a restore, it may switch to any directory, which the restore then fills.
+ */
 function withSuccessor(stored: PersistentVolume, { csi, nodeAffinity }: PersistentVolumeSpec): PersistentVolumeSpec {
   const { spec = {} } = stored;
-  const { directory, nodeName = '' } = successorCopy(stored) ?? {};
+  const restored = { directory: csi?.volumeHandle, nodeName: csi?.volumeAttributes?.['node'] };
+  const { directory, nodeName = '' } = successorCopy(stored) ?? (awaitsRestore(stored) ? restored : {});
   if (directory === undefined || spec.csi === undefined || csi?.volumeHandle !== directory) return spec;
   const volumeAttributes = { ...spec.csi.volumeAttributes, node: nodeName };
   return {

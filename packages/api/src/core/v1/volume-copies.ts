@@ -32,6 +32,8 @@ export interface CopyAttempt {
   readonly captureId?: string;
   /** Only for a standby. Earlier releases do not set it. */
   readonly refresh?: GroupRefresh;
+  /** It began before a restore replaced the volume's data. */
+  readonly predatesRestore?: boolean;
 }
 
 /** One refresh of the standby copies of volumes that pods use together. */
@@ -73,6 +75,8 @@ export interface StandbyCopy {
   /** The ID of the refresh. Copies of several volumes show one instant only if it is the same. */
   readonly generation?: string;
   readonly inconsistency?: string;
+  /** The copy has the data that a restore has replaced since. */
+  readonly predatesRestore?: boolean;
 }
 
 /** A question to the volume's agent: can pods use the volume on its node? */
@@ -188,6 +192,16 @@ export function withRefreshAttempt(standby: VolumeStandby, attempt: CopyAttempt 
   const current = attempt && { attempt };
   if (replacement === undefined) return { ...rest, ...current };
   return { ...rest, replacement: { nodeName: replacement.nodeName, directory: replacement.directory, ...current } };
+}
+
+/** The standby of a volume whose data a restore has replaced. */
+export function afterRestore(standby: VolumeStandby): VolumeStandby {
+  const { attempt } = refreshTarget(standby);
+  const { complete } = standby;
+  return {
+    ...withRefreshAttempt(standby, attempt && { ...attempt, predatesRestore: true }),
+    ...(complete && { complete: { ...complete, predatesRestore: true } }),
+  };
 }
 
 /** Every directory in the record. */

@@ -1,4 +1,12 @@
-import type { BackupContents, Namespace, PersistentVolumeClaim, Pod, StoredBackup } from '@berth/api';
+import {
+  type BackupContents,
+  type CopyCaveats,
+  type Namespace,
+  type PersistentVolumeClaim,
+  type Pod,
+  restoreWarnings,
+  type StoredBackup,
+} from '@berth/api';
 import { type ReactElement, useState } from 'react';
 import { Confirmation, ConsequenceList } from '../actions/confirmation.tsx';
 import { apiRequest } from '../cluster/api-request.ts';
@@ -97,6 +105,7 @@ export function RestoreDialog({ onClose, start, targets }: RestoreDialogProps): 
           part={part}
           claim={claim}
           time={contents.value.time}
+          caveats={contents.value.caveats?.[claim] ?? {}}
           onClose={onClose}
         />
       ) : (
@@ -157,10 +166,11 @@ interface RestoreFormProps {
   readonly claim: string;
   /** When the backup began. */
   readonly time: string;
+  readonly caveats: CopyCaveats;
   onClose(): void;
 }
 
-function RestoreForm({ claim, onClose, part, time }: RestoreFormProps): ReactElement {
+function RestoreForm({ caveats, claim, onClose, part, time }: RestoreFormProps): ReactElement {
   const nowMs = useClock();
   const claims = useListable<PersistentVolumeClaim>('persistentvolumeclaims', part.namespace);
   const pods = useListable<Pod>('pods', part.namespace);
@@ -193,6 +203,10 @@ function RestoreForm({ claim, onClose, part, time }: RestoreFormProps): ReactEle
                 },
               ]),
         ];
+  const isForItsPods = replaced !== undefined || name.trim() === claim;
+  const warnings = restoreWarnings(new Map([[claim, isForItsPods ? caveats : { ...caveats, usedWith: [] }]])).map(
+    (warning) => ({ isDataLoss: true, text: `Warning: ${warning}.` }),
+  );
   return (
     <Confirmation
       label={replaced === undefined ? 'Create the claim' : 'Replace the data'}
@@ -228,7 +242,7 @@ function RestoreForm({ claim, onClose, part, time }: RestoreFormProps): ReactEle
           <input autoComplete="off" spellCheck={false} value={name} onChange={({ target }) => setName(target.value)} />
         </label>
       )}
-      <ConsequenceList consequences={consequences} />
+      <ConsequenceList consequences={[...warnings, ...consequences]} />
     </Confirmation>
   );
 }

@@ -1,6 +1,7 @@
 import {
   backupExcludeAnnotation,
   formatDuration,
+  isStandbyOlderThanRestore,
   lastBackupBytesAnnotation,
   lastBackupErrorAnnotation,
   lastBackupOf,
@@ -59,6 +60,7 @@ export function standbyCopy(
   const copyMs = standbyTimeMs(claim);
   if (copyMs === undefined)
     return { health: reason === 'Unavailable' ? 'bad' : 'waiting', label: 'No copy yet', message };
+  if (isStandbyOlderThanRestore(claim)) return { health: 'bad', label: 'Older than the restore', message };
   const age = `${formatDuration(Math.max(0, nowMs - copyMs))} old`;
   if (nowMs - copyMs > 2_000 * request.intervalSeconds) return { health: 'bad', label: `Stale, ${age}`, message };
   return reason === 'FilesChanged'
