@@ -79,6 +79,31 @@ test('a drain waits for a disruption budget and can be stopped, and deleting a c
   await page.getByRole('button', { name: 'Cordon', exact: true }).waitFor();
   expect((await get<Node>('/api/v1/nodes/node-2')).spec.unschedulable).toBeFalsy();
 
+  await create('/api/v1/nodes', { metadata: { name: 'spare' } });
+  await create('/apis/snapshot.storage.k8s.io/v1/volumesnapshotcontents', {
+    apiVersion: 'snapshot.storage.k8s.io/v1',
+    kind: 'VolumeSnapshotContent',
+    metadata: { name: 'kept' },
+    spec: {
+      driver: 'folder.berth.dev',
+      deletionPolicy: 'Retain',
+      source: { snapshotHandle: 'spare/.snapshot-1' },
+      volumeSnapshotRef: { namespace: 'shop', name: 'before' },
+    },
+  });
+  await goTo(page, '#/resources/nodes/-/spare');
+  await page.getByRole('heading', { name: /^spare/ }).waitFor();
+  await press(page, 'Drain');
+  await shows(page, /Cordons the node and evicts 0 pods/);
+  await press(page, 'Drain');
+  await shows(page, 'snapshot shop/before (content kept)');
+  await press(page, 'Done');
+  await press(page, 'Delete');
+  await shows(page, 'Only this node has the data of 1 snapshot.');
+  await page.getByRole('textbox', { name: 'Type spare to confirm' }).fill('spare');
+  await press(page, 'Delete');
+  await expect.poll(() => get('/api/v1/nodes/spare').catch(() => 'gone')).toBe('gone');
+
   await goTo(page, '#/resources/persistentvolumeclaims/shop/data-db-0');
   await page.getByRole('heading', { name: /^data-db-0/ }).waitFor();
   await press(page, 'Delete');

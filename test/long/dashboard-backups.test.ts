@@ -113,8 +113,14 @@ test("a namespace's user restores into a new claim, and replaces the data only a
   const copy = await nodes.bind(admin, 'old-node', 'shop', 'data-restored');
   await expect.poll(() => rowsIn(copy).catch(() => ''), { timeout: 90_000 }).toBe('first');
   expect(await rowsIn(data)).toBe('second');
+  await nodes.claimWithData(admin, 'shop', 'wal', 'log');
+  const volumes = ['data', 'wal'].map((name) => ({ name, persistentVolumeClaim: { claimName: name } }));
+  const spec = { volumes, containers: [{ name: 'c', image: 'i' }] };
+  await post('/api/v1/namespaces/shop/pods', { metadata: { name: 'db' }, spec });
   await team.getByRole('button', { name: 'Restore shop/data', exact: true }).click();
   await team.getByRole('radio', { name: 'Replace the data of data' }).check();
+  await team.getByText(/^Warning: claim data is restored without claim wal/).waitFor();
+  await admin.json({ method: 'DELETE', path: '/api/v1/namespaces/shop/pods/db', query: { gracePeriodSeconds: 0 } });
   await team.getByText(/^Everything that was written to data since .* will be lost\.$/).waitFor();
   const replace = team.getByRole('button', { name: 'Replace the data' });
   expect(await replace.isDisabled()).toBe(true);

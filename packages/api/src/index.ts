@@ -342,7 +342,13 @@ export { getsNodePorts, needsHealthCheckPort } from './core/v1/service-defaults.
 export type { ClientIPConfig, ServicePort, ServiceSpec, SessionAffinityConfig } from './core/v1/service-spec.ts';
 export type { LoadBalancerIngress, LoadBalancerStatus, PortStatus, ServiceStatus } from './core/v1/service-status.ts';
 export { type Taint, type Toleration, tolerates } from './core/v1/taint.ts';
-export { buildVersionAnnotation, hostnameLabel, regionLabel, zoneLabel } from './core/v1/topology-labels.ts';
+export {
+  buildVersionAnnotation,
+  captureVersionAnnotation,
+  hostnameLabel,
+  regionLabel,
+  zoneLabel,
+} from './core/v1/topology-labels.ts';
 export type { TopologySpreadConstraint } from './core/v1/topology-spread.ts';
 export type { Volume, VolumeSource } from './core/v1/volume.ts';
 export {
@@ -872,6 +878,7 @@ export {
 } from './storage/v1/task-source.ts';
 export type * from './storage/v1/volume-attachment.ts';
 export type * from './storage/v1/volume-attributes-class.ts';
+export { missingDirectoriesText, volumeFaultOf, volumeFaultOn } from './storage/v1/volume-faults.ts';
 export { attachmentName, volumeReferences } from './storage/v1/volume-references.ts';
 export {
   type CheckTask,

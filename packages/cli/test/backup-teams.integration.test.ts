@@ -5,7 +5,10 @@ import { basename, join } from 'node:path';
 import {
   type Backup,
   type BackupContents,
+  type HealthResponse,
+  isNodeReady,
   localVolumeLocation,
+  type Node,
   type PersistentVolume,
   type PersistentVolumeClaim,
   patchForRestore,
@@ -15,7 +18,9 @@ import {
 import { eventually, until } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { create, storedPath } from '../src/backup/backups.ts';
+import { joinCluster } from '../../control-plane/src/join/join-client.ts';
+import { ScriptedAgent } from '../../control-plane/test/gateway/scripted-agent.ts';
+import { create, list, storedPath } from '../src/backup/backups.ts';
 import { restoreCluster } from '../src/backup/cluster-restore.ts';
 import { restoreNamespace } from '../src/backup/namespace-restore.ts';
 import { setTarget } from '../src/backup/targets.ts';
@@ -135,7 +140,9 @@ test('a status cannot make a node copy the directory of another namespace', asyn
   });
   const path = '/apis/berth.dev/v1/namespaces/default/backups/own';
   const place = { node: 'old-node', directory: basename(shopData) };
-  const volumes = [{ namespace: 'default', claim: 'data', claimUid: metadata.uid, state: 'Copying', ...place }];
+  const volumes = [
+    { namespace: 'default', claim: 'data', claimUid: metadata.uid, state: 'Copying', repeats: 3, ...place },
+  ];
   await patchForRestore(admin, `${path}/status`, { status: { phase: 'Running', step: 'Copying', volumes } });
   await until(async () => (await statusOf(path)).phase !== 'Running', 100);
   expect((await statusOf(path)).message).toContain('was moved, restored or deleted before the copy');
@@ -155,6 +162,28 @@ test('a restore warns of a copy that is not consistent', async () => {
     wait: false,
   });
   expect(output()).toContain('Warning: the copy of claim data is not consistent: files changed');
+});
+
+test('a team sees that its copy in a backup of the cluster is not consistent, and no other team does', async () => {
+  await create(admin, terminal, realWorld, 'all', { target: 'default', wait: true });
+  const seenBy = async (namespace: string) => {
+    await post(`/apis/rbac.authorization.k8s.io/v1/namespaces/${namespace}/rolebindings`, {
+      metadata: { name: 'viewer' },
+      roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: 'view' },
+      subjects: [{ kind: 'ServiceAccount', name: 'default', namespace }],
+    });
+    const path = `/api/v1/namespaces/${namespace}/serviceaccounts/default/token`;
+    const { token } = (await post<{ status: { token: string } }>(path, { spec: {} })).status;
+    const access = loadKubeconfig(pathIn('s1/admin.kubeconfig'));
+    using team = new ApiClient({ ...access, clientCertificate: undefined, clientKey: undefined, token });
+    terminal.take();
+    await list(team, terminal, { target: 'default', namespace });
+    const { problems } = await team.json<HealthResponse>({ path: '/berth/v1/health', query: { namespace } });
+    const row = terminal.take().out.find((line) => line.startsWith('all '));
+    return [/not consistent.*/.exec(row ?? '')?.[0], problems.some(({ code }) => code === 'BackupInconsistent')];
+  };
+  expect(await seenBy('busy')).toEqual(["not consistent: 1 of the namespace's volumes", true]);
+  expect(await seenBy('default')).toEqual([undefined, false]);
 });
 
 test('a restore of one claim names the other claim of its former pod, and works after the removal of their node', async () => {
@@ -177,12 +206,17 @@ test('a restore of one claim names the other claim of its former pod, and works 
   await expect(restore({ replace: true, yes: false })).rejects.toThrow('nothing was changed');
   expect(output()).toContain(`Warning: ${warning}`);
 
-  await post('/api/v1/nodes', { metadata: { name: 'new-node' } });
-  await admin.json({ method: 'DELETE', path: '/api/v1/nodes/edge' });
-  await post('/berth/v1/nodes/old-node/remove', {});
-  await patchForRestore(admin, '/api/v1/nodes/new-node/status', {
-    status: { conditions: [{ type: 'Ready', status: 'True' }] },
+  const { token } = await post<{ token: string }>('/berth/v1/tokens', { role: 'agent' });
+  const identity = await joinCluster({
+    url: loadKubeconfig(pathIn('s1/admin.kubeconfig')).server,
+    token,
+    name: 'new-node',
   });
+  using agent = new ScriptedAgent(servers.gatewayAddress('s1'), 'new-node', identity);
+  agent.hello();
+  agent.keepAlive();
+  await expect.poll(async () => isNodeReady(await admin.json<Node>({ path: '/api/v1/nodes/new-node' }))).toBe(true);
+  await post('/berth/v1/nodes/old-node/remove', {});
   expect(await restore({ replace: true }), output()).toBe(0);
   const { items } = await admin.json<{ items: Restore[] }>({ path: restoresPath('db') });
   expect(items[0]?.status?.warnings).toEqual([expect.stringContaining(warning)]);

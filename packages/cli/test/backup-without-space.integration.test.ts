@@ -1,8 +1,10 @@
 // Requires: root, restic, rsync, mkfs.ext4
 
 import { spawn } from 'node:child_process';
+import { once } from 'node:events';
 import { appendFileSync, existsSync, readdirSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
+import { type AddressInfo, createServer } from 'node:net';
 import { join } from 'node:path';
 import type { Pod } from '@berth/api';
 import { type CopiedVolume, Repository } from '@berth/restic';
@@ -11,7 +13,7 @@ import { realWorld, VirtualWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { VolumeTasks } from '../../node-agent/src/backup/volume-tasks.ts';
 import { PodDirectories } from '../../node-agent/src/volume/pod-directories.ts';
-import { testCaptures } from '../../node-agent/test/capture-fixture.ts';
+import { type TestPod, testCaptures } from '../../node-agent/test/capture-fixture.ts';
 import { mountLoopDisk } from '../../node-agent/test/loop-disk.ts';
 import { run } from './backup-fixture.ts';
 import { useCheapKeys } from './cheap-restic-keys.ts';
@@ -38,6 +40,22 @@ beforeAll(async () => {
 
 afterAll(() => stack.disposeAsync());
 
+function tasksFor(pods: readonly TestPod[]): VolumeTasks {
+  const done = async (): Promise<void> => undefined;
+  return new VolumeTasks({
+    captures: testCaptures(dataDir, () => pods, { world }),
+    directories: new PodDirectories({ root: '', dataDir, runtimeDir: dataDir }),
+    ...{ disk: { mark: done, require: done }, sync: done, applyQuota: done, runningPods: () => [] },
+    restic: resticHost(),
+    removeTree: (path) => rm(path, { recursive: true }),
+  });
+}
+
+function backupTask() {
+  const volumes = [{ claim: 'data', directory: 'data' }];
+  return { kind: 'backup', repository: repository.access, namespace: 'shop', tags: [], volumes } as const;
+}
+
 async function backUp(scripts: { before?: string; pre?: string }, progress: (text: string) => void = () => undefined) {
   await run('sh', ['-ec', `rm -rf "$0"; mkdir "$0"; cd "$0"; ${scripts.before ?? ''}`, inVolume()]);
   const hook = (script: string): string => JSON.stringify(['sh', '-ec', `cd ${inVolume()}; ${script}`]);
@@ -46,17 +64,8 @@ async function backUp(scripts: { before?: string; pre?: string }, progress: (tex
     'post-backup.berth.dev/db': hook('mv dump resumed'),
   };
   const pod = { metadata: { name: 'db', annotations } } as unknown as Pod;
-  const done = async (): Promise<void> => undefined;
-  const tasks = new VolumeTasks({
-    captures: testCaptures(dataDir, () => [{ pod, containers: new Map([['db', 'id']]) }], { world }),
-    directories: new PodDirectories({ root: '', dataDir, runtimeDir: dataDir }),
-    ...{ disk: { mark: done, require: done }, sync: done, applyQuota: done, runningPods: () => [] },
-    restic: resticHost(),
-    removeTree: (path) => rm(path, { recursive: true }),
-  });
-  const volumes = [{ claim: 'data', directory: 'data' }];
-  const task = { kind: 'backup', repository: repository.access, namespace: 'shop', tags: [], volumes } as const;
-  const [copy] = (await tasks.run(task, { signal, progress })) as [CopiedVolume];
+  const tasks = tasksFor([{ pod, containers: new Map([['db', 'id']]) }]);
+  const [copy] = (await tasks.run(backupTask(), { signal, progress })) as [CopiedVolume];
   return { ...copy, dump: await repository.read(copy.snapshot, '/data/dump') };
 }
 
@@ -66,6 +75,42 @@ test.each([
 ])('without space %s, the backup is consistent and has the dump that the post hook removes', async (_when, scripts) => {
   expect(await backUp(scripts)).toMatchObject({ dump: 'all rows\n', isConsistent: true });
   expect(existsSync(inVolume('resumed'))).toBe(true);
+});
+
+test('a dump gets the space of the staging copy', async () => {
+  const copy = await backUp({ before: 'head -c 3M /dev/urandom >rows', pre: 'fallocate -l 4M large-dump' });
+  expect(copy).toMatchObject({ dump: 'all rows\n', isConsistent: true });
+  expect(copy.bytes).toBeGreaterThan(7 * 2 ** 20);
+});
+
+test('the staging copy is removed while a pre hook fills the disk', async () => {
+  const pre = 'cat /dev/zero >large || while [ -e ../.captures/backup-0/data ]; do sleep 0.05; done; rm large';
+  const copy = await backUp({ before: 'head -c 3M /dev/urandom >rows', pre });
+  expect(copy).toMatchObject({ dump: 'all rows\n', isConsistent: true });
+});
+
+test.each([
+  ['runs beside it', '1M', false],
+  ['waits for it if only one capture fits', '3500K', true],
+])('while a backup hangs, one to another target %s', async (_title, size, waits) => {
+  await run('sh', ['-ec', `rm -rf "$0"; mkdir "$0"; head -c ${size} /dev/urandom >"$0/rows"`, inVolume()]);
+  const tasks = tasksFor([]);
+  const hanging = new AbortController();
+  await using silent = createServer((socket) => socket.on('error', () => undefined).resume()).listen(0, '127.0.0.1');
+  await once(silent, 'listening');
+  const url = `s3:http://127.0.0.1:${(silent.address() as AddressInfo).port}/bucket`;
+  const credentials = { accessKeyId: 'test', secretAccessKey: 'test' };
+  const first = tasks.run(
+    { ...backupTask(), repository: { ...repository.access, url, credentials } },
+    { signal: hanging.signal, progress: () => undefined },
+  );
+  await Promise.race([first, once(silent, 'connection')]);
+  const progress = (text: string) => void (text.startsWith('waiting for the space') && hanging.abort());
+  const copies = await tasks.run(backupTask(), { signal, progress });
+  const hasWaited = hanging.signal.aborted;
+  hanging.abort();
+  await expect(first).rejects.toThrow();
+  expect([copies, hasWaited]).toMatchObject([[{ isConsistent: true }], waits]);
 });
 
 test('if the hooks do not stop the writes, the backup has the dump but is not called consistent', async () => {

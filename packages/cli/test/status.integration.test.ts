@@ -380,6 +380,25 @@ const provocations = {
       fixture.machine.aheadMs = 3 * dayMs;
     },
   ],
+  BackupInconsistent: [
+    /^! Warning persistentvolumeclaim default\/data: its copy in the backup nightly is not consistent: no space/,
+    (fixture) =>
+      fixture.create(
+        `${core}/persistentvolumeclaims`,
+        claim({
+          'berth.dev/last-backup': 'nightly',
+          'berth.dev/last-backup-time': '2026-01-01T00:00:00Z',
+          'berth.dev/last-backup-inconsistency': 'no space',
+        }),
+      ),
+  ],
+  VolumeUnavailable: [
+    /^! Critical persistentvolumeclaim default\/wal: it waits for node n1, .* the node was removed/,
+    async (fixture) => {
+      await claimsWithOneStandby(fixture, ['data', 'wal']);
+      await fixture.client.json({ method: 'DELETE', path: '/api/v1/nodes/n1' });
+    },
+  ],
   VolumeRestoreFailed: [
     /^! Warning persistentvolumeclaim default\/data.*the repository is damaged/,
     (fixture) =>

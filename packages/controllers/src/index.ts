@@ -3,6 +3,7 @@ export { firstBatch, nextBatch, verificationBatch } from './backup/backup-batche
 export { claimsToBackUp, isInPlace } from './backup/backup-claims.ts';
 export { backupTaskSource } from './backup/backup-node-tasks.ts';
 export { expiredBackups, lastGoodBackups, type RetainedCopy } from './backup/backup-retention.ts';
+export { targetQueueOf } from './backup/backup-slots.ts';
 export { namespacesInProgress, withVerification } from './backup/backup-status.ts';
 export { type TargetResult, type TargetTask, targetTasks, withTargetResult } from './backup/backup-target-tasks.ts';
 export { withCurrentConfiguration } from './config-rollout.ts';

@@ -1,4 +1,4 @@
-import { type Backup, type BackupVolume, resources, type Stored, type TaskReport } from '@berth/api';
+import { type Backup, type BackupVolume, resources, type Stored, type TaskReport, withVolumeCopies } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
 import {
   backupControllers,
@@ -17,7 +17,7 @@ const schedules = resources.backupSchedules.resource;
 const copy = { snapshot: 'abcdef01', bytes: 5, files: 1, isConsistent: true };
 let cluster: FakeCluster;
 let loops: Loops;
-/** By the kind of a node's task and its namespace. Other tasks succeed at once. */
+/** By the kind of a node's task and its namespace, or by its target. Other tasks succeed at once. */
 let reports: Record<string, TaskReport>;
 let targetErrors: Partial<Record<TargetTask['kind'], string>>;
 let done: string[];
@@ -85,12 +85,13 @@ function afterOneTask(backup: Backup): Backup | undefined {
   if (own !== undefined) return withTargetResult(backup, own.id, targetResult(backup, own), cluster.now.wallMs);
   const sent = backupTaskSource.tasks(backup).map(({ id, task }): [string, TaskReport] => [
     id,
-    reports[`${task.kind} ${'repository' in task && task.repository.namespace}`] ?? {
-      state: 'done',
-      result: [copy, copy],
-    },
+    reports[`${task.kind} ${'repository' in task && task.repository.namespace}`] ??
+      reports[backup.spec.target] ?? {
+        state: 'done',
+        result: [copy, copy],
+      },
   ]);
-  return backupTaskSource.withReports(backup, 'n1', new Map(sent), 0);
+  return backupTaskSource.withReports(backup, backupTaskSource.tasks(backup)[0]?.nodeName ?? '', new Map(sent), 0);
 }
 
 /** Advances the time, then runs the controllers, the target and the node until none has anything to do. */
@@ -172,17 +173,88 @@ test.each([
   expect(condition('Consistent')).toMatchObject({ status, message: expect.stringContaining(text) });
 });
 
-test('the copy of a volume that moved meanwhile does not count', () => {
+function relocate(name: string, node: string): void {
+  cluster.edit('persistentvolumes', name, (now) => ({
+    ...withVolumeCopies(now, {}),
+    spec: { ...now.spec, csi: csi(node, name) },
+  }));
+}
+
+function lock(name: string): void {
+  const move = { phase: 'Stopping', target: { nodeName: 'n2', directory: name }, attempt: { id: 'm', startedMs: 0 } };
+  cluster.edit('persistentvolumes', name, (now) => withVolumeCopies(now, { move } as never));
+}
+
+test('the copy of a volume that moves is repeated on the new node, but only three times', () => {
   claim('shop');
   reports['backup shop'] = { state: 'running' };
   create('shop', 'one');
-  cluster.edit('persistentvolumes', 'shop-data', (now) => ({
-    ...now,
-    spec: { ...now.spec, csi: csi('n2', 'shop-data') },
-  }));
+  const ids = new Set(backupTaskSource.tasks(first()).map(({ id }) => id));
+  for (const nodeName of ['n2', 'n1', 'n2']) {
+    relocate('shop-data', nodeName);
+    pass(5_000);
+    expect(backupTaskSource.tasks(first())).toMatchObject([{ nodeName }]);
+    for (const { id } of backupTaskSource.tasks(first())) ids.add(id);
+  }
+  expect(ids.size).toBe(4);
+  relocate('shop-data', 'n3');
   reports = {};
   pass(0);
   expect(first().status?.message).toContain('the volume was moved, restored or deleted during the copy');
+});
+
+test.each<[string, TaskReport | undefined]>([
+  ['begins during a move', undefined],
+  ['loses its hook in a move', { state: 'failed', error: 'the container has stopped' }],
+  ['loses its pause in a move', { state: 'done', result: [0, 1].map(() => ({ ...copy, isConsistent: false })) }],
+])('a backup that %s waits for all claims of the pod, and copies them on the new node', (_title, report) => {
+  for (const name of ['data', 'wal']) claim('shop', name);
+  const volumes = ['data', 'wal'].map((name) => ({ name, persistentVolumeClaim: { claimName: name } }));
+  cluster.create('pods', { metadata: { name: 'db', namespace: 'shop' }, spec: { volumes } });
+  reports['backup shop'] = { state: 'running' };
+  if (report !== undefined) create('shop', 'one');
+  for (const name of ['shop-data', 'shop-wal']) lock(name);
+  if (report === undefined) create('shop', 'one');
+  else reports['backup shop'] = report;
+  pass(5_000);
+  reports = {};
+  relocate('shop-data', 'n2');
+  pass(5_000);
+  expect([states(), first().status?.progress]).toEqual([
+    ['Prepared', 'Prepared'],
+    expect.stringContaining('shop/wal: waiting, because its volume is moving to node n2'),
+  ]);
+  relocate('shop-wal', 'n2');
+  pass(5_000);
+  const stored = { node: 'n2', consistency: 'Consistent' };
+  expect(first().status).toMatchObject({ phase: 'Completed', volumes: [stored, stored] });
+});
+
+test('a backup does not wait for a move without limit', () => {
+  claim('shop');
+  lock('shop-data');
+  create('shop', 'one');
+  pass(30 * 60_000);
+  expect(first().status?.message).toContain('is moving to node n2, which did not end within 30 minutes');
+});
+
+test.each(['shop', 'kube-system'])('a target that hangs does not delay the backups of %s to another', (namespace) => {
+  claim('shop');
+  for (const name of ['default', 'slow']) cluster.create(resources.backupTargets.resource, { metadata: { name } });
+  reports['slow'] = { state: 'running' };
+  create(namespace, 'one', { target: 'slow' });
+  create(namespace, 'two');
+  expect(all().map(({ status }) => status?.phase)).toEqual(['Running', 'Completed']);
+});
+
+test('a schedule does not count an inconsistent backup as a success', () => {
+  claim('shop');
+  reports['backup shop'] = { state: 'done', result: [{ ...copy, isConsistent: false, inconsistency: 'no space' }] };
+  create('shop', 'hourly', { schedule: '@hourly', keep: { last: 1 } }, schedules);
+  pass(3_600_000);
+  const { status } = cluster.at(schedules, 'shop/hourly');
+  expect(status).toMatchObject({ conditions: [{ status: 'False', reason: 'Inconsistent' }] });
+  expect(status).not.toHaveProperty('lastSuccessfulTime');
 });
 
 test('a schedule that verifies counts only a verified backup as a success', () => {

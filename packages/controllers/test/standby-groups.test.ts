@@ -283,3 +283,28 @@ test('a request that waits for the fence says so', () => {
   failOver(cluster);
   expect(cluster.condition('Moving')).toBe('Waiting: waiting until node a1 has had no contact to the leader for 30s');
 });
+
+test('a standby goes to a node that supports captures, and otherwise to one of an earlier release', () => {
+  const cluster = new CopyingCluster();
+  const annotations = { 'berth.dev/capture-version': '1' };
+  cluster.edit('nodes', 'c1', ({ metadata }) => ({ metadata: { ...metadata, annotations } }));
+  cluster.annotate(manual);
+  cluster.run(6);
+  expect([standby(cluster)?.nodeName, standby(database(manual))?.nodeName]).toEqual(['c1', 'b1']);
+});
+
+test('the result of a move is removed after a minute, and a rejection after an hour', () => {
+  const cluster = new CopyingCluster();
+  const after = (seconds: number): string => {
+    cluster.advance(seconds * 1_000);
+    cluster.run(1);
+    return cluster.condition('Moving').replace(/:.*/, '');
+  };
+  cluster.annotate({ 'move-to': 'b1' });
+  cluster.run(20);
+  expect([after(0), after(60)]).toEqual(['Moved', 'undefined']);
+  cluster.annotate({ 'move-to': 'z9' });
+  expect([after(0), after(3_500)]).toEqual(['Rejected', 'Rejected']);
+  cluster.annotate({ 'failover-from': 'b1' });
+  expect([after(0), after(3_500), after(100)]).toEqual(['Rejected', 'Rejected', 'undefined']);
+});

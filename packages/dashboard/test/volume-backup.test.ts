@@ -15,6 +15,7 @@ const claim = (annotations: Record<string, string>, more: object = {}): Persiste
 test.each([
   [claim(stored), 'good', '9h ago'],
   [claim({}), 'bad', 'No backup'],
+  [claim({ ...stored, 'berth.dev/last-backup-inconsistency': 'no space' }), 'waiting', 'Inconsistent, 9h ago'],
   [claim({ ...stored, 'berth.dev/last-backup-error': 'the hook failed' }), 'bad', 'Failed, last 9h ago'],
   [claim({ 'berth.dev/exclude-from-backup': 'true' }), 'ended', 'Excluded'],
   [claim({}, { spec: {} }), 'ended', 'No data yet'],
@@ -34,4 +35,10 @@ test('a standby copy is stale at twice its interval', () => {
   };
   expect(['2026-03-02T11:51:00Z', '2026-03-02T11:49:00Z'].map(labelAt)).toEqual(['9m old', 'Stale, 11m old']);
   expect(standbyCopy(claim({}), nowMs)).toBeUndefined();
+});
+
+test('a recent standby copy is not good if it is older than a restore', () => {
+  const condition = { type: 'berth.dev/Standby', status: 'True', reason: 'OlderThanRestore' };
+  const status = { conditions: [{ ...condition, lastProbeTime: '2026-03-02T11:59:00Z' }] };
+  expect(standbyCopy(claim({ 'berth.dev/standby-interval': '5m' }, { status }), nowMs)?.health).toBe('bad');
 });

@@ -1,4 +1,4 @@
-import { buildVersionAnnotation, hostnameLabel, overlayVersionAnnotation } from '@berth/api';
+import { buildVersionAnnotation, captureVersionAnnotation, hostnameLabel, overlayVersionAnnotation } from '@berth/api';
 import { ownBuild } from '@berth/upgrade';
 import type { AgentOptions } from './agent-options.ts';
 import { deviceCapacity } from './device/device-inventory.ts';
@@ -28,7 +28,11 @@ export async function describeNode(options: AgentOptions, host: Host, nodeIp: st
       'beta.kubernetes.io/arch': architecture,
       ...options.labels,
     },
-    annotations: { [overlayVersionAnnotation]: '1', [buildVersionAnnotation]: ownBuild().version },
+    annotations: {
+      [captureVersionAnnotation]: '1',
+      [overlayVersionAnnotation]: '1',
+      [buildVersionAnnotation]: ownBuild().version,
+    },
     taints: options.taints,
     addresses: [nodeIp],
     capacity,

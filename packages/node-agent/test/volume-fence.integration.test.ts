@@ -1,9 +1,9 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { readFileSync } from 'node:fs';
+import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Pod } from '@berth/api';
-import { type TemporaryDirectory, temporaryDirectory } from '@berth/testing';
+import { type TemporaryDirectory, temporaryDirectory, until } from '@berth/testing';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { Log } from '../src/logging/log.ts';
 import { VolumeFence, watchdogScript } from '../src/volume/copy/volume-fence.ts';
@@ -91,5 +91,27 @@ test('the watchdog exits when the last lease is removed', async () => {
   const fence = await node.startAgent();
   const watchdog = spawn('sh', ['-c', watchdogScript, 'sh', node.directory], { stdio: 'ignore' });
   fence.assign([]);
+  expect(await once(watchdog, 'exit')).toEqual([0, null]);
+});
+
+test('the watchdog exits when its directory is no longer at its path, as after an unmount', async () => {
+  const directory = join(scratch.path, 'leases');
+  mkdirSync(directory);
+  writeFileSync(join(directory, 'data.lease'), '999999999 none\n');
+  const watchdog = spawn('sh', ['-xc', watchdogScript, 'sh', directory], { stdio: ['ignore', 'ignore', 'pipe'] });
+  using _end = { [Symbol.dispose]: () => watchdog.kill() };
+  let trace = '';
+  watchdog.stderr.on('data', (bytes: Buffer) => {
+    trace += bytes.toString();
+  });
+  await until(() => trace.includes('+ sleep'));
+  renameSync(directory, `${directory}-detached`);
+  expect(await once(watchdog, 'exit')).toEqual([0, null]);
+});
+
+test('the watchdog exits when the leases of a dead agent have long expired', async () => {
+  writeFileSync(join(scratch.path, 'data.lease'), '-1000 id-of-no-container\n');
+  const watchdog = spawn('sh', ['-c', watchdogScript, 'sh', scratch.path], { stdio: 'ignore' });
+  using _end = { [Symbol.dispose]: () => watchdog.kill() };
   expect(await once(watchdog, 'exit')).toEqual([0, null]);
 });

@@ -1,6 +1,11 @@
 import { type Backup, isBackupFinished } from '../berth/v1/backup.ts';
 import { type BackupSchedule, nextBackupTime } from '../berth/v1/backup-schedule.ts';
-import { restoreErrorAnnotation } from '../core/v1/backup-annotations.ts';
+import {
+  backupExcludeAnnotation,
+  lastBackupInconsistencyAnnotation,
+  lastBackupOf,
+  restoreErrorAnnotation,
+} from '../core/v1/backup-annotations.ts';
 import type { ApiObject } from '../kind/api-object.ts';
 import * as resources from '../resources.ts';
 import { formatAge } from '../text/age.ts';
@@ -19,7 +24,18 @@ export function backupProblems(list: ListObjects, nowMs: number): readonly Healt
       const subject = subjectOf('PersistentVolumeClaim', claim);
       return error === undefined ? [] : [healthProblem('VolumeRestoreFailed', subject, error)];
     }),
+    ...list(resources.persistentVolumeClaims).flatMap(inconsistentCopy),
   ];
+}
+
+/** Reads the claim, because a team cannot see the Backups of the cluster. */
+function inconsistentCopy(claim: ApiObject): readonly HealthProblem[] {
+  const { [backupExcludeAnnotation]: excluded, [lastBackupInconsistencyAnnotation]: reason } =
+    claim.metadata.annotations ?? {};
+  const last = lastBackupOf(claim);
+  if (reason === undefined || last === undefined || excluded === 'true') return [];
+  const message = `its copy in the backup ${last.name} is not consistent: ${reason}`;
+  return [healthProblem('BackupInconsistent', subjectOf('PersistentVolumeClaim', claim), message, last.time)];
 }
 
 /** Only the newest finished backup of the same content to the same target counts. */
@@ -46,8 +62,10 @@ function overdue(schedule: BackupSchedule, nowMs: number): readonly HealthProble
   const firstMs = nextBackupTime(schedule, parseTime(last ?? schedule.metadata.creationTimestamp ?? '') ?? nowMs);
   const secondMs = firstMs === undefined ? undefined : nextBackupTime(schedule, firstMs);
   if (secondMs === undefined || nowMs < secondMs + overdueMarginMs) return [];
+  const isInconsistent = schedule.status?.conditions?.some(({ reason }) => reason === 'Inconsistent') === true;
+  const [none, quality] = isInconsistent ? ['no consistent backup', 'consistent'] : ['no backup', 'complete'];
   const message =
-    last === undefined ? 'no backup has completed yet' : `the last complete backup is ${formatAge(last, nowMs)} old`;
+    last === undefined ? `${none} has completed yet` : `the last ${quality} backup is ${formatAge(last, nowMs)} old`;
   return [healthProblem('BackupOverdue', subjectOf('BackupSchedule', schedule), message, formatTime(secondMs))];
 }
 

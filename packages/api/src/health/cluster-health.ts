@@ -2,6 +2,7 @@ import { type HealthReport, healthReportExpiryMs } from '../berth/v1/health-repo
 import type { Pod } from '../core/v1/pod.ts';
 import type { Kind } from '../kind/kind.ts';
 import * as resources from '../resources.ts';
+import { volumeFaultOf } from '../storage/v1/volume-faults.ts';
 import { formatTime } from '../text/time.ts';
 import { backupProblems } from './backup-health.ts';
 import {
@@ -106,6 +107,7 @@ export function clusterHealth(list: ListObjects, controlPlane: ControlPlaneHealt
     ...inspected.problems,
     ...networkProblems(list),
     ...lostClaims(list),
+    ...unavailableVolumes(list),
     ...backupProblems(list, nowMs),
     ...staleStandbys,
     ...list(resources.healthReports).flatMap((report) => reportProblems(report, nowMs)),
@@ -165,6 +167,17 @@ function lostClaims(list: ListObjects): readonly HealthProblem[] {
         `volume ${spec?.volumeName} no longer exists or belongs to another claim`,
       ),
     );
+}
+
+function unavailableVolumes(list: ListObjects): readonly HealthProblem[] {
+  return list(resources.persistentVolumeClaims).flatMap((claim) => {
+    const fault = volumeFaultOf(claim);
+    if (fault === undefined) return [];
+    const { name, namespace = '' } = claim.metadata;
+    const subject = { kind: 'PersistentVolumeClaim', namespace, name };
+    const problem = healthProblem('VolumeUnavailable', subject, `it waits ${fault.message}`, fault.lastTransitionTime);
+    return fault.reason === 'DirectoryMayBeMissing' ? { ...problem, severity: 'Warning' } : problem;
+  });
 }
 
 const clusterScoped: ReadonlySet<string> = new Set(['Cluster', 'Node', 'Zone']);

@@ -72,8 +72,10 @@ export type ProblemCode =
   | 'LoadBalancerCondition'
   | 'PolicyOverLimit'
   | 'ClaimLost'
+  | 'VolumeUnavailable'
   | 'VolumeRestoreFailed'
   | 'BackupFailed'
+  | 'BackupInconsistent'
   | 'BackupOverdue'
   | 'StandbyStale'
   | 'StandbyInconsistent'
@@ -217,6 +219,10 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
     'The volume of a PersistentVolumeClaim no longer exists.',
     'Restore the volume, or delete the claim and create it again for an empty volume.',
   ),
+  VolumeUnavailable: critical(
+    'The directory or the disk of a local volume is missing, or its node was removed.',
+    'Ask an administrator to check the node. If the data is lost, fail over to a standby copy, run "berth backup restore --replace", or delete the claim.',
+  ),
   VolumeRestoreFailed: warning(
     'The data of a claim could not be restored from a backup.',
     'Remove the cause, or restore another backup. If the claim kept its data, remove its annotation berth.dev/restore-error.',
@@ -225,8 +231,12 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
     'The newest backup of the cluster or of a namespace failed, is incomplete, or failed its verification.',
     'Remove the cause and run "berth backup create". To dismiss the problem, run "berth delete {object}".',
   ),
+  BackupInconsistent: warning(
+    'The copy of a claim in its newest backup is not consistent, so a database may not start from it.',
+    'Remove the cause in the message and run "berth backup create".',
+  ),
   BackupOverdue: warning(
-    'A BackupSchedule has had no complete backup at its last two times.',
+    'A BackupSchedule has had no complete and consistent backup at its last two times.',
     'Run "berth backup list" to see why its backups fail or do not finish.',
   ),
   StandbyStale: warning(

@@ -2,6 +2,7 @@ import {
   formatAge,
   formatBytes,
   formatTime,
+  lastBackupInconsistencyAnnotation,
   lastBackupOf,
   localVolumeLocation,
   movingCondition,
@@ -15,6 +16,7 @@ import {
   standbyTimeMs,
   type VolumeDirectory,
   volumeCopiesOf,
+  volumeFaultOf,
 } from '@berth/api';
 import { messageOf } from '@berth/world';
 import { type ListFlags, printJson } from '../terminal/list-output.ts';
@@ -29,6 +31,7 @@ interface VolumeRow {
   readonly size: string | undefined;
   readonly usedBytes: number | undefined;
   readonly lastBackupTime: string | undefined;
+  readonly lastBackupInconsistency: string | undefined;
   readonly standby:
     | { readonly node: string | undefined; readonly time: string | undefined; readonly warning: string | undefined }
     | undefined;
@@ -120,8 +123,12 @@ function rowOf(
       ({ directory, node }) => node === location?.nodeName && directory === location.directory,
     )?.usedBytes,
     lastBackupTime: claim && lastBackupOf(claim)?.time,
+    lastBackupInconsistency: claim?.metadata.annotations?.[lastBackupInconsistencyAnnotation],
     standby: claim && standbyRequestOf(claim) && standby,
-    status: activity === undefined ? ((volume ?? claim)?.status?.phase ?? '') : `Moving: ${activity.message}`,
+    status:
+      activity === undefined
+        ? ((claim && volumeFaultOf(claim)?.reason) ?? (volume ?? claim)?.status?.phase ?? '')
+        : `Moving: ${activity.message}`,
   };
 }
 
@@ -138,16 +145,18 @@ function volumeTable(rows: readonly VolumeRow[], nowMs: number): readonly string
     time === undefined ? otherwise : `${formatAge(time, nowMs)} ago`;
   return formatTable([
     ['CLAIM', 'NODE', 'SIZE', 'USED', 'LAST BACKUP', 'STANDBY NODE', 'STANDBY COPY', 'STATUS'],
-    ...rows.map(({ claim, lastBackupTime, node, size, standby, status, usedBytes, volume }) => [
-      claim ?? `(volume ${volume})`,
-      node ?? '-',
-      size ?? '-',
-      usedBytes === undefined ? '-' : formatBytes(usedBytes),
-      age(lastBackupTime, 'never'),
-      standby?.node ?? '-',
-      standby === undefined ? '-' : [age(standby.time, 'none yet'), standby.warning].filter(Boolean).join(', '),
-      status,
-    ]),
+    ...rows.map(
+      ({ claim, lastBackupInconsistency, lastBackupTime, node, size, standby, status, usedBytes, volume }) => [
+        claim ?? `(volume ${volume})`,
+        node ?? '-',
+        size ?? '-',
+        usedBytes === undefined ? '-' : formatBytes(usedBytes),
+        age(lastBackupTime, 'never') + (lastBackupInconsistency === undefined ? '' : ', not consistent'),
+        standby?.node ?? '-',
+        standby === undefined ? '-' : [age(standby.time, 'none yet'), standby.warning].filter(Boolean).join(', '),
+        status,
+      ],
+    ),
   ]);
 }
 

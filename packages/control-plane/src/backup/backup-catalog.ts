@@ -21,7 +21,12 @@ export interface CatalogEntry extends StoredBackup {
   readonly timeMs: number;
   /** Earlier snapshots of the same backup, which it stored while it was running. */
   readonly superseded: readonly string[];
+  /** Absent if every copy is consistent. */
+  readonly inconsistentByNamespace?: ReadonlyMap<string, number>;
 }
+
+/** Followed by a namespace. A list reads only tags, so that its requests do not grow with the number of backups. */
+const inconsistentPrefix = 'inconsistent.';
 
 export interface SavedVolume extends CopiedVolume {
   readonly namespace: string;
@@ -72,6 +77,7 @@ export function tagsOf(entry: Omit<CatalogEntry, 'snapshot' | 'superseded' | 'ta
     `complete=${entry.isComplete}`,
     `volumes=${entry.volumes}`,
     `inconsistent=${entry.inconsistentVolumes ?? 0}`,
+    ...[...(entry.inconsistentByNamespace ?? [])].map(([name, count]) => `${inconsistentPrefix}${name}=${count}`),
     `bytes=${entry.bytes}`,
   ];
 }
@@ -92,7 +98,7 @@ export function entriesOf(snapshots: readonly Snapshot[], target: string): reado
       {
         ...identity,
         ...sizes,
-        ...(inconsistentVolumes > 0 && { inconsistentVolumes }),
+        ...(inconsistentVolumes > 0 && { inconsistentVolumes, inconsistentByNamespace: countsByNamespace(tags) }),
         superseded: ordered.map((each) => each.id),
         scope,
         schedule,
@@ -103,6 +109,11 @@ export function entriesOf(snapshots: readonly Snapshot[], target: string): reado
     ];
   });
   return entries.toSorted((a, b) => a.timeMs - b.timeMs);
+}
+
+function countsByNamespace(tags: Snapshot['tags']): ReadonlyMap<string, number> {
+  const counts = Object.entries(tags).filter(([key]) => key.startsWith(inconsistentPrefix));
+  return new Map(counts.map(([key, count]) => [key.slice(inconsistentPrefix.length), Number(count)]));
 }
 
 export function isOfCluster({ namespace, scope }: Pick<StoredBackup, 'namespace' | 'scope'>): boolean {

@@ -22,7 +22,8 @@ export async function expireBackups(work: BackupWork): Promise<void> {
   const lastGood = await lastGoodUids(work, own, expired);
   const needed = backupsInUse(cache).union(lastGood).add(backup.metadata.uid);
   const removed = expired.filter(({ uid }) => !needed.has(uid));
-  await removeBackups(context, writer, target, removed, (namespace) => namespacesInProgress(objects()).has(namespace));
+  const busy = () => namespacesInProgress(objects().filter(({ spec }) => spec.target === target.name));
+  await removeBackups(context, writer, target, removed, (namespace) => busy().has(namespace));
 }
 
 async function lastGoodUids(

@@ -136,10 +136,12 @@ async function visibleEntries({ context, isAdministrator, namespace, target }: C
   });
 }
 
-function described({ isAdministrator }: Call, entry: CatalogEntry): StoredBackup {
-  const { namespaceUid: _namespaceUid, superseded: _superseded, timeMs: _timeMs, uid: _uid, ...stored } = entry;
+function described({ isAdministrator, namespace = '' }: Call, entry: CatalogEntry): StoredBackup {
+  const { namespaceUid: _namespaceUid, superseded: _superseded, timeMs: _timeMs, uid: _uid, ...rest } = entry;
+  const { inconsistentByNamespace, ...stored } = rest;
+  if (!isOfCluster(entry) || isAdministrator) return stored;
   // The size of a cluster backup describes other namespaces.
-  return isOfCluster(entry) && !isAdministrator ? { ...stored, volumes: 0, inconsistentVolumes: 0, bytes: 0 } : stored;
+  return { ...stored, volumes: 0, inconsistentVolumes: inconsistentByNamespace?.get(namespace) ?? 0, bytes: 0 };
 }
 
 async function findEntry(call: Call): Promise<CatalogEntry> {

@@ -5,6 +5,7 @@ import {
   lastBackupAnnotation,
   lastBackupBytesAnnotation,
   lastBackupErrorAnnotation,
+  lastBackupInconsistencyAnnotation,
   lastBackupTimeAnnotation,
   parseTime,
   resources,
@@ -165,11 +166,16 @@ async function writeEntry(work: BackupWork, { directory }: ObjectFiles, manifest
   const { name, uid } = backup.metadata;
   const volumes = manifest.volumes.length;
   const bytes = manifest.volumes.reduce((sum, volume) => sum + volume.bytes, 0);
-  const inconsistentVolumes = manifest.volumes.filter(({ isConsistent }) => isConsistent === false).length;
+  const inconsistent = manifest.volumes.filter(({ isConsistent }) => isConsistent === false);
+  const byNamespace = [...Map.groupBy(inconsistent, ({ namespace }) => namespace)];
+  const counts = {
+    inconsistentVolumes: inconsistent.length,
+    inconsistentByNamespace: new Map(byNamespace.map(([namespace, { length }]) => [namespace, length])),
+  };
   // The time decides who may read the Secrets, so a status cannot move it into the future.
   const timeMs = Math.min(parseTime(backup.status?.startedAt ?? '') ?? 0, world.clock.wallMs());
   const isComplete = manifest.failed.length === 0;
-  const tags = tagsOf({ ...seriesOf(work), name, uid, timeMs, isComplete, volumes, inconsistentVolumes, bytes });
+  const tags = tagsOf({ ...seriesOf(work), name, uid, timeMs, isComplete, volumes, ...counts, bytes });
   await writeJson(join(directory, contentFiles.manifest), manifest);
   await context.exclusively(target.catalog.access.url, async () => {
     const entries = await target.entries();
@@ -202,6 +208,7 @@ async function annotateClaim({ backup, context, writer }: BackupWork, volume: Ba
           [lastBackupAnnotation]: backup.metadata.name,
           [lastBackupTimeAnnotation]: startedAt,
           [lastBackupBytesAnnotation]: String(volume.bytes ?? 0),
+          [lastBackupInconsistencyAnnotation]: volume.consistency === 'Inconsistent' ? volume.inconsistency : undefined,
           [lastBackupErrorAnnotation]: undefined,
         };
   await writer.annotate(persistentVolumeClaims, claim, values).catch(() => undefined);

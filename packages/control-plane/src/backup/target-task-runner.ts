@@ -1,5 +1,5 @@
 import { type Backup, resources, type Stored } from '@berth/api';
-import { type TargetResult, type TargetTask, targetTasks, withTargetResult } from '@berth/controllers';
+import { type TargetResult, type TargetTask, targetQueueOf, targetTasks, withTargetResult } from '@berth/controllers';
 import { objectKey } from '@berth/registry';
 import { messageOf } from '@berth/world';
 import type { BackupDependencies, ObjectWriter } from './backup-context.ts';
@@ -28,7 +28,7 @@ const retryMs = 10_000;
 export class TargetTaskRunner implements AsyncDisposable {
   readonly #options: TargetTaskOptions;
   readonly #sources = new DisposableStack();
-  /** A namespace has one entry, whatever a team has written into the statuses of its Backups. */
+  /** A namespace has one entry for each target, whatever a team has written into the statuses of its Backups. */
   readonly #running = new Map<string, RunningBackup>();
   readonly #pending = new Set<Promise<unknown>>();
 
@@ -53,8 +53,14 @@ export class TargetTaskRunner implements AsyncDisposable {
     const { cache, openPort } = this.#options;
     const all = this.#sources.disposed ? [] : cache.of(resources.backups).list();
     const backups = all.filter(({ status }) => status?.phase === 'Running');
-    for (const { metadata, spec } of backups) {
-      const key = spec.scope === 'Cluster' ? `cluster ${metadata.uid}` : `namespace ${metadata.namespace}`;
+    for (const backup of backups) {
+      const { metadata, spec } = backup;
+      // The key of a backup changes if its target is created or deleted.
+      if (this.#running.values().some(({ uid }) => uid === metadata.uid)) continue;
+      const key =
+        spec.scope === 'Cluster'
+          ? `cluster ${metadata.uid}`
+          : `namespace ${metadata.namespace} ${targetQueueOf(cache, backup)}`;
       if (!this.#running.has(key)) this.#running.set(key, { uid: metadata.uid, port: openPort(), tasks: new Map() });
     }
     for (const [key, running] of this.#running) {

@@ -3,7 +3,7 @@ import type { Controller, Now, View } from '../controller.ts';
 import { compareAge, objectKey } from '../object-key.ts';
 import { statusWrites } from '../status-write.ts';
 import { remainingDelayMs } from '../stored-time.ts';
-import { freeSlots } from './backup-slots.ts';
+import { freeSlots, targetQueueOf } from './backup-slots.ts';
 import { finished, inState, volumesOf, withBackupCondition, withProgress, withVerification } from './backup-status.ts';
 import { copiedVolumes, isUncopied, verifiedVolumes } from './volume-steps.ts';
 
@@ -38,7 +38,7 @@ function isRunning({ status }: Backup): boolean {
   return status?.phase === 'Running';
 }
 
-/** The running backups, and those that are next for their namespace or for the cluster. Oldest first. */
+/** The running backups, and those that are next in their target for their namespace or for the cluster. Oldest first. */
 function activeBackups(view: View): readonly Backup[] {
   const unfinished = view
     .of(resources.backups)
@@ -47,10 +47,14 @@ function activeBackups(view: View): readonly Backup[] {
     .toSorted(compareAge);
   const queues = Map.groupBy(
     unfinished.filter(blocksSuccessors),
-    (each) => `${each.spec.scope} ${each.metadata.namespace}`,
+    (each) => `${each.spec.scope} ${each.metadata.namespace} ${targetQueueOf(view, each)}`,
   );
   const next = new Set([...queues.values()].filter((queue) => !queue.some(isRunning)).map(([first]) => first));
   return unfinished.filter((each) => isRunning(each) || next.has(each));
+}
+
+function activeInTarget(view: View, backup: Backup): readonly Backup[] {
+  return activeBackups(view).filter((each) => targetQueueOf(view, each) === targetQueueOf(view, backup));
 }
 
 /** Undefined while the backup waits for its turn or for a task of the leader. */
@@ -64,8 +68,9 @@ function nextStatus(view: View, backup: Backup, now: Now): BackupStatus | undefi
 }
 
 /** Backups of the cluster need no slot, so that no namespace can delay them. */
-function mayStart(view: View, { metadata, spec }: Backup, now: Now): boolean {
-  const alike = activeBackups(view).filter((each) => each.spec.scope === spec.scope);
+function mayStart(view: View, backup: Backup, now: Now): boolean {
+  const { metadata, spec } = backup;
+  const alike = activeInTarget(view, backup).filter((each) => each.spec.scope === spec.scope);
   const startTimes = alike.filter(isRunning).map(({ status }) => status?.startedAt);
   return alike
     .filter((each) => !isRunning(each))
@@ -84,7 +89,9 @@ function started({ attempts = 0 }: BackupStatus, { wallMs }: Now): BackupStatus 
 }
 
 function whileCopying(view: View, backup: Backup, now: Now): BackupStatus {
-  const others = activeBackups(view).filter((each) => isRunning(each) && each.metadata.uid !== backup.metadata.uid);
+  const others = activeInTarget(view, backup).filter(
+    (each) => isRunning(each) && each.metadata.uid !== backup.metadata.uid,
+  );
   const status = { ...backup.status, volumes: copiedVolumes(view, backup, others, now) };
   if (status.storesInterim === true) return status;
   const { waitingClaims = 0 } = status.batches ?? {};

@@ -49,6 +49,7 @@ function workOf(backup: Backup): readonly Work[] {
       directory: saved = '',
       namespace,
       node = '',
+      repeats,
       snapshot = '',
     } = group[0] as BackupVolume;
     const repository = { target: backup.spec.target, namespace };
@@ -57,7 +58,7 @@ function workOf(backup: Backup): readonly Work[] {
       step === 'Copying'
         ? { kind: 'backup', repository, namespace, tags: [`backup=${name}`, `uid=${uid}`], volumes }
         : { kind: 'verify', repository, snapshot, saved, bytes };
-    const id = `${uid}-${backup.status?.attempts}-${task.kind}-${claimUid}`;
+    const id = `${uid}-${backup.status?.attempts}-${task.kind}-${claimUid}${repeats === undefined ? '' : `-${repeats}`}`;
     return { assigned: { id, nodeName: node, task }, group };
   });
 }

@@ -10,7 +10,7 @@ import {
   resources,
   type Stored,
 } from '@berth/api';
-import { withCondition } from '../conditions.ts';
+import { findCondition, withCondition } from '../conditions.ts';
 import type { Controller, Now, Write } from '../controller.ts';
 import { compareAge, keyOf, objectKey } from '../object-key.ts';
 import { statusWrites } from '../status-write.ts';
@@ -76,18 +76,26 @@ function later(recorded: string | undefined, found: string | undefined): string 
   return (found ?? '') > (recorded ?? '') ? found : recorded;
 }
 
-function hasSucceeded({ spec, status }: Backup): boolean {
-  return status?.phase === 'Completed' && (spec.verify !== true || status.verifiedAt !== undefined);
+function hasSucceeded(backup: Backup): boolean {
+  return flawOf(backup) === undefined;
+}
+
+/** Why a finished backup does not count as a success. */
+function flawOf({ spec, status = {} }: Backup): { readonly reason: string; readonly text: string } | undefined {
+  const { conditions, message, phase = 'Failed', verifiedAt, warning } = status;
+  if (phase !== 'Completed') return { reason: phase, text: message ?? phase };
+  if (spec.verify === true && verifiedAt === undefined) return { reason: 'NotVerified', text: warning ?? phase };
+  const consistent = findCondition(conditions, 'Consistent');
+  return consistent?.status === 'False' ? { reason: 'Inconsistent', text: consistent.message } : undefined;
 }
 
 function resultOf(backup: Backup, now: Now): Condition {
-  const { message, phase = 'Failed', warning } = backup.status ?? {};
-  const isUnverified = phase === 'Completed' && !hasSucceeded(backup);
+  const flaw = flawOf(backup);
   return {
     type: 'LastBackupSucceeded',
-    status: hasSucceeded(backup) ? 'True' : 'False',
-    reason: isUnverified ? 'NotVerified' : phase,
-    message: `backup ${backup.metadata.name}: ${(isUnverified ? warning : message) ?? phase}`,
+    status: flaw === undefined ? 'True' : 'False',
+    reason: flaw?.reason ?? 'Completed',
+    message: `backup ${backup.metadata.name}: ${flaw?.text ?? backup.status?.message ?? 'Completed'}`,
     lastTransitionTime: formatTime(now.wallMs),
   };
 }

@@ -1,5 +1,5 @@
-import { parseTime } from '@berth/api';
-import type { Now } from '../controller.ts';
+import { type Backup, parseTime, resources } from '@berth/api';
+import type { Now, View } from '../controller.ts';
 import { remainingDelayMs } from '../stored-time.ts';
 
 /** Further namespaces wait. */
@@ -13,4 +13,12 @@ const parallelNamespacesMax = 16;
 export function freeSlots(startTimes: readonly (string | undefined)[], now: Now): number {
   const recent = startTimes.filter((time) => remainingDelayMs(parseTime(time ?? '') ?? 0, slowAfterMs, now) > 0);
   return Math.max(0, Math.min(parallelNamespaces - recent.length, parallelNamespacesMax - startTimes.length));
+}
+
+/**
+ * Each target has its own queues and slots, so that one that hangs delays no other. Targets that do not exist share
+ * theirs, because a team could invent any number of them.
+ */
+export function targetQueueOf(view: Pick<View, 'of'>, { spec }: Backup): string {
+  return view.of(resources.backupTargets).get(spec.target) === undefined ? '' : spec.target;
 }

@@ -4,6 +4,7 @@ import { compareAge } from '../object-key.ts';
 import { isInPlace, presentClaim, sharingPods } from './backup-claims.ts';
 import { freeSlots } from './backup-slots.ts';
 import { inState, isInProgress, namespacesInProgress, volumesOf, withState } from './backup-status.ts';
+import { withRepeats, withWait } from './moving-volumes.ts';
 
 export function isUncopied(volume: BackupVolume): boolean {
   return volume.state === 'Waiting' || isInProgress(volume);
@@ -17,7 +18,7 @@ export function copiedVolumes(
   now: Now,
 ): readonly BackupVolume[] {
   const namespaces = [...Map.groupBy(volumesOf(backup), ({ namespace }) => namespace)].map(
-    ([name, volumes]) => [name, withNextCopy(view, volumes)] as const,
+    ([name, volumes]) => [name, withNextCopy(view, withRepeats(view, volumes), now)] as const,
   );
   const busy = namespacesInProgress(others);
   const overtaken = overtakenNamespaces(backup, others);
@@ -50,7 +51,7 @@ function overtakenNamespaces(backup: Backup, others: readonly Backup[]): Readonl
 }
 
 /** A namespace copies one group of claims at a time. */
-function withNextCopy(view: View, before: readonly BackupVolume[]): readonly BackupVolume[] {
+function withNextCopy(view: View, before: readonly BackupVolume[], now: Now): readonly BackupVolume[] {
   if (before.some(inState('Copying'))) return before;
   // The claims of a group are useful only together.
   const isIntact = before.filter(inState('Uploaded')).every((each) => isInPlace(view, each));
@@ -62,8 +63,10 @@ function withNextCopy(view: View, before: readonly BackupVolume[]): readonly Bac
     if (each.state !== 'Prepared') return each;
     const local = presentClaim(view, each);
     if (local === undefined) return withState(each, 'Failed', 'it was deleted during the backup');
-    return awaitsRestore(local.volume) ? withState(each, 'Failed', 'it is being restored') : each;
+    return awaitsRestore(local.volume) ? withState(each, 'Failed', 'it is being restored') : withWait(view, each, now);
   });
+  // All claims wait, because those of one pod are switched one after another.
+  if (volumes.some(({ state, waitingSince }) => state === 'Prepared' && waitingSince !== undefined)) return volumes;
   const ready = volumes.filter(inState('Prepared')).flatMap((each) => presentClaim(view, each) ?? []);
   const [group = []] = ready.length === 0 ? [] : sharingPods(view, ready);
   return volumes.map((each) => {

@@ -6,6 +6,7 @@ import {
   type LocalVolumeLocation,
   localVolumeAffinity,
   localVolumeLocation,
+  movingCondition,
   type Node,
   type PersistentVolume,
   type PersistentVolumeClaim,
@@ -166,6 +167,12 @@ export function conditionWrites(
       ? withoutCondition(before, type)
       : withCondition(before, { type, ...state, lastTransitionTime: formatTime(wallMs) });
   return statusWrites(persistentVolumeClaims, claim, conditions.length === 0 ? status : { ...status, conditions });
+}
+
+/** Reports how a move or a failover has ended. The condition gets a new time also if it follows another result. */
+export function resultConditionWrites(claim: Claim, reason: string, message: string, now: Now): readonly Write[] {
+  const status = { ...claim.status, conditions: withoutCondition(claim.status?.conditions, movingCondition) };
+  return conditionWrites({ ...claim, status }, movingCondition, { status: 'False', reason, message }, now);
 }
 
 /** Removes requests from the claim. */

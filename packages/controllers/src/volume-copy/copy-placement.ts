@@ -1,4 +1,5 @@
 import {
+  captureVersionAnnotation,
   copyLocations,
   isNodeReady,
   labelSelectorTerms,
@@ -100,7 +101,14 @@ function capacityObstacle(users: readonly Stored<Pod>[], node: Stored<Node>, vie
 
 export type NodeChoice = { readonly nodeName: string } | { readonly obstacle: string };
 
-/** The candidate without an obstacle that is in the preferred zone, has no replica of the pods, and has the least data. */
+export function supportsCaptures({ metadata }: Node): boolean {
+  return metadata.annotations?.[captureVersionAnnotation] !== undefined;
+}
+
+/**
+ * The candidate without an obstacle that has no replica of the pods, is in the preferred zone, supports captures, and has
+ * the least data.
+ */
 export function chooseNode(
   candidates: readonly Stored<Node>[],
   members: readonly ClaimedVolume[],
@@ -121,6 +129,7 @@ export function chooseNode(
     (a, b) =>
       Number(withReplica.has(a.metadata.name)) - Number(withReplica.has(b.metadata.name)) ||
       Number(zoneOfNode(b) === preferredZone) - Number(zoneOfNode(a) === preferredZone) ||
+      Number(supportsCaptures(b)) - Number(supportsCaptures(a)) ||
       (load.get(a.metadata.name) ?? 0) - (load.get(b.metadata.name) ?? 0) ||
       compareText(a.metadata.name, b.metadata.name),
   );

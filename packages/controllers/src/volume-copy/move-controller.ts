@@ -4,6 +4,7 @@ import {
   moveToAnnotation,
   movingCondition,
   type Pod,
+  parseTime,
   podClaims,
   resources,
   type Stored,
@@ -14,6 +15,7 @@ import { findCondition } from '../conditions.ts';
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
+import { remainingDelayMs } from '../stored-time.ts';
 import {
   type Claim,
   type ClaimedVolume,
@@ -25,6 +27,7 @@ import {
   newAttempt,
   newDirectory,
   requestRemoval,
+  resultConditionWrites,
   type Volume,
 } from './claimed-volume.ts';
 import { chooseNode, type NodeChoice } from './copy-placement.ts';
@@ -34,6 +37,9 @@ const { nodes, persistentVolumeClaims, persistentVolumes, podDisruptionBudgets, 
 
 /** A move also depends on nodes, and on the pods of other namespaces. Those change too often to be watched. */
 const recheckMs = 1_000;
+/** The condition of a finished move or failover stays this long, so that clients can read the result. */
+const resultKeptMs = 60_000;
+const failureKeptMs = 3_600_000;
 
 /**
  * Moves local volumes to the node that a claim's annotation asks for. The key is the claim with the request; the state
@@ -63,14 +69,19 @@ export const volumeMoveController: Controller = {
       .filter(({ volume }) => requesterOf(volume)[0] === key);
     if (moving.some(({ move }) => move.phase === 'Committing')) return { writes: finishCommit(moving, view) };
     if (claim !== undefined && hasRequest(claim) && !isDeleting(claim)) return requestedPlan(claim, moving, view, now);
-    if (
-      claim === undefined ||
-      awaitsFailover(claim) ||
-      findCondition(claim.status?.conditions, movingCondition)?.status !== 'True'
-    )
-      return { writes: moving.map(cancellation) };
-    const state = { status: 'False', reason: 'Cancelled', message: 'the move was cancelled' };
-    return { writes: [...moving.map(cancellation), ...conditionWrites(claim, movingCondition, state, now)] };
+    const writes = moving.map(cancellation);
+    const condition = findCondition(claim?.status?.conditions, movingCondition);
+    if (claim === undefined || awaitsFailover(claim) || condition === undefined) return { writes };
+    if (condition.status === 'True')
+      return { writes: [...writes, ...resultConditionWrites(claim, 'Cancelled', 'the move was cancelled', now)] };
+    const keptMs = condition.reason === 'Moved' || condition.reason === 'Cancelled' ? resultKeptMs : failureKeptMs;
+    const requeueAfterMs = Math.max(
+      remainingDelayMs(parseTime(condition.lastTransitionTime ?? '') ?? 0, keptMs, now),
+      // A client may not have reached a server since the result was written.
+      now.observingSinceMonotonicMs + resultKeptMs - now.monotonicMs,
+    );
+    if (requeueAfterMs > 0) return { writes, requeueAfterMs };
+    return { writes: [...writes, ...conditionWrites(claim, movingCondition, undefined, now)] };
   },
 };
 
@@ -84,7 +95,7 @@ function awaitsFailover({ metadata }: Claim): boolean {
 }
 
 function isConcerned(claim: Claim): boolean {
-  return hasRequest(claim) || findCondition(claim.status?.conditions, movingCondition)?.status === 'True';
+  return hasRequest(claim) || findCondition(claim.status?.conditions, movingCondition) !== undefined;
 }
 
 function requesterOf(volume: Volume | undefined): readonly ObjectKey[] {
@@ -122,7 +133,7 @@ function requestedPlan(claim: Claim, moving: readonly MovingVolume[], view: View
       reason === 'Moved'
         ? undefined
         : ({ about: claim, type: 'Warning', reason: 'VolumeMoveFailed', message } as const);
-    const condition = conditionWrites(claim, movingCondition, { status: 'False', reason, message }, now);
+    const condition = resultConditionWrites(claim, reason, message, now);
     const removal = requestRemoval(claim, [moveToAnnotation, moveFromAnnotation], event);
     return { writes: [...moving.map(cancellation), ...condition, removal] };
   };

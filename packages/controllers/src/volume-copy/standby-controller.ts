@@ -21,6 +21,7 @@ import {
   conditionWrites,
   isReady,
   requestRemoval,
+  resultConditionWrites,
   servesVolumes,
   uniqueSuffix,
   type Volume,
@@ -133,7 +134,7 @@ function requestWrites(claim: Claim, own: ClaimedVolume | undefined, view: View,
   const from = claim.metadata.annotations?.[failoverFromAnnotation];
   if (from === undefined) return [];
   const end = (reason: string, message: string): readonly Write[] => [
-    ...conditionWrites(claim, movingCondition, { status: 'False', reason, message }, now),
+    ...resultConditionWrites(claim, reason, message, now),
     requestRemoval(claim, [failoverFromAnnotation]),
   ];
   const show = (reason: string, message: string) =>

@@ -1,7 +1,7 @@
 import { resources, standbyLocations, type VolumeStandby, zoneOfNode } from '@berth/api';
 import type { Now, View, Write } from '../controller.ts';
 import { type ClaimedVolume, copiesWrite, isConnected, isReady, newDirectory } from './claimed-volume.ts';
-import { chooseNode, type NodeChoice } from './copy-placement.ts';
+import { chooseNode, type NodeChoice, supportsCaptures } from './copy-placement.ts';
 import type { StandbyGroup } from './standby-group.ts';
 
 const { nodes } = resources;
@@ -26,6 +26,9 @@ export function standbyNode({ members, nodeName, requesters, volumes }: StandbyG
     .of(nodes)
     .list()
     .filter(({ metadata }) => isAllowed(metadata.name));
+  // An earlier agent cannot receive a consistent copy of several claims.
+  const capable = chooseNode(candidates.filter(supportsCaptures), volumes, view);
+  if ('nodeName' in capable) return capable;
   if (candidates.length > 0) return chooseNode(candidates, volumes, view);
   return {
     obstacle: `no node is in ${zone === undefined ? `another zone than node ${nodeName}` : `the zone ${zone}`}`,

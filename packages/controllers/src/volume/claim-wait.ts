@@ -1,4 +1,7 @@
 import {
+  awaitsClone,
+  awaitsRestore,
+  directoryCreatedAnnotation,
   formatTime,
   localVolumeLocation,
   type Node,
@@ -9,6 +12,7 @@ import {
   resources,
   type Stored,
   volumeCopiesOf,
+  volumeFaultOn,
 } from '@berth/api';
 import { findCondition, withoutCondition } from '../conditions.ts';
 import type { Now, View } from '../controller.ts';
@@ -91,10 +95,25 @@ function waitForVolumeNode(nodeName: string, volume: PersistentVolume, view: Vie
       outlook:
         'the node was removed: if its data is lost, run `berth backup restore --replace`, or delete the claim; a StatefulSet creates a new, empty one',
     };
-  if (!isUnreachable(node)) return undefined;
+  if (!isUnreachable(node)) return waitForDirectory(node, volume);
   return {
     reason: 'NodeSilent',
     what,
     outlook: `there is no timeout: if the node is permanently lost, run \`berth node remove ${nodeName}\`, and restore or delete the claim`,
   };
+}
+
+/** Repeats what the node reports about this volume, because a team cannot read nodes. */
+function waitForDirectory(node: Stored<Node>, volume: PersistentVolume): Wait | undefined {
+  const hasData = volume.metadata.annotations?.[directoryCreatedAnnotation] !== undefined;
+  if (!hasData || awaitsRestore(volume) || awaitsClone(volume)) return undefined;
+  const reason = volumeFaultOn(node, localVolumeLocation(volume)?.directory ?? '');
+  if (reason === undefined) return undefined;
+  const { name } = node.metadata;
+  const what = {
+    DirectoryMissing: `for the volume's directory, which is missing on node ${name}`,
+    DirectoryMayBeMissing: `for node ${name}, which lacks the directories of many volumes, possibly including this one`,
+    DiskUnavailable: `for the disk with the volume's data, which node ${name} cannot use`,
+  }[reason];
+  return { reason, what, outlook: 'no pod can start without that data' };
 }

@@ -46,6 +46,8 @@ export class VolumeTasks {
   /** A new attempt waits for the interrupted one. */
   readonly #mutex = new KeyedMutex();
   readonly #recovered: Promise<unknown>;
+  /** The running backups, with their namespaces. */
+  readonly #backups = new Map<Promise<unknown>, string>();
 
   constructor(options: VolumeTasksOptions) {
     this.#options = options;
@@ -58,7 +60,7 @@ export class VolumeTasks {
     await this.#options.disk.require();
     switch (task.kind) {
       case 'backup':
-        return await this.#mutex.run(`namespace ${task.namespace}`, () => this.#backup(task, context));
+        return await this.#mutex.run(`backup ${task.repository.url}`, () => this.#trackedBackup(task, context));
       case 'verify':
         return await this.#mutex.run(verificationName, () => this.#verify(task, context));
       case 'stage':
@@ -72,7 +74,19 @@ export class VolumeTasks {
     }
   }
 
-  async #backup(task: Task<'backup'>, context: TaskContext): Promise<readonly CopiedVolume[]> {
+  /** Backups of a namespace to different targets run at the same time, if there is space for all their captures. */
+  #trackedBackup(task: Task<'backup'>, context: TaskContext): Promise<unknown> {
+    const earlier = [...this.#backups].flatMap(([done, namespace]) => (namespace === task.namespace ? [done] : []));
+    const running = this.#backup(task, context, earlier.length === 0 ? undefined : Promise.allSettled(earlier));
+    this.#backups.set(running, task.namespace);
+    return running.finally(() => this.#backups.delete(running));
+  }
+
+  async #backup(
+    task: Task<'backup'>,
+    context: TaskContext,
+    otherCaptures: Promise<unknown> | undefined,
+  ): Promise<readonly CopiedVolume[]> {
     const { captures, directories, runningPods } = this.#options;
     const claims = task.volumes.map(({ claim }) => claim);
     const users = runningPods().filter((running) => usesClaim(running, task.namespace, claims));
@@ -82,6 +96,7 @@ export class VolumeTasks {
       directories: task.volumes.map(({ directory }) => directory),
       pauseSeconds: backupPauseSecondsOf(users.map(({ pod }) => pod)),
       hooks: true,
+      otherCaptures,
       directReader: {
         prepare: () => this.#repository(task, context).untilWritable(context.progress),
         read: async (signal) => {

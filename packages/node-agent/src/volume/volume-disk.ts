@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { checkDnsSubdomain } from '@berth/api';
+import { checkDnsSubdomain, missingDirectoriesText } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import type { Timers } from '@berth/world';
 import { boundedCall } from '../concurrency/bounded-call.ts';
@@ -116,8 +116,11 @@ export class VolumeDisk {
 
   #missingProblem(missing: readonly agentV1.NodeVolume[]): NodeProblem | undefined {
     if (missing.length === 0) return undefined;
-    const names = missing.map((each) => `${each.folder} (claim ${each.claimNamespace}/${each.claimName})`);
-    const message = `${this.#directories.persistent} lacks the directories ${someOf(names)}. Restore them from a backup, or delete the claims`;
+    const names = missing.map((each) => ({
+      directory: each.folder,
+      claim: `${each.claimNamespace}/${each.claimName}`,
+    }));
+    const message = `${this.#directories.persistent} ${missingDirectoriesText(names)} Restore them from a backup, or delete the claims`;
     return { reason: 'DirectoryMissing', message };
   }
 

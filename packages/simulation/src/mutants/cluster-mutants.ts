@@ -151,6 +151,11 @@ const operationBugs: readonly Mutant[] = [
     'nodeName === node &&',
     'nodeName === pod.spec.nodeName &&',
   ]),
+  mutant('O10', 'a standby copy from before a restore counts as current', [
+    'controllers/src/restore/restore-steps.ts',
+    'standby && afterRestore(standby)',
+    'standby',
+  ]),
 ].map((each) => ({ ...each, needsOperations: true }));
 
 /** The bugs that the simulation of the whole cluster must find. */

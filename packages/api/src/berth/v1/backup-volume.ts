@@ -1,5 +1,5 @@
 import { required } from '../../schema/field.ts';
-import { choice, int64, text, time } from '../../schema/field-builder.ts';
+import { choice, int32, int64, text, time } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
 
 /** In the order in which a volume passes them. */
@@ -35,6 +35,8 @@ export interface BackupVolume {
   readonly consistency?: 'Consistent' | 'Inconsistent' | 'Unknown';
   readonly inconsistency?: string;
   readonly message?: string;
+  readonly repeats?: number;
+  readonly waitingSince?: string;
 }
 
 export const backupVolume: Message<BackupVolume> = message({
@@ -56,5 +58,7 @@ export const backupVolume: Message<BackupVolume> = message({
     }),
     inconsistency: text(12, 'Why the copy is not consistent.'),
     message: text(13, 'The progress of the node, or why the copy or its verification failed.'),
+    repeats: int32(14, 'How often the copy began again, because a move or a failover interrupted it.', { min: 0 }),
+    waitingSince: time(15, 'Since when the copy waits for a move or a failover.'),
   },
 });

@@ -20,7 +20,7 @@ export interface StoredBackup {
   /** False if some volumes failed. */
   readonly isComplete: boolean;
   readonly volumes: number;
-  /** How many of them are known not to show one instant. */
+  /** How many of them are known not to show one instant. A team gets the number for its namespace, and 0 `volumes`. */
   readonly inconsistentVolumes?: number;
   readonly bytes: number;
   /** The ID of its snapshot in the restic repository `cluster`. */
@@ -32,10 +32,10 @@ export function storedBackupNote(
   { inconsistentVolumes = 0, isComplete, volumes }: StoredBackup,
   status: BackupStatus = {},
 ): string | undefined {
-  const counted = inconsistentVolumes > 0 ? `not consistent: ${inconsistentVolumes} of ${volumes} volumes` : undefined;
-  return (
-    status.progress ?? status.warning ?? (isComplete ? undefined : status.message) ?? inconsistencyOf(status) ?? counted
-  );
+  const total = volumes === 0 ? "the namespace's" : volumes;
+  const counted = inconsistentVolumes > 0 ? `not consistent: ${inconsistentVolumes} of ${total} volumes` : undefined;
+  const notes = [status.warning ?? (isComplete ? undefined : status.message), inconsistencyOf(status) ?? counted];
+  return status.progress ?? (notes.filter(Boolean).join('; ') || undefined);
 }
 
 /** The response of `storedbackups/restore`. The client creates the objects, so that its own permissions apply. */

@@ -4,6 +4,7 @@ import {
   isStandbyOlderThanRestore,
   lastBackupBytesAnnotation,
   lastBackupErrorAnnotation,
+  lastBackupInconsistencyAnnotation,
   lastBackupOf,
   type PersistentVolumeClaim,
   parseTime,
@@ -19,7 +20,7 @@ export interface VolumeBackup extends Condition {
   readonly state: 'stored' | 'none' | 'failed' | 'skipped';
   /** The newest backup with the claim's data. `bytes` is unknown for backups of earlier releases. */
   readonly last: { readonly name: string; readonly time: string; readonly bytes: number | undefined } | undefined;
-  /** Why the last attempt failed, or why backups leave the claim out. */
+  /** Why the last attempt failed or was not consistent, or why backups leave the claim out. */
   readonly reason: string | undefined;
 }
 
@@ -36,6 +37,9 @@ export function volumeBackup(claim: PersistentVolumeClaim, nowMs: number): Volum
     const label = age === undefined ? 'Failed, no backup' : `Failed, last ${age}`;
     return { state: 'failed', health: 'bad', label, last, reason: error };
   }
+  const reason = claim.metadata.annotations?.[lastBackupInconsistencyAnnotation];
+  if (age !== undefined && reason !== undefined)
+    return { state: 'stored', health: 'waiting', label: `Inconsistent, ${age}`, last, reason };
   return age === undefined
     ? { state: 'none', health: 'bad', label: 'No backup', last, reason: undefined }
     : { state: 'stored', health: 'good', label: age, last, reason: undefined };

@@ -1,5 +1,6 @@
+import { addAbortListener } from 'node:events';
 import { messageOf, type World } from '@berth/world';
-import type { PodSuspension, Suspension } from '../../suspension/pod-suspension.ts';
+import type { PodSuspension, Suspension, SuspensionRequest } from '../../suspension/pod-suspension.ts';
 import { timestampMarginMs } from './capture-scripts.ts';
 import type { LocalCopy, Scan, Step } from './local-copy.ts';
 
@@ -21,6 +22,8 @@ export interface CaptureRequest {
   /** Whether to run the pods' backup hooks. */
   readonly hooks?: boolean;
   readonly directReader?: DirectReader;
+  /** Resolves when other captures of these volumes are removed. The first pass waits for it if space is short. */
+  readonly otherCaptures?: Promise<unknown> | undefined;
   readonly signal: AbortSignal;
   readonly progress?: (text: string) => void;
 }
@@ -47,22 +50,30 @@ export interface CaptureRunOptions {
   users(): Promise<VolumeUsers>;
   /** Reserves disk space during a pass, or rejects. */
   reserve(bytes: number): Promise<Disposable>;
+  /** The free space beyond the share that is left to the pods. It can be negative. */
+  usableBytes(): Promise<number>;
+  /** Removes the copy, so that the next pass begins a new one. */
+  discard(): Promise<void>;
   readonly world: Pick<World, 'clock' | 'timers'>;
 }
 
 /** With at most this much left to copy, or after this many passes, the pause begins. */
 const smallRestBytes = 32 * 2 ** 20;
 const passesMax = 4;
+/** While pre hooks run beside a staging copy, the free space is checked at this interval. */
+const spaceCheckMs = 200;
+const emptyScan: Scan = { totalBytes: 0, staleBytes: 0, state: 'changed' };
+const notPaused = 'files changed during the copy, and the containers were not paused';
 const containersChanged = 'a container started, stopped or was resumed during the pause';
 
 /** The passes of one capture. It is consistent if the last pass was inside a pause, or if no file changed during it. */
 export class CaptureRun {
   readonly #options: CaptureRunOptions;
-  #scan: Scan = { totalBytes: 0, staleBytes: 0, state: 'changed' };
+  #scan: Scan = emptyScan;
   #stagedBytes = 0;
   #takenAtMs = 0;
   #pausedMs = 0;
-  #inconsistency: string | undefined = 'files changed during the copy, and the containers were not paused';
+  #inconsistency: string | undefined = notPaused;
   /** Why there is no usable copy. */
   #failure: string | undefined;
   /** The direct reader has read the volumes, and no file changed meanwhile. */
@@ -90,7 +101,7 @@ export class CaptureRun {
     const needsLastPass = this.#failure === undefined && this.#inconsistency !== undefined;
     // Hooks also run without a copy, because they may write a dump into the volume.
     if (hooks || (needsLastPass && pauseSeconds > 0 && current.uids.length > 0))
-      await suspension.during({ uids: current.uids, hooks, signal, progress }, async (held) => {
+      await this.#suspend({ uids: current.uids, hooks, signal, progress }, async (held) => {
         progress('copying the last changes on the node');
         await this.#attempt(held.signal, () =>
           hooks ? this.#copyBetweenHooks(held, current) : this.#copyPaused(held, current),
@@ -103,6 +114,56 @@ export class CaptureRun {
     if (!hooks && mayBeSuspended && mayBeIdle && this.#inconsistency !== undefined)
       await this.#attempt(signal, () => this.#copyUnpaused(background));
     return this.#result();
+  }
+
+  /**
+   * The dump of a pre hook matters more than the staging copy, which is removed when the disk is almost full. A hook can
+   * fail before that, so it runs once more without the copy if space was short.
+   */
+  async #suspend(request: SuspensionRequest, work: (held: Suspension) => Promise<void>): Promise<void> {
+    const { copy, suspension, usableBytes, world } = this.#options;
+    // A copy that has failed is of no use.
+    if (this.#failure !== undefined) await this.#discard();
+    const stagedBytes = this.#stagedBytes;
+    if (!request.hooks || copy.method !== 'Staging' || stagedBytes === 0) return await suspension.during(request, work);
+    let [hasBegun, isDiscarded] = [false, false];
+    const discardUnlessFree = async (bytes: number): Promise<void> => {
+      if (isDiscarded || (await usableBytes()) >= bytes) return;
+      isDiscarded = true;
+      await this.#discard();
+    };
+    let checking: Promise<void> | undefined;
+    using watch = world.timers.every(spaceCheckMs, () => {
+      checking ??= discardUnlessFree(0)
+        .catch(() => undefined)
+        .finally(() => {
+          checking = undefined;
+        });
+    });
+    const endWatch = async (): Promise<void> => {
+      watch[Symbol.dispose]();
+      await checking;
+    };
+    try {
+      await suspension.during(request, async (held) => {
+        hasBegun = true;
+        await endWatch();
+        await work(held);
+      });
+    } catch (error) {
+      await endWatch();
+      if (hasBegun || request.signal.aborted) throw error;
+      await discardUnlessFree(stagedBytes);
+      if (!isDiscarded) throw error;
+      await suspension.during(request, work);
+    }
+  }
+
+  async #discard(): Promise<void> {
+    this.#scan = emptyScan;
+    this.#stagedBytes = 0;
+    this.#inconsistency = notPaused;
+    await this.#options.discard();
   }
 
   #result(): CaptureResult {
@@ -217,12 +278,27 @@ export class CaptureRun {
   }
 
   async #pass(step: Step): Promise<void> {
-    const { copy, reserve, world } = this.#options;
+    const { copy, world } = this.#options;
     const growthBytes = this.#scan.totalBytes - this.#stagedBytes;
-    using _space = copy.method === 'Staging' && growthBytes > 0 ? await reserve(growthBytes) : undefined;
+    using _space = copy.method === 'Staging' && growthBytes > 0 ? await this.#reserve(growthBytes, step) : undefined;
     this.#takenAtMs = world.clock.wallMs();
     await copy.pass(step);
     this.#stagedBytes = this.#scan.totalBytes;
+  }
+
+  async #reserve(bytes: number, { mode, signal }: Step): Promise<Disposable> {
+    const { request, reserve } = this.#options;
+    try {
+      return await reserve(bytes);
+    } catch (error) {
+      if (mode !== 'background' || request.otherCaptures === undefined) throw error;
+      request.progress?.('waiting for the space that a backup to another target uses');
+      const ended = Promise.withResolvers<unknown>();
+      using _listener = addAbortListener(signal, ended.resolve);
+      await Promise.race([request.otherCaptures, ended.promise]);
+      signal.throwIfAborted();
+      return await reserve(bytes);
+    }
   }
 }
 

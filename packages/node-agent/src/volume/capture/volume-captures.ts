@@ -95,6 +95,10 @@ export class VolumeCaptures implements AsyncDisposable {
       copy: await LocalCopy.open(commands, places, request.signal),
       users: () => usersOf(request.directories),
       reserve: (bytes) => this.#reserve(bytes),
+      usableBytes: () => this.#usableBytes(),
+      discard: async () => {
+        for (const { workDirectory } of places) await this.#remove(workDirectory);
+      },
     }).run();
     const kept = result.method === 'Live' ? undefined : stack.move();
     return {
@@ -122,10 +126,15 @@ export class VolumeCaptures implements AsyncDisposable {
     }
   }
 
-  async #reserve(bytes: number): Promise<Disposable> {
+  async #usableBytes(): Promise<number> {
     const { directories } = this.#options;
     const { freeBytes, totalBytes } = await diskSpace(directories.own(directories.persistent));
-    const usableBytes = Math.max(0, freeBytes - totalBytes * spareShare - this.#reservedBytes);
+    return freeBytes - totalBytes * spareShare;
+  }
+
+  async #reserve(bytes: number): Promise<Disposable> {
+    const { directories } = this.#options;
+    const usableBytes = Math.max(0, (await this.#usableBytes()) - this.#reservedBytes);
     if (bytes > usableBytes)
       throw new Error(
         `it needs ${byteSize(bytes)}, but only ${byteSize(Math.floor(usableBytes))} can be used in ${directories.persistent}: free some space, or use XFS for that directory`,

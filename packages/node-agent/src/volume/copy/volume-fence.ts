@@ -10,22 +10,30 @@ export const fenceTickMs = 1_000;
 const contactTicksMin = 3;
 /** The time that containers get to stop by themselves after a lease has expired. */
 const killDelaySeconds = 5;
+/** The watchdog stays this long after a lease has expired, for containers that the engine was about to start. */
+const lingerSeconds = 120;
 const suffix = '.lease';
 
 /**
  * Kills the containers of expired leases, also while the agent is stopped or does not respond. Its argument is the
- * directory of the leases. Each has one line: the uptime at which to kill, and container IDs. It exits when there is none.
+ * directory of the leases. Each has one line: the uptime at which to kill, and container IDs. It exits when there is none,
+ * or when all have long expired and their containers have ended. It looks up the path each time, because a working
+ * directory would keep the leases of an unmounted file system.
  */
 export const watchdogScript: string = `
-exec 9<"$1"
+directory=$1
+exec 9<"$directory"
 flock -w 3 9 || exit 0
-cd "$1"
-while set -- *${suffix} && [ -e "$1" ]; do
+needed=1
+while set -- "$directory"/*${suffix} && [ -e "$1" ] && [ -n "$needed" ]; do
+  needed=
   read -r now _ </proc/uptime
   for lease; do
-    read -r deadline ids <"$lease" && [ "\${now%.*}" -ge "$deadline" ] || continue
+    read -r deadline ids <"$lease" || { needed=1; continue; }
+    [ "\${now%.*}" -ge "$((deadline + ${lingerSeconds}))" ] || needed=1
+    [ "\${now%.*}" -ge "$deadline" ] || continue
     for id in $ids; do
-      for file in $(grep -l -s -F "$id" /proc/[0-9]*/cgroup); do pid=\${file#/proc/}; kill -9 "\${pid%/*}"; done
+      for file in $(grep -l -s -F "$id" /proc/[0-9]*/cgroup); do needed=1; pid=\${file#/proc/}; kill -9 "\${pid%/*}"; done
     done
   done
   sleep 1

@@ -1,5 +1,6 @@
 import {
   type Backup,
+  failoverFromAnnotation,
   type LocalVolumeLocation,
   localVolumeLocation,
   type PersistentVolume,
@@ -31,6 +32,8 @@ export class VolumeChecks implements VolumeObserver {
   readonly #expected = new Map<string, Content | undefined>();
   /** The volumes that have failed over to a copy that was not called consistent, until their next write. */
   readonly #inconsistent = new Set<string>();
+  /** For each restored volume, the restored content and all that was written since. */
+  readonly #sinceRestore = new Map<string, Set<Content | undefined>>();
 
   constructor(observer: Observer, network: Network) {
     this.#observer = observer;
@@ -63,6 +66,7 @@ export class VolumeChecks implements VolumeObserver {
         fail(5, `pod ${next.writer} writes to ${name} on ${node}, which is no longer the data of its volume`);
       this.#checkData(volume, directory.content);
       this.#expected.set(volume, next);
+      this.#sinceRestore.get(volume)?.add(next);
       this.#inconsistent.delete(volume);
     }
   }
@@ -96,14 +100,25 @@ export class VolumeChecks implements VolumeObserver {
       const source = restoreSourceOf(before.metadata.annotations?.[restoringAnnotation]);
       observer.note(() => `VOLUME ${subject} is restored from ${source?.backup}`);
       this.#expected.set(name, this.world.snapshots.get(source?.snapshot ?? ''));
+      this.#sinceRestore.set(name, new Set([this.#expected.get(name)]));
     }
     this.#checkCopies();
   }
 
   #failedOver(name: string, content: Content | undefined): void {
-    const own = databaseVolumes(this.#observer.state).find(({ volume }) => volume.metadata.name === name);
+    const all = databaseVolumes(this.#observer.state);
+    const own = all.find(({ volume }) => volume.metadata.name === name);
+    if (this.#isReplaced(name, content)) {
+      if (!all.some(({ claim }) => claim.metadata.annotations?.[failoverFromAnnotation] !== undefined))
+        this.#observer.fail(19, `an automatic failover has undone the restore of volume ${name}`);
+      this.#sinceRestore.delete(name);
+    }
     this.#expected.set(name, content);
     if (conditionOf(own?.claim, standbyCondition)?.reason !== 'Consistent') this.#inconsistent.add(name);
+  }
+
+  #isReplaced(volume: string, content: Content | undefined): boolean {
+    return this.#sinceRestore.get(volume)?.has(content) === false;
   }
 
   #checkCopies(): void {
@@ -118,11 +133,13 @@ export class VolumeChecks implements VolumeObserver {
       )
         this.#checkData(volume.metadata.name, this.#contentAt(localVolumeLocation(volume)));
     }
-    const copies = databaseVolumes(state).flatMap(({ claim, standby }) => {
+    const copies = databaseVolumes(state).flatMap(({ claim, standby, volume }) => {
       if (standby?.complete === undefined) return [];
       const content = this.#contentAt({ ...standby.complete, nodeName: standby.nodeName });
       if (content === undefined)
         fail(19, `the standby copy of claim ${claim.metadata.name} is missing or partly overwritten`);
+      if (standby.complete.predatesRestore !== true && this.#isReplaced(volume.metadata.name, content))
+        fail(21, `the standby copy of claim ${claim.metadata.name} is older than a restore, and is not marked`);
       return standby.complete.isConsistent ? [{ content, generation: standby.complete.generation }] : [];
     });
     if (copies[0]?.generation === copies[1]?.generation)

@@ -46,6 +46,8 @@ export async function takeCapture(
       return { uids, fingerprint: isStarting ? undefined : states.toSorted().join() };
     },
     reserve: async () => new DisposableStack(),
+    usableBytes: async () => Number.POSITIVE_INFINITY,
+    discard: async () => contents.clear(),
   }).run();
   if (result.method === 'Live') for (const name of directories) contents.set(name, disk.read(name));
   return { ...result, contents, pathOf: (name) => name, [Symbol.asyncDispose]: async () => undefined };
