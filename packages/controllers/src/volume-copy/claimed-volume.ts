@@ -12,6 +12,7 @@ import {
   type PersistentVolumeClaim,
   type PersistentVolumeClaimCondition,
   type Pod,
+  parseTime,
   podClaims,
   resources,
   restoringAnnotation,
@@ -28,6 +29,7 @@ import { compareText, keyOf, objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import { isFinished } from '../pod-state.ts';
 import { statusWrites } from '../status-write.ts';
+import { remainingDelayMs } from '../stored-time.ts';
 import { isReservedFor } from '../volume/volume-matching.ts';
 
 const { nodes, persistentVolumeClaims, persistentVolumes, pods } = resources;
@@ -169,10 +171,17 @@ export function conditionWrites(
   return statusWrites(persistentVolumeClaims, claim, conditions.length === 0 ? status : { ...status, conditions });
 }
 
-/** Reports how a move or a failover has ended. The condition gets a new time also if it follows another result. */
+/** A result that is written again within this time keeps its time, so that a repeated plan changes nothing. */
+const sameResultMs = 30_000;
+
+/** Reports how a move or a failover has ended. The condition gets a new time also if it follows an earlier result. */
 export function resultConditionWrites(claim: Claim, reason: string, message: string, now: Now): readonly Write[] {
-  const status = { ...claim.status, conditions: withoutCondition(claim.status?.conditions, movingCondition) };
-  return conditionWrites({ ...claim, status }, movingCondition, { status: 'False', reason, message }, now);
+  const conditions = (claim.status?.conditions ?? []).map((each) => {
+    const isRecent = remainingDelayMs(parseTime(each.lastTransitionTime ?? '') ?? 0, sameResultMs, now) > 0;
+    return each.type === movingCondition && !isRecent ? { type: each.type, status: each.status } : each;
+  });
+  const before = { ...claim, status: { ...claim.status, conditions } };
+  return conditionWrites(before, movingCondition, { status: 'False', reason, message }, now);
 }
 
 /** Removes requests from the claim. */
