@@ -1,6 +1,6 @@
 import type { Ingress } from '@berth/api';
 import { expect, test } from 'vitest';
-import { traefikFileMiddlewares } from '../../packages/compose/src/index.ts';
+import { traefikDynamicFile } from '../../packages/compose/src/index.ts';
 import { type ConversionOptions, convert } from '../../packages/compose/test/converted.ts';
 import { RouteCluster } from '../../packages/controllers/test/routes/route-cluster.ts';
 
@@ -167,14 +167,14 @@ test('the middlewares of a file are converted, and the rest is named', () => {
     geo: { plugin: {} },
     key: { headers: { customRequestHeaders: { 'X-Key': '{{ env "KEY" }}' } } },
   };
-  const { objects, problems } = traefikFileMiddlewares(
+  const { objects, rejected, routers } = traefikDynamicFile(
     { http: { middlewares, routers: { nas: {} } } },
     { namespace: 'kube-system', readFile: () => user },
   );
-  expect(problems.map((problem) => problem.split(' is ')[0])).toEqual([
-    'middleware geo',
-    'middleware key',
-    'router nas',
+  expect([...rejected, ...routers].map(({ path }) => path)).toEqual([
+    'http.middlewares.geo',
+    'http.middlewares.key',
+    'http.routers.nas',
   ]);
   const { cluster, route } = deployed({ web: service(router('web', host, 'middlewares=Staff_Only@file')) });
   for (const object of objects) cluster.add(object.kind, `kube-system/${object.metadata.name}`, { ...object });
@@ -193,4 +193,35 @@ test.each([
     tool: service(router('admin', admin, on, option), office),
   });
   expect(cluster.request(`${scheme}://a.test/admin`)).not.toBe('shop/web-ingress');
+});
+
+test.each([
+  ['PathPrefix(`/callback`)', 'blog/web-ingress'],
+  ['PathPrefix(`/`)', 'shop/sso-ingress'],
+])('with a wildcard router for %s, a host of another stack is served by %s', (path, expected) => {
+  const { cluster } = deployed({ sso: service(router('sso', `HostRegexp(\`{name:.+}.test\`) && ${path}`)) });
+  expect(deployed({ web: service(router('web', host)) }, {}, cluster, 'blog').answers('/')).toEqual([expected]);
+});
+
+test('a redirecting router that Traefik cannot link to a service does not close its host', () => {
+  const ports = ['a', 'b'].map((name, at) => `traefik.http.services.${name}.loadbalancer.server.port=${80 + at}`);
+  const { stack } = deployed({
+    vpn: service(
+      router('plain', host, 'entrypoints=web', 'middlewares=secure'),
+      router('web', host, 'entrypoints=websecure', 'tls=true', 'service=a'),
+      'traefik.http.middlewares.secure.redirectscheme.scheme=https',
+      ports,
+    ),
+  });
+  expect(stack.routers.map(({ ingresses, outcome }) => [outcome, ingresses.length])).toEqual([
+    ['unneeded', 0],
+    ['converted', 1],
+  ]);
+});
+
+test.each([
+  ['a.test', 0],
+  ['*.a.test', 1],
+])('tls.domains with %s causes %i warnings', (name, count) => {
+  expect(deployed({ web: service(router('web', host, `tls.domains[0].main=${name}`)) }).warnings).toHaveLength(count);
 });

@@ -1,8 +1,6 @@
 import {
-  type ApiObject,
   base64Encode,
   type MiddlewareOption,
-  middlewareObjectName,
   middlewareOptions,
   type ObjectMeta,
   type RouteMiddleware,
@@ -14,10 +12,12 @@ import { splitList } from './traefik-labels.ts';
 
 type Tree = Readonly<Record<string, unknown>>;
 
-interface Surroundings {
+export interface Surroundings {
   readonly metadata: ObjectMeta;
   /** The reference by which the cluster finds a member of a chain. */
   reference(name: string): string;
+  /** The name of the Compose service that Docker knows under another name. */
+  readonly serviceNamed?: (host: string) => string | undefined;
   readonly readFile?: ((path: string) => string | undefined) | undefined;
 }
 
@@ -61,11 +61,19 @@ export interface MiddlewareObjects {
 /** Converts one middleware of Traefik's dynamic configuration, or returns why that is impossible. */
 export function middlewareObjects(
   written: unknown,
-  { metadata, readFile, reference }: Surroundings,
+  { metadata, readFile, reference, serviceNamed }: Surroundings,
 ): MiddlewareObjects | string {
   const tree = typed(written, writtenOptions);
   const spec: Record<string, unknown> = isTree(tree) ? { ...tree } : {};
-  const { basicAuth, chain } = spec;
+  const { basicAuth, chain, forwardAuth } = spec;
+  if (isTree(forwardAuth) && typeof forwardAuth['address'] === 'string') {
+    // In Swarm, `tasks.NAME` resolves to the replicas, as `NAME` does here.
+    const address = forwardAuth['address'].replace(
+      /^(https?:\/\/)(?:tasks\.(?=[\w-]+:|[\w-]*_))?([\w-]+)(?=[:/?]|$)/,
+      (_all, scheme: string, host: string) => scheme + (serviceNamed?.(host) ?? host),
+    );
+    spec['forwardAuth'] = { ...forwardAuth, address };
+  }
   const secrets: Secret[] = [];
   if (isTree(chain) && Array.isArray(chain['middlewares']))
     spec['chain'] = { ...chain, middlewares: chain['middlewares'].map((name) => ({ name: reference(`${name}`) })) };
@@ -82,42 +90,4 @@ export function middlewareObjects(
   }
   const middleware: RouteMiddleware = { apiVersion: 'berth.dev/v1', kind: 'RouteMiddleware', metadata, spec };
   return [middleware, ...secrets].flatMap(objectErrors)[0]?.replace(/^spec\./, '') ?? { middleware, secrets };
-}
-
-export interface FileMiddlewares {
-  /** RouteMiddlewares, and the Secrets with their users. */
-  readonly objects: readonly ApiObject[];
-  /** What was not converted, each with a remedy. */
-  readonly problems: readonly string[];
-}
-
-/** Converts the middlewares of a parsed dynamic configuration file. Routes find them as `NAME@file`. */
-export function traefikFileMiddlewares(
-  document: unknown,
-  { namespace, readFile }: { readonly namespace: string } & Pick<Surroundings, 'readFile'>,
-): FileMiddlewares {
-  const entriesOf = (value: unknown) => (isTree(value) ? Object.entries(value) : []);
-  const section = (...path: readonly string[]) =>
-    entriesOf(
-      path.reduce((value, name) => entriesOf(value).find(([key]) => key.toLowerCase() === name)?.[1], document),
-    );
-  const [objects, problems]: [ApiObject[], string[]] = [[], []];
-  for (const [name, same] of Map.groupBy(section('http', 'middlewares'), ([key]) => middlewareObjectName(key))) {
-    const written = same[0]?.[1];
-    let result = middlewareObjects(written, { metadata: { name, namespace }, readFile, reference: (each) => each });
-    if (JSON.stringify(written ?? '').includes('{{')) result = 'it has a Go template; replace that with its value';
-    if (same.length > 1) result = `each would be named ${name}; rename one`;
-    if (typeof result === 'string')
-      problems.push(`middleware ${same.map(([key]) => key).join(' and ')} is not converted: ${result}`);
-    else objects.push(...result.secrets, result.middleware);
-  }
-  for (const [name] of section('http', 'routers'))
-    problems.push(`router ${name} is not converted; write an Ingress for it`);
-  for (const [name] of [...section('tcp', 'routers'), ...section('udp', 'routers')])
-    problems.push(`router ${name} is not converted; publish its port with a LoadBalancer Service`);
-  for (const [name] of section('tls', 'options'))
-    problems.push(
-      `the TLS options ${name} are not converted; if they require client certificates, protect the routes with a middleware`,
-    );
-  return { objects, problems };
 }
