@@ -835,7 +835,7 @@ export {
 } from './selector/label-requirement.ts';
 export { labelSelectorTerms } from './selector/label-selector-match.ts';
 export { selecting, selectorKeys } from './selector/selector-keys.ts';
-export { type NodeSnapshot, snapshotsOn, snapshotText } from './snapshot/node-snapshots.ts';
+export { snapshotsOn, snapshotText } from './snapshot/node-snapshots.ts';
 export { snapshotDefinitions } from './snapshot/snapshot-definitions.ts';
 export {
   snapshotGroup,

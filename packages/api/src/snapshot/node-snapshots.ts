@@ -1,12 +1,6 @@
+import type { NodeSnapshot } from '../berth/v1/node-maintenance.ts';
 import { cloneRecordOf } from '../storage/v1/clone-record.ts';
 import type { VolumeSnapshotContent } from './snapshot-objects.ts';
-
-/** A snapshot whose data is on one node. Its VolumeSnapshot may be gone, if the content was retained. */
-export interface NodeSnapshot {
-  readonly namespace: string;
-  readonly name: string;
-  readonly contentName: string;
-}
 
 /** The snapshots that the node stores or is taking, without those that have failed or are being removed. */
 export function snapshotsOn(contents: readonly VolumeSnapshotContent[], nodeName: string): readonly NodeSnapshot[] {

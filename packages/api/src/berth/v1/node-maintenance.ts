@@ -7,7 +7,6 @@ import { flag, int32, int64, list, nested, text, texts, time } from '../../schem
 import { atomicList } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
-import type { NodeSnapshot } from '../../snapshot/node-snapshots.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 
 export interface DrainOptions {
@@ -35,6 +34,13 @@ export interface DrainItem {
   readonly state: string;
   readonly message?: string;
   readonly rejectedAt?: string;
+}
+
+/** A snapshot whose data is on one node. Its VolumeSnapshot may be gone, if the content was retained. */
+export interface NodeSnapshot {
+  readonly namespace: string;
+  readonly name: string;
+  readonly contentName: string;
 }
 
 export interface NodeMaintenanceStatus {
