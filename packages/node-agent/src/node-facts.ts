@@ -1,4 +1,10 @@
-import { buildVersionAnnotation, hostnameLabel, offlineStartLabel, overlayVersionAnnotation } from '@berth/api';
+import {
+  buildVersionAnnotation,
+  captureVersionAnnotation,
+  hostnameLabel,
+  offlineStartLabel,
+  overlayVersionAnnotation,
+} from '@berth/api';
 import { ownBuild } from '@berth/upgrade';
 import type { AgentOptions } from './agent-options.ts';
 import { deviceCapacity } from './device/device-inventory.ts';
@@ -29,7 +35,11 @@ export async function describeNode(options: AgentOptions, host: Host, nodeIp: st
       ...options.labels,
       ...(options.offlineStartMs === undefined ? {} : { [offlineStartLabel]: 'true' }),
     },
-    annotations: { [overlayVersionAnnotation]: '1', [buildVersionAnnotation]: ownBuild().version },
+    annotations: {
+      [captureVersionAnnotation]: '1',
+      [overlayVersionAnnotation]: '1',
+      [buildVersionAnnotation]: ownBuild().version,
+    },
     taints: options.taints,
     addresses: [nodeIp],
     capacity,

@@ -6,11 +6,13 @@ import {
   type LocalVolumeLocation,
   localVolumeAffinity,
   localVolumeLocation,
+  movingCondition,
   type Node,
   type PersistentVolume,
   type PersistentVolumeClaim,
   type PersistentVolumeClaimCondition,
   type Pod,
+  parseTime,
   podClaims,
   resources,
   restoringAnnotation,
@@ -27,6 +29,7 @@ import { compareText, keyOf, objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import { isFinished } from '../pod-state.ts';
 import { statusWrites } from '../status-write.ts';
+import { remainingDelayMs } from '../stored-time.ts';
 import { isReservedFor } from '../volume/volume-matching.ts';
 
 const { nodes, persistentVolumeClaims, persistentVolumes, pods } = resources;
@@ -166,6 +169,19 @@ export function conditionWrites(
       ? withoutCondition(before, type)
       : withCondition(before, { type, ...state, lastTransitionTime: formatTime(wallMs) });
   return statusWrites(persistentVolumeClaims, claim, conditions.length === 0 ? status : { ...status, conditions });
+}
+
+/** A result that is written again within this time keeps its time, so that a repeated plan changes nothing. */
+const sameResultMs = 30_000;
+
+/** Reports how a move or a failover has ended. The condition gets a new time also if it follows an earlier result. */
+export function resultConditionWrites(claim: Claim, reason: string, message: string, now: Now): readonly Write[] {
+  const conditions = (claim.status?.conditions ?? []).map((each) => {
+    const isRecent = remainingDelayMs(parseTime(each.lastTransitionTime ?? '') ?? 0, sameResultMs, now) > 0;
+    return each.type === movingCondition && !isRecent ? { type: each.type, status: each.status } : each;
+  });
+  const before = { ...claim, status: { ...claim.status, conditions } };
+  return conditionWrites(before, movingCondition, { status: 'False', reason, message }, now);
 }
 
 /** Removes requests from the claim. */

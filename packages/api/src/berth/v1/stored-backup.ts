@@ -1,3 +1,4 @@
+import type { CopyCaveats } from '../../core/v1/backup-annotations.ts';
 import type { ApiObject } from '../../kind/api-object.ts';
 import { type BackupStatus, inconsistencyOf } from './backup.ts';
 
@@ -19,7 +20,7 @@ export interface StoredBackup {
   /** False if some volumes failed. */
   readonly isComplete: boolean;
   readonly volumes: number;
-  /** How many of them are known not to show one instant. */
+  /** How many of them are known not to show one instant. A team gets the number for its namespace, and 0 `volumes`. */
   readonly inconsistentVolumes?: number;
   readonly bytes: number;
   /** The ID of its snapshot in the restic repository `cluster`. */
@@ -31,10 +32,10 @@ export function storedBackupNote(
   { inconsistentVolumes = 0, isComplete, volumes }: StoredBackup,
   status: BackupStatus = {},
 ): string | undefined {
-  const counted = inconsistentVolumes > 0 ? `not consistent: ${inconsistentVolumes} of ${volumes} volumes` : undefined;
-  return (
-    status.progress ?? status.warning ?? (isComplete ? undefined : status.message) ?? inconsistencyOf(status) ?? counted
-  );
+  const total = volumes === 0 ? "the namespace's" : volumes;
+  const counted = inconsistentVolumes > 0 ? `not consistent: ${inconsistentVolumes} of ${total} volumes` : undefined;
+  const notes = [status.warning ?? (isComplete ? undefined : status.message), inconsistencyOf(status) ?? counted];
+  return status.progress ?? (notes.filter(Boolean).join('; ') || undefined);
 }
 
 /** The response of `storedbackups/restore`. The client creates the objects, so that its own permissions apply. */
@@ -46,8 +47,8 @@ export interface BackupContents {
   readonly withheld: readonly string[];
   /** By claim: the value for `berth.dev/restore-from`. It is empty while the destination namespace does not exist. */
   readonly sources: Readonly<Record<string, string>>;
-  /** By claim: why its copy is not consistent. Servers of earlier releases omit it. */
-  readonly inconsistent?: Readonly<Record<string, string>>;
+  /** By claim. Servers of earlier releases omit it. */
+  readonly caveats?: Readonly<Record<string, CopyCaveats>>;
   /** By claim: why its data is not in the backup. */
   readonly failed: Readonly<Record<string, string>>;
 }
