@@ -278,6 +278,16 @@ test('the kernel accepts every incremental change, with the same result as a ful
   );
 });
 
+test('the kernel accepts the removal of a chain together with the map that leads to it', () => {
+  const elements = new Map([['10.244.1.2', 'goto pod']]);
+  const isolating: Ruleset = {
+    sets: new Map([['pods', { kind: 'map', declaration: 'type ipv4_addr : verdict;', elements }]]),
+    chains: new Map([['pod', { rules: ['drop'] }]]),
+  };
+  const steps = [rulesetReplacement('t', isolating), rulesetChange('t', isolating, emptyRuleset)];
+  expect(kernelAccepts(steps)).not.toContain('pod');
+});
+
 test('the kernel accepts the table of a node', () => {
   const ports = ['tcp:80:8080:', 'udp:53:5353:192.0.2.1']
     .flatMap(parseHostPorts)

@@ -53,7 +53,7 @@ export function rulesetChange(
     if (before !== undefined) rules.push(`flush chain ${at} ${name}`);
     for (const rule of chain.rules) rules.push(`add rule ${at} ${name} ${rule}`);
   }
-  // Before a chain or set can go, nothing may refer to it any more.
+  // Before a chain or set can go, nothing may refer to it any more. Rules refer to sets, and maps to chains.
   const staleChains = [...from.chains.keys()].filter((name) => !to.chains.has(name));
   const staleSets = [...from.sets].filter(([name]) => !to.sets.has(name));
   return [
@@ -62,8 +62,8 @@ export function rulesetChange(
     ...rules,
     ...addedElements,
     ...staleChains.map((name) => `flush chain ${at} ${name}`),
-    ...staleChains.map((name) => `delete chain ${at} ${name}`),
     ...staleSets.map(([name, { kind }]) => `delete ${kind} ${at} ${name}`),
+    ...staleChains.map((name) => `delete chain ${at} ${name}`),
   ];
 }
 
