@@ -143,16 +143,20 @@ test.each([
   },
 );
 
-test('a Gateway without a grant gets port 80 only if the cluster has never had an Ingress', () => {
-  gateway('a', 443, {}, ungranted);
-  outcomes();
-  balancer(ingress, 80);
-  outcomes();
-  cluster.delete('services', ingress);
-  gateway('b', 80, {}, ungranted);
-  expect(outcomes('kube-system/a', 'kube-system/b')).toEqual([nodeIp, 'PortNotGranted']);
-  gateway('c', 80);
-  expect(outcomes('kube-system/c')).toEqual([nodeIp]);
+test.each([80, 443])('the first Gateway of a cluster needs a grant for port %i, and blocks no Ingress', (port) => {
+  gateway('a', port, {}, ungranted);
+  expect(outcomes('kube-system/a')).toEqual(['PortNotGranted']);
+  balancer(ingress, port);
+  expect(outcomes(ingress)).toEqual([nodeIp]);
+});
+
+test('a Gateway that an earlier release stored keeps port 80, also after a change by its team', () => {
+  gateway('a', 80);
+  expect(outcomes('kube-system/a')).toEqual([nodeIp]);
+  cluster.edit(gatewayResources.gateways, 'a/edge', ({ metadata }) => ({
+    metadata: { ...metadata, annotations: ungranted },
+  }));
+  expect(outcomes('kube-system/a')).toEqual([nodeIp]);
 });
 
 test('the ports of an Entrance are reserved for it and its Gateways', () => {

@@ -1,4 +1,4 @@
-import { defaultEntranceName, ingressPorts, portGrantAnnotation, resources, type Service } from '@berth/api';
+import { ingressPorts, portGrantAnnotation, resources, type Service } from '@berth/api';
 import type { Claim } from '../claim-record.ts';
 import { findCondition } from '../conditions.ts';
 import { objectKey } from '../object-key.ts';
@@ -25,9 +25,6 @@ export interface ClaimedPorts {
 /** Kubernetes' name for a service that a load balancer cannot serve as it is. */
 export const portsError = 'LoadBalancerPortsError';
 const systemNamespace = 'kube-system';
-const ingressHolder = 'kube-system/berth-ingress';
-/** In the record once the Ingresses have had a port. It outlasts the last Ingress, as their DNS names do. */
-const reservationKey = 'ingress-ports';
 
 export function isBalanced({ spec }: Service): boolean {
   return spec.type === 'LoadBalancer' && spec.loadBalancerClass === undefined;
@@ -74,8 +71,6 @@ export function portClaims(state: ClaimState, balancers: readonly Balancer[], po
     return holder === undefined ? refusalOf(balancer, place) : inUse(balancer, place, holder);
   };
   const claims = [...holders].map(([place, holder]): Claim => [recordKey(place), holder]);
-  if (reservationKey in state.recorded || claims.some(([, holder]) => holder === ingressHolder))
-    claims.push([reservationKey, ingressHolder]);
   return { claims, of: (balancer) => claimedPorts(balancer.service, (place) => problemOf(balancer, place)) };
 }
 
@@ -108,20 +103,13 @@ export function portGrantMessage(kind: string): string {
 }
 
 /** Why a load balancer may not take a free port. */
-function portRefusals({
-  recorded,
-  view,
-}: ClaimState): (balancer: Balancer, place: string) => BalancerProblem | undefined {
+function portRefusals({ view }: ClaimState): (balancer: Balancer, place: string) => BalancerProblem | undefined {
   const reason = 'PortNotGranted';
   const pass = new StepPass(view);
-  const entrances = view.of(resources.entrances);
-  const ofEntrances = entrances
+  const ofEntrances = view
+    .of(resources.entrances)
     .list()
     .flatMap(({ spec }) => (spec?.ports && !spec.address && !spec.addressPool ? Object.values(spec.ports) : []));
-  const usesIngresses =
-    reservationKey in recorded ||
-    entrances.get(defaultEntranceName) !== undefined ||
-    view.of(resources.services).get(ingressHolder) !== undefined;
   return ({ gateway, holder, namespace, service }, place) => {
     const port = Number.parseInt(place, 10);
     if (!place.endsWith('/TCP') || namespace === systemNamespace) return undefined;
@@ -133,8 +121,7 @@ function portRefusals({
         : undefined;
     if (holder === objectKey(service))
       return needsPortGrant(service) ? { reason, message: portGrantMessage('Service') } : undefined;
-    // In a cluster without Ingresses, a Gateway is the only way to publish a site.
-    return !usesIngresses || gateway?.grantedPorts.has(port)
+    return gateway?.grantedPorts.has(port)
       ? undefined
       : { reason, message: portGrantMessage('Gateway or ListenerSet') };
   };
