@@ -2,6 +2,7 @@ import { type Dependency, serviceLabel, type Workload } from '@berth/compose';
 import { expect, test } from 'vitest';
 import type { ApiRequest } from '../src/client/api-client.ts';
 import { rollOut } from '../src/stack/rollout.ts';
+import { exitCodes, reportRollout } from '../src/stack/rollout-report.ts';
 import type { StackContext } from '../src/stack/stack-context.ts';
 
 const rolledBack = { conditions: [{ type: 'RolledBack', status: 'True', message: 'Crash: revision 2 failed' }] };
@@ -171,4 +172,24 @@ test.each<[string, Script, Script, string]>([
   ],
 ])('%s', async (_, db, web, outcome) => {
   expect(await rolledOut({ db, web })).toMatchObject({ outcome });
+});
+
+test.each(['PortInUse', 'PortNotGranted'])('a deploy fails if a published port has the problem %s', async (reason) => {
+  const ports = [{ port: 80, error: `berth.dev/${reason}` }, { port: 8080 }];
+  const conditions = [{ type: 'LoadBalancerPortsError', status: 'True', reason, message: 'port 80 is refused' }];
+  const service = {
+    metadata: { name: 'web-published' },
+    spec: { type: 'LoadBalancer', ports },
+    status: { conditions, loadBalancer: { ingress: [{ ip: '192.0.2.1', ports }] } },
+  };
+  const printed: string[] = [];
+  const terminal = { line: (text: string) => printed.push(text), error: (text: string) => printed.push(text) };
+  const client = { json: async () => ({ items: [service] }) };
+  const context = { stack: 'shop', namespace: 'shop', client, terminal } as unknown as StackContext;
+  const code = await reportRollout(context, { outcome: 'ready', failures: [] }, { wait: true, timeoutSeconds: 1 });
+  expect([code, ...printed]).toEqual([
+    exitCodes.failed,
+    'berth: web-published: port 80 is refused',
+    'web is available at 192.0.2.1:8080',
+  ]);
 });

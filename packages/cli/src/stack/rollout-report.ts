@@ -39,20 +39,26 @@ export async function reportRollout(
   return exitCodes[outcome];
 }
 
-/** Prints the addresses of published ports. Returns false if a port is already in use. */
+/** Prints the addresses of published ports. Returns false if a port is in use or needs a grant. */
 async function showAddresses(context: StackContext): Promise<boolean> {
   const services = await objectsOf<StackObject & Service>(context, resources.services, selectorOf(context.stack));
   let isOpen = true;
   for (const object of services) {
     const { metadata, spec, status } = object;
-    const taken = status?.conditions?.find(({ reason }) => reason === 'PortInUse');
+    const taken = status?.conditions?.find(({ type }) => type === 'LoadBalancerPortsError');
     if (taken !== undefined) {
-      context.terminal.error(`berth: ${metadata.name}: ${taken.message ?? 'a port is already in use'}`);
+      context.terminal.error(`berth: ${metadata.name}: ${taken.message ?? 'a port is not available'}`);
       isOpen = false;
     }
+    const unplaced = status?.conditions?.find(({ type }) => type === 'LoadBalancerPoolError');
+    if (unplaced !== undefined) context.terminal.error(`berth: warning: ${metadata.name}: ${unplaced.message}`);
     const address = status?.loadBalancer?.ingress?.[0]?.ip;
     if (spec.type !== 'LoadBalancer' || address === undefined) continue;
-    const ports = (spec.ports ?? []).map(({ port }) => `${address}:${port}`);
+    const ports = (spec.ports ?? [])
+      .filter(
+        ({ port }) => !status?.loadBalancer?.ingress?.[0]?.ports?.some((each) => each.port === port && each.error),
+      )
+      .map(({ port }) => `${address}:${port}`);
     context.terminal.line(`${metadata.name.replace(/-published$/, '')} is available at ${ports.join(', ')}`);
   }
   if (services.some(({ metadata }) => /-ingress(?:-\d+)?$/.test(metadata.name))) await showHosts(context);
