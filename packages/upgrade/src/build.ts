@@ -17,8 +17,14 @@ export interface Build {
  * version has reached it.
  * - 1: the formats of the release 0647f38.
  * - 2: `server.json` has version 2, and joining servers state their cluster version.
+ * - 3: servers apply Entrances. These can be created before the cluster is finalized, once all servers support it.
  */
-export const clusterVersions = { clusterVersionMin: 1, clusterVersionMax: 2 } as const;
+export const clusterVersions = { clusterVersionMin: 1, clusterVersionMax: 3 } as const;
+
+/** Whether servers of the build apply Entrances. Earlier ones serve every IngressClass on the public ports. */
+export function appliesEntrances(build: Build | undefined): boolean {
+  return build !== undefined && build.clusterVersionMax >= 3;
+}
 
 /** Relative to the root of an installation. The launcher reads it too. */
 export const buildFile = 'packages/upgrade/lib/build.json';

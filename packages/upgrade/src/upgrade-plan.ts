@@ -1,5 +1,5 @@
 import { formatDuration } from '@berth/api';
-import type { Build } from './build.ts';
+import { appliesEntrances, type Build } from './build.ts';
 import { isUnfinished, type Machine, type UpgradeStatus } from './upgrade-state.ts';
 
 export interface PlanInput extends UpgradeStatus {
@@ -9,6 +9,7 @@ export interface PlanInput extends UpgradeStatus {
   /** The age of the newest completed backup of the whole cluster. */
   readonly backupAgeMs: number | undefined;
   readonly hasSnapshots: boolean;
+  readonly hasEntrances?: boolean;
 }
 
 export interface Finding {
@@ -73,7 +74,7 @@ function obstacleOf({ isReady, report, version }: Machine, target: Build | undef
   return undefined;
 }
 
-function skewFindings({ clusterVersion, machines, target }: PlanInput): readonly Finding[] {
+function skewFindings({ clusterVersion, hasEntrances, machines, target }: PlanInput): readonly Finding[] {
   const versions = [...new Set(machines.flatMap(({ version }) => version ?? []))];
   if (target === undefined)
     return versions.length > 1 ? [{ level: 'warning', message: `the machines run ${versions.join(', ')}` }] : [];
@@ -86,6 +87,10 @@ function skewFindings({ clusterVersion, machines, target }: PlanInput): readonly
   if (target.clusterVersionMin > clusterVersion)
     error(
       `${target.version} needs cluster version ${target.clusterVersionMin}, and the cluster has ${clusterVersion}: run "berth upgrade finalize" first`,
+    );
+  if (hasEntrances === true && !appliesEntrances(target))
+    error(
+      `${target.version} ignores Entrances, and would serve their classes to every client: delete the Entrances and the Ingresses of their classes first`,
     );
   const [major = 0, minor = 0, patch = 0] = numbersOf(target.version);
   for (const version of versions) {

@@ -30,6 +30,7 @@ import { dnsSettingsAdmission } from '../gateway/dns-settings.ts';
 import { AdmissionFailures } from '../health/admission-failures.ts';
 import { healthReportTimes } from '../health/health-report-times.ts';
 import { type Outbound, refusingOutbound } from '../http/outbound-port.ts';
+import { entranceAdmission } from '../ingress/entrance-admission.ts';
 import { routeAdmission } from '../ingress/route-admission.ts';
 import type { ClusterSettings } from '../join/join-messages.ts';
 import { createEventRecorder, type EventRecorder } from '../loops/event-recorder.ts';
@@ -123,6 +124,7 @@ export function openCore(store: Store, world: World, ports: CorePorts): Core & A
       serviceAddressOwners({ cache, newest, authorize, servers: () => serverList(store, self), podCidr, serviceCidr }),
       balancerAdmission(cache, authorize),
       dnsSettingsAdmission(clusterDomain),
+      entranceAdmission(store, self.name),
       routeAdmission(cache),
       policyAdmission(cache),
       policyWarnings,

@@ -58,6 +58,7 @@ export async function openUpgrades(
         })),
         backupAgeMs: backupTimes.length === 0 ? undefined : nowMs - Math.max(...backupTimes),
         hasSnapshots: group !== undefined,
+        hasEntrances: cache.of(resources.entrances).list().length > 0,
       };
     },
     async saveSnapshot() {

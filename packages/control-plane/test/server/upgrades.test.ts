@@ -89,6 +89,12 @@ test('a node is cordoned and drained before it gets its reboot task, and is unco
   await expect.poll(status).toMatchObject({ reboots: [{ phase: 'done' }], machines: [{}, { isCordoned: false }] });
 });
 
+test('while an Entrance exists, a release that would ignore it cannot be applied', async () => {
+  expect((await post('/apis/berth.dev/v1/entrances', { metadata: { name: 'lan' } })).status).toBe(201);
+  const earlier = { build: { ...build, clusterVersionMax: 2 }, digest, force: true };
+  expect((await post('/berth/v1/upgrade/apply', earlier)).body.message).toContain('ignores Entrances');
+});
+
 test('finalize raises the version of the data directory, and keeps earlier servers from joining', async () => {
   const addresses = { apiAddress: '127.0.0.1:1', gatewayAddress: '127.0.0.1:1', peerAddress: '127.0.0.1:1' };
   const joining = {
@@ -97,10 +103,10 @@ test('finalize raises the version of the data directory, and keeps earlier serve
   };
   const joinError = async (more = {}) => (await post('/berth/v1/join', { ...joining, ...more })).body.message;
   expect([readServerFile().version, await joinError()]).toEqual([1, expect.stringContaining('certificateRequest')]);
-  expect((await post('/berth/v1/upgrade/finalize')).body).toMatchObject({ clusterVersion: 2 });
-  await expect.poll(() => readServerFile().version).toBe(2);
-  expect(await joinError()).toContain('finalized at cluster version 2');
-  expect(await joinError({ clusterVersionMax: 2 })).toContain('certificateRequest');
+  expect((await post('/berth/v1/upgrade/finalize')).body).toMatchObject({ clusterVersion: 3 });
+  await expect.poll(() => readServerFile().version).toBe(3);
+  expect(await joinError({ clusterVersionMax: 2 })).toContain('finalized at cluster version 3');
+  expect(await joinError({ clusterVersionMax: 3 })).toContain('certificateRequest');
   const earlier = { build: { ...build, clusterVersionMax: 1 }, digest, force: true };
   expect((await post('/berth/v1/upgrade/apply', earlier)).body.message).toContain('supports at most 1');
 });
@@ -111,8 +117,8 @@ test('a restore lowers the version of the directory, the store raises it again, 
   expect(readServerFile().version).toBe(1);
   {
     await using _restarted = await startTestServer(own);
-    await expect.poll(() => readServerFile().version).toBe(2);
+    await expect.poll(() => readServerFile().version).toBe(3);
   }
-  writeFileSync(serverFile, JSON.stringify({ ...readServerFile(), version: 3 }));
-  await expect(startTestServer(own)).rejects.toThrow('has version 3: it was written by a newer Berth');
+  writeFileSync(serverFile, JSON.stringify({ ...readServerFile(), version: 4 }));
+  await expect(startTestServer(own)).rejects.toThrow('has version 4: it was written by a newer Berth');
 });
