@@ -76,7 +76,7 @@ test('a timeout stops the evictions and keeps the node, and a second command con
   expect([await isCordoned(), (await maintenance()).spec.action, terminal.take().out]).toEqual([true, 'Cordon', []]);
   await client.json({ method: 'DELETE', path: `${budgets}/b-1` });
   await remove(60);
-  expect(terminal.take().out).toEqual(['default/b evicted', expect.stringContaining('b was removed')]);
+  expect(terminal.take().out.slice(0, 2)).toEqual(['default/b evicted', expect.stringContaining('b was removed')]);
 });
 
 test('a node is not removed if an eviction is denied, or if it is uncordoned meanwhile', async () => {

@@ -83,7 +83,8 @@ test('the leader updates the contact, renews when the authority asks, and delays
       () => atob(cache.of(resources.secrets).get('default/web')?.data?.['tls.crt'] ?? '') === authority.issued[index],
     );
   await until(() => cache.of(resources.ingressClasses).get('berth') !== undefined);
-  await server.call('POST', configMaps, settings('first@example.test'));
+  await until(() => ['default', 'kube-system'].every((name) => cache.of(resources.namespaces).get(name) !== undefined));
+  expect(await server.call('POST', configMaps, settings('first@example.test'))).toMatchObject({ code: 201 });
   await server.call('POST', '/apis/networking.k8s.io/v1/namespaces/default/ingresses', {
     metadata: { name: 'web', annotations: { 'kubernetes.io/tls-acme': 'true' } },
     spec: { ingressClassName: 'berth', rules: [{ host: 'web.test' }], tls: [{ secretName: 'web' }] },
