@@ -16,7 +16,7 @@ import { authTlsOptions, type Destinations } from './destinations.ts';
 import { namespaceId, type RouteContext } from './filter-context.ts';
 import { filterRules, streamRules } from './filter-rules.ts';
 import type { NamespaceShares } from './namespace-shares.ts';
-import type { ProxySettings } from './proxy-settings.ts';
+import { countsBodies, type ProxySettings } from './proxy-settings.ts';
 import { filtersOf, keepsPath } from './route-filters.ts';
 import { keptPathRule, redirectRules } from './url-rules.ts';
 
@@ -130,6 +130,7 @@ export class Backends {
       source: route.source,
       authSocket,
       passwordSocket: `unix@${settings.passwordSocket ?? '/none'}`,
+      countsBodies: countsBodies(settings),
       list: (lines) => this.#out.list(lines),
       authBackend: (auth) => this.#writeAuthBackend(key, route, auth),
       concurrencyTable: () => this.#concurrencyTable(route.source.namespace),

@@ -37,6 +37,7 @@ export function routeLines(route: ProxyRoute): number {
     source,
     authSocket: 'socket',
     passwordSocket: 'socket',
+    countsBodies: true,
     list: ({ length }) => counted(length),
     authBackend: () => counted(authBackendLines),
     concurrencyTable: () => counted(tableLines),

@@ -6,6 +6,8 @@ export interface RouteContext {
   readonly source: RouteSource;
   readonly authSocket: string;
   readonly passwordSocket: string;
+  /** See `countsBodies`. */
+  readonly countsBodies: boolean;
   /** The name of a file with these lines. */
   list(lines: readonly string[]): string;
   /** The name of the backend that reaches the authentication server. */

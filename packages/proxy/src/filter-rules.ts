@@ -59,7 +59,7 @@ function rulesOf(filter: RouteFilter, context: FilterContext): FilterRules {
     case 'concurrencyLimit':
       return { request: concurrencyLimitRules(filter, context) };
     case 'bodyLimit':
-      return { request: bodyLimitRules(filter.bytesMax) };
+      return { request: bodyLimitRules(filter.bytesMax, context) };
     case 'requestHeaders':
       return { request: requestHeaderRules(filter) };
     case 'responseHeaders':

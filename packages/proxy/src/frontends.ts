@@ -5,6 +5,7 @@ import type { ConfigWriter } from './config-writer.ts';
 import { inRanges } from './filter-context.ts';
 import type { ProxySettings } from './proxy-settings.ts';
 import { type HostValue, hostLookup, RouteSelection } from './route-selection.ts';
+import { handoverRules, redirectChoices, sniHeader, writeBodyCount, writeSuccessor } from './second-passes.ts';
 
 /** A frontend with its valid entries. */
 export interface FrontendInput {
@@ -13,6 +14,8 @@ export interface FrontendInput {
   readonly hosts: readonly ProxyHost[];
   readonly tlsHosts: readonly CertifiedHost[];
   readonly challenges: readonly ProxyChallenge[];
+  /** The listen ports of the frontends of the same Gateway that serve HTTPS, by their own ports. */
+  readonly httpsPorts: ReadonlyMap<number, number>;
 }
 
 export interface CertifiedHost extends ProxyTlsHost {
@@ -25,8 +28,6 @@ interface Context {
   readonly settings: ProxySettings;
 }
 
-const sniHeader = 'x-berth-server-name';
-
 export function writeFrontend(context: Context, input: FrontendInput): void {
   const { frontend, listenPort, tlsHosts } = input;
   const outside = `${context.settings.listenAddress}:${listenPort}`;
@@ -37,7 +38,7 @@ export function writeFrontend(context: Context, input: FrontendInput): void {
   else writeByServerName(context, input, [`bind ${outside} id 1`, ...opening]);
 }
 
-function isHttps({ certificateFiles, route }: CertifiedHost): boolean {
+export function isHttps({ certificateFiles, route }: CertifiedHost): boolean {
   return certificateFiles !== undefined && route === undefined;
 }
 
@@ -130,7 +131,7 @@ function writeStream(
 }
 
 function writeHttp(
-  { out, backends }: Context,
+  { out, backends, settings }: Context,
   input: FrontendInput,
   bind: string,
   opening: readonly string[] = [],
@@ -142,19 +143,15 @@ function writeHttp(
     selection.addHost(value, rules);
     return { host, singleLabel, value };
   });
-  const successor = `abns@berth-http-${listenPort}`;
-  for (const [version, options] of [
-    ['1', ''],
-    ['2', ' proto h2'],
-  ])
-    out.section(`backend successor-${listenPort}-h${version}`, [
-      'timeout server 1h',
-      'http-reuse never',
-      `server successor ${successor} send-proxy-v2${options}`,
-    ]);
+  const successor = writeSuccessor(out, listenPort);
+  const passes = { listenPort, routes: selection.routes };
+  const counting = writeBodyCount(out, passes, settings);
+  const isBehindProxy = frontend.protocol === 'http' && (frontend.trustedProxies ?? []).length > 0;
+  const redirects = isBehindProxy ? redirectChoices(out, passes, input.httpsPorts) : [];
   out.section(`frontend http-${listenPort}`, [
     `bind ${bind} id 1`,
-    `bind ${successor} accept-proxy id 2`,
+    successor,
+    ...counting.binds,
     ...opening,
     ...handoverRules(listenPort),
     ...normalizationRules,
@@ -169,22 +166,8 @@ function writeHttp(
     `http-request del-header ${sniHeader}`,
   ]);
   selection.writePathLookup();
-  selection.writeChoices();
+  selection.writeChoices([...redirects, ...counting.choices]);
   out.add(['default_backend unmatched']);
-}
-
-/**
- * After a reload, the old worker still has client connections, but its routes and endpoints are no longer updated. So
- * it passes their requests to the new worker.
- */
-function handoverRules(listenPort: number): string[] {
-  return [
-    `set-var(txn.route) str(successor-${listenPort}-h1) if { stopping }`,
-    'acl handed_over var(txn.route) -m found',
-    `set-var(txn.route) str(successor-${listenPort}-h2) if handed_over { fc_http_major 2 }`,
-    `set-header ${sniHeader} %[ssl_fc_sni] if handed_over { so_id 1 }`,
-    'allow if handed_over',
-  ].map((line) => (line.startsWith('acl') ? line : `http-request ${line}`));
 }
 
 /** Routes are chosen by the normalized path, or a client could pass a route's access rules with `/public/../admin`. */
@@ -229,7 +212,7 @@ function misdirectionRules(out: ConfigWriter, { hosts, tlsHosts }: FrontendInput
     }));
   return [
     'set-var(txn.sni) ssl_fc_sni,lower if { so_id 1 }',
-    `set-var(txn.sni) req.fhdr(${sniHeader}),lower if { so_id 2 }`,
+    `set-var(txn.sni) req.fhdr(${sniHeader}),lower unless { so_id 1 }`,
     ...hostLookup(out, 'txn.sni_listener', 'var(txn.sni)', numbered(tlsHosts)),
     ...hostLookup(out, 'txn.listener', 'var(txn.host)', numbered(hosts)),
     'return status 421 if { var(txn.listener) -m beg l } { var(txn.sni_listener) -m beg l } !{ var(txn.listener),strcmp(txn.sni_listener) eq 0 }',

@@ -19,6 +19,11 @@ export function hashFault(hash: string): string | undefined {
   return isKnown ? undefined : `is not a bcrypt, apr1, MD5-crypt, SHA-1 or SHA-crypt hash: ${remedy}`;
 }
 
+/** Whether a check against a valid hash takes longer than about a tenth of a second. */
+export function isCostly(hash: string): boolean {
+  return Number(/^\$2.\$(\d\d)/.exec(hash)?.[1]) > 10 || Number(/^\$[56]\$rounds=(\d+)/.exec(hash)?.[1]) > 20_000;
+}
+
 /** Reads the lines `USER:HASH` of an htpasswd file. An error never contains a hash. */
 export function parseUsers(text: string): Pick<BasicAuthFilter, 'users'> | { readonly error: string } {
   const users = [];

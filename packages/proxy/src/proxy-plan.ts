@@ -6,12 +6,13 @@ import { type ConfigFile, type ConfigLine, ConfigWriter } from './config-writer.
 import { Destinations, machineFault } from './destinations.ts';
 import { currentEntry } from './earlier-agents.ts';
 import { type ProxyEntries, routeFaults, ruleFault } from './entry-faults.ts';
-import { type CertifiedHost, writeFrontend } from './frontends.ts';
+import { type CertifiedHost, isHttps, writeFrontend } from './frontends.ts';
 import { rateScript } from './limit-rules.ts';
 import { NamespaceShares } from './namespace-shares.ts';
 import { isConditional } from './path-lookups.ts';
-import type { ProxySettings } from './proxy-settings.ts';
+import { countsBodies, type ProxySettings } from './proxy-settings.ts';
 import { serviceKey } from './route-filters.ts';
+import { bodyScript } from './second-passes.ts';
 
 export const configFileName = 'haproxy.cfg';
 
@@ -58,6 +59,10 @@ export function proxyPlan(
   const backends = backendsOf(out, of, settings, authSocket);
   const hosts = Map.groupBy(of('host').values(), ({ frontend }) => frontend);
   const tlsHosts = Map.groupBy(certifiedHosts(out, of), ({ frontend }) => frontend);
+  const secure = Map.groupBy(
+    bound.filter(({ key, frontend }) => frontend.protocol === 'tls' && tlsHosts.get(key)?.some(isHttps)),
+    ({ frontend }) => frontend.gateway,
+  );
   const tokens = new Set<string>();
   for (const { key, frontend, listenPort } of bound) {
     const served = (hosts.get(key) ?? []).map((host) => withServedRules(host, faults, rejected));
@@ -66,19 +71,16 @@ export function proxyPlan(
       each.frontend === undefined ? isPort80 : each.frontend === key,
     );
     for (const { token } of challenges) tokens.add(token);
-    const input = { frontend, listenPort, hosts: served, tlsHosts: tlsHosts.get(key) ?? [], challenges };
+    const httpsPorts = new Map(secure.get(frontend.gateway)?.map((each) => [each.frontend.port, each.listenPort]));
+    const input = { frontend, listenPort, hosts: served, tlsHosts: tlsHosts.get(key) ?? [], challenges, httpsPorts };
     writeFrontend({ out, backends, settings }, input);
   }
   writeSharedParts(out, backends, authSocket, settings);
   return { lines: out.lines, files: out.files, backends: backends.planned, ports, challenges: [...tokens], faults };
 }
 
-function writeSharedParts(
-  out: ConfigWriter,
-  { used }: Backends,
-  authSocket: string,
-  { nameServer }: ProxySettings,
-): void {
+function writeSharedParts(out: ConfigWriter, { used }: Backends, authSocket: string, settings: ProxySettings): void {
+  const { nameServer } = settings;
   if (used.has('forwardAuth') || used.has('external'))
     out.section('resolvers cluster', [`nameserver node ${nameServer}`, 'accepted_payload_size 4096', 'hold valid 10s']);
   if (used.has('forwardAuth'))
@@ -91,6 +93,10 @@ function writeSharedParts(
   // An action must be registered before the line that uses it.
   if (used.has('forwardAuth') || used.has('basicAuth') || used.has('rateLimit'))
     out.lines.splice(2, 0, { text: `  lua-load ${out.file('lua', authScript + rateScript)}` });
+  if (!used.has('bodyLimit') || !countsBodies(settings)) return;
+  // Further threads load the file when `default-path` no longer applies, so its path is made from the configuration's.
+  out.files.set(`${configFileName}.lua`, { content: bodyScript });
+  out.lines.splice(2, 0, { text: `  lua-load-per-thread "$\{.FILE}.lua"` });
 }
 
 function validEntries(entries: ProxyEntries, faults: ReadonlyMap<string, string>): Entries {
@@ -134,18 +140,24 @@ function widened({ route, path }: ProxyRule): ProxyRule {
   return { route, path: { type: 'regex', value: `${start}.*`, ignoreCase: true } };
 }
 
-/** Leaves out the hosts whose certificate is missing or faulty. */
+/** A host without a usable certificate stays only where it must keep the entry of a wildcard from serving it. */
 function certifiedHosts(out: ConfigWriter, of: Entries): CertifiedHost[] {
   const files = new Map<string, string>();
   for (const [key, { chainPem, keyPem }] of of('certificate'))
     files.set(key, out.file('pem', pemOf(chainPem, 'CERTIFICATE') + pemOf(keyPem, '(?:RSA |EC )?PRIVATE KEY'), key));
-  const hosts = [...of('tlsHost').values()].flatMap((host): CertifiedHost[] => {
-    if (host.certificate === undefined) return [host];
+  const all = [...of('tlsHost').values()].map((host): CertifiedHost => {
+    if (host.certificate === undefined) return host;
     const certificateFiles = [host.certificate, ...(host.otherCertificates ?? [])].flatMap(
       (key) => files.get(key) ?? [],
     );
-    return certificateFiles.length === 0 ? [] : [{ ...host, certificateFiles }];
+    if (certificateFiles.length > 0) return { ...host, certificateFiles };
+    return { kind: 'tlsHost', frontend: host.frontend, host: host.host };
   });
+  const isOpen = ({ certificateFiles, route }: CertifiedHost) => (certificateFiles ?? route) !== undefined;
+  const open = new Set(all.filter(isOpen).map(({ frontend, host }) => `${frontend} ${host}`));
+  const isCovered = ({ frontend, host }: CertifiedHost) =>
+    host.split('.').some((_, at, labels) => open.has(`${frontend} ${['*', ...labels.slice(at + 1)].join('.')}`));
+  const hosts = all.filter((host) => isOpen(host) || isCovered(host));
   const covered = new Set(hosts.filter(({ host }) => host === '*').map(({ frontend }) => frontend));
   for (const [frontend, { protocol, defaultCertificate = '' }] of of('frontend')) {
     const file = files.get(defaultCertificate);

@@ -25,6 +25,11 @@ function isAtLeast({ version }: Pick<ProxySettings, 'version'>, major: number, m
   return version.major > major || (version.major === major && version.minor >= minor);
 }
 
+/** Whether it can count a body while it passes it on. Version 2.4 has no filters in Lua. */
+export function countsBodies(settings: ProxySettings): boolean {
+  return settings.hasLua && isAtLeast(settings, 2, 5);
+}
+
 /** Reads the output of `haproxy -vv`. Throws if that version is too old. */
 export function parseBuild(output: string): Pick<ProxySettings, 'version' | 'hasLua'> {
   const [, major = '0', minor = '0'] = /HA-?Proxy version (\d+)\.(\d+)/.exec(output) ?? [];

@@ -1,4 +1,4 @@
-import type { HostPattern, PathMatch, ProxyRule, ValueMatch } from '@berth/api';
+import type { HostPattern, PathMatch, ProxyRoute, ProxyRule, ValueMatch } from '@berth/api';
 import type { Backends } from './backends.ts';
 import { hexOf, namedFetch, regex, word } from './config-text.ts';
 import type { ConfigLine, ConfigWriter } from './config-writer.ts';
@@ -55,6 +55,8 @@ function firstFound(variable: string, expressions: readonly string[]): string[] 
  * are tried, and the destination applies if none matches. Each rule is therefore written once for its host.
  */
 export class RouteSelection {
+  /** The valid routes that can be chosen, by the names of their backends. */
+  readonly routes: Map<string, ProxyRoute> = new Map();
   readonly #out: ConfigWriter;
   readonly #phase: string;
   readonly #mode: 'http' | 'tcp';
@@ -110,6 +112,8 @@ export class RouteSelection {
   /** The backend of a route, or the choice among its backends. */
   destination(route: string): string {
     const shares = this.#backends.of(route, this.#mode);
+    const entry = this.#backends.route(route);
+    if (entry !== undefined) for (const { backend } of shares) this.routes.set(backend, entry);
     if (shares.length === 1 && shares[0] !== undefined) return shares[0].backend;
     const known = this.#weighted.get(route);
     if (known !== undefined) return known;
@@ -169,8 +173,9 @@ export class RouteSelection {
   }
 
   /** Writes the rules that choose by weight into the current section. They must be its last rules. */
-  writeChoices(): void {
-    this.#write([...this.#weights, { text: 'use_backend %[var(txn.route)]' }]);
+  writeChoices(exceptions: readonly string[] = []): void {
+    this.#write(this.#weights);
+    this.#out.add([...exceptions, 'use_backend %[var(txn.route)]']);
   }
 
   #write(lines: readonly ConfigLine[]): void {

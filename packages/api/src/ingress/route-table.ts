@@ -56,7 +56,7 @@ export interface ProxyTlsHost {
   readonly kind: 'tlsHost';
   readonly frontend: string;
   readonly host: HostPattern;
-  /** The key of a `ProxyCertificate`. Without one, the connection is passed through. */
+  /** The key of a `ProxyCertificate`. Without one, the connection is passed through to `route`, or else closed. */
   readonly certificate?: string;
   /** Certificates for the same name with other types of key. The client's abilities decide among them. */
   readonly otherCertificates?: readonly string[];
@@ -125,7 +125,7 @@ export interface ProxyRoute {
   readonly allowSources?: readonly string[];
   /** CIDRs. These clients get 403. */
   readonly denySources?: readonly string[];
-  /** A request that declares a larger body gets 413. */
+  /** A request with a larger body gets 413. */
   readonly bodyBytesMax?: number;
   readonly cors?: CorsPolicy;
   readonly auth?: ExternalAuth;

@@ -51,7 +51,7 @@ export const nginxRows: readonly AnnotationRow[] = [
   applied(
     'proxy-body-size',
     '8m',
-    'The largest request body. [Chunked bodies](ingress-proxy.md) can exceed it. By default there is no limit.',
+    'The largest request body. With HAProxy 2.4, [chunked bodies](ingress-proxy.md#requests) can exceed it. By default there is no limit.',
   ),
   applied('proxy-read-timeout', '300', 'How many seconds the backend may stay silent. The default is 60.'),
   applied('proxy-send-timeout', '300', 'Extends `proxy-read-timeout` if it is larger.'),

@@ -7,6 +7,8 @@ import {
   configText,
   type ProxyPlan,
   parseStats,
+  ratesCommand,
+  ratesFileName,
   type StatRow,
   statCommand,
   structureOf,
@@ -139,9 +141,12 @@ export class HaproxyProcess {
     });
   }
 
-  /** Resolves when a worker with that configuration accepts the connections. */
+  /** Resolves when a worker with that configuration accepts the connections. It continues the rate limits. */
   async reload(masterPid: number, wantedId: string, before: Worker): Promise<void> {
-    const { clock } = this.#options.world;
+    const { directory, world } = this.#options;
+    const { clock } = world;
+    // A worker that cannot list its rate limits must not keep the routes from changing.
+    await writeFile(join(directory, ratesFileName), await this.#send(ratesCommand).catch(() => ''));
     let signalledMs = Number.NEGATIVE_INFINITY;
     await this.#until(startLimitMs, 'haproxy did not load its new configuration', async () => {
       if (clock.monotonicMs() - signalledMs > signalAgainMs) {

@@ -27,6 +27,8 @@ export interface IngressProxyOptions extends HaproxyOptions {
   /** Resolves when the node's network is set up. */
   readonly network: Promise<ProxyNetwork>;
   readonly clusterDomain: string;
+  /** Decides the number of threads. Default: those that the agent may use. */
+  readonly cpus?: number | undefined;
   readonly metrics: TrafficInstruments;
   readonly world: World;
   readonly log: Log;
@@ -305,7 +307,7 @@ export class IngressProxy implements AsyncDisposable {
   }
 
   async #inspect({ listenAddress, nameServer }: ProxyNetwork): Promise<ProxySettings> {
-    const { clusterDomain, commands } = this.#options;
+    const { clusterDomain, commands, cpus = availableParallelism() } = this.#options;
     const build = await commands.run('haproxy', ['-vv']).catch((cause: unknown) => {
       if (!messageOf(cause).includes('ENOENT')) throw cause;
       const advice = '`apt-get install haproxy` or `dnf install haproxy`';
@@ -320,7 +322,7 @@ export class IngressProxy implements AsyncDisposable {
         ? { confinement: { uid: workerUid, emptyDirectory }, passwordSocket }
         : { passwordSocket: emptyDirectory + passwordSocket }),
       keepsIdleConnections: await this.#haproxy.accepts('option idle-close-on-response'),
-      threads: Math.min(Math.ceil(availableParallelism() / cpusPerThread), threadsMax),
+      threads: Math.min(Math.ceil(cpus / cpusPerThread), threadsMax),
       // Each connection needs two file descriptors.
       connectionsMax: Math.min(connectionsMax, Math.floor(Number(filesMax) * 0.45)),
       systemCaFile: await Promise.any(caBundles.map((path) => access(path).then(() => path))).catch(() => undefined),

@@ -120,6 +120,45 @@ test('the PROXY protocol names the client of requests and TLS streams, but only 
   expect(await stream('192.0.2.7')).toBe('open');
 });
 
+test('an HTTPRoute does not redirect a request that a trusted proxy received by HTTPS to its own URL', async () => {
+  const source = { kind: 'HTTPRoute', namespace: 'shop', name: 'https' };
+  const redirect = (more: object) =>
+    route('a', { source, action: { type: 'redirect', status: 301, scheme: 'https', ...more } });
+  const changes = { same: {}, named: { host: 'web.test' }, moved: { host: 'new.test' }, closed: { port: 8443 } };
+  await lab.serve({
+    ...entries,
+    ...Object.fromEntries(Object.entries(changes).map(([name, more]) => [name, redirect(more)])),
+    ...host(
+      'web.test',
+      Object.keys(changes).map((name) => prefix(`/${name}`, name)),
+    ),
+  });
+  const statuses = (localAddress: string, scheme: string, client = '192.0.2.1') => {
+    const options = { localAddress, headers: { 'x-forwarded-for': client, 'x-forwarded-proto': scheme } };
+    return Promise.all(
+      Object.keys(changes).map(async (name) => (await lab.get('web.test', `/${name}`, options)).status),
+    );
+  };
+  expect(await statuses(cdn, 'https')).toEqual([200, 200, 301, 404]);
+  expect(await statuses(cdn, 'https', '192.0.2.66')).toEqual([403, 403, 301, 404]);
+  expect([...(await statuses(cdn, 'http')), ...(await statuses('127.0.0.1', 'https'))]).toEqual(Array(8).fill(301));
+});
+
+test.each(['*.shop.test', '*'])('%s does not serve a host that has no usable certificate', async (wildcard) => {
+  const onTls = (name: string, more = {}): Entries => ({
+    [name]: { kind: 'tlsHost', frontend: 'tls', host: name, ...more },
+    ...host(name, [prefix('/', 'route-web.test')], { frontend: 'tls' }),
+  });
+  await lab.serve({
+    ...entries,
+    ...onTls(wildcard, { certificate: 'ec' }),
+    ...onTls('plain.shop.test'),
+    ...onTls('faulty.shop.test', { certificate: 'missing' }),
+  });
+  await expect.poll(() => certificateFor('free.shop.test')).toEqual(['own.test', 256]);
+  for (const name of ['plain', 'faulty']) await expect(certificateFor(`${name}.shop.test`)).rejects.toThrow();
+});
+
 test.each<RouteAffinity>([
   { type: 'cookie', name: 'route', maxAgeSeconds: 60, httpOnly: true, sameSite: 'Lax' },
   { type: 'clientAddress' },

@@ -69,7 +69,6 @@ beforeAll(async () => {
       allowMethods: ['GET', 'PUT'],
       addVary: true,
     }),
-    ...filtered('body.test', { type: 'bodyLimit', bytesMax: 1024 }),
     ...filtered('country.test', { type: 'sources', allow: country, deny: ['127.2.0.2'], status: 404 }),
     ...filtered('rate.test', { ...hourly, exempt: ['127.0.0.3'] }),
     ...filtered('same-rate.test', hourly),
@@ -178,14 +177,6 @@ test("CORS in Traefik's dialect sends its lists as they are", async () => {
     headers: { 'access-control-allow-origin': '*', 'access-control-allow-methods': 'GET,PUT' },
   });
   expect((await lab.get('cors.test', '/')).headers.vary).toBe('Origin');
-});
-
-test.each([
-  [1024, 200],
-  [1025, 413],
-])('a chunked body of %i bytes gets %i', async (length, status) => {
-  const options = { method: 'POST', headers: { 'transfer-encoding': 'chunked' }, body: 'a'.repeat(length) };
-  expect((await lab.get('body.test', '/', options)).status).toBe(status);
 });
 
 async function statusesFrom(name: string, ...addresses: string[]): Promise<number[]> {

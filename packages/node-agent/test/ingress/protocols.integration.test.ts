@@ -141,7 +141,7 @@ describe.each(['alone', 'beside TLS passthrough'])('HTTPS %s', (mode) => {
   test('HTTP/2 is negotiated', async () => {
     const socket = await handshake('a.test', 'h2');
     const session = connectHttp2('https://a.test', { createConnection: () => socket });
-    const echo = JSON.parse(await text(session.request({ ':path': '/x/../y' }))) as Echo;
+    const echo = JSON.parse(await text(session.request({ ':authority': 'a.test', ':path': '/x/../y' }))) as Echo;
     session.destroy();
     expect([socket.alpnProtocol, echo.url, echo.headers['host']]).toEqual(['h2', '/y', 'a.test']);
   });

@@ -53,14 +53,18 @@ export class ProxyLab implements AsyncDisposable {
   readonly #options: IngressProxyOptions;
   readonly #directory: string;
 
-  static async open(commands: IngressProxyOptions['commands'] = new HostCommands(undefined)): Promise<ProxyLab> {
-    return new ProxyLab(await temporaryDirectory('proxy'), await freePorts(2), commands);
+  static async open(
+    commands: IngressProxyOptions['commands'] = new HostCommands(undefined),
+    cpus?: number,
+  ): Promise<ProxyLab> {
+    return new ProxyLab(await temporaryDirectory('proxy'), await freePorts(2), commands, cpus);
   }
 
   private constructor(
     directory: AsyncDisposable & { path: string },
     [httpPort = 0, tlsPort = 0]: readonly number[],
     commands: IngressProxyOptions['commands'],
+    cpus: number | undefined,
   ) {
     this.#directory = this.#stack.use(directory).path;
     this.httpPort = httpPort;
@@ -69,6 +73,7 @@ export class ProxyLab implements AsyncDisposable {
     const warn = (fields: object) => void this.warnings.push(fields);
     this.#options = {
       commands,
+      cpus,
       directory: join(directory.path, 'proxy'),
       network: Promise.resolve(network),
       clusterDomain: 'cluster.local',

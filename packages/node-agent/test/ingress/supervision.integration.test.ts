@@ -10,6 +10,9 @@ import { echoing, endpoints, ProxyLab, route, site } from './proxy-lab.ts';
 
 const web = site('web.test', route('web'));
 
+/** Without this option, as in early releases of version 2.4, a reload closes the idle connections of clients. */
+const keepsIdleConnections = (lab: ProxyLab) => lab.haproxy.accepts('option idle-close-on-response');
+
 test('endpoints change without a reload, and their connections are reused', async () => {
   await using lab = await ProxyLab.open();
   let connections = 0;
@@ -53,7 +56,7 @@ test('a connection that was idle during a reload is routed by the new endpoints'
     name: 'second',
     headers: { 'x-forwarded-for': '127.0.0.1' },
   });
-  expect(idle?.bytesRead).toBeGreaterThan(readBefore);
+  expect((idle?.bytesRead ?? 0) > readBefore).toBe(await keepsIdleConnections(lab));
   agent.destroy();
 });
 
@@ -65,7 +68,7 @@ test('no request fails while pods are replaced and routes change', async () => {
   };
   let pod = await startPod();
   await lab.serve({ ...web, web: endpoints('web', [pod.port]) });
-  const agent = new Agent({ keepAlive: true });
+  const agent = new Agent({ keepAlive: await keepsIdleConnections(lab) });
   const outcomes = new Set<unknown>();
   let isDone = false;
   const clients = Array.from({ length: 4 }, async () => {

@@ -1,0 +1,28 @@
+import { isUtf8 } from 'node:buffer';
+import { hash, timingSafeEqual } from 'node:crypto';
+import { parentPort } from 'node:worker_threads';
+import md5Module from 'apache-md5';
+import { hashSync } from 'bcryptjs';
+import { encrypt } from 'unixcrypt';
+import type { PasswordQuestion } from './password-queue.ts';
+
+/** The package declares a default export, but exports the function itself. */
+const apacheMd5 = md5Module as unknown as typeof md5Module.default;
+
+const port = parentPort;
+if (port === null) throw new Error('password-worker.ts must run in a worker thread');
+
+/** The hash of the password with the settings of `known`, which `hashFault` has accepted. */
+function hashLike(password: Buffer, known: string): string {
+  if (known.startsWith('{SHA}')) return `{SHA}${hash('sha1', password, 'base64')}`;
+  if (/^\$(?:apr)?1\$/.test(known)) return apacheMd5(password.toString('latin1'), known);
+  // These libraries take text, in which different invalid bytes would become the same character.
+  if (!isUtf8(password)) return '';
+  if (known.startsWith('$2')) return hashSync(password.toString(), known.slice(0, 29));
+  return encrypt(password.toString(), known.slice(0, known.lastIndexOf('$')));
+}
+
+port.on('message', ({ hash: known, passwordHex }: PasswordQuestion) => {
+  const computed = hashLike(Buffer.from(passwordHex, 'hex'), known);
+  port.postMessage(computed.length === known.length && timingSafeEqual(Buffer.from(computed), Buffer.from(known)));
+});
