@@ -33,6 +33,8 @@ const balancerConditions: ReadonlySet<string> = new Set([
 ]);
 /** The object's status has the others. */
 const messagesMax = 3;
+/** Further namespaces in a list of guests are not read, so their hosts are reported. */
+const guestsMax = 200;
 
 export const networkHealthKinds: readonly Kind[] = [
   resources.entrances,
@@ -48,6 +50,7 @@ export function networkProblems(list: ListObjects): readonly HealthProblem[] {
   return [
     ...list(resources.entrances).flatMap(entranceProblems),
     ...list(resources.ingresses).flatMap(ingressProblems),
+    ...foreignWildcardProblems(list),
     ...listenerKinds.flatMap((kind) => list(kind).flatMap(gatewayProblems)),
     ...routeKinds.flatMap((kind) => list(kind).flatMap(routeProblems)),
     ...list(resources.services).flatMap(balancerProblems),
@@ -78,6 +81,41 @@ function ingressProblems(ingress: ApiObject): readonly HealthProblem[] {
   if (state === 'Served' || problems.length === 0) return [];
   const code = state === 'ServedWithErrors' ? 'RouteDegraded' : 'RouteNotServed';
   return [healthProblem(code, subjectOf(ingress), summaryOf(problems))];
+}
+
+/**
+ * Earlier releases served these hosts with the wildcard certificate of another namespace. The status of an Ingress must
+ * not depend on other namespaces, so only a user who may list them sees this problem.
+ */
+function foreignWildcardProblems(list: ListObjects): readonly HealthProblem[] {
+  if (list(resources.entrances).some(({ spec }) => spec?.defaultCertificate ?? spec?.https?.acme)) return [];
+  const served = list(resources.ingresses).filter((each) => ingressStatusOf(each).state === 'Served');
+  /** By host or wildcard: the namespaces that may use a certificate for it. */
+  const users = new Map<string, Set<string | undefined>>();
+  for (const { metadata, spec } of list(resources.ingresses).filter((each) => ingressStatusOf(each).state)) {
+    const guests = metadata.namespace === 'kube-system' ? '*' : (metadata.annotations?.['berth.dev/share-hosts'] ?? '');
+    const names = [metadata.namespace, ...guests.split(',', guestsMax).map((name) => name.trim())];
+    const entries = (spec?.tls ?? []).filter(({ secretName }) => secretName);
+    const hosts = entries.flatMap(({ hosts: own = [] }) => own);
+    if (entries.some(({ hosts: own = [] }) => own.length === 0))
+      hosts.push(...(spec?.rules?.map(({ host }) => host || '*') ?? ['*']));
+    for (const host of hosts) {
+      const own = users.get(host) ?? new Set();
+      for (const name of names) own.add(name);
+      users.set(host, own);
+    }
+  }
+  return served.flatMap((ingress) => {
+    const { host } =
+      ingress.spec?.rules?.find(({ host: name = '*' }) => {
+        const covering = [name, name.replace(/^[^.]+/, '*'), '*'].flatMap((each) => users.get(each) ?? []);
+        return (
+          covering.length > 0 && !covering.some((names) => names.has(ingress.metadata.namespace) || names.has('*'))
+        );
+      }) ?? {};
+    const message = `host ${host} has no HTTPS, because only a wildcard certificate of another namespace covers it; give it a certificate, share the wildcard with berth.dev/share-hosts, or set defaultCertificate in the Entrance`;
+    return host === undefined ? [] : healthProblem('RouteDegraded', subjectOf(ingress), message);
+  });
 }
 
 function conditionProblems(

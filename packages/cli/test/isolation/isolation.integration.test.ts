@@ -27,6 +27,8 @@ import { backupView, teamView } from './team-view.ts';
 
 const firstSeed = Number(process.env['PROPERTY_SEED'] ?? 1);
 const seeds = Array.from({ length: randomCases(1) }, (_, at) => firstSeed + at);
+/** A short run has all kinds, a tenth of the annotations and growing objects, and no backups. */
+const hasBackups = randomCases(10) >= 10;
 const timeoutMs = 240_000;
 const polling = { interval: 200, timeout: 60_000 };
 
@@ -38,8 +40,9 @@ test.each(seeds)(
   "a second team changes none of the first team's routes, certificates, rules and backups (seed %i)",
   async (seed) => {
     const roll = dice(seed);
-    await using alone = await SharedCluster.open();
-    await using shared = await SharedCluster.open();
+    await using alone = await SharedCluster.open({ hasBackups });
+    await using shared = await SharedCluster.open({ hasBackups });
+    const some = <T>(items: readonly T[]) => shuffled(roll, items).slice(0, randomCases(items.length));
     const inBoth = <T>(action: (cluster: SharedCluster) => Promise<T>) => Promise.all([alone, shared].map(action));
     /** The first team's new objects are served only after the controllers have seen everything before them. */
     const compare = async (round: number): Promise<void> => {
@@ -56,7 +59,7 @@ test.each(seeds)(
     await putAll(shared, second, olderObjects);
     await inBoth(deploySite);
     await compare(0);
-    await inBoth((cluster) => backUp(cluster, first, 'nightly'));
+    if (hasBackups) await inBoth((cluster) => backUp(cluster, first, 'nightly'));
 
     await putAll(
       shared,
@@ -64,18 +67,19 @@ test.each(seeds)(
       shuffled(roll, [
         ...siteOf(second),
         ...Object.values(kindCases).flat(),
-        ...annotatedObjects(roll),
-        ...annotatedIngresses(),
+        ...some(annotatedObjects(roll)),
+        ...some(annotatedIngresses()),
       ]),
     );
     await shared.runPod(second);
     await rm(await shared.volumes.claimWithData(shared.admin, second, 'data', 'lost'), { recursive: true });
     await compare(1);
 
-    for (const make of shuffled(roll, growingCases)) await growToLimit(shared, make, 8 + roll(8));
+    for (const make of some(growingCases)) await growToLimit(shared, make, 8 + roll(8));
     await restartDuringOutage(shared);
     await compare(2);
 
+    if (!hasBackups) return;
     await inBoth((cluster) => backUp(cluster, 'kube-system', 'cluster'));
     for (const name of ['nightly', 'cluster']) {
       const [expected, found] = await inBoth((cluster) => backupView(cluster, name));

@@ -8,7 +8,6 @@ import { joinCluster } from '../../../control-plane/src/join/join-client.ts';
 import { startPebble } from '../../../control-plane/test/acme/pebble.ts';
 import type { AgentIdentity } from '../../../control-plane/test/gateway/scripted-agent.ts';
 import { issueIdentity } from '../../../control-plane/test/tenancy/team-cluster.ts';
-import { certificatePem, tlsData } from '../../../controllers/test/routes/test-certificate.ts';
 import { setTarget } from '../../src/backup/targets.ts';
 import { ApiClient } from '../../src/client/api-client.ts';
 import { loadKubeconfig } from '../../src/client/kubeconfig.ts';
@@ -44,15 +43,14 @@ export class SharedCluster implements AsyncDisposable {
     this.volumes = new BackupNodes(join(servers.directory, 'nodes'));
   }
 
-  static async open(): Promise<SharedCluster> {
+  static async open({ hasBackups }: { readonly hasBackups: boolean }): Promise<SharedCluster> {
     await using starting = new AsyncDisposableStack();
     const cluster = starting.use(new SharedCluster(await EmbeddedServers.open()));
     await cluster.#start();
     await cluster.#discover();
     await Promise.all([
       cluster.#addAuthority(),
-      cluster.#addTarget(),
-      cluster.#addEntrance(),
+      hasBackups && cluster.#addTarget(),
       cluster.#addTeam(first),
       cluster.#addTeam(second),
     ]);
@@ -181,14 +179,6 @@ export class SharedCluster implements AsyncDisposable {
     await once(this.#parts.use(tokens.listen(port, '127.0.0.1')), 'listening');
     const { ca, directory } = this.#parts.use(await startPebble(port));
     await this.put('kube-system', object('ConfigMap', 'berth-acme', { data: { ca, directory, acceptTerms: 'true' } }));
-  }
-
-  /** As the manual advises. Otherwise, another team's wildcard certificate serves a host that has none. */
-  async #addEntrance(): Promise<void> {
-    const defaultCertificate = { namespace: 'kube-system', name: 'fallback' };
-    await this.put('kube-system', object('Secret', 'fallback', { data: tlsData(certificatePem('fallback')) }));
-    const body = object('Entrance', 'default', { spec: { defaultCertificate } });
-    await this.admin.json({ method: 'POST', path: this.pathOf('Entrance'), body });
   }
 
   async #addTarget(): Promise<void> {

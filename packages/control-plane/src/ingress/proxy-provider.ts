@@ -33,7 +33,7 @@ const serviceNameLabel = 'kubernetes.io/service-name';
 const noEntries: ReadonlyMap<string, ProxySectionEntry> = new Map();
 
 /** Sends the route table, its listen ports and its endpoints to the proxy nodes. Other nodes get nothing. */
-export function proxyProvider({ routeTable, routeInputs }: RouteCompiler): OpenSectionProvider {
+export function proxyProvider({ readsPods, routeTable, routeInputs }: RouteCompiler): OpenSectionProvider {
   const inputs = new Set([...routeInputs, services.resource, serviceCidrs.resource]);
   return ({ cache }) => {
     const section = new ProxyEntries(cache);
@@ -52,7 +52,8 @@ export function proxyProvider({ routeTable, routeInputs }: RouteCompiler): OpenS
         section.invalidateAddresses();
         return true;
       }
-      if (!inputs.has(resource)) return false;
+      const isRead = resource === pods.resource && readsPods?.(cache, key.slice(0, key.indexOf('/'))) === true;
+      if (!isRead && !inputs.has(resource)) return false;
       table = undefined;
       return true;
     };

@@ -36,6 +36,8 @@ export interface RouteCompiler {
   serviceAddresses?(view: Pick<View, 'of'>): ReadonlyMap<string | undefined, ServiceAddress>;
   /** The resources that `routeTable` reads. */
   readonly routeInputs: readonly string[];
+  /** Whether the last table also depends on the labels and ports of the namespace's pods. */
+  readsPods?(view: Pick<View, 'of'>, namespace: string): boolean;
 }
 
 /** The Services share the ports of the proxies, so they are reconciled together. */

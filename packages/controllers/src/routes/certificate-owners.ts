@@ -14,6 +14,10 @@ export const listenerClaimsName = 'berth-listener-hosts';
 export interface CertificateOwners {
   /** The data of the ConfigMap. */
   readonly record: Readonly<Record<string, string>>;
+  readonly ofIngresses: HostClaims['owners'];
+  readonly ofListeners: ReadonlyMap<HostPattern, string>;
+  /** The hosts for which `refusal` may differ from that of an earlier result. */
+  changedHosts(earlier: CertificateOwners | undefined): readonly HostPattern[];
   /** Why the namespace gets no certificate for the host. Every request for a certificate passes this function. */
   refusal(namespace: string, host: HostPattern): string | undefined;
 }
@@ -35,6 +39,16 @@ export function certificateOwners(
       owners.set(host, namespace);
   return {
     record: claimRecord([...owners]),
+    ofIngresses: ingressHosts.owners,
+    ofListeners: owners,
+    changedHosts(earlier) {
+      const listened =
+        earlier?.ofListeners === owners ? [] : [...owners.keys(), ...(earlier?.ofListeners.keys() ?? [])];
+      return [
+        ...ingressHosts.owners.changedKeys(earlier?.ofIngresses),
+        ...listened.filter((host) => owners.get(host) !== earlier?.ofListeners.get(host)),
+      ];
+    },
     refusal(namespace, host) {
       const owner = owners.get(host);
       const followsIngresses = owner === undefined || ingressHosts.owns(owner, host);

@@ -1,6 +1,6 @@
-import { formatTime, type HostPattern, resources } from '@berth/api';
+import { deepEqual, formatTime, type HostPattern, resources } from '@berth/api';
 import { everyHost, ingressWildcardOf, isWildcard } from './host-patterns.ts';
-import { type KeyPair, keyPairIn } from './key-pair.ts';
+import { type KeyPair, keyPairIn, withCheckedKey } from './key-pair.ts';
 import { type RouteView, servedSecret } from './route-inputs.ts';
 
 /** The longest wait for a date, which matters when the clock jumps. */
@@ -27,13 +27,16 @@ function rejectionOf(pair: KeyPair | string, hosts: readonly HostPattern[], nowM
 /** Why the new content of a Secret does not replace the certificate that is served for these hosts. */
 export function reasonToKeep(
   served: KeyPair,
-  next: KeyPair | string,
+  update: KeyPair | string,
   hosts: readonly HostPattern[],
   nowMs: number,
 ): string | undefined {
+  if (typeof update === 'object' && deepEqual(served.entry, update.entry)) return undefined;
+  const next = withCheckedKey(update);
   if (typeof next === 'string') return next;
   const working = hosts.filter((host) => covers(served, host));
-  if (rejectionOf(served, [], nowMs) !== undefined || (hosts.length > 0 && working.length === 0)) return undefined;
+  if (rejectionOf(withCheckedKey(served), [], nowMs) !== undefined || (hosts.length > 0 && working.length === 0))
+    return undefined;
   const addsHost = hosts.some((host) => covers(next, host) && !covers(served, host));
   return rejectionOf(next, addsHost ? [] : working, nowMs);
 }

@@ -1,9 +1,6 @@
-import { bucketOf, deepEqual, PersistentMap, resources } from '@berth/api';
-import type { AnyObject } from '../controller.ts';
+import { bucketOf, PersistentMap, resources } from '@berth/api';
 import { type CompiledRoute, routeResources } from './gateway-routes.ts';
-import { type HostClaims, hostClaims } from './host-claims.ts';
 import { type NamespaceFragment, namespaceFragment } from './namespace-fragment.ts';
-import { comparePrecedence } from './route-inputs.ts';
 import { comparedByValue, incremental, isIdentical, type Step, type StepView } from './step-cache.ts';
 
 /** The namespaces are read in groups, so that a change checks one group and the list of groups. */
@@ -41,40 +38,13 @@ export const allFragments: Step<Fragments> = incremental((view, previous) => {
   };
 });
 
-/** A step that joins a list from each namespace. Its result stays the same while each list equals the last one. */
-function joined<T>(
-  listOf: (fragment: NamespaceFragment) => readonly T[],
-  isEqual: typeof isIdentical,
-): Step<readonly T[]> {
-  const ofNamespace = comparedByValue((view, namespace) => listOf(view.result(namespaceFragment, namespace)), isEqual);
-  const ofGroup: Step<readonly T[]> = (view, group) =>
-    view.result(namespacesIn, group).flatMap((each) => view.result(ofNamespace, each));
-  return (view) => groups.flatMap((group) => view.result(ofGroup, group));
+const routesOf = comparedByValue((view, namespace) => view.result(namespaceFragment, namespace).routes, isIdentical);
+
+function routesIn(view: StepView, group: string): readonly CompiledRoute[] {
+  return view.result(namespacesIn, group).flatMap((each) => view.result(routesOf, each));
 }
 
-export const allRoutes: Step<readonly CompiledRoute[]> = joined(({ routes }) => routes, isIdentical);
-
-const allClaimants = joined(
-  ({ ingresses }) =>
-    ingresses.map(({ hosts, ingress: { metadata }, namespace, parts, sharedWith }) => ({
-      identity: {
-        metadata: { namespace, name: metadata.name, creationTimestamp: metadata.creationTimestamp },
-      } as AnyObject,
-      namespace,
-      hosts,
-      parts: parts.map(({ host, isRouted }) => ({ host, isRouted })),
-      guests: [...sharedWith],
-    })),
-  deepEqual,
-);
-
-/** It runs again only if the hosts of an Ingress, its guests or the record of the owners change. */
-export function ingressClaims(view: StepView): HostClaims {
-  const claimants = view
-    .result(allClaimants)
-    .toSorted((left, right) => comparePrecedence(left.identity, right.identity));
-  return hostClaims(
-    view,
-    claimants.map(({ guests, hosts, namespace, parts }) => ({ hosts, namespace, parts, sharedWith: new Set(guests) })),
-  );
+/** Its result stays the same while the routes of each namespace do. */
+export function allRoutes(view: StepView): readonly CompiledRoute[] {
+  return groups.flatMap((group) => view.result(routesIn, group));
 }

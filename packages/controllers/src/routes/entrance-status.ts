@@ -19,7 +19,8 @@ import { allGateways } from './gateway-merge.ts';
 import { parentKey } from './gateway-references.ts';
 import type { ProxyReach } from './gateway-status.ts';
 import { mergedIngresses } from './ingress-merge.ts';
-import { controllerName, routeInputs } from './route-inputs.ts';
+import { controllerName, namespaceOf, routeInputs } from './route-inputs.ts';
+import { readsPods } from './service-reach.ts';
 import { StepPass, type StepView } from './step-cache.ts';
 
 const { entrances, ingressClasses, nodes } = resources;
@@ -31,7 +32,10 @@ const messageLengthMax = 4_096;
 export function entranceStatusController(reachOf: (view: View, gateway: string | undefined) => ProxyReach): Controller {
   return {
     name: 'entrance-status',
-    watches: [...routeInputs, nodes.resource].map((resource) => ({ resource, keys: () => [allKey] })),
+    watches: [
+      ...[...routeInputs, nodes.resource].map((resource) => ({ resource, keys: () => [allKey] })),
+      { resource: resources.pods.resource, keys: (pod, view) => (readsPods(view, namespaceOf(pod)) ? [allKey] : []) },
+    ],
     reconcile: (view, _key, now) => ({
       writes: view
         .of(entrances)

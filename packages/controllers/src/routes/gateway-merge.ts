@@ -105,6 +105,10 @@ function addGateway(merge: Merge, { certificates, entrance, key, listeners }: Co
             listener: listener.host,
             ...(others.length > 0 && { otherCertificates: others }),
           };
+      // The wildcard listener of another namespace must not serve the host while it has no certificate or route.
+      const above = coveringPatterns(listener.host).flatMap((pattern) => byHost.get(pattern) ?? []);
+      if (isOpen && !isPlain && above.some(({ owner }) => namespaceOf(owner) !== namespaceOf(listener.owner)))
+        table[`tls ${frontend} ${listener.host}`] ??= { kind: 'tlsHost', frontend, host: listener.host };
     }
   }
 }

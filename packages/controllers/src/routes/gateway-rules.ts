@@ -335,6 +335,7 @@ function targetOf(context: RuleContext, reference: GatewayBackendReference): Rou
   for (const policy of applicable) policies.add(policy);
   const tls = applicable[0]?.tls;
   if (applicable.length > 0 && tls === undefined) return { weight };
-  const protocol = route.kind === 'GRPCRoute' ? { protocol: 'http2' as const } : protocolOf(port);
-  return { weight, service, ...protocol, ...(tls && { tls }), ...headerChanges(merged(filters)) };
+  // Only a policy turns TLS on. Otherwise, a route would be served without verification while its policy is missing.
+  const protocol = route.kind === 'GRPCRoute' ? 'http2' : protocolOf(port).protocol;
+  return { weight, service, ...(protocol && { protocol }), ...(tls && { tls }), ...headerChanges(merged(filters)) };
 }

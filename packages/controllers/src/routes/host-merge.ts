@@ -6,19 +6,17 @@ import { everyHost, isWildcard } from './host-patterns.ts';
 import type { CompiledIngress } from './ingress-compiler.ts';
 import { conditionalRedirectKey, type EntrancePart } from './ingress-entrance.ts';
 import { frontendKey } from './route-inputs.ts';
-import type { WildcardCertificate } from './wildcard-certificates.ts';
+import type { WildcardCertificates } from './wildcard-certificates.ts';
 
 export interface HostUse {
   readonly source: CompiledIngress;
   readonly part: EntrancePart;
 }
 
-export interface HostInputs {
+export interface HostInputs extends WildcardCertificates {
   readonly host: HostPattern;
   /** The owner's Ingresses come first, and then the older ones. */
   readonly uses: readonly HostUse[];
-  /** The certificate of a wildcard above the host that its owner may use. */
-  readonly covering: WildcardCertificate | undefined;
   effectsOf(entrance: string): EntranceEffects;
 }
 
@@ -65,10 +63,12 @@ export function mergeHost(inputs: HostInputs): MergedHost {
 function addSite(site: Site): void {
   const { entries, frontends, host, uses } = site;
   const certificate = certificateOf(site);
-  const stream = uses.some(({ part }) => part.isRouted) ? addRules(site, certificate) : undefined;
+  const isRouted = uses.some(({ part }) => part.isRouted);
+  const stream = isRouted ? addRules(site, certificate) : undefined;
   const isPassed = stream !== undefined && certificate?.fit !== 'named';
   const use = isPassed ? { route: stream } : certificate && { certificate: certificate.key };
-  if (use !== undefined)
+  // An entry with neither closes the host, which another namespace's wildcard would otherwise serve.
+  if (use !== undefined || isRouted)
     entries.set(`tls ${frontends.https} ${host}`, { kind: 'tlsHost', frontend: frontends.https, host, ...use });
   for (const { part, source } of isPassed ? [] : uses) {
     const outcome = outcomeOf(site, source);
@@ -91,9 +91,9 @@ function addEntry({ entries }: Site, source: CompiledIngress, key: string): stri
   return key;
 }
 
-/** The first of: one that an Ingress names, that of a wildcard, one that the Entrance orders, and its default. */
+/** The first of: one that an Ingress names, that of a wildcard, one that the Entrance orders, and a default. */
 function certificateOf(site: Site): SiteCertificate | undefined {
-  const { covering, effectsOf, host, uses } = site;
+  const { covering, effectsOf, fallback, host, uses } = site;
   const [named] = uses.flatMap(({ part, source }) => part.certificates.map((key) => addEntry(site, source, key)));
   if (named !== undefined) return { key: named, fit: 'named' };
   if (covering !== undefined) return { key: addEntry(site, covering.source, covering.key), fit: 'covering' };
@@ -108,7 +108,8 @@ function certificateOf(site: Site): SiteCertificate | undefined {
   const defaults = uses.map(({ source }) => effectsOf(source.entrance.name));
   const valid = defaults.find((effects) => defaultCovers(effects, host));
   const { certificate } = valid ?? defaults.find((effects) => effects.certificate !== undefined) ?? {};
-  return certificate && { key: certificate.key, fit: valid === undefined ? 'other' : 'covering' };
+  if (certificate !== undefined) return { key: certificate.key, fit: valid === undefined ? 'other' : 'covering' };
+  return fallback && { key: addEntry(site, fallback.source, fallback.key), fit: 'other' };
 }
 
 function isHttpsOnly({ entrance, traefikTls }: CompiledIngress): boolean {
@@ -123,20 +124,12 @@ function isMeantFor(source: CompiledIngress, scheme: Scheme): boolean {
   return isHttpsOnly(source) ? scheme === 'https' : source.entrance.schemes.includes(scheme);
 }
 
-/**
- * Middlewares can depend on the scheme, so their Ingress reaches its backend only by the schemes of its entry points.
- * Other Ingresses also serve the other scheme, as they did before entry points had an effect.
- */
-function hasMiddlewares({ ingress }: CompiledIngress): boolean {
-  return Boolean(ingress.metadata.annotations?.['traefik.ingress.kubernetes.io/router.middlewares']);
-}
-
 function redirects({ rule, source }: HostRule, certificate: SiteCertificate | undefined): boolean {
   const { entrance, errors, options, traefikTls } = source;
   if (errors.length > 0 || options.sslRedirect === 'never' || rule.path.value.includes('well-known/acme-challenge'))
     return false;
   if (options.sslRedirect === 'always') return true;
-  if (isHttpsOnly(source)) return certificate !== undefined || hasMiddlewares(source);
+  if (isHttpsOnly(source)) return certificate !== undefined || source.dependsOnScheme;
   if (certificate === undefined) return false;
   if (entrance.spec.https?.redirect === true && certificate.fit !== 'other') return true;
   return traefikTls !== false && isMeantFor(source, 'https') && (certificate.fit === 'named' || asksForHttps(source));
@@ -150,10 +143,10 @@ interface HostRule {
 /** Of two equal matches, the one that is meant for this frontend wins, and else the one of the earlier use. */
 function ordered(site: Site, scheme: Scheme): readonly HostRule[] {
   // Where a protected path is left out, the unprotected ones of its entry point must not receive its requests.
-  const isStrict = scheme === 'https' && site.uses.some(({ source }) => hasMiddlewares(source));
+  const isStrict = scheme === 'https' && site.uses.some(({ source }) => source.dependsOnScheme);
   const paths = site.uses.flatMap(({ part, source }) => {
     const isMeant = isMeantFor(source, scheme);
-    const keepsClosed = !hasMiddlewares(source) && (source.options.isRestricted || source.errors.length > 0);
+    const keepsClosed = !source.dependsOnScheme && (source.options.isRestricted || source.errors.length > 0);
     if (isStrict && !isMeant && !keepsClosed) return [];
     return part.paths.map(({ rank, rule }) => {
       const match = JSON.stringify([rule.path.type, rule.path.value, rule.method, rule.headers, rule.query]);

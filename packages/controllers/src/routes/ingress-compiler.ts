@@ -60,6 +60,7 @@ export interface HostPart {
 /** An Ingress, compiled without regard to other Ingresses. */
 export interface CompiledIngress extends HostClaimant {
   readonly ingress: Stored<Ingress>;
+  readonly hosts: readonly HostPattern[];
   readonly options: IngressOptions;
   /** Any error keeps the whole Ingress from being served. */
   readonly errors: readonly string[];
@@ -70,6 +71,11 @@ export interface CompiledIngress extends HostClaimant {
   readonly notes: readonly string[];
   readonly entrance: IngressEntrance;
   readonly traefikTls: TraefikOptions['tls'];
+  /**
+   * Its middlewares can depend on the scheme, so it reaches its backend only by the schemes of its entry points. Other
+   * Ingresses also serve the other scheme, as they did before entry points had an effect.
+   */
+  readonly dependsOnScheme: boolean;
   /** Why the proxy would reject paths or routes. */
   readonly faults: readonly string[];
   readonly parts: readonly Readonly<HostPart>[];
@@ -147,7 +153,7 @@ export function closedIngress(view: StepView, key: string): CompiledIngress {
   for (const { hosts = [] } of draft.ingress.spec?.tls ?? []) for (const host of hosts) partOf(draft, host);
   // It keeps as many certificates as a budget allows, so that HTTPS clients get the 503 too.
   metered((meter) => addTls(view, { ...draft, meter }));
-  return finished(draft);
+  return { ...finished(draft), dependsOnScheme: hasMiddlewares(draft.ingress) };
 }
 
 /** Without a meter, the middlewares are not resolved. */
@@ -192,6 +198,9 @@ function finished(draft: Draft): CompiledIngress {
     notes: options.notes,
     entrance,
     traefikTls: traefik.tls,
+    // An Ingress with an error may lack filters.
+    dependsOnScheme:
+      hasMiddlewares(ingress) && (errors.size > 0 || traefik.filters.some(({ type }) => type !== 'compress')),
     faults: [...faults],
     parts: [...parts.values()],
     redirect: routeKey(ingress, 'https'),
@@ -199,6 +208,10 @@ function finished(draft: Draft): CompiledIngress {
     hosts: [...parts.keys()],
     sharedWith: new Set(guests?.map((name) => name.trim())),
   };
+}
+
+function hasMiddlewares({ metadata }: Ingress): boolean {
+  return Boolean(metadata.annotations?.['traefik.ingress.kubernetes.io/router.middlewares']);
 }
 
 function partOf({ parts }: Draft, host: HostPattern): HostPart {

@@ -1,16 +1,16 @@
 import { type HostPattern, type Ingress, PersistentMap, type RouteTableEntry, type Stored } from '@berth/api';
 import { CountedMap } from '../counted-map.ts';
-import { allFragments, ingressClaims } from './cluster-fragments.ts';
 import { type EntranceEffects, entranceEffects } from './entrance-effects.ts';
 import { allEntrances } from './entrances.ts';
 import type { HostClaims } from './host-claims.ts';
 import { type HostUse, type MergedHost, mergeHost } from './host-merge.ts';
-import { everyHost, ingressWildcardOf, isWildcard } from './host-patterns.ts';
+import { everyHost, isWildcard } from './host-patterns.ts';
+import { claimState } from './ingress-claims.ts';
 import { type CompiledIngress, shareHostsAnnotation } from './ingress-compiler.ts';
 import type { NamespaceFragment } from './namespace-fragment.ts';
 import { comparePrecedence } from './route-inputs.ts';
 import { incremental, isIdentical, type Step, type StepView } from './step-cache.ts';
-import { type WildcardCertificate, wildcardCertificates } from './wildcard-certificates.ts';
+import { hasWildcardCertificate, isOffered, wildcardCertificates } from './wildcard-certificates.ts';
 
 /** An Ingress of the built-in controller, with the hosts that it may use and with what is wrong with it. */
 export interface PlacedIngress {
@@ -60,18 +60,19 @@ export function ingressReport(claims: HostClaims, source: CompiledIngress): Plac
 }
 
 const placements: Step<Placements> = incremental((view, previous) => {
-  const [fragments, claims] = [view.result(allFragments).byNamespace, view.result(ingressClaims)];
-  const hasSameClaims = claims === previous?.claims;
+  const { claimants, claims, fragments } = view.result(claimState);
+  const reassigned = claims.owners.changedKeys(previous?.claims.owners).flatMap((host) => claimants.get(host) ?? []);
+  const affected = new Set(reassigned.map(({ source }) => source));
   const namespaces = new Set([
     ...fragments.changedKeys(previous?.fragments),
-    ...(hasSameClaims ? [] : fragments.keys()),
+    ...affected.values().map(({ namespace }) => namespace),
   ]);
   const changes = namespaces.values().map((namespace) => {
     const before = previous?.byNamespace.get(namespace);
     const known = new Map(before?.map((each) => [each.source, each]));
     const placed = fragments.get(namespace)?.ingresses.map((source) => {
       const old = known.get(source);
-      const now = old !== undefined && hasSameClaims ? old : ingressReport(claims, source);
+      const now = old !== undefined && !affected.has(source) ? old : ingressReport(claims, source);
       return old !== undefined && isIdentical(old.usable, now.usable) && isIdentical(old.warnings, now.warnings)
         ? old
         : now;
@@ -105,13 +106,12 @@ export const mergedIngresses: Step<MergedIngresses> = incremental((view, previou
   const uses = changedUses(hosts, removed, added);
   // The certificate of a wildcard also serves the other hosts of its namespace, and those of its guests.
   const wildcards = [...removed, ...added].filter(({ source }) => hasWildcardCertificate(source));
+  const reassigned = placed.claims.owners.changedKeys(previous?.claims.owners);
   const affectsAll =
-    placed.claims !== previous?.claims ||
-    effects !== previous.effects ||
-    wildcards.some(({ source }) => source.sharedWith.size > 0);
+    effects !== previous?.effects || reassigned.some(isWildcard) || wildcards.some(({ source }) => isOffered(source));
   const neighbours = wildcards.length > 0 ? [...after].flatMap(({ source }) => source.hosts) : [];
   const merge = hostMerger(placed, effects);
-  const names = new Set([...uses.keys(), ...(affectsAll ? hosts.keys() : neighbours)]);
+  const names = new Set([...uses.keys(), ...reassigned, ...(affectsAll ? hosts.keys() : neighbours)]);
   const merged = hosts.with(
     names.values().map((host) => [host, merge(host, hosts.get(host), uses.get(host))] as const),
   );
@@ -143,46 +143,17 @@ function changedUses(
 
 /** A host whose inputs are the same keeps its entries, so that they are not sent again. */
 function hostMerger(placed: Placements, effects: MergedIngresses['effects']) {
-  const coveringOf = coveringCertificates(placed);
+  const certificatesOf = wildcardCertificates(placed.claims, placed.fragments);
   const effectsOf = (name: string) => effects.get(name) as EntranceEffects;
   return (host: HostPattern, known: Host | undefined, changed: readonly HostUse[] | undefined): Host | undefined => {
-    const [owner, covering] = [placed.claims.ownerOf(host), coveringOf(host)];
-    const inputs = [owner, effects, covering?.key, covering?.source.entries[covering.key]];
+    const [owner, wildcards] = [placed.claims.ownerOf(host), certificatesOf(host)];
+    const certificates = [wildcards.covering, wildcards.fallback];
+    const inputs = [owner, effects, ...certificates.flatMap((each) => [each?.key, each?.source.entries[each.key]])];
     if (changed === undefined && isIdentical(known?.inputs, inputs)) return known;
     const isGuest = ({ source }: HostUse): number => Number(source.namespace !== owner);
     const uses = (changed ?? known?.uses ?? []).toSorted(
       (left, right) => isGuest(left) - isGuest(right) || comparePrecedence(left.source.ingress, right.source.ingress),
     );
-    return uses.length === 0 ? undefined : { uses, inputs, ...mergeHost({ host, uses, covering, effectsOf }) };
-  };
-}
-
-function hasWildcardCertificate({ parts }: CompiledIngress): boolean {
-  return parts.some(({ certificates, host }) => certificates.length > 0 && isWildcard(host));
-}
-
-/** Only the owner of a host and the owners of the wildcards above it can supply its certificate. */
-function coveringCertificates({
-  claims,
-  fragments,
-}: Placements): (host: HostPattern) => WildcardCertificate | undefined {
-  const sourcesOf = (namespace = '') => fragments.get(namespace)?.ingresses.filter(hasWildcardCertificate) ?? [];
-  const finders = new Map<string | undefined, ReturnType<typeof wildcardCertificates>>();
-  const find = (namespace: string | undefined, host: HostPattern) => {
-    if (!finders.has(namespace)) finders.set(namespace, wildcardCertificates(claims, sourcesOf(namespace)));
-    return finders.get(namespace)?.(host);
-  };
-  const general = sourcesOf(claims.ownerOf(everyHost)).flatMap((source) =>
-    (source.parts.find(({ host }) => host === everyHost)?.certificates ?? []).map((key) => ({ source, key })),
-  );
-  return (host) => {
-    const owner = claims.ownerOf(host) ?? '';
-    return (
-      find(owner, host) ??
-      find(claims.ownerOf(ingressWildcardOf(host) ?? ''), host) ??
-      general.find(
-        ({ source: { namespace, sharedWith } }) => namespace === owner || sharedWith.has(owner) || sharedWith.has('*'),
-      )
-    );
+    return uses.length === 0 ? undefined : { uses, inputs, ...mergeHost({ host, uses, ...wildcards, effectsOf }) };
   };
 }

@@ -1,4 +1,7 @@
 import { type ProxyCertificate, parseTime, pemBlocks, type Secret } from '@berth/api';
+import { ed448 } from '@noble/curves/ed448.js';
+import { ed25519 } from '@noble/curves/ed25519.js';
+import { p256, p384, p521 } from '@noble/curves/nist.js';
 
 /** A certificate chain with its private key. Signatures are not verified, because the clients' roots are unknown. */
 export interface KeyPair {
@@ -9,6 +12,8 @@ export interface KeyPair {
   readonly notAfterMs: number;
   /** Why many clients reject it at any time. The text follows the words "the certificate". */
   readonly defect: string | undefined;
+  /** Computes the public part of a key that lacks it, which takes milliseconds. See `withCheckedKey`. */
+  readonly hasOwnKey: () => boolean;
 }
 
 /** A DER element (X.690). Bytes are the characters of a string, as `atob` returns them. */
@@ -19,11 +24,15 @@ interface Element {
 
 interface PublicKey {
   readonly algorithm: string;
-  /** The RSA modulus, or the x coordinate. Undefined if a private key does not contain it; the proxy then checks it. */
+  /** The RSA modulus, the x coordinate, or the bytes of another key. Undefined if a private key does not contain it. */
   readonly value: string | undefined;
+  /** The named curve of a certificate's key. */
+  readonly curve?: string | undefined;
+  /** The secret of a private key that does not contain `value`. */
+  readonly secret?: string | undefined;
 }
 
-interface Certificate extends Omit<KeyPair, 'defect' | 'entry'> {
+interface Certificate extends Omit<KeyPair, 'defect' | 'entry' | 'hasOwnKey'> {
   readonly issuer: string;
   readonly subject: string;
   readonly key: PublicKey;
@@ -33,11 +42,21 @@ interface Certificate extends Omit<KeyPair, 'defect' | 'entry'> {
 
 const oids = {
   rsa: '\x2a\x86\x48\x86\xf7\x0d\x01\x01\x01',
+  rsaPss: '\x2a\x86\x48\x86\xf7\x0d\x01\x01\x0a',
   ec: '\x2a\x86\x48\xce\x3d\x02\x01',
   alternativeNames: '\x55\x1d\x11',
   authorityAccess: '\x2b\x06\x01\x05\x05\x07\x01\x01',
   issuerUrl: '\x2b\x06\x01\x05\x05\x07\x30\x02',
 };
+/** The public key of a secret, by the identifier of the curve. */
+const derivations = new Map<string | undefined, (secret: Uint8Array) => Uint8Array>([
+  ['\x2b\x65\x70', (secret) => ed25519.getPublicKey(secret)],
+  ['\x2b\x65\x71', (secret) => ed448.getPublicKey(secret)],
+  ['\x2a\x86\x48\xce\x3d\x03\x01\x07', (secret) => xOf(p256, secret)],
+  ['\x2b\x81\x04\x00\x22', (secret) => xOf(p384, secret)],
+  ['\x2b\x81\x04\x00\x23', (secret) => xOf(p521, secret)],
+]);
+const foreignKey = 'has a key in tls.key that does not belong to the certificate in tls.crt; store the matching key';
 const tags = { utcTime: 0x17, dnsName: 0x82, version: 0xa0, ecPublicKey: 0xa1, extensions: 0xa3 };
 const modulusBytesMin = 256;
 const pairs = new WeakMap<Secret, KeyPair | string>();
@@ -65,10 +84,31 @@ function parsePair({ data }: Secret): KeyPair | string {
   if (!hasKey(leaf))
     return others.some(hasKey)
       ? "has the chain in tls.crt in the wrong order; put the host's certificate first"
-      : 'has a key in tls.key that does not belong to the certificate in tls.crt; store the matching key';
+      : foreignKey;
   const { names, notAfterMs, notBeforeMs } = leaf;
   const entry: ProxyCertificate = { kind: 'certificate', chainPem, keyPem };
-  return { entry, names, notBeforeMs, notAfterMs, defect: defectOf(leaf, others) };
+  let isOwn: boolean | undefined;
+  const hasOwnKey = (): boolean => (isOwn ??= key.secret === undefined || isSecretOf(leaf.key, key.secret));
+  return { entry, names, notBeforeMs, notAfterMs, defect: defectOf(leaf, others), hasOwnKey };
+}
+
+/** The compiler leaves this check to the proxies, because its budget does not cover the time. */
+export function withCheckedKey(pair: KeyPair | string): KeyPair | string {
+  return typeof pair === 'string' || pair.hasOwnKey() ? pair : foreignKey;
+}
+
+/** True for a curve that TLS 1.3 does not have. */
+function isSecretOf({ curve, value }: PublicKey, secret: string): boolean {
+  const derive = derivations.get(curve);
+  const bytes = Uint8Array.from(secret, (character) => character.charCodeAt(0));
+  return derive === undefined || unlessMalformed(() => String.fromCharCode(...derive(bytes))) === value;
+}
+
+/** Some programs leave out the leading zeros of a secret. */
+function xOf(curve: typeof p256, secret: Uint8Array): Uint8Array {
+  const padded = new Uint8Array(curve.Point.Fn.BYTES);
+  padded.set(secret, padded.length - secret.length);
+  return curve.getPublicKey(padded).subarray(1);
 }
 
 function defectOf(leaf: Certificate, others: readonly Certificate[]): string | undefined {
@@ -145,21 +185,26 @@ function timeOf({ bytes, tag }: Element = { bytes: '', tag: 0 }): number {
 
 function publicKeyOf(keyInfo: Element | undefined): PublicKey {
   const [identifier, bits] = childrenOf(keyInfo);
-  const algorithm = childrenOf(identifier)[0]?.bytes ?? '';
-  if (algorithm === oids.rsa) return rsaKey(fieldsOf(bits?.bytes.slice(1))[0]);
-  return algorithm === oids.ec ? ecKey(bits) : { algorithm, value: undefined };
+  const [algorithm = '', curve] = childrenOf(identifier).map(({ bytes }) => bytes);
+  if (algorithm === oids.rsa || algorithm === oids.rsaPss) return rsaKey(fieldsOf(bits?.bytes.slice(1))[0]);
+  return algorithm === oids.ec
+    ? { ...ecKey(bits), curve }
+    : { algorithm, value: bits?.bytes.slice(1), curve: algorithm };
 }
 
 /** Reads PKCS #1, SEC 1 and PKCS #8. */
 function publicPartOf(label: string, der: string | undefined): PublicKey | undefined {
   const fields = fieldsOf(der);
   if (label === 'RSA PRIVATE KEY') return rsaKey(fields[1]);
-  if (label === 'EC PRIVATE KEY')
-    return ecKey(fields.filter(({ tag }) => tag === tags.ecPublicKey).flatMap(childrenOf)[0]);
+  if (label === 'EC PRIVATE KEY') {
+    const [point] = fields.filter(({ tag }) => tag === tags.ecPublicKey).flatMap(childrenOf);
+    return { ...ecKey(point), ...(point === undefined && { secret: fields[1]?.bytes ?? '' }) };
+  }
   if (label !== 'PRIVATE KEY') return undefined;
   const algorithm = childrenOf(fields[1])[0]?.bytes ?? '';
-  if (algorithm === oids.rsa) return publicPartOf('RSA PRIVATE KEY', fields[2]?.bytes);
-  return algorithm === oids.ec ? publicPartOf('EC PRIVATE KEY', fields[2]?.bytes) : { algorithm, value: undefined };
+  if (algorithm === oids.rsa || algorithm === oids.rsaPss) return publicPartOf('RSA PRIVATE KEY', fields[2]?.bytes);
+  if (algorithm === oids.ec) return publicPartOf('EC PRIVATE KEY', fields[2]?.bytes);
+  return { algorithm, value: undefined, secret: childrenOf(fields[2])[0]?.bytes };
 }
 
 function rsaKey({ bytes }: Pick<Element, 'bytes'> = { bytes: '' }): PublicKey {

@@ -1,9 +1,9 @@
 import { type HostPattern, PersistentMap } from '@berth/api';
 import { type CertificateOwners, certificateOwners } from './certificate-owners.ts';
 import type { CertificateRequest } from './certificate-requests.ts';
-import { ingressClaims } from './cluster-fragments.ts';
 import { allGateways, type MergedGateways, mergedGateways } from './gateway-merge.ts';
 import type { CompiledRoute } from './gateway-routes.ts';
+import { ingressClaims } from './ingress-claims.ts';
 import { type MergedIngresses, mergedIngresses, type PlacedIngress } from './ingress-merge.ts';
 import { namespaceOf } from './route-inputs.ts';
 import { incremental, isIdentical, type Step, type StepView } from './step-cache.ts';
@@ -42,11 +42,13 @@ export const namespaceResults: Step<Results> = incremental((view, previous) => {
   const merged = hosts.changedKeys(previous?.ingresses.hosts).flatMap((host) => hosts.get(host)?.uses ?? []);
   const mergedSources = new Set(merged.map(({ source }) => source));
   const omitted = omissions === previous?.omissions ? [] : [...omissions.keys(), ...(previous?.omissions.keys() ?? [])];
+  const reassigned = owners.changedHosts(previous?.owners);
   const namespaces = new Set([
     ...fragments.changedKeys(previous?.ingresses.fragments),
+    ...byNamespace.changedKeys(previous?.ingresses.byNamespace),
     ...merged.map(({ source }) => source.namespace),
     ...omitted.map(({ route }) => namespaceOf(route)),
-    ...(owners === previous?.owners ? [] : fragments.keys()),
+    ...reassigned.flatMap((host) => hosts.get(host)?.uses ?? []).map(({ source }) => source.namespace),
   ]);
   const resultOf = (namespace: string): NamespaceResult | undefined => {
     const [before, routes] = [previous?.byNamespace.get(namespace), fragments.get(namespace)?.routes];

@@ -35,6 +35,7 @@ import {
   systemConfigMap,
   type TableDraft,
 } from './route-inputs.ts';
+import { readsPods } from './service-reach.ts';
 import { incremental, type Step, StepPass, type StepView } from './step-cache.ts';
 
 type Entries = PersistentMap<RouteTableEntry>;
@@ -189,6 +190,7 @@ export function routeTable(view: RouteView): RouteTable {
 
 export const routeCompiler: RouteCompiler = {
   routeInputs,
+  readsPods,
   routeTable: (view) => compileRoutes(view).entries,
   serviceAddresses: (view) => compileRoutes(view).addresses,
 };

@@ -1,11 +1,11 @@
-import { gatewayResources, type Kind, resources } from '@berth/api';
+import { gatewayResources, type Kind, PersistentMap, resources } from '@berth/api';
 import type { AnyObject, Resource } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { entranceWarnings } from './entrance-status.ts';
 import { gatewayOf } from './gateway-listeners.ts';
 import { parentKey } from './gateway-references.ts';
 import { type CompiledRoute, routeResources } from './gateway-routes.ts';
-import { hostClaims, recordedOwners } from './host-claims.ts';
+import { type HostOwner, hostClaims, hostOwners, recordedHosts, recordedOwners } from './host-claims.ts';
 import type { CompiledIngress } from './ingress-compiler.ts';
 import { ingressReport } from './ingress-merge.ts';
 import { listenerExcesses } from './listener-budget.ts';
@@ -77,7 +77,8 @@ function ingressWarnings(view: StepView, compiled: CompiledIngress): readonly st
     .filter((namespace) => namespace !== compiled.namespace)
     .flatMap((namespace) => view.result(namespaceFragment, namespace).ingresses);
   const own = compiled.warnings.filter((warning) => !compiled.unresolved.has(warning));
-  const { errors, warnings } = ingressReport(hostClaims(view, [...rivals, compiled]), { ...compiled, warnings: own });
+  const owners = new PersistentMap<HostOwner>().with(hostOwners(recordedHosts(view), [...rivals, compiled]));
+  const { errors, warnings } = ingressReport(hostClaims(owners), { ...compiled, warnings: own });
   return [...errors.map((error) => `the Ingress will not be served: ${error}`), ...warnings];
 }
 

@@ -14,6 +14,7 @@ import { compileRoutes } from './route-compiler.ts';
 import { certificatePrefix, namespaceOf, routeInputs, systemConfigMap } from './route-inputs.ts';
 import { dependencyKeys, dependentsOf, type RouteObject } from './route-needs.ts';
 import { endpointsPrefix, RouteProblems } from './route-problems.ts';
+import { readsPods } from './service-reach.ts';
 import { StatusProgress } from './status-progress.ts';
 
 const { configMaps, endpointSlices, ingressClasses, ingresses, networkPolicies, nodes, pods, secrets, services } =
@@ -71,6 +72,7 @@ export function routeStatusController(reachOf: ReachOf): Controller {
     watches: [
       ...[...routeInputs, nodes.resource].map((resource) => ({ resource, keys: () => [allRoutes] })),
       { resource: ingresses.resource, keys: (ingress) => [releasePrefix + namespaceOf(ingress)] },
+      { resource: pods.resource, keys: (pod, view) => (readsPods(view, namespaceOf(pod)) ? [allRoutes] : []) },
       { resource: ingressClasses.resource, keys: () => [releasePrefix] },
       {
         resource: configMaps.resource,

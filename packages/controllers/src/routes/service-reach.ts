@@ -12,12 +12,20 @@ import {
   type Service,
   type Stored,
 } from '@berth/api';
-import { namespaceOf } from './route-inputs.ts';
-import type { StepView } from './step-cache.ts';
+import { objectKey } from '../object-key.ts';
+import { namespaceOf, type RouteView } from './route-inputs.ts';
+import { comparedByValue, isListed, type Step, type StepView } from './step-cache.ts';
+
+/** What a policy's verdict on a pod depends on. The replicas of a workload share it. */
+interface Destination {
+  readonly labels: Labels;
+  /** The number of the target port, and its names. */
+  readonly ports: readonly (number | string)[];
+}
 
 /**
- * Whether some pod of `client` could connect to every pod that the Service can select. It reads no pods, so that the
- * verdict also holds for those that start later. Where it depends on the pods, it is false.
+ * Whether some pod of `client` could connect to every pod of the Service. The pods are read only if the Service's
+ * selector and port do not show that for all pods that it can select.
  */
 export function admitsNamespace(
   view: StepView,
@@ -28,17 +36,56 @@ export function admitsNamespace(
   if (networkSettings(view.of(resources.configMaps).get(networkSettingsKey)).policies === 'audit') return true;
   const { selector = {} } = service.spec;
   const { labels = {} } = view.of(resources.namespaces).get(client)?.metadata ?? {};
-  const verdicts = view.result(ingressPolicies, namespaceOf(service)).flatMap(({ rules, terms }) => {
-    const decided = terms.filter(({ key }) => Object.hasOwn(selector, key));
-    if (!matchesLabels(decided, selector)) return [];
-    const admits = rules.some(
-      ({ from = [], ports = [] }) =>
-        (ports.length === 0 || ports.some((port) => coversPort(port, targetPort))) &&
-        (from.length === 0 || from.some((peer) => coversNamespace(peer, labels))),
+  const policies = view.result(ingressPolicies, namespaceOf(service)).map(({ rules, terms }) => ({
+    terms,
+    rules: rules.filter(({ from = [] }) => from.length === 0 || from.some((peer) => coversNamespace(peer, labels))),
+  }));
+  const admits = ({ rules }: (typeof policies)[number], targets: Destination['ports']): boolean =>
+    rules.some(
+      ({ ports = [] }) => ports.length === 0 || ports.some((port) => targets.some((each) => coversPort(port, each))),
     );
-    return [{ admits, selectsAll: decided.length === terms.length }];
+  const verdicts = policies.flatMap((policy) => {
+    const decided = policy.terms.filter(({ key }) => Object.hasOwn(selector, key));
+    if (!matchesLabels(decided, selector)) return [];
+    return [{ isOpen: admits(policy, [targetPort]), selectsAll: decided.length === policy.terms.length }];
   });
-  return verdicts.every(({ admits }) => admits) || verdicts.some(({ admits, selectsAll }) => admits && selectsAll);
+  if (verdicts.every(({ isOpen }) => isOpen) || verdicts.some(({ isOpen, selectsAll }) => isOpen && selectsAll))
+    return true;
+  const pods = view.result(destinations, `${objectKey(service)} ${targetPort}`);
+  return (
+    pods.length > 0 &&
+    pods.every((pod) => {
+      const selecting = policies.filter(({ terms }) => matchesLabels(terms, pod.labels));
+      return selecting.length === 0 || selecting.some((policy) => admits(policy, pod.ports));
+    })
+  );
+}
+
+/** The key is `SERVICE TARGET_PORT`. A Service without a selector has none. */
+const destinations: Step<readonly Destination[]> = comparedByValue((view, key) => {
+  const [serviceKey = '', portText = ''] = key.split(' ');
+  const service = view.of(resources.services).get(serviceKey);
+  const selector = Object.entries(service?.spec.selector ?? {});
+  if (service === undefined || selector.length === 0) return [];
+  const found = new Map<string, Destination>();
+  for (const { metadata, spec } of view.of(resources.pods).list(namespaceOf(service))) {
+    const { labels = {} } = metadata;
+    if (!selector.every(([name, value]) => labels[name] === value)) continue;
+    const sidecars = (spec.initContainers ?? []).filter(({ restartPolicy }) => restartPolicy === 'Always');
+    const named = [...spec.containers, ...sidecars]
+      .flatMap(({ ports = [] }) => ports)
+      .filter(({ protocol = 'TCP' }) => protocol === 'TCP');
+    const number = Number(portText) || named.find(({ name }) => name === portText)?.containerPort;
+    const names = named.flatMap(({ containerPort, name }) => (containerPort === number && name) || []);
+    const destination = { labels, ports: number === undefined ? [portText] : [number, ...names] };
+    found.set(JSON.stringify(destination), destination);
+  }
+  return [...found.keys()].sort().map((text) => found.get(text) as Destination);
+});
+
+/** Whether a compilation has read the pods of the namespace. They are not among `routeInputs`, because they change often. */
+export function readsPods(view: RouteView, namespace: string): boolean {
+  return isListed(view, resources.pods.resource, namespace);
 }
 
 function ingressPolicies(view: StepView, namespace: string) {

@@ -55,6 +55,11 @@ interface Cache {
 /** All views of one object cache return the same index of Ingresses, so all callers in a server share their results. */
 const caches = new WeakMap<object, Cache>();
 
+/** Whether a cached result depends on the list of the namespace's objects. */
+export function isListed(view: RouteView, resource: Resource, namespace: string): boolean {
+  return caches.get(view.of(resources.ingresses))?.resources.get(resource)?.isRead(`list ${namespace}`) === true;
+}
+
 /** Runs steps on one state of the cluster. Do not keep it across an `await`. */
 export class StepPass implements StepView {
   readonly of: RouteView['of'];

@@ -48,6 +48,10 @@ export class ResourceReads {
     return source;
   }
 
+  isRead(name: string): boolean {
+    return this.#sources.has(name);
+  }
+
   namespaces(view: RouteView): ReadonlySet<string> {
     this.#namespaces ??= new Set(view.of(this.#resource).list().map(namespaceOf));
     return this.#namespaces;

@@ -1,38 +1,61 @@
 import type { HostPattern } from '@berth/api';
 import type { HostClaims } from './host-claims.ts';
-import { ingressWildcardOf, isWildcard } from './host-patterns.ts';
+import { coveringPatterns, everyHost, ingressWildcardOf, isWildcard } from './host-patterns.ts';
 import type { CompiledIngress } from './ingress-compiler.ts';
+import type { NamespaceFragment } from './namespace-fragment.ts';
+import { systemNamespace } from './route-inputs.ts';
 
-export interface WildcardCertificate {
+interface WildcardCertificate {
   readonly source: CompiledIngress;
   /** The key in `source.entries`. */
   readonly key: string;
 }
 
-/**
- * Finds the certificate for a host that has none of its own: one for the wildcard above it, from the host's owner or
- * else from a namespace that shares the wildcard with the owner. Each namespace can thus list the same wildcard.
- */
+/** The certificates of wildcards that a host without one of its own may use. */
+export interface WildcardCertificates {
+  /** For the wildcard directly above it, or for every host: from its owner, or from a namespace that shares it. */
+  readonly covering: WildcardCertificate | undefined;
+  /** For any wildcard above it, also from `kube-system`. */
+  readonly fallback: WildcardCertificate | undefined;
+}
+
+export function hasWildcardCertificate({ parts }: CompiledIngress): boolean {
+  return parts.some(({ certificates, host }) => certificates.length > 0 && isWildcard(host));
+}
+
+/** Whether its wildcard certificates may serve the hosts of other namespaces. */
+export function isOffered({ namespace, sharedWith }: CompiledIngress): boolean {
+  return sharedWith.size > 0 || namespace === systemNamespace;
+}
+
+/** A namespace's own certificate comes first, so each namespace can list the same wildcard. */
 export function wildcardCertificates(
   claims: HostClaims,
-  sources: readonly CompiledIngress[],
-): (host: HostPattern) => WildcardCertificate | undefined {
-  const own = new Map<string, WildcardCertificate>();
-  const shared = new Map<HostPattern, WildcardCertificate[]>();
-  for (const source of sources)
-    for (const { certificates, host } of source.parts) {
-      const [key] = certificates;
-      if (key === undefined || !isWildcard(host)) continue;
-      if (!own.has(`${source.namespace} ${host}`)) own.set(`${source.namespace} ${host}`, { source, key });
-      if (source.sharedWith.size > 0 && claims.owns(source.namespace, host))
-        (shared.get(host) ?? shared.set(host, []).get(host))?.push({ source, key });
-    }
-  return (host) => {
-    if (own.size === 0) return undefined;
-    const [owner = '', wildcard = ''] = [claims.ownerOf(host), ingressWildcardOf(host)];
-    return (
-      own.get(`${owner} ${wildcard}`) ??
-      shared.get(wildcard)?.find(({ source }) => source.sharedWith.has(owner) || source.sharedWith.has('*'))
-    );
+  fragments: ReadonlyMap<string, NamespaceFragment>,
+): (host: HostPattern) => WildcardCertificates {
+  const byNamespace = new Map<string, ReadonlyMap<HostPattern, readonly WildcardCertificate[]>>();
+  const listed = (namespace: string, wildcard: HostPattern): readonly WildcardCertificate[] => {
+    const known = byNamespace.get(namespace) ?? certificatesIn(fragments.get(namespace));
+    byNamespace.set(namespace, known);
+    return known.get(wildcard) ?? [];
   };
+  return (host) => {
+    const owner = claims.ownerOf(host) ?? '';
+    const usable = (wildcard: HostPattern) =>
+      listed(owner, wildcard)[0] ??
+      listed(claims.ownerOf(wildcard) ?? '', wildcard).find(
+        ({ source: { sharedWith } }) => sharedWith.has(owner) || sharedWith.has('*'),
+      );
+    const covering = usable(ingressWildcardOf(host) ?? everyHost) ?? usable(everyHost);
+    const above = covering === undefined ? coveringPatterns(host).filter(isWildcard) : [];
+    const [fallback] = above.flatMap((wildcard) => usable(wildcard) ?? listed(systemNamespace, wildcard)[0] ?? []);
+    return { covering, fallback };
+  };
+}
+
+function certificatesIn(fragment: NamespaceFragment | undefined) {
+  const all = (fragment?.ingresses ?? []).flatMap((source) =>
+    source.parts.flatMap(({ certificates: [key], host }) => (key && isWildcard(host) ? { source, key, host } : [])),
+  );
+  return Map.groupBy(all, ({ host }) => host);
 }

@@ -99,3 +99,33 @@ test('a policy for other pods does not close the Service', () => {
   protect('http://auth.a.svc/');
   expect(destination()).toBe('a/auth');
 });
+
+function pod(name: string, labels: object): void {
+  const containers = [{ name: 'c', ports: [{ name: 'http', containerPort: 8080 }] }];
+  cluster.add('Pod', `a/${name}`, { metadata: { labels: { app: 'auth', ...labels } }, spec: { containers } });
+}
+
+test("a policy that selects by other labels closes the Service only while it selects one of the Service's pods", () => {
+  policy('db', { role: 'db' }, fromNamespace('a'));
+  protect('http://auth.a.svc/');
+  pod('first', { role: 'login' });
+  expect(destination()).toBe('a/auth');
+  pod('second', { role: 'db' });
+  expect(destination()).toBe(503);
+  expect(JSON.stringify(cluster.events.at(-1)?.message)).toContain('berth.dev/allow-auth-from=b');
+  cluster.delete('pods', 'a/second');
+  expect(destination()).toBe('a/auth');
+});
+
+test.each([
+  [8080, 'http', 'a/auth'],
+  ['http', 8080, 'a/auth'],
+  ['http', 80, 503],
+])('the target port %s with a policy for the port %s gives %s', (targetPort, port, expected) => {
+  cluster.replaceSpec('services', 'a/auth', { selector: { app: 'auth' }, ports: [{ port: 80, targetPort }] });
+  policy('only-proxy', {}, fromNamespace('kube-system'));
+  policy('login', { role: 'login' }, { ...fromNamespace('b'), ports: [{ port }] });
+  pod('first', { role: 'login' });
+  protect('http://auth.a.svc/');
+  expect(destination()).toBe(expected);
+});

@@ -231,6 +231,21 @@ describe('Ingresses', () => {
     expect([site.request('http://shop.test/admin'), site.request('https://shop.test/admin')]).toEqual(['a/two', 404]);
   });
 
+  test.each([
+    [{ compress: {} }, 'a/one'],
+    [{ headers: { customRequestHeaders: { 'X-Forwarded-Proto': 'https' } } }, 308],
+  ])('without a certificate, HTTP requests for websecure with the middleware %j give %s', (spec, expected) => {
+    const site = new Site();
+    site.add('RouteMiddleware', 'a/own', { spec });
+    site.addIngress(
+      'a/one',
+      'shop.test',
+      {},
+      { [`${traefik}entrypoints`]: 'websecure', [`${traefik}middlewares`]: 'own' },
+    );
+    expect(site.request('http://shop.test/')).toBe(expected);
+  });
+
   test('passthrough does not bypass the source ranges of a shared port', () => {
     const site = new Site({ lan: { sourceRanges: ['10.0.0.0/8'] } });
     site.addIngress('a/one', 'shop.test', internal, { 'nginx.ingress.kubernetes.io/ssl-passthrough': 'true' });

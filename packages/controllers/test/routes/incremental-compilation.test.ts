@@ -42,13 +42,16 @@ const contents: Readonly<
   Record<string, (one: Choose) => { readonly metadata?: object; readonly [field: string]: unknown }>
 > = {
   Namespace: (one) => ({ metadata: { labels: { open: one('yes', 'no') } } }),
-  Service: (one) => ({ spec: { ports: [{ port: one(80, 80, 81) }] } }),
+  Service: (one) => ({ spec: { selector: { app: 'web' }, ports: [{ port: one(80, 80, 81) }] } }),
+  Pod: (one) => ({ metadata: { labels: { app: 'web', role: one('db', 'login') } }, spec: { containers: [] } }),
+  NetworkPolicy: () => ({ spec: { podSelector: { matchLabels: { role: 'db' } }, policyTypes: ['Ingress'] } }),
   Secret: (one) => ({ data: tlsData(pem, one(undefined, 'no key')) }),
   ConfigMap: (one) => ({ data: { 'ca.crt': one(pem, '') } }),
   Ingress(one) {
     const path = { path: one('/', '/api', tooLarge), backend: { service: { name: 'web', port: { number: 80 } } } };
     const annotations = {
       ...one<object>(acme, {}),
+      ...one<object>({}, { 'nginx.ingress.kubernetes.io/auth-url': 'http://web.a.svc/' }),
       'traefik.ingress.kubernetes.io/router.entrypoints': one('', '', 'web', 'websecure', 'vpn'),
       'berth.dev/share-hosts': one('*', 'c'),
       'nginx.ingress.kubernetes.io/use-regex': one('true', 'false'),
@@ -235,6 +238,41 @@ test('a changed Ingress causes as many reads among 200 namespaces as among 2', (
     return { changed: compileRoutes(server.view).namespaces.changedKeys(before.namespaces), reads: server.reads };
   });
   expect(many).toEqual({ changed: ['n1'], reads: few?.reads });
+});
+
+test('a new host changes the results of only its own namespace', () => {
+  const cluster = new RouteCluster();
+  addSites(cluster, 20);
+  cluster.settle();
+  const server = Server.following(cluster);
+  const before = compileRoutes(server.view);
+  cluster.replaceSpec('ingresses.networking.k8s.io', 'n1/web', { rules: [{ host: 'new.test' }] });
+  const after = compileRoutes(server.view);
+  expect(after.ingresses.claims.owners.changedKeys(before.ingresses.claims.owners).sort()).toEqual([
+    'h1.test',
+    'new.test',
+  ]);
+  expect(after.namespaces.changedKeys(before.namespaces)).toEqual(['n1']);
+});
+
+test("a node learns at once that a policy has begun to protect an authentication server's pod", () => {
+  const cluster = new RouteCluster();
+  const server = Server.following(cluster);
+  const first: Choose = (value) => value;
+  cluster.add('Node', 'n1', { spec: {} });
+  for (const kind of ['Service', 'NetworkPolicy']) change(cluster, kind, 'a', first);
+  cluster.add('Pod', 'a/login', { metadata: { labels: { app: 'web' } }, spec: { containers: [] } });
+  cluster.addServices('b/web');
+  cluster.add('Ingress', 'b/web', {
+    metadata: { annotations: { 'nginx.ingress.kubernetes.io/auth-url': 'http://web.a.svc/' } },
+    spec: { defaultBackend: { service: { name: 'web', port: { number: 80 } } } },
+  });
+  expect(server.updateNode()).toHaveProperty(['+endpoints/a/web:80']);
+  cluster.create('pods', {
+    metadata: { namespace: 'a', name: 'db', labels: { app: 'web', role: 'db' } },
+    spec: { containers: [] },
+  });
+  expect(server.updateNode()).not.toHaveProperty(['+endpoints/a/web:80']);
 });
 
 test('a change is found even if the index no longer has its record', () => {

@@ -1,9 +1,10 @@
-import { generateKeyPairSync } from 'node:crypto';
+import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import {
   clusterHealth,
   type GatewayRoute,
   gatewayResources,
   ingressStatusAnnotation,
+  pemText,
   proxyStatusAnnotation,
   resources,
 } from '@berth/api';
@@ -249,11 +250,14 @@ test('an Ingress that is not served keeps its certificate, and responds with 503
   expect([cluster.handshake('web.test'), cluster.request('https://web.test/')]).toEqual(['a/tls', 503]);
 });
 
-test('a port with the appProtocol https gets TLS', () => {
+test('a port with the appProtocol https gets unverified TLS from an Ingress, and none from an HTTPRoute', () => {
   const cluster = site();
   setPort(cluster, { appProtocol: 'https' });
-  for (const details of [{}, { gateway: 'a/edge' }])
-    expect(cluster.routeFor('https://web.test/', details)).toMatchObject({ action: { targets: [{ tls: {} }] } });
+  expect(cluster.routeFor('https://web.test/')).toMatchObject({ action: { targets: [{ tls: {} }] } });
+  expect(cluster.routeFor('https://web.test/', { gateway: 'a/edge' })?.action).toEqual({
+    type: 'forward',
+    targets: [{ weight: 1, service: { namespace: 'a', name: 'web', port: 80 } }],
+  });
 });
 
 describe('the last good certificate', () => {
@@ -280,6 +284,34 @@ describe('the last good certificate', () => {
     expect(stateOf(cluster)).toMatch(new RegExp(`^ServedWithErrors\nSecret a/tls .*${text}`));
     expect(healthOf(cluster)['HTTPRoute']).toContain(text);
     expect(cluster.handshake('web.test')).toBe(details.keys ? undefined : 'a/tls');
+  });
+
+  /** Java writes ECDSA keys without their public part. */
+  const withoutPublicPart = (key: KeyObject): string => {
+    const secret = Buffer.from(key.export({ format: 'jwk' }).d ?? '', 'base64url');
+    const der = Buffer.of(0x30, secret.length + 5, 2, 1, 1, 4, secret.length, ...secret);
+    return pemText('EC PRIVATE KEY', der.toString('base64'));
+  };
+  const pkcs8 = (key: KeyObject) => key.export({ type: 'pkcs8', format: 'pem' });
+
+  test.each([
+    ['Ed25519', () => generateKeyPairSync('ed25519'), pkcs8],
+    ['Ed448', () => generateKeyPairSync('ed448'), pkcs8],
+    ['RSA-PSS', () => generateKeyPairSync('rsa-pss', { modulusLength: 2048 }), pkcs8],
+    ...['P-256', 'P-384', 'P-521'].map(
+      (namedCurve) => [namedCurve, () => generateKeyPairSync('ec', { namedCurve }), withoutPublicPart] as const,
+    ),
+  ] as const)('stays while the new one has a wrong %s key', (_name, generate, pemOf) => {
+    const [cluster, keys] = [site(), generate()];
+    const update = (key: KeyObject) =>
+      change(cluster, 'secrets', 'a/tls', { data: tlsData(certificatePem('new', { keys }), pemOf(key)) });
+    update(generate().privateKey);
+    expect([served(cluster), stateOf(cluster)]).toEqual([
+      ['a/tls', 'a/tls'],
+      expect.stringContaining('does not belong'),
+    ]);
+    update(keys.privateKey);
+    expect([served(cluster), stateOf(cluster)]).toEqual([['new', 'new'], 'Served']);
   });
 
   test('is replaced when the new one becomes valid', () => {
