@@ -16,15 +16,25 @@ export interface Definition {
   readonly section: string;
   readonly name: string;
   readonly owner: ComposeService;
+  /** The owner has the label `traefik.enable`. */
+  readonly isEnabled: boolean;
   readonly at: Origin;
   /** By their keys in lower case, because Traefik ignores case. */
   readonly options: ReadonlyMap<string, Label>;
+}
+
+export interface IgnoredLabel {
+  /** The Compose service that has it. */
+  readonly service: string;
+  readonly at: Origin;
+  readonly message: string;
 }
 
 export interface TraefikLabels {
   readonly definitions: readonly Definition[];
   /** Why no router of a Compose service can be trusted, with a remedy. */
   readonly faults: ReadonlyMap<ComposeService, string>;
+  readonly ignored: readonly IgnoredLabel[];
 }
 
 const definitionKey = /^traefik\.(http\.(?:routers|services|middlewares)|(?:tcp|udp)\.routers)\.([^.]+)\.(.+)$/i;
@@ -38,6 +48,7 @@ export function traefikLabels(services: readonly ComposeService[], conversion: C
   const { problems } = conversion;
   const definitions = new Map<string, Definition & { readonly options: Map<string, Label> }>();
   const faults = new Map<ComposeService, string>();
+  const ignored: IgnoredLabel[] = [];
   for (const owner of services) {
     const pairs = [
       ...containerLabels(owner, conversion),
@@ -50,7 +61,14 @@ export function traefikLabels(services: readonly ComposeService[], conversion: C
       faults.set(owner, `traefik.enable is ${JSON.stringify(enable)}; set it to true or false`);
     const define = (section: string, name: string, at: Origin) => {
       const id = `${owner.name} ${section} ${name}`;
-      const definition = definitions.get(id) ?? { section, name, owner, at, options: new Map<string, Label>() };
+      const definition = definitions.get(id) ?? {
+        section,
+        name,
+        owner,
+        at,
+        isEnabled: enableAt !== undefined,
+        options: new Map<string, Label>(),
+      };
       definitions.set(id, definition);
       return definition;
     };
@@ -65,6 +83,7 @@ export function traefikLabels(services: readonly ComposeService[], conversion: C
         });
       else if (!needlessKey.test(full)) {
         problems.warn(at, `ignored: ${remedyFor(full)}`);
+        ignored.push({ service: owner.name, at, message: `the label ${full} is ignored: ${remedyFor(full)}` });
         if (/^traefik\.https?\..*(?:middleware|entrypoint|\.rule$)/i.test(full))
           faults.set(owner, `the label ${full} is unknown and may be meant to restrict it; correct its name`);
       }
@@ -72,7 +91,7 @@ export function traefikLabels(services: readonly ComposeService[], conversion: C
     // Traefik makes a router for an enabled container that defines none.
     if (enableAt !== undefined && definitions.size === count) define('http.routers', owner.name, enableAt);
   }
-  return { definitions: [...definitions.values()], faults };
+  return { definitions: [...definitions.values()], faults, ignored };
 }
 
 function remedyFor(key: string): string {
