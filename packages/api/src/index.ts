@@ -202,9 +202,11 @@ export {
   backupExcludeAnnotation,
   backupHooksOf,
   backupPauseSecondsOf,
+  type CopyCaveats,
   lastBackupAnnotation,
   lastBackupBytesAnnotation,
   lastBackupErrorAnnotation,
+  lastBackupInconsistencyAnnotation,
   lastBackupOf,
   lastBackupTimeAnnotation,
   type RestoreSource,
@@ -223,9 +225,11 @@ export { bindingMessage, bindingResource } from './core/v1/binding.ts';
 export { pendingNodeSize } from './core/v1/claim-expansion.ts';
 export {
   failoverFromAnnotation,
+  isStandbyOlderThanRestore,
   moveFromAnnotation,
   moveToAnnotation,
   movingCondition,
+  olderThanRestoreReason,
   type StandbyRequest,
   standbyCondition,
   standbyGroupCondition,
@@ -338,7 +342,13 @@ export { getsNodePorts, needsHealthCheckPort } from './core/v1/service-defaults.
 export type { ClientIPConfig, ServicePort, ServiceSpec, SessionAffinityConfig } from './core/v1/service-spec.ts';
 export type { LoadBalancerIngress, LoadBalancerStatus, PortStatus, ServiceStatus } from './core/v1/service-status.ts';
 export { type Taint, type Toleration, tolerates } from './core/v1/taint.ts';
-export { buildVersionAnnotation, hostnameLabel, regionLabel, zoneLabel } from './core/v1/topology-labels.ts';
+export {
+  buildVersionAnnotation,
+  captureVersionAnnotation,
+  hostnameLabel,
+  regionLabel,
+  zoneLabel,
+} from './core/v1/topology-labels.ts';
 export type { TopologySpreadConstraint } from './core/v1/topology-spread.ts';
 export type { Volume, VolumeSource } from './core/v1/volume.ts';
 export {
@@ -356,6 +366,7 @@ export type * from './core/v1/volume-claim.ts';
 export type * from './core/v1/volume-cloud.ts';
 export type * from './core/v1/volume-configuration.ts';
 export {
+  afterRestore,
   type CopyAttempt,
   copyLocations,
   hasSucceeded,
@@ -790,7 +801,8 @@ export { type Restoration, writeRestoration } from './restore/restoration.ts';
 export { findObject, patchForRestore, type RestoreClient } from './restore/restore-client.ts';
 export { planRestoration, restoreObstacle } from './restore/restore-plan.ts';
 export { requestRestore, restoresPath } from './restore/restore-request.ts';
-export { restoreTaskOf, restoreTaskSource } from './restore/restore-tasks.ts';
+export { replacementDirectory, restoreTaskOf, restoreTaskSource } from './restore/restore-tasks.ts';
+export { restoreWarnings } from './restore/restore-warnings.ts';
 export type * from './scheduling/v1/priority-class.ts';
 export { systemPriorities } from './scheduling/v1/priority-class.ts';
 export { base64Decode, base64Encode } from './schema/base64.ts';
@@ -823,6 +835,7 @@ export {
 } from './selector/label-requirement.ts';
 export { labelSelectorTerms } from './selector/label-selector-match.ts';
 export { selecting, selectorKeys } from './selector/selector-keys.ts';
+export { snapshotsOn, snapshotText } from './snapshot/node-snapshots.ts';
 export { snapshotDefinitions } from './snapshot/snapshot-definitions.ts';
 export {
   snapshotGroup,
@@ -865,6 +878,7 @@ export {
 } from './storage/v1/task-source.ts';
 export type * from './storage/v1/volume-attachment.ts';
 export type * from './storage/v1/volume-attributes-class.ts';
+export { missingDirectoriesText, volumeFaultOf, volumeFaultOn } from './storage/v1/volume-faults.ts';
 export { attachmentName, volumeReferences } from './storage/v1/volume-references.ts';
 export {
   type CheckTask,

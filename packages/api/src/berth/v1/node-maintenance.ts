@@ -36,6 +36,13 @@ export interface DrainItem {
   readonly rejectedAt?: string;
 }
 
+/** A snapshot whose data is on one node. Its VolumeSnapshot may be gone, if the content was retained. */
+export interface NodeSnapshot {
+  readonly namespace: string;
+  readonly name: string;
+  readonly contentName: string;
+}
+
 export interface NodeMaintenanceStatus {
   readonly observedGeneration?: Int64;
   readonly phase?: string;
@@ -43,6 +50,7 @@ export interface NodeMaintenanceStatus {
   readonly conditions?: readonly Condition[];
   readonly pods?: readonly DrainItem[];
   readonly claims?: readonly DrainItem[];
+  readonly snapshots?: readonly NodeSnapshot[];
 }
 
 export interface NodeMaintenance extends ApiObject {
@@ -108,6 +116,16 @@ const item: Message<DrainItem> = message({
   },
 });
 
+const snapshot: Message<NodeSnapshot> = message({
+  name: 'berth.v1.NodeSnapshot',
+  description: 'A VolumeSnapshot whose data is on the node.',
+  fields: {
+    namespace: required(text(1, 'The namespace of the VolumeSnapshot.')),
+    name: required(text(2, 'The name of the VolumeSnapshot.')),
+    contentName: required(text(3, 'The name of its VolumeSnapshotContent, which may outlive it.')),
+  },
+});
+
 const status: Message<NodeMaintenanceStatus> = message({
   name: 'berth.v1.NodeMaintenanceStatus',
   description: 'The progress of a maintenance.',
@@ -116,10 +134,11 @@ const status: Message<NodeMaintenanceStatus> = message({
     phase: text(2, 'Drained and Failed are final until the spec changes.', {
       values: ['Waiting', 'Reserved', 'Cordoned', 'Draining', 'Drained', 'Failed'],
     }),
-    message: text(3, 'What the maintenance waits for, or why it has failed.'),
+    message: text(3, 'What the maintenance waits for, why it has failed, or how many snapshots stay.'),
     conditions: list(4, 'Admitted: it has a disruption slot. Drained: the drain has finished.', condition, atomicList),
     pods: list(5, 'The pods that must still leave the node.', item, atomicList),
     claims: list(6, 'The claims whose volumes the drain moves.', item, atomicList),
+    snapshots: list(7, 'The first 100 snapshots that stay on the drained node.', snapshot, atomicList),
   },
 });
 
