@@ -24,7 +24,9 @@ const program = `
 
 function prioritiesOf({ ownsSession }: { readonly ownsSession: boolean }): Promise<unknown> {
   const args = ['--input-type=module', '-e', program, source];
-  return json(spawn(process.execPath, args, { detached: ownsSession }).stdout);
+  // The test runner's session may have no autogroup, or another nice value. The command after `;` keeps the shell alive.
+  const script = ownsSession ? 'exec "$@"' : '"$@"; exit';
+  return json(spawn('sh', ['-c', script, 'sh', process.execPath, ...args], { detached: true }).stdout);
 }
 
 test('all threads and the session get the raised priority if permitted, and a task does not inherit it', async () => {
