@@ -670,6 +670,34 @@ export {
   rotateKeysAnnotation,
 } from './network/overlay.ts';
 export {
+  addressesInZone,
+  challengeName,
+  dnsLabelOf,
+  isInZone,
+  isNameServer,
+  isReservedName,
+  type NameServer,
+  type PublicChallenge,
+  type PublicDnsEntry,
+  type PublicDnsReport,
+  type PublicHost,
+  type PublicProxy,
+  type PublicRoute,
+  type PublicZone,
+  publicDnsLabel,
+  publicDnsPort,
+  publicDnsSection,
+  zoneServers,
+} from './network/public-dns.ts';
+export {
+  allNodeAddresses,
+  isPrivateRange,
+  type PublishedAddresses,
+  publicAddressesKey,
+  publicAddressOf,
+  publishedAddresses,
+} from './network/published-addresses.ts';
+export {
   areNodesSites,
   type SiteMember,
   type SiteNetwork,
@@ -727,6 +755,8 @@ export {
   verdictTexts,
 } from './network-policy/reach-text.ts';
 export {
+  checkDnsZone,
+  dnsZoneOf,
   type NetworkSettings,
   networkSettings,
   networkSettingsKey,

@@ -12,6 +12,7 @@ export { everyKind } from './controller.ts';
 export { CountedMap } from './counted-map.ts';
 export { blocksOwnerDeletion, isOwnerGone } from './garbage-collector/assumptions.ts';
 export { reviewBalancer } from './load-balancer/balancer-warnings.ts';
+export { balancingAddress } from './load-balancer/node-addresses.ts';
 export { heldAddress, poolOf } from './load-balancer/pool-allocation.ts';
 export { poolCandidates } from './load-balancer/pool-candidates.ts';
 export { isBalanced, portGrantMessage } from './load-balancer/port-claims.ts';
@@ -22,9 +23,16 @@ export { wasReadyWhenDisconnected } from './pod-disconnection.ts';
 export { clusterAddresses, nodeRanges } from './proxy/cluster-addresses.ts';
 export type { RouteCompiler } from './proxy/proxy-service-controller.ts';
 export { listenPortOf, proxyServices } from './proxy/proxy-services.ts';
+export { publicZone } from './proxy/public-zone.ts';
 export type { CertificateRequest } from './routes/certificate-requests.ts';
 export { suggestsInternal } from './routes/entrances.ts';
-export { certificateRequests, routeCompiler, routeTable, servedCertificates } from './routes/route-compiler.ts';
+export {
+  certificateRequests,
+  publicHosts,
+  routeCompiler,
+  routeTable,
+  servedCertificates,
+} from './routes/route-compiler.ts';
 export {
   entranceFindings,
   type MissingReference,
@@ -32,7 +40,7 @@ export {
   type RouteFindings,
   routeFindings,
 } from './routes/route-findings.ts';
-export { controllerName, routeInputs, servedSecret, systemNamespace } from './routes/route-inputs.ts';
+export { controllerName, dnsZone, routeInputs, servedSecret, systemNamespace } from './routes/route-inputs.ts';
 export { reviewedResources, reviewRouteObject } from './routes/route-review.ts';
 export { type ControllerSettings, defaultTimings, type NodeLossSettings } from './settings.ts';
 export { cloneTaskSources } from './snapshot/clone-tasks.ts';

@@ -342,7 +342,7 @@ const clusterRules: readonly AnnotationRule[] = [
     'berth.dev/public-address',
     ['Node'],
     { description: 'an IPv4 address', validate: (text) => (isIpv4(text) ? undefined : 'must be an IPv4 address') },
-    "The address at which other sites reach the node's [tunnels](overlay.md#nat-and-relays).",
+    'The address at which [clients](public-dns.md#public-addresses) reach the node, and other sites its [tunnels](overlay.md#nat-and-relays).',
   ),
   checked('berth.dev/relay', ['Node'], boolean, 'Prefers or excludes the node as a relay of the overlay.'),
   option('berth.dev/rotate-keys', ['Node'], anyText(), 'Each new value makes the node replace its WireGuard keys.'),

@@ -70,6 +70,7 @@ export type ProblemCode =
   | 'RouteNotServed'
   | 'RouteDegraded'
   | 'LoadBalancerCondition'
+  | 'PublicDnsDegraded'
   | 'PolicyOverLimit'
   | 'ClaimLost'
   | 'VolumeUnavailable'
@@ -206,6 +207,10 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   RouteDegraded: warning(
     'An Entrance, Ingress, Gateway or route has a problem with a host, a certificate, a backend or a proxy.',
     'Remove the cause in the message. "berth describe {object}" lists all causes.',
+  ),
+  PublicDnsDegraded: warning(
+    'The public DNS zone has no name server, or one of them cannot answer.',
+    'Remove the cause in the message, and check the result with "berth network dns".',
   ),
   LoadBalancerCondition: warning(
     'A load balancer lacks a port or an address, or has one that its namespace would no longer get.',

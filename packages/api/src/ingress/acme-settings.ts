@@ -10,6 +10,8 @@ export const acmeObjectNames = {
   account: 'berth-acme-account',
   /** A ConfigMap with a `PendingChallenge` in JSON for each token. */
   challenges: 'berth-acme-challenges',
+  /** A ConfigMap with the DNS name for each TXT value. It exists from the first DNS-01 challenge on. */
+  dnsChallenges: 'berth-acme-dns-challenges',
   /** A ConfigMap with the recent orders and failures of each namespace. */
   orders: 'berth-acme-orders',
 } as const;

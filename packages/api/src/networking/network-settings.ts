@@ -1,5 +1,6 @@
 import type { ConfigMap } from '../core/v1/config-map.ts';
 import { FieldErrorList } from '../errors/field-error-list.ts';
+import { checkDnsLabel } from '../text/name-format.ts';
 
 /** Namespace and name of the ConfigMap that holds the cluster's network settings. */
 export const networkSettingsKey = 'kube-system/berth-network';
@@ -41,8 +42,26 @@ export function networkSettings(
     if (value === undefined) errors.invalid(`data[${name}]`, data[name] ?? '', `must be one of ${values.join(', ')}`);
     return value ?? upgradedClusterNetworkSettings[name];
   };
-  const names = Object.keys(networkSettingValues);
+  const { dnsZone } = data;
+  const zoneError = dnsZone === undefined ? undefined : checkDnsZone(dnsZone);
+  if (zoneError !== undefined) errors.invalid('data[dnsZone]', dnsZone?.slice(0, 200), zoneError);
+  const names = [...Object.keys(networkSettingValues), 'dnsZone'];
   for (const name of Object.keys(data).filter((each) => !names.includes(each)))
     errors.invalid('data', name, `is not a network setting; expected one of ${names.join(', ')}`);
   return { overlay: read('overlay'), policies: read('policies'), ingress: read('ingress') };
+}
+
+/** Leaves room for the name of a namespace's challenges. */
+const dnsZoneLengthMax = 173;
+
+export function checkDnsZone(text: string): string | undefined {
+  if (text.length > dnsZoneLengthMax) return `must have at most ${dnsZoneLengthMax} characters`;
+  const isName = /\.[a-z][^.]*$/.test(text) && text.split('.').every((label) => checkDnsLabel(label) === undefined);
+  return isName ? undefined : 'must be a lower-case domain name with at least two labels, such as apps.example.com';
+}
+
+/** The zone of public DNS. Undefined while that is off. */
+export function dnsZoneOf(configMap: Pick<ConfigMap, 'data'> | undefined): string | undefined {
+  const { dnsZone } = configMap?.data ?? {};
+  return dnsZone !== undefined && checkDnsZone(dnsZone) === undefined ? dnsZone : undefined;
 }

@@ -19,10 +19,20 @@ export interface AcmeClientOptions {
   readonly signal: AbortSignal;
   /** Receives the errors that do not fail an order. */
   readonly warn?: (message: string) => void;
+  /** The hosts that are validated by DNS-01. The others use HTTP-01. */
+  readonly dnsHosts?: ReadonlySet<string>;
+  /** A namespace may have answered a DNS-01 challenge of this account. */
+  readonly hasUsedDns?: boolean;
 }
 
-/** Resolves when all proxies serve the responses, which are given by token. */
-export type PublishChallenges = (keyAuthorizations: ReadonlyMap<string, string>) => Promise<void>;
+export interface ChallengeResponse {
+  readonly host: string;
+  readonly token: string;
+  readonly keyAuthorization: string;
+}
+
+/** Resolves when the authority can fetch the responses. */
+export type PublishChallenges = (responses: readonly ChallengeResponse[]) => Promise<void>;
 
 /** A request that the certificate authority rejected. */
 export class AcmeError extends Error {
@@ -65,6 +75,7 @@ interface AcmeObject extends Problem {
   readonly finalize?: string;
   readonly certificate?: string;
   readonly identifier?: { readonly value: string };
+  readonly wildcard?: boolean;
   readonly challenges?: readonly {
     readonly type: string;
     readonly url: string;
@@ -99,7 +110,7 @@ const requestAttemptsMax = 4;
 const issuedPauseMsMax = 120_000;
 const prevalidationAdvice = 'if it validates hosts in advance, pass --prevalidated to "berth network acme"';
 
-/** An ACME client (RFC 8555) for one order with HTTP-01 challenges. */
+/** An ACME client (RFC 8555) for one order with HTTP-01 and DNS-01 challenges. */
 export class AcmeClient {
   readonly #options: AcmeClientOptions;
   readonly #publicKey: JWK;
@@ -180,7 +191,7 @@ export class AcmeClient {
       const order = await this.#placeOrder(hosts, replaces);
       const authorizations = new Map<string, AcmeObject>();
       for (const url of order.body.authorizations ?? []) authorizations.set(url, (await this.#post(url)).body);
-      const reused = [...authorizations].filter(([, authorization]) => followsChallenge(authorization));
+      const reused = [...authorizations].filter(([, authorization]) => followsChallenge(authorization, this.#options));
       if (reused.length === 0 || this.#options.settings.isPrevalidated) return { ...order, authorizations };
       for (const [url] of reused)
         await this.#post(url, { status: 'deactivated' }).catch((error: unknown) => {
@@ -205,17 +216,19 @@ export class AcmeClient {
   }
 
   async #authorize(authorizations: Authorizations, publish: PublishChallenges): Promise<void> {
-    const pending: { readonly authorization: string; readonly url: string; readonly token: string }[] = [];
-    for (const [authorization, { challenges = [], identifier, status }] of authorizations) {
+    const pending: Readonly<Record<'authorization' | 'host' | 'token' | 'url', string>>[] = [];
+    for (const [authorization, { challenges = [], identifier, status, wildcard }] of authorizations) {
       if (status === 'valid') continue;
-      const challenge = challenges.find(({ token, type }) => type === 'http-01' && /^[\w-]{1,253}$/.test(token));
+      const host = `${wildcard === true ? '*.' : ''}${identifier?.value}`;
+      const wanted = this.#options.dnsHosts?.has(host) ? 'dns-01' : 'http-01';
+      const challenge = challenges.find(({ token, type }) => type === wanted && /^[\w-]{1,253}$/.test(token));
       if (challenge === undefined)
-        throw new AcmeError(`the authority offers no HTTP-01 challenge for ${identifier?.value}`);
-      pending.push({ ...challenge, authorization });
+        throw new AcmeError(`the authority offers no ${wanted.toUpperCase()} challenge for ${host}`);
+      pending.push({ ...challenge, authorization, host });
     }
     if (pending.length === 0) return;
     const thumbprint = await jose().calculateJwkThumbprint(this.#publicKey);
-    await publish(new Map(pending.map(({ token }) => [token, `${token}.${thumbprint}`])));
+    await publish(pending.map(({ host, token }) => ({ host, token, keyAuthorization: `${token}.${thumbprint}` })));
     for (const { url } of pending) await this.#post(url, {});
     for (const { authorization } of pending) await this.#awaitStatus(authorization, 'valid');
   }
@@ -322,10 +335,11 @@ export class AcmeClient {
  * Whether a namespace may have answered a challenge of this authorization. A valid one lists the challenge that was
  * validated (RFC 8555, section 7.1.4), and this client answers only HTTP-01. The others were validated in advance.
  */
-function followsChallenge({ challenges = [], status }: AcmeObject): boolean {
+function followsChallenge({ challenges = [], status }: AcmeObject, { hasUsedDns }: AcmeClientOptions): boolean {
+  const types = hasUsedDns === true ? ['http-01', 'dns-01'] : ['http-01'];
   return challenges.some(
     (each) =>
-      each.status === 'processing' || (status === 'valid' && each.type === 'http-01' && each.status !== 'pending'),
+      each.status === 'processing' || (status === 'valid' && types.includes(each.type) && each.status !== 'pending'),
   );
 }
 

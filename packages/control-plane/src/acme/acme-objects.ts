@@ -6,7 +6,6 @@ import {
   type ConfigMap,
   type HealthReport,
   type Kind,
-  type PendingChallenge,
   resources,
   type Secret,
 } from '@berth/api';
@@ -73,10 +72,10 @@ export class AcmeObjects {
   }
 
   /** Stores the content that `challenges` has at the time of the write. */
-  async storeChallenges(challenges: ReadonlyMap<string, PendingChallenge>): Promise<void> {
-    await this.#write(configMaps, { namespace, name: acmeObjectNames.challenges }, (stored) => ({
+  async storeChallenges(name: string, challenges: ReadonlyMap<string, string>): Promise<void> {
+    await this.#write(configMaps, { namespace, name }, (stored) => ({
       ...stored,
-      data: Object.fromEntries([...challenges].map(([token, each]) => [token, JSON.stringify(each)])),
+      data: Object.fromEntries(challenges),
     }));
   }
 

@@ -5,8 +5,6 @@ import {
   acmeObjectNames,
   acmeSettingsOf,
   formatTime,
-  isChallengeServed,
-  type PendingChallenge,
   resources,
   type Secret,
 } from '@berth/api';
@@ -17,10 +15,12 @@ import type { Logger } from 'pino';
 import type { Outbound } from '../http/outbound-port.ts';
 import type { RecordEvent } from '../loops/event-report.ts';
 import { createServerRequest, generateKeyPair } from '../pki/x509.ts';
+import type { NodeReports } from '../sections/node-reports.ts';
 import { AcmeClient, AcmeError, type PublishChallenges } from './acme-client.ts';
 import { AcmeObjects, type AcmeObjectsOptions, type IssuedCertificate, reportNameOf } from './acme-objects.ts';
 import { certificateIn, renewalMs } from './certificate-secrets.ts';
 import {
+  attemptCount,
   earliestOrderMs,
   earliestRepeatMs,
   type OrderIdentity,
@@ -28,10 +28,12 @@ import {
   withDelay,
   withOrder,
 } from './order-history.ts';
+import { type ChallengePlan, PendingChallenges } from './pending-challenges.ts';
 import { issuedIdOf, RenewalAdvice } from './renewal-advice.ts';
 
 export interface CertificateManagerOptions extends Pick<AcmeObjectsOptions, 'registry' | 'fence'> {
   readonly cache: Pick<ObjectCache, 'of' | 'onChange' | 'waitFor'>;
+  readonly reports: Pick<NodeReports, 'get'>;
   readonly outbound: Pick<Outbound, 'connectToUrl'>;
   readonly world: Pick<World, 'clock' | 'timers'>;
   readonly log: Logger;
@@ -54,8 +56,6 @@ const checkIntervalMs = 600_000;
 const storeRetryMs = 10_000;
 /** After this many failures to store a certificate, it is lost. */
 const storeAttemptsMax = 6;
-const proxyPollMs = 100;
-const proxyTimeoutMs = 60_000;
 const orderTimeoutMs = 300_000;
 /** A failure is critical if the present certificate expires within this time. */
 const criticalMs = 3 * 86_400_000;
@@ -71,7 +71,7 @@ export class CertificateManager implements AsyncDisposable {
   readonly #orders = new Map<string, Promise<void>>();
   /** The hosts of running orders. The authority may give two orders for one host the same pending authorization. */
   readonly #orderedHosts = new Set<string>();
-  readonly #challenges = new Map<string, PendingChallenge>();
+  readonly #challenges: PendingChallenges;
   readonly #advice: RenewalAdvice;
   /** The directory and contact with which this leader has updated the account. */
   #account: string | undefined;
@@ -82,6 +82,7 @@ export class CertificateManager implements AsyncDisposable {
   constructor(options: CertificateManagerOptions) {
     this.#options = options;
     this.#objects = new AcmeObjects({ ...options, signal: this.#stopping.signal });
+    this.#challenges = new PendingChallenges(options, this.#objects);
     this.#advice = new RenewalAdvice(options.world.clock);
     this.#listening = options.cache.onChange(({ resource }) => {
       // Most clusters have never used ACME.
@@ -170,7 +171,11 @@ export class CertificateManager implements AsyncDisposable {
       });
   }
 
-  async #connect(scope: DisposableStack, settings: AcmeSettings): Promise<{ client: AcmeClient; signal: AbortSignal }> {
+  async #connect(
+    scope: DisposableStack,
+    settings: AcmeSettings,
+    plan?: ChallengePlan,
+  ): Promise<{ client: AcmeClient; signal: AbortSignal }> {
     const { log, outbound, world } = this.#options;
     const timeout = new AbortController();
     scope.use(
@@ -179,7 +184,12 @@ export class CertificateManager implements AsyncDisposable {
     const signal = AbortSignal.any([this.#stopping.signal, timeout.signal]);
     const accountKey = await this.#objects.accountKey();
     const warn = (message: string): void => log.warn(message);
-    return { client: new AcmeClient({ settings, accountKey, outbound, world, signal, warn }), signal };
+    const dnsHosts = new Set(plan?.dnsNames.keys());
+    const hasUsedDns = this.#objects.configMap(acmeObjectNames.dnsChallenges) !== undefined;
+    return {
+      client: new AcmeClient({ settings, accountKey, outbound, world, signal, warn, dnsHosts, hasUsedDns }),
+      signal,
+    };
   }
 
   /** `repeated` has the times at which the orders start. */
@@ -203,8 +213,7 @@ export class CertificateManager implements AsyncDisposable {
 
   /** Removes the reports of solved problems, and the tokens of finished orders, also those of an earlier leader. */
   async #cleanUp(reports: ReadonlySet<string>): Promise<void> {
-    const tokens = Object.keys(this.#objects.configMap(acmeObjectNames.challenges)?.data ?? {});
-    if (tokens.some((token) => !this.#challenges.has(token))) await this.#objects.storeChallenges(this.#challenges);
+    await this.#challenges.store();
     await this.#objects.keepReports(reports);
   }
 
@@ -235,9 +244,10 @@ export class CertificateManager implements AsyncDisposable {
     const nowMs = clock.wallMs();
     if (this.#dueMs(order, before) > nowMs) return;
     await this.#objects.changeHistory(namespace, nowMs, (history) => withOrder(history, identity, nowMs));
+    const plan = this.#challenges.plan(order, attemptCount(this.#objects.history(namespace, nowMs), identity));
     let issued: Secret;
     try {
-      issued = await this.#issue(order, issuedIdOf(before, settings.directory));
+      issued = await this.#issue(order, plan, issuedIdOf(before, settings.directory));
       const expiry = formatTime(certificateIn(issued)?.validToDate.getTime() ?? 0);
       this.#record(
         order,
@@ -247,14 +257,14 @@ export class CertificateManager implements AsyncDisposable {
       );
     } catch (error) {
       if (!this.#stopping.signal.aborted)
-        await this.#reportFailure(order, error, certificateIn(before)?.validToDate.getTime());
+        await this.#reportFailure(order, plan, error, certificateIn(before)?.validToDate.getTime());
       return;
     }
     const [atMs, dueMs] = [clock.wallMs(), renewalMs(issued, hosts, settings.directory)];
     await this.#objects.changeHistory(namespace, atMs, (history) => withCertificate(history, identity, atMs, dueMs));
   }
 
-  async #issue(order: Order, replaces: string | undefined): Promise<Secret> {
+  async #issue(order: Order, plan: ChallengePlan, replaces: string | undefined): Promise<Secret> {
     const { hosts, namespace, secretName: name, settings } = order;
     const { world } = this.#options;
     const { directory } = settings;
@@ -267,18 +277,8 @@ export class CertificateManager implements AsyncDisposable {
       { dryRun: true },
     );
     using scope = new DisposableStack();
-    const { client, signal } = await this.#connect(scope, settings);
-    const publish: PublishChallenges = async (responses) => {
-      for (const [token, keyAuthorization] of responses) {
-        this.#challenges.set(token, {
-          keyAuthorization,
-          ...(order.gateway !== undefined && { gateway: order.gateway }),
-        });
-        scope.defer(() => void this.#challenges.delete(token));
-      }
-      await this.#objects.storeChallenges(this.#challenges);
-      await this.#awaitProxies([...responses.keys()], signal);
-    };
+    const { client, signal } = await this.#connect(scope, settings, plan);
+    const publish: PublishChallenges = (responses) => this.#challenges.publish(scope, plan, responses, signal);
     const chainPem = await client.order(hosts, await createServerRequest(keys, hosts), publish, replaces);
     const candidate = {
       apiVersion: 'v1',
@@ -304,17 +304,12 @@ export class CertificateManager implements AsyncDisposable {
     }
   }
 
-  /** The authority may reach any node, and it asks only once. */
-  async #awaitProxies(tokens: readonly string[], signal: AbortSignal): Promise<void> {
-    const { cache, world } = this.#options;
-    const deadlineMs = world.clock.monotonicMs() + proxyTimeoutMs;
-    while (!tokens.every((token) => isChallengeServed(cache.of(resources.nodes).list(), token))) {
-      if (world.clock.monotonicMs() > deadlineMs) throw new Error('the ingress proxies did not confirm the challenge');
-      await world.timers.sleep(proxyPollMs, signal);
-    }
-  }
-
-  async #reportFailure(order: Order, error: unknown, expiryMs: number | undefined): Promise<void> {
+  async #reportFailure(
+    order: Order,
+    { advice }: ChallengePlan,
+    error: unknown,
+    expiryMs: number | undefined,
+  ): Promise<void> {
     const { about, hosts, identity, namespace, secretName } = order;
     const nowMs = this.#options.world.clock.wallMs();
     const delayMs = error instanceof AcmeError ? error.retryAfterMs : 0;
@@ -336,7 +331,7 @@ export class CertificateManager implements AsyncDisposable {
         state: expiryMs !== undefined && expiryMs - nowMs < criticalMs ? 'Critical' : 'Warning',
         message,
         reportedAt: formatTime(nowMs),
-        action: 'Check that the host names resolve to the nodes, and that the certificate authority can reach port 80.',
+        action: advice,
       },
     );
   }

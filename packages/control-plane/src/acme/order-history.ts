@@ -63,6 +63,11 @@ function attemptsOf({ attempts }: OrderHistory, { secretName, subject }: OrderId
   return attempts.find((each) => each.secretName === secretName && each.subject === subject);
 }
 
+/** The number of orders since the last success, including a running one. */
+export function attemptCount(history: OrderHistory, order: OrderIdentity): number {
+  return attemptsOf(history, order)?.count ?? 0;
+}
+
 export function earliestOrderMs(history: OrderHistory, order: OrderIdentity): number {
   const limitEndsMs = (history.orderedAtMs.at(-ordersPerHourMax) ?? -hourMs) + hourMs;
   return Math.max(attemptsOf(history, order)?.retryAtMs ?? 0, limitEndsMs, earliestRepeatMs(history, order));

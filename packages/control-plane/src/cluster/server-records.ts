@@ -1,5 +1,5 @@
 import { type KeyValue, prefixRange, type Store } from '@berth/store';
-import type { Build } from '@berth/upgrade';
+import { appliesEntrances, type Build } from '@berth/upgrade';
 import type { World } from '@berth/world';
 import type { Logger } from 'pino';
 import type { ClusterSettings } from '../join/join-messages.ts';
@@ -67,6 +67,18 @@ export function announceServer({ log, record, settings, store, world }: ServerRe
 export async function readServerRecords(store: Pick<Store, 'range'>): Promise<readonly ServerRecord[]> {
   const { kvs } = await store.range({ ...prefixRange(prefix), consistency: { kind: 'local' } });
   return kvs.map(parse);
+}
+
+/** The other members whose release knows neither Entrances nor public addresses and public DNS. */
+export async function earlierServers(
+  store: Pick<Store, 'range' | 'status'>,
+  ownName: string,
+): Promise<readonly string[]> {
+  const { members } = store.status();
+  return (await readServerRecords(store))
+    .filter(({ build, name }) => name !== ownName && !appliesEntrances(build))
+    .filter(({ name }) => members.some((member) => member.name === name))
+    .map(({ name }) => name);
 }
 
 function parse(kv: KeyValue): ServerRecord {

@@ -3,6 +3,7 @@ import type { Fence } from '@berth/store';
 import { CertificateManager } from '../acme/certificate-manager.ts';
 import type { BackupContext } from '../backup/backup-context.ts';
 import { whileLeader } from '../loops/while-leader.ts';
+import { startPublicAddressLoop } from '../public-dns/server-support.ts';
 import { PlacementQuestions } from '../scheduling/placement-questions.ts';
 import { RebalanceLoop } from '../scheduling/rebalance-loop.ts';
 import { startUpgradeLoop } from '../upgrade/upgrade-loop.ts';
@@ -30,14 +31,15 @@ type LeaderTask = (fence: Fence) => AsyncDisposable;
 /** The leader's work besides the controllers and the scheduler. Each task starts again in every term. */
 function leaderTasks(
   { log, options, world }: ServerContext,
-  { cache, events, outbound, registry, store }: ServerState,
+  { cache, events, outbound, registry, self, store }: ServerState,
   { feeds: { reports } }: ServerNodes,
   { backups, upgrades: { machines } }: Operations,
 ): readonly LeaderTask[] {
   const shared = { cache, outbound, registry, world, log, recordEvent: events.record };
   const { rebalanceEveryMs: everyMs, schedulers } = options;
   const tasks: LeaderTask[] = [
-    (fence) => new CertificateManager({ ...shared, fence }),
+    (fence) => new CertificateManager({ ...shared, reports, fence }),
+    (fence) => startPublicAddressLoop({ ...shared, store, ownName: self.name, fence }),
     (fence) => startTargetTasks(backups, fence),
     (fence) => startUpgradeLoop({ ...shared, store, reports, machines, fence }),
   ];

@@ -4,6 +4,7 @@ import { proxyProvider } from '../ingress/proxy-provider.ts';
 import { overlayProvider } from '../overlay/overlay-provider.ts';
 import { poolAddressProvider } from '../overlay/pool-address-provider.ts';
 import { PolicyProvider } from '../policy/policy-provider.ts';
+import { publicDnsProvider } from '../public-dns/public-dns-provider.ts';
 import type { OpenSectionProvider } from '../sections/section-provider.ts';
 import { volumeTaskProvider } from '../volume-copy/volume-task-section.ts';
 
@@ -14,5 +15,6 @@ export const sectionProviders: readonly OpenSectionProvider[] = [
   ({ cache }) => new PolicyProvider(cache),
   volumeTaskProvider,
   proxyProvider(routeCompiler),
+  publicDnsProvider,
   drillProvider,
 ];

@@ -20,6 +20,7 @@ import { clockCheck } from '../health/server-checks.ts';
 import type { OpenStream } from '../http/stream-port.ts';
 import type { OpenTunnel } from '../http/tunnel-port.ts';
 import { writeNetworkFacts } from '../overlay/network-facts-writer.ts';
+import { publicDnsProblems } from '../public-dns/name-server-reports.ts';
 import type { UsageDirectory } from '../usage/usage-directory.ts';
 import type { HistoryRecovery } from '../usage-history/history-recovery.ts';
 import type { UsageHistory } from '../usage-history/usage-history.ts';
@@ -90,6 +91,7 @@ export async function openNodes(
   const recording = openUsageHistory(context, state, { clients, gateway, otherGateways, usage }, starting);
   ({ recovery } = recording);
   monitor.add(clockCheck(clocks));
+  monitor.addForCluster(() => publicDnsProblems({ cache, reports: gateway.feeds.reports }));
   const isConnected = (nodeName: string) => gateway.hasSession(nodeName);
   starting.use(writeNetworkFacts({ cache, registry, reports: gateway.feeds.reports, isConnected, world, log }));
   starting.use(certificate.onChange(() => clients.reconnect()));

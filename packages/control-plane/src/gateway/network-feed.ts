@@ -5,7 +5,7 @@ import type { ObjectCache, ObjectChange } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
 import { clusterDnsKey } from './dns-settings.ts';
-import { networkTable, nodeRoute, objectKey, serviceNameLabel } from './network-table.ts';
+import { networkTable, nodeRoute, objectKey, privateAddresses, serviceNameLabel } from './network-table.ts';
 
 /** A burst of changes, such as the slices of a rolling update, becomes one table. */
 const coalesceMs = 20;
@@ -55,7 +55,7 @@ export class NetworkFeed implements Disposable {
 
   consider(change: ObjectChange): void {
     if (this.#table === undefined) return;
-    const keys = affectedServices(change);
+    const keys = [...affectedServices(change), ...this.#sharingBalancers(change)];
     if (keys.length === 0) return;
     for (const key of keys) this.#changedServices.add(key);
     this.#pending ??= this.#world.timers.after(coalesceMs, () => this.flush());
@@ -74,6 +74,20 @@ export class NetworkFeed implements Disposable {
 
   [Symbol.dispose](): void {
     this.#pending?.[Symbol.dispose]();
+  }
+
+  /**
+   * The load balancers at a public address whose nodes have changed. If no node has the address any more, they keep
+   * their private addresses until their status follows.
+   */
+  #sharingBalancers({ resource, before, after }: ObjectChange): readonly string[] {
+    if (resource !== nodes.resource) return [];
+    const versions = [before, after].map((node) => privateAddresses(node ? [node as Stored<Node>] : []));
+    if (isDeepStrictEqual(versions[0], versions[1])) return [];
+    const current = privateAddresses(this.#cache.of(nodes).list());
+    const isAffected = (ip = ''): boolean => current.has(ip) && versions.some((version) => version.has(ip));
+    const all = this.#cache.of(services).list();
+    return all.filter(({ status }) => status?.loadBalancer?.ingress?.some(({ ip }) => isAffected(ip))).map(objectKey);
   }
 
   #make(keys: readonly string[]): agentV1.NetworkTable {

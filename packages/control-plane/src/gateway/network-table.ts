@@ -7,10 +7,12 @@ import {
   formatIpv4,
   type Node,
   parseIpv4,
+  publicAddressOf,
   type Service,
   type ServicePort,
   zoneLabel,
 } from '@berth/api';
+import { balancingAddress } from '@berth/controllers';
 import type { agentV1 } from '@berth/wire';
 import { clusterDnsKey, dnsSettings } from './dns-settings.ts';
 
@@ -37,10 +39,11 @@ export function networkTable(state: NetworkState): Omit<agentV1.NetworkTable, 'v
     (slice) => `${slice.metadata.namespace}/${slice.metadata.labels?.[serviceNameLabel]}`,
   );
   const routes = state.nodes.flatMap(nodeRoute).toSorted((a, b) => order(a.nodeName, b.nodeName));
+  const privateIps = privateAddresses(state.nodes);
   const services = state.services.map((service) => {
     const key = objectKey(service);
     const own = slicesOf.get(key) ?? [];
-    const entry = serviceEntry(service, own);
+    const entry = serviceEntry(service, own, privateIps);
     const hasBackends = own.length > 0 || Object.keys(service.spec.selector ?? {}).length > 0;
     return key === clusterDnsKey && !hasBackends ? answeredByNodes(entry, routes) : entry;
   });
@@ -76,7 +79,11 @@ function answeredByNodes(entry: agentV1.ServiceEntry, routes: readonly agentV1.N
   return { ...entry, ports, internalTrafficPolicy: 'Local' };
 }
 
-function serviceEntry(service: Service, slices: readonly EndpointSlice[]): agentV1.ServiceEntry {
+function serviceEntry(
+  service: Service,
+  slices: readonly EndpointSlice[],
+  privateIps: PrivateAddresses,
+): agentV1.ServiceEntry {
   const { metadata, spec } = service;
   const isExternalName = spec.type === 'ExternalName';
   const competesForAddresses = spec.type === 'LoadBalancer' || (spec.externalIPs ?? []).length > 0;
@@ -86,7 +93,7 @@ function serviceEntry(service: Service, slices: readonly EndpointSlice[]): agent
     namespace: metadata.namespace ?? '',
     name: metadata.name ?? '',
     clusterIp: isExternalName || spec.clusterIP === 'None' ? '' : (spec.clusterIP ?? ''),
-    ports: isExternalName ? [] : servicePorts(service, slices),
+    ports: isExternalName ? [] : servicePorts(service, slices, privateIps),
     affinitySeconds:
       spec.sessionAffinity === 'ClientIP' ? (spec.sessionAffinityConfig?.clientIP?.timeoutSeconds ?? 10_800) : 0,
     externalName: isExternalName ? (spec.externalName ?? '') : '',
@@ -104,7 +111,11 @@ function serviceEntry(service: Service, slices: readonly EndpointSlice[]): agent
 /** DNS still needs the addresses of a Service without ports, so they are listed under port 0. */
 const noPort: ServicePort = { port: 0 };
 
-function servicePorts(service: Service, slices: readonly EndpointSlice[]): agentV1.ServicePort[] {
+function servicePorts(
+  service: Service,
+  slices: readonly EndpointSlice[],
+  privateIps: PrivateAddresses,
+): agentV1.ServicePort[] {
   const { ports = [] } = service.spec;
   return (ports.length === 0 ? [noPort] : ports).map((port) => ({
     name: port.name ?? '',
@@ -112,18 +123,39 @@ function servicePorts(service: Service, slices: readonly EndpointSlice[]): agent
     port: port.port,
     nodePort: port.nodePort ?? 0,
     endpoints: endpointsOf(port, slices),
-    balancerIps: balancerIps(service, port),
+    balancerIps: balancerIps(service, port, privateIps),
   }));
 }
 
+/** By public address: those of the nodes that serve load balancers behind it. */
+type PrivateAddresses = ReadonlyMap<string, readonly string[]>;
+
+export function privateAddresses(nodes: readonly Node[]): PrivateAddresses {
+  const found = new Map<string, readonly string[]>();
+  for (const [address, own] of Map.groupBy(nodes, publicAddressOf))
+    if (address !== undefined)
+      found.set(
+        address,
+        own
+          .flatMap((node) => balancingAddress(node) ?? [])
+          .filter((ip) => ip !== address)
+          .sort(),
+      );
+  return found;
+}
+
 /** Only if Berth itself is the load balancer; the addresses of an external one belong to no node. */
-export function balancerIps({ spec, status }: Service, { port, protocol = 'TCP' }: ServicePort): string[] {
+export function balancerIps(
+  { spec, status }: Service,
+  { port, protocol = 'TCP' }: ServicePort,
+  privateIps: PrivateAddresses,
+): string[] {
   if (spec.type !== 'LoadBalancer' || spec.loadBalancerClass !== undefined) return [];
   return (status?.loadBalancer?.ingress ?? []).flatMap(({ ip, ports = [] }) => {
     const isServed = ports.some(
       (entry) => entry.port === port && entry.protocol === protocol && entry.error === undefined,
     );
-    return ip !== undefined && isServed ? [ip] : [];
+    return ip !== undefined && isServed ? [ip, ...(privateIps.get(ip) ?? [])] : [];
   });
 }
 
@@ -166,7 +198,8 @@ export function nodeRoute(node: Node): readonly agentV1.NodeRoute[] {
   // A Node's addresses are not validated, and one invalid address would make agents reject the whole table.
   if (nodeIp === undefined || !isIPv4(nodeIp) || podCidr === undefined || podCidr === '') return [];
   const { labels, name = '' } = node.metadata;
-  return [{ nodeName: name, nodeIp, podCidr, zone: labels?.[zoneLabel] ?? '' }];
+  const publicIp = publicAddressOf(node);
+  return [{ nodeName: name, nodeIp, podCidr, zone: labels?.[zoneLabel] ?? '', ...(publicIp && { publicIp }) }];
 }
 
 export function objectKey(object: Service): string {

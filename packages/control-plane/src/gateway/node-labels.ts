@@ -1,4 +1,12 @@
-import { hostnameLabel, type Node, offlineStartLabel, proxyNodeLabel, regionLabel, zoneLabel } from '@berth/api';
+import {
+  hostnameLabel,
+  type Node,
+  offlineStartLabel,
+  proxyNodeLabel,
+  publicDnsLabel,
+  regionLabel,
+  zoneLabel,
+} from '@berth/api';
 
 type StringMap = Readonly<Record<string, string>>;
 
@@ -31,6 +39,8 @@ const guardedDomains = /^(?:.+\.)?(?:kubernetes|k8s)\.io$/;
 export function isOwnLabel(key: string, value?: string): boolean {
   // The label decides which nodes get the keys of all routes. A node may only decline them.
   if (key === proxyNodeLabel) return value === 'false';
+  // A name server can answer for every host of the zone, and so get its certificates.
+  if (key === publicDnsLabel) return false;
   const domain = key.includes('/') ? key.slice(0, key.indexOf('/')) : '';
   return ownLabels.has(key) || !guardedDomains.test(domain) || ownDomains.test(domain);
 }

@@ -9,6 +9,7 @@ import {
   type PodStatus,
   parseCidr,
   parseIpv4,
+  publicAddressAnnotation,
   resources,
   type Stored,
 } from '@berth/api';
@@ -61,7 +62,7 @@ export class ReportCheck {
       kind: 'Node',
       metadata: {
         labels: this.#ownLabels(labels),
-        ...(annotations === undefined ? {} : { annotations }),
+        ...(annotations === undefined ? {} : { annotations: this.#ownAnnotations(annotations) }),
       },
       spec: taints === undefined ? {} : { taints },
       status: this.#status(status ?? {}),
@@ -148,6 +149,13 @@ export class ReportCheck {
       return isOwn;
     });
     return Object.fromEntries(entries);
+  }
+
+  #ownAnnotations(annotations: Readonly<Record<string, string>>): Readonly<Record<string, string>> {
+    const { [publicAddressAnnotation]: address, ...own } = annotations;
+    if (address !== undefined)
+      this.#onDropped(`annotation ${publicAddressAnnotation}: only an administrator may set it`);
+    return own;
   }
 
   #isTooLong(bytes: Uint8Array, what: string): boolean {

@@ -31,6 +31,7 @@ const testKey = '/berth/health/test-write';
 export class ControlPlaneMonitor {
   readonly #options: ControlPlaneMonitorOptions;
   readonly #checks: ServerCheck[] = [];
+  readonly #clusterChecks: (() => readonly HealthProblem[])[] = [];
   readonly #ownSince = new FirstSeen();
   readonly #clusterSince = new FirstSeen();
   #running: Promise<ControlPlaneHealth> | undefined;
@@ -42,6 +43,11 @@ export class ControlPlaneMonitor {
   /** Adds checks of this server. */
   add(...checks: readonly ServerCheck[]): void {
     this.#checks.push(...checks);
+  }
+
+  /** Adds a check that every server can make for the whole cluster. */
+  addForCluster(check: () => readonly HealthProblem[]): void {
+    this.#clusterChecks.push(check);
   }
 
   /** The problems of this server, for itself and for the others. */
@@ -86,6 +92,7 @@ export class ControlPlaneMonitor {
     const reported = reports.flat().filter(({ code }) => leader !== false || code !== 'ServerNotReady');
     const distinct = new Map(reported.map((each) => [`${each.subject.name} ${each.code} ${each.message}`, each]));
     const problems = [...writeProblems, ...(leader === false ? [] : quorumProblems(servers)), ...distinct.values()];
+    if (leader !== false) problems.push(...this.#clusterChecks.flatMap((check) => check()));
     return { servers, problems: this.#clusterSince.dated(problems, world.clock.wallMs()) };
   }
 

@@ -1,8 +1,7 @@
 import { type IngressClass, resources } from '@berth/api';
 import type { AdmissionStep } from '@berth/registry';
 import type { Store } from '@berth/store';
-import { appliesEntrances } from '@berth/upgrade';
-import { readServerRecords } from '../cluster/server-records.ts';
+import { earlierServers } from '../cluster/server-records.ts';
 
 const { entrances, ingressClasses } = resources;
 
@@ -21,11 +20,7 @@ export function entranceAdmission(store: Pick<Store, 'range' | 'status'>, ownNam
       const isClass = kind.resource === ingressClasses.resource;
       if (isClass && (!namesEntrance(draft as IngressClass) || namesEntrance(before as IngressClass | undefined)))
         return;
-      const { members } = store.status();
-      const outdated = (await readServerRecords(store))
-        .filter(({ build, name }) => name !== ownName && !appliesEntrances(build))
-        .filter(({ name }) => members.some((member) => member.name === name))
-        .map(({ name }) => name);
+      const outdated = await earlierServers(store, ownName);
       if (outdated.length === 0) return;
       errors.forbidden(
         isClass ? 'spec.parameters' : 'spec',

@@ -2,6 +2,7 @@ import { hash } from 'node:crypto';
 import { isDeepStrictEqual } from 'node:util';
 import {
   addressPoolsKey,
+  allNodeAddresses,
   loadBalancerPools,
   type Node,
   type PoolAddress,
@@ -37,7 +38,7 @@ export const poolAddressProvider: OpenSectionProvider = ({ cache }) => ({
     const entries = new Map<string, PoolAddress>();
     if (pools.length === 0) return () => entries;
     const allNodes = cache.of(nodes).list();
-    const nodeIps = new Set(allNodes.flatMap(({ status }) => status?.addresses ?? []).map(({ address }) => address));
+    const nodeIps = allNodeAddresses(allNodes);
     for (const service of cache.of(services).list().filter(isBalanced)) {
       const address = heldAddress(service);
       const pool = poolOf(pools, address);

@@ -14,7 +14,7 @@ import {
 } from '@berth/api';
 import { proxyServices } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
-import { balancerIps } from '../gateway/network-table.ts';
+import { balancerIps, privateAddresses } from '../gateway/network-table.ts';
 import { CachedPolicyCluster } from './cached-policy-cluster.ts';
 
 export interface Target {
@@ -84,10 +84,11 @@ export class ConnectionEnds {
   publishedAt(dialed: Dialed): { readonly service: Service; readonly targets: readonly Target[] } | undefined {
     const { address, port, protocol, source } = dialed;
     const isNode = this.ofAddress(address).kind === 'node';
+    const privateIps = privateAddresses(this.#cache.of(resources.nodes).list());
     for (const service of this.#cache.of(resources.services).list())
       for (const declared of service.spec.ports ?? []) {
         const isExternalIp = declared.port === port && service.spec.externalIPs?.includes(address) === true;
-        const isBalanced = declared.port === port && balancerIps(service, declared).includes(address);
+        const isBalanced = declared.port === port && balancerIps(service, declared, privateIps).includes(address);
         const isPublished = isExternalIp || isBalanced || (isNode && declared.nodePort === port);
         if (!isPublished || (declared.protocol ?? 'TCP') !== protocol) continue;
         const external = { ...service, spec: { ...service.spec, internalTrafficPolicy: 'Cluster' as const } };

@@ -8,6 +8,7 @@ import { AcmeClient } from '../../src/acme/acme-client.ts';
 import { CertificateManager } from '../../src/acme/certificate-manager.ts';
 import { whileLeader } from '../../src/loops/while-leader.ts';
 import { createServerRequest, generateKeyPair, renewalIdOf } from '../../src/pki/x509.ts';
+import { NodeReports } from '../../src/sections/node-reports.ts';
 import { openDefinitionServer } from '../custom-resources/definition-server.ts';
 import { type Disturbance, MockAuthority } from './mock-authority.ts';
 
@@ -66,6 +67,7 @@ test('the leader updates the contact, renews when the authority asks, and delays
     cache,
     world,
     registry: server.registry.typed,
+    reports: new NodeReports(realWorld),
     outbound: authority.outbound,
     log: pino({ level: 'silent' }),
   };

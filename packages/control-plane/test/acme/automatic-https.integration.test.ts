@@ -23,6 +23,7 @@ import { certificateMetrics } from '../../src/acme/certificate-secrets.ts';
 import type { EventReport } from '../../src/loops/event-report.ts';
 import { whileLeader } from '../../src/loops/while-leader.ts';
 import { generateKeyPair } from '../../src/pki/x509.ts';
+import { NodeReports } from '../../src/sections/node-reports.ts';
 import { connectToUrl } from '../../src/webhooks/outgoing-tls.ts';
 import { type DefinitionServer, openDefinitionServer } from '../custom-resources/definition-server.ts';
 import { type Pebble, startPebble } from './pebble.ts';
@@ -89,6 +90,7 @@ function startManager(): AsyncDisposable {
       onChange: cache.onChange.bind(cache),
       waitFor: cache.waitFor.bind(cache),
     },
+    reports: new NodeReports(realWorld),
     outbound: { connectToUrl },
     world: { timers: realWorld.timers, clock },
     log: pino({ level: 'silent' }),

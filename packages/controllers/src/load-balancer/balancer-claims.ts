@@ -1,4 +1,11 @@
-import { addressPoolsKey, isIpv4, type LoadBalancerPool, loadBalancerPools, resources } from '@berth/api';
+import {
+  addressPoolsKey,
+  allNodeAddresses,
+  isIpv4,
+  type LoadBalancerPool,
+  loadBalancerPools,
+  resources,
+} from '@berth/api';
 import type { ClaimRecord } from '../claim-record.ts';
 import type { View } from '../controller.ts';
 import { type OwnGateway, ownGateways } from './balancers.ts';
@@ -34,6 +41,6 @@ export function claimState(view: Pick<View, 'of'>): ClaimState {
     onNodes: new Set(entries.filter(([key]) => /^\d+\.[A-Z]+$/.test(key)).map(([, holder]) => holder)),
     gateways: ownGateways(view),
     pools: loadBalancerPools(configMaps.get(addressPoolsKey)),
-    nodeIps: new Set(nodes.flatMap(({ status }) => status?.addresses ?? []).map(({ address }) => address)),
+    nodeIps: allNodeAddresses(nodes),
   };
 }

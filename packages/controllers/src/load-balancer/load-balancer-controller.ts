@@ -7,6 +7,7 @@ import {
   loadBalancersQuota,
   type Node,
   networkSettingsKey,
+  publicAddressesKey,
   type ResourceQuota,
   resources,
   type Service,
@@ -33,7 +34,7 @@ const allBalancers = '*load-balancers';
 /** The Service is served, but not as requested, or with more than its namespace would get today. */
 const warningType = 'LoadBalancerWarning';
 const claimsKey = `kube-system/${balancerClaimsName}`;
-const settingsKeys = [addressPoolsKey, networkSettingsKey, claimsKey];
+const settingsKeys = [addressPoolsKey, networkSettingsKey, publicAddressesKey, claimsKey];
 /** The Service wants a pool address, and has none or no node that can hold it. */
 const poolError = 'LoadBalancerPoolError';
 /** The maximum number of addresses in an event. The status lists all of them. */
@@ -78,7 +79,7 @@ function balancerWrites(view: View, now: Now): readonly Write[] {
   if (services.length === 0 && view.of(resources.configMaps).get(claimsKey) === undefined) return [];
   const state = claimState(view);
   const nodes = view.of(resources.nodes).list();
-  const addresses = nodeAddresses(nodes);
+  const addresses = nodeAddresses(view);
   const balancers = services.filter(isBalanced).map((service) => balancerOf(service, state.gateways));
   const byNamespace = Map.groupBy(balancers, ({ namespace }) => namespace);
   const { allocations, claims } = allocatePoolAddresses(state, balancers);

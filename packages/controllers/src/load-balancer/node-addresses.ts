@@ -1,41 +1,68 @@
-import type { EndpointSlice, Node, Service, Stored } from '@berth/api';
+import {
+  type EndpointSlice,
+  isNameServer,
+  isPrivateRange,
+  type Node,
+  type PublishedAddresses,
+  publicAddressesKey,
+  publicDnsPort,
+  publishedAddresses,
+  resources,
+  type Service,
+} from '@berth/api';
 import { findCondition } from '../conditions.ts';
+import type { View } from '../controller.ts';
 import { compareText } from '../object-key.ts';
-import { isDeleting } from '../ownership.ts';
+import { dnsZone } from '../routes/route-inputs.ts';
 
 /** Kubernetes' label for nodes that no load balancer shall use. */
 const excludedLabel = 'node.kubernetes.io/exclude-from-external-load-balancers';
 
-/** By name of the node. */
-export type NodeAddresses = ReadonlyMap<string, string>;
-
-/** The addresses of the nodes that can currently serve a load balancer. */
-export function nodeAddresses(nodes: readonly Stored<Node>[]): NodeAddresses {
-  return new Map(
-    nodes.flatMap((node): [string, string][] => {
-      const address = balancingAddress(node);
-      const isReady = findCondition(node.status?.conditions, 'Ready')?.status === 'True';
-      return address === undefined || !isReady ? [] : [[node.metadata.name, address]];
-    }),
-  );
+export interface NodeAddresses {
+  /** The nodes that can currently serve a load balancer, by name. */
+  readonly serving: ReadonlyMap<string, PublishedAddresses>;
+  /** The addresses at which port 53 belongs to public DNS. */
+  readonly ofNameServers: ReadonlySet<string | undefined>;
 }
 
-/** Undefined if load balancers must not use the node. */
-export function balancingAddress(node: Stored<Node>): string | undefined {
-  if (node.metadata.labels?.[excludedLabel] !== undefined || isDeleting(node)) return undefined;
-  return node.status?.addresses?.find(({ type }) => type === 'InternalIP')?.address;
+export function nodeAddresses(view: Pick<View, 'of'>): NodeAddresses {
+  const nodes = view.of(resources.nodes).list();
+  const isPublished = view.of(resources.configMaps).get(publicAddressesKey) !== undefined;
+  const addressesOf = (node: Node): PublishedAddresses | undefined => {
+    const own = publishedAddresses(node);
+    return isPublished ? own : own && { ...own, ipv4: own.internal };
+  };
+  const serving = nodes.flatMap((node) => {
+    const own = balancingAddress(node) === undefined ? undefined : addressesOf(node);
+    const isReady = findCondition(node.status?.conditions, 'Ready')?.status === 'True';
+    return own === undefined || !isReady ? [] : [[node.metadata.name, own] as const];
+  });
+  const nameServers = dnsZone(view) === undefined ? [] : nodes.filter(isNameServer);
+  return { serving: new Map(serving), ofNameServers: new Set(nameServers.map((node) => addressesOf(node)?.ipv4)) };
+}
+
+/** The private address. Undefined if load balancers must not use the node. */
+export function balancingAddress(node: Node): string | undefined {
+  const { deletionTimestamp, labels } = node.metadata;
+  return (labels?.[excludedLabel] ?? deletionTimestamp) === undefined ? publishedAddresses(node)?.internal : undefined;
 }
 
 /** `localTo` holds the slices of a Service that is served only by nodes with one of its endpoints. */
 export function ingressAddresses(
-  { spec }: Service,
-  nodes: NodeAddresses,
+  { spec: { loadBalancerIP: requested = '', ports = [] } }: Service,
+  { ofNameServers, serving }: NodeAddresses,
   localTo: readonly EndpointSlice[] | undefined,
 ): readonly string[] {
-  const names = localTo === undefined ? [...nodes.keys()] : servingNodes(localTo);
-  const all = [...new Set(names.flatMap((name) => nodes.get(name) ?? []))].sort(compareText);
-  const requested = all.filter((address) => address === spec.loadBalancerIP);
-  return requested.length > 0 ? requested : all;
+  const names = localTo === undefined ? [...serving.keys()] : servingNodes(localTo);
+  // Otherwise the Service would answer for the public zone while a name server restarts.
+  const usesDnsPort = ports.some(({ port }) => port === publicDnsPort);
+  const nodes = names
+    .flatMap((name) => serving.get(name) ?? [])
+    .filter(({ ipv4 }) => !usesDnsPort || !ofNameServers.has(ipv4));
+  if (nodes.some(({ internal, ipv4 }) => requested === internal || requested === ipv4)) return [requested];
+  // A Service that asks for a private address must not become public while that node is down.
+  const field = isPrivateRange(requested) ? 'internal' : 'ipv4';
+  return [...new Set(nodes.map((node) => node[field]))].sort(compareText);
 }
 
 export function servingNodes(slices: readonly EndpointSlice[]): readonly string[] {

@@ -1,6 +1,15 @@
-import { proxyNodes, proxyStatusOf, resources, servingProxyOf } from '@berth/api';
+import {
+  type Node,
+  proxyNodes,
+  proxyStatusOf,
+  publishedAddresses,
+  resources,
+  type Service,
+  servingProxyOf,
+} from '@berth/api';
 import { findCondition } from '../conditions.ts';
 import type { View } from '../controller.ts';
+import { balancingAddress } from '../load-balancer/node-addresses.ts';
 import { listenPortOf, proxyServices } from './proxy-services.ts';
 
 export interface ProxyAddresses {
@@ -25,9 +34,9 @@ export function proxyAddresses(view: Pick<View, 'of'>, gateway: string | undefin
     return status?.state === 'failed' ? [{ problem: `On node ${node.metadata.name}, ${status.message}` }] : [];
   });
   const ports = new Set((service.spec.ports ?? []).map(listenPortOf));
-  if (!nodes.some((node) => servingProxyOf(node)?.ports.some((port) => ports.has(port))))
-    return { addresses: [], ...failure };
-  const external = (service.status?.loadBalancer?.ingress ?? []).flatMap(({ ip }) => ip ?? []);
+  const serving = nodes.filter((node) => servingProxyOf(node)?.ports.some((port) => ports.has(port)));
+  if (serving.length === 0) return { addresses: [], ...failure };
+  const external = externalAddresses(service, serving);
   const [taken, unplaced, warning] = ['LoadBalancerPortsError', 'LoadBalancerPoolError', 'LoadBalancerWarning'].map(
     (type) => findCondition(service.status?.conditions, type),
   );
@@ -46,4 +55,16 @@ export function proxyAddresses(view: Pick<View, 'of'>, gateway: string | undefin
       ? (taken.message ?? taken.reason)
       : `Port ${/\d+/.exec(taken.message ?? '')?.[0]} of the nodes belongs to another Service. That port is served only at the cluster IP and the node ports of Service ${namespace}/${name}; use another port, or an address from a pool`;
   return { addresses, lostPorts, ...(failure ?? { problem }) };
+}
+
+/** The addresses of the Service, each followed by the IPv6 addresses of its nodes. A requested address stays alone. */
+function externalAddresses({ spec, status }: Service, serving: readonly Node[]): readonly string[] {
+  const listed = (status?.loadBalancer?.ingress ?? []).flatMap(({ ip }) => ip ?? []);
+  if (spec.loadBalancerIP) return listed;
+  const dualStack = serving
+    .filter((node) => balancingAddress(node) !== undefined)
+    .flatMap((node) => publishedAddresses(node) ?? [])
+    .flatMap(({ internal, ipv4, ipv6 }) => (ipv6 === undefined ? [] : [internal, ipv4].map((ip) => ({ ip, ipv6 }))));
+  const byIp = Map.groupBy(dualStack, ({ ip }) => ip);
+  return [...new Set(listed.flatMap((ip) => [ip, ...(byIp.get(ip) ?? []).map(({ ipv6 }) => ipv6).sort()]))];
 }

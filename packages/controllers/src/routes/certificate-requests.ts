@@ -1,7 +1,7 @@
 import { acmeObjectNames, acmeSettingsOf, type HostPattern, resources, tlsAcmeAnnotation } from '@berth/api';
 import type { AnyObject } from '../controller.ts';
-import { isWildcard } from './host-patterns.ts';
-import { type RouteView, systemConfigMap } from './route-inputs.ts';
+import { everyHost, isWildcard } from './host-patterns.ts';
+import { dnsZone, type RouteView, systemConfigMap } from './route-inputs.ts';
 
 /** A certificate that ACME is to keep in a Secret, in the namespace of `about`. */
 export interface CertificateRequest {
@@ -11,6 +11,8 @@ export interface CertificateRequest {
   readonly hosts: readonly string[];
   /** `namespace/name` of the Gateway that answers the challenges. Absent for an Ingress. */
   readonly gateway?: string;
+  /** The Gateway has no HTTP listener on port 80, so only DNS-01 can work. */
+  readonly lacksHttp?: true;
 }
 
 function hasCertManager(view: RouteView): boolean {
@@ -26,7 +28,9 @@ export function requestsCertificates(view: RouteView, { metadata: { annotations 
 
 /** Why no certificate can be ordered for a host, if that is known beforehand. */
 export function orderObstacle(view: RouteView, host: HostPattern): string | undefined {
-  if (isWildcard(host)) return `ACME with HTTP-01 cannot issue a certificate for the wildcard ${host}`;
+  if (host === everyHost) return 'ACME cannot issue a certificate for all hosts; name the hosts';
+  if (isWildcard(host) && dnsZone(view) === undefined)
+    return `ACME with HTTP-01 cannot issue a certificate for the wildcard ${host}; an administrator can turn on DNS-01 with "berth network dns"`;
   if (acmeSettingsOf(systemConfigMap(view, acmeObjectNames.settings)) !== undefined) return undefined;
   return 'automatic HTTPS is off; an administrator can turn it on with "berth network acme"';
 }

@@ -19,6 +19,7 @@ import { type FurtherCertificates, furtherCertificates, referencedCertificate } 
 import { isTakenAsNodePort } from './node-ports.ts';
 import {
   controllerName,
+  dnsZone,
   type Fault,
   ingressMode,
   namespaceOf,
@@ -133,9 +134,9 @@ export function compileGateway(view: StepView, key: string): CompiledGateway | u
     listeners.filter(({ rejection }) => rejection === undefined),
     ({ host }) => host,
   );
-  const requests = hasPort80
-    ? listeners.flatMap((each) => requestOf(view, key, each, byHost.get(each.host)?.[0]) ?? [])
-    : [];
+  const requests = (hasPort80 || dnsZone(view) !== undefined ? listeners : [])
+    .flatMap((each) => requestOf(view, key, each, byHost.get(each.host)?.[0]) ?? [])
+    .map((request): CertificateRequest => (hasPort80 ? request : { ...request, lacksHttp: true }));
   const owners = new Map([gateway, ...sets].map((owner) => [parentKey(owner.object), owner]));
   return { key, entrance, gateway, sets, listeners, requests, owners, certificates: table };
 }
@@ -242,8 +243,8 @@ function certificateOf(
 ): string | Fault {
   const certificate = referencedCertificate(view, table, owner, spec.tls?.certificateRefs?.[0]);
   if (typeof certificate === 'string' || !requestsCertificates(view, owner)) return certificate;
-  const obstacle =
-    listenerObstacle(view, owner, spec) ?? 'ACME orders it if the Gateway has an HTTP listener on port 80';
+  const condition = dnsZone(view) === undefined ? ' if the Gateway has an HTTP listener on port 80' : '';
+  const obstacle = listenerObstacle(view, owner, spec) ?? `ACME orders it${condition}`;
   return { ...certificate, message: `${certificate.message}; ${obstacle}` };
 }
 

@@ -111,6 +111,6 @@ export function recordedOwners(view: RouteView, hosts: readonly HostPattern[]): 
 }
 
 /** A ConfigMap key cannot contain `*`, and a host name cannot contain `_`. */
-function recordKey(host: HostPattern): string {
+export function recordKey(host: HostPattern): string {
   return host.replace('*', '_');
 }

@@ -37,6 +37,9 @@ function failuresOf({ compilation, view }: StatusContext, report: IngressReport)
     ...usable.flatMap(
       (part) => (part.requests.length > 0 && compilation.owners.refusal(source.namespace, part.host)) || [],
     ),
+    ...usable.flatMap(
+      ({ host, isRouted }) => (isRouted && compilation.owners.dnsRefusal(source.namespace, host)) || [],
+    ),
     ...uncertified.flatMap((part) =>
       isOptional && part.warnings.at(-1)?.endsWith('does not exist') ? [] : part.warnings,
     ),

@@ -1,7 +1,8 @@
 import { type HostPattern, PersistentMap } from '@berth/api';
 import { type CertificateOwners, certificateOwners } from './certificate-owners.ts';
 import type { CertificateRequest } from './certificate-requests.ts';
-import { allGateways, type MergedGateways, mergedGateways } from './gateway-merge.ts';
+import { gatewayHosts } from './gateway-hosts.ts';
+import { type MergedGateways, mergedGateways } from './gateway-merge.ts';
 import type { CompiledRoute } from './gateway-routes.ts';
 import { ingressClaims } from './ingress-claims.ts';
 import { type MergedIngresses, mergedIngresses, type PlacedIngress } from './ingress-merge.ts';
@@ -32,7 +33,7 @@ interface Results {
 }
 
 export function allCertificateOwners(view: StepView): CertificateOwners {
-  return certificateOwners(view, view.result(ingressClaims), view.result(allGateways));
+  return certificateOwners(view, view.result(ingressClaims), view.result(gatewayHosts));
 }
 
 export const namespaceResults: Step<Results> = incremental((view, previous) => {
@@ -58,7 +59,9 @@ export const namespaceResults: Step<Results> = incremental((view, previous) => {
       const old = mergedSources.has(placed.source) ? undefined : known.get(placed.usable);
       const isCurrent = placed.usable.every(
         ({ host }) =>
-          owners === previous?.owners || owners.refusal(namespace, host) === previous?.owners.refusal(namespace, host),
+          owners === previous?.owners ||
+          (owners.zone === previous?.owners.zone &&
+            owners.refusal(namespace, host) === previous?.owners.refusal(namespace, host)),
       );
       return old !== undefined && isCurrent ? old : reportOf(placed, hosts, owners);
     });
@@ -77,9 +80,14 @@ export const namespaceResults: Step<Results> = incremental((view, previous) => {
 
 function reportOf(placed: PlacedIngress, hosts: MergedIngresses['hosts'], owners: CertificateOwners): IngressReport {
   const { source, usable } = placed;
-  const outcomes = usable.map(({ host }) => {
+  const outcomes = usable.map(({ host, isRouted }) => {
     const { certificate, requests = [], warnings = [] } = hosts.get(host)?.outcomes.get(source) ?? {};
-    const refusal = requests.length > 0 ? owners.refusal(source.namespace, host) : undefined;
+    const refusal =
+      requests.length > 0
+        ? owners.refusal(source.namespace, host)
+        : isRouted
+          ? owners.dnsRefusal(source.namespace, host)
+          : undefined;
     return { host, certificate, refusal, warnings, requests: refusal === undefined ? requests : [] };
   });
   const refusals = outcomes.flatMap(({ refusal }) => refusal ?? []);

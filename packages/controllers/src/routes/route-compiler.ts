@@ -3,6 +3,7 @@ import {
   gatewayResources,
   type PendingChallenge,
   PersistentMap,
+  type PublicHost,
   type RouteTable,
   type RouteTableEntry,
 } from '@berth/api';
@@ -37,6 +38,7 @@ import {
 } from './route-inputs.ts';
 import { readsPods } from './service-reach.ts';
 import { incremental, type Step, StepPass, type StepView } from './step-cache.ts';
+import { zoneHosts } from './zone-hosts.ts';
 
 type Entries = PersistentMap<RouteTableEntry>;
 
@@ -53,6 +55,7 @@ export interface Compilation extends MergedGateways {
   readonly routes: readonly CompiledRoute[];
   readonly policies: readonly CompiledPolicy[];
   readonly owners: CertificateOwners;
+  readonly publicHosts: PersistentMap<PublicHost>;
   readonly requests: readonly CertificateRequest[];
   /** Why a Gateway or ListenerSet gets no certificate that it requests, by host. */
   readonly refusedCertificates: ReadonlyMap<AnyObject, ReadonlyMap<string, string>>;
@@ -91,6 +94,7 @@ function mergeFragments(view: StepView): Compilation {
     attachments,
     omissions,
     refusedCertificates,
+    publicHosts: view.result(zoneHosts).hosts,
     gateways: view.result(allGateways),
     routes: view.result(allRoutes),
     policies: view.result(allPolicies),
@@ -198,6 +202,11 @@ export const routeCompiler: RouteCompiler = {
 /** The certificates that ACME is to keep. Empty while automatic HTTPS is off. */
 export function certificateRequests(view: RouteView): readonly CertificateRequest[] {
   return mergedRequests(compileRoutes(view).requests);
+}
+
+/** The hosts in the zone of public DNS, by name. */
+export function publicHosts(view: RouteView): PersistentMap<PublicHost> {
+  return compileRoutes(view).publicHosts;
 }
 
 /** The Secrets, as `namespace/name`, whose certificates Ingresses and listeners use. */

@@ -1,6 +1,7 @@
 import {
   type ApiObject,
   type ConfigMap,
+  dnsZoneOf,
   gatewayResources,
   type Kind,
   type NetworkSettings,
@@ -66,6 +67,11 @@ export function systemConfigMap(view: RouteView, name: string): Stored<ConfigMap
 
 export function ingressMode(view: RouteView): NetworkSettings['ingress'] {
   return networkSettings(view.of(resources.configMaps).get(networkSettingsKey)).ingress;
+}
+
+/** The zone of public DNS. Undefined while that is off. */
+export function dnsZone(view: RouteView): string | undefined {
+  return dnsZoneOf(view.of(resources.configMaps).get(networkSettingsKey));
 }
 
 /** The objects of a resource in the order of precedence: the oldest first, then by namespace and name. */

@@ -12,7 +12,7 @@ export interface OwnersInput {
   /** The service CIDR, if known. */
   readonly serviceCidr: string | undefined;
   /** Nodes whose pods are on this machine. */
-  readonly localNodes: readonly LocalNode[];
+  readonly localNodes: readonly (LocalNode & Pick<agentV1.NodeRoute, 'publicIp'>)[];
   /** Addresses of this machine besides those of its nodes. */
   readonly ownAddresses?: readonly string[];
   /** Addresses of the cluster's nodes and servers. Those of other machines are never translated here. */
@@ -29,6 +29,8 @@ export interface OwnedAddresses {
   /** External IPs that are addresses of this machine. */
   readonly localExternalIps: string[];
   readonly balancerIps: string[];
+  /** Public addresses that a router translates to `balancerIps`. Many routers do not do that for clients behind them. */
+  readonly routerIps: string[];
   /** 0 for none. */
   readonly nodePort: number;
   /** Addresses of this machine at which a program keeps the node port. */
@@ -52,11 +54,14 @@ export function addressOwners(targets: readonly ServiceTarget[], input: OwnersIn
   const table = new OwnerTable(targets, input);
   const owned = targets.map((target) => table.nodePortOf(target));
   const machines = new Set(input.hostAddresses);
+  const publicIpsOf = publicAddresses(input);
   for (const entry of owned.toSorted((a, b) => a.target.createdAtMs - b.target.createdAtMs)) {
     const { target } = entry;
     const claim = (ip: string): boolean => table.claim(target, ip);
     const [, ...externalIps] = new Set(target.addresses);
     entry.balancerIps.push(...target.balancerIps.filter(claim));
+    for (const ip of publicIpsOf(entry).filter(claim))
+      (table.own.has(ip) ? entry.balancerIps : entry.routerIps).push(ip);
     // Users of this machine reach a load balancer at localhost too.
     if (entry.balancerIps.length > 0 && claim(loopback)) entry.balancerIps.push(loopback);
     for (const ip of externalIps) {
@@ -66,6 +71,22 @@ export function addressOwners(targets: readonly ServiceTarget[], input: OwnersIn
     }
   }
   return { owned, conflicts: table.conflicts };
+}
+
+/** The public addresses in a load balancer's status whose local nodes have given it the port. */
+function publicAddresses({ localNodes, services }: OwnersInput): (entry: OwnedAddresses) => readonly string[] {
+  const nodes = localNodes.filter(({ nodeIp, publicIp = nodeIp }) => publicIp !== nodeIp);
+  if (nodes.length === 0) return () => [];
+  const listed = new Map(
+    services.map(({ name, namespace, ports }) => [
+      `${namespace}/${name}`,
+      ports.find(({ balancerIps }) => balancerIps.length > 0)?.balancerIps,
+    ]),
+  );
+  return ({ balancerIps, target }) =>
+    (listed.get(target.name) ?? []).filter((ip) =>
+      nodes.some(({ nodeIp, publicIp }) => publicIp === ip && balancerIps.includes(nodeIp)),
+    );
 }
 
 class OwnerTable {
@@ -95,7 +116,7 @@ class OwnerTable {
     const isLost = isTakenAt(everywhere);
     const exceptions = isLost ? [] : [...this.own].filter(isTakenAt);
     for (const ip of isLost ? [everywhere] : exceptions) this.#reject(target, ip, nodePort, hostProcess);
-    const addresses = { externalIps: [], localExternalIps: [], balancerIps: [] };
+    const addresses = { externalIps: [], localExternalIps: [], balancerIps: [], routerIps: [] };
     return { target, ...addresses, nodePort: isLost ? 0 : nodePort, nodePortExceptions: exceptions };
   }
 

@@ -36,6 +36,7 @@ export function serviceRuleset(input: ServiceRulesetInput): ServiceRuleset {
   const targets = serviceTargets(input.services, input.localNodes, input.poolAddresses);
   const addresses = new Map<string, string>();
   const balancers = new Map<string, string>();
+  const atRouter = new Map<string, string>();
   const nodePorts = new Map<string, string>();
   const rejected = new Map<string, string>();
   const hairpins = new Map<string, string>();
@@ -43,7 +44,7 @@ export function serviceRuleset(input: ServiceRulesetInput): ServiceRuleset {
   const podBlocks = input.podCidrs.map(parseCidr);
   const programs = new Map<string, string>();
   const { conflicts, owned } = addressOwners(targets, input);
-  for (const { target, balancerIps, externalIps, localExternalIps, nodePort, nodePortExceptions } of owned) {
+  for (const { target, balancerIps, externalIps, localExternalIps, nodePort, nodePortExceptions, routerIps } of owned) {
     const cluster = addTargetChains({ sets, chains }, target);
     const keyOf = (ip: string, port = target.port) => `${ip} . ${target.protocol} . ${port}`;
     for (const ip of [target.clusterIp, ...externalIps]) {
@@ -57,6 +58,7 @@ export function serviceRuleset(input: ServiceRulesetInput): ServiceRuleset {
     }
     if (cluster === undefined) continue;
     for (const ip of balancerIps) balancers.set(keyOf(ip), `goto ${cluster.balanced}`);
+    for (const ip of routerIps) atRouter.set(keyOf(ip), `goto ${cluster.balanced}`);
     // Like the addresses of load balancers, these are looked up after the host ports of pods.
     for (const ip of localExternalIps) balancers.set(keyOf(ip), `goto ${cluster.outside}`);
     if (nodePort !== 0) nodePorts.set(`${target.protocol} . ${nodePort}`, `goto ${cluster.outside}`);
@@ -70,6 +72,12 @@ export function serviceRuleset(input: ServiceRulesetInput): ServiceRuleset {
   const key = 'ipv4_addr . inet_proto . inet_service';
   sets.set('addresses', { kind: 'map', declaration: `type ${key} : verdict;`, elements: addresses });
   sets.set('balancers', { kind: 'map', declaration: `type ${key} : verdict;`, elements: balancers });
+  if (atRouter.size > 0) {
+    sets.set('at-router', { kind: 'map', declaration: `type ${key} : verdict;`, elements: atRouter });
+    // Only for pods: the agent may reach a server or a tunnel at the same address.
+    const rules = ['ip saddr @local-pods ip daddr . meta l4proto . th dport vmap @at-router'];
+    chains.set('balance-at-router', { hook: 'type nat hook prerouting priority -104;', rules });
+  }
   sets.set('node-ports', {
     kind: 'map',
     declaration: 'type inet_proto . inet_service : verdict;',

@@ -595,6 +595,8 @@ export interface NodeRoute {
   nodeIp: string;
   podCidr: string;
   zone: string;
+  /** The node serves this address too where `balancer_ips` has it. Older agents serve only `node_ip`. */
+  publicIp?: string | undefined;
 }
 
 export interface OpenTunnel {
@@ -4832,7 +4834,7 @@ export const Endpoint: MessageFns<Endpoint> = {
 };
 
 function createBaseNodeRoute(): NodeRoute {
-  return { nodeName: "", nodeIp: "", podCidr: "", zone: "" };
+  return { nodeName: "", nodeIp: "", podCidr: "", zone: "", publicIp: undefined };
 }
 
 export const NodeRoute: MessageFns<NodeRoute> = {
@@ -4848,6 +4850,9 @@ export const NodeRoute: MessageFns<NodeRoute> = {
     }
     if (message.zone !== "") {
       writer.uint32(34).string(message.zone);
+    }
+    if (message.publicIp !== undefined) {
+      writer.uint32(66).string(message.publicIp);
     }
     return writer;
   },
@@ -4895,6 +4900,14 @@ export const NodeRoute: MessageFns<NodeRoute> = {
             }
 
             message.zone = reader.string();
+            continue;
+          }
+          case 8: {
+            if (tag !== 66) {
+              break;
+            }
+
+            message.publicIp = reader.string();
             continue;
           }
         }

@@ -1,0 +1,56 @@
+import type { Node } from '../core/v1/node.ts';
+import { isIpv4, isIpv6 } from '../text/ip-address.ts';
+import { parseIpNumber, parseNetwork } from '../text/ip-number.ts';
+import { publicAddressAnnotation } from './overlay.ts';
+
+/**
+ * This ConfigMap exists while the statuses of Services may carry public addresses. A server of an earlier release passes
+ * a status to its nodes as it is, and they would stop serving their private addresses.
+ */
+export const publicAddressesKey = 'kube-system/berth-public-addresses';
+
+export interface PublishedAddresses {
+  /** The IPv4 `InternalIP`. */
+  readonly internal: string;
+  /** The public address, or else `internal`. Several nodes can have the same one. */
+  readonly ipv4: string;
+  /** Only the ingress proxy and the public name server listen at it. */
+  readonly ipv6: string | undefined;
+}
+
+/** Where clients reach a node. Undefined if it has no IPv4 address. */
+export function publishedAddresses(node: Node): PublishedAddresses | undefined {
+  const own = (node.status?.addresses ?? []).flatMap(({ address, type }) => (type === 'InternalIP' ? address : []));
+  const internal = own.find(isIpv4);
+  return internal === undefined
+    ? undefined
+    : { internal, ipv4: publicAddressOf(node) ?? internal, ipv6: own.find(isIpv6) };
+}
+
+export function publicAddressOf({ metadata }: Pick<Node, 'metadata'>): string | undefined {
+  const address = metadata.annotations?.[publicAddressAnnotation];
+  return address !== undefined && isIpv4(address) ? address : undefined;
+}
+
+/** The reported and the public addresses of the nodes. */
+export function allNodeAddresses(nodes: readonly Node[]): ReadonlySet<string> {
+  const reported = nodes.flatMap(({ status }) => status?.addresses ?? []).map(({ address }) => address);
+  return new Set([...reported, ...nodes.flatMap((node) => publicAddressOf(node) ?? [])]);
+}
+
+const privateNetworks = [
+  ...['10.0.0.0/8', '100.64.0.0/10', '127.0.0.0/8', '169.254.0.0/16', '172.16.0.0/12', '192.168.0.0/16'],
+  ...['::1/128', 'fc00::/7', 'fe80::/10'],
+].flatMap((cidr) => parseNetwork(cidr) ?? []);
+
+/** Whether an address or a whole CIDR is in a range that the internet does not route. */
+export function isPrivateRange(text: string): boolean {
+  const network = parseNetwork(text);
+  const address = network ?? parseIpNumber(text);
+  return privateNetworks.some(
+    ({ bits, prefix, value }) =>
+      address?.bits === bits &&
+      (network?.prefix ?? bits) >= prefix &&
+      (address.value ^ value) >> BigInt(bits - prefix) === 0n,
+  );
+}
