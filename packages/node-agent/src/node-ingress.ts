@@ -2,14 +2,20 @@ import { type Cidr, proxySection } from '@berth/api';
 import type { NodeContext } from './host-pod-ports.ts';
 import { IngressProxy } from './ingress/ingress-proxy.ts';
 import { bridgedNetwork, proxyDirectory } from './ingress/proxy-network.ts';
+import type { ReachSource } from './network/node-reach.ts';
 import type { ContainerTable } from './pod-model/container-table.ts';
 import type { NodeSections } from './session/node-sections.ts';
 
 /** Runs the node's ingress proxy by the routes that the servers send. `podCidr` resolves when the bridge is set up. */
 export function openNodeIngress(
   { host: { commands }, identity, scope, metrics, world, log }: NodeContext,
-  parts: { readonly sections: NodeSections; readonly containers: ContainerTable; readonly podCidr: Promise<Cidr> },
-): AsyncDisposable {
+  parts: {
+    readonly sections: NodeSections;
+    readonly containers: ContainerTable;
+    readonly podCidr: Promise<Cidr>;
+    readonly reach: ReachSource;
+  },
+): AsyncDisposable & Pick<IngressProxy, 'hasReachableEndpoint'> {
   const { sections, containers } = parts;
   const podAddresses = () =>
     containers
@@ -22,6 +28,7 @@ export function openNodeIngress(
       directory: proxyDirectory(commands, scope),
       network: parts.podCidr.then((podCidr) => bridgedNetwork({ commands, scope, podCidr, podAddresses })),
       clusterDomain: identity.settings.clusterDomain,
+      reach: parts.reach,
       metrics,
       world,
       log,
@@ -29,5 +36,8 @@ export function openNodeIngress(
     }),
   );
   stack.use(sections.subscribe(proxySection, (entries) => proxy.apply(Object.fromEntries(entries))));
-  return stack;
+  return {
+    hasReachableEndpoint: (service) => proxy.hasReachableEndpoint(service),
+    [Symbol.asyncDispose]: () => stack.disposeAsync(),
+  };
 }

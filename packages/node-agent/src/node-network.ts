@@ -1,4 +1,4 @@
-import type { Node } from '@berth/api';
+import type { Node, Pod, PodStatus } from '@berth/api';
 import { type AgentNetworkStatus, type Cidr, overlaySection, parseCidr, poolAddressSection } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
@@ -12,9 +12,12 @@ import { messageOf } from './engine/engine-error.ts';
 import type { NodeIdentity } from './identity/node-identity.ts';
 import type { Log } from './logging/log.ts';
 import { ClusterNetwork, type ClusterNetworkOptions } from './network/cluster-network.ts';
+import { changesChoice, type Reach } from './network/endpoint-choice.ts';
 import { HealthCheckPorts } from './network/health-check-ports.ts';
 import { hostAddresses } from './network/host-addresses.ts';
 import { HostPodNetwork } from './network/host-pod-network.ts';
+import { NodeReach, type ReachSource } from './network/node-reach.ts';
+import { offersOf } from './network/service-targets.ts';
 import type { Host } from './open-host.ts';
 import { Overlay } from './overlay/overlay.ts';
 import type { NodeScope } from './pod-model/container-identity.ts';
@@ -25,6 +28,7 @@ import { PoolAddresses } from './pool/pool-addresses.ts';
 import type { NodeSections } from './session/node-sections.ts';
 
 const retryMs = 1000;
+const loggedNodesMax = 10;
 /** How often to verify our rules and routes, which other programs may remove. */
 const checkIntervalMs = 5000;
 /** Every so many checks also verify the bridge, the forwarding rules and the host's addresses. */
@@ -55,6 +59,7 @@ export class NodeNetwork implements AsyncDisposable {
   readonly policies: PolicyEnforcer;
   readonly #options: NodeNetworkOptions;
   readonly #overlay: Overlay;
+  readonly #reach: NodeReach;
   readonly #pool: PoolAddresses;
   readonly #subscriptions = new DisposableStack();
   readonly #stop = new AbortController();
@@ -76,6 +81,8 @@ export class NodeNetwork implements AsyncDisposable {
     const { commands, nft } = host;
     const { podCidr, serviceCidr, clusterDomain } = identity.settings;
     this.#zone = new ClusterZone(clusterDomain, { services: [] }, nodeIp);
+    this.#reach = new NodeReach(scope.nodeName);
+    this.#subscriptions.use(this.#reach.subscribe((before, after) => this.#reachChanged(before, after)));
     const hostPortIps = () => (this.cluster.isShared ? [nodeIp] : []);
     const policies = new PolicyEnforcer({
       commands,
@@ -112,6 +119,7 @@ export class NodeNetwork implements AsyncDisposable {
       serviceCidr: parseCidr(serviceCidr),
       world,
       log,
+      reach: this.#reach,
       reservedAddresses: options.reservedAddresses,
       onApplied: (table) => {
         this.#updateHealthChecks();
@@ -125,6 +133,7 @@ export class NodeNetwork implements AsyncDisposable {
       dataDir: options.dataDir,
       hadPods: containers().length > 0,
       report: (facts) => options.sections.report(overlaySection, facts),
+      onReach: (measured) => this.#reach.measured(measured),
     });
     const isOffline = () => options.previous?.isOffline === true;
     this.#pool = new PoolAddresses({ commands, nft, scope, nodeIp, isOffline, world, log });
@@ -160,9 +169,20 @@ export class NodeNetwork implements AsyncDisposable {
     return this.#podCidr.promise;
   }
 
+  /** What this node knows by itself about reachable and near endpoints. */
+  get reach(): ReachSource {
+    return this.#reach;
+  }
+
+  podChanged(pod: Pod, status: PodStatus): void {
+    this.#reach.podChanged(pod, status);
+  }
+
   status(): AgentNetworkStatus {
     const [overlay, pool] = [this.#overlay.status(), this.#pool.status()];
-    return { ...overlay, addresses: pool.addresses, problems: [...overlay.problems, ...pool.problems] };
+    const { unreachableNodes, unreachableZones } = this.#reach.current;
+    const avoided = { nodes: [...unreachableNodes].sort(), zones: [...unreachableZones].sort() };
+    return { ...overlay, avoided, addresses: pool.addresses, problems: [...overlay.problems, ...pool.problems] };
   }
 
   /** The DNS server address and cluster domain for pods. */
@@ -222,12 +242,21 @@ export class NodeNetwork implements AsyncDisposable {
     this.#dns = await DnsServer.open({ address: this.pods.gateway, port: dnsPort, responder, world, log });
   }
 
+  #reachChanged(before: Reach, after: Reach): void {
+    const headless = this.cluster.current?.services.filter(({ clusterIp }) => clusterIp === '');
+    if (headless?.flatMap(offersOf).some((offer) => changesChoice(offer, before, after))) this.#zoneVersion = -1;
+    const { unreachableNodes: nodes, unreachableZones: zones } = after;
+    if (nodes.symmetricDifference(before.unreachableNodes).size === 0) return;
+    const fields = { count: nodes.size, nodes: [...nodes].slice(0, loggedNodesMax), zones: [...zones] };
+    this.#options.log.info(fields, 'the set of unreachable nodes has changed');
+  }
+
   /** Rebuilt on the first query after a change. */
   #currentZone(): ClusterZone {
     const table = this.cluster.current;
     if (table !== undefined && table.version !== this.#zoneVersion) {
       const { identity, nodeIp } = this.#options;
-      this.#zone = new ClusterZone(identity.settings.clusterDomain, table, nodeIp);
+      this.#zone = new ClusterZone(identity.settings.clusterDomain, table, nodeIp, this.#reach.current);
       this.#nameServers = clusterNameServers(table);
       this.#zoneVersion = table.version;
     }

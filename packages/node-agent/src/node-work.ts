@@ -107,7 +107,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   );
   // Not awaited: a slow nft must not hold back the next section, which may make new pods wait.
   stack.use(sections.subscribe(policySection, (entries) => void network.policies.update(entries)));
-  stack.use(openNodeIngress(context, { sections, containers, podCidr: network.podCidr }));
+  stack.use(openNodeIngress(context, { sections, containers, podCidr: network.podCidr, reach: network.reach }));
   const tokens = new TokenManager({ ask: context.requestToken, saved: offline, world, onDue });
   const certificates = new PodCertificateManager({
     ask: context.requestCertificate,
@@ -152,6 +152,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   const runtime = openPodRuntime({
     ...context,
     checker,
+    onStatus: (pod, status) => network.podChanged(pod, status),
     podPorts: (own) => ({
       ...hostPodPorts(context, { ...components, ...own }),
       resumeFailureOf: (uid) => suspension.failureOf(uid),

@@ -1,4 +1,4 @@
-import type { Pod } from '@berth/api';
+import type { Pod, PodStatus } from '@berth/api';
 import type { World } from '@berth/world';
 import type { AgentInstruments } from './metrics/agent-metrics.ts';
 import type { NodeFacts } from './node/node-status.ts';
@@ -16,6 +16,8 @@ export interface PodRuntimePorts {
   readonly checker: HealthChecker;
   readonly metrics: AgentInstruments;
   readonly world: World;
+  /** Called on every change of a pod's status. */
+  readonly onStatus?: (pod: Pod, status: PodStatus) => void;
   /** Creates the ports of the pod workers. */
   podPorts(runtime: { readonly events: EventSink; podOf(uid: string): Pod | undefined }): PodPorts;
 }
@@ -57,7 +59,10 @@ export function openPodRuntime(options: PodRuntimePorts): PodRuntime {
     ports,
     hostIps,
     allocatable: facts.allocatable,
-    onStatus: (pod, status) => statuses.status(pod, status),
+    onStatus: (pod, status) => {
+      statuses.status(pod, status);
+      options.onStatus?.(pod, status);
+    },
     onGone: (uid, pod) => {
       prober.forget(uid);
       metrics.probesOfPods.forget(uid);

@@ -8,6 +8,7 @@ import type { HostCommands } from '../src/host/host-commands.ts';
 import { silentLog } from '../src/logging/log.ts';
 import { ClusterNetwork } from '../src/network/cluster-network.ts';
 import type { NftTool } from '../src/network/nft-tool.ts';
+import { NodeReach } from '../src/network/node-reach.ts';
 import { endpoint, port, service } from './support/network-table.ts';
 
 test('flows to a removed endpoint are dropped even if applying the table needed a retry', async () => {
@@ -26,6 +27,7 @@ test('flows to a removed endpoint are dropped even if applying the table needed 
   const applied = Promise.withResolvers<void>();
   const versions: number[] = [];
   using network = new ClusterNetwork({
+    reach: new NodeReach('node-1'),
     commands: { filePrefix, run } as HostCommands,
     nft: { apply } as NftTool,
     scope: { clusterId: 'c', nodeName: 'n1' },

@@ -1,14 +1,7 @@
-import type {
-  ExternalAuth,
-  ProxyEndpoint,
-  ProxyRoute,
-  RouteFilter,
-  RouteSource,
-  RouteTarget,
-  ServicePortReference,
-} from '@berth/api';
+import type { ExternalAuth, ProxyRoute, RouteFilter, RouteSource, RouteTarget, ServicePortReference } from '@berth/api';
 import { affinityRules, serverIds } from './affinity-rules.ts';
 import { checkedAuthUrl } from './auth-url.ts';
+import { type ChosenEndpoints, type PlannedServer, plannedServers, serverText } from './backend-servers.ts';
 import { subrequestHeader } from './client-rules.ts';
 import { pemOf } from './config-text.ts';
 import type { ConfigWriter } from './config-writer.ts';
@@ -16,7 +9,7 @@ import { authTlsOptions, type Destinations } from './destinations.ts';
 import { namespaceId, type RouteContext } from './filter-context.ts';
 import { filterRules, streamRules } from './filter-rules.ts';
 import type { NamespaceShares } from './namespace-shares.ts';
-import { countsBodies, type ProxySettings } from './proxy-settings.ts';
+import { checksAddedServers, countsBodies, type ProxySettings } from './proxy-settings.ts';
 import { filtersOf, keepsPath } from './route-filters.ts';
 import { keptPathRule, redirectRules } from './url-rules.ts';
 
@@ -29,7 +22,7 @@ export interface PlannedBackend {
   /** What follows the address in a `server` line. */
   readonly serverOptions: string;
   /** By server name. */
-  readonly servers: ReadonlyMap<string, ProxyEndpoint>;
+  readonly servers: ReadonlyMap<string, PlannedServer>;
   /** By server name, if a hash chooses the server. */
   readonly ids?: ReadonlyMap<string, number> | undefined;
   readonly hasCookie?: boolean;
@@ -45,7 +38,7 @@ export interface BackendInput {
   readonly namespaceShares: NamespaceShares;
   /** Undefined if the route is missing or faulty. */
   route(key: string): ProxyRoute | undefined;
-  endpoints(service: ServicePortReference): readonly ProxyEndpoint[];
+  endpoints(service: ServicePortReference): ChosenEndpoints | undefined;
 }
 
 /** Responds with 500. In TCP mode, a name without a backend closes the connection. */
@@ -55,11 +48,6 @@ const timeoutMsMax = 2 ** 31 - 1;
 
 /** Servers that are added at runtime get no connection pool by default. */
 const poolOptions = 'pool-max-conn 1000 pool-purge-delay 2s';
-
-/** The address and the server's own options. A higher weight spreads the hashed keys more evenly. */
-export function serverText({ family, address, port }: ProxyEndpoint, id: number | undefined): string {
-  return `${family === 'IPv6' ? 'ipv6@' : ''}${address}:${port}${id === undefined ? '' : ` id ${id} weight 10`}`;
-}
 
 /** Writes the backends of each route when it is first used. */
 export class Backends {
@@ -175,10 +163,12 @@ export class Backends {
     affinity?: ProxyRoute['affinity'],
   ): void {
     const { service, serverOptions } = planned;
-    const endpoints = service === undefined ? [] : this.#input.endpoints(service).filter(isUsable);
-    const servers = new Map(endpoints.map((each) => [`${each.pod}_${each.address}_${each.port}`, each]));
+    const chosen = (service && this.#input.endpoints(service)) ?? { preferred: [], fallback: [] };
     const hasCookie = affinity?.type === 'cookie';
-    const ids = affinity === undefined || hasCookie ? undefined : serverIds(servers.keys());
+    // A hash must choose the same pod on the proxies of all zones.
+    const isHashed = affinity !== undefined && !hasCookie;
+    const servers = plannedServers(chosen, { hasTiers: !isHashed && checksAddedServers(this.#input.settings) });
+    const ids = isHashed ? serverIds(servers.keys()) : undefined;
     // Makes the options part of the structure, and has HAProxy check and load their files even without endpoints.
     if (service !== undefined) this.#out.add([`default-server ${serverOptions}`], key);
     for (const [name, endpoint] of servers)
@@ -196,11 +186,6 @@ export class Backends {
     if (serverName !== undefined) options.push(`sni str(${serverName})`);
     return options.join(' ');
   }
-}
-
-function isUsable({ address, port, pod }: ProxyEndpoint): boolean {
-  const isAddress = /^(?:\d{1,3}(?:\.\d{1,3}){3}|[0-9a-f]*:[0-9a-f:]+)$/.test(address);
-  return isAddress && Number.isInteger(port) && port > 0 && port < 65_536 && /^[a-z0-9.-]{0,253}$/.test(pod);
 }
 
 /** The rules of a backend that follow those of the route's filters. */

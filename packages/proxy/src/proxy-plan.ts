@@ -1,5 +1,6 @@
-import type { ProxyHost, ProxyRule, ProxySectionEntry } from '@berth/api';
+import type { ProxyEndpoints, ProxyHost, ProxyRule, ProxySectionEntry } from '@berth/api';
 import { authScript } from './auth-script.ts';
+import type { ChosenEndpoints } from './backend-servers.ts';
 import { Backends, type PlannedBackend } from './backends.ts';
 import { pemOf, word } from './config-text.ts';
 import { type ConfigFile, type ConfigLine, ConfigWriter } from './config-writer.ts';
@@ -34,11 +35,14 @@ type EntryOf<Kind> = Extract<ProxySectionEntry, { kind: Kind }>;
 /** The valid entries of one kind, in the order of their keys. */
 type Entries = <Kind extends ProxySectionEntry['kind']>(kind: Kind) => ReadonlyMap<string, EntryOf<Kind>>;
 
+type Choose = (entry: ProxyEndpoints) => ChosenEndpoints;
+
 /** `rejected` has the entries that HAProxy itself has refused, with its messages. */
 export function proxyPlan(
   sent: ProxyEntries,
   settings: ProxySettings,
   rejected: ReadonlyMap<string, string> = new Map(),
+  choose: Choose = ({ endpoints }) => ({ preferred: endpoints, fallback: [] }),
 ): ProxyPlan {
   const entries = Object.fromEntries(Object.entries(sent).map(([key, entry]) => [key, currentEntry(entry)]));
   const faults = new Map([...rejected, ...routeFaults(entries)]);
@@ -56,7 +60,7 @@ export function proxyPlan(
   const out = new ConfigWriter();
   writeDefaults(out, settings);
   const authSocket = `abns@berth-auth-${ports[0]}`;
-  const backends = backendsOf(out, of, settings, authSocket);
+  const backends = backendsOf(out, of, settings, authSocket, choose);
   const hosts = Map.groupBy(of('host').values(), ({ frontend }) => frontend);
   const tlsHosts = Map.groupBy(certifiedHosts(out, of), ({ frontend }) => frontend);
   const secure = Map.groupBy(
@@ -108,8 +112,14 @@ function validEntries(entries: ProxyEntries, faults: ReadonlyMap<string, string>
     new Map(byKind.get(kind) as [string, EntryOf<Kind>][] | undefined);
 }
 
-function backendsOf(out: ConfigWriter, of: Entries, settings: ProxySettings, authSocket: string): Backends {
-  const endpoints = new Map([...of('endpoints').values()].map((entry) => [serviceKey(entry.service), entry.endpoints]));
+function backendsOf(
+  out: ConfigWriter,
+  of: Entries,
+  settings: ProxySettings,
+  authSocket: string,
+  choose: Choose,
+): Backends {
+  const endpoints = new Map([...of('endpoints').values()].map((entry) => [serviceKey(entry.service), choose(entry)]));
   const routes = of('route');
   return new Backends(out, {
     settings,
@@ -117,7 +127,7 @@ function backendsOf(out: ConfigWriter, of: Entries, settings: ProxySettings, aut
     destinations: new Destinations(out, settings, [...of('clusterAddresses').values()][0]),
     namespaceShares: new NamespaceShares(out, [...routes.values()], settings),
     route: (key) => routes.get(key),
-    endpoints: (service) => endpoints.get(serviceKey(service)) ?? [],
+    endpoints: (service) => endpoints.get(serviceKey(service)),
   });
 }
 
@@ -191,6 +201,7 @@ function writeDefaults(out: ConfigWriter, settings: ProxySettings): void {
   out.section('defaults', [
     'mode http',
     'balance roundrobin',
+    'option allbackups',
     'retries 3',
     'option redispatch 1',
     ...(settings.keepsIdleConnections === true ? ['option idle-close-on-response'] : []),

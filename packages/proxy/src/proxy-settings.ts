@@ -30,6 +30,11 @@ export function countsBodies(settings: ProxySettings): boolean {
   return settings.hasLua && isAtLeast(settings, 2, 5);
 }
 
+/** Whether servers that are added at runtime can have health checks, without which no retry reaches a backup. */
+export function checksAddedServers(settings: ProxySettings): boolean {
+  return isAtLeast(settings, 2, 5);
+}
+
 /** Reads the output of `haproxy -vv`. Throws if that version is too old. */
 export function parseBuild(output: string): Pick<ProxySettings, 'version' | 'hasLua'> {
   const [, major = '0', minor = '0'] = /HA-?Proxy version (\d+)\.(\d+)/.exec(output) ?? [];

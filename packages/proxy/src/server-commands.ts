@@ -1,4 +1,4 @@
-import { serverText } from './backends.ts';
+import { serverText } from './backend-servers.ts';
 import type { ProxyPlan } from './proxy-plan.ts';
 import type { StatRow } from './server-stats.ts';
 
@@ -17,6 +17,7 @@ export function serverCommands({ backends }: ProxyPlan, rows: readonly StatRow[]
         ...(row === undefined ? [`add server ${id} ${serverText(endpoint, ids?.get(name))} ${serverOptions}`] : []),
         // Computes the cookie of the new server.
         ...(hasCookie === true ? [`enable dynamic-cookie backend ${backend}`] : []),
+        ...(endpoint.tier === 'preferred' ? [`enable health ${id}`] : []),
         `enable server ${id}`,
       ];
     }),

@@ -47,6 +47,7 @@ export interface ProxyEndpoints {
   readonly kind: 'endpoints';
   readonly service: ServicePortReference;
   readonly endpoints: readonly ProxyEndpoint[];
+  readonly publishNotReadyAddresses?: true;
 }
 
 export interface ProxyEndpoint {
@@ -57,4 +58,10 @@ export interface ProxyEndpoint {
   readonly pod: string;
   /** The pod's ReplicaSet or ControllerRevision. Empty if it has neither. */
   readonly revision: string;
+  /** This and the following fields are those of the EndpointSlice. Older servers omit them. */
+  readonly nodeName?: string;
+  readonly zone?: string;
+  readonly forNodes?: readonly string[];
+  readonly forZones?: readonly string[];
+  readonly serving?: false;
 }

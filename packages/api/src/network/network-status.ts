@@ -31,6 +31,8 @@ export interface AgentNetworkStatus {
   readonly wireGuard?: 'kernel' | 'wireguard-go';
   readonly problems: readonly string[];
   readonly peers: readonly PeerStatus[];
+  /** The unreachable nodes and zones, whose endpoints the node avoids. Older agents omit it. */
+  readonly avoided?: { readonly nodes: readonly string[]; readonly zones: readonly string[] };
   readonly addresses: readonly HeldAddress[];
 }
 

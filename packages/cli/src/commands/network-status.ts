@@ -13,6 +13,7 @@ import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
 const rotationTimeoutMs = 90_000;
+const namedNodesMax = 10;
 
 export interface NetworkStatusOptions {
   readonly node: string | undefined;
@@ -52,8 +53,8 @@ export function networkStatusLines({ overlay, relays, nodes, omitted, simulated 
     ];
   });
   const pairRows = nodes.flatMap(({ name, peers }) => peers.map((peer) => [name, ...peerCells(peer)]));
-  const notes = nodes.flatMap(({ name, error, problems, peers }) => [
-    ...[error ?? [], problems].flat().map((problem) => `${name}: ${problem}`),
+  const notes = nodes.flatMap(({ name, error, problems, peers, avoided }) => [
+    ...[error ?? [], problems, avoidedNotes(avoided)].flat().map((problem) => `${name}: ${problem}`),
     ...peers.flatMap(({ node, note }) => (note === undefined ? [] : [`${name} to ${node}: ${note}`])),
   ]);
   if (omitted > 0) notes.push(`${omitted} more nodes are not shown; name one with "berth network status NODE"`);
@@ -66,6 +67,14 @@ export function networkStatusLines({ overlay, relays, nodes, omitted, simulated 
     notes,
   ];
   return blocks.filter((block) => block.length > 0).flatMap((block, index) => (index === 0 ? block : ['', ...block]));
+}
+
+function avoidedNotes(avoided: NodeNetworkStatus['avoided']): readonly string[] {
+  const { nodes = [], zones = [] } = avoided ?? {};
+  if (nodes.length === 0) return [];
+  const more = nodes.length > namedNodesMax ? ` and ${nodes.length - namedNodesMax} more nodes` : '';
+  const whole = zones.length === 0 ? '' : ` (unreachable zones: ${zones.join(', ')})`;
+  return [`avoids the endpoints on ${nodes.slice(0, namedNodesMax).join(', ')}${more}${whole}`];
 }
 
 function peerCells({

@@ -7,6 +7,7 @@ import {
   formatIpv4,
   type Node,
   parseIpv4,
+  regionLabel,
   type Service,
   type ServicePort,
   zoneLabel,
@@ -166,7 +167,8 @@ export function nodeRoute(node: Node): readonly agentV1.NodeRoute[] {
   // A Node's addresses are not validated, and one invalid address would make agents reject the whole table.
   if (nodeIp === undefined || !isIPv4(nodeIp) || podCidr === undefined || podCidr === '') return [];
   const { labels, name = '' } = node.metadata;
-  return [{ nodeName: name, nodeIp, podCidr, zone: labels?.[zoneLabel] ?? '' }];
+  const region = labels?.[regionLabel];
+  return [{ nodeName: name, nodeIp, podCidr, zone: labels?.[zoneLabel] ?? '', ...(region && { region }) }];
 }
 
 export function objectKey(object: Service): string {

@@ -6,6 +6,7 @@ import {
   PersistentMap,
   type Pod,
   type ProxyEndpoint,
+  type ProxyEndpoints,
   type ProxyFrontend,
   type ProxySectionEntry,
   proxyNodeLabel,
@@ -136,7 +137,7 @@ class ProxyEntries {
     }
     for (const key of this.#staleEndpoints) {
       const service = after.get(key);
-      yield [key, service && { kind: 'endpoints', service, endpoints: usableEndpoints(this.#cache, service) }];
+      yield [key, service && endpointsEntry(this.#cache, service)];
     }
     this.#staleEndpoints.clear();
   }
@@ -161,6 +162,12 @@ function backendsOf(entry: RouteTableEntry | undefined): readonly (readonly [str
   return used.map((service) => [`+endpoints/${service.namespace}/${service.name}:${service.port}`, service]);
 }
 
+function endpointsEntry(cache: ObjectCache, service: ServicePortReference): ProxyEndpoints {
+  const { publishNotReadyAddresses } = cache.of(services).get(`${service.namespace}/${service.name}`)?.spec ?? {};
+  const endpoints = usableEndpoints(cache, service);
+  return { kind: 'endpoints', service, endpoints, ...(publishNotReadyAddresses && { publishNotReadyAddresses }) };
+}
+
 /** As for cluster IPs: the ready endpoints or, if there are none, the terminating ones that still serve. */
 function usableEndpoints(cache: ObjectCache, { namespace, name, port }: ServicePortReference): ProxyEndpoint[] {
   const servicePort = cache
@@ -176,11 +183,25 @@ function usableEndpoints(cache: ObjectCache, { namespace, name, port }: ServiceP
   const ready = all.filter(({ conditions }) => conditions?.ready !== false);
   const chosen =
     ready.length > 0 ? ready : all.filter(({ conditions }) => conditions?.serving && conditions.terminating);
-  return chosen.flatMap(({ addresses, targetRef, number }: Endpoint & { number: number }) => {
+  return chosen.flatMap((endpoint: Endpoint & { number: number }) => {
+    const { addresses, targetRef, number } = endpoint;
     const pod = targetRef?.kind === 'Pod' ? (targetRef.name ?? '') : '';
     const revision = revisionOf(cache.of(pods).get(`${namespace}/${pod}`));
-    return addresses.slice(0, 1).map((address) => ({ family: 'IPv4', address, port: number, pod, revision }));
+    return addresses
+      .slice(0, 1)
+      .map((address) => ({ family: 'IPv4', address, port: number, pod, revision, ...placeOf(endpoint) }));
   });
+}
+
+/** What a node needs to choose reachable and near endpoints. */
+function placeOf({ conditions, hints, nodeName, zone }: Endpoint): Partial<ProxyEndpoint> {
+  return {
+    ...(nodeName && { nodeName }),
+    ...(zone && { zone }),
+    ...(hints?.forNodes && { forNodes: hints.forNodes.map(({ name }) => name) }),
+    ...(hints?.forZones && { forZones: hints.forZones.map(({ name }) => name) }),
+    ...(conditions?.serving === false && { serving: false }),
+  };
 }
 
 function revisionOf(pod: Pod | undefined): string {

@@ -110,14 +110,17 @@ function checkedStatus(value: unknown): AgentNetworkStatus {
     return Object.fromEntries(fields) as T;
   };
   const list = (items: unknown): readonly unknown[] => (Array.isArray(items) ? items : []);
-  const { problems, peers, addresses } = (value ?? {}) as Record<string, unknown>;
+  const { problems, peers, addresses, avoided } = (value ?? {}) as Record<string, unknown>;
+  const { nodes, zones } = (avoided ?? {}) as Record<string, unknown>;
+  const texts = (items: unknown) => list(items).filter((item) => typeof item === 'string');
   const peerTypes = {
     ...{ node: 'string', path: 'string', relay: 'string', note: 'string', encrypted: 'boolean', reachable: 'boolean' },
     ...{ roundTripMs: 'number', lossRatio: 'number', mtu: 'number' },
   };
   return {
     ...pick<object>(value, { wireGuard: 'string' }),
-    problems: list(problems).filter((problem) => typeof problem === 'string'),
+    problems: texts(problems),
+    ...(avoided === undefined ? {} : { avoided: { nodes: texts(nodes), zones: texts(zones) } }),
     peers: list(peers).map((peer) => ({ node: '', path: 'none', encrypted: false, ...pick<object>(peer, peerTypes) })),
     addresses: list(addresses).map((held) => ({
       address: '',

@@ -1,4 +1,5 @@
 import type { agentV1 } from '@berth/wire';
+import { chooseEndpoints, type Reach, unknownReach } from '../network/endpoint-choice.ts';
 import { usableEndpoints } from '../network/service-targets.ts';
 
 /** The DNS records of one name. */
@@ -36,9 +37,16 @@ export class ClusterZone {
   readonly domain: string;
   readonly #entries = new Map<string, OpenEntry>();
   readonly #reverse = new Map<string, string>();
+  readonly #reach: Reach;
 
   /** `nodeIp`: the address of the pods' own node. */
-  constructor(clusterDomain: string, table: Pick<agentV1.NetworkTable, 'services'>, nodeIp?: string) {
+  constructor(
+    clusterDomain: string,
+    table: Pick<agentV1.NetworkTable, 'services'>,
+    nodeIp?: string,
+    reach: Reach = unknownReach,
+  ) {
+    this.#reach = reach;
     this.domain = `${clusterDomain.toLowerCase()}.`;
     for (const service of table.services) this.#addService(service);
     this.#addAliases(table.services);
@@ -99,13 +107,22 @@ export class ClusterZone {
     for (const [alias, entry] of merged) this.#entries.set(alias, entry);
   }
 
-  /** A headless service resolves to its endpoints, and each endpoint gets its own subdomain. */
+  /** A headless service resolves to its chosen endpoints, and every endpoint gets its own subdomain. */
   #addHeadless(name: string, service: agentV1.ServiceEntry): void {
     const entry = this.#entry(name);
-    for (const port of service.ports) {
-      const records = usableEndpoints(port.endpoints).map((endpoint): ServiceRecord => {
+    const { ports, publishNotReadyAddresses } = service;
+    // Host names mark the governing Service of a StatefulSet, at which a database must find all its members.
+    const listsMembers = ports.some(({ endpoints }) => endpoints.some(({ hostname }) => hostname !== ''));
+    for (const port of ports) {
+      const endpoints = usableEndpoints(port.endpoints);
+      const chosen = new Set(
+        listsMembers ? endpoints : chooseEndpoints({ endpoints, publishNotReadyAddresses }, this.#reach).preferred,
+      );
+      const records = endpoints.flatMap((endpoint): ServiceRecord | [] => {
+        const target = this.#addEndpoint(name, endpoint);
+        if (!chosen.has(endpoint)) return [];
         entry.addresses.add(endpoint.ip);
-        return { port: endpoint.port, target: this.#addEndpoint(name, endpoint) };
+        return { port: endpoint.port, target };
       });
       // Serving but not ready: its node has no contact with the servers. It keeps its own name, for which no other pod can answer.
       for (const endpoint of port.endpoints)

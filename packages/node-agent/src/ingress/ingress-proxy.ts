@@ -1,6 +1,6 @@
 import { access, readFile } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';
-import { backoffDelay, type ProxyReport, type ProxyStatus } from '@berth/api';
+import { backoffDelay, type ProxyReport, type ProxyStatus, type ServicePortReference } from '@berth/api';
 import {
   ConnectionFailures,
   deletionCommands,
@@ -13,13 +13,17 @@ import {
   reportedFaults,
   type StatRow,
   serverCommands,
+  serviceKey,
   TrafficCounter,
 } from '@berth/proxy';
 import { messageOf, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
+import { changesChoice, chooseEndpoints, reachableEndpoints } from '../network/endpoint-choice.ts';
+import type { ReachSource } from '../network/node-reach.ts';
 import { type HaproxyOptions, HaproxyProcess, structureId, type Worker } from './haproxy-process.ts';
 import { keyFaults } from './key-faults.ts';
 import { PasswordChecks } from './password-checks.ts';
+import { type ProxyOffer, proxyOffer, proxyOffers } from './proxy-endpoints.ts';
 import type { ProxyNetwork } from './proxy-network.ts';
 import { type TrafficInstruments, TrafficMeter } from './traffic-meter.ts';
 
@@ -29,6 +33,7 @@ export interface IngressProxyOptions extends HaproxyOptions {
   readonly clusterDomain: string;
   /** Decides the number of threads. Default: those that the agent may use. */
   readonly cpus?: number | undefined;
+  readonly reach: ReachSource;
   readonly metrics: TrafficInstruments;
   readonly world: World;
   readonly log: Log;
@@ -71,8 +76,10 @@ export class IngressProxy implements AsyncDisposable {
   readonly #connections = new ConnectionFailures();
   readonly #stop = new AbortController();
   readonly #timer: Disposable;
+  readonly #subscription: Disposable;
   #settings: ProxySettings | undefined;
   #entries: ProxyEntries = {};
+  #offers: ReadonlyMap<string, ProxyOffer> = new Map();
   #status: ProxyStatus | undefined;
   #running: Running | undefined;
   /** The entries that HAProxy refused. Each is tried again when it, or a rule that names it, changes. */
@@ -94,11 +101,15 @@ export class IngressProxy implements AsyncDisposable {
     this.#passwords = new PasswordChecks(this.#haproxy.emptyDirectory + passwordSocket, options.world);
     this.#meter = new TrafficMeter(options.metrics, options.world.clock);
     this.#timer = options.world.timers.every(livenessIntervalMs, () => void this.#check());
+    this.#subscription = options.reach.subscribe((before, after) => {
+      if (this.#offers.values().some((offer) => changesChoice(offer, before, after))) this.#schedule();
+    });
   }
 
   /** Leaves HAProxy running. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop.abort();
+    this.#subscription[Symbol.dispose]();
     this.#timer[Symbol.dispose]();
     this.#retry?.[Symbol.dispose]();
     await this.#queue;
@@ -109,8 +120,15 @@ export class IngressProxy implements AsyncDisposable {
   async apply(entries: ProxyEntries): Promise<void> {
     if (isNeeded(entries)) await this.#options.network;
     this.#entries = entries;
+    this.#offers = proxyOffers(entries);
     await this.#enqueue(() => this.#sync());
     this.#stop.signal.throwIfAborted();
+  }
+
+  /** False also if no route of this node's proxy uses the Service port. */
+  hasReachableEndpoint(service: ServicePortReference): boolean {
+    const offer = this.#offers.get(serviceKey(service));
+    return offer !== undefined && reachableEndpoints(offer, this.#options.reach.current).length > 0;
   }
 
   /** Reads the proxy's counters and reports the recent traffic. Never rejects. */
@@ -246,7 +264,9 @@ export class IngressProxy implements AsyncDisposable {
     for (const [key, { content }] of this.#rejected)
       if (content !== contentOf(entries, key)) this.#rejected.delete(key);
     const rejected = [...this.#rejected].map(([key, { reason }]) => [key, reason] as const);
-    return proxyPlan(entries, settings, new Map([...keyFaults(entries), ...rejected]));
+    return proxyPlan(entries, settings, new Map([...keyFaults(entries), ...rejected]), (entry) =>
+      chooseEndpoints(proxyOffer(entry), this.#options.reach.current),
+    );
   }
 
   /** Leaves out the entries that HAProxy refuses, and returns the plan that it accepted. */

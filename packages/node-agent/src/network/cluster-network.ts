@@ -6,17 +6,19 @@ import type { Log } from '../logging/log.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';
 import type { PortPredicate } from './address-owners.ts';
 import { gatewayOf } from './address-pool.ts';
-import { dropFlows, staleFlows } from './connection-tracking.ts';
+import { avoidedFlows, dropFlows, releaseFlows, staleFlows } from './connection-tracking.ts';
+import { changesChoice } from './endpoint-choice.ts';
 import { type HostAddresses, hostAddresses } from './host-addresses.ts';
 import { serviceTableName } from './interface-names.ts';
 import { listeningPorts } from './listening-ports.ts';
 import { NetworkOwnership } from './network-ownership.ts';
 import { checkedNetworkTable } from './network-table-check.ts';
 import type { KernelTables, NftTool } from './nft-tool.ts';
+import type { NodeReach } from './node-reach.ts';
 import { applyRoutes, areRoutesMissing, neededRoutes, openLoopback, type Route } from './node-routes.ts';
 import { type Ruleset, rulesetChange, rulesetReplacement } from './ruleset.ts';
 import { dropInvalidChain, serviceRuleset } from './service-ruleset.ts';
-import type { Protocol } from './service-targets.ts';
+import { offersOf, type Protocol } from './service-targets.ts';
 import { SharedDirectory } from './shared-directory.ts';
 import { dropUntranslatedFlows, servedUdpPorts, type UdpPort } from './untranslated-flows.ts';
 
@@ -34,6 +36,7 @@ export interface ClusterNetworkOptions {
   readonly serviceCidr: Cidr | undefined;
   /** TCP addresses of the servers and of this agent, which no Service may take. */
   readonly reservedAddresses?: () => readonly { readonly ip: string; readonly port: number }[];
+  readonly reach: NodeReach;
   readonly world: World;
   readonly log: Log;
   /** Called when the kernel has this network table. */
@@ -63,6 +66,7 @@ export class ClusterNetwork implements Disposable {
   readonly #options: ClusterNetworkOptions;
   readonly #table: string;
   readonly #ownership: NetworkOwnership;
+  readonly #subscription: Disposable;
   #wanted: agentV1.NetworkTable | undefined;
   #nodes: readonly string[] = [];
   #poolAddresses: ReadonlySet<string> = new Set();
@@ -72,6 +76,8 @@ export class ClusterNetwork implements Disposable {
    * The services at the last conntrack cleanup. Kept apart from `#applied`, because flows survive a table replacement.
    */
   #conntrackServices: readonly agentV1.ServiceEntry[] = [];
+  /** The keys of `avoidedFlows` at the last conntrack cleanup. */
+  #avoided: ReadonlySet<string> = new Set();
   #faults: ReadonlySet<string> = new Set();
   #conflicts: ReadonlySet<string> = new Set();
   /** The ports of this machine that the current rules depend on. */
@@ -95,11 +101,16 @@ export class ClusterNetwork implements Disposable {
       onApplied: (version) => this.#onOwnerApplied(version),
       onTable: (encoded) => this.#take(agentV1.NetworkTable.decode(Buffer.from(encoded, 'base64'))),
     });
+    this.#subscription = options.reach.subscribe((before, after) => {
+      const offers = this.#wanted?.services.filter(({ clusterIp }) => clusterIp !== '').flatMap(offersOf);
+      if (offers?.some((offer) => changesChoice(offer, before, after))) this.#apply();
+    });
   }
 
   /** Leaves the kernel state in place, so that pods and services keep working without the agent. */
   [Symbol.dispose](): void {
     this.#closed = true;
+    this.#subscription[Symbol.dispose]();
     this.#handOver?.[Symbol.dispose]();
     this.#ownership[Symbol.dispose]();
   }
@@ -166,6 +177,7 @@ export class ClusterNetwork implements Disposable {
     const { table, faults } = checkedNetworkTable(received, this.#options.podCidr);
     this.#logInvalidEntries(faults);
     this.#wanted = table;
+    this.#options.reach.routesChanged(table.routes);
     this.#apply();
   }
 
@@ -234,7 +246,9 @@ export class ClusterNetwork implements Disposable {
     const isTaken = await this.#takenPorts(table, addresses);
     this.#checkedPorts = [];
     const servers = this.#options.reservedAddresses?.() ?? [];
+    const reach = this.#options.reach.current;
     const ruleset = serviceRuleset({
+      reach,
       services: table.services,
       podCidrs: [formatCidr(podCidr)],
       localNodes,
@@ -262,6 +276,12 @@ export class ClusterNetwork implements Disposable {
     this.#confirm(table);
     await dropFlows(commands, staleFlows(this.#conntrackServices, table.services));
     this.#conntrackServices = table.services;
+    const avoided = avoidedFlows(table.services, reach);
+    await releaseFlows(
+      commands,
+      [...avoided].flatMap(([key, flow]) => (this.#avoided.has(key) ? [] : [flow])),
+    );
+    this.#avoided = new Set(avoided.keys());
     await dropUntranslatedFlows(commands, before?.udpPorts ?? [], udpPorts);
   }
 

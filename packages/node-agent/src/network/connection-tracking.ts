@@ -1,5 +1,6 @@
 import type { agentV1 } from '@berth/wire';
 import type { HostCommands } from '../host/host-commands.ts';
+import { type Reach, reachableOrAll } from './endpoint-choice.ts';
 import type { Protocol, ServiceTarget } from './service-targets.ts';
 import { serviceTargets } from './service-targets.ts';
 
@@ -41,9 +42,46 @@ function flowsOf(targets: readonly ServiceTarget[]): ReadonlyMap<string, StaleFl
   );
 }
 
-export async function dropFlows(commands: HostCommands, flows: readonly StaleFlow[]): Promise<void> {
+/** The endpoints that the node avoids although the servers offer them, with one key for each Service port that does. */
+export function avoidedFlows(services: readonly agentV1.ServiceEntry[], reach: Reach): ReadonlyMap<string, StaleFlow> {
+  const avoided = new Map<string, StaleFlow>();
+  for (const target of serviceTargets(services, [])) {
+    const reachable = reachableOrAll(target, reach);
+    if (reachable.length === target.endpoints.length) continue;
+    const { name, protocol } = target;
+    for (const { ip, port } of new Set(target.endpoints).difference(new Set(reachable)))
+      avoided.set(`${name} ${protocol} ${ip} ${port}`, { protocol, ip, port });
+  }
+  return avoided;
+}
+
+/**
+ * Moves UDP flows and unanswered TCP handshakes to other endpoints. Established connections stay, because the endpoint
+ * may return. A partition concerns many endpoints and few have flows, so the flows are listed first.
+ */
+export async function releaseFlows(commands: HostCommands, avoided: readonly StaleFlow[]): Promise<void> {
+  for (const [protocol, state] of Object.entries({ tcp: ['--state', 'SYN_SENT'], udp: [] })) {
+    const flows = avoided.filter((flow) => flow.protocol === protocol);
+    if (flows.length === 0) continue;
+    const listing = await commands
+      .run('conntrack', ['-L', '--proto', protocol, ...state, '--dst-nat'])
+      .catch(() => undefined);
+    const sources = new Set(listing?.match(/(?<=src=)\S+/g));
+    await dropFlows(
+      commands,
+      flows.filter(({ ip }) => listing === undefined || sources.has(ip)),
+      state,
+    );
+  }
+}
+
+export async function dropFlows(
+  commands: HostCommands,
+  flows: readonly StaleFlow[],
+  state: readonly string[] = [],
+): Promise<void> {
   for (const { protocol, ip, port } of flows) {
-    const filter = ['--proto', protocol, '--reply-src', ip, '--reply-port-src', String(port), '--dst-nat'];
+    const filter = ['--proto', protocol, ...state, '--reply-src', ip, '--reply-port-src', String(port), '--dst-nat'];
     // conntrack exits with 1 if there was nothing to delete.
     await commands.run('conntrack', ['-D', ...filter]).catch(() => undefined);
   }

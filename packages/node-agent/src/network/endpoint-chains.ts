@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
+import { chooseEndpoints, type Reach, reachableOrAll } from './endpoint-choice.ts';
 import type { Chain, NamedSet } from './ruleset.ts';
-import { type LocalNode, nearEndpoints, type ServiceTarget, type TargetEndpoint } from './service-targets.ts';
+import type { LocalNode, ServiceTarget, TargetEndpoint } from './service-targets.ts';
 
 /** Collects the chains and sets of service ports. */
 export interface RulesetParts {
@@ -18,19 +19,19 @@ export interface TargetChains {
 }
 
 /** Adds the chains that route a service port to its endpoints. Returns undefined if it has no endpoints. */
-export function addTargetChains(parts: RulesetParts, target: ServiceTarget): TargetChains | undefined {
+export function addTargetChains(parts: RulesetParts, target: ServiceTarget, reach: Reach): TargetChains | undefined {
   if (target.endpoints.length === 0) return undefined;
   const { chains } = parts;
   // A service may use one port number for both TCP and UDP, so the protocol is part of the ID.
   const id = hashOf(target.name, target.protocol, String(target.port));
   const everywhere = `svc-${id}`;
-  chains.set(everywhere, { rules: nearRules(parts, target) });
+  chains.set(everywhere, { rules: nearRules(parts, target, reach) });
   const inside = target.internalLocal ? `int-${id}` : everywhere;
   const outside = target.externalLocal ? `ext-${id}` : everywhere;
   const local = target.endpoints.filter(({ isLocal }) => isLocal);
-  if (target.internalLocal) chains.set(inside, internalLocalChain(parts, target));
+  if (target.internalLocal) chains.set(inside, internalLocalChain(parts, target, reach));
   if (target.externalLocal) {
-    const onMachine = local.length === 0 ? ['drop'] : balancingRules(parts, target, local);
+    const onMachine = localRules(parts, target, local, reach);
     const rules = ['ip saddr @local-pods', 'fib saddr type local'].map((own) => `${own} goto ${everywhere}`);
     chains.set(outside, { rules: [...rules, ...onMachine] });
   }
@@ -41,10 +42,13 @@ export function addTargetChains(parts: RulesetParts, target: ServiceTarget): Tar
   return { inside, outside, balanced };
 }
 
-/** Applies topology hints. If they differ between the nodes on this host, host processes use all endpoints. */
-function nearRules(parts: RulesetParts, target: ServiceTarget): readonly string[] {
-  const { endpoints, localNodes } = target;
-  const perNode = localNodes.map((node) => ({ node, near: nearEndpoints(endpoints, node) }));
+/** If the near endpoints differ between the nodes on this host, host processes use all reachable ones. */
+function nearRules(parts: RulesetParts, target: ServiceTarget, reach: Reach): readonly string[] {
+  const endpoints = reachableOrAll(target, reach);
+  const perNode = target.localNodes.map((node) => {
+    const { nodeName, zone } = node;
+    return { node, near: chooseEndpoints(target, { ...reach, nodeName, zone }).preferred };
+  });
   const choices = new Set(perNode.map(({ near }) => near.map(({ ip, port }) => `${ip}:${port}`).join(' ')));
   if (choices.size <= 1) return balancingRules(parts, target, perNode[0]?.near ?? endpoints);
   return [
@@ -53,18 +57,29 @@ function nearRules(parts: RulesetParts, target: ServiceTarget): readonly string[
   ];
 }
 
+/** With the traffic policy `Local`, connections never go to other endpoints than these. */
+function localRules(
+  parts: RulesetParts,
+  target: ServiceTarget,
+  endpoints: readonly TargetEndpoint[],
+  reach: Reach,
+): readonly string[] {
+  if (endpoints.length === 0) return ['drop'];
+  return balancingRules(parts, target, reachableOrAll({ ...target, endpoints }, reach));
+}
+
 function fromPodsOf({ podCidr }: LocalNode, rules: readonly string[]): readonly string[] {
   return rules.map((rule) => `ip saddr ${podCidr} ${rule}`);
 }
 
 /** A pod uses the endpoints on its own node. Host processes use all endpoints on the host. */
-function internalLocalChain(parts: RulesetParts, target: ServiceTarget): Chain {
+function internalLocalChain(parts: RulesetParts, target: ServiceTarget, reach: Reach): Chain {
   const local = target.endpoints.filter(({ isLocal }) => isLocal);
   const perNode = target.localNodes.flatMap((node) => {
     const own = local.filter(({ nodeName }) => nodeName === node.nodeName);
-    return fromPodsOf(node, own.length === 0 ? ['drop'] : balancingRules(parts, target, own));
+    return fromPodsOf(node, localRules(parts, target, own, reach));
   });
-  const others = local.length === 0 ? ['drop'] : balancingRules(parts, target, local);
+  const others = localRules(parts, target, local, reach);
   return { rules: [...perNode, ...others] };
 }
 

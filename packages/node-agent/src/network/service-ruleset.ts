@@ -1,6 +1,7 @@
 import { cidrContains, parseCidr, parseIpv4 } from '@berth/api';
 import { addressOwners, type OwnersInput } from './address-owners.ts';
 import { addTargetChains } from './endpoint-chains.ts';
+import { type Reach, unknownReach } from './endpoint-choice.ts';
 import type { Chain, NamedSet, Ruleset } from './ruleset.ts';
 import { kernelProtocols, serviceTargets } from './service-targets.ts';
 
@@ -11,6 +12,7 @@ export interface ServiceRulesetInput extends OwnersInput {
   readonly createdAddresses: readonly string[];
   /** The load balancer addresses that were allocated from pools. */
   readonly poolAddresses?: ReadonlySet<string>;
+  readonly reach?: Reach;
 }
 
 export interface ServiceRuleset extends Ruleset {
@@ -44,7 +46,7 @@ export function serviceRuleset(input: ServiceRulesetInput): ServiceRuleset {
   const programs = new Map<string, string>();
   const { conflicts, owned } = addressOwners(targets, input);
   for (const { target, balancerIps, externalIps, localExternalIps, nodePort, nodePortExceptions } of owned) {
-    const cluster = addTargetChains({ sets, chains }, target);
+    const cluster = addTargetChains({ sets, chains }, target, input.reach ?? unknownReach);
     const keyOf = (ip: string, port = target.port) => `${ip} . ${target.protocol} . ${port}`;
     for (const ip of [target.clusterIp, ...externalIps]) {
       if (cluster === undefined) rejected.set(keyOf(ip), '');

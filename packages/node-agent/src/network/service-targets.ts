@@ -1,4 +1,5 @@
 import type { agentV1 } from '@berth/wire';
+import type { EndpointOffer, PlacedEndpoint } from './endpoint-choice.ts';
 
 export type Protocol = 'tcp' | 'udp' | 'sctp';
 
@@ -36,21 +37,18 @@ export interface ServiceTarget {
   /** The client CIDRs that the load balancer admits. Empty means all. */
   readonly sourceRanges: readonly string[];
   readonly endpoints: readonly TargetEndpoint[];
+  readonly publishNotReadyAddresses: boolean;
   readonly affinitySeconds: number;
   readonly internalLocal: boolean;
   readonly externalLocal: boolean;
   readonly localNodes: readonly LocalNode[];
 }
 
-export interface TargetEndpoint {
-  readonly ip: string;
+export interface TargetEndpoint extends PlacedEndpoint {
   readonly port: number;
   readonly nodeName: string;
   /** Its pod is on this machine. */
   readonly isLocal: boolean;
-  /** Topology hints. Empty if the endpoint has none. */
-  readonly forNodes: readonly string[];
-  readonly forZones: readonly string[];
 }
 
 /** Headless and external services need no rules. */
@@ -79,9 +77,11 @@ export function serviceTargets(
           balancerIps: port.balancerIps.filter((ip) => localIps.has(ip)),
           poolIps: port.balancerIps.filter((ip) => poolAddresses.has(ip)),
           sourceRanges: service.sourceRanges,
-          endpoints: usableEndpoints(port.endpoints).map(({ forNodes, forZones, ip, nodeName, port: number }) => {
-            return { ip, port: number, nodeName, isLocal: local.has(nodeName), forNodes, forZones };
+          endpoints: usableEndpoints(port.endpoints).map((endpoint) => {
+            const { forNodes, forZones, ip, nodeName, port: number, serving, zone } = endpoint;
+            return { ip, port: number, nodeName, isLocal: local.has(nodeName), forNodes, forZones, serving, zone };
           }),
+          publishNotReadyAddresses: service.publishNotReadyAddresses,
           affinitySeconds: service.affinitySeconds,
           internalLocal: service.internalTrafficPolicy === 'Local',
           externalLocal: service.externalTrafficPolicy === 'Local',
@@ -99,21 +99,7 @@ export function usableEndpoints(endpoints: readonly agentV1.Endpoint[]): readonl
   return ready.length > 0 ? ready : endpoints.filter(({ serving, terminating }) => serving && terminating);
 }
 
-/**
- * The endpoints hinted for this node, or else for its zone. Falls back to all endpoints if one has no hints or none
- * matches, so that hints never leave a client without service.
- */
-export function nearEndpoints(
-  endpoints: readonly TargetEndpoint[],
-  { nodeName, zone }: LocalNode,
-): readonly TargetEndpoint[] {
-  const placed = [
-    { location: nodeName, hintsOf: ({ forNodes }: TargetEndpoint) => forNodes },
-    { location: zone, hintsOf: ({ forZones }: TargetEndpoint) => forZones },
-  ];
-  for (const { location, hintsOf } of placed) {
-    const near = endpoints.filter((endpoint) => hintsOf(endpoint).includes(location));
-    if (near.length > 0 && endpoints.every((endpoint) => hintsOf(endpoint).length > 0)) return near;
-  }
-  return endpoints;
+/** The ports of a Service in the form that `chooseEndpoints` takes. */
+export function offersOf({ ports, publishNotReadyAddresses }: agentV1.ServiceEntry): readonly EndpointOffer[] {
+  return ports.map(({ endpoints }) => ({ endpoints: usableEndpoints(endpoints), publishNotReadyAddresses }));
 }

@@ -17,6 +17,8 @@ export type PathId = 'plain' | 'vxlan' | 'wireguard' | `relay:${string}`;
 
 export interface Peer {
   readonly name: string;
+  /** Empty if the node has no zone. */
+  readonly zone: string;
   readonly address: string;
   readonly podCidr: string;
   /** The address of its bridge, at which it answers probes. */
@@ -70,6 +72,7 @@ export function overlayTopology({ nodeName, nodes: given, relays, clusterCidr }:
     const addresses = publicAddress === undefined ? [address] : [publicAddress, address];
     return {
       name,
+      zone: node.zone,
       address,
       podCidr,
       gateway: gatewayOf(parseCidr(podCidr)),

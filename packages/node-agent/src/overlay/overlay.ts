@@ -12,6 +12,7 @@ import {
 import type { World } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { Log } from '../logging/log.ts';
+import type { MeasuredReach } from '../network/endpoint-choice.ts';
 import { FirewallOpenings } from '../network/firewall-openings.ts';
 import { type HostAddresses, hostAddresses } from '../network/host-addresses.ts';
 import { hostMtu } from '../network/host-mtu.ts';
@@ -27,8 +28,9 @@ import { type OverlayNames, overlayNames } from './overlay-names.ts';
 import { overlayOpenings } from './overlay-removal.ts';
 import { newKeyPair, newOverlayState, type OverlayState, OverlayStateFile } from './overlay-state.ts';
 import { overlayTopology, type PathId, type Topology } from './overlay-topology.ts';
-import { fastPeersMax, PathProber } from './path-prober.ts';
+import { PathProber } from './path-prober.ts';
 import { peerStatus } from './peer-status.ts';
+import { fastPeersMax } from './reach-tracker.ts';
 
 /** Peers install a new key first. If both ends started their handshakes at once, both would fail and wait 5 s. */
 const keyDelayMs = 300;
@@ -49,6 +51,7 @@ export interface OverlayOptions {
   /** Whether the node had pods when this process started. */
   readonly hadPods: boolean;
   readonly report: (facts: NodeNetworkFacts) => void;
+  readonly onReach: (measured: MeasuredReach) => void;
   readonly world: World;
   readonly log: Log;
 }
@@ -117,6 +120,7 @@ export class Overlay implements AsyncDisposable {
       },
       onTunnelUp: () => this.#request('devices'),
       onLinkLost: () => this.#request('devices'),
+      onReach: options.onReach,
     });
   }
 
@@ -277,6 +281,7 @@ export class Overlay implements AsyncDisposable {
   async #remove(): Promise<void> {
     if (this.#isRemoved) return;
     this.#prober[Symbol.dispose]();
+    this.#prober.track(undefined);
     await this.#kernel.remove();
     this.#firewall.set('closed');
     this.#update(() => ({ choices: {}, plainPeers: [] }));
@@ -299,6 +304,7 @@ export class Overlay implements AsyncDisposable {
         [...choices].flatMap(([name, choice]) => (choice === undefined ? [] : [[name, choice]])),
       ),
     }));
+    this.#prober.track(topology, new Set(plainPeers));
     const plan = kernelPlan({
       names: this.#names,
       bridge: bridgeName(scope),

@@ -28,6 +28,11 @@ export class PathHealth {
     return this.upSinceTick !== undefined;
   }
 
+  /** The tick of the newest probe. */
+  get sentTick(): number | undefined {
+    return this.#history.at(-1)?.tick;
+  }
+
   /** Call once in each tick, before sending. */
   expire(): void {
     if (this.misses >= this.#missesMax) this.upSinceTick = undefined;
@@ -40,9 +45,10 @@ export class PathHealth {
     if (this.#history.length > historyMax) this.#history.shift();
   }
 
-  answered(sequence: number, tick: number, nowMs: number): void {
+  /** Returns the probe's round trip, or undefined if no such probe is waiting for its reply. */
+  answered(sequence: number, tick: number, nowMs: number): number | undefined {
     const probe = this.#history.findLast((each) => each.sequence === sequence);
-    if (probe === undefined || probe.isAnswered) return;
+    if (probe === undefined || probe.isAnswered) return undefined;
     probe.isAnswered = true;
     const sampleMs = nowMs - probe.sentMs;
     if (!this.isUp) {
@@ -55,6 +61,7 @@ export class PathHealth {
     this.misses = 0;
     this.answeredTick = Math.max(this.answeredTick, probe.tick);
     this.upSinceTick ??= tick;
+    return sampleMs;
   }
 
   /** Leaves out the probes whose replies may still arrive. */

@@ -1,15 +1,16 @@
 import type { RemoteInfo, Socket } from 'node:dgram';
 import type { World } from '@berth/world';
+import type { MeasuredReach } from '../network/endpoint-choice.ts';
 import { bindUdp } from '../network/udp-socket.ts';
+import { MachineProbes } from './machine-probes.ts';
 import { MtuSearch } from './mtu-search.ts';
 import { type Link, links, overlayPorts, probePort } from './overlay-names.ts';
-import type { PathId, Peer } from './overlay-topology.ts';
+import type { PathId, Peer, Topology } from './overlay-topology.ts';
 import { tickMs } from './path-health.ts';
 import { PathSelector } from './path-selector.ts';
 import { decodeProbe, encodeProbe, type ProbeMessage } from './probe-message.ts';
+import { fastPeersMax, ReachTracker } from './reach-tracker.ts';
 
-/** With more peers than this, idle peers are probed less often, so that the rate of probes stays about the same. */
-export const fastPeersMax = 8;
 const mtuCheckTicks = 15_000 / tickMs;
 
 /** The path that a node uses to a peer. */
@@ -42,6 +43,8 @@ export interface PathProberOptions {
   readonly onTunnelUp: () => void;
   /** Called when a probe finds no route, which means that a device has disappeared. */
   readonly onLinkLost: () => void;
+  /** Called when the unreachable nodes or the ranking of the zones have changed. */
+  readonly onReach: (measured: MeasuredReach) => void;
 }
 
 interface ProbedPeer {
@@ -56,6 +59,9 @@ interface ProbedPeer {
 export class PathProber implements Disposable {
   readonly #options: PathProberOptions;
   readonly #sockets = new Map<Link, Socket>();
+  readonly #machines = new MachineProbes();
+  readonly #reach: ReachTracker;
+  #gateway = '';
   #peers = new Map<string, ProbedPeer>();
   #byGateway = new Map<string, ProbedPeer>();
   #timer: Disposable | undefined;
@@ -65,10 +71,19 @@ export class PathProber implements Disposable {
   constructor(options: PathProberOptions) {
     this.#options = options;
     this.#sequence = options.world.random.integer(2 ** 30);
+    this.#reach = new ReachTracker({
+      probe: (name) => this.#probeReach(name),
+      probeMachine: (name) => {
+        const to = this.#peers.get(name)?.peer.gateway;
+        if (to !== undefined) this.#machines.send(this.#gateway, to, () => this.#reach.machineAnswered(name));
+      },
+      onChange: options.onReach,
+    });
   }
 
   /** Starts probing. If it rejects, call it again. */
   async listen(gateway: string): Promise<void> {
+    this.#gateway = gateway;
     for (const link of links) {
       if (this.#sockets.has(link)) continue;
       this.#sockets.set(link, await bindUdp(gateway, probePort(link), (text, from) => this.#receive(text, from)));
@@ -82,7 +97,17 @@ export class PathProber implements Disposable {
     this.#timer = undefined;
     for (const socket of this.#sockets.values()) socket.close();
     this.#sockets.clear();
+    this.#machines[Symbol.dispose]();
     this.setPeers([], {});
+  }
+
+  /** Sets the peers whose reachability is reported. `plainPeers` have a route that probes do not test. */
+  track(topology: Topology | undefined, plainPeers: ReadonlySet<string> = new Set()): void {
+    const { self = { name: '', zone: '' }, peers = [] } = topology ?? {};
+    this.#reach.setPeers(
+      self,
+      peers.map(({ name, zone }) => ({ name, zone, isProbed: !plainPeers.has(name) })),
+    );
   }
 
   /** `earlier` has the choices of an earlier process. They apply to peers that are new to this one. */
@@ -118,13 +143,29 @@ export class PathProber implements Disposable {
   #probe(): void {
     this.#tick += 1;
     const idleSlowdown = Math.ceil(this.#peers.size / fastPeersMax);
+    const asked = new Set<string>();
     for (const probed of this.#peers.values()) {
       const { peer, selector, phase } = probed;
       const slowdown = this.#options.isBusy(peer.name) ? 1 : idleSlowdown;
-      for (const path of selector.due(this.#tick, slowdown, phase)) this.#request(probed, path);
+      for (const path of selector.due(this.#tick, slowdown, phase)) {
+        this.#request(probed, path);
+        if (path === (selector.current ?? path)) asked.add(peer.name);
+      }
       this.#select(probed);
       if ((this.#tick + phase) % (mtuCheckTicks * slowdown) === 0) probed.mtu?.check();
       this.#probeMtu(probed);
+    }
+    this.#reach.tick(asked);
+  }
+
+  #probeReach(name: string): void {
+    const probed = this.#peers.get(name);
+    if (probed === undefined) return;
+    const { peer, selector } = probed;
+    const isUp = selector.health(selector.current)?.isUp === true;
+    for (const path of peer.paths) {
+      const isAsked = selector.health(path)?.sentTick === this.#tick;
+      if (!isAsked && (!isUp || path === selector.current)) this.#request(probed, path);
     }
   }
 
@@ -184,7 +225,9 @@ export class PathProber implements Disposable {
       this.#send(peer, { ...message, type: 'reply', endpoint: endpointFor('reply', peer.name) }, from.port);
     } else if (size === 0) {
       const wasUp = health.isUp;
-      health.answered(sequence, this.#tick, world.clock.monotonicMs());
+      const roundTripMs = health.answered(sequence, this.#tick, world.clock.monotonicMs());
+      if (roundTripMs !== undefined)
+        this.#reach.answered(peer.name, path === selector.current ? roundTripMs : undefined);
       if (!wasUp && path === 'wireguard') onTunnelUp();
       this.#select(probed);
     } else if (search !== undefined && path === selector.current) {

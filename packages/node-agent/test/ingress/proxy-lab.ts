@@ -23,6 +23,7 @@ import { HaproxyProcess } from '../../src/ingress/haproxy-process.ts';
 import { IngressProxy, type IngressProxyOptions } from '../../src/ingress/ingress-proxy.ts';
 import { type TrafficInstruments, trafficInstruments } from '../../src/ingress/traffic-meter.ts';
 import { silentLog } from '../../src/logging/log.ts';
+import { NodeReach } from '../../src/network/node-reach.ts';
 
 export type Entries = Record<string, ProxySectionEntry>;
 
@@ -42,6 +43,7 @@ export interface Echo {
 /** The agent's supervisor with the real HAProxy on loopback. It has the frontends `http` (80) and `tls` (443). */
 export class ProxyLab implements AsyncDisposable {
   readonly metrics: TrafficInstruments = trafficInstruments();
+  readonly reach: NodeReach = new NodeReach('here');
   readonly haproxy: HaproxyProcess;
   readonly httpPort: number;
   readonly tlsPort: number;
@@ -77,6 +79,7 @@ export class ProxyLab implements AsyncDisposable {
       directory: join(directory.path, 'proxy'),
       network: Promise.resolve(network),
       clusterDomain: 'cluster.local',
+      reach: this.reach,
       metrics: this.metrics,
       world: realWorld,
       log: { ...silentLog, warn, error: warn },

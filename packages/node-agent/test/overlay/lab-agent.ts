@@ -28,6 +28,8 @@ export interface AgentCalls {
   /** Makes the agent act as after a start from its disk. */
   setOffline(value: boolean): Promise<void>;
   status(): Promise<AgentNetworkStatus>;
+  /** The unreachable nodes at each change of the measurements, the oldest first. */
+  unreachable(): Promise<readonly (readonly string[])[]>;
   /** Stops the overlay and removes it, as `berth cleanup` does. */
   remove(): Promise<void>;
 }
@@ -58,11 +60,13 @@ const commands = new LabCommands(undefined);
 const nft = new NftTool(commands, dataDir);
 const parts = { commands, nft, scope, nodeIp, world, log };
 let facts: NodeNetworkFacts | undefined;
+const unreachable: string[][] = [];
 const overlay = new Overlay({
   ...parts,
   clusterCidr: parseCidr(clusterCidr),
   dataDir,
   hadPods: false,
+  onReach: ({ unreachableNodes }) => void unreachable.push([...unreachableNodes].sort()),
   report: (reported) => {
     facts = reported;
   },
@@ -80,6 +84,7 @@ const checks = world.timers.every(5000, () => void check());
 
 serveCalls({
   facts: async () => facts,
+  unreachable: async () => unreachable,
   configure: async (entries) => overlay.configure(entries),
   async serve(services, addresses) {
     const ruleset = serviceRuleset({

@@ -595,6 +595,8 @@ export interface NodeRoute {
   nodeIp: string;
   podCidr: string;
   zone: string;
+  /** Decides which zones are near while no round trips are measured. Older servers omit it, and older agents ignore it. */
+  region?: string | undefined;
 }
 
 export interface OpenTunnel {
@@ -4832,7 +4834,7 @@ export const Endpoint: MessageFns<Endpoint> = {
 };
 
 function createBaseNodeRoute(): NodeRoute {
-  return { nodeName: "", nodeIp: "", podCidr: "", zone: "" };
+  return { nodeName: "", nodeIp: "", podCidr: "", zone: "", region: undefined };
 }
 
 export const NodeRoute: MessageFns<NodeRoute> = {
@@ -4848,6 +4850,9 @@ export const NodeRoute: MessageFns<NodeRoute> = {
     }
     if (message.zone !== "") {
       writer.uint32(34).string(message.zone);
+    }
+    if (message.region !== undefined) {
+      writer.uint32(42).string(message.region);
     }
     return writer;
   },
@@ -4895,6 +4900,14 @@ export const NodeRoute: MessageFns<NodeRoute> = {
             }
 
             message.zone = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.region = reader.string();
             continue;
           }
         }

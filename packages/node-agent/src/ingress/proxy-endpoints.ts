@@ -1,0 +1,21 @@
+import type { ProxyEndpoint, ProxyEndpoints } from '@berth/api';
+import { type ProxyEntries, serviceKey } from '@berth/proxy';
+import type { EndpointOffer } from '../network/endpoint-choice.ts';
+
+export type ProxyOffer = EndpointOffer<ProxyEndpoint & { readonly ip: string }>;
+
+/** An entry in the form that `chooseEndpoints` takes. */
+export function proxyOffer({ endpoints, publishNotReadyAddresses }: ProxyEndpoints): ProxyOffer {
+  return { endpoints: endpoints.map((endpoint) => ({ ...endpoint, ip: endpoint.address })), publishNotReadyAddresses };
+}
+
+/** By `serviceKey`. A malformed entry is left out here, and reported with the plan's faults. */
+export function proxyOffers(entries: ProxyEntries): ReadonlyMap<string, ProxyOffer> {
+  return new Map(
+    Object.values(entries).flatMap((entry) =>
+      entry.kind === 'endpoints' && Array.isArray(entry.endpoints) && entry.service !== undefined
+        ? [[serviceKey(entry.service), proxyOffer(entry)]]
+        : [],
+    ),
+  );
+}
