@@ -8,6 +8,7 @@ import {
   type Node,
   parseIpv4,
   publicAddressOf,
+  regionLabel,
   type Service,
   type ServicePort,
   zoneLabel,
@@ -199,7 +200,17 @@ export function nodeRoute(node: Node): readonly agentV1.NodeRoute[] {
   if (nodeIp === undefined || !isIPv4(nodeIp) || podCidr === undefined || podCidr === '') return [];
   const { labels, name = '' } = node.metadata;
   const publicIp = publicAddressOf(node);
-  return [{ nodeName: name, nodeIp, podCidr, zone: labels?.[zoneLabel] ?? '', ...(publicIp && { publicIp }) }];
+  const region = labels?.[regionLabel];
+  return [
+    {
+      nodeName: name,
+      nodeIp,
+      podCidr,
+      zone: labels?.[zoneLabel] ?? '',
+      ...(region && { region }),
+      ...(publicIp && { publicIp }),
+    },
+  ];
 }
 
 export function objectKey(object: Service): string {

@@ -595,6 +595,10 @@ export interface NodeRoute {
   nodeIp: string;
   podCidr: string;
   zone: string;
+  /** Decides which zones are near while no round trips are measured. Older servers omit it, and older agents ignore it. */
+  region?:
+    | string
+    | undefined;
   /** The node serves this address too where `balancer_ips` has it. Older agents serve only `node_ip`. */
   publicIp?: string | undefined;
 }
@@ -4834,7 +4838,7 @@ export const Endpoint: MessageFns<Endpoint> = {
 };
 
 function createBaseNodeRoute(): NodeRoute {
-  return { nodeName: "", nodeIp: "", podCidr: "", zone: "", publicIp: undefined };
+  return { nodeName: "", nodeIp: "", podCidr: "", zone: "", region: undefined, publicIp: undefined };
 }
 
 export const NodeRoute: MessageFns<NodeRoute> = {
@@ -4851,8 +4855,11 @@ export const NodeRoute: MessageFns<NodeRoute> = {
     if (message.zone !== "") {
       writer.uint32(34).string(message.zone);
     }
+    if (message.region !== undefined) {
+      writer.uint32(42).string(message.region);
+    }
     if (message.publicIp !== undefined) {
-      writer.uint32(66).string(message.publicIp);
+      writer.uint32(50).string(message.publicIp);
     }
     return writer;
   },
@@ -4902,8 +4909,16 @@ export const NodeRoute: MessageFns<NodeRoute> = {
             message.zone = reader.string();
             continue;
           }
-          case 8: {
-            if (tag !== 66) {
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.region = reader.string();
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
               break;
             }
 
