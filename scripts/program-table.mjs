@@ -40,6 +40,7 @@ const programs = {
   },
   'mkfs.ext4': { packages: ['e2fsprogs'] },
   'mkfs.xfs': { packages: ['xfsprogs'] },
+  named: { packages: ['bind'], apt: ['bind9'], service: 'named.service' },
   nft: { packages: ['nftables'] },
   openssl: { packages: ['openssl'] },
   pebble: { packages: ['pebble'], fedora: ['golang-github-letsencrypt-pebble'], opensuse: null },
@@ -57,6 +58,7 @@ const programs = {
   sqlite3: { packages: ['sqlite3'], fedora: ['sqlite'], arch: ['sqlite'] },
   'systemd-analyze': { packages: ['systemd'] },
   tcpdump: { packages: ['tcpdump'] },
+  unbound: { packages: ['unbound'], service: 'unbound.service' },
   wg: { packages: ['wireguard-tools'] },
   'wireguard-go': { packages: null, apt: ['wireguard-go'] },
 };

@@ -115,6 +115,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
       metrics: instruments,
       reports,
       reservedAddresses: () => [...serverAddresses(servers.list.current), ...kubeletAddresses],
+      hasContact,
       requestToken: (request) => session.issueToken(request),
       requestCertificate: (proof) => session.requestCertificate(proof),
       world,

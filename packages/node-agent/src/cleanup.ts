@@ -9,8 +9,9 @@ import { IdentityFiles } from './identity/node-identity.ts';
 import { HaproxyProcess } from './ingress/haproxy-process.ts';
 import { proxyDirectory } from './ingress/proxy-network.ts';
 import { attachedVeths } from './network/bridge-veths.ts';
+import { publicDnsOpenings } from './network/firewall-openings.ts';
 import { leaveFirewalld } from './network/firewalld.ts';
-import { withdrawForwarding } from './network/forward-rules.ts';
+import { withdrawForwarding, withdrawOpenings } from './network/forward-rules.ts';
 import {
   bridgeName,
   nodeTableName,
@@ -142,6 +143,8 @@ async function removeNetwork(
   const nft = new NftTool(commands, directory);
   await removeOverlay(commands, nft, scope);
   await removePoolRules(commands, nft, scope);
+  // An opening in firewalld has no owner, and port 53 may be open for another program.
+  await withdrawOpenings(commands, publicDnsOpenings(scope));
   await nft.deleteTable(nodeTableName(scope));
   await nft.deleteTable(policyTableName(scope));
   // Some kernels lack the bridge family.

@@ -57,6 +57,8 @@ export class NodeNetwork implements AsyncDisposable {
   readonly pods: HostPodNetwork;
   readonly cluster: ClusterNetwork;
   readonly policies: PolicyEnforcer;
+  /** Called when a firewall has been reloaded. */
+  readonly firewallResetListeners: Set<() => void> = new Set();
   readonly #options: NodeNetworkOptions;
   readonly #overlay: Overlay;
   readonly #reach: NodeReach;
@@ -97,6 +99,7 @@ export class NodeNetwork implements AsyncDisposable {
     const onFirewallReset = () => {
       this.#overlay.restoreFirewall();
       this.#pool.restoreFirewall();
+      for (const listener of this.firewallResetListeners) listener();
     };
     this.pods = new HostPodNetwork({
       onFirewallReset,

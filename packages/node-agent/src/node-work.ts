@@ -18,6 +18,7 @@ import { createNodeCaptures } from './node-captures.ts';
 import { openNodeWatch } from './node-health.ts';
 import { openNodeIngress } from './node-ingress.ts';
 import { NodeNetwork, type NodeNetworkOptions } from './node-network.ts';
+import { openNodePublicDns } from './node-public-dns.ts';
 import { createNodeStorage, type NodeStorage } from './node-storage.ts';
 import type { Host } from './open-host.ts';
 import type { PodManager } from './pod/pod-manager.ts';
@@ -49,6 +50,8 @@ import { type RequestToken, TokenManager } from './volume/token-manager.ts';
 export interface NodeWorkOptions extends NodeContext {
   readonly reports: ReportQueue;
   readonly reservedAddresses: NodeNetworkOptions['reservedAddresses'];
+  /** Whether the agent has a session with a server that reaches the leader. */
+  readonly hasContact: () => boolean;
   readonly requestToken: RequestToken;
   readonly requestCertificate: RequestCertificate;
 }
@@ -108,6 +111,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   // Not awaited: a slow nft must not hold back the next section, which may make new pods wait.
   stack.use(sections.subscribe(policySection, (entries) => void network.policies.update(entries)));
   stack.use(openNodeIngress(context, { sections, containers, podCidr: network.podCidr, reach: network.reach }));
+  stack.use(openNodePublicDns(context, { sections, network }));
   const tokens = new TokenManager({ ask: context.requestToken, saved: offline, world, onDue });
   const certificates = new PodCertificateManager({
     ask: context.requestCertificate,

@@ -17,6 +17,8 @@ export interface PublicZone {
   /** No name server has a public address, so the zone also has private addresses and internal hosts. */
   readonly isPrivate: boolean;
   readonly nameServers: readonly NameServer[];
+  /** The topology zones of all nodes, so that the name of a site outlasts its proxies. */
+  readonly sites: readonly string[];
   readonly proxies: readonly PublicProxy[];
   /** A proxy is alive if it accepts a connection on one of these ports. */
   readonly ports: readonly number[];

@@ -2,6 +2,7 @@ import type { Command } from 'commander';
 import type { OutputFlags } from '../terminal/list-output.ts';
 import { withJsonFlag } from './list-flags.ts';
 import type { AcmeOptions } from './network-acme.ts';
+import type { DnsOptions } from './network-dns.ts';
 import type { ObjectCommands } from './object-commands.ts';
 import { policyCommands } from './policy-commands.ts';
 
@@ -38,6 +39,14 @@ export function networkCommand(network: Command, commands: ObjectCommands): void
     .option('--prevalidated', 'accept every valid authorization of an authority that validates hosts in advance')
     .action(async (directory: string | undefined, options: AcmeOptions) =>
       withClient(async (client) => (await import('./network-acme.ts')).setAcme(client, terminal, directory, options)),
+    );
+  network
+    .command('dns [zone]')
+    .description('set the zone of public DNS, or off; without a zone, check the delegation and the name servers')
+    .option('--host <name>', 'the name to ask each name server for (default: sites.ZONE)')
+    .option('--resolver <address>', "the resolver that finds the parent zone (default: this machine's)")
+    .action(async (zone: string | undefined, options: DnsOptions) =>
+      withClient(async (client) => (await import('./network-dns.ts')).networkDns(client, terminal, zone, options)),
     );
   network
     .command('set [settings...]')

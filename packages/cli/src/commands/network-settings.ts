@@ -8,15 +8,23 @@ const path = `/api/v1/namespaces/${namespace}/configmaps/${name}`;
 /** Applies arguments such as `overlay=on`, and prints the resulting settings. */
 export async function setNetwork(client: ApiClient, terminal: Terminal, args: readonly string[]): Promise<number> {
   const data = Object.fromEntries(args.map(parseSetting));
+  const configMap = await patchSettings(client, data);
+  for (const [setting, value] of Object.entries(networkSettings(configMap))) terminal.line(`${setting}=${value}`);
+  return 0;
+}
+
+/** Returns the stored settings. `null` removes one. */
+export async function patchSettings(
+  client: ApiClient,
+  data: Readonly<Record<string, string | null>>,
+): Promise<ConfigMap> {
   const patch = { method: 'PATCH', contentType: 'application/merge-patch+json', body: { data } } as const;
-  const configMap = await client
-    .json<ConfigMap>({ path, ...(args.length > 0 ? patch : {}) })
+  return await client
+    .json<ConfigMap>({ path, ...(Object.keys(data).length > 0 ? patch : {}) })
     .catch((error: unknown) => {
       if (!(error instanceof ApiFailure) || error.code !== 404) throw error;
       throw new Error('this cluster has no network settings; upgrade its servers first', { cause: error });
     });
-  for (const [setting, value] of Object.entries(networkSettings(configMap))) terminal.line(`${setting}=${value}`);
-  return 0;
 }
 
 function parseSetting(arg: string): readonly [string, string] {

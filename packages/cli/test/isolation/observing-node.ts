@@ -1,4 +1,13 @@
-import { type PolicySectionEntry, type ProxySectionEntry, policySection, proxySection } from '@berth/api';
+import {
+  type PolicySectionEntry,
+  type ProxySectionEntry,
+  type PublicDnsEntry,
+  type PublicDnsReport,
+  policySection,
+  proxySection,
+  publicDnsSection,
+} from '@berth/api';
+import { realWorld } from '@berth/world';
 import {
   type AgentIdentity,
   type FromServer,
@@ -11,26 +20,35 @@ export const nodeAddress = '127.0.0.1';
 export class ObservingNode implements Disposable {
   readonly proxy: Map<string, ProxySectionEntry> = new Map();
   readonly policies: Map<string, PolicySectionEntry> = new Map();
+  readonly publicDns: Map<string, PublicDnsEntry> = new Map();
   readonly #agent: ScriptedAgent;
+  readonly #following: Disposable;
   #isContinued = false;
 
   constructor(address: string, identity: AgentIdentity) {
     this.#agent = new ScriptedAgent(address, 'n1', identity);
     const capacity = { cpu: '4', memory: '8Gi', pods: '500' };
     const status = { capacity, allocatable: capacity, addresses: [{ type: 'InternalIP', address: nodeAddress }] };
-    this.#agent.hello({ features: { sections: [proxySection.name, policySection.name] } }, { status });
+    this.#agent.hello(
+      { features: { sections: [proxySection.name, policySection.name, publicDnsSection.name] } },
+      { status },
+    );
     this.#agent.keepAlive();
-    // It ends with the session.
-    this.#follow().catch(() => undefined);
+    // Unlike a wait, a timer outlasts the test in which it began.
+    this.#following = realWorld.timers.every(5, () => this.#follow());
   }
 
   [Symbol.dispose](): void {
+    this.#following[Symbol.dispose]();
     this.#agent[Symbol.dispose]();
   }
 
-  async #follow(): Promise<void> {
-    this.#apply(await this.#agent.next('section'));
-    await this.#follow();
+  reportPublicDns(report: PublicDnsReport): void {
+    this.#agent.send({ $case: 'sectionReport', value: { name: publicDnsSection.name, json: JSON.stringify(report) } });
+  }
+
+  #follow(): void {
+    for (const message of this.#agent.received.splice(0)) if (message.$case === 'section') this.#apply(message.value);
   }
 
   #apply({
@@ -41,7 +59,8 @@ export class ObservingNode implements Disposable {
     removedKeys,
     version,
   }: Extract<FromServer, { $case: 'section' }>['value']): void {
-    const section: Map<string, unknown> = name === proxySection.name ? this.proxy : this.policies;
+    const section: Map<string, unknown> =
+      name === proxySection.name ? this.proxy : name === policySection.name ? this.policies : this.publicDns;
     if (complete && !this.#isContinued) section.clear();
     for (const key of removedKeys) section.delete(key);
     for (const { json, key } of entries) section.set(key, JSON.parse(json));

@@ -43,13 +43,19 @@ export class SharedCluster implements AsyncDisposable {
     this.volumes = new BackupNodes(join(servers.directory, 'nodes'));
   }
 
-  static async open({ hasBackups }: { readonly hasBackups: boolean }): Promise<SharedCluster> {
+  static async open({
+    hasBackups,
+    resolver,
+  }: {
+    readonly hasBackups: boolean;
+    readonly resolver?: string;
+  }): Promise<SharedCluster> {
     await using starting = new AsyncDisposableStack();
     const cluster = starting.use(new SharedCluster(await EmbeddedServers.open()));
     await cluster.#start();
     await cluster.#discover();
     await Promise.all([
-      cluster.#addAuthority(),
+      cluster.#addAuthority(resolver),
       hasBackups && cluster.#addTarget(),
       cluster.#addTeam(first),
       cluster.#addTeam(second),
@@ -170,14 +176,14 @@ export class SharedCluster implements AsyncDisposable {
   }
 
   /** The authority's requests find every token that the node has, whichever frontend it is meant for. */
-  async #addAuthority(): Promise<void> {
+  async #addAuthority(resolver: string | undefined): Promise<void> {
     const [port = 0] = await freePorts(1);
     const tokens = createServer(({ url = '' }, response) => {
       const entry = this.node.proxy.values().find((each) => each.kind === 'challenge' && url.endsWith(each.token));
       response.end(entry?.kind === 'challenge' ? entry.keyAuthorization : '');
     });
     await once(this.#parts.use(tokens.listen(port, '127.0.0.1')), 'listening');
-    const { ca, directory } = this.#parts.use(await startPebble(port));
+    const { ca, directory } = this.#parts.use(await startPebble(port, { resolver }));
     await this.put('kube-system', object('ConfigMap', 'berth-acme', { data: { ca, directory, acceptTerms: 'true' } }));
   }
 

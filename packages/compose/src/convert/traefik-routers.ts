@@ -91,7 +91,7 @@ function optionProblems({ options }: Definition): { readonly differences: string
       // Other names make no difference, because each host of the rule gets a certificate.
       if (value.includes('*'))
         differences.push(
-          'the wildcard in tls.domains is ignored, and each host gets its own certificate; remove it, or set a default certificate on the Entrance',
+          'the wildcard in tls.domains is ignored, and each host gets its own certificate; remove it, or request the wildcard in spec.tls of an Ingress, which needs "berth network dns"',
         );
     } else if (!optionNames.includes(option.replace(/(?<=s)\[\d+\]$/, '')) && !option.startsWith('observability.'))
       (/^tls\.(?!opt)/.test(option) ? differences : refusals).push(

@@ -17,15 +17,27 @@ export interface Pebble extends AsyncDisposable {
   readonly root: string;
 }
 
+interface PebbleOptions {
+  /** The address of its API. */
+  readonly host?: string;
+  /** `address:port` of the DNS server to ask instead. */
+  readonly resolver?: string | undefined;
+}
+
 /** Starts the ACME test server. Every name resolves to 127.0.0.1, authorizations are reused, and a fifth of all nonces are rejected. */
-export async function startPebble(httpPort: number): Promise<Pebble> {
+export async function startPebble(
+  httpPort: number,
+  { host = '127.0.0.1', resolver }: PebbleOptions = {},
+): Promise<Pebble> {
   await using stack = new AsyncDisposableStack();
   const { path } = stack.use(await temporaryDirectory('pebble'));
-  const [api, management, dns, dnsManagement] = (await freePorts(4)).map((port) => `127.0.0.1:${port}`);
+  const [api, management, dns, dnsManagement] = (await freePorts(4)).map(
+    (port, at) => `${at < 2 ? host : '127.0.0.1'}:${port}`,
+  );
   const [caKeys, keys] = [await generateKeyPair(), await generateKeyPair()];
   const profile = { commonName: 'pebble', lifetimeMs: 86_400_000 };
   const ca = await createCaCertificate(realWorld, caKeys, { ...profile, commonName: 'pebble-ca' });
-  const own = { ...profile, organizations: [], usages: ['serverAuth' as const], alternativeNames: ['127.0.0.1'] };
+  const own = { ...profile, organizations: [], usages: ['serverAuth' as const], alternativeNames: [host] };
   const [certificate, privateKey, config] = [join(path, 'cert.pem'), join(path, 'key.pem'), join(path, 'pebble.json')];
   await writeFile(certificate, await issueCertificate(realWorld, { ...caKeys, certificate: ca }, keys.publicKey, own));
   await writeFile(privateKey, keys.privateKey);
@@ -41,7 +53,7 @@ export async function startPebble(httpPort: number): Promise<Pebble> {
   };
   const off = { defaultIPv6: '', http01: '', https01: '', tlsalpn01: '' };
   await start('pebble-challtestsrv', { ...off, defaultIPv4: '127.0.0.1', dns01: dns, management: dnsManagement });
-  await start('pebble', { config, dnsserver: dns });
+  await start('pebble', { config, dnsserver: resolver ?? dns });
   const read = async (url: string): Promise<string> => {
     const [response] = (await once(get(url, { ca, agent: false }), 'response')) as [IncomingMessage];
     return await text(response);

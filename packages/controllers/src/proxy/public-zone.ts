@@ -53,6 +53,7 @@ export function publicZone(view: Pick<View, 'of'>, name: string): PublicZone {
     name,
     ...servers,
     targets,
+    sites: [...new Set(nodes.flatMap(({ metadata }) => metadata.labels?.[zoneLabel] || []))].sort(),
     ports: ports.slice(0, checkedPortsMax),
     proxies: proxiesOf(nodes, servers),
   };

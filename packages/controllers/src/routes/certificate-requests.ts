@@ -1,6 +1,6 @@
 import { acmeObjectNames, acmeSettingsOf, type HostPattern, resources, tlsAcmeAnnotation } from '@berth/api';
 import type { AnyObject } from '../controller.ts';
-import { everyHost, isWildcard } from './host-patterns.ts';
+import { everyHost, ingressWildcardOf, isWildcard } from './host-patterns.ts';
 import { dnsZone, type RouteView, systemConfigMap } from './route-inputs.ts';
 
 /** A certificate that ACME is to keep in a Secret, in the namespace of `about`. */
@@ -41,7 +41,9 @@ export function mergedRequests(requests: readonly CertificateRequest[]): readonl
   return [...bySecret.values()].flatMap((group) =>
     group.slice(0, 1).map((first) => {
       const hosts = group.filter(({ gateway }) => gateway === first.gateway).flatMap((request) => request.hosts);
-      return { ...first, hosts: [...new Set(hosts)].sort() };
+      const all = new Set(hosts);
+      // Let's Encrypt rejects an order with a host that one of its wildcards covers.
+      return { ...first, hosts: [...all].filter((host) => !all.has(ingressWildcardOf(host) ?? '')).sort() };
     }),
   );
 }

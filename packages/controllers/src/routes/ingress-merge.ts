@@ -47,10 +47,10 @@ export interface MergedIngresses extends Placements {
 export function ingressReport(claims: HostClaims, source: CompiledIngress): PlacedIngress {
   const { errors, faults, ingress, namespace, parts } = source;
   const warnings = [...faults, ...source.warnings];
-  const usable = parts.filter(({ host, isRouted }) => {
+  const usable = parts.filter(({ host, isRouted, requests }) => {
     if (claims.mayUse(namespace, host)) return true;
     const subject = host === everyHost ? 'the rule for all hosts' : `host ${host}`;
-    if (isRouted || !isWildcard(host))
+    if (isRouted || !isWildcard(host) || requests.length > 0)
       warnings.push(`${subject} belongs to another namespace, which can share it with ${shareHostsAnnotation}`);
     return false;
   });

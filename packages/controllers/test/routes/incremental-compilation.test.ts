@@ -1,8 +1,9 @@
 import { gatewayResources, type Kind, PersistentMap } from '@berth/api';
 import { randomCases } from '@berth/testing';
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test } from 'vitest';
 import { proxyProvider } from '../../../control-plane/src/ingress/proxy-provider.ts';
+import { publicDnsProvider } from '../../../control-plane/src/public-dns/public-dns-provider.ts';
 import {
   SectionFeed,
   type SerializedEntries,
@@ -26,7 +27,8 @@ const tooLarge = `/${'x{1000}'.repeat(40)}`;
 const pem = certificatePem('web');
 type Choose = <T>(...values: readonly T[]) => T;
 
-const host = (one: Choose): string => one('x.test', 'y.test', '*.test');
+let domain = 'test';
+const host = (one: Choose): string => `${one('x', 'y', '*')}.${domain}`;
 const reference = (one: Choose) => ({ namespace: one('a', 'b'), name: 'web' });
 function listeners(one: Choose): readonly object[] {
   const allowedRoutes = {
@@ -56,7 +58,7 @@ const contents: Readonly<
       'berth.dev/share-hosts': one('*', 'c'),
       'nginx.ingress.kubernetes.io/use-regex': one('true', 'false'),
     };
-    const tls = one([{ secretName: one('web', 'web', ''), hosts: one([], [host(one)], ['*.test']) }], []);
+    const tls = one([{ secretName: one('web', 'web', ''), hosts: one([], [host(one)], [`*.${domain}`]) }], []);
     return {
       metadata: { annotations },
       spec: { rules: [{ host: one(host(one), host(one), host(one), undefined), http: { paths: [path] } }], tls },
@@ -153,7 +155,7 @@ class Server {
   readonly view: RouteView;
   reads = 0;
 
-  constructor(cluster: RouteCluster) {
+  constructor(cluster: RouteCluster, provider = proxyProvider(routeCompiler)) {
     const of = (kind: Kind | string) => {
       const resource = typeof kind === 'string' ? kind : kind.resource;
       const index = this.#indexes.get(resource) ?? new ObjectIndex(resource);
@@ -165,11 +167,11 @@ class Server {
     };
     this.view = { of } as unknown as RouteView;
     const context = { cache: this.view, world: { timers: { after: () => undefined } } } as unknown as SectionContext;
-    this.#feed = new SectionFeed(proxyProvider(routeCompiler), context, () => undefined);
+    this.#feed = new SectionFeed(provider, context, () => undefined);
   }
 
-  static following(cluster: RouteCluster): Server {
-    const server = new Server(cluster);
+  static following(cluster: RouteCluster, provider = proxyProvider(routeCompiler)): Server {
+    const server = new Server(cluster, provider);
     cluster.onChange((resource, before, after) => {
       const key = objectKey((after ?? before) as AnyObject);
       if (after === undefined) server.#indexes.get(resource)?.delete(key);
@@ -214,6 +216,33 @@ test('after any changes, the cached compilation and the entries of a node equal 
       }
     }),
     { numRuns: randomCases(20) },
+  );
+});
+
+test('after any changes, the public zone of a name server equals a fresh one', () => {
+  domain = 'apps.test';
+  onTestFinished(() => {
+    domain = 'test';
+  });
+  fc.assert(
+    fc.property(fc.noBias(fc.infiniteStream(fc.nat())), (numbers) => {
+      const one: Choose = (...values) => values[numbers.next().value % values.length] as never;
+      const cluster = new RouteCluster();
+      const server = Server.following(cluster, publicDnsProvider);
+      cluster.add('Node', 'n1', { metadata: { labels: { 'berth.dev/public-dns': 'true' } }, spec: {} });
+      cluster.add('ConfigMap', 'kube-system/berth-acme', {
+        data: { directory: 'https://ca.test', acceptTerms: 'true' },
+      });
+      for (let step = 0; step < 80; step += 1) {
+        const data = { ingress: 'on', dnsZone: one(domain, domain, `x.${domain}`, '') };
+        if (step % 10 === 0) cluster.edit('configmaps', 'kube-system/berth-network', () => ({ data }));
+        change(cluster, one('Ingress', 'Ingress', 'Gateway', 'HTTPRoute', 'Entrance', 'Service'), one('a', 'b'), one);
+        const fresh = new Server(cluster, publicDnsProvider);
+        expect(compiledText(server.view)).toBe(compiledText(fresh.view));
+        expect(server.updateNode()).toEqual(fresh.updateNode());
+      }
+    }),
+    { numRuns: randomCases(10) },
   );
 });
 

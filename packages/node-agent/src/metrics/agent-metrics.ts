@@ -3,6 +3,7 @@ import { Counter, collectDefaultMetrics, Gauge, Histogram, Registry } from 'prom
 import { type TrafficInstruments, trafficInstruments } from '../ingress/traffic-meter.ts';
 import { type PolicyMetricSource, registerPolicyMetrics } from '../policy/policy-metrics.ts';
 import { ProbeMetrics } from '../probe/probe-metrics.ts';
+import { type NameServerInstruments, nameServerInstruments } from '../public-dns/name-server.ts';
 
 /** Values that are read at scrape time. */
 export interface AgentGauges {
@@ -15,7 +16,7 @@ export interface AgentGauges {
 }
 
 /** Metrics that the agent's components update. */
-export interface AgentInstruments extends TrafficInstruments {
+export interface AgentInstruments extends TrafficInstruments, NameServerInstruments {
   readonly podStartSeconds: Histogram;
   /** The same times under the kubelet's name. */
   readonly kubeletPodStartSeconds: Histogram;
@@ -64,6 +65,7 @@ export function agentInstruments(): AgentInstruments {
   const registers: Registry[] = [];
   return {
     ...trafficInstruments(),
+    ...nameServerInstruments(),
     podStartSeconds: new Histogram({
       name: 'berth_agent_pod_start_seconds',
       help: 'Time from when the agent first sees a pod until all its containers run.',

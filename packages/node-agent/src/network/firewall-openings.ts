@@ -1,8 +1,15 @@
+import { publicDnsPort } from '@berth/api';
 import { messageOf } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { Log } from '../logging/log.ts';
+import type { NodeScope } from '../pod-model/container-identity.ts';
 import { setFirewalldOpenings } from './firewalld.ts';
 import { allowOpenings, type NodeOpenings, withdrawOpenings } from './forward-rules.ts';
+import { nodeTag } from './interface-names.ts';
+
+export function publicDnsOpenings(scope: NodeScope): NodeOpenings {
+  return { comment: `berth-dns-${nodeTag(scope)}`, udpPorts: [], publicPort: publicDnsPort };
+}
 
 export async function closeOpenings(commands: HostCommands, openings: NodeOpenings): Promise<void> {
   await withdrawOpenings(commands, openings);
@@ -50,7 +57,7 @@ export class FirewallOpenings {
     this.#working = this.#working.then(change).catch((error: unknown) => {
       this.#hasFailed = true;
       this.#log.warn(
-        { udpPorts: this.#openings.udpPorts, error: messageOf(error) },
+        { udpPorts: this.#openings.udpPorts, publicPort: this.#openings.publicPort, error: messageOf(error) },
         "cannot change the host's firewall",
       );
     });

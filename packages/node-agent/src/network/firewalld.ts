@@ -53,13 +53,17 @@ export async function leaveFirewalld(commands: HostCommands, bridge: string): Pr
  */
 export async function setFirewalldOpenings(
   commands: HostCommands,
-  { udpPorts, transitDevice }: NodeOpenings,
+  { publicPort, udpPorts, transitDevice }: NodeOpenings,
   action: 'add' | 'remove',
 ): Promise<void> {
   if (!(await isRunning(commands))) return;
   await call(
     commands,
     ...udpPorts.flatMap(([first, last]) => [`--${action}-port`, `${first === last ? first : `${first}-${last}`}/udp`]),
+    ...(publicPort === undefined ? [] : ['udp', 'tcp']).flatMap((protocol) => [
+      `--${action}-port`,
+      `${publicPort}/${protocol}`,
+    ]),
   );
   if (transitDevice !== undefined) await call(commands, '--zone', 'trusted', `--${action}-interface`, transitDevice);
 }

@@ -37,6 +37,8 @@ export interface NodeOpenings {
   readonly comment: string;
   /** Ranges as `[first, last]`. */
   readonly udpPorts: readonly (readonly [number, number])[];
+  /** A port for clients, with UDP and TCP in both address families. */
+  readonly publicPort?: number;
   /** A device on which the node forwards between other nodes. */
   readonly transitDevice?: string;
 }
@@ -60,11 +62,22 @@ export async function allowOpenings(commands: HostCommands, openings: NodeOpenin
   if (chain === undefined) return;
   const { input, forward } = openingRules(openings);
   await insertMissing(commands, chain, forward);
-  await insertMissing(commands, 'INPUT', input);
+  await insertMissing(commands, 'INPUT', [...input, ...publicRules(openings)]);
+  // The host may have no IPv6.
+  for (const rule of publicRules(openings))
+    if (!(await succeeds(commands, ['-C', 'INPUT', ...rule], 'ip6tables')))
+      await succeeds(commands, ['-I', 'INPUT', ...rule], 'ip6tables');
 }
 
 export async function withdrawOpenings(commands: HostCommands, openings: NodeOpenings): Promise<void> {
   await withdraw(commands, openingRules(openings));
+  for (const program of ['iptables', 'ip6tables'] as const)
+    for (const rule of publicRules(openings)) while (await succeeds(commands, ['-D', 'INPUT', ...rule], program));
+}
+
+function publicRules({ comment, publicPort }: NodeOpenings): Rules {
+  if (publicPort === undefined) return [];
+  return ['udp', 'tcp'].map((protocol) => ['-p', protocol, '--dport', `${publicPort}`, ...acceptWithComment(comment)]);
 }
 
 export async function withdrawForwarding(commands: HostCommands, bridge: string): Promise<void> {
@@ -114,8 +127,12 @@ async function forwardingChain(commands: HostCommands): Promise<string | undefin
   }
 }
 
-function succeeds(commands: HostCommands, args: readonly string[]): Promise<boolean> {
-  return commands.run('iptables', ['-w', ...args]).then(
+function succeeds(
+  commands: HostCommands,
+  args: readonly string[],
+  program: 'iptables' | 'ip6tables' = 'iptables',
+): Promise<boolean> {
+  return commands.run(program, ['-w', ...args]).then(
     () => true,
     () => false,
   );

@@ -6,6 +6,7 @@ import {
   policySection,
   poolAddressSection,
   proxySection,
+  publicDnsSection,
 } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
@@ -26,7 +27,7 @@ const contactIntervalMs = 3_600_000;
 
 /** Only sections that describe a state reach the disk. Tasks must never be repeated after a boot. */
 const savedSections: ReadonlySet<string> = new Set(
-  [policySection, overlaySection, poolAddressSection, proxySection].map(({ name }) => name),
+  [policySection, overlaySection, poolAddressSection, proxySection, publicDnsSection].map(({ name }) => name),
 );
 
 export interface SavedStateOptions {

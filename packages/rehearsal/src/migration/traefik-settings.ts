@@ -67,9 +67,10 @@ export function traefikController(
     },
     isSet(/\.acme\.dnschallenge$/) || (isSet(/\.acme\.dnschallenge\./) && !isOff(settings, /\.acme\.dnschallenge$/))
       ? {
-          message: 'it orders certificates with the DNS-01 challenge, but Berth has only HTTP-01',
+          message:
+            'it orders certificates with the DNS-01 challenge, which Berth answers only in its own zone, not through a DNS provider',
           remedy:
-            'for hosts that the authority cannot reach on port 80, keep a wildcard certificate in the default Secret, for example with cert-manager',
+            'for wildcards and hosts that the authority cannot reach on port 80, delegate a zone with "berth network dns" and point _acme-challenge there by CNAME, or use cert-manager',
         }
       : false,
     isSet(/^providers\.(?:docker|swarm)\.constraints$/) && {

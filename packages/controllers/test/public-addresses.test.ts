@@ -1,0 +1,89 @@
+import { resources } from '@berth/api';
+import { beforeEach, expect, test } from 'vitest';
+import { networkTable } from '../../control-plane/src/gateway/network-table.ts';
+import { loadBalancerController } from '../src/load-balancer/load-balancer-controller.ts';
+import { proxyAddresses } from '../src/proxy/proxy-addresses.ts';
+import { proxyServiceLabels } from '../src/proxy/proxy-services.ts';
+import { publicZone } from '../src/proxy/public-zone.ts';
+import { FakeCluster } from './fake-cluster.ts';
+import { Loops } from './loops.ts';
+
+const shared = '203.0.113.1';
+let cluster: FakeCluster;
+let loops: Loops;
+
+beforeEach(() => {
+  cluster = new FakeCluster();
+  loops = new Loops(cluster, [loadBalancerController]);
+  addConfigMap('berth-public-addresses');
+  for (const number of [1, 2, 3]) addNode(number);
+});
+
+function addConfigMap(name: string, data = {}): void {
+  cluster.create('configmaps', { metadata: { namespace: 'kube-system', name }, data });
+}
+
+/** Nodes 1 and 2 share a public address, and node 1 is a name server with IPv6. */
+function addNode(number: number, zone = 'a'): void {
+  const annotations = {
+    'berth.dev/ingress-proxy': JSON.stringify({ state: 'ready', ports: [10_000], challenges: [] }),
+    ...(number !== 3 && { 'berth.dev/public-address': shared }),
+  };
+  const labels = { 'berth.dev/public-dns': `${number === 1}`, 'topology.kubernetes.io/zone': zone };
+  cluster.create('nodes', { metadata: { name: `n${number}`, annotations, labels }, spec: {} });
+  const addresses = [`10.0.${number >> 8}.${number % 256}`, ...(number === 1 ? ['2001:db8::1'] : [])];
+  cluster.editStatus('nodes', `n${number}`, {
+    conditions: [{ type: 'Ready', status: 'True' }],
+    addresses: addresses.map((address) => ({ type: 'InternalIP', address })),
+  });
+}
+
+/** Returns the addresses in its status. */
+function addBalancer(spec = {}): unknown {
+  cluster.create('services', {
+    metadata: { namespace: 'kube-system', name: 'berth-ingress', labels: proxyServiceLabels },
+    spec: { type: 'LoadBalancer', ports: [{ port: 80, targetPort: 10_000 }], ...spec },
+  });
+  loops.settle();
+  return cluster
+    .of(resources.services)
+    .list()[0]
+    ?.status?.loadBalancer?.ingress?.map(({ ip }) => ip);
+}
+
+test('statuses have the public addresses, routes also IPv6, and nodes get their private ones', () => {
+  expect(addBalancer()).toEqual(['10.0.0.3', shared]);
+  expect(proxyAddresses(cluster, undefined).addresses).toEqual(['10.0.0.3', shared, '2001:db8::1']);
+  const state = {
+    nodes: cluster.of(resources.nodes).list(),
+    services: cluster.of(resources.services).list(),
+    slices: [],
+  };
+  expect(networkTable(state).services[0]?.ports[0]?.balancerIps).toEqual(['10.0.0.3', shared, '10.0.0.1', '10.0.0.2']);
+});
+
+test.each([
+  ['10.0.0.2', ['10.0.0.2'], {}],
+  ['10.0.0.9', ['10.0.0.1', '10.0.0.2', '10.0.0.3'], {}],
+  ['10.9.0.1', ['10.9.0.1'], {}],
+  [shared, [shared], { ingress: { address: shared } }],
+  ['192.0.2.1', ['192.0.2.1'], { ingress: { address: '192.0.2.1' } }],
+])('loadBalancerIP %s gives the status %j, and the public zone %j', (loadBalancerIP, status, targets) => {
+  addConfigMap('berth-address-pools', { lan: 'addresses: [10.9.0.1, 192.0.2.1]' });
+  expect(addBalancer({ loadBalancerIP })).toEqual(status);
+  expect(publicZone(cluster, 'apps.test').targets).toEqual(targets);
+});
+
+test('a Service does not get port 53 of a name server', () => {
+  addConfigMap('berth-network', { dnsZone: 'apps.test' });
+  expect(addBalancer({ ports: [{ port: 53, protocol: 'UDP' }] })).toEqual(['10.0.0.3']);
+});
+
+test('a public zone has no private proxy, and a limited number from every site', () => {
+  addBalancer();
+  const proxies = [{ addresses: [shared, '2001:db8::1'] }, { addresses: [shared] }];
+  expect(publicZone(cluster, 'apps.test')).toMatchObject({ targets: { ingress: 'proxies' }, ports: [80], proxies });
+  for (let number = 10; number < 500; number += 1) addNode(number, `z${Math.floor(number / 10)}`);
+  const sites = publicZone(cluster, 'apps.test').proxies.map(({ site }) => site);
+  expect([sites.length, new Set(sites).size]).toEqual([256, 50]);
+});
