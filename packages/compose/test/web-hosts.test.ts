@@ -50,3 +50,16 @@ test.each([
 ])('%j is an error', (service, message) => {
   expect(withService(service).errors).toEqual([expect.stringContaining(message)]);
 });
+
+test('x-berth-traffic: near applies to every Service of its service, and to no other', () => {
+  const { find } = convert(`services:
+  my_web: {image: a, x-berth-traffic: near, x-berth-host: a.test, container_name: shop, ports: ["81:80"]}
+  db: {image: a, x-berth-traffic: any}`);
+  const distributionOf = (name: string) => find<Service>('Service', name).spec.trafficDistribution;
+  for (const name of ['my-web', 'shop', 'my-web-ingress', 'my-web-published'])
+    expect(distributionOf(name)).toBe('PreferClose');
+  expect(distributionOf('db')).toBeUndefined();
+  expect(convert('services: {web: {image: a, x-berth-traffic: close}}').errors).toEqual([
+    expect.stringMatching(/x-berth-traffic: expected one of near, any, got .*close/),
+  ]);
+});

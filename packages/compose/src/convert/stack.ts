@@ -25,6 +25,7 @@ import {
   podDependencies,
 } from './start-order.ts';
 import { type RouterResult, traefikStack } from './traefik-stack.ts';
+import { withTrafficDistribution } from './traffic.ts';
 import { webObjects } from './web-hosts.ts';
 import { isServer, type Workload, withPodAnnotations, workloadOf } from './workloads.ts';
 
@@ -78,7 +79,7 @@ export function stackOf(given: Conversion): Stack {
   const converted = convertServices(groups, storage, new Set(builds.map(({ image }) => image)));
   const selectorOf = ({ name }: ComposeService) => labelsOf(conversion, storage.mainOf(name)?.name ?? name);
   const traefik = traefikStack(services, selectorOf, conversion);
-  const shared = [
+  const objects = [
     ...networkPolicies(groups, conversion),
     ...contentObjects(services, conversion),
     ...storage.configMaps.values(),
@@ -88,6 +89,7 @@ export function stackOf(given: Conversion): Stack {
     ...traefik.objects,
     ...services.flatMap((service) => webObjects(service, selectorOf(service), conversion)),
   ];
+  const shared = withTrafficDistribution(objects, services);
   if (problems.errors.length === 0)
     checkObjects(conversion, services, [...shared, ...converted.map(({ workload }) => workload)]);
   const volumes = new Set(storage.allMounts.flatMap((mount) => (mount.type === 'volume' ? [mount.source] : [])));
