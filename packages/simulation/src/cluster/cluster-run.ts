@@ -10,6 +10,7 @@ import { convergenceProblems, type Expectation, isBlocked, leftovers } from './i
 import { cordonProblems } from './invariants/maintenance-checks.ts';
 import { describeChange, Observer } from './invariants/observer.ts';
 import { operationProblems } from './invariants/operation-checks.ts';
+import { startReachChecks } from './invariants/reach-checks.ts';
 import { settledProblems } from './invariants/settled-state.ts';
 import { appOf, isActive } from './invariants/stored-state.ts';
 import type { Problem, Violation } from './invariants/violation.ts';
@@ -120,6 +121,7 @@ class ClusterRun {
     }
     watching.use(detectEscapes((message) => observer.fail(0, message)));
     await this.#form();
+    watching.use(startReachChecks(this.#cluster, (invariant, message) => observer.fail(invariant, message)));
     const keys = new Set(observer.state.internalKeys);
     await this.#runSteps();
     const { lostPodLifetimeMs } = this.#scenario.settings;

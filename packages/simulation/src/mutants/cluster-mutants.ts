@@ -84,6 +84,16 @@ const plantedBugs: readonly Mutant[] = [
     "return { kind: 'delete', from: this.#prefix + item };",
     "return { kind: 'delete', from: item };",
   ]),
+  mutant('P11', 'a node keeps the endpoints of nodes that it cannot reach', [
+    'node-agent/src/network/endpoint-choice.ts',
+    'if (reach.unreachableNodes.has(nodeName)) return false;',
+    '',
+  ]),
+  mutant('P12', 'an unreachable node is never probed again', [
+    'node-agent/src/overlay/reach-tracker.ts',
+    'if (isDue && !probed.has(name))',
+    'if (false)',
+  ]),
 ];
 
 /** Bugs that released versions had in overlapping operations. */

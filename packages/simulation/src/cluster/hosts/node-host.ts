@@ -11,6 +11,7 @@ import { MemoryCheckpoint, ModelGenerationFile, ModelNetwork, modelComposer, mod
 export interface RunningAgent {
   readonly session: agentParts.SessionClient;
   readonly network: ModelNetwork;
+  readonly reach: agentParts.NodeReach;
   readonly offline: agentParts.OfflineStart | undefined;
   readonly config: agentParts.ConfigStore;
   readonly podManager: ReturnType<typeof agentParts.openPodRuntime>['podManager'];
@@ -95,6 +96,7 @@ export class NodeHost implements ClusterHost {
     const session = new agentParts.SessionClient({ identity: () => identity, servers, reports, rpc, world, log });
     const config = new agentParts.ConfigStore();
     const network = new ModelNetwork(containers, offline);
+    const reach = new agentParts.NodeReach(scope.nodeName);
     const sections = new agentParts.NodeSections({ reports, world, log });
     for (const section of allSections) sections.subscribe(section, resolved);
     const drain = new agentParts.EndpointDrain({ nodeName: scope.nodeName, reports, world });
@@ -108,6 +110,7 @@ export class NodeHost implements ClusterHost {
     const { podManager } = agentParts.openPodRuntime({
       ...{ facts, reports, checker, world },
       metrics: agentParts.agentInstruments(),
+      onStatus: (pod, status) => reach.podChanged(pod, status),
       podPorts: ({ events }) => ({
         ...{ engine, containers, scope, network, events, world, log },
         ...idlePorts,
@@ -157,7 +160,7 @@ export class NodeHost implements ClusterHost {
       onCaBundle: ignore,
       onRemoved: ignore,
     });
-    if (process.isAlive) this.running = { session, network, offline, config, podManager };
+    if (process.isAlive) this.running = { session, network, reach, offline, config, podManager };
   }
 
   #facts(): agentParts.NodeFacts {

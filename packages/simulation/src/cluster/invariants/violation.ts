@@ -23,6 +23,7 @@ export const invariantNames = {
   20: 'no pod stays suspended, and operations end',
   21: 'what is reported healthy is healthy',
   22: 'an offline start revives no removed pod and keeps addresses',
+  23: 'traffic goes to reachable endpoints',
 } as const;
 
 export type Invariant = keyof typeof invariantNames;
