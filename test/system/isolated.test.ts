@@ -1,4 +1,4 @@
-// Requires: root, docker, busybox, kubectl, ip, nft, iptables, conntrack, socat, wg, wireguard-go, tcpdump, haproxy
+// Requires: root, docker, busybox, kubectl, ip, nft, iptables, conntrack, socat, wg, wireguard-go, tcpdump, haproxy, curl
 
 import { describe } from 'vitest';
 import { hostLoss } from './isolated/host-loss.ts';

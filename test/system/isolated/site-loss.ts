@@ -5,6 +5,7 @@ import { untilEnginesAgree, untilServersAgree } from '../support/agreement.ts';
 import { ApiClient, adminCredentials, serverUrls } from '../support/api-client.ts';
 import type { Cluster } from '../support/cluster.ts';
 import { containerRuns } from '../support/docker.ts';
+import { answeringPods } from '../support/host-requests.ts';
 import { spreadOver, webDeployment } from '../support/manifests.ts';
 import { record } from '../support/measured-times.ts';
 import { suiteNamespace } from '../support/namespace.ts';
@@ -30,7 +31,17 @@ export function siteLoss(cluster: Cluster): void {
   let cutServerUrl = '';
   let cutPods: readonly Pod[] = [];
   let runsBefore: readonly string[] = [];
+  let clusterIp = '';
   let rejected: RejectedWrites;
+  /** The pods that answer a client in dc-3 through the ingress, and those that answer at the cluster IP. */
+  const served = (count: number) =>
+    Promise.all(
+      ['127.0.0.1', clusterIp].map((to) => answeringPods(cluster, { from: node, to, hostHeader: 'site.test', count })),
+    );
+  const untilAllServe = (pods: number) =>
+    expect
+      .poll(async () => (await served(80)).map(({ length }) => length), { timeout: withinMs })
+      .toEqual([pods, pods]);
   const setLinks = async (quality: '--cut' | '--heal'): Promise<void> => {
     for (const way of ways) await cluster.dev('link', ...way, quality);
   };
@@ -38,7 +49,18 @@ export function siteLoss(cluster: Cluster): void {
   beforeAll(async () => {
     const topologySpreadConstraints = [spreadOver('topology.kubernetes.io/zone', app)];
     await kubectl.apply(webDeployment({ name: app, replicas: 6, spec: { topologySpreadConstraints } }));
+    clusterIp = await kubectl.run(
+      'expose',
+      'deployment',
+      app,
+      '--port=80',
+      '--target-port=http',
+      '-o',
+      'jsonpath={.spec.clusterIP}',
+    );
+    await kubectl.run('create', 'ingress', app, `--rule=site.test/*=${app}:80`);
     await untilReady(kubectl, namespace, { app, count: 6, withinMs });
+    await untilAllServe(6);
     cutPods = await podsOn(kubectl, app, node);
     runsBefore = await runs();
     const index = (await cluster.servers()).items.findIndex(({ name }) => name === server);
@@ -88,6 +110,12 @@ export function siteLoss(cluster: Cluster): void {
     }
   });
 
+  test('the ingress and the cluster IP on the minority side use only the pods there', async () => {
+    const names = cutPods.map(({ metadata }) => metadata.name).sort();
+    await expect.poll(() => served(20), { timeout: withinMs }).toEqual([names, names]);
+    expect(await served(200)).toEqual([names, names]);
+  });
+
   test('after the partition heals, the containers are kept, no pod runs twice, and all servers agree', async () => {
     await setLinks('--heal');
     await untilReadyNode(cluster.kubectl, node, withinMs);
@@ -96,6 +124,7 @@ export function siteLoss(cluster: Cluster): void {
     expect(containerIds(pods)).toEqual(expect.arrayContaining([...containerIds(cutPods)]));
     expect(await runs()).toEqual(expect.arrayContaining([...runsBefore]));
     await untilServersAgree(cluster, namespace, withinMs);
+    await untilAllServe(8);
   });
 
   test('the server that was partitioned has the acknowledged writes and none of the rejected ones', async () => {

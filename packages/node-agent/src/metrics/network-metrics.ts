@@ -39,6 +39,9 @@ export function registerNetworkMetrics(registry: Registry, status: () => AgentNe
     ({ lossRatio }) => lossRatio,
   );
   perPeer('berth_agent_peer_mtu_bytes', 'Probed MTU of the tunnel in use.', ({ mtu }) => mtu);
+  gauge('berth_agent_avoided_nodes', 'Unreachable nodes whose endpoints this node avoids.', [], () => [
+    [{}, status().avoided?.nodes.length],
+  ]);
   gauge(
     'berth_agent_pool_address_held',
     'Always 1. A load balancer address that the node holds.',

@@ -34,6 +34,29 @@ describe('three sites, one behind NAT, and a router without routes to pods', () 
     await expect.poll(behindNat).toEqual(['c1']);
   });
 
+  test('a node is avoided when it is cut off, but not when its agent is stopped or the observer was stalled', async () => {
+    const reports = async (name: string) => (await lab.node(name).agent?.calls.unreachable()) ?? [];
+    const untilAvoided = (name: string, expected: readonly string[]) =>
+      expect.poll(async () => (await reports(name)).at(-1)).toEqual(expected);
+    await Promise.all([untilAvoided('a1', []), untilAvoided('a2', [])]);
+    const earlier = (await reports('a2')).length;
+    await lab.killAgent('b1');
+    const stalled = lab.node('a2').agent?.child;
+    stalled?.kill('SIGSTOP');
+    try {
+      await withFaults(cut(3, 1), cut(3, 2));
+      await untilAvoided('a1', ['c1']);
+    } finally {
+      stalled?.kill('SIGCONT');
+    }
+    await untilAvoided('a2', ['c1']);
+    await lab.startAgent('b1');
+    await withFaults();
+    await untilAvoided('a2', []);
+    expect(new Set((await reports('a2')).slice(earlier).flat())).toEqual(new Set(['c1']));
+    for (const name of ['a1', 'a2', 'b1']) await untilPaths(lab, name, 'c1', 'wireguard');
+  });
+
   test('a link that drops pod addresses moves its pair to VXLAN', async () => {
     await streamDuring(lab, 'a1', 'a2', async () => {
       await lab.setRouterRules({ ...natRules(), bridge: ['ip saddr 10.244.0.0/16 drop'] });
