@@ -218,7 +218,7 @@ export class NodeNetwork implements AsyncDisposable {
     const { log, host, nodeIp, scope } = this.#options;
     // Nodes that share a machine each answer at their own address.
     const listenIp = (await hostAddresses(host.commands)).isCreatedByBerth(nodeIp) ? nodeIp : '0.0.0.0';
-    this.#healthChecks ??= new HealthCheckPorts({ nodeName: scope.nodeName, host: listenIp, log });
+    this.#healthChecks ??= new HealthCheckPorts({ nodeName: scope.nodeName, host: listenIp, reach: this.#reach, log });
     this.#updateHealthChecks();
   }
 

@@ -148,11 +148,14 @@ test('routes lead to every node that has an address and a pod network', () => {
   const first = node('n1', '10.1.0.1', '10.244.1.0/24');
   const nodes = [
     node('n2', '10.1.0.2', '10.244.2.0/24'),
-    { ...first, metadata: { name: 'n1', labels: { 'topology.kubernetes.io/zone': 'z1' } } },
+    {
+      ...first,
+      metadata: { name: 'n1', labels: { 'topology.kubernetes.io/zone': 'z1', 'topology.kubernetes.io/region': 'eu' } },
+    },
     node('n3', '10.1.0.3', ''),
   ];
   expect(table({ nodes }).routes).toEqual([
-    { nodeName: 'n1', nodeIp: '10.1.0.1', podCidr: '10.244.1.0/24', zone: 'z1' },
+    { nodeName: 'n1', nodeIp: '10.1.0.1', podCidr: '10.244.1.0/24', zone: 'z1', region: 'eu' },
     { nodeName: 'n2', nodeIp: '10.1.0.2', podCidr: '10.244.2.0/24', zone: '' },
   ]);
 });

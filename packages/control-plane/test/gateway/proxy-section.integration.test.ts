@@ -27,10 +27,11 @@ async function connect(fixture: GatewayFixture, nodeName: string, labels: object
   return agent;
 }
 
-function putSlice(fixture: GatewayFixture, conditions: readonly object[]): Promise<unknown> {
+function putSlice(fixture: GatewayFixture, conditions: readonly object[], more: object = {}): Promise<unknown> {
   const endpoints = conditions.map((each, index) => ({
     addresses: [`10.244.0.${index + 2}`],
     conditions: each,
+    ...more,
     targetRef: { kind: 'Pod', name: `web-${index}` },
   }));
   const metadata = { labels: { 'kubernetes.io/service-name': 'web' } };
@@ -61,6 +62,19 @@ test('a change of endpoints travels alone, and terminating pods serve only if no
   ]);
   await putSlice(fixture, [terminating, { ready: false }]);
   expect(await nextEndpoints()).toMatchObject([[{ pod: 'web-0' }]]);
+});
+
+test('an entry has what a node needs to choose reachable and near endpoints', async () => {
+  await using fixture = await openGatewayFixture({ sections });
+  const spec = { ports: [{ name: 'http', port: 80 }], publishNotReadyAddresses: true };
+  await fixture.registry.put({ resource: 'services', namespace: 'shop', name: 'web' }, { spec });
+  const agent = await connect(fixture, 'n1', {});
+  const hints = { forNodes: [{ name: 'n2' }], forZones: [{ name: 'z2' }] };
+  await putSlice(fixture, [{ ready: true, serving: false }], { nodeName: 'n2', zone: 'z2', hints });
+  expect(JSON.parse((await agent.next('section')).entries[0]?.json ?? '')).toMatchObject({
+    publishNotReadyAddresses: true,
+    endpoints: [{ nodeName: 'n2', zone: 'z2', forNodes: ['n2'], forZones: ['z2'], serving: false }],
+  });
 });
 
 test.each([

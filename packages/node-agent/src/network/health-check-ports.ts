@@ -2,6 +2,8 @@ import { createServer, type Server } from 'node:http';
 import type { agentV1 } from '@berth/wire';
 import { messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';
+import { reachableEndpoints } from './endpoint-choice.ts';
+import type { ReachSource } from './node-reach.ts';
 
 /** Per port. Further connections are closed at once. */
 const connectionsMax = 64;
@@ -11,6 +13,7 @@ export interface HealthCheckPortsOptions {
   readonly nodeName: string;
   /** The address to listen on. */
   readonly host: string;
+  readonly reach: ReachSource;
   readonly log: Log;
 }
 
@@ -47,10 +50,12 @@ export class HealthCheckPorts implements Disposable {
   }
 
   #open(port: number): void {
-    const { host, log } = this.#options;
+    const { host, log, reach } = this.#options;
     const server = createServer({ requestTimeout: requestTimeoutMs }, (_request, response) => {
-      const { name, namespace, ports = [] } = this.#services.get(port) ?? {};
-      const localEndpoints = this.#readyHere(ports);
+      const { name, namespace, ports = [], publishNotReadyAddresses } = this.#services.get(port) ?? {};
+      const localEndpoints = this.#readyHere(
+        ports.flatMap(({ endpoints }) => reachableEndpoints({ endpoints, publishNotReadyAddresses }, reach.current)),
+      );
       const headers = {
         'content-type': 'application/json',
         'x-content-type-options': 'nosniff',
@@ -72,10 +77,10 @@ export class HealthCheckPorts implements Disposable {
     server.listen(port, host, () => this.#failed.delete(port));
   }
 
-  #readyHere(ports: readonly agentV1.ServicePort[]): number {
-    const here = ports
-      .flatMap(({ endpoints }) => endpoints)
-      .filter(({ nodeName, ready, terminating }) => nodeName === this.#options.nodeName && ready && !terminating);
+  #readyHere(endpoints: readonly agentV1.Endpoint[]): number {
+    const here = endpoints.filter(
+      ({ nodeName, ready, terminating }) => nodeName === this.#options.nodeName && ready && !terminating,
+    );
     return new Set(here.map(({ ip }) => ip)).size;
   }
 }

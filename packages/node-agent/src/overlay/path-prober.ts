@@ -73,6 +73,7 @@ export class PathProber implements Disposable {
     this.#sequence = options.world.random.integer(2 ** 30);
     this.#reach = new ReachTracker({
       probe: (name) => this.#probeReach(name),
+      probeOnce: (name) => this.#probeOnce(name),
       probeMachine: (name) => {
         const to = this.#peers.get(name)?.peer.gateway;
         if (to !== undefined) this.#machines.send(this.#gateway, to, () => this.#reach.machineAnswered(name));
@@ -169,6 +170,13 @@ export class PathProber implements Disposable {
     }
   }
 
+  /** The path's health does not record it, so its loss starts no search for another path. */
+  #probeOnce(name: string): void {
+    const { peer, selector } = this.#peers.get(name) ?? {};
+    if (peer === undefined || selector?.current === undefined) return;
+    this.#send(peer, { type: 'request', path: selector.current, sequence: 0, size: 0, endpoint: '' });
+  }
+
   #request({ peer, selector }: ProbedPeer, path: PathId): void {
     const { world, endpointFor } = this.#options;
     this.#sequence += 1;
@@ -223,6 +231,8 @@ export class PathProber implements Disposable {
     if (endpoint !== '') onEndpoint(type, peer.name, endpoint);
     if (type === 'request') {
       this.#send(peer, { ...message, type: 'reply', endpoint: endpointFor('reply', peer.name) }, from.port);
+    } else if (size === 0 && sequence === 0) {
+      this.#reach.answered(peer.name, undefined);
     } else if (size === 0) {
       const wasUp = health.isUp;
       const roundTripMs = health.answered(sequence, this.#tick, world.clock.monotonicMs());

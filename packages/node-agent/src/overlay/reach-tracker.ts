@@ -29,6 +29,8 @@ export interface TrackedPeer {
 export interface ReachTrackerOptions {
   /** Sends a probe to the node's agent. Report the reply with `answered`. */
   readonly probe: (name: string) => void;
+  /** Like `probe`, but a missing reply must cause no further probes, because whole zones are asked at once. */
+  readonly probeOnce: (name: string) => void;
   /** Asks the node's kernel for a reply. Report it with `machineAnswered`. */
   readonly probeMachine: (name: string) => void;
   readonly onChange: (measured: MeasuredReach) => void;
@@ -149,6 +151,8 @@ export class ReachTracker {
 
   #probeReachable({ nodes, isRemote, answeredTick }: ZoneState, probed: ReadonlySet<string>): void {
     const isSuspect = this.#tick - answeredTick >= secondTicks + 2;
+    // Every node gets a second to answer before it is judged with its zone.
+    const asksAll = isRemote && this.#tick - answeredTick === missesMax;
     const sampled = isSuspect ? zoneFailuresMin : sampledNodes;
     // The own zone is all that a site has left when it is cut off, so its interval does not grow with the cluster.
     const idleTicks = secondTicks + Math.ceil((isRemote ? this.#nodes.size : nodes.length) / fastPeersMax);
@@ -158,7 +162,10 @@ export class ReachTracker {
       const intervalTicks = position < sampled ? secondTicks : idleTicks;
       position += 1;
       if (!probed.has(node.name)) {
-        if (node.misses === 0 && this.#tick - node.answeredTick < intervalTicks) continue;
+        if (node.misses === 0 && this.#tick - node.answeredTick < intervalTicks) {
+          if (asksAll) this.#options.probeOnce(node.name);
+          continue;
+        }
         this.#options.probe(node.name);
       }
       node.misses += 1;

@@ -12,11 +12,8 @@ class Fleet {
   roundTripsMs: Record<string, number> = {};
   readonly #replies: (() => void)[] = [];
   readonly tracker = new ReachTracker({
-    probe: (name) => {
-      this.probed.push(name);
-      const ms = this.roundTripsMs[name.split('/')[0] ?? ''];
-      if (!this.isCut(name) && this.hasAgent(name)) this.#replies.push(() => this.tracker.answered(name, ms));
-    },
+    probe: (name) => this.#probe(name),
+    probeOnce: (name) => this.#probe(name),
     probeMachine: (name) => {
       if (!this.isCut(name)) this.#replies.push(() => this.tracker.machineAnswered(name));
     },
@@ -30,6 +27,12 @@ class Fleet {
       return { name, zone, isProbed: name !== unprobed };
     });
     this.tracker.setPeers({ name: 'self', zone: 'z0' }, peers);
+  }
+
+  #probe(name: string): void {
+    this.probed.push(name);
+    const ms = this.roundTripsMs[name.split('/')[0] ?? ''];
+    if (!this.isCut(name) && this.hasAgent(name)) this.#replies.push(() => this.tracker.answered(name, ms));
   }
 
   run(seconds: number): { nodes: string[]; zones: string[]; ranking: Record<string, number> } {
@@ -78,13 +81,11 @@ test('the loss of the two sampled nodes does not count against their zone', () =
   expect(fleet.changes.flatMap(({ unreachableZones }) => [...unreachableZones])).toEqual([]);
 });
 
-test('the last node of a zone stays reachable once it has answered', () => {
+test('the last node of a zone is never unreachable', () => {
   const fleet = new Fleet(2, 50);
   fleet.isCut = (name) => name.startsWith('z1/') && name !== 'z1/31';
   expect(fleet.run(30).nodes).toHaveLength(49);
-  const count = fleet.changes.length;
-  fleet.run(100);
-  expect(fleet.changes).toHaveLength(count);
+  expect(fleet.changes.filter(({ unreachableNodes }) => unreachableNodes.has('z1/31'))).toEqual([]);
 });
 
 test('an agent that starts during a cut avoids nothing at first, and never a node that it cannot probe', () => {

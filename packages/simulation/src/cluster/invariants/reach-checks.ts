@@ -48,10 +48,12 @@ class ModelProber {
     this.#agent = agent;
     const { loss, zoneDelayMs } = cluster.environment.scenario.settings;
     const stateOf = (name: string) => (random.chance(loss) ? 'cut' : this.#peers.get(name)?.state);
+    const probe = (name: string): void => {
+      if (stateOf(name) === 'answering') this.#replies.push(() => this.#tracker.answered(name, 2 * zoneDelayMs));
+    };
     this.#tracker = new agentParts.ReachTracker({
-      probe: (name) => {
-        if (stateOf(name) === 'answering') this.#replies.push(() => this.#tracker.answered(name, 2 * zoneDelayMs));
-      },
+      probe,
+      probeOnce: probe,
       probeMachine: (name) => {
         if (stateOf(name) !== 'cut') this.#replies.push(() => this.#tracker.machineAnswered(name));
       },
