@@ -57,7 +57,16 @@ const noLines: PassLines = { binds: [], choices: [] };
 /** Undo what the first pass has changed. They do nothing for a request that an old worker passes on at once. */
 const returnRules = [keptPathRule(), `http-request set-header ${sniHeader} %[var(txn.host)] if ${isSet('host')}`];
 
-/** Writes the backends `NAME-h1` and `NAME-h2`, which keep the HTTP version and the client's address. */
+/**
+ * Chooses the HTTP version of a second pass. HAProxy 2.6.12 ends an aborted HTTP/2 request like a complete one, so a body
+ * without a declared length goes on in HTTP/1. gRPC needs HTTP/2, and its messages declare their lengths.
+ */
+const versionRules = [
+  'set-var(txn.version) fc_http_major',
+  'set-var(txn.version) int(1) if !METH_GET !{ req.hdr(content-length) -m found } !{ req.hdr(content-type) -m beg application/grpc }',
+];
+
+/** Writes the backends `NAME-h1` and `NAME-h2`, which keep the client's address. */
 function writeInternal(out: ConfigWriter, name: string, rules: readonly string[]): string {
   const socket = `abns@berth-${name}`;
   for (const [version, options] of [
@@ -85,9 +94,10 @@ export function writeSuccessor(out: ConfigWriter, listenPort: number): string {
  */
 export function handoverRules(listenPort: number): string[] {
   return [
+    ...versionRules,
     `set-var(txn.route) str(http-${listenPort}-h1) if { stopping }`,
     'acl handed_over var(txn.route) -m found',
-    `set-var(txn.route) str(http-${listenPort}-h2) if handed_over { fc_http_major 2 }`,
+    `set-var(txn.route) str(http-${listenPort}-h2) if handed_over { var(txn.version) -m int 2 }`,
     `set-header ${sniHeader} %[ssl_fc_sni] if handed_over { so_id 1 }`,
     'allow if handed_over',
   ].map((line) => (line.startsWith('acl') ? line : `http-request ${line}`));
@@ -117,7 +127,7 @@ export function writeBodyCount(
     `http-after-response set-status 413 if ${isSet('exceeded')}`,
     `use_backend ${after}-h%[fc_http_major]`,
   ]);
-  const choice = `use_backend ${before}-h%[fc_http_major] if !${isCounted} !{ req.hdr(content-length) -m found }`;
+  const choice = `use_backend ${before}-h%[var(txn.version)] if !${isCounted} !{ req.hdr(content-length) -m found }`;
   return {
     binds: [`bind ${exit} accept-proxy id 3`],
     // In HTTP/2, no header shows whether a body follows. The route itself refuses one in a GET or HEAD request.
@@ -149,7 +159,7 @@ export function redirectChoices(
   if (pairs.length === 0) return [];
   const map = out.map(pairs);
   return ['', ',txn.host'].map((host) => {
-    const target = `fc_http_major,concat(:,txn.route),concat(:${host}),map_str(${map})`;
+    const target = `var(txn.version),concat(:,txn.route),concat(:${host}),map_str(${map})`;
     return `use_backend %[${target}] if { var(txn.scheme) -m str https } { ${target} -m found }`;
   });
 }

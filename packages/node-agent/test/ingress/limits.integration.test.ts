@@ -68,6 +68,14 @@ test.each(limits)('a body without a declared length may have %i bytes, and no mo
   expect(received).toEqual([limit, limit]);
 });
 
+test.each(limits.slice(1))('a body that is cut at %i bytes never reaches the pod as a complete one', async (limit) => {
+  received.length = 0;
+  // The pod's connection may close before or after the proxy has ended the request.
+  for (let round = 0; round < 20; round += 1)
+    expect([(await chunked(limit, limit + 1)).status, await streamed(limit, limit + 1)]).toEqual([413, 413]);
+  expect(received).toEqual([]);
+});
+
 test.each(limits.slice(1))('no header or method lifts the limit of %i bytes', async (limit) => {
   const headers = { 'content-type': 'application/grpc', 'x-berth-body-max': `${2 * limit}` };
   expect((await chunked(limit, limit + 1, '/', headers)).status).toBe(413);
