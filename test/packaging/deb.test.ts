@@ -91,12 +91,17 @@ test('a running process loads modules and starts threads after its files have be
     const [world, server] = [await load('world/lib/index.js'), await load('control-plane/lib/index.js')];
     await load('node-agent/lib/index.js');
     await load('cli/lib/services.js');
+    await load('node-agent/lib/index.js');
     (await import('node:fs')).rmSync(packages, { recursive: true });
     console.log(await server.createCertificateRequest(await server.generateKeyPair(), 'a'));
     const thread = world.workerOnDemand(world.loadAllOnDemand().find(({ href }) => href.includes('body')))({ execArgv: [] });
+    const dns = world.workerOnDemand(world.loadAllOnDemand().find(({ href }) => href.includes('public-dns')))({ execArgv: [] });
+    dns.postMessage({ addresses: [], changes: [['c', { kind: 'challenge', name: 'a', value: 'by the name server' }]] });
+    dns.on('message', ({ challenges }) => dns.terminate() && console.log(challenges));
     thread.postMessage({ id: 1, format: 'yaml', bytes: new TextEncoder().encode('parsed: by the thread') });
     thread.on('message', ({ text }) => thread.terminate() && console.log(JSON.stringify(text)));`;
   const output = await run(process.execPath, ['--input-type=module', '--eval', program]);
   expect(output).toContain('BEGIN CERTIFICATE REQUEST');
   expect(output).toContain('by the thread');
+  expect(output).toContain('by the name server');
 });

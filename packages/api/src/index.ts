@@ -691,6 +691,7 @@ export {
 } from './network/public-dns.ts';
 export {
   allNodeAddresses,
+  balancingAddress,
   isPrivateRange,
   type PublishedAddresses,
   publicAddressesKey,

@@ -12,7 +12,6 @@ export { everyKind } from './controller.ts';
 export { CountedMap } from './counted-map.ts';
 export { blocksOwnerDeletion, isOwnerGone } from './garbage-collector/assumptions.ts';
 export { reviewBalancer } from './load-balancer/balancer-warnings.ts';
-export { balancingAddress } from './load-balancer/node-addresses.ts';
 export { heldAddress, poolOf } from './load-balancer/pool-allocation.ts';
 export { poolCandidates } from './load-balancer/pool-candidates.ts';
 export { isBalanced, portGrantMessage } from './load-balancer/port-claims.ts';
@@ -23,7 +22,7 @@ export { wasReadyWhenDisconnected } from './pod-disconnection.ts';
 export { clusterAddresses, nodeRanges } from './proxy/cluster-addresses.ts';
 export type { RouteCompiler } from './proxy/proxy-service-controller.ts';
 export { listenPortOf, proxyServices } from './proxy/proxy-services.ts';
-export { publicZone } from './proxy/public-zone.ts';
+export { publicZone } from './public-zone.ts';
 export type { CertificateRequest } from './routes/certificate-requests.ts';
 export { suggestsInternal } from './routes/entrances.ts';
 export {

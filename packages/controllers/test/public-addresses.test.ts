@@ -4,7 +4,7 @@ import { networkTable } from '../../control-plane/src/gateway/network-table.ts';
 import { loadBalancerController } from '../src/load-balancer/load-balancer-controller.ts';
 import { proxyAddresses } from '../src/proxy/proxy-addresses.ts';
 import { proxyServiceLabels } from '../src/proxy/proxy-services.ts';
-import { publicZone } from '../src/proxy/public-zone.ts';
+import { publicZone } from '../src/public-zone.ts';
 import { FakeCluster } from './fake-cluster.ts';
 import { Loops } from './loops.ts';
 

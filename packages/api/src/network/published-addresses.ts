@@ -32,6 +32,15 @@ export function publicAddressOf({ metadata }: Pick<Node, 'metadata'>): string | 
   return address !== undefined && isIpv4(address) ? address : undefined;
 }
 
+/** Kubernetes' label for nodes that no load balancer shall use. */
+const excludedLabel = 'node.kubernetes.io/exclude-from-external-load-balancers';
+
+/** The private address. Undefined if load balancers must not use the node. */
+export function balancingAddress(node: Node): string | undefined {
+  const { deletionTimestamp, labels } = node.metadata;
+  return (labels?.[excludedLabel] ?? deletionTimestamp) === undefined ? publishedAddresses(node)?.internal : undefined;
+}
+
 /** The reported and the public addresses of the nodes. */
 export function allNodeAddresses(nodes: readonly Node[]): ReadonlySet<string> {
   const reported = nodes.flatMap(({ status }) => status?.addresses ?? []).map(({ address }) => address);

@@ -1,5 +1,6 @@
 import { isIPv4 } from 'node:net';
 import {
+  balancingAddress,
   type ConfigMap,
   dnsAliasesOf,
   type Endpoint,
@@ -13,7 +14,6 @@ import {
   type ServicePort,
   zoneLabel,
 } from '@berth/api';
-import { balancingAddress } from '@berth/controllers';
 import type { agentV1 } from '@berth/wire';
 import { clusterDnsKey, dnsSettings } from './dns-settings.ts';
 

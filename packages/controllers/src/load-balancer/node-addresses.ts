@@ -1,4 +1,5 @@
 import {
+  balancingAddress,
   type EndpointSlice,
   isNameServer,
   isPrivateRange,
@@ -14,9 +15,6 @@ import { findCondition } from '../conditions.ts';
 import type { View } from '../controller.ts';
 import { compareText } from '../object-key.ts';
 import { dnsZone } from '../routes/route-inputs.ts';
-
-/** Kubernetes' label for nodes that no load balancer shall use. */
-const excludedLabel = 'node.kubernetes.io/exclude-from-external-load-balancers';
 
 export interface NodeAddresses {
   /** The nodes that can currently serve a load balancer, by name. */
@@ -39,12 +37,6 @@ export function nodeAddresses(view: Pick<View, 'of'>): NodeAddresses {
   });
   const nameServers = dnsZone(view) === undefined ? [] : nodes.filter(isNameServer);
   return { serving: new Map(serving), ofNameServers: new Set(nameServers.map((node) => addressesOf(node)?.ipv4)) };
-}
-
-/** The private address. Undefined if load balancers must not use the node. */
-export function balancingAddress(node: Node): string | undefined {
-  const { deletionTimestamp, labels } = node.metadata;
-  return (labels?.[excludedLabel] ?? deletionTimestamp) === undefined ? publishedAddresses(node)?.internal : undefined;
 }
 
 /** `localTo` holds the slices of a Service that is served only by nodes with one of its endpoints. */

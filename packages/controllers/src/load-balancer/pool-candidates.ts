@@ -1,4 +1,5 @@
 import {
+  balancingAddress,
   type EndpointSlice,
   isInSubnets,
   isIpv4,
@@ -8,7 +9,7 @@ import {
   type PoolAddress,
   type Stored,
 } from '@berth/api';
-import { balancingAddress, servingNodes } from './node-addresses.ts';
+import { servingNodes } from './node-addresses.ts';
 
 /**
  * The nodes that may hold a pool address. Readiness does not count, because a site that is cut off from the servers

@@ -1,4 +1,5 @@
 import {
+  balancingAddress,
   type Node,
   proxyNodes,
   proxyStatusOf,
@@ -9,7 +10,6 @@ import {
 } from '@berth/api';
 import { findCondition } from '../conditions.ts';
 import type { View } from '../controller.ts';
-import { balancingAddress } from '../load-balancer/node-addresses.ts';
 import { listenPortOf, proxyServices } from './proxy-services.ts';
 
 export interface ProxyAddresses {

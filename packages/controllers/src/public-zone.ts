@@ -1,5 +1,6 @@
 import {
   addressesInZone,
+  balancingAddress,
   ingressPorts,
   isNameServer,
   isPrivateRange,
@@ -15,13 +16,12 @@ import {
   zoneLabel,
   zoneServers,
 } from '@berth/api';
-import type { View } from '../controller.ts';
-import { claimState } from '../load-balancer/balancer-claims.ts';
-import { balancerOf } from '../load-balancer/balancers.ts';
-import { balancingAddress } from '../load-balancer/node-addresses.ts';
-import { compareText } from '../object-key.ts';
-import { defaultTarget } from '../routes/zone-hosts.ts';
-import { proxyServices } from './proxy-services.ts';
+import type { View } from './controller.ts';
+import { claimState } from './load-balancer/balancer-claims.ts';
+import { balancerOf } from './load-balancer/balancers.ts';
+import { compareText } from './object-key.ts';
+import { proxyServices } from './proxy/proxy-services.ts';
+import { defaultTarget } from './routes/zone-hosts.ts';
 
 /** These limit the checks of a name server. Further proxies are in no answer. */
 const proxiesPerSiteMax = 8;
