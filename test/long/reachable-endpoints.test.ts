@@ -130,7 +130,9 @@ test('a restart of every agent in turn fails no request and reloads no proxy', a
     }
   };
   const request = async () => {
-    while (isRestarting) for (const app of ['any', 'near', 'away'] as const) await served(app, 10);
+    while (isRestarting) {
+      for (const app of ['any', 'near', 'away'] as const) await served(app, 10);
+    }
   };
   await Promise.all([
     request(),
