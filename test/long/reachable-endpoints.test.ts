@@ -96,9 +96,12 @@ beforeAll(async () => {
   ]);
   await writeFile(file, JSON.stringify({ services: Object.fromEntries(services) }));
   await cluster.berth('stack', 'deploy', '-c', file, namespace);
-  await untilAllReady();
   for (const app of Object.keys(deployments))
     clusterIps.set(app, await kubectl.run('get', 'service', `${app}-ingress`, '-o', 'jsonpath={.spec.clusterIP}'));
+});
+
+test('without a preference, the pods of all zones serve', async () => {
+  await untilAllReady();
   await untilServedBy('any', podsOf('any', ...nodes), 200);
 });
 

@@ -60,7 +60,6 @@ export function siteLoss(cluster: Cluster): void {
     );
     await kubectl.run('create', 'ingress', app, `--rule=site.test/*=${app}:80`);
     await untilReady(kubectl, namespace, { app, count: 6, withinMs });
-    await untilAllServe(6);
     cutPods = await podsOn(kubectl, app, node);
     runsBefore = await runs();
     const index = (await cluster.servers()).items.findIndex(({ name }) => name === server);
@@ -74,6 +73,7 @@ export function siteLoss(cluster: Cluster): void {
 
   test('the majority keeps serving requests and scheduling pods', async () => {
     expect(cutPods).toHaveLength(2);
+    await untilAllServe(6);
     await setLinks('--cut');
     const begin = performance.now();
     await untilWriteAcknowledged(kubectl, 'while-cut', withinMs);
