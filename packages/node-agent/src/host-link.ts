@@ -5,6 +5,7 @@ import type { Log } from './logging/log.ts';
 import type { NodeWork } from './node-work.ts';
 import { isMember, isSandbox } from './pod-model/observed-container.ts';
 import type { LinkedMachine } from './server-link.ts';
+import { ReturnGrace } from './session/return-grace.ts';
 import { NetworkDialer } from './tunnel/network-dialer.ts';
 import { TunnelHandler } from './tunnel/tunnel-handler.ts';
 import type { CopySender } from './volume/copy/copy-sender.ts';
@@ -63,6 +64,11 @@ export function openHostLink({
   });
   const stack = new AsyncDisposableStack();
   stack.use(dialer);
+  const { nodeName } = identity();
+  const grace = stack.use(
+    new ReturnGrace({ nodeName, timers: world.timers, onTable: (table) => network.cluster.offer(table) }),
+  );
+  void grace.restore(checkpoint);
   return {
     checkpoint,
     health: () => watch.health,
@@ -72,9 +78,10 @@ export function openHostLink({
         throw new Error(`this node has no container ${containerId}`);
       await host.engine.signal(containerId, 'SIGKILL');
     },
+    onSession: () => grace.sessionOpened(),
     assignment: {
       onNode: (node) => network.nodeChanged(node),
-      onNetwork: (table) => network.cluster.offer(table),
+      onNetwork: (table) => grace.take(table),
       onVolumes: (volumes) => storage.disk.learn(volumes),
       onRemoveFolder: (request) => void storage.localVolumes.remove(request),
       leftovers: () => files.uids(),

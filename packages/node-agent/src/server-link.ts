@@ -20,6 +20,8 @@ export interface LinkedMachine {
   readonly checkpoint: CheckpointStore;
   readonly assignment: Omit<NodeAssignmentOptions, 'podManager' | 'config' | 'checkpoint' | 'log' | 'onSynced'>;
   health(): NodeHealth;
+  /** Called when a session begins, before its first network table. */
+  readonly onSession?: () => void;
   /** Kills a container of a pod on this node. A machine without it takes no part in drills. */
   readonly killContainer?: (containerId: string) => Promise<void>;
   openTunnel(request: agentV1.OpenTunnel, client: agentV1.AgentGatewayClient): void;
@@ -132,6 +134,7 @@ export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
     }),
     onWelcome(welcome) {
       work.drain.welcomed(welcome);
+      machine.onSession?.();
       assignment.begin();
       awaitsFullState = true;
     },
