@@ -8,12 +8,8 @@ import { gatewayOf } from './address-pool.ts';
  * bridge's address. So every packet is routed and subject to NAT, whether or not bridged frames pass through netfilter.
  */
 export async function ensureBridge(commands: HostCommands, bridge: string, range: Cidr): Promise<void> {
-  const exists = await commands.run('ip', ['link', 'show', 'dev', bridge]).then(
-    () => true,
-    () => false,
-  );
-  if (!exists) await commands.run('ip', ['link', 'add', bridge, 'type', 'bridge']);
   const address = gatewayOf(range);
+  await createBridge(commands, bridge, address);
   await setSysctls(bridge);
   await commands.run(
     'ip',
@@ -28,12 +24,17 @@ export async function ensureBridge(commands: HostCommands, bridge: string, range
 
 /** Adds an address of the node itself, for several nodes on one machine. */
 export async function addNodeAddress(commands: HostCommands, bridge: string, nodeIp: string): Promise<void> {
+  await createBridge(commands, bridge, nodeIp);
+  await commands.run('ip', ['-batch', '-'], `link set dev ${bridge} up\naddress replace ${nodeIp}/32 dev ${bridge}\n`);
+}
+
+/** udev replaces the MAC address of a bridge that was created without one. */
+async function createBridge(commands: HostCommands, bridge: string, address: string): Promise<void> {
   const exists = await commands.run('ip', ['link', 'show', 'dev', bridge]).then(
     () => true,
     () => false,
   );
-  if (!exists) await commands.run('ip', ['link', 'add', bridge, 'type', 'bridge']);
-  await commands.run('ip', ['-batch', '-'], `link set dev ${bridge} up\naddress replace ${nodeIp}/32 dev ${bridge}\n`);
+  if (!exists) await commands.run('ip', ['link', 'add', bridge, 'address', macOf(address), 'type', 'bridge']);
 }
 
 /**

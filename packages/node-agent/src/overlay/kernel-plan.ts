@@ -6,7 +6,9 @@ import {
   overlayPorts,
   probePort,
   type RoutingTable,
+  rulePriorities,
   type Tunnel,
+  tailscaleMark,
   underlayMark,
 } from './overlay-names.ts';
 import { overlayRuleset } from './overlay-ruleset.ts';
@@ -45,7 +47,10 @@ export interface RoutingRule {
   readonly from?: string;
   /** Further selectors, in the syntax of `ip rule`. */
   readonly selector?: string;
-  readonly table: RoutingTable | 'main';
+  /** `VALUE/MASK`. */
+  readonly mark?: string;
+  /** `host` skips the overlay's other rules by a jump to `end`, which does nothing. The host's own rules follow. */
+  readonly target: RoutingTable | 'host' | 'end';
 }
 
 /** Everything that the overlay wants in the kernel. */
@@ -185,14 +190,18 @@ function routesOf({
 }
 
 function rulesOf({ names, topology: { self }, clusterCidr }: KernelPlanInput): readonly RoutingRule[] {
+  const { probes, transit, marks, pods, nodes, end } = rulePriorities;
   return [
+    // It is added first, because the kernel ignores a jump without a target.
+    { priority: end, target: 'end' },
     ...links.map((link): RoutingRule => {
       const selector = `ipproto udp sport ${probePort(link)}`;
-      return { priority: 4190, from: self.gateway, selector, table: link === 'plain' ? 'main' : link };
+      return { priority: probes, from: self.gateway, selector, target: link === 'plain' ? 'host' : link };
     }),
-    { priority: 4191, selector: `iif ${names.devices.transit}`, table: 'transit' },
-    { priority: 4192, selector: `fwmark ${underlayMark}/${underlayMark}`, table: 'main' },
-    { priority: 4193, selector: `to ${clusterCidr}`, table: 'pods' },
-    { priority: 4194, from: self.podCidr, table: 'nodes' },
+    { priority: transit, selector: `iif ${names.devices.transit}`, target: 'transit' },
+    { priority: marks, mark: `${underlayMark}/${underlayMark}`, target: 'host' },
+    { priority: marks, mark: tailscaleMark, target: 'host' },
+    { priority: pods, selector: `to ${clusterCidr}`, target: 'pods' },
+    { priority: nodes, from: self.podCidr, target: 'nodes' },
   ];
 }

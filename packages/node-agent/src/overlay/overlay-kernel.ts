@@ -6,7 +6,7 @@ import { type Ruleset, rulesetChange, rulesetReplacement } from '../network/rule
 import type { KernelPlan, WireGuardDevice } from './kernel-plan.ts';
 import type { OverlayNames, Tunnel } from './overlay-names.ts';
 import { listRouting, routingChange } from './overlay-routes.ts';
-import { syncDevices, syncVxlanEntries, type TunnelDevices, type VxlanEntries } from './tunnel-devices.ts';
+import { setSysctls, syncDevices, syncVxlanEntries, type TunnelDevices, type VxlanEntries } from './tunnel-devices.ts';
 import { type PeerObservation, WireGuardPeers } from './wireguard-peers.ts';
 
 export interface OverlayKernelOptions {
@@ -64,6 +64,8 @@ export class OverlayKernel {
     this.#ruleset = plan.ruleset;
     const tunnelPlan = [plan.underlayMtu, plan.vxlan, plan.wireGuard];
     const listing = await listRouting(commands, names);
+    // udev applies the host's defaults to a new device, possibly after the agent has configured it.
+    for (const device of listing.filteringDevices) await setSysctls(commands, device).catch(() => undefined);
     // A device takes its routes with it when it disappears or goes down.
     const hasRoutes = (tunnel: Tunnel) => listing.routes.some(({ dev }) => dev === names.devices[tunnel]);
     const isIntact = [...this.#devices.present].every(hasRoutes);

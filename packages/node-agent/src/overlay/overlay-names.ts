@@ -21,6 +21,11 @@ const routingTables: readonly RoutingTable[] = ['pods', 'nodes', ...tunnels];
 /** Marks the packets of connections that were masqueraded before a tunnel was used. They keep their route. */
 export const underlayMark = '0x2000';
 
+/** Tailscale marks its transport packets, which must not enter a tunnel that runs over Tailscale. */
+export const tailscaleMark = '0x80000/0xff0000';
+
+export const rulePriorities = { probes: 4190, transit: 4191, marks: 4192, pods: 4193, nodes: 4194, end: 4195 } as const;
+
 export function probePort(link: Link): number {
   return overlayPorts.firstProbe + links.indexOf(link);
 }

@@ -1,7 +1,7 @@
 import { routeProtocol } from '../network/interface-names.ts';
 import type { Commands } from '../network/ip-batch.ts';
 import type { KernelPlan, OverlayRoute, RoutingRule } from './kernel-plan.ts';
-import type { OverlayNames, Tunnel } from './overlay-names.ts';
+import { type OverlayNames, rulePriorities, type Tunnel } from './overlay-names.ts';
 
 interface ListedRoute {
   readonly type?: string;
@@ -19,28 +19,57 @@ interface ListedRule {
   readonly protocol?: string;
   readonly src?: string;
   readonly srclen?: number;
+  readonly fwmark?: string;
+  readonly fwmask?: string;
+  readonly goto?: number;
+  readonly nop?: null;
 }
+
+interface ListedSettings {
+  readonly interface: string;
+  readonly rp_filter?: string;
+}
+
+/** systemd-networkd deletes the rules of other programs, unless they have this protocol. */
+const ruleProtocol = 'kernel';
+/** Commands use numbers: in a batch, `ip` reads a repeated name as the last number that it has parsed. */
+const numbers: Readonly<Record<string, number>> = { kernel: 2, main: 254 };
 
 /** The overlay's objects as the kernel lists them. */
 export interface KernelListing {
   readonly routes: readonly ListedRoute[];
   readonly rules: readonly ListedRule[];
+  /** The rules that a node of another cluster on this machine may need too. */
+  readonly sharedRules: readonly ListedRule[];
+  /** The devices whose reverse-path filter is not loose. */
+  readonly filteringDevices: readonly string[];
 }
 
 export async function listRouting(commands: Commands, names: OverlayNames): Promise<KernelListing> {
-  const queries = `route show table all proto ${routeProtocol}\nrule show\n`;
+  const queries = `route show table all proto ${routeProtocol}\nrule show\nnetconf show\n`;
   const printed = await commands.run('ip', ['-json', '-details', '-4', '-batch', '-'], queries);
-  const [routes = [], rules = []] = printed
+  const [routes = [], rules = [], settings = []] = printed
     .split('\n')
     .filter((line) => line !== '')
     .map((line) => JSON.parse(line) as unknown[]);
   const tables = new Set(Object.values(names.tables).map(String));
-  const allRules = (rules as ListedRule[]).filter(({ protocol }) => protocol === String(routeProtocol));
-  // Rules that lead to the main table are this node's only if it has rules of its own beside them.
-  const hasForeignRules = allRules.some(({ table = '' }) => table !== 'main' && !tables.has(table));
+  // Earlier releases gave their rules the protocol of the routes, and used the main table instead of a jump.
+  const allRules = (rules as ListedRule[]).filter(
+    (rule) =>
+      rule.protocol === String(routeProtocol) ||
+      (rule.protocol === ruleProtocol && Object.values<number>(rulePriorities).includes(rule.priority)),
+  );
+  const isOwn = ({ table = '' }: ListedRule) => tables.has(table);
+  const isCommon = (rule: ListedRule) => rule.table === 'main' || rule.goto === rulePriorities.end || 'nop' in rule;
+  const hasForeignRules = allRules.some((rule) => !isOwn(rule) && !isCommon(rule));
+  const devices = new Set(Object.values(names.devices));
   return {
     routes: (routes as ListedRoute[]).filter(({ table = '' }) => tables.has(table)),
-    rules: allRules.filter(({ table = '' }) => tables.has(table) || (table === 'main' && !hasForeignRules)),
+    rules: allRules.filter((rule) => isOwn(rule) || (isCommon(rule) && !hasForeignRules)),
+    sharedRules: hasForeignRules ? allRules.filter(isCommon) : [],
+    filteringDevices: (settings as ListedSettings[]).flatMap(({ interface: name, rp_filter: filter }) =>
+      devices.has(name) && filter !== 'loose' ? name : [],
+    ),
   };
 }
 
@@ -60,24 +89,52 @@ export function routingChange(
     if (listed !== undefined && isSameRoute(names, listed, route)) return [];
     return [`route replace ${route.type} ${key} proto ${routeProtocol}${nextHop(names, route, plan.gateway)}`];
   });
-  const tableOf = ({ table }: RoutingRule) => (table === 'main' ? table : names.tables[table]);
-  const ruleKey = (priority: number, from = 'all', table: string | number = '') =>
-    `priority ${priority} from ${from} table ${table} protocol ${routeProtocol}`;
-  const rules = new Set(
-    listing.rules.map(({ priority, src, srclen, table }) =>
-      ruleKey(priority, srclen === undefined ? src : `${src}/${srclen}`, table),
-    ),
-  );
+  const rules = new Set(listing.rules.map(listedRuleKey));
+  const shared = new Set(listing.sharedRules.map(listedRuleKey));
   const ruleLines = plan.rules.flatMap((rule) => {
-    const key = ruleKey(rule.priority, rule.from, tableOf(rule));
-    return rules.delete(key) ? [] : [`rule add ${key} ${rule.selector ?? ''}`];
+    const key = ruleKey(rule, actionOf(names, rule), ruleProtocol);
+    return rules.delete(key) || shared.has(key) ? [] : [`rule add ${key} ${rule.selector ?? ''}`];
   });
+  // Additions come before deletions, so that no packet finds a rule missing.
   return [
     ...routeLines,
     ...ruleLines,
     ...[...rules].map((key) => `rule delete ${key}`),
     ...[...present.keys()].map((key) => `route delete ${key}`),
   ];
+}
+
+function actionOf({ tables }: OverlayNames, { target }: RoutingRule): string {
+  if (target === 'end') return 'nop';
+  return target === 'host' ? `goto ${rulePriorities.end}` : `table ${tables[target]}`;
+}
+
+function listedRuleKey({
+  priority,
+  src = 'all',
+  srclen,
+  fwmark,
+  fwmask,
+  table,
+  goto,
+  protocol = '',
+}: ListedRule): string {
+  const from = srclen === undefined ? src : `${src}/${srclen}`;
+  const jump = goto === undefined ? 'nop' : `goto ${goto}`;
+  const mark = fwmark === undefined ? {} : { mark: `${fwmark}/${fwmask ?? '0xffffffff'}` };
+  return ruleKey(
+    { priority, from, ...mark },
+    table === undefined ? jump : `table ${numbers[table] ?? table}`,
+    protocol,
+  );
+}
+
+function ruleKey(
+  { priority, from = 'all', mark }: Omit<RoutingRule, 'target'>,
+  action: string,
+  protocol: string,
+): string {
+  return `priority ${priority} from ${from}${mark === undefined ? '' : ` fwmark ${mark}`} ${action} protocol ${numbers[protocol] ?? protocol}`;
 }
 
 function routeKey(destination: string, table: string | number = '', metric = 0): string {

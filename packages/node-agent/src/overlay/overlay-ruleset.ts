@@ -62,6 +62,14 @@ export function overlayRuleset(input: OverlayRulesetInput): Ruleset {
       ),
     ],
     [
+      'output',
+      // A mesh VPN tries all addresses of a peer. If its bridge address answered, each tunnel could carry the other.
+      chain(
+        'filter hook output priority -10',
+        `oifname ${ownTunnels} ip daddr @gateways udp dport != { 53, ${probePorts} } ct direction original drop`,
+      ),
+    ],
+    [
       'forward',
       chain(
         'filter hook forward priority -20',

@@ -103,13 +103,17 @@ async function startUserspaceDevice(commands: Commands, name: string): Promise<v
  * Each end chooses its path by itself, so replies may arrive on another device. The loose reverse-path filter allows
  * that, but only on a device with an address. `route_localnet` serves node ports at 127.0.0.1.
  */
-async function configureDevice(commands: Commands, name: string, mtu: number, gateway: string): Promise<void> {
+export async function setSysctls(commands: Commands, name: string): Promise<void> {
   const settings = { rp_filter: 2, route_localnet: 1, send_redirects: 0 };
   const writes = Object.entries(settings).map(
     ([key, value]) => `echo ${value} >/proc/sys/net/ipv4/conf/${name}/${key}`,
   );
   const noIpv6 = `{ echo 1 >/proc/sys/net/ipv6/conf/${name}/disable_ipv6 || true; } 2>/dev/null`;
   await commands.run('sh', ['-c', [...writes, noIpv6].join(' && ')]);
+}
+
+async function configureDevice(commands: Commands, name: string, mtu: number, gateway: string): Promise<void> {
+  await setSysctls(commands, name);
   await runBatch(commands, [`address replace ${gateway}/32 dev ${name}`, `link set dev ${name} mtu ${mtu} up`]);
 }
 
