@@ -903,7 +903,7 @@ export { formatAge, formatDuration } from './text/age.ts';
 export { parseDurationMs } from './text/duration.ts';
 export { checkEndpointAddress } from './text/endpoint-address.ts';
 export { checkCidr, isIpAddress, isIpv4 } from './text/ip-address.ts';
-export { parseNetwork } from './text/ip-number.ts';
+export { ipNumberText, nodeIpv6Address, parseNetwork } from './text/ip-number.ts';
 export {
   type Cidr,
   cidrContains,
@@ -920,6 +920,14 @@ export { nameRank, searchWords } from './text/name-match.ts';
 export { generatedName, nameSuffix, nameSuffixLength } from './text/name-suffix.ts';
 export { nameSuggestion } from './text/name-suggestion.ts';
 export { pemBlocks, pemText } from './text/pem-blocks.ts';
+export {
+  addressOfUrl,
+  candidateAddresses,
+  type ServerEntry,
+  type ServerPort,
+  serverEntries,
+  splitAddress,
+} from './text/server-addresses.ts';
 export { formatMicroTime, formatTime, parseTime } from './text/time.ts';
 export { unreachable } from './unreachable.ts';
 export { type TextPosition, YamlError } from './yaml/text-cursor.ts';

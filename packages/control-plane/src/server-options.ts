@@ -1,3 +1,4 @@
+import { isIPv4 } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import { join as joinPath } from 'node:path';
 import { Flags, type FlagTable, type ListenAddress, UsageError, usageText } from '@berth/flags';
@@ -54,6 +55,8 @@ export interface ServerOptions {
   readonly peerListen: ListenAddress;
   /** The host name or address at which other machines reach this server. */
   readonly advertiseAddress: string;
+  /** Where nodes and clients outside its network reach it. The ports default to those on which it listens. */
+  readonly publicAddress?: { readonly host: string; readonly port?: number; readonly gatewayPort?: number };
   /** More names for the server's certificate. */
   readonly tlsNames: readonly string[];
   readonly join?: { readonly urls: readonly string[]; readonly token: string };
@@ -93,6 +96,14 @@ export const serverFlags: FlagTable = {
   'advertise-address': {
     value: 'HOST',
     help: 'address at which other machines reach this server (default: its first address)',
+  },
+  'public-address': {
+    value: 'HOST[:PORT]',
+    help: 'address of the API for nodes and clients outside the NAT that this server is behind (default port: that of --listen)',
+  },
+  'public-gateway-port': {
+    value: 'PORT',
+    help: 'port at --public-address that is forwarded to --gateway-listen (default: the same port)',
   },
   'tls-san': {
     value: 'NAME',
@@ -214,6 +225,7 @@ export function parseServerOptions(argv: readonly string[], sources: OptionSourc
       region: flags.text('region'),
       zone: flags.text('zone'),
       metricsListen,
+      publicAddress: publicAddress(flags),
       snapshots: snapshotSchedule(flags, dataDir),
       namespaceWriteBytesPerHour: namespaceWriteLimit(flags),
       rebalanceEveryMs: rebalanceInterval(flags),
@@ -231,6 +243,22 @@ export function parseServerOptions(argv: readonly string[], sources: OptionSourc
     http2: flags.oneOf('http2', ['true', 'false']) === 'true',
     schedulers: schedulers(flags, sources),
   };
+}
+
+function publicAddress(flags: Flags): ServerOptions['publicAddress'] {
+  const text = flags.text('public-address');
+  const gatewayPort = flags.integer('public-gateway-port', { min: 1, max: 65_535 });
+  if (text === undefined) {
+    if (gatewayPort !== undefined) throw new UsageError('--public-gateway-port needs --public-address');
+    return undefined;
+  }
+  const [, host = '', port] = /^([a-z0-9][a-z0-9.-]{0,252})(?::([1-9]\d*))?$/.exec(text.toLowerCase()) ?? [];
+  const isHost = /[a-z]/.test(host) || (isIPv4(host) && host !== '0.0.0.0');
+  if (!isHost || Number(port) > 65_535)
+    throw new UsageError(
+      `--public-address must be an IPv4 address or a host name with an optional port, such as 198.51.100.5:16443, got ${JSON.stringify(text)}`,
+    );
+  return { host, ...present({ port: port === undefined ? undefined : Number(port), gatewayPort }) };
 }
 
 function joinOptions(flags: Flags, dataDir: string, { hasJoined, readFile }: OptionSources): ServerOptions['join'] {

@@ -3,6 +3,7 @@ import { existsSync, readFileSync } from 'node:fs';
 import { join, resolve } from 'node:path';
 import {
   checkQualifiedName,
+  nodeIpv6Address,
   offlineStartMinutesMin,
   parseIpv4,
   parseQuantity,
@@ -35,8 +36,8 @@ export const agentFlags: FlagTable = {
     help: 'file that contains the join token; unlike --token, it is hidden from the process list',
   },
   'node-ip': {
-    value: 'ADDRESS',
-    help: 'IPv4 address of the node (default: the source address of the route to the server)',
+    value: 'IPV4[,IPV6]',
+    help: 'IPv4 address of the node (default: the source address of the route to the server), and an IPv6 address for its ingress proxy',
   },
   'create-node-ip': { value: '', help: "add --node-ip to the node's bridge, to run several nodes on one machine" },
   region: { value: 'NAME', help: 'value of the label topology.kubernetes.io/region' },
@@ -129,8 +130,7 @@ export function parseAgentOptions(args: readonly string[]): AgentOptions {
     throw new UsageError(`--name must be a DNS-1123 subdomain of at most 50 characters, got ${JSON.stringify(name)}`);
   }
   const dataDir = resolve(flags.raw('data-dir') ?? '/var/lib/berth/agent');
-  const nodeIp = flags.raw('node-ip');
-  if (nodeIp !== undefined) checked('--node-ip', nodeIp, () => parseIpv4(nodeIp));
+  const { nodeIp, nodeIpv6 } = nodeAddresses(flags.raw('node-ip'));
   const createNodeIp = flags.has('create-node-ip');
   if (createNodeIp && nodeIp === undefined) throw new UsageError('--create-node-ip needs --node-ip');
   const metricsListen = flags.raw('metrics-listen');
@@ -146,6 +146,7 @@ export function parseAgentOptions(args: readonly string[]): AgentOptions {
     servers: flags.texts('server'),
     token: flags.raw('token') ?? tokenOf(flags.raw('token-file'), dataDir),
     nodeIp,
+    ...(nodeIpv6 === undefined ? {} : { nodeIpv6 }),
     createNodeIp,
     labels: { ...topology(flags), ...Object.fromEntries(flags.texts('label').map((text) => pair('--label', text))) },
     taints: flags.texts('taint').map(parseTaint),
@@ -288,6 +289,20 @@ function checkLoopback(text: string): void {
 function parseLogDir(text: string): string | undefined {
   if (text === '') throw new UsageError('--container-log-dir must be a directory or "off", got ""');
   return text === 'off' ? undefined : resolve(text);
+}
+
+function nodeAddresses(text: string | undefined): Pick<AgentOptions, 'nodeIp' | 'nodeIpv6'> {
+  if (text === undefined) return { nodeIp: undefined };
+  const [nodeIp = '', ...others] = text.split(',');
+  if (!nodeIp.includes(':')) {
+    checked('--node-ip', nodeIp, () => parseIpv4(nodeIp));
+    if (others.length === 0) return { nodeIp };
+    const nodeIpv6 = nodeIpv6Address(others.join());
+    if (nodeIpv6 !== undefined) return { nodeIp, nodeIpv6 };
+  }
+  throw new UsageError(
+    `--node-ip ${JSON.stringify(text)}: expected an IPv4 address and then at most one global or unique local IPv6 address, such as 192.0.2.7,2001:db8::7`,
+  );
 }
 
 function checked(flag: string, text: string, parse: () => unknown): void {

@@ -19,6 +19,8 @@ export interface AgentOptions {
   readonly token: string | undefined;
   /** The node's address. Defaults to the source address of the default route. */
   readonly nodeIp: string | undefined;
+  /** Where IPv6 clients reach the ingress proxy, in canonical form. */
+  readonly nodeIpv6?: string;
   /** Assigns the address to the node's bridge, so that several nodes can run on one host. */
   readonly createNodeIp: boolean;
   readonly labels: Readonly<Record<string, string>>;

@@ -1,3 +1,4 @@
+import { addressOfUrl, candidateAddresses, splitAddress } from '@berth/api';
 import { realWorld, type World } from '@berth/world';
 import type { AgentOptions } from './agent-options.ts';
 import { serveVolumeTask } from './backup/task-endpoint.ts';
@@ -6,8 +7,9 @@ import { findIdentity, loadOwnIdentity, removalWith } from './find-identity.ts';
 import { openHostLink } from './host-link.ts';
 import { keepCertificateFresh, renew } from './identity/certificate-renewal.ts';
 import { lockDataDirectory } from './identity/directory-lock.ts';
-import { IdentityFiles, type KnownServer, type NodeIdentity } from './identity/node-identity.ts';
+import { IdentityFiles, type KnownServer, type NodeIdentity, type ServerList } from './identity/node-identity.ts';
 import { ImageAllowance } from './image/image-allowance.ts';
+import { requireIpv6 } from './ipv6/host-ipv6.ts';
 import type { Log } from './logging/log.ts';
 import { processLog } from './logging/process-log.ts';
 import { agentInstruments, agentMetrics } from './metrics/agent-metrics.ts';
@@ -36,6 +38,8 @@ import { Checkpoint } from './session/checkpoint.ts';
 import { KnownServers } from './session/known-servers.ts';
 import { ReportQueue } from './session/report-queue.ts';
 import { ServerDiscovery } from './session/server-discovery.ts';
+import { tlsHandshake } from './session/server-handshake.ts';
+import { ServerLocator } from './session/server-locator.ts';
 import { SessionClient } from './session/session-client.ts';
 
 /** A running agent. Disposing of it stops only the agent: the node's containers and services keep running. */
@@ -61,12 +65,15 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const stop = new AbortController();
   stack.defer(() => stop.abort());
 
+  if (options.nodeIpv6 !== undefined) await requireIpv6(options.nodeIpv6);
   const files = new IdentityFiles(options.dataDir);
   // Check before locking: if the directory belongs to another node, that error is more specific than a held lock.
   await loadOwnIdentity(options, files);
   stack.use(await lockDataDirectory(options.dataDir));
   const identityRef: IdentityRef = { current: await findIdentity(options, { files, world, log, signal: stop.signal }) };
-  const servers = stack.use(await KnownServers.open(files, identityRef.current.servers, log));
+  const known = stack.use(await KnownServers.open(files, identityRef.current.servers, log));
+  const handshake = tlsHandshake(() => identityRef.current, world.timers);
+  const servers = stack.use(new ServerLocator({ known, urls: options.servers, handshake, timers: world.timers, log }));
   const plainHost = await openHost(options, world, log, stop.signal);
   const { nodeName, clusterId } = identityRef.current;
   const scope = { clusterId, nodeName };
@@ -96,6 +103,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const session: SessionClient = new SessionClient({
     identity: () => identityRef.current,
     servers,
+    onFailure: (address) => servers.failed(address),
     reports,
     world,
     log,
@@ -114,7 +122,8 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
       offline,
       metrics: instruments,
       reports,
-      reservedAddresses: () => [...serverAddresses(servers.list.current), ...kubeletAddresses],
+      reservedAddresses: () => [...serverAddresses(known.list), ...kubeletAddresses],
+      apiAddresses: servers,
       requestToken: (request) => session.issueToken(request),
       requestCertificate: (proof) => session.requestCertificate(proof),
       world,
@@ -167,7 +176,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   stack.use(openNodeUpgrades(options, { sections: work.sections, servers, identity, notReady, world, log }));
   stack.use(openMemoryGuard(options, linked));
   const beforeCopy = (directory: string) => offline?.saved.beforeCopy(directory);
-  const machine = stack.use(openHostLink({ ...linked, checkpoint, beforeCopy, endpoints, sender }));
+  const machine = stack.use(openHostLink({ ...linked, checkpoint, addresses: servers, beforeCopy, endpoints, sender }));
   stack.use(
     openServerLink({
       session,
@@ -240,18 +249,25 @@ async function prepareNode(
 ): Promise<NodeFacts> {
   const { containerLogDir, dataDir, runtimeDir, engineSocket, machinePid, nodeIp } = options;
   const hostProcess = machinePid === undefined ? {} : { machinePid };
-  const address = nodeIp ?? (await ownAddress(dataDir, identity));
+  const address = nodeIp ?? (await ownAddress(options, identity));
   await writeNodeRecord(dataDir, { ...scope, runtimeDir, engineSocket, containerLogDir, address, ...hostProcess });
   if (options.createNodeIp && nodeIp !== undefined) await addNodeAddress(host.commands, bridgeName(scope), nodeIp);
   return describeNode(options, host, address);
 }
 
 /** A site without its uplink may have neither a route to the servers nor a name server. The node then keeps its address. */
-async function ownAddress(dataDir: string, identity: NodeIdentity): Promise<string> {
-  const server = serverHost(identity);
+async function ownAddress({ dataDir, servers: urls }: AgentOptions, identity: NodeIdentity): Promise<string> {
+  const given = urls.filter((url) => URL.canParse(url)).map((url) => addressOfUrl(new URL(url)));
+  const [server = '', ...others] = identity.servers
+    .flatMap((each) => candidateAddresses(each, 'apiAddress', given))
+    .map((address) => splitAddress(address).host);
   return await addressTowards(server).catch(async (cause: unknown) => {
     const last = (await readNodeRecord(dataDir).catch(() => undefined))?.address;
     if (last !== undefined) return last;
+    for (const other of others) {
+      const address = await addressTowards(other).catch(() => undefined);
+      if (address !== undefined) return address;
+    }
     throw new Error(`cannot find the node's address towards ${server}: ${messageOf(cause)}. Set --node-ip`, { cause });
   });
 }
@@ -259,7 +275,7 @@ async function ownAddress(dataDir: string, identity: NodeIdentity): Promise<stri
 interface IdentityDependencies {
   readonly identityRef: IdentityRef;
   readonly files: IdentityFiles;
-  readonly servers: KnownServers;
+  readonly servers: ServerLocator;
   readonly world: World;
   readonly log: Log;
 }
@@ -320,14 +336,15 @@ function startIdentityManager(
   };
 }
 
-function serverAddresses(servers: readonly KnownServer[]): readonly { readonly ip: string; readonly port: number }[] {
-  return servers
+function serverAddresses({
+  current,
+  translations = {},
+}: ServerList): readonly { readonly ip: string; readonly port: number }[] {
+  const advertised = current
     .flatMap(({ apiAddress, gatewayAddress }) => [apiAddress, gatewayAddress])
-    .map((address) => address.split(':'))
-    .map(([ip = '', port]) => ({ ip, port: Number(port) }));
-}
-
-function serverHost({ servers }: NodeIdentity): string {
-  const address = servers[0]?.apiAddress ?? '';
-  return address.slice(0, address.lastIndexOf(':')).replace(/^\[|\]$/g, '');
+    .map(splitAddress);
+  return [
+    ...advertised.map(({ host, port }) => ({ ip: host, port })),
+    ...Object.values(translations).map(({ address, ip }) => ({ ip, port: splitAddress(address).port })),
+  ];
 }

@@ -8,6 +8,8 @@ import { processesOfPods } from './host/pod-processes.ts';
 import { IdentityFiles } from './identity/node-identity.ts';
 import { HaproxyProcess } from './ingress/haproxy-process.ts';
 import { proxyDirectory } from './ingress/proxy-network.ts';
+import { removeIpv6Ingress } from './ipv6/ipv6-ingress.ts';
+import { proxyLink } from './ipv6/proxy-link.ts';
 import { attachedVeths } from './network/bridge-veths.ts';
 import { leaveFirewalld } from './network/firewalld.ts';
 import { withdrawForwarding } from './network/forward-rules.ts';
@@ -132,6 +134,10 @@ async function removeNetwork(
   podCidr: string | undefined,
 ): Promise<void> {
   const bridge = bridgeName(scope);
+  const nft = new NftTool(commands, directory);
+  await removeIpv6Ingress({ commands, nft, scope, runtimeDir: directory });
+  // Unlike the rest of the IPv6 state, this entry survives a reboot.
+  await leaveFirewalld(commands, proxyLink(scope).device);
   await withdrawForwarding(commands, bridge);
   await leaveFirewalld(commands, bridge);
   await leaveNetworkd(commands, bridge);
@@ -139,7 +145,6 @@ async function removeNetwork(
   const veths = await attachedVeths(commands, bridge).catch(() => []);
   for (const link of [...veths, bridge])
     await commands.run('ip', ['link', 'delete', 'dev', link]).catch(() => undefined);
-  const nft = new NftTool(commands, directory);
   await removeOverlay(commands, nft, scope);
   await removePoolRules(commands, nft, scope);
   await nft.deleteTable(nodeTableName(scope));

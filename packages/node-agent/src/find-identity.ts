@@ -1,3 +1,4 @@
+import { candidateAddresses } from '@berth/api';
 import type { AgentOptions } from './agent-options.ts';
 import { type JoinOptions, joinCluster } from './identity/join-cluster.ts';
 import { parseJoinToken } from './identity/join-token.ts';
@@ -21,7 +22,10 @@ export async function findIdentity(
       `node ${nodeName} has not joined a cluster yet: pass --server and --token (from \`berth token create\`)`,
     );
   }
-  const former = known?.servers.map(({ apiAddress }) => `https://${apiAddress}`) ?? [];
+  const former =
+    known?.servers
+      .flatMap((server) => candidateAddresses(server, 'apiAddress', []))
+      .map((address) => `https://${address}`) ?? [];
   return await joinCluster({ nodeName, servers: servers.length > 0 ? servers : former, token, ...dependencies });
 }
 

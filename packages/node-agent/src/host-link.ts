@@ -6,11 +6,13 @@ import type { NodeWork } from './node-work.ts';
 import { isMember, isSandbox } from './pod-model/observed-container.ts';
 import type { LinkedMachine } from './server-link.ts';
 import { NetworkDialer } from './tunnel/network-dialer.ts';
+import type { StreamAddresses } from './tunnel/server-stream.ts';
 import { TunnelHandler } from './tunnel/tunnel-handler.ts';
 import type { CopySender } from './volume/copy/copy-sender.ts';
 
 export interface HostLinkOptions {
   readonly identity: () => NodeIdentity;
+  readonly addresses: StreamAddresses;
   readonly work: NodeWork;
   readonly checkpoint: LinkedMachine['checkpoint'];
   /** Resolves when the volume in this directory may be sent to another node. */
@@ -25,6 +27,7 @@ export interface HostLinkOptions {
 /** The side of the server link that acts on a real host. Dispose of it after the link. */
 export function openHostLink({
   identity,
+  addresses,
   work,
   checkpoint,
   beforeCopy,
@@ -38,6 +41,7 @@ export function openHostLink({
   const tunnels = new TunnelHandler({
     engine: host.engine,
     dialer,
+    addresses,
     untilResumed: (containerId) => work.pauses.enter(containerId),
     pages: endpoints,
     async sendVolume(client, request) {

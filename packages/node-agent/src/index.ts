@@ -5,5 +5,6 @@ export type { AgentOptions, LogLevel } from './agent-options.ts';
 export { type CleanupOptions, cleanup } from './cleanup.ts';
 export { hindrancesFor, inspectEngine } from './engine/docker-engine.ts';
 export { FakeEngine, type FakeEngineOptions, type FakeProgram } from './engine/fake-engine.ts';
+export { ipv6Problem } from './ipv6/host-ipv6.ts';
 export { runAgent } from './run-agent.ts';
 export * as agentParts from './simulation-parts.ts';

@@ -2,15 +2,21 @@ import { type Cidr, proxySection } from '@berth/api';
 import type { NodeContext } from './host-pod-ports.ts';
 import { IngressProxy } from './ingress/ingress-proxy.ts';
 import { bridgedNetwork, proxyDirectory } from './ingress/proxy-network.ts';
+import type { Ipv6Ingress } from './ipv6/ipv6-ingress.ts';
 import type { ContainerTable } from './pod-model/container-table.ts';
 import type { NodeSections } from './session/node-sections.ts';
 
 /** Runs the node's ingress proxy by the routes that the servers send. `podCidr` resolves when the bridge is set up. */
 export function openNodeIngress(
   { host: { commands }, identity, scope, metrics, world, log }: NodeContext,
-  parts: { readonly sections: NodeSections; readonly containers: ContainerTable; readonly podCidr: Promise<Cidr> },
+  parts: {
+    readonly sections: NodeSections;
+    readonly containers: ContainerTable;
+    readonly podCidr: Promise<Cidr>;
+    readonly ipv6: Ipv6Ingress;
+  },
 ): AsyncDisposable {
-  const { sections, containers } = parts;
+  const { sections, containers, ipv6 } = parts;
   const podAddresses = () =>
     containers
       .existing()
@@ -20,7 +26,7 @@ export function openNodeIngress(
     new IngressProxy({
       commands,
       directory: proxyDirectory(commands, scope),
-      network: parts.podCidr.then((podCidr) => bridgedNetwork({ commands, scope, podCidr, podAddresses })),
+      network: parts.podCidr.then((podCidr) => bridgedNetwork({ commands, scope, podCidr, podAddresses, ipv6 })),
       clusterDomain: identity.settings.clusterDomain,
       metrics,
       world,

@@ -6,10 +6,11 @@ import { ClusterZone } from './dns/cluster-zone.ts';
 import { DnsForwarder } from './dns/dns-forwarder.ts';
 import { DnsResponder } from './dns/dns-responder.ts';
 import { DnsServer } from './dns/dns-server.ts';
-import { hostResolver } from './dns/host-resolver.ts';
+import { hostNameServers } from './dns/host-resolver.ts';
 import { clusterNameServers, configuredServers, dnsPort, parseNameServer } from './dns/upstream-servers.ts';
 import { messageOf } from './engine/engine-error.ts';
 import type { NodeIdentity } from './identity/node-identity.ts';
+import { Ipv6Ingress } from './ipv6/ipv6-ingress.ts';
 import type { Log } from './logging/log.ts';
 import { ClusterNetwork, type ClusterNetworkOptions } from './network/cluster-network.ts';
 import { HealthCheckPorts } from './network/health-check-ports.ts';
@@ -31,10 +32,12 @@ const checkIntervalMs = 5000;
 const fullCheckEvery = 12;
 
 export interface NodeNetworkOptions extends Required<Pick<ClusterNetworkOptions, 'reservedAddresses'>> {
+  readonly apiAddresses?: ClusterNetworkOptions['apiAddresses'];
   readonly host: Host;
   readonly identity: NodeIdentity;
   readonly scope: NodeScope;
   readonly nodeIp: string;
+  readonly nodeIpv6?: string | undefined;
   /** The runtime directory, as a path in the agent's mount namespace. */
   readonly runtimeDir: string;
   readonly dataDir: string;
@@ -53,6 +56,7 @@ export class NodeNetwork implements AsyncDisposable {
   readonly pods: HostPodNetwork;
   readonly cluster: ClusterNetwork;
   readonly policies: PolicyEnforcer;
+  readonly ipv6: Ipv6Ingress;
   readonly #options: NodeNetworkOptions;
   readonly #overlay: Overlay;
   readonly #pool: PoolAddresses;
@@ -87,7 +91,10 @@ export class NodeNetwork implements AsyncDisposable {
       log,
     });
     this.policies = policies;
+    const { nodeIpv6: address, runtimeDir } = options;
+    this.ipv6 = new Ipv6Ingress({ commands, nft, scope, address, runtimeDir, world, log });
     const onFirewallReset = () => {
+      this.ipv6.restoreFirewall();
       this.#overlay.restoreFirewall();
       this.#pool.restoreFirewall();
     };
@@ -113,10 +120,12 @@ export class NodeNetwork implements AsyncDisposable {
       world,
       log,
       reservedAddresses: options.reservedAddresses,
+      apiAddresses: options.apiAddresses,
       onApplied: (table) => {
         this.#updateHealthChecks();
         onApplied(table);
       },
+      onTable: (checked) => this.ipv6.update(checked),
       onSharing: () => this.pods.applyHostPorts(),
     });
     this.#overlay = new Overlay({
@@ -145,6 +154,7 @@ export class NodeNetwork implements AsyncDisposable {
     this.#subscriptions.dispose();
     await this.#opening;
     await this.policies[Symbol.asyncDispose]();
+    await this.ipv6[Symbol.asyncDispose]();
     await Promise.all([this.#overlay[Symbol.asyncDispose](), this.#pool[Symbol.asyncDispose]()]);
     this.#healthChecks?.[Symbol.dispose]();
     await this.#dns?.[Symbol.asyncDispose]();
@@ -162,7 +172,11 @@ export class NodeNetwork implements AsyncDisposable {
 
   status(): AgentNetworkStatus {
     const [overlay, pool] = [this.#overlay.status(), this.#pool.status()];
-    return { ...overlay, addresses: pool.addresses, problems: [...overlay.problems, ...pool.problems] };
+    return {
+      ...overlay,
+      addresses: pool.addresses,
+      problems: [...overlay.problems, ...pool.problems, ...this.ipv6.problems],
+    };
   }
 
   /** The DNS server address and cluster domain for pods. */
@@ -208,10 +222,9 @@ export class NodeNetwork implements AsyncDisposable {
 
   async #openDns(): Promise<void> {
     const { host, world, log } = this.#options;
-    const { filePrefix } = host.commands;
+    const ofHost = hostNameServers(host.commands.filePrefix, world.clock);
     const forwarder = new DnsForwarder(world, async (name) => {
-      const servers =
-        configuredServers(this.cluster.current?.dns, name) ?? (await hostResolver(filePrefix)).nameservers;
+      const servers = configuredServers(this.cluster.current?.dns, name) ?? (await ofHost());
       // A query must not come back to an agent, which would forward it again.
       return servers.filter((server) => {
         const { host: ip, port } = parseNameServer(server);
@@ -253,6 +266,7 @@ export class NodeNetwork implements AsyncDisposable {
     await this.policies.verify(tables);
     this.#overlay.verify(tables);
     this.#pool.verify(tables);
+    this.ipv6.verify();
     await this.pods.verify(tables);
     await this.cluster.verify(tables);
     if (!whole) return;

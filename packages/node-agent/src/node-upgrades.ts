@@ -17,7 +17,7 @@ import type { NodeSections } from './session/node-sections.ts';
 
 export interface NodeUpgradeOptions {
   readonly sections: NodeSections;
-  readonly servers: KnownServers;
+  readonly servers: Pick<KnownServers, 'list'>;
   readonly world: World;
   readonly log: Log;
   identity(): NodeIdentity;

@@ -49,6 +49,7 @@ import { type RequestToken, TokenManager } from './volume/token-manager.ts';
 export interface NodeWorkOptions extends NodeContext {
   readonly reports: ReportQueue;
   readonly reservedAddresses: NodeNetworkOptions['reservedAddresses'];
+  readonly apiAddresses?: NodeNetworkOptions['apiAddresses'];
   readonly requestToken: RequestToken;
   readonly requestCertificate: RequestCertificate;
 }
@@ -107,7 +108,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   );
   // Not awaited: a slow nft must not hold back the next section, which may make new pods wait.
   stack.use(sections.subscribe(policySection, (entries) => void network.policies.update(entries)));
-  stack.use(openNodeIngress(context, { sections, containers, podCidr: network.podCidr }));
+  stack.use(openNodeIngress(context, { sections, containers, podCidr: network.podCidr, ipv6: network.ipv6 }));
   const tokens = new TokenManager({ ask: context.requestToken, saved: offline, world, onDue });
   const certificates = new PodCertificateManager({
     ask: context.requestCertificate,
@@ -284,7 +285,20 @@ function imagesOf(containers: readonly ObservedContainer[]): readonly string[] {
 }
 
 function createNetwork(
-  { options, host, identity, scope, facts, metrics, offline, reports, reservedAddresses, world, log }: NodeWorkOptions,
+  {
+    options,
+    host,
+    identity,
+    scope,
+    facts,
+    metrics,
+    offline,
+    reports,
+    reservedAddresses,
+    apiAddresses,
+    world,
+    log,
+  }: NodeWorkOptions,
   containers: ContainerTable,
   sections: NodeSections,
   onChange: NodeNetworkOptions['onApplied'],
@@ -295,9 +309,11 @@ function createNetwork(
     identity,
     scope,
     nodeIp,
+    nodeIpv6: options.nodeIpv6,
     runtimeDir: host.directories.own(options.runtimeDir),
     dataDir: options.dataDir,
     sections,
+    apiAddresses,
     reservedAddresses,
     previous: offline,
     world,

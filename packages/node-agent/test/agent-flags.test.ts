@@ -87,6 +87,17 @@ test.each([
     args: [...least, '--node-ip', '10.0.0'],
     message: '--node-ip "10.0.0": expected an IPv4 address such as 10.0.0.1',
   },
+  ...[
+    '2001:db8::7',
+    '2001:db8::7,10.0.0.1',
+    '10.0.0.1,',
+    '10.0.0.1,10.0.0.2',
+    '10.0.0.1,fe80::1',
+    '10.0.0.1,fd00::1,fd00::2',
+  ].map((text) => ({
+    args: [...least, '--node-ip', text],
+    message: `--node-ip "${text}": expected an IPv4 address and then at most one`,
+  })),
   { args: [...least, '--create-node-ip'], message: '--create-node-ip needs --node-ip' },
   { args: [...least, '--metrics-listen', '0.0.0.0:9100'], message: 'must be HOST:PORT on a loopback address' },
   { args: [...least, '--label', 'x'], message: '--label must look like KEY=VALUE, got "x"' },
@@ -162,4 +173,9 @@ test('--offline-start is off by default, and needs a duration in which a machine
   expect(parseAgentOptions(least).offlineStartMs).toBeUndefined();
   expect(parseAgentOptions([...least, '--offline-start', '7d']).offlineStartMs).toBe(604_800_000);
   expect(() => parseAgentOptions([...least, '--offline-start', '30s'])).toThrow('must be at least 5m, got "30s"');
+});
+
+test('--node-ip takes an IPv6 address in any notation', () => {
+  const options = parseAgentOptions([...least, '--node-ip', '192.0.2.7,2001:DB8:0::07']);
+  expect(options).toMatchObject({ nodeIp: '192.0.2.7', nodeIpv6: '2001:db8::7' });
 });

@@ -5,6 +5,7 @@ import { expect, test } from 'vitest';
 import { silentLog } from '../src/logging/log.ts';
 import { KnownServers } from '../src/session/known-servers.ts';
 import { ReportQueue } from '../src/session/report-queue.ts';
+import { tlsHandshake } from '../src/session/server-handshake.ts';
 import type { ServerPayload } from '../src/session/server-session.ts';
 import { SessionClient } from '../src/session/session-client.ts';
 import { identityFor, json, ScriptedServer } from './support/scripted-server.ts';
@@ -325,4 +326,17 @@ test('the event queue is bounded and drops the oldest first', () => {
   expect(queue.depth).toBe(500);
   expect(queue.droppedEvents).toBe(100);
   expect(queue.next()).toMatchObject({ value: { reason: '100' } });
+});
+
+test('an address counts for a server only if that server of this cluster responds there', async () => {
+  const ca = new TestCa();
+  const handshake = tlsHandshake(() => identityFor(ca, 'n1', 'c1', []), withoutTimeouts(realWorld, [5000]).timers);
+  const ask = async (...args: Parameters<typeof ScriptedServer.open>) => {
+    await using server = await ScriptedServer.open(...args);
+    return await handshake('s1', server.address, new AbortController().signal);
+  };
+  expect(await ask(ca)).toBe('127.0.0.1');
+  await expect(ask(ca, 's2')).rejects.toThrow('it is the address of system:server:s2');
+  await expect(ask(ca, 's1', ca.issue('system:nodes', 'system:server:s1'))).rejects.toThrow('not to a server');
+  await expect(ask(new TestCa())).rejects.toThrow('certificate');
 });

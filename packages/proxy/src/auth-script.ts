@@ -188,7 +188,7 @@ core.register_action("check_password", { "http-req" }, function(txn, socket_name
     local socket = core.tcp()
     socket:settimeout(60)
     if not socket:connect(socket_name) then return end
-    socket:send(table.concat({ namespace, txn:get_var("txn.client"), hash, txn.sc:hex(password:sub(1, 300)) }, " ") .. "\n")
+    socket:send(table.concat({ namespace, txn:get_var("txn.counted"), hash, txn.sc:hex(password:sub(1, 300)) }, " ") .. "\n")
     verdict = socket:receive("*l")
     socket:close()
     if verdict == "admitted" then accepted[namespace .. hash] = digest end

@@ -2,6 +2,7 @@ import type { ProxyFrontend } from '@berth/api';
 import { namedFetch } from './config-text.ts';
 import type { ConfigWriter } from './config-writer.ts';
 import { inRanges, isSet } from './filter-context.ts';
+import { isFirstPass } from './second-passes.ts';
 
 /** Marks an authentication request with its namespace. A client that sends it only makes its own request fail. */
 export const subrequestHeader = 'x-berth-auth-request';
@@ -20,6 +21,9 @@ export function clientRules(out: ConfigWriter, frontend: ProxyFrontend): string[
     `set-var(txn.scheme) str(${protocol === 'tls' ? 'https' : 'http'})`,
     `set-var(txn.port) str(${port})`,
     ...trustedProxyActions(out, frontend),
+    // Limits count an IPv6 client by its /64, in which it can choose any address. The exceptions embed IPv4 addresses.
+    'set-var(txn.counted) var(txn.client)',
+    'set-var(txn.counted) var(txn.client),ipmask(32,64) unless { var(txn.client) -m ip ::/64 64:ff9b::/96 }',
     ...(allowSources === undefined
       ? []
       : [`deny deny_status 403 unless ${inRanges(out, 'var(txn.client)', allowSources)} ${isFromClient}`]),
@@ -59,8 +63,8 @@ function trustedProxyActions(out: ConfigWriter, frontend: ProxyFrontend): string
   ];
 }
 
-/** For the socket with the ID 1, to which clients connect. */
+/** For the sockets to which clients connect. */
 export function proxyProtocolRules(out: ConfigWriter, { proxyProtocolSources = [] }: ProxyFrontend): string[] {
   if (proxyProtocolSources.length === 0) return [];
-  return [`tcp-request connection expect-proxy layer4 if { so_id 1 } ${inRanges(out, 'src', proxyProtocolSources)}`];
+  return [`tcp-request connection expect-proxy layer4 if ${isFirstPass} ${inRanges(out, 'src', proxyProtocolSources)}`];
 }

@@ -1,4 +1,5 @@
 import type { ExternalAuth, RouteSource } from '@berth/api';
+import { addressPatterns } from './address-patterns.ts';
 import { hexOf } from './config-text.ts';
 
 /** What the filters of one route need outside its backends. The functions may begin sections. */
@@ -35,7 +36,8 @@ const inlineRangesMax = 8;
 /** The condition that the address `sample` is in one of the checked CIDRs. */
 export function inRanges(files: Pick<RouteContext, 'list'>, sample: string, ranges: readonly string[]): string {
   if (ranges.length === 0) return 'FALSE';
-  return `{ ${sample} -m ip ${ranges.length > inlineRangesMax ? `-f ${files.list(ranges)}` : ranges.join(' ')} }`;
+  const patterns = addressPatterns(ranges);
+  return `{ ${sample} -m ip ${patterns.length > inlineRangesMax ? `-f ${files.list(patterns)}` : patterns.join(' ')} }`;
 }
 
 export function isSet(variable: string): string {

@@ -5,7 +5,14 @@ import type { ConfigWriter } from './config-writer.ts';
 import { inRanges } from './filter-context.ts';
 import type { ProxySettings } from './proxy-settings.ts';
 import { type HostValue, hostLookup, RouteSelection } from './route-selection.ts';
-import { handoverRules, redirectChoices, sniHeader, writeBodyCount, writeSuccessor } from './second-passes.ts';
+import {
+  handoverRules,
+  isFirstPass,
+  redirectChoices,
+  sniHeader,
+  writeBodyCount,
+  writeSuccessor,
+} from './second-passes.ts';
 
 /** A frontend with its valid entries. */
 export interface FrontendInput {
@@ -30,12 +37,16 @@ interface Context {
 
 export function writeFrontend(context: Context, input: FrontendInput): void {
   const { frontend, listenPort, tlsHosts } = input;
-  const outside = `${context.settings.listenAddress}:${listenPort}`;
+  const { listenAddress, ipv6ListenAddress } = context.settings;
+  const outside = (options = '') => [
+    `bind ${listenAddress}:${listenPort}${options} id 1`,
+    ...(ipv6ListenAddress === undefined ? [] : [`bind ipv6@${ipv6ListenAddress}:${listenPort} v6only${options} id 4`]),
+  ];
   const opening = proxyProtocolRules(context.out, frontend);
-  if (frontend.protocol === 'http') writeHttp(context, input, outside, opening);
+  if (frontend.protocol === 'http') writeHttp(context, input, outside(), opening);
   else if (tlsHosts.length > 0 && tlsHosts.every(isHttps))
-    writeHttp(context, input, `${outside} ${httpsOptions(context.out, input)}`, opening);
-  else writeByServerName(context, input, [`bind ${outside} id 1`, ...opening]);
+    writeHttp(context, input, outside(` ${httpsOptions(context.out, input)}`), opening);
+  else writeByServerName(context, input, [...outside(), ...opening]);
 }
 
 export function isHttps({ certificateFiles, route }: CertifiedHost): boolean {
@@ -58,7 +69,7 @@ function writeByServerName(context: Context, input: FrontendInput, outside: read
     out.section(`backend to-${name}-${listenPort}`, ['mode tcp', `server internal ${socket} send-proxy-v2`]);
     return `${socket} accept-proxy`;
   };
-  if (tlsHosts.some(isHttps)) writeHttp(context, input, `${internal('https')} ${httpsOptions(out, input)}`);
+  if (tlsHosts.some(isHttps)) writeHttp(context, input, [`bind ${internal('https')} ${httpsOptions(out, input)} id 1`]);
   if (decrypted.length > 0) {
     const bind = `${internal('tls')} ${tlsOptions(out, decrypted, input)}`;
     writeStream(context, `tls-${listenPort}`, [`bind ${bind}`], 'ssl_fc_sni', decrypted, () => undefined);
@@ -133,7 +144,7 @@ function writeStream(
 function writeHttp(
   { out, backends, settings }: Context,
   input: FrontendInput,
-  bind: string,
+  binds: readonly string[],
   opening: readonly string[] = [],
 ): void {
   const { frontend, listenPort, hosts } = input;
@@ -149,13 +160,14 @@ function writeHttp(
   const isBehindProxy = frontend.protocol === 'http' && (frontend.trustedProxies ?? []).length > 0;
   const redirects = isBehindProxy ? redirectChoices(out, passes, input.httpsPorts) : [];
   out.section(`frontend http-${listenPort}`, [
-    `bind ${bind} id 1`,
+    ...binds,
     successor,
     ...counting.binds,
     ...opening,
     ...handoverRules(listenPort),
     ...normalizationRules,
     'http-request set-var(txn.host) req.fhdr(host),lower,field(1,:),rtrim(.)',
+    'http-request set-var(txn.host) req.fhdr(host),lower,field(1,]),concat(]) if { var(txn.host) -m beg [ }',
     'http-request set-var(txn.path) path',
     'http-request set-var(txn.uri) pathq',
     'http-request set-var(txn.authority) req.fhdr(host)',
@@ -211,8 +223,8 @@ function misdirectionRules(out: ConfigWriter, { hosts, tlsHosts }: FrontendInput
       value: each.listener === undefined ? 'any' : `l${numbers.get(each.listener)}`,
     }));
   return [
-    'set-var(txn.sni) ssl_fc_sni,lower if { so_id 1 }',
-    `set-var(txn.sni) req.fhdr(${sniHeader}),lower unless { so_id 1 }`,
+    `set-var(txn.sni) ssl_fc_sni,lower if ${isFirstPass}`,
+    `set-var(txn.sni) req.fhdr(${sniHeader}),lower unless ${isFirstPass}`,
     ...hostLookup(out, 'txn.sni_listener', 'var(txn.sni)', numbered(tlsHosts)),
     ...hostLookup(out, 'txn.listener', 'var(txn.host)', numbered(hosts)),
     'return status 421 if { var(txn.listener) -m beg l } { var(txn.sni_listener) -m beg l } !{ var(txn.listener),strcmp(txn.sni_listener) eq 0 }',

@@ -74,7 +74,11 @@ end
 /** Sets `txn.key` to a digest, so that each key takes the same memory. */
 function keyRules(filter: RateLimitFilter | ConcurrencyLimitFilter, size: string, { source }: FilterContext): string[] {
   const { key = '$remote_addr', scope = `${source.kind}/${source.name}` } = filter;
-  return formatInto('key', literal(`${size}:${scope}:${filter.key ?? ''}:`) + withVariables(key), ',sha1,hex');
+  return formatInto(
+    'key',
+    literal(`${size}:${scope}:${filter.key ?? ''}:`) + withVariables(key, 'var(txn.counted)'),
+    ',sha1,hex',
+  );
 }
 
 export function rateLimitRules(filter: RateLimitFilter, context: FilterContext): string[] {

@@ -8,6 +8,8 @@ export interface ProxySettings {
   /** The path at which the workers reach the agent's check of passwords. */
   readonly passwordSocket?: string;
   readonly listenAddress: string;
+  /** Absent on a node without an IPv6 address. */
+  readonly ipv6ListenAddress?: string | undefined;
   /** The path of the socket for runtime commands. */
   readonly socketPath: string;
   readonly threads: number;

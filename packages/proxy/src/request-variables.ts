@@ -41,10 +41,14 @@ export function unknownVariables(text: string): string[] {
   return text.split(variable).filter((part, at) => at % 2 === 1 && sampleOf(part) === undefined);
 }
 
-/** A log-format expression for text with request variables. */
-export function withVariables(text: string): string {
+/** The proxy sets these headers to the client's address. */
+const clientSamples = ['var(txn.client)', 'req.fhdr(x-forwarded-for)', 'req.fhdr(x-real-ip)'];
+
+/** A log-format expression for text with request variables. `client` replaces the samples of the client's address. */
+export function withVariables(text: string, client?: string): string {
   const parts = text.split(variable).map((part, at) => {
     const sample = at % 2 === 1 ? sampleOf(part) : undefined;
+    if (client !== undefined && clientSamples.includes(sample?.toLowerCase() ?? '')) return `%[${client}]`;
     return sample === undefined ? part && literal(part) : `%[${sample}]`;
   });
   return parts.join('') || literal('');

@@ -9,6 +9,8 @@ import { keptPathRule } from './url-rules.ts';
 
 /** Gives the second pass the server name of the client's TLS connection. */
 export const sniHeader = 'x-berth-server-name';
+/** The request has come through a socket to which clients connect: 1 for IPv4, and 4 for IPv6. */
+export const isFirstPass = '{ so_id 1 4 }';
 /** The request has come through the socket at which the proxy counts its body. */
 export const isCounted = '{ so_id 3 }';
 const limitHeader = 'x-berth-body-max';
@@ -88,7 +90,7 @@ export function handoverRules(listenPort: number): string[] {
     `set-var(txn.route) str(http-${listenPort}-h1) if { stopping }`,
     'acl handed_over var(txn.route) -m found',
     `set-var(txn.route) str(http-${listenPort}-h2) if handed_over { fc_http_major 2 }`,
-    `set-header ${sniHeader} %[ssl_fc_sni] if handed_over { so_id 1 }`,
+    `set-header ${sniHeader} %[ssl_fc_sni] if handed_over ${isFirstPass}`,
     'allow if handed_over',
   ].map((line) => (line.startsWith('acl') ? line : `http-request ${line}`));
 }

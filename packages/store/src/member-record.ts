@@ -9,13 +9,16 @@ export interface MemberRecord {
   readonly apiAddress: string;
   readonly gatewayAddress: string;
   readonly peerAddress: string;
+  /** `host:port` at which nodes outside its network reach it, if it has a public address. */
+  readonly publicApiAddress?: string | undefined;
+  readonly publicGatewayAddress?: string | undefined;
   /** False for a permanent learner: a replica for local reads, or a demoted member. */
   readonly promote: boolean;
 }
 
 export function encodeAddress(record: MemberRecord): string {
   const { name, apiAddress, gatewayAddress, peerAddress, promote } = record;
-  return JSON.stringify({ name, apiAddress, gatewayAddress, peerAddress, promote });
+  return JSON.stringify({ name, apiAddress, gatewayAddress, peerAddress, promote, ...publicAddresses(record) });
 }
 
 /** Does not validate: the string was written by a member of this cluster. */
@@ -24,8 +27,16 @@ export function decodeAddress(address: string): MemberRecord {
 }
 
 export function memberAddress({ id, address }: Member): MemberAddress {
-  const { name, apiAddress, gatewayAddress, peerAddress } = decodeAddress(address);
-  return { memberId: String(id), name, apiAddress, gatewayAddress, peerAddress };
+  const record = decodeAddress(address);
+  const { name, apiAddress, gatewayAddress, peerAddress } = record;
+  return { memberId: String(id), name, apiAddress, gatewayAddress, peerAddress, ...publicAddresses(record) };
+}
+
+function publicAddresses({
+  publicApiAddress,
+  publicGatewayAddress,
+}: MemberRecord): Pick<MemberRecord, 'publicApiAddress' | 'publicGatewayAddress'> {
+  return publicApiAddress === undefined ? {} : { publicApiAddress, publicGatewayAddress };
 }
 
 export function statusMembers(configuration: Configuration): StoreStatus['members'] {

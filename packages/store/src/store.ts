@@ -177,6 +177,9 @@ export interface MemberAddress {
   readonly apiAddress: string;
   readonly gatewayAddress: string;
   readonly peerAddress: string;
+  /** `host:port` at which nodes outside its network reach it, if it has a public address. */
+  readonly publicApiAddress?: string | undefined;
+  readonly publicGatewayAddress?: string | undefined;
 }
 
 export interface StoreStatus {

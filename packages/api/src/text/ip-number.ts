@@ -67,3 +67,10 @@ function toParts(value: bigint, count: number, width: bigint): readonly bigint[]
     (_, index) => (value >> (width * BigInt(count - 1 - index))) & ((1n << width) - 1n),
   );
 }
+
+/** The canonical form of a global (2000::/3) or unique local (fc00::/7) address; undefined for any other text. */
+export function nodeIpv6Address(text: string): string | undefined {
+  const number = parseIpNumber(text);
+  if (number?.bits !== 128) return undefined;
+  return number.value >> 125n === 1n || number.value >> 121n === 0x7en ? ipNumberText(number) : undefined;
+}

@@ -3,6 +3,7 @@ import { Agent, type RequestOptions, request } from 'node:https';
 import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type { ConnectionOptions } from 'node:tls';
+import type { ServerEntry } from '@berth/api';
 import { parseExactJson, type StatusReasonInfo, statusReasons } from '@berth/api';
 import { ApiFailure, type FailureCause, type JsonRequest } from '@berth/client';
 import { CertificateTrust, type World } from '@berth/world';
@@ -84,6 +85,23 @@ export class ApiClient implements Disposable {
   /** A client for the same user on another server. It shares this client's connections and is closed with it. */
   at(server: string): ApiClient {
     return new ApiClient({ ...this.#access, server }, { agent: this.#agent, warn: this.#warn });
+  }
+
+  /** Like `at`, for a server of the cluster. Uses its public address if that responds first. */
+  async atServer({
+    apiAddress,
+    publicApiAddress,
+  }: Pick<ServerEntry, 'apiAddress' | 'publicApiAddress'>): Promise<ApiClient> {
+    const advertised = this.at(`https://${apiAddress}`);
+    if (publicApiAddress === undefined) return advertised;
+    const done = new AbortController();
+    const signal = AbortSignal.any([done.signal, AbortSignal.timeout(5_000)]);
+    const responding = [advertised, this.at(`https://${publicApiAddress}`)].map((client) =>
+      client.json({ path: '/version', signal }).then(() => client),
+    );
+    return await Promise.any(responding)
+      .catch(() => advertised)
+      .finally(() => done.abort());
   }
 
   /**

@@ -13,6 +13,7 @@ export interface MemberEntry {
   readonly version?: string;
   /** `host:port`. */
   readonly apiAddress: string;
+  readonly publicApiAddress?: string;
   readonly peerAddress: string;
   /** Empty if the member has never started. */
   readonly dataDir: string;

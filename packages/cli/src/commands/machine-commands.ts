@@ -17,6 +17,10 @@ export function nodeAddCommand(node: Command, { terminal, withClient, world }: O
     .option('--prefix <dir>', 'where a copy or a .tgz package is installed', '/usr/local')
     .option('--server <url>', 'server to join; can be repeated (default: all servers)', collected)
     .option('--ssh-option <option>', sshOptionHelp, collected)
+    .option(
+      '--node-ip <addresses>',
+      'IPv4 address of the node, and after a comma an IPv6 address for its ingress proxy',
+    )
     .option('--offline-start <duration>', offlineStartHelp, offlineDuration)
     .option('--reinstall', 'continue if the machine already has an agent service')
     .option('--timeout <time>', 'how long to wait until the node is Ready (default 5m)', seconds, 300)

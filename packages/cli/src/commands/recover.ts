@@ -53,8 +53,8 @@ export async function lookForSurvivors(client: ApiClient, terminal: Terminal): P
   return 0;
 }
 
-async function askSurvivor(client: ApiClient, { apiAddress }: MemberEntry): Promise<MemberList | undefined> {
-  return readMembers(client.at(`https://${apiAddress}`), AbortSignal.timeout(answerTimeoutMs)).catch(() => undefined);
+async function askSurvivor(client: ApiClient, member: MemberEntry): Promise<MemberList | undefined> {
+  return readMembers(await client.atServer(member), AbortSignal.timeout(answerTimeoutMs)).catch(() => undefined);
 }
 
 function position({ lastIndex, lastTerm, commitIndex }: NonNullable<MemberList['log']>): readonly string[] {

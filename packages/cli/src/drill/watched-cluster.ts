@@ -1,4 +1,4 @@
-import type { ApiObject, Pod, Stored } from '@berth/api';
+import type { ApiObject, Pod, ServerEntry, Stored } from '@berth/api';
 import { type Observation, observedResources } from '@berth/scenario';
 import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
@@ -12,7 +12,7 @@ interface ObjectList {
 
 interface ServerList {
   readonly leader: string;
-  readonly items: readonly { readonly apiAddress: string }[];
+  readonly items: readonly ServerEntry[];
 }
 
 /** A watch is renewed this often, so that it does not stay on a server that is cut off. */
@@ -40,7 +40,7 @@ export class WatchedCluster implements Disposable {
   async start(): Promise<void> {
     for (const resource of observedResources) void this.#follow(resource, await this.#list(resource));
     const { items } = await this.#client.json<ServerList>({ path: '/berth/v1/servers' });
-    void this.#followQuorum(items.map(({ apiAddress }) => this.#client.at(`https://${apiAddress}`)));
+    void this.#followQuorum(await Promise.all(items.map((server) => this.#client.atServer(server))));
   }
 
   [Symbol.dispose](): void {

@@ -1,4 +1,4 @@
-import type { Node } from '@berth/api';
+import { candidateAddresses, type Node, type ServerEntry } from '@berth/api';
 import { messageOf, type World } from '@berth/world';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { createToken } from '../client/token.ts';
@@ -11,6 +11,7 @@ import { SshHost, type SshOptions } from './ssh.ts';
 export interface NodeAdditionFlags extends PackageFlags, SshOptions {
   readonly name?: string;
   readonly server?: readonly string[];
+  readonly nodeIp?: string;
   readonly reinstall?: boolean;
   readonly offlineStart?: string;
   /** How long to wait for the node, in seconds. */
@@ -60,6 +61,7 @@ export async function addNode(context: Context, destination: string, flags: Node
   const { id, token } = await createToken(client, { role: 'agent', ttlSeconds: tokenTtlSeconds, description });
   try {
     const own = ['--name', name, ...servers.flatMap((url) => ['--server', url])];
+    if (flags.nodeIp !== undefined) own.push('--node-ip', flags.nodeIp);
     if (flags.offlineStart !== undefined) own.push('--offline-start', flags.offlineStart);
     await host.run(joining, [program, 'agent', 'install', ...own, ...flags.agentFlags], {
       input: `${token}\n`,
@@ -82,8 +84,8 @@ export async function addNode(context: Context, destination: string, flags: Node
 
 /** The addresses that the servers advertise. The one in the kubeconfig may be a local proxy. */
 async function serverUrls(client: ApiClient): Promise<readonly string[]> {
-  const { items } = await client.json<{ items: readonly { apiAddress: string }[] }>({ path: '/berth/v1/servers' });
-  return items.map(({ apiAddress }) => `https://${apiAddress}`);
+  const { items } = await client.json<{ items: readonly ServerEntry[] }>({ path: '/berth/v1/servers' });
+  return items.flatMap((server) => candidateAddresses(server, 'apiAddress', [])).map((address) => `https://${address}`);
 }
 
 async function readNode(client: ApiClient, name: string): Promise<Node | undefined> {

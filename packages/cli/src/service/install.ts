@@ -18,7 +18,7 @@ import {
   checkPorts,
   checkPrograms,
 } from './machine-checks.ts';
-import { checkFirewall, checkGateway, checkServers } from './network-checks.ts';
+import { checkFirewall, checkGateway, checkIpv6, checkServers } from './network-checks.ts';
 import { type Check, printCheckResults, runChecks } from './preflight.ts';
 import { ServiceFiles, type ServiceRole, unitName } from './service-files.ts';
 import { ServiceManager } from './service-manager.ts';
@@ -163,7 +163,9 @@ function serverService(given: readonly string[], world: World, isRunning: boolea
 /** Probes the server over the network with its current CA, and checks that the admin kubeconfig exists. */
 async function isServerReady({ advertiseAddress, dataDir, listen }: ServerOptions): Promise<boolean> {
   const ca = readFileSync(`${dataDir}/pki/ca.crt`, 'utf8');
-  using probe = new ServerProbe(`${advertiseAddress}:${listen.port}`, ca);
+  // Behind NAT, a machine may be unable to reach its own advertised address.
+  const host = listen.host === '0.0.0.0' ? '127.0.0.1' : advertiseAddress;
+  using probe = new ServerProbe(`${host}:${listen.port}`, ca);
   await probe.ask();
   return probe.isReady && existsSync(adminKubeconfigPath(dataDir));
 }
@@ -189,7 +191,7 @@ function agentService(given: readonly string[], world: World, isRunning: boolean
   const flags =
     flagValue(named, '--metrics-listen') === undefined ? [...named, '--metrics-listen', agentMetrics] : named;
   const options: AgentOptions = parseAgentOptions(flags);
-  const { dataDir, engineSocket, metricsListen = agentMetrics, name, servers, token } = options;
+  const { dataDir, engineSocket, metricsListen = agentMetrics, name, nodeIpv6, servers, token } = options;
   const [host = '', port = ''] = metricsListen.split(/:(?=\d+$)/);
   return {
     name,
@@ -203,6 +205,7 @@ function agentService(given: readonly string[], world: World, isRunning: boolean
       checkKernelModules,
       checkOverlay,
       checkIngressProxy,
+      ...(nodeIpv6 === undefined ? [] : [() => checkIpv6(nodeIpv6)]),
       () => checkEngine(engineSocket),
       ...(isRunning ? [] : [() => checkPorts([{ host, port: Number(port), flag: '--metrics-listen' }])]),
       () => checkFirewall([], '10.244.0.0/16'),

@@ -1,5 +1,8 @@
+import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { connect } from 'node:net';
+import { addressOfUrl, candidateAddresses, type ServerEntry, serverEntries, splitAddress } from '@berth/api';
+import { ipv6Problem } from '@berth/node-agent';
 import type { Clock } from '@berth/world';
 import { run } from '../machine/machine-command.ts';
 import type { CheckResult } from './preflight.ts';
@@ -7,6 +10,7 @@ import type { CheckResult } from './preflight.ts';
 const answerTimeoutMs = 4_000;
 /** Certificates are rejected when clocks differ by five minutes. */
 const clockSkewMaxMs = 240_000;
+const responseBytesMax = 65_536;
 const gatewayPort = 6444;
 
 /** Checks that at least one of the servers to join responds, and that the clocks agree. */
@@ -50,27 +54,58 @@ async function serverTime(url: string): Promise<number | Error> {
 
 /** Checks the gateway port for agents, which is often missing from firewall rules. */
 export async function checkGateway(urls: readonly string[]): Promise<CheckResult> {
-  const hosts = urls.map((url) => new URL(url).hostname);
-  const open = await Promise.all(hosts.map((host) => isOpen(host, gatewayPort)));
+  const candidates = await Promise.all(
+    urls
+      .map((text) => new URL(text))
+      .map(async (url) => candidateAddresses(await serverAt(url), 'gatewayAddress', [addressOfUrl(url)])),
+  );
+  const addresses = [...new Set(candidates.flat())];
+  const failures = await Promise.all(addresses.map(connectionFailure));
   const title = 'gateway';
-  if (open.includes(true)) return { title, state: 'passed', detail: `port ${gatewayPort} is open` };
+  const open = addresses.filter((_, index) => failures[index] === undefined);
+  if (open.length > 0) return { title, state: 'passed', detail: `the port is open at ${open.join(', ')}` };
   return {
     title,
     state: 'warning',
-    detail: `port ${gatewayPort} on ${hosts.join(', ')} is not reachable from this machine`,
-    remedy: 'open the port on the servers, unless they use a different --gateway-listen',
+    detail: `cannot connect to ${addresses.map((address, index) => `${address} (${failures[index]})`).join(', ')}`,
+    remedy: 'open the port on the servers; behind a port forward, give them --public-address and --public-gateway-port',
   };
 }
 
-async function isOpen(host: string, port: number): Promise<boolean> {
-  const { promise, resolve } = Promise.withResolvers<boolean>();
-  const socket = connect({ host, port, timeout: answerTimeoutMs });
-  socket.once('connect', () => resolve(true));
-  socket.once('timeout', () => resolve(false));
-  socket.once('error', () => resolve(false));
-  const isReached = await promise;
-  socket.destroy();
-  return isReached;
+/** A server of an earlier release does not name its addresses, and is assumed to use the default port. */
+async function serverAt(url: URL): Promise<ServerEntry> {
+  const assumed = { name: '', apiAddress: addressOfUrl(url), gatewayAddress: `${url.hostname}:${gatewayPort}` };
+  try {
+    const options = { rejectUnauthorized: false, signal: AbortSignal.timeout(answerTimeoutMs) };
+    const response = await new Promise<IncomingMessage>((resolve, reject) => {
+      request(new URL('/berth/v1/ca', url), options, resolve).on('error', reject).end();
+    });
+    let body = '';
+    for await (const chunk of response) {
+      body += chunk;
+      if (body.length > responseBytesMax) return assumed;
+    }
+    return serverEntries([(JSON.parse(body) as { readonly server?: unknown }).server])[0] ?? assumed;
+  } catch {
+    return assumed;
+  }
+}
+
+async function connectionFailure(address: string): Promise<string | undefined> {
+  const { promise, resolve } = Promise.withResolvers<string | undefined>();
+  const socket = connect({ ...splitAddress(address), timeout: answerTimeoutMs });
+  socket.once('connect', () => resolve(undefined));
+  socket.once('timeout', () => resolve(`no response within ${answerTimeoutMs / 1_000} s`));
+  socket.once('error', (error: NodeJS.ErrnoException) => resolve(error.code ?? error.message));
+  return await promise.finally(() => socket.destroy());
+}
+
+/** Checks the IPv6 address of `--node-ip`. */
+export async function checkIpv6(address: string): Promise<CheckResult> {
+  const title = 'IPv6';
+  const problem = await ipv6Problem(address);
+  if (problem === undefined) return { title, state: 'passed', detail: `this machine has the address ${address}` };
+  return { title, state: 'failed', detail: problem.detail, remedy: problem.remedy };
 }
 
 /** Checks whether ufw or firewalld allows the ports. Custom firewall rules are not inspected. */

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { buffer } from 'node:stream/consumers';
 import { gzipSync } from 'node:zlib';
-import type { Node, Pod } from '@berth/api';
+import type { Node, Pod, ServerEntry } from '@berth/api';
 import { discover, pathOf } from '@berth/client';
 import { messageOf } from '@berth/world';
 import { pack } from 'tar-stream';
@@ -142,14 +142,14 @@ async function addServers(bundle: Bundle, client: ApiClient): Promise<void> {
     ),
   );
   const { items = [], servedBy } = JSON.parse(bundle.files.get('cluster/servers.json') ?? '{}') as {
-    readonly items?: readonly { readonly name: string; readonly apiAddress: string }[];
+    readonly items?: readonly ServerEntry[];
     readonly servedBy?: string;
   };
-  await bundle.each(items, ({ apiAddress, name }) =>
+  await bundle.each(items, ({ name, ...server }) =>
     bundle.add(`metrics/servers/${name}.txt`, async () => {
       const request = { path: '/metrics', accept: '*/*' };
       // The user may reach the cluster only through the address in the kubeconfig.
-      const text = await read(client.at(`https://${apiAddress}`), request).catch((error: unknown) => {
+      const text = await read(await client.atServer(server), request).catch((error: unknown) => {
         if (name !== servedBy) throw error;
         return read(client, request);
       });

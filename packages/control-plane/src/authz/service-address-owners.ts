@@ -18,7 +18,7 @@ export interface ServiceAddressOptions {
   /** Waits until the cache is linearizable. */
   readonly newest: () => Promise<void>;
   readonly authorize: Authorize;
-  readonly servers: () => readonly Pick<MemberAddress, 'apiAddress' | 'gatewayAddress' | 'peerAddress'>[];
+  readonly servers: () => readonly Omit<MemberAddress, 'memberId' | 'name'>[];
   readonly podCidr: string;
   readonly serviceCidr: string;
 }
@@ -148,7 +148,8 @@ function reservedAddressError(
   const addresses = options
     .servers()
     .flatMap(({ apiAddress, gatewayAddress, peerAddress }) => [apiAddress, gatewayAddress, peerAddress]);
-  if (protocol === 'TCP' && addresses.includes(`${ip}:${port}`))
+  const publicAddresses = options.servers().flatMap((server) => [server.publicApiAddress, server.publicGatewayAddress]);
+  if (protocol === 'TCP' && [...addresses, ...publicAddresses].includes(`${ip}:${port}`))
     return `port ${port}/TCP at this address belongs to a server of the cluster`;
   const isServerOnly = !nodeIps.has(ip) && addresses.some((address) => address.startsWith(`${ip}:`));
   return isServerOnly ? 'must not be the address of a server that is not also a node' : undefined;

@@ -111,7 +111,7 @@ function serverOnlyRoutes(
   });
   return {
     open(app) {
-      joinRoutes(app, { service, servingCa: () => trust.servingCa });
+      joinRoutes(app, { self, service, servingCa: () => trust.servingCa });
       streamRoute(app, { authenticate, exchange });
       packageRoute(app, upgrades, authenticate);
       nodeTaskRoute(app, backups, authenticate);

@@ -60,7 +60,7 @@ export async function openServerContext(
   const { dataDir, logLevel, name, settings } = options;
   const log = openLog({ level: logLevel, serverName: name, ...(destination === undefined ? {} : { destination }) });
   const addresses = ownAddresses(options);
-  const ownNames = [options.advertiseAddress, ...options.tlsNames];
+  const ownNames = [options.advertiseAddress, options.publicAddress?.host ?? [], options.tlsNames].flat();
   const join =
     options.join === undefined
       ? undefined
@@ -120,11 +120,16 @@ function ownAddresses({
   listen,
   name,
   peerListen,
+  publicAddress,
 }: ServerOptions): OwnAddresses {
   return {
     name,
     apiAddress: hostAndPort(host, listen.port),
     gatewayAddress: hostAndPort(host, gatewayListen.port),
     peerAddress: hostAndPort(host, peerListen.port),
+    ...(publicAddress && {
+      publicApiAddress: hostAndPort(publicAddress.host, publicAddress.port ?? listen.port),
+      publicGatewayAddress: hostAndPort(publicAddress.host, publicAddress.gatewayPort ?? gatewayListen.port),
+    }),
   };
 }

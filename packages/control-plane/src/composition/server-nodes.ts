@@ -121,8 +121,9 @@ function kubeletCalls(
     createApiAuthenticator({ identityCache: identities.identityCache, trust, reviewToken, clock: world.clock }),
   );
   const isServerAddress = (ip: string): boolean =>
-    serverList(store, self).some(({ apiAddress }) => apiAddress.startsWith(`${ip}:`)) ||
-    new X509Certificate(certificate.current.certificate).checkIP(ip) !== undefined;
+    serverList(store, self).some(({ apiAddress, publicApiAddress }) =>
+      [apiAddress, publicApiAddress].some((address) => address?.startsWith(`${ip}:`)),
+    ) || new X509Certificate(certificate.current.certificate).checkIP(ip) !== undefined;
   const { serviceCidr } = dataDirectory.settings;
   return {
     issueServingCertificate: servingCertificates({

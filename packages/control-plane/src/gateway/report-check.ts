@@ -5,6 +5,7 @@ import {
   type Message,
   type Node,
   type NodeStatus,
+  nodeIpv6Address,
   type Pod,
   type PodStatus,
   parseCidr,
@@ -106,9 +107,15 @@ export class ReportCheck {
     const { addresses, ...status } = validFields(nodeStatus, { ...given }, this.#onDropped);
     if (addresses === undefined) return status;
     const bootId = status.nodeInfo?.bootID ?? this.#self()?.status?.nodeInfo?.bootID ?? '';
+    // Readers take the first InternalIP as the IPv4 address, also in earlier releases.
+    let hasIpv4 = false;
     const good = addresses.filter(({ type, address }) => {
       if (type !== 'InternalIP' && type !== 'ExternalIP') return true;
-      const problem = isIPv4(address) ? this.#holder(address, bootId) : 'it is not an IPv4 address';
+      const isValid = isIPv4(address) || (hasIpv4 && type === 'InternalIP' && nodeIpv6Address(address) === address);
+      const problem = isValid
+        ? this.#holder(address, bootId)
+        : 'it is not an IPv4 address, or an IPv6 address after one';
+      hasIpv4 ||= type === 'InternalIP' && problem === undefined;
       if (problem !== undefined) this.#onDropped(`address ${JSON.stringify(address)}: ${problem}`);
       return problem === undefined;
     });

@@ -1,3 +1,4 @@
+import { serverEntries } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 
 interface RosterSource {
@@ -29,9 +30,7 @@ export class ServerRoster {
 
   #make(): agentV1.Servers {
     return {
-      servers: this.#source
-        .servers()
-        .map(({ name, apiAddress, gatewayAddress }) => ({ name, apiAddress, gatewayAddress })),
+      servers: serverEntries(this.#source.servers()),
       authorities: this.#source.authorities(),
     };
   }

@@ -1,5 +1,6 @@
 // The message bodies of proto/join-protocol.md, and parsers for the requests.
 
+import type { ServerEntry } from '@berth/api';
 import type { KeyRingFile } from '../secrets/key-ring.ts';
 
 export interface ServerAddresses {
@@ -27,11 +28,7 @@ export interface JoinRequest {
   readonly clusterVersionMax?: number;
 }
 
-export interface ServerEntry {
-  readonly name: string;
-  readonly apiAddress: string;
-  readonly gatewayAddress: string;
-}
+export type { ServerEntry };
 
 /** A server's membership in the Raft group. */
 export interface Membership {

@@ -1,5 +1,5 @@
 import type { TLSSocket } from 'node:tls';
-import { ApiError, unauthorized } from '@berth/api';
+import { ApiError, type ServerEntry, serverEntries, unauthorized } from '@berth/api';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import { presentedCertificate } from '../authn/authentication.ts';
 import type { CertificateAuthority } from '../pki/certificate-authority.ts';
@@ -7,6 +7,8 @@ import { type Parsed, parseJoinRequest, parseRenewRequest } from './join-message
 import type { JoinService, Rejection } from './join-service.ts';
 
 export interface JoinRoutesOptions {
+  /** Install checks test its addresses. Its certificate shows their hosts to everyone anyway. */
+  readonly self?: ServerEntry;
   readonly service: JoinService;
   /** The CA that signs the current serving certificates. */
   servingCa(): Pick<CertificateAuthority, 'certificate' | 'trusted'>;
@@ -15,8 +17,8 @@ export interface JoinRoutesOptions {
 const bodyBytesMax = 64 * 1024;
 
 /** The routes of proto/join-protocol.md that bypass API authentication. Each verifies the caller itself. */
-export function joinRoutes(app: FastifyInstance, { service, servingCa }: JoinRoutesOptions): void {
-  app.get('/berth/v1/ca', async () => ({ caCertificate: servingCa().certificate }));
+export function joinRoutes(app: FastifyInstance, { self, service, servingCa }: JoinRoutesOptions): void {
+  app.get('/berth/v1/ca', async () => ({ caCertificate: servingCa().certificate, server: serverEntries([self])[0] }));
 
   app.post('/berth/v1/join', { bodyLimit: bodyBytesMax }, async (request, reply) => {
     const outcome = await service.join(accept(parseJoinRequest(request.body)), request.ip);

@@ -1,3 +1,4 @@
+import { serverEntries } from '@berth/api';
 import { type Clock, messageOf } from '@berth/world';
 import type { PresentedCertificate } from '../authn/authentication.ts';
 import type { FailureLimiter } from '../authn/failure-limiter.ts';
@@ -192,9 +193,7 @@ export class JoinService {
 
   #renewResponse(certificate: string): RenewResponse {
     const { ca, cluster } = this.#options;
-    const servers = cluster
-      .servers()
-      .map(({ name, apiAddress, gatewayAddress }) => ({ name, apiAddress, gatewayAddress }));
+    const servers = serverEntries(cluster.servers());
     return { certificate, caCertificate: ca.trusted, servers };
   }
 }

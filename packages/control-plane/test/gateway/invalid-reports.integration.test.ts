@@ -216,3 +216,17 @@ test("extended resources that a client writes to a node's status are kept", asyn
   const node = await fixture.settled<Node>('nodes', 'n1', ({ status }) => status?.capacity?.['cpu'] === '8');
   expect(node.status?.capacity).toEqual({ cpu: '8', ...devices });
 });
+
+test("an IPv6 address is kept only after an IPv4 one, and not if it is another node's", async () => {
+  const kept = async (name: string, ...reported: readonly string[]) => {
+    const agent = await fixture.agent(name);
+    agent.keepAlive();
+    agent.hello(
+      {},
+      { metadata: {}, status: { addresses: reported.map((address) => ({ type: 'InternalIP', address })) } },
+    );
+    return (await fixture.settled<Node>('nodes', name, isReady)).status?.addresses?.map(({ address }) => address);
+  };
+  expect(await kept('n1', '10.1.0.1', '2001:db8::1')).toEqual(['10.1.0.1', '2001:db8::1']);
+  expect(await kept('n2', '2001:db8::2', '10.1.0.2', '2001:db8::1', '2001:db8::01', '::1')).toEqual(['10.1.0.2']);
+});

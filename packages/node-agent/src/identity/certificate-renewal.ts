@@ -1,12 +1,12 @@
 import { X509Certificate } from 'node:crypto';
-import { nextBackoffDelay } from '@berth/api';
+import { nextBackoffDelay, serverEntries } from '@berth/api';
 import type { World } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';
 import { certificateRequest, newPrivateKey } from './certificate-request.ts';
 import { clusterRequest, JoinError } from './cluster-request.ts';
 import { joinAt } from './join-cluster.ts';
-import { type IdentityFiles, type KnownServer, type NodeIdentity, parseServers } from './node-identity.ts';
+import type { IdentityFiles, KnownServer, NodeIdentity } from './node-identity.ts';
 import { checkServerCertificate } from './server-certificate.ts';
 
 const retryMsMin = 60_000;
@@ -137,7 +137,7 @@ export async function renew(dependencies: RenewalDependencies, servers: readonly
     const { certificate, caCertificate } = response;
     if (typeof certificate !== 'string' || typeof caCertificate !== 'string')
       throw new Error('the renewal response contains no certificate');
-    return { ...current, privateKey, certificate, caCertificate, servers: parseServers(response['servers']) };
+    return { ...current, privateKey, certificate, caCertificate, servers: serverEntries(response['servers']) };
   });
   await adopt(dependencies, renewed);
 }

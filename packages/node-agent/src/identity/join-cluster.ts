@@ -1,11 +1,11 @@
 import { createHash, X509Certificate } from 'node:crypto';
-import { nextBackoffDelay } from '@berth/api';
+import { nextBackoffDelay, serverEntries } from '@berth/api';
 import { jitteredDelayMs, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
 import { certificateRequest, newPrivateKey } from './certificate-request.ts';
 import { clusterRequest, JoinError } from './cluster-request.ts';
 import { parseJoinToken } from './join-token.ts';
-import { type ClusterSettings, type IdentityFiles, type NodeIdentity, parseServers } from './node-identity.ts';
+import type { ClusterSettings, IdentityFiles, NodeIdentity } from './node-identity.ts';
 import { checkServerCertificate } from './server-certificate.ts';
 
 const retryMsMin = 500;
@@ -112,7 +112,7 @@ function parseJoinResponse(response: Readonly<Record<string, unknown>>): Omit<No
     certificate,
     caCertificate,
     clusterId,
-    servers: parseServers(servers),
+    servers: serverEntries(servers),
     settings: settings as ClusterSettings,
   };
 }

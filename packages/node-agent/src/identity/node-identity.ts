@@ -2,14 +2,17 @@ import { createPrivateKey, X509Certificate } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { chmod, mkdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
+import { type ServerEntry, serverEntries } from '@berth/api';
 import { writeFileAtomically } from '@berth/world';
 
-export interface KnownServer {
-  readonly name: string;
-  /** `host:port` of its HTTPS API. */
-  readonly apiAddress: string;
-  /** `host:port` of its agent gateway. */
-  readonly gatewayAddress: string;
+export type KnownServer = ServerEntry;
+
+/** An address at which a server has responded. */
+export interface WorkingAddress {
+  /** `host:port`. */
+  readonly address: string;
+  /** What the host resolved to. */
+  readonly ip: string;
 }
 
 /** The server list as stored on disk. */
@@ -18,6 +21,8 @@ export interface ServerList {
   readonly current: readonly KnownServer[];
   /** Previously known servers, newest first. They are tried if no current server responds. */
   readonly former: readonly KnownServer[];
+  /** By advertised address, for those that this node reaches at another one. */
+  readonly translations?: Readonly<Record<string, WorkingAddress>>;
 }
 
 export interface ClusterSettings {
@@ -114,8 +119,12 @@ export class IdentityFiles {
     const text = await this.#read('servers.json');
     if (text === undefined) return undefined;
     try {
-      const { current, former } = JSON.parse(text) as Partial<ServerList>;
-      return { current: parseServers(current), former: parseServers(former) };
+      const { current, former, translations } = JSON.parse(text) as Partial<ServerList>;
+      return {
+        current: serverEntries(current),
+        former: serverEntries(former),
+        ...(translations && { translations: parseTranslations(translations) }),
+      };
     } catch {
       return undefined;
     }
@@ -163,12 +172,7 @@ export class IdentityFiles {
   }
 }
 
-/** Returns the valid entries of a server list. */
-export function parseServers(value: unknown): readonly KnownServer[] {
-  if (!Array.isArray(value)) return [];
-  return value.flatMap((entry: Partial<KnownServer> | null) => {
-    const { name, apiAddress, gatewayAddress } = entry ?? {};
-    if (typeof name !== 'string' || typeof apiAddress !== 'string' || typeof gatewayAddress !== 'string') return [];
-    return [{ name, apiAddress, gatewayAddress }];
-  });
+function parseTranslations(saved: object): Record<string, WorkingAddress> {
+  const isValid = (to: Partial<WorkingAddress> | null) => typeof to?.address === 'string' && typeof to.ip === 'string';
+  return Object.fromEntries(Object.entries(saved).filter(([, to]) => isValid(to)));
 }

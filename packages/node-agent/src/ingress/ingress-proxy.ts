@@ -307,7 +307,7 @@ export class IngressProxy implements AsyncDisposable {
     return rows;
   }
 
-  async #inspect({ listenAddress, nameServer }: ProxyNetwork): Promise<ProxySettings> {
+  async #inspect({ listenAddress, ipv6ListenAddress, nameServer }: ProxyNetwork): Promise<ProxySettings> {
     const { clusterDomain, commands, cpus = availableParallelism() } = this.#options;
     const build = await commands.run('haproxy', ['-vv']).catch((cause: unknown) => {
       if (!messageOf(cause).includes('ENOENT')) throw cause;
@@ -329,6 +329,7 @@ export class IngressProxy implements AsyncDisposable {
       systemCaFile: await Promise.any(caBundles.map((path) => access(path).then(() => path))).catch(() => undefined),
       socketPath,
       listenAddress,
+      ipv6ListenAddress,
       nameServer,
       clusterDomain,
     };

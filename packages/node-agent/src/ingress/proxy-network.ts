@@ -1,5 +1,6 @@
 import { type Cidr, proxyAddressOf } from '@berth/api';
 import type { HostCommands } from '../host/host-commands.ts';
+import type { Ipv6Ingress } from '../ipv6/ipv6-ingress.ts';
 import { gatewayOf } from '../network/address-pool.ts';
 import { attachedVeths } from '../network/bridge-veths.ts';
 import { hostMtu } from '../network/host-mtu.ts';
@@ -12,6 +13,7 @@ export interface ProxyNetwork {
   /** The command that executes HAProxy there. */
   readonly launcher: readonly string[];
   readonly listenAddress: string;
+  readonly ipv6ListenAddress?: string | undefined;
   /** `ADDRESS:PORT`. */
   readonly nameServer: string;
   /** Connects the process, unless it is connected. Rejects if it cannot. */
@@ -27,12 +29,13 @@ export interface BridgedNetworkOptions {
   readonly commands: HostCommands;
   readonly scope: NodeScope;
   readonly podCidr: Cidr;
+  readonly ipv6: Pick<Ipv6Ingress, 'isEnabled' | 'connect'>;
   /** The addresses of this node's pods. */
   readonly podAddresses: () => readonly string[];
 }
 
 /** A network namespace of its own, which is connected to the node's bridge as that of a pod is. */
-export function bridgedNetwork({ commands, scope, podCidr, podAddresses }: BridgedNetworkOptions): ProxyNetwork {
+export function bridgedNetwork({ commands, scope, podCidr, podAddresses, ipv6 }: BridgedNetworkOptions): ProxyNetwork {
   const bridge = bridgeName(scope);
   const sandboxId = `ingress-${bridge}`;
   const [podIp, gateway] = [proxyAddressOf(podCidr), gatewayOf(podCidr)];
@@ -40,6 +43,7 @@ export function bridgedNetwork({ commands, scope, podCidr, podAddresses }: Bridg
   return {
     launcher: ['unshare', '--net', '--'],
     listenAddress: '0.0.0.0',
+    ipv6ListenAddress: ipv6.isEnabled ? '::' : undefined,
     nameServer: `${gateway}:53`,
     async connect(pid) {
       // The veth pair of a dead proxy may linger, but a new agent finds that of the running one.
@@ -50,6 +54,7 @@ export function bridgedNetwork({ commands, scope, podCidr, podAddresses }: Bridg
         await connectNamespace(commands, { sandboxId, pid, podIp, gateway, bridge, mtu: await hostMtu(), sysctls: {} });
       }
       connectedPid = pid;
+      await ipv6.connect(pid);
     },
   };
 }

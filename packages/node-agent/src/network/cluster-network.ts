@@ -6,12 +6,13 @@ import type { Log } from '../logging/log.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';
 import type { PortPredicate } from './address-owners.ts';
 import { gatewayOf } from './address-pool.ts';
+import { type ApiAddresses, withReachableApi } from './api-endpoints.ts';
 import { dropFlows, staleFlows } from './connection-tracking.ts';
 import { type HostAddresses, hostAddresses } from './host-addresses.ts';
 import { serviceTableName } from './interface-names.ts';
 import { listeningPorts } from './listening-ports.ts';
 import { NetworkOwnership } from './network-ownership.ts';
-import { checkedNetworkTable } from './network-table-check.ts';
+import { type CheckedTable, checkedNetworkTable } from './network-table-check.ts';
 import type { KernelTables, NftTool } from './nft-tool.ts';
 import { applyRoutes, areRoutesMissing, neededRoutes, openLoopback, type Route } from './node-routes.ts';
 import { type Ruleset, rulesetChange, rulesetReplacement } from './ruleset.ts';
@@ -34,8 +35,11 @@ export interface ClusterNetworkOptions {
   readonly serviceCidr: Cidr | undefined;
   /** TCP addresses of the servers and of this agent, which no Service may take. */
   readonly reservedAddresses?: () => readonly { readonly ip: string; readonly port: number }[];
+  readonly apiAddresses?: ApiAddresses | undefined;
   readonly world: World;
   readonly log: Log;
+  /** Called with each newer table. */
+  readonly onTable?: (checked: CheckedTable) => void;
   /** Called when the kernel has this network table. */
   readonly onApplied: (table: agentV1.NetworkTable) => void;
   /** Called when the set of agents that share this network namespace changes. */
@@ -63,6 +67,7 @@ export class ClusterNetwork implements Disposable {
   readonly #options: ClusterNetworkOptions;
   readonly #table: string;
   readonly #ownership: NetworkOwnership;
+  readonly #apiChanges: Disposable | undefined;
   #wanted: agentV1.NetworkTable | undefined;
   #nodes: readonly string[] = [];
   #poolAddresses: ReadonlySet<string> = new Set();
@@ -85,6 +90,7 @@ export class ClusterNetwork implements Disposable {
     this.#options = options;
     const { scope, world, log } = options;
     this.#table = serviceTableName(scope.clusterId);
+    this.#apiChanges = options.apiAddresses?.onChange(() => this.#apply());
     this.#ownership = new NetworkOwnership({
       directory: SharedDirectory.of(scope.clusterId, options.commands.filePrefix),
       nodeName: scope.nodeName,
@@ -100,6 +106,7 @@ export class ClusterNetwork implements Disposable {
   /** Leaves the kernel state in place, so that pods and services keep working without the agent. */
   [Symbol.dispose](): void {
     this.#closed = true;
+    this.#apiChanges?.[Symbol.dispose]();
     this.#handOver?.[Symbol.dispose]();
     this.#ownership[Symbol.dispose]();
   }
@@ -163,7 +170,9 @@ export class ClusterNetwork implements Disposable {
 
   #take(received: agentV1.NetworkTable): void {
     if (this.#wanted !== undefined && received.version < this.#wanted.version) return;
-    const { table, faults } = checkedNetworkTable(received, this.#options.podCidr);
+    const checked = checkedNetworkTable(received, this.#options.podCidr);
+    const { table, faults } = checked;
+    this.#options.onTable?.(checked);
     this.#logInvalidEntries(faults);
     this.#wanted = table;
     this.#apply();
@@ -235,7 +244,7 @@ export class ClusterNetwork implements Disposable {
     this.#checkedPorts = [];
     const servers = this.#options.reservedAddresses?.() ?? [];
     const ruleset = serviceRuleset({
-      services: table.services,
+      services: withReachableApi(table.services, this.#options.apiAddresses),
       podCidrs: [formatCidr(podCidr)],
       localNodes,
       createdAddresses: localNodes.map(({ nodeIp }) => nodeIp).filter(addresses.isCreatedByBerth),

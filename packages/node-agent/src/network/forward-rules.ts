@@ -24,10 +24,10 @@ export async function isForwardingLost(commands: HostCommands, bridge: string): 
   );
 }
 
-async function insertMissing(commands: HostCommands, chain: string, rules: Rules): Promise<void> {
+async function insertMissing(commands: HostCommands, chain: string, rules: Rules, program = 'iptables'): Promise<void> {
   for (const rule of rules) {
-    if (!(await succeeds(commands, ['-C', chain, ...rule])))
-      await commands.run('iptables', ['-w', '-I', chain, ...rule]);
+    if (!(await succeeds(commands, ['-C', chain, ...rule], program)))
+      await commands.run(program, ['-w', '-I', chain, ...rule]);
   }
 }
 
@@ -71,14 +71,38 @@ export async function withdrawForwarding(commands: HostCommands, bridge: string)
   await withdraw(commands, { input: inputRules(bridge), forward: forwardingRules(bridge) });
 }
 
-async function withdraw(commands: HostCommands, { input, forward }: { input: Rules; forward: Rules }): Promise<void> {
+/** Like `allowForwarding`, for the IPv6 interface of the ingress proxy. Does nothing on a host without ip6tables. */
+export async function allowIpv6Forwarding(commands: HostCommands, device: string): Promise<void> {
+  if (!(await succeeds(commands, ['-n', '-L', 'FORWARD'], 'ip6tables'))) return;
+  const { input, forward } = ipv6Rules(device);
+  await insertMissing(commands, 'FORWARD', forward, 'ip6tables');
+  await insertMissing(commands, 'INPUT', input, 'ip6tables');
+}
+
+export async function withdrawIpv6Forwarding(commands: HostCommands, device: string): Promise<void> {
+  await withdraw(commands, ipv6Rules(device), 'ip6tables');
+}
+
+function ipv6Rules(device: string): { input: Rules; forward: Rules } {
+  const accept = acceptWithComment('berth');
+  return {
+    input: [['-i', device, '-p', 'ipv6-icmp', ...accept]],
+    forward: ['-i', '-o'].map((side) => [side, device, '-m', 'conntrack', '--ctstate', 'DNAT', ...accept]),
+  };
+}
+
+async function withdraw(
+  commands: HostCommands,
+  { input, forward }: { input: Rules; forward: Rules },
+  program = 'iptables',
+): Promise<void> {
   const placed: readonly [string, Rules][] = [
     ['DOCKER-USER', forward],
     ['FORWARD', forward],
     ['INPUT', input],
   ];
   for (const [chain, rules] of placed) {
-    for (const rule of rules) while (await succeeds(commands, ['-D', chain, ...rule]));
+    for (const rule of rules) while (await succeeds(commands, ['-D', chain, ...rule], program));
   }
 }
 
@@ -114,8 +138,8 @@ async function forwardingChain(commands: HostCommands): Promise<string | undefin
   }
 }
 
-function succeeds(commands: HostCommands, args: readonly string[]): Promise<boolean> {
-  return commands.run('iptables', ['-w', ...args]).then(
+function succeeds(commands: HostCommands, args: readonly string[], program: string): Promise<boolean> {
+  return commands.run(program, ['-w', ...args]).then(
     () => true,
     () => false,
   );

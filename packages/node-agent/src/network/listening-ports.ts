@@ -1,4 +1,5 @@
 import { readFile } from 'node:fs/promises';
+import { ipNumberText } from '@berth/api';
 import type { PortPredicate } from './address-owners.ts';
 
 const tables = [
@@ -38,7 +39,7 @@ function portPredicateOf(socketTables: readonly SocketTable[], sctpEndpoints: st
     for (const [, address = '', port = '', state] of text.matchAll(
       /^\s*\d+: ([0-9A-F]+):([0-9A-F]{4}) \S+ ([0-9A-F]{2}) /gm,
     )) {
-      if (state === listenState) listening.add(`${protocol} ${ipv4Of(address)} ${Number.parseInt(port, 16)}`);
+      if (state === listenState) listening.add(`${protocol} ${addressOf(address)} ${Number.parseInt(port, 16)}`);
     }
   }
   return (protocol, ip, port) => [ip, everywhere].some((at) => listening.has(`${protocol} ${at} ${port}`));
@@ -47,14 +48,9 @@ function portPredicateOf(socketTables: readonly SocketTable[], sctpEndpoints: st
 const everywhere = '0.0.0.0';
 
 /** The kernel prints each 32-bit word in host byte order, which is little-endian on all supported platforms. */
-function ipv4Of(hex: string): string {
-  if (/^0+$/.test(hex)) return everywhere;
-  const last = hex.slice(-8);
-  const isMapped = hex.length === 8 || hex.startsWith('0000000000000000FFFF0000');
-  return isMapped
-    ? (last.match(/../g) ?? [])
-        .reverse()
-        .map((byte) => Number.parseInt(byte, 16))
-        .join('.')
-    : hex;
+function addressOf(hex: string): string {
+  const value = BigInt(`0x${Buffer.from(hex, 'hex').swap32().toString('hex')}`);
+  if (value === 0n) return everywhere;
+  const isIpv4 = hex.length === 8 || value >> 32n === 0xffffn;
+  return ipNumberText(isIpv4 ? { bits: 32, value: value & 0xffff_ffffn } : { bits: 128, value });
 }

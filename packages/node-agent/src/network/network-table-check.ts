@@ -1,8 +1,21 @@
-import { type Cidr, cidrContains, cidrOf, cidrSize, formatCidr, formatIpv4, parseCidr, parseIpv4 } from '@berth/api';
+import {
+  type Cidr,
+  cidrContains,
+  cidrOf,
+  cidrSize,
+  formatCidr,
+  formatIpv4,
+  ipNumberText,
+  parseCidr,
+  parseIpv4,
+  parseNetwork,
+} from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 
 export interface CheckedTable {
   readonly table: agentV1.NetworkTable;
+  /** By `namespace/name`, for each Service that restricts its clients. The table has only the IPv4 ranges. */
+  readonly ipv6SourceRanges: ReadonlyMap<string, readonly string[]>;
   /** One message for each entry that was dropped. */
   readonly faults: readonly string[];
 }
@@ -41,7 +54,11 @@ export function checkedNetworkTable(received: agentV1.NetworkTable, podCidr: Cid
     externalIps: kept(service.externalIps, () => `external address of ${serviceName(service)}`, hostAddress),
     sourceRanges: closedRanges(
       service.sourceRanges,
-      kept(service.sourceRanges, () => `source range of ${serviceName(service)}`, sourceRange),
+      kept(
+        service.sourceRanges.filter((text) => ipv6Range(text) === undefined),
+        () => `source range of ${serviceName(service)}`,
+        sourceRange,
+      ),
     ),
     ports: kept(
       service.ports,
@@ -75,7 +92,20 @@ export function checkedNetworkTable(received: agentV1.NetworkTable, podCidr: Cid
       return { ...route, nodeIp, podCidr: formatCidr(block) };
     },
   );
-  return { table: { ...received, services, routes }, faults };
+  const ipv6SourceRanges = new Map(
+    received.services
+      .filter(({ sourceRanges }) => sourceRanges.length > 0)
+      .map(({ namespace, name, sourceRanges }) => [
+        `${namespace}/${name}`,
+        sourceRanges.flatMap((text) => ipv6Range(text) ?? []),
+      ]),
+  );
+  return { table: { ...received, services, routes }, ipv6SourceRanges, faults };
+}
+
+function ipv6Range(text: string): string | undefined {
+  const network = parseNetwork(text);
+  return network?.bits === 128 ? `${ipNumberText(network)}/${network.prefix}` : undefined;
 }
 
 function serviceName({ namespace, name }: agentV1.ServiceEntry): string {

@@ -36,14 +36,14 @@ export class NftTool {
     return new Set(listing.split('\n').map((line) => line.replace(/^table ip /, '')));
   }
 
-  hasChain(table: string, chain: string): Promise<boolean> {
-    return this.#commands.run('nft', ['list', 'chain', 'ip', table, chain]).then(
+  hasChain(table: string, chain: string, family: TableFamily | 'ip6' = 'ip'): Promise<boolean> {
+    return this.#commands.run('nft', ['list', 'chain', family, table, chain]).then(
       () => true,
       () => false,
     );
   }
 
-  async deleteTable(name: string, family: TableFamily = 'ip'): Promise<void> {
+  async deleteTable(name: string, family: TableFamily | 'ip6' = 'ip'): Promise<void> {
     await this.apply(tableRemoval(name, family));
   }
 }

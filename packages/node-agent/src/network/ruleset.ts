@@ -31,7 +31,7 @@ export function rulesetChange(
   table: string,
   from: Ruleset,
   to: Ruleset,
-  family: TableFamily = 'ip',
+  family: TableFamily | 'ip6' = 'ip',
 ): readonly string[] {
   const at = `${family} ${table}`;
   const declarations: string[] = [];
@@ -68,7 +68,7 @@ export function rulesetChange(
 }
 
 /** Replaces whatever the table holds. */
-export function rulesetReplacement(table: string, to: Ruleset, family: TableFamily = 'ip'): readonly string[] {
+export function rulesetReplacement(table: string, to: Ruleset, family: TableFamily | 'ip6' = 'ip'): readonly string[] {
   return [
     ...tableRemoval(table, family),
     `add table ${family} ${table}`,
@@ -77,7 +77,7 @@ export function rulesetReplacement(table: string, to: Ruleset, family: TableFami
 }
 
 /** Deletes the table if it exists. */
-export function tableRemoval(table: string, family: TableFamily = 'ip'): readonly string[] {
+export function tableRemoval(table: string, family: TableFamily | 'ip6' = 'ip'): readonly string[] {
   return [`add table ${family} ${table}`, `delete table ${family} ${table}`];
 }
 

@@ -16,6 +16,8 @@ export interface NodeFacts {
   readonly taints: readonly Taint[];
   /** The most important address first. */
   readonly addresses: readonly string[];
+  /** It is not among the `hostIPs` of pods, which cannot reach it. */
+  readonly ipv6Address?: string | undefined;
   readonly capacity: ResourceList;
   readonly allocatable: ResourceList;
   readonly system: NodeSystemInfo;
@@ -73,7 +75,7 @@ export function nodeStatus(facts: NodeFacts, health: NodeHealth): NodeStatus {
     capacity: facts.capacity,
     allocatable: facts.allocatable,
     addresses: [
-      ...facts.addresses.map((address) => ({ type: 'InternalIP', address })),
+      ...facts.addresses.concat(facts.ipv6Address ?? []).map((address) => ({ type: 'InternalIP', address })),
       { type: 'Hostname', address: facts.labels[hostnameLabel] ?? facts.name },
     ],
     daemonEndpoints: { kubeletEndpoint: { Port: health.kubeletPort ?? 0 } },

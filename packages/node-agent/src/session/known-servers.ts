@@ -38,7 +38,16 @@ export class KnownServers implements AsyncDisposable {
   /** Records the server list that a server sent. An empty list is ignored. */
   learn(servers: readonly KnownServer[]): void {
     if (servers.length === 0) return;
-    const next = listAfter(this.#list, this.#list.current, servers);
+    this.#update(listAfter(this.#list, this.#list.current, servers));
+  }
+
+  /** Replaces the addresses that are used instead of advertised ones. */
+  translate(translations: NonNullable<ServerList['translations']>): void {
+    const { current, former } = this.#list;
+    this.#update({ current, former, ...(Object.keys(translations).length > 0 && { translations }) });
+  }
+
+  #update(next: ServerList): void {
     if (JSON.stringify(next) === JSON.stringify(this.#list)) return;
     this.#list = next;
     this.#saving = this.#saving.then(() => this.#save());
@@ -70,5 +79,5 @@ function listAfter(before: ServerList, also: readonly KnownServer[], current: re
     known.add(server.gatewayAddress);
     former.push(server);
   }
-  return { current, former: former.slice(0, formerMax) };
+  return { ...before, current, former: former.slice(0, formerMax) };
 }

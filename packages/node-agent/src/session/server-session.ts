@@ -73,7 +73,11 @@ export class ServerSession {
     });
     this.#call.on('error', (error: ServiceError) => this.#end(endOf(error)));
     this.#call.on('end', () => this.#end({ kind: 'lost', reason: 'the server has closed the session' }));
-    this.#timers.push(responseTimeout(world.timers, options.connectMs, () => this.#giveUp('no connection')));
+    this.#timers.push(
+      responseTimeout(world.timers, options.connectMs, () =>
+        this.#giveUp(`no connection within ${options.connectMs / 1000} s`),
+      ),
+    );
     this.#watchConnection();
     this.#welcome.promise.catch(() => undefined);
     this.send({ $case: 'hello', value: options.hello });

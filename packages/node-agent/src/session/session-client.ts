@@ -5,6 +5,7 @@ import { jitteredDelayMs, type World } from '@berth/world';
 import { type CallOptions, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import type { NodeIdentity } from '../identity/node-identity.ts';
 import type { Log } from '../logging/log.ts';
+import { ConnectionLog } from './connection-log.ts';
 import type { KnownServers } from './known-servers.ts';
 import type { ReportQueue } from './report-queue.ts';
 import { ServerRotation } from './server-rotation.ts';
@@ -48,6 +49,8 @@ const noServer: SessionEnd = { kind: 'lost', reason: 'no other server is known' 
 export interface SessionClientOptions {
   readonly identity: () => NodeIdentity;
   readonly servers: Pick<KnownServers, 'list' | 'learn'>;
+  /** Called with the address of each attempt that has failed. */
+  readonly onFailure?: (address: string) => void;
   /** Default: gRPC over TCP. */
   readonly rpc?: RpcNetwork;
   readonly world: World;
@@ -94,8 +97,7 @@ export class SessionClient implements AsyncDisposable {
   #isRemoved = false;
   #wasWelcomed = false;
   #rejection: string | undefined;
-  /** The addresses of servers for which an expired or not yet valid certificate was already logged. */
-  readonly #outOfDate = new Set<string>();
+  readonly #connectionLog: ConnectionLog;
   #startedMs = 0;
   /** The id of the drill's fault that silences this agent. */
   #silencedBy: string | undefined;
@@ -103,6 +105,7 @@ export class SessionClient implements AsyncDisposable {
   constructor(options: SessionClientOptions) {
     this.#options = options;
     const { servers, world } = options;
+    this.#connectionLog = new ConnectionLog(options.log, world.clock);
     const start = world.random.integer(Math.max(1, servers.list.current.length));
     this.#rotation = new ServerRotation(() => servers.list, start);
   }
@@ -246,7 +249,10 @@ export class SessionClient implements AsyncDisposable {
     if (end.kind === 'rejected') log.error({ server: address, reason: end.reason }, 'the server rejected this node');
     if (end.kind === 'removed') this.#removed(end.reason, handlers);
     if (end.kind === 'duplicate') this.#rejected(end.reason, handlers);
-    if (address !== undefined) this.#reportDates(address, end.reason);
+    if (address !== undefined && end.kind === 'lost') {
+      this.#connectionLog.failed(address, end.reason);
+      this.#options.onFailure?.(address);
+    }
     if (end.kind !== 'lost') this.#backoffMs = rejectedPauseMs;
     if (!this.#rotation.roundEnded) return false;
     if (impaired === undefined || this.#rotation.rounds > impairedRoundsMax) handlers.onUnreachable();
@@ -284,16 +290,6 @@ export class SessionClient implements AsyncDisposable {
     );
   }
 
-  /** With a large clock skew no session can be established, so the server cannot measure and report the skew. */
-  #reportDates(server: string, reason: string): void {
-    if (!/certificate (has expired|is not yet valid)/.test(reason) || this.#outOfDate.has(server)) return;
-    this.#outOfDate.add(server);
-    this.#options.log.error(
-      { server, reason },
-      'a certificate is not valid at this time: check the clocks of this node and of the server',
-    );
-  }
-
   #rejected(reason: string, handlers: SessionHandlers): void {
     if (this.#rejection !== undefined) return;
     this.#rejection = reason;
@@ -319,7 +315,7 @@ export class SessionClient implements AsyncDisposable {
     this.#isRemoved = false;
     this.#silencedBy = undefined;
     this.#wasWelcomed = true;
-    this.#outOfDate.clear();
+    this.#connectionLog.reset();
     this.#opening = undefined;
     this.#current?.session.close();
     const current: CurrentSession = { session, sinceMs: world.clock.monotonicMs(), state: 'healthy' };

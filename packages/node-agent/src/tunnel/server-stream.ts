@@ -10,17 +10,34 @@ const connectMs = 30_000;
 /** The limit of concurrent connection attempts per server. Without a queue, a burst would make all of them time out. */
 export const connectingMax = 8;
 
+/** Where this node reaches the addresses that servers advertise. */
+export interface StreamAddresses {
+  addressOf(advertised: string): string;
+  failed(address: string): void;
+}
+
 /** Opens stream connections to servers. Each server has its own queue, so an unresponsive one does not block others. */
 export class ServerStreams {
   readonly #limiters = new Map<string, StartLimiter>();
+  readonly #addresses: StreamAddresses | undefined;
+
+  constructor(addresses?: StreamAddresses) {
+    this.#addresses = addresses;
+  }
 
   /** See `upgradeConnection`. */
   open(identity: () => NodeIdentity, serverAddress: string, tunnelId: string): Promise<ChannelSocket | undefined> {
     const limiters = this.#limiters.get(serverAddress) ?? new StartLimiter(connectingMax);
     this.#limiters.set(serverAddress, limiters);
-    return limiters.run(() =>
-      upgradeConnection(identity(), serverAddress, `/berth/v1/streams/${encodeURIComponent(tunnelId)}`),
-    );
+    return limiters.run(async () => {
+      const address = this.#addresses?.addressOf(serverAddress) ?? serverAddress;
+      try {
+        return await upgradeConnection(identity(), address, `/berth/v1/streams/${encodeURIComponent(tunnelId)}`);
+      } catch (error) {
+        this.#addresses?.failed(address);
+        throw error;
+      }
+    });
   }
 }
 

@@ -2,7 +2,7 @@ import { ApiError } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import { SharedSlots } from '../concurrency/shared-slots.ts';
 import { rejectTunnel, serveLogs } from './log-tunnel.ts';
-import { ServerStreams } from './server-stream.ts';
+import { ServerStreams, type StreamAddresses } from './server-stream.ts';
 import { type StreamRequest, type StreamRequestOptions, serveStream } from './stream-request.ts';
 
 /** The limit of concurrent requests. Further requests are rejected. */
@@ -17,8 +17,8 @@ export class TunnelHandler {
   readonly #source: StreamRequestOptions;
   readonly #slots = new SharedSlots({ shared: tunnelsMax, guaranteed: tunnelsPerNamespace });
 
-  constructor(source: Omit<StreamRequestOptions, 'servers'>) {
-    this.#source = { ...source, servers: new ServerStreams() };
+  constructor(source: Omit<StreamRequestOptions, 'servers'> & { readonly addresses?: StreamAddresses }) {
+    this.#source = { ...source, servers: new ServerStreams(source.addresses) };
   }
 
   open(asked: agentV1.OpenTunnel, client: agentV1.AgentGatewayClient): void {

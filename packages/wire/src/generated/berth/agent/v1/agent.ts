@@ -398,6 +398,9 @@ export interface ServerAddress {
   name: string;
   apiAddress: string;
   gatewayAddress: string;
+  /** From `--public-address`, for nodes that cannot reach the addresses above. Older agents ignore them. */
+  publicApiAddress?: string | undefined;
+  publicGatewayAddress?: string | undefined;
 }
 
 /**
@@ -3415,7 +3418,7 @@ export const Servers: MessageFns<Servers> = {
 };
 
 function createBaseServerAddress(): ServerAddress {
-  return { name: "", apiAddress: "", gatewayAddress: "" };
+  return { name: "", apiAddress: "", gatewayAddress: "", publicApiAddress: undefined, publicGatewayAddress: undefined };
 }
 
 export const ServerAddress: MessageFns<ServerAddress> = {
@@ -3428,6 +3431,12 @@ export const ServerAddress: MessageFns<ServerAddress> = {
     }
     if (message.gatewayAddress !== "") {
       writer.uint32(26).string(message.gatewayAddress);
+    }
+    if (message.publicApiAddress !== undefined) {
+      writer.uint32(34).string(message.publicApiAddress);
+    }
+    if (message.publicGatewayAddress !== undefined) {
+      writer.uint32(42).string(message.publicGatewayAddress);
     }
     return writer;
   },
@@ -3467,6 +3476,22 @@ export const ServerAddress: MessageFns<ServerAddress> = {
             }
 
             message.gatewayAddress = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.publicApiAddress = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.publicGatewayAddress = reader.string();
             continue;
           }
         }
