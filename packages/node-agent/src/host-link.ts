@@ -7,11 +7,13 @@ import { isMember, isSandbox } from './pod-model/observed-container.ts';
 import type { LinkedMachine } from './server-link.ts';
 import { ReturnGrace } from './session/return-grace.ts';
 import { NetworkDialer } from './tunnel/network-dialer.ts';
+import type { StreamAddresses } from './tunnel/server-stream.ts';
 import { TunnelHandler } from './tunnel/tunnel-handler.ts';
 import type { CopySender } from './volume/copy/copy-sender.ts';
 
 export interface HostLinkOptions {
   readonly identity: () => NodeIdentity;
+  readonly addresses: StreamAddresses;
   readonly work: NodeWork;
   readonly checkpoint: LinkedMachine['checkpoint'];
   /** Resolves when the volume in this directory may be sent to another node. */
@@ -26,6 +28,7 @@ export interface HostLinkOptions {
 /** The side of the server link that acts on a real host. Dispose of it after the link. */
 export function openHostLink({
   identity,
+  addresses,
   work,
   checkpoint,
   beforeCopy,
@@ -39,6 +42,7 @@ export function openHostLink({
   const tunnels = new TunnelHandler({
     engine: host.engine,
     dialer,
+    addresses,
     untilResumed: (containerId) => work.pauses.enter(containerId),
     pages: endpoints,
     async sendVolume(client, request) {

@@ -2,6 +2,7 @@ import { type Cidr, proxySection } from '@berth/api';
 import type { NodeContext } from './host-pod-ports.ts';
 import { IngressProxy } from './ingress/ingress-proxy.ts';
 import { bridgedNetwork, proxyDirectory } from './ingress/proxy-network.ts';
+import type { Ipv6Ingress } from './ipv6/ipv6-ingress.ts';
 import type { ReachSource } from './network/node-reach.ts';
 import type { ContainerTable } from './pod-model/container-table.ts';
 import type { NodeSections } from './session/node-sections.ts';
@@ -14,9 +15,10 @@ export function openNodeIngress(
     readonly containers: ContainerTable;
     readonly podCidr: Promise<Cidr>;
     readonly reach: ReachSource;
+    readonly ipv6: Ipv6Ingress;
   },
-): AsyncDisposable & Pick<IngressProxy, 'hasReachableEndpoint'> {
-  const { sections, containers } = parts;
+): AsyncDisposable {
+  const { sections, containers, ipv6 } = parts;
   const podAddresses = () =>
     containers
       .existing()
@@ -26,7 +28,7 @@ export function openNodeIngress(
     new IngressProxy({
       commands,
       directory: proxyDirectory(commands, scope),
-      network: parts.podCidr.then((podCidr) => bridgedNetwork({ commands, scope, podCidr, podAddresses })),
+      network: parts.podCidr.then((podCidr) => bridgedNetwork({ commands, scope, podCidr, podAddresses, ipv6 })),
       clusterDomain: identity.settings.clusterDomain,
       reach: parts.reach,
       metrics,
@@ -36,8 +38,5 @@ export function openNodeIngress(
     }),
   );
   stack.use(sections.subscribe(proxySection, (entries) => proxy.apply(Object.fromEntries(entries))));
-  return {
-    hasReachableEndpoint: (service) => proxy.hasReachableEndpoint(service),
-    [Symbol.asyncDispose]: () => stack.disposeAsync(),
-  };
+  return stack;
 }

@@ -52,6 +52,7 @@ export interface NodeWorkOptions extends NodeContext {
   readonly reservedAddresses: NodeNetworkOptions['reservedAddresses'];
   /** Whether the agent has a session with a server that reaches the leader. */
   readonly hasContact: () => boolean;
+  readonly apiAddresses?: NodeNetworkOptions['apiAddresses'];
   readonly requestToken: RequestToken;
   readonly requestCertificate: RequestCertificate;
 }
@@ -110,7 +111,8 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   );
   // Not awaited: a slow nft must not hold back the next section, which may make new pods wait.
   stack.use(sections.subscribe(policySection, (entries) => void network.policies.update(entries)));
-  stack.use(openNodeIngress(context, { sections, containers, podCidr: network.podCidr, reach: network.reach }));
+  const { ipv6, podCidr, reach } = network;
+  stack.use(openNodeIngress(context, { sections, containers, podCidr, reach, ipv6 }));
   stack.use(openNodePublicDns(context, { sections, network }));
   const tokens = new TokenManager({ ask: context.requestToken, saved: offline, world, onDue });
   const certificates = new PodCertificateManager({
@@ -289,7 +291,20 @@ function imagesOf(containers: readonly ObservedContainer[]): readonly string[] {
 }
 
 function createNetwork(
-  { options, host, identity, scope, facts, metrics, offline, reports, reservedAddresses, world, log }: NodeWorkOptions,
+  {
+    options,
+    host,
+    identity,
+    scope,
+    facts,
+    metrics,
+    offline,
+    reports,
+    reservedAddresses,
+    apiAddresses,
+    world,
+    log,
+  }: NodeWorkOptions,
   containers: ContainerTable,
   sections: NodeSections,
   onChange: NodeNetworkOptions['onApplied'],
@@ -300,9 +315,11 @@ function createNetwork(
     identity,
     scope,
     nodeIp,
+    nodeIpv6: options.nodeIpv6,
     runtimeDir: host.directories.own(options.runtimeDir),
     dataDir: options.dataDir,
     sections,
+    apiAddresses,
     reservedAddresses,
     previous: offline,
     world,

@@ -1,6 +1,6 @@
 import { access, readFile } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';
-import { backoffDelay, type ProxyReport, type ProxyStatus, type ServicePortReference } from '@berth/api';
+import { backoffDelay, type ProxyReport, type ProxyStatus } from '@berth/api';
 import {
   ConnectionFailures,
   deletionCommands,
@@ -13,12 +13,11 @@ import {
   reportedFaults,
   type StatRow,
   serverCommands,
-  serviceKey,
   TrafficCounter,
 } from '@berth/proxy';
 import { messageOf, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
-import { changesChoice, chooseEndpoints, reachableEndpoints } from '../network/endpoint-choice.ts';
+import { changesChoice, chooseEndpoints } from '../network/endpoint-choice.ts';
 import type { ReachSource } from '../network/node-reach.ts';
 import { type HaproxyOptions, HaproxyProcess, structureId, type Worker } from './haproxy-process.ts';
 import { keyFaults } from './key-faults.ts';
@@ -123,12 +122,6 @@ export class IngressProxy implements AsyncDisposable {
     this.#offers = proxyOffers(entries);
     await this.#enqueue(() => this.#sync());
     this.#stop.signal.throwIfAborted();
-  }
-
-  /** False also if no route of this node's proxy uses the Service port. */
-  hasReachableEndpoint(service: ServicePortReference): boolean {
-    const offer = this.#offers.get(serviceKey(service));
-    return offer !== undefined && reachableEndpoints(offer, this.#options.reach.current).length > 0;
   }
 
   /** Reads the proxy's counters and reports the recent traffic. Never rejects. */
@@ -327,7 +320,7 @@ export class IngressProxy implements AsyncDisposable {
     return rows;
   }
 
-  async #inspect({ listenAddress, nameServer }: ProxyNetwork): Promise<ProxySettings> {
+  async #inspect({ listenAddress, ipv6ListenAddress, nameServer }: ProxyNetwork): Promise<ProxySettings> {
     const { clusterDomain, commands, cpus = availableParallelism() } = this.#options;
     const build = await commands.run('haproxy', ['-vv']).catch((cause: unknown) => {
       if (!messageOf(cause).includes('ENOENT')) throw cause;
@@ -349,6 +342,7 @@ export class IngressProxy implements AsyncDisposable {
       systemCaFile: await Promise.any(caBundles.map((path) => access(path).then(() => path))).catch(() => undefined),
       socketPath,
       listenAddress,
+      ipv6ListenAddress,
       nameServer,
       clusterDomain,
     };

@@ -6,13 +6,14 @@ import type { Log } from '../logging/log.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';
 import type { PortPredicate } from './address-owners.ts';
 import { gatewayOf } from './address-pool.ts';
+import { type ApiAddresses, withReachableApi } from './api-endpoints.ts';
 import { avoidedFlows, dropFlows, releaseFlows, staleFlows } from './connection-tracking.ts';
 import { changesChoice } from './endpoint-choice.ts';
 import { type HostAddresses, hostAddresses } from './host-addresses.ts';
 import { serviceTableName } from './interface-names.ts';
 import { listeningPorts } from './listening-ports.ts';
 import { NetworkOwnership } from './network-ownership.ts';
-import { checkedNetworkTable } from './network-table-check.ts';
+import { type CheckedTable, checkedNetworkTable } from './network-table-check.ts';
 import type { KernelTables, NftTool } from './nft-tool.ts';
 import type { NodeReach } from './node-reach.ts';
 import { applyRoutes, areRoutesMissing, neededRoutes, openLoopback, type Route } from './node-routes.ts';
@@ -37,8 +38,11 @@ export interface ClusterNetworkOptions {
   /** TCP addresses of the servers and of this agent, which no Service may take. */
   readonly reservedAddresses?: () => readonly { readonly ip: string; readonly port: number }[];
   readonly reach: NodeReach;
+  readonly apiAddresses?: ApiAddresses | undefined;
   readonly world: World;
   readonly log: Log;
+  /** Called with each newer table. */
+  readonly onTable?: (checked: CheckedTable) => void;
   /** Called when the kernel has this network table. */
   readonly onApplied: (table: agentV1.NetworkTable) => void;
   /** Called when the set of agents that share this network namespace changes. */
@@ -67,6 +71,7 @@ export class ClusterNetwork implements Disposable {
   readonly #table: string;
   readonly #ownership: NetworkOwnership;
   readonly #subscription: Disposable;
+  readonly #apiChanges: Disposable | undefined;
   #wanted: agentV1.NetworkTable | undefined;
   #nodes: readonly string[] = [];
   #poolAddresses: ReadonlySet<string> = new Set();
@@ -91,6 +96,7 @@ export class ClusterNetwork implements Disposable {
     this.#options = options;
     const { scope, world, log } = options;
     this.#table = serviceTableName(scope.clusterId);
+    this.#apiChanges = options.apiAddresses?.onChange(() => this.#apply());
     this.#ownership = new NetworkOwnership({
       directory: SharedDirectory.of(scope.clusterId, options.commands.filePrefix),
       nodeName: scope.nodeName,
@@ -111,6 +117,7 @@ export class ClusterNetwork implements Disposable {
   [Symbol.dispose](): void {
     this.#closed = true;
     this.#subscription[Symbol.dispose]();
+    this.#apiChanges?.[Symbol.dispose]();
     this.#handOver?.[Symbol.dispose]();
     this.#ownership[Symbol.dispose]();
   }
@@ -174,7 +181,9 @@ export class ClusterNetwork implements Disposable {
 
   #take(received: agentV1.NetworkTable): void {
     if (this.#wanted !== undefined && received.version < this.#wanted.version) return;
-    const { table, faults } = checkedNetworkTable(received, this.#options.podCidr);
+    const checked = checkedNetworkTable(received, this.#options.podCidr);
+    const { table, faults } = checked;
+    this.#options.onTable?.(checked);
     this.#logInvalidEntries(faults);
     this.#wanted = table;
     this.#options.reach.routesChanged(table.routes);
@@ -249,7 +258,7 @@ export class ClusterNetwork implements Disposable {
     const reach = this.#options.reach.current;
     const ruleset = serviceRuleset({
       reach,
-      services: table.services,
+      services: withReachableApi(table.services, this.#options.apiAddresses),
       podCidrs: [formatCidr(podCidr)],
       localNodes,
       createdAddresses: localNodes.map(({ nodeIp }) => nodeIp).filter(addresses.isCreatedByBerth),
