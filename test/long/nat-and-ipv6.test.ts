@@ -160,6 +160,7 @@ test('an IPv6-only client gets HTTPS from an Ingress within its allow-list, and 
   const restrict = (range: string) =>
     home(`kubectl -n kube-system patch service berth-ingress -p '{"spec":{"loadBalancerSourceRanges":["${range}"]}}'`);
   await expect.poll(get).toContain('X_FORWARDED_FOR=2001:db8:a::2');
+  await expect.poll(() => home('kubectl get ingress web')).toContain('192.0.2.7,2001:db8::7');
   await allow('0.0.0.0/0');
   await expect.poll(get).toContain(' 403');
   await restrict('0.0.0.0/0');

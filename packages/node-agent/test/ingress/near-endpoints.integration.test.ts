@@ -31,7 +31,7 @@ async function serveZones(
   });
   const entries = { ...site('shop.test', served), web: { ...entry, endpoints: placed } };
   await lab.serve(entries);
-  return { servers, ports, entries, service: entry.service };
+  return { servers, ports, entries };
 }
 
 async function cutOff(lab: ProxyLab, ...names: string[]): Promise<void> {
