@@ -31,6 +31,17 @@ export type { WebhookClientConfig } from './admissionregistration/v1/webhook-cli
 export { annotationChanges, annotationWarnings, checkAnnotationValues } from './annotation/annotation-changes.ts';
 export { annotationRule, annotationTable } from './annotation/annotation-table.ts';
 export { autoRollbackAnnotation, monitorSeconds } from './annotation/auto-rollback.ts';
+export {
+  type CanaryStep,
+  canaryAnnotation,
+  canaryError,
+  canaryPreviewAnnotation,
+  canarySteps,
+  type PreviewHeader,
+  parsePreviewHeader,
+  previewHeaderError,
+} from './annotation/canary.ts';
+export { recordedState } from './annotation/recorded-state.ts';
 export { customKinds, type WebhookConverter } from './apiextensions/custom-kind.ts';
 export type { WebhookConversion } from './apiextensions/v1/custom-resource-conversion.ts';
 export {
@@ -68,7 +79,14 @@ export type { ReplicaSet, ReplicaSetCondition, ReplicaSetSpec, ReplicaSetStatus 
 export { replicaSet } from './apps/v1/replica-set.ts';
 export type * from './apps/v1/stateful-set.ts';
 export type * from './apps/v1/stateful-set-spec.ts';
-export { upgradeDomainLabel } from './apps/v1/upgrade-domains.ts';
+export {
+  type DomainStep,
+  domainStepAnnotation,
+  domainStepOf,
+  startDomainAnnotation,
+  upgradeDomainLabel,
+  upgradeDomainOrder,
+} from './apps/v1/upgrade-domains.ts';
 export {
   type AuditPolicy,
   type AuditRule,
@@ -349,6 +367,7 @@ export {
   offlineStartLabel,
   offlineStartMinutesMin,
   regionLabel,
+  weightsVersionAnnotation,
   zoneLabel,
 } from './core/v1/topology-labels.ts';
 export type { TopologySpreadConstraint } from './core/v1/topology-spread.ts';
@@ -513,6 +532,7 @@ export {
   type ProxyReport,
   type ProxySectionEntry,
   proxySection,
+  type RevisionReading,
   type RouteTraffic,
 } from './ingress/proxy-section.ts';
 export {
@@ -609,6 +629,7 @@ export {
   type ConsumersResponse,
   type HistoryColumns,
   type HistoryFrame,
+  type RevisionHistoryResponse,
   type RolloutMark,
   type RouteHistoryResponse,
   type TrafficColumn,
@@ -836,6 +857,39 @@ export { planRestoration, restoreObstacle } from './restore/restore-plan.ts';
 export { requestRestore, restoresPath } from './restore/restore-request.ts';
 export { replacementDirectory, restoreTaskOf, restoreTaskSource } from './restore/restore-tasks.ts';
 export { restoreWarnings } from './restore/restore-warnings.ts';
+export {
+  type CanaryState,
+  canaryPromotedAnnotation,
+  canaryStateAnnotation,
+  canaryStateOf,
+  canaryWeight,
+  provenAnnotation,
+  rolledBackAnnotation,
+  stepElapsedMs,
+} from './rollout/canary-state.ts';
+export {
+  type CanaryStatus,
+  canaryStepText,
+  canaryWaitReasons,
+  isPromoted,
+  type RolloutStatus,
+  revisionCells,
+  revisionColumns,
+  rolloutStatusOf,
+  waitsForPromotion,
+  waitsInCanaryStep,
+} from './rollout/rollout-status.ts';
+export {
+  compareLatency,
+  errorRequestsMin,
+  noRequests,
+  type PathTraffic,
+  type RequestCounts,
+  sumOfPaths,
+  sumOfRequests,
+  trafficShortage,
+} from './rollout/step-traffic.ts';
+export { type EndpointSplit, endpointSplits, isStandby, splitAnnotations } from './rollout/traffic-split.ts';
 export type * from './scheduling/v1/priority-class.ts';
 export { systemPriorities } from './scheduling/v1/priority-class.ts';
 export { base64Decode, base64Encode } from './schema/base64.ts';

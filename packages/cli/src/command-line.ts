@@ -18,6 +18,7 @@ import { networkCommand } from './commands/network-command.ts';
 import { nodeCommand } from './commands/node-command.ts';
 import { type ObjectCommands, objectCommands } from './commands/object-commands.ts';
 import { recoverCommand } from './commands/recover-command.ts';
+import { rolloutCommand } from './commands/rollout-command.ts';
 import { secretsCommand } from './commands/secrets-command.ts';
 import { serviceCommands } from './commands/service-commands.ts';
 import { snapshotCommand } from './commands/snapshot-command.ts';
@@ -96,6 +97,7 @@ export async function berthCommand(terminal: Terminal): Promise<Command> {
   const { addDevCommands } = await import('./commands/dev.ts');
   addDevCommands(berth.command('dev'), terminal, devDirectoryPath);
   objectCommands(berth, commands);
+  rolloutCommand(berth.command('rollout'), commands);
   healthCommand(berth.command('health'), commands);
   supportBundleCommand(berth, commands);
   stackCommand(berth.command('stack'), commands);

@@ -23,3 +23,4 @@ export {
   type Target,
   targetOf,
 } from './resources.ts';
+export { actOnRollout, type DeploymentName, type RolloutAction, readRollout } from './rollout-actions.ts';

@@ -7,6 +7,7 @@ import type {
   Namespace,
   ObjectMeta,
   Pod,
+  RequestCounts,
   Stored,
 } from '@berth/api';
 
@@ -68,6 +69,13 @@ export interface View {
   apiServers(): readonly ApiServerAddress[];
   /** The latest resource usage that the pod's agent measured, if any. */
   podUsage(pod: Stored<Pod>): PodUsage | undefined;
+  /**
+   * The requests to a ReplicaSet during a canary, of about the last two minutes. Each request is listed once, and only
+   * by one leader. Changes trigger no watch. Default: none.
+   */
+  revisionTraffic?(replicaSet: ObjectKey): readonly RevisionTraffic[];
+  /** The servers that ignore the shares of canaries. Changes trigger no watch. Default: none. */
+  earlierServers?(): readonly string[] | 'unknown';
   readonly metrics: MetricReadings;
   /**
    * What extension API servers still hold in a terminating namespace, or undefined if not known yet. Changes trigger no
@@ -129,6 +137,16 @@ export interface PodTraffic {
   readonly errors: number;
   /** Summed over the requests. */
   readonly responseMs: number;
+  /** The same requests, by the node of the proxy. */
+  readonly byProxy?: readonly (RequestCounts & { readonly proxyNode: string })[];
+}
+
+export interface RevisionTraffic extends RequestCounts {
+  /** When the leader learned of these requests, on its wall clock. */
+  readonly seenMs: number;
+  readonly proxyNode: string;
+  /** The zone of the pods. */
+  readonly zone: string;
 }
 
 export interface ContainerUsage {

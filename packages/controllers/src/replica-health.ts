@@ -14,6 +14,7 @@ export type Signal =
   | 'NeverReady'
   | 'ProbeLatency'
   | 'RequestErrors'
+  | 'HealthReport'
   | 'RequestLatency';
 
 export interface ReplicaProblem {

@@ -395,3 +395,34 @@ describe('custom and external metrics', () => {
     expect(evaluate()).toBe(3);
   });
 });
+
+test.each([
+  { weight: 0, stable: 120, canary: 0, expected: 3 },
+  { weight: 5, stable: 114, canary: 12, expected: 3 },
+  { weight: 50, stable: 40, canary: 80, expected: 2 },
+])(
+  'with a canary at $weight%, the stable pods are sized for the whole load',
+  ({ weight, stable, canary, expected }) => {
+    scaled(2, { behavior: { scaleDown: { stabilizationWindowSeconds: 0 } } });
+    use(stable);
+    const state = {
+      phase: 'steps',
+      stable: 'old',
+      beganMs: 0,
+      step: 1,
+      percent: weight,
+      pods: 1,
+      weight,
+      traffic: [],
+      countedUntilMs: 0,
+    };
+    const annotations = { 'berth.dev/canary-state': JSON.stringify(state) };
+    const set = { apiVersion: 'apps/v1', kind: 'ReplicaSet' };
+    cluster.create('replicasets.apps', { ...set, metadata: { name: 'new', namespace: 'default', annotations } });
+    addPod('new-1');
+    const ownerReferences = [{ ...set, name: 'new', uid: 'new', controller: true }];
+    cluster.edit('pods', 'default/new-1', ({ metadata }) => ({ metadata: { ...metadata, ownerReferences } }));
+    use(canary, ['new-1']);
+    expect(evaluate()).toBe(expected);
+  },
+);

@@ -4,6 +4,7 @@ import {
   hostnameLabel,
   offlineStartLabel,
   overlayVersionAnnotation,
+  weightsVersionAnnotation,
 } from '@berth/api';
 import { ownBuild } from '@berth/upgrade';
 import type { AgentOptions } from './agent-options.ts';
@@ -39,6 +40,7 @@ export async function describeNode(options: AgentOptions, host: Host, nodeIp: st
       [captureVersionAnnotation]: '1',
       [overlayVersionAnnotation]: '1',
       [buildVersionAnnotation]: ownBuild().version,
+      [weightsVersionAnnotation]: ownBuild().version,
     },
     taints: options.taints,
     addresses: [nodeIp],

@@ -116,6 +116,17 @@ describe('a headless name', () => {
     expect(find('10-244-1-5.web', zonal)?.addresses).toEqual(['10.244.1.5']);
   });
 
+  test.each([
+    { share: 0, found: '10.244.2.5', absent: '10-244-3-5' },
+    { share: 100, found: '10.244.3.5', absent: '10-244-2-5' },
+  ])('lacks the revision without traffic while a canary has $share%', ({ share, found, absent }) => {
+    const endpoints = [
+      endpoint('10.244.2.5', { group: 'web', ready: share === 0, serving: true }),
+      endpoint('10.244.3.5', { group: 'web', share, ready: share > 0, serving: share > 0 }),
+    ];
+    expect([find('web', endpoints)?.addresses, find(`${absent}.web`, endpoints)]).toEqual([[found], undefined]);
+  });
+
   test('of a StatefulSet has all members', () => {
     const members = zonal.map((each, at) => ({ ...each, hostname: `db-${at}` }));
     expect(find('web', members)?.addresses).toHaveLength(5);
@@ -137,4 +148,28 @@ test('the snapshot follows the local pods, also when addresses are reused, and r
   report('host', { ...running, podIP: '192.0.2.1' }, true);
   report('new', { ...ready, podIP: '10.0.0.6' });
   expect(seen).toEqual(['10.0.0.5,running', '10.0.0.5,stopped', '', '10.0.0.5,stopped']);
+});
+
+describe('a canary on d1', () => {
+  /** The pods in `others` belong to another workload of the Service. */
+  const split = (endpoints: readonly agentV1.Endpoint[], share: number, others = '') =>
+    endpoints.map((each) =>
+      others.includes(each.nodeName) ? each : { ...each, group: 'web', ...(each.nodeName === 'd1' && { share }) },
+    );
+
+  test.each<[string, readonly agentV1.Endpoint[], Reach, string]>([
+    ['gets its share', split(plain, 10), here, '90 a1 a2 b1 c1, 10 d1'],
+    ['gets its share from a zone with near pods', split(zonal, 10), here, '90 a1 a2, 10 d1'],
+    ['keeps its share when stable pods are unreachable', split(plain, 10), without('a2', 'b1'), '90 a1 c1, 10 d1'],
+    ["divides only its Deployment's traffic", split(plain, 10, 'a1 a2'), here, '50 a1 a2, 45 b1 c1, 5 d1'],
+    ['gets nothing where another workload is nearer', split(zonal, 10, 'a1 a2'), here, '100 a1 a2'],
+    ['gets everything if nothing else is reachable', split(plain.slice(3), 10), without('c1'), '100 d1'],
+  ])('%s', (_, endpoints, reach, expected) => {
+    const { parts = [] } = chooseEndpoints({ endpoints }, reach);
+    const texts = parts.map(({ fraction, preferred }) => [
+      100 * fraction,
+      ...preferred.map(({ nodeName }) => nodeName),
+    ]);
+    expect(texts.map((words) => words.join(' ')).join(', ')).toBe(expected);
+  });
 });

@@ -1,7 +1,14 @@
 import type { ExternalAuth, ProxyRoute, RouteFilter, RouteSource, RouteTarget, ServicePortReference } from '@berth/api';
 import { affinityRules, serverIds } from './affinity-rules.ts';
 import { checkedAuthUrl } from './auth-url.ts';
-import { type ChosenEndpoints, type PlannedServer, plannedServers, serverText } from './backend-servers.ts';
+import {
+  type ChosenEndpoints,
+  type PlannedServer,
+  plannedServers,
+  previewRules,
+  previewServers,
+  serverText,
+} from './backend-servers.ts';
 import { subrequestHeader } from './client-rules.ts';
 import { pemOf } from './config-text.ts';
 import type { ConfigWriter } from './config-writer.ts';
@@ -101,7 +108,7 @@ export class Backends {
         backend,
         key,
         { source: route.source, service, serverOptions },
-        mode === 'http' ? route.affinity : undefined,
+        mode === 'http' ? route : undefined,
       );
       if (external !== undefined && mode === 'http') {
         this.used.add('external');
@@ -156,23 +163,26 @@ export class Backends {
     return name;
   }
 
-  #addServers(
-    backend: string,
-    key: string,
-    planned: Omit<PlannedBackend, 'servers'>,
-    affinity?: ProxyRoute['affinity'],
-  ): void {
+  #addServers(backend: string, key: string, planned: Omit<PlannedBackend, 'servers'>, httpRoute?: ProxyRoute): void {
+    const affinity = httpRoute?.affinity;
     const { service, serverOptions } = planned;
     const chosen = (service && this.#input.endpoints(service)) ?? { preferred: [], fallback: [] };
     const hasCookie = affinity?.type === 'cookie';
     // A hash must choose the same pod on the proxies of all zones.
     const isHashed = affinity !== undefined && !hasCookie;
-    const servers = plannedServers(chosen, { hasTiers: !isHashed && checksAddedServers(this.#input.settings) });
+    const servers = new Map([
+      ...plannedServers(chosen, { hasTiers: !isHashed && checksAddedServers(this.#input.settings) }),
+      ...(httpRoute === undefined ? [] : previewServers(chosen)),
+    ]);
     const ids = isHashed ? serverIds(servers.keys()) : undefined;
     // Makes the options part of the structure, and has HAProxy check and load their files even without endpoints.
     if (service !== undefined) this.#out.add([`default-server ${serverOptions}`], key);
-    for (const [name, endpoint] of servers)
-      this.#out.endpoint(`server ${name} ${serverText(endpoint, ids?.get(name))}`);
+    for (const [name, endpoint] of servers) {
+      // The cookie that is computed from the address would reach a preview without its header.
+      const cookie = hasCookie && endpoint.header !== undefined ? ` cookie ${name}` : '';
+      this.#out.endpoint(`server ${name} ${serverText(endpoint, ids?.get(name))}${cookie}`);
+      for (const rule of previewRules(name, endpoint)) this.#out.endpoint(rule);
+    }
     this.planned.set(backend, { ...planned, servers, ids, hasCookie });
   }
 

@@ -1,4 +1,5 @@
 export { parseAuthUrl } from './auth-url.ts';
+export type { ChosenEndpoints } from './backend-servers.ts';
 export { routeLines, ruleLines, sizeLines } from './config-cost.ts';
 export { pemOf } from './config-text.ts';
 export { ConnectionFailures } from './connection-failures.ts';
@@ -11,6 +12,6 @@ export { configFileName, configText, type ProxyPlan, proxyPlan, rejectedEntries,
 export { type ProxySettings, parseBuild } from './proxy-settings.ts';
 export { unknownVariables } from './request-variables.ts';
 export { routeServices, serviceKey } from './route-filters.ts';
-export { deletionCommands, serverCommands } from './server-commands.ts';
+export { deletionCommands, hasPreviews, serverCommands } from './server-commands.ts';
 export { parseStats, type StatRow, statCommand } from './server-stats.ts';
 export { TrafficCounter, type TrafficDelta } from './traffic-counter.ts';

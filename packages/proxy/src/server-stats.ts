@@ -4,6 +4,7 @@ export interface StatRow {
   /** Undefined for the totals of the backend. */
   readonly server: string | undefined;
   readonly isDisabled: boolean;
+  readonly weight?: number;
   readonly openRequests: number;
   /** Responses by status class, 1xx to 5xx. A server's failed connections and timeouts count as 5xx. */
   readonly responses: readonly number[];
@@ -36,6 +37,7 @@ export function parseStats(csv: string): StatRow[] {
       backend: text('pxname'),
       server,
       isDisabled: text('status').startsWith('MAINT'),
+      weight: count('uweight'),
       openRequests: count('scur'),
       responses: [1, 2, 3, 4, 5].map((digit) => count(`hrsp_${digit}xx`) + (digit === 5 ? Math.max(0, failures) : 0)),
       failedConnections: text('mode') === 'http' ? count('econ') : 0,

@@ -11,6 +11,8 @@ export interface TrafficDelta {
   /** Empty for the responses that the proxy made without a pod. */
   readonly pod: string;
   readonly revision: string;
+  /** Only during a canary of the pod's Deployment: the pod's zone. */
+  readonly canaryZone?: string;
   /** By status class, 1xx to 5xx. */
   readonly responses: readonly number[];
   /** The sum of the response times, estimated from HAProxy's moving average. */
@@ -49,8 +51,17 @@ export class TrafficCounter {
       const { source, service } = planned;
       const names = { serviceNamespace: service?.namespace ?? '', service: service?.name ?? '' };
       const { pod = '', revision = '' } = endpoint ?? {};
+      const canary = endpoint?.group !== undefined && { canaryZone: endpoint.zone ?? '' };
       return [
-        { source, ...names, pod, revision, responses, responseMs: server === undefined ? 0 : count * responseMs },
+        {
+          source,
+          ...names,
+          pod,
+          ...canary,
+          revision,
+          responses,
+          responseMs: server === undefined ? 0 : count * responseMs,
+        },
       ];
     });
     for (const map of [this.#counted, this.#endpoints])

@@ -12,6 +12,8 @@ export interface WorkloadResult extends OutageSummary {
   readonly lowest: number;
   readonly readyAtEnd: number;
   readonly desired: number;
+  /** For a Deployment with canary steps: the most pods at one time, which can exceed `maxSurge`. */
+  readonly peak?: number;
   /** Why pods are missing at the end. Pods that cannot be scheduled are in `pending`. */
   readonly causes: readonly string[];
   /** The pods that cannot be scheduled at the end, by the scheduler's message. */

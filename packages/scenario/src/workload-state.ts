@@ -1,5 +1,6 @@
 import {
   type ApiObject,
+  canarySteps,
   type DaemonSet,
   type Deployment,
   isFinalPhase,
@@ -7,6 +8,7 @@ import {
   podClaims,
   type StatefulSet,
   type Stored,
+  waitsInCanaryStep,
 } from '@berth/api';
 import { Outage } from './outage.ts';
 import type { WorkloadResult } from './report.ts';
@@ -43,6 +45,7 @@ export class WorkloadState {
   isExpected = false;
   #readyAtStart = 0;
   #lowest = 0;
+  #peak = 0;
   #figures = '';
   #isChanged = false;
 
@@ -80,6 +83,7 @@ export class WorkloadState {
     const { ready, unschedulable } = this.counts;
     const { desired } = this;
     this.#lowest = Math.min(this.#lowest, ready);
+    this.#peak = Math.max(this.#peak, ready + this.counts.waiting + unschedulable);
     const isDown = ready < desired || unschedulable > 0 || !this.#isRolledOut();
     this.outage.set(isDown, nowMs);
     const figures = `${ready * Number(this.#hasReplicas)} ${desired} ${unschedulable} ${isDown}`;
@@ -110,6 +114,7 @@ export class WorkloadState {
       lowest: this.#lowest,
       readyAtEnd: this.counts.ready,
       desired: this.desired,
+      ...(canarySteps(this.object?.metadata ?? {}).length > 0 && { peak: this.#peak }),
       ...this.outage.summary(nowMs),
       causes: isOpen ? this.#causes(hints) : [],
       pending,
@@ -142,6 +147,7 @@ export class WorkloadState {
     if (((object as Stored<Deployment>).status?.observedGeneration ?? 0) < generation) return false;
     if (object.kind === 'Deployment') {
       const { spec, status: { replicas = 0, updatedReplicas = 0 } = {} } = object as Stored<Deployment>;
+      if (waitsInCanaryStep(object as Stored<Deployment>)) return true;
       return spec.paused === true || (updatedReplicas >= desired && replicas - this.counts.lost <= updatedReplicas);
     }
     if (object.kind === 'StatefulSet') {

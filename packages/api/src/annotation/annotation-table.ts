@@ -11,6 +11,7 @@ import { type AnnotationRule, anyText, integer, matching, nodeLabel, oneOf } fro
 import { autoRollbackError } from './auto-rollback.ts';
 import { backupRules } from './backup-annotation-rules.ts';
 import { ingressRules } from './ingress-annotation-rules.ts';
+import { rolloutStepRules } from './rollout-annotation-rules.ts';
 import { serviceRules } from './service-annotation-rules.ts';
 import { snapshotRules } from './snapshot-annotation-rules.ts';
 
@@ -164,6 +165,7 @@ const workloadRules: readonly AnnotationRule[] = [
     nodeLabel,
     'A rollout proceeds through one value of the label at a time.',
   ),
+  ...rolloutStepRules,
   option('berth.dev/follow-config', workloads, boolean, 'A change of a ConfigMap or Secret starts a rollout.'),
   option('kubernetes.io/change-cause', workloads, anyText(), 'Recorded in the rollout history.'),
   state(

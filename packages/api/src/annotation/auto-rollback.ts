@@ -1,4 +1,5 @@
 import type { ObjectMeta } from '../meta/v1/object-meta.ts';
+import { canarySteps } from './canary.ts';
 
 /** Workload annotation: roll back a failed rollout automatically. */
 export const autoRollbackAnnotation = 'berth.dev/auto-rollback';
@@ -8,10 +9,10 @@ const monitorSecondsDefault = 30;
 const monitorSecondsMin = 5;
 const monitorSecondsMax = 3_600;
 
-/** Returns undefined if automatic rollback is disabled. */
-export function monitorSeconds({ annotations }: ObjectMeta): number | undefined {
-  const text = annotations?.[autoRollbackAnnotation];
-  return text === undefined ? undefined : parse(text);
+/** Returns undefined if automatic rollback is disabled. Canary steps imply it. */
+export function monitorSeconds(metadata: ObjectMeta): number | undefined {
+  const text = metadata.annotations?.[autoRollbackAnnotation];
+  return parse(text ?? '') ?? (canarySteps(metadata).length > 0 ? monitorSecondsDefault : undefined);
 }
 
 /** Parses `true`, `false` or a duration such as `45s` or `5m`. Returns undefined for `false` and invalid values. */

@@ -168,7 +168,7 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
     'Correct the pod template, or run "kubectl rollout undo {object}".',
   ),
   RolledBack: warning(
-    'A rollout failed and was rolled back automatically.',
+    'A rollout failed or was aborted, and was rolled back.',
     'Apply a corrected pod template, or run "kubectl rollout undo {object}".',
   ),
   JobFailed: warning(

@@ -4,6 +4,7 @@ import type { StatefulSet } from '../apps/v1/stateful-set.ts';
 import type { Job } from '../batch/v1/job.ts';
 import type { ApiObject } from '../kind/api-object.ts';
 import * as resources from '../resources.ts';
+import { canaryWeight } from '../rollout/canary-state.ts';
 import {
   type HealthProblem,
   healthProblem,
@@ -35,13 +36,17 @@ export function inspectWorkloads(list: ListObjects, nowMs: number): WorkloadFind
   const podProblems = new Map(
     [...podsByOwner].map(([key, pods]) => [key, siblingProblems(pods, (pod) => ownerOf('Pod', pod), warnings, nowMs)]),
   );
+  // The pods of a canary at 0% serve nobody, so they must not hide an outage of the stable revision.
+  const idle = new Set(list(resources.replicaSets).flatMap((set) => (canaryWeight(set) === 0 ? set.metadata.uid : [])));
+  const takesTraffic = ({ metadata }: ApiObject): boolean =>
+    metadata.deletionTimestamp === undefined && !metadata.ownerReferences?.some(({ uid }) => idle.has(uid));
   const workloads: WorkloadReplicas[] = [];
   const problems: HealthProblem[] = [];
   for (const [kind, workload] of workloadsOf(list)) {
     if (workload.metadata.deletionTimestamp !== undefined) continue;
     const subject = subjectOf(kind, workload);
     const pods = podsByOwner.get(keyOf(subject)) ?? [];
-    const ready = pods.filter((pod) => pod.metadata.deletionTimestamp === undefined && isPodHealthy(pod)).length;
+    const ready = pods.filter((pod) => takesTraffic(pod) && isPodHealthy(pod)).length;
     const desired = desiredReplicas(kind, workload);
     const rollout = conditionOf(workload, 'Waiting', 'True')?.message;
     workloads.push({ ...subject, ready, desired, ...(rollout === undefined ? {} : { rollout }) });

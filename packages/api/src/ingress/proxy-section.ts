@@ -1,3 +1,4 @@
+import type { EndpointSplit } from '../rollout/traffic-split.ts';
 import type { Section } from '../section/section.ts';
 import type { ProxyStatus } from './proxy-status.ts';
 import type { ServicePortReference } from './route-filters.ts';
@@ -10,6 +11,20 @@ export interface ProxyReport {
   /** Absent if the node needs no proxy. */
   readonly status?: ProxyStatus | undefined;
   readonly traffic: readonly RouteTraffic[];
+  /** The readings of the last 30 seconds. Absent without a canary. */
+  readonly revisions?: readonly RevisionReading[];
+}
+
+/** The requests to the pods of one revision in one zone since the previous reading. Several reports repeat it. */
+export interface RevisionReading {
+  /** Identifies the reading among those of its node. */
+  readonly id: number;
+  readonly namespace: string;
+  readonly revision: string;
+  readonly zone: string;
+  readonly requests: number;
+  readonly errors: number;
+  readonly responseMs: number;
 }
 
 /** The requests of one route to one pod through one proxy, in about the last 30 seconds. */
@@ -48,9 +63,11 @@ export interface ProxyEndpoints {
   readonly service: ServicePortReference;
   readonly endpoints: readonly ProxyEndpoint[];
   readonly publishNotReadyAddresses?: true;
+  /** The pods of canaries that have a preview header, also at 0%. Older agents ignore them. */
+  readonly previews?: readonly ProxyEndpoint[];
 }
 
-export interface ProxyEndpoint {
+export interface ProxyEndpoint extends Partial<EndpointSplit> {
   readonly family: 'IPv4' | 'IPv6';
   readonly address: string;
   readonly port: number;

@@ -64,6 +64,11 @@ export interface RouteHistoryResponse extends HistoryFrame {
   readonly routes: readonly RouteHistory[];
 }
 
+export interface RevisionHistoryResponse extends HistoryFrame {
+  /** The requested ReplicaSets, in that order. They have values for the time in which their Deployment had a canary. */
+  readonly revisions: readonly { readonly name: string; readonly series: HistoryColumns<TrafficColumn> }[];
+}
+
 export interface Consumer {
   /** With its group, such as `pods` or `deployments.apps`. */
   readonly resource: string;

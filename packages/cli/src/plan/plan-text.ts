@@ -62,6 +62,9 @@ function scenarioSections(styles: Styles, runs: readonly PlanRun[]): readonly (r
   return [
     effectLines(worst.effects),
     rows.length === 0 ? [] : formatTable([['WORKLOAD', 'READY', 'LOWEST', 'AT END', 'RECOVERED'], ...rows]),
+    worst.workloads.flatMap(({ desired, id, peak = 0 }) =>
+      peak > desired ? `${id} needs up to ${peak} pods during its rollout, and ${desired} afterwards.` : [],
+    ),
     worst.findings.flatMap((finding) => findingLines(styles, finding)),
   ];
 }

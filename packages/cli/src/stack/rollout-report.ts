@@ -10,7 +10,7 @@ export interface WaitOptions {
 }
 
 /** Distinct exit codes, for use in CI pipelines. */
-export const exitCodes = { ready: 0, failed: 1, rolledBack: 3, timedOut: 4 } as const;
+export const exitCodes = { ready: 0, failed: 1, rolledBack: 3, timedOut: 4, manualStep: 5 } as const;
 
 /** Prints the outcome of a rollout and returns the exit code. */
 export async function reportRollout(
@@ -26,6 +26,11 @@ export async function reportRollout(
       return (await showAddresses(context)) ? exitCodes.ready : exitCodes.failed;
     case 'rolledBack':
       terminal.error('berth: the update failed and was rolled back');
+      break;
+    case 'manualStep':
+      terminal.error(
+        `berth: the update waits at a manual step; continue with \`berth rollout promote SERVICE -n ${context.namespace}\`, or \`abort\``,
+      );
       break;
     case 'timedOut':
       terminal.error(

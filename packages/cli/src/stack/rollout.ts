@@ -1,4 +1,4 @@
-import { monitorSeconds, waitsForWorkloads } from '@berth/api';
+import { monitorSeconds, waitsForPromotion, waitsForWorkloads } from '@berth/api';
 import {
   inStartOrder,
   type LiveService,
@@ -13,15 +13,15 @@ import type { StackContext } from './stack-context.ts';
 import { logTail } from './stack-logs.ts';
 
 export interface RolloutResult {
-  readonly outcome: 'ready' | 'failed' | 'rolledBack' | 'timedOut';
+  readonly outcome: 'ready' | 'failed' | 'rolledBack' | 'timedOut' | 'manualStep';
   /** The last log lines of the containers that made a service fail. */
   readonly failures: readonly { readonly service: string; readonly logTail: readonly string[] }[];
 }
 
 export type FollowedService = Pick<StackService, 'name' | 'workload' | 'waitsFor'>;
 
-/** `blocked`: it waits for a service that has failed. */
-type Step = 'waiting' | 'starting' | 'ready' | 'failed' | 'rolling back' | 'rolled back' | 'blocked';
+/** `blocked`: it waits for a service that has failed. `manual`: it, or a dependency, waits for a promotion. */
+type Step = 'waiting' | 'starting' | 'ready' | 'failed' | 'rolling back' | 'rolled back' | 'blocked' | 'manual';
 
 interface Progress {
   readonly service: FollowedService;
@@ -38,7 +38,7 @@ const steadyMs = 5_000;
 /** How long after the monitoring period the controller may take to start rolling back a failed service. */
 const rollbackGraceMs = 30_000;
 
-const settled: ReadonlySet<Step> = new Set<Step>(['ready', 'failed', 'rolled back', 'blocked']);
+const settled: ReadonlySet<Step> = new Set<Step>(['ready', 'failed', 'rolled back', 'blocked', 'manual']);
 const givenUp: ReadonlySet<Step> = new Set<Step>(['failed', 'rolling back', 'rolled back', 'blocked']);
 
 /**
@@ -82,7 +82,9 @@ export async function rollOut(
       ? 'failed'
       : steps.has('rolled back')
         ? 'rolledBack'
-        : 'ready';
+        : steps.has('manual')
+          ? 'manualStep'
+          : 'ready';
   const failures = [...all.values()].map(({ service, step, logLines }) => ({
     service: service.name,
     logTail: step === 'ready' ? [] : logLines,
@@ -125,6 +127,9 @@ async function nextStep(
   if (state.phase === 'ready')
     return workload.kind !== 'Job' || state.isCompleted || nowMs - each.sinceMs >= steadyMs ? 'ready' : 'starting';
   const awaited = pendingDependencies(each, all);
+  if (workload.kind === 'Deployment' && waitsForPromotion(workload)) return 'manual';
+  const followsManual = each.service.waitsFor.some(({ service }) => all.get(service)?.step === 'manual');
+  if (followsManual && pods.every(waitsForWorkloads)) return 'manual';
   if (awaited.length > 0 && pods.every(waitsForWorkloads))
     return awaited.some(({ step }) => givenUp.has(step)) ? 'blocked' : 'waiting';
   // A first rollout has no earlier revision.
@@ -159,6 +164,7 @@ function rowOf(progress: Progress, all: ReadonlyMap<string, Progress>): Progress
   const namesOf = (some: readonly Progress[]): string => some.map(({ service }) => service.name).join(', ');
   const note = progress.state?.note ?? 'starting';
   switch (progress.step) {
+    case 'manual':
     case 'waiting':
       return { name, note: awaited.length === 0 ? note : `waiting for ${namesOf(awaited)}`, mark: 'running' };
     case 'starting':

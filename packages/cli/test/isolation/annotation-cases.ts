@@ -40,12 +40,15 @@ export const annotationValues: Annotations = {
   'autoscaling.alpha.kubernetes.io/behavior': '{}',
   'autoscaling.alpha.kubernetes.io/metrics': '[]',
   'berth.dev/backup-pause-seconds': '1',
+  'berth.dev/canary': '100%:manual',
+  'berth.dev/canary-preview': 'host=shop.test',
   'berth.dev/depends-on-conditions': 'deployment/web=started',
   'berth.dev/dns-aliases': [`web.${first}`, ...hosts].join(),
   'berth.dev/hsts': 'max-age=1',
   'berth.dev/refused-router': 'unknown rule',
   'berth.dev/request-match': '{"pathPattern":".*","method":"GET"}',
   'berth.dev/standby-pause': '1s',
+  'berth.dev/upgrade-domain-order': 'n1',
   'berth.dev/volume-handover': JSON.stringify([{ container: 'c', path: '/data', image: `berth.local/${first}/web:1` }]),
   'berth.dev/volume-placement': '{"group":"data"}',
   'container.apparmor.security.beta.kubernetes.io/': 'runtime/default',
@@ -67,10 +70,16 @@ export const writerAnnotations: readonly string[] = rules
   .filter(({ setBy }) => setBy === 'writer')
   .map(({ key }) => key);
 
+/** Annotations without which another one is rejected. */
+const companions: Readonly<Record<string, object>> = {
+  'berth.dev/canary-preview': { 'berth.dev/canary': '0%:manual' },
+  'berth.dev/upgrade-domain-order': { 'berth.dev/upgrade-domains': 'kubernetes.io/hostname' },
+};
+
 export function annotatedObjects(roll: Dice): readonly TeamObject[] {
   return rules.flatMap(({ key, kinds }, at) => {
     const own = kinds.filter((kind) => kind in kindCases);
-    const annotations = { [key.replace(/\/$/, '/c')]: annotationValues[key] ?? `${first}/edge` };
+    const annotations = { ...companions[key], [key.replace(/\/$/, '/c')]: annotationValues[key] ?? `${first}/edge` };
     const [base] = kindCases[own[roll(own.length)] ?? ''] ?? [];
     return base === undefined ? [] : { ...base, metadata: { name: `annotated-${at}`, annotations } };
   });

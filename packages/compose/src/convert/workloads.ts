@@ -9,6 +9,7 @@ import {
   restartOnFailure,
 } from '@berth/api';
 import type { Fields } from '../document/fields.ts';
+import { canaryAnnotations, canaryKey } from './canary.ts';
 import {
   annotationsOf,
   type ComposeService,
@@ -54,6 +55,7 @@ export function workloadOf(
   const annotations = {
     ...annotationsOf(deploy?.pairs('labels') ?? [], conversion.problems),
     ...rollbackAnnotation(service.fields, form, update),
+    ...canaryAnnotations(service.fields, { kind: form, stopsFirst: options.stopsFirst }),
     ...options.annotations,
   };
   const metadata = metadataOf(conversion, objectName(service.name), { service: service.name, annotations });
@@ -127,7 +129,7 @@ function updateOf(fields: Fields): Update {
   const monitor = update?.seconds('monitor') ?? (fields.has('healthcheck') ? 0 : defaultMonitorSeconds);
   const seconds = Math.max(update?.seconds('delay') ?? 0, monitor);
   return {
-    startsFirst: update?.oneOf('order', ['start-first', 'stop-first']) === 'start-first',
+    startsFirst: update?.oneOf('order', ['start-first', 'stop-first']) === 'start-first' || fields.has(canaryKey),
     atOnce: parallelism <= 0 ? '100%' : parallelism,
     readySeconds: Math.ceil(seconds),
   };
@@ -138,9 +140,10 @@ const rollbackSeconds = { min: 5, max: 3_600 };
 
 function rollbackAnnotation(fields: Fields, form: Form, { readySeconds }: Update): Readonly<Record<string, string>> {
   const update = fields.fields('deploy')?.fields('update_config');
-  if (update?.oneOf('failure_action', ['continue', 'pause', 'rollback']) !== 'rollback') return {};
+  const action = update?.oneOf('failure_action', ['continue', 'pause', 'rollback']);
+  if (action !== 'rollback' && !fields.has(canaryKey)) return {};
   if (form === 'Job') {
-    update.warn('failure_action', 'ignored: the service is a Job, which has no earlier revision to roll back to');
+    update?.warn('failure_action', 'ignored: the service is a Job, which has no earlier revision to roll back to');
     return {};
   }
   return { [autoRollbackAnnotation]: `${Math.min(Math.max(readySeconds, rollbackSeconds.min), rollbackSeconds.max)}s` };

@@ -111,10 +111,12 @@ function countOf(workload: Workload): Count {
     ({ reason, type }) => type === 'Progressing' && reason === 'ProgressDeadlineExceeded',
   );
   const ready = isSeen ? Math.min(availableReplicas, updatedReplicas) : 0;
+  const isInStep = isSeen && status?.conditions?.some(({ reason }) => reason === 'CanaryWaiting') === true;
+  const wait = status?.conditions?.find(({ type }) => type === 'Waiting')?.message;
   return {
     isReady,
     isCompleted: false,
-    note: `${ready}/${wanted} ready`,
+    note: isInStep ? `waits ${wait}` : `${ready}/${wanted} ready`,
     ...(isSeen && late !== undefined && { failure: `${ready}/${wanted} ready, progress deadline exceeded` }),
   };
 }

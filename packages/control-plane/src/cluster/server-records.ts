@@ -81,6 +81,28 @@ export async function earlierServers(
     .map(({ name }) => name);
 }
 
+/** For controllers, which cannot wait: returns the last result of `earlierServers` if it is recent, and reads it again. */
+export function recentEarlierServers(
+  store: Pick<Store, 'range' | 'status'>,
+  ownName: string,
+  clock: World['clock'],
+): () => readonly string[] | 'unknown' {
+  let askedMs = Number.NEGATIVE_INFINITY;
+  let known = { names: [] as readonly string[], atMs: askedMs };
+  return () => {
+    const atMs = clock.monotonicMs();
+    if (atMs - askedMs >= 1_000) {
+      askedMs = atMs;
+      earlierServers(store, ownName)
+        .then((names) => {
+          known = { names, atMs };
+        })
+        .catch(() => undefined);
+    }
+    return atMs - known.atMs < 10_000 ? known.names : 'unknown';
+  };
+}
+
 function parse(kv: KeyValue): ServerRecord {
   return JSON.parse(Buffer.from(kv.value).toString()) as ServerRecord;
 }

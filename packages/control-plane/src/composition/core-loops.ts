@@ -5,6 +5,7 @@ import { ExtensionObjects } from '../aggregation/extension-objects.ts';
 import { NamespaceSweeps } from '../aggregation/namespace-sweeps.ts';
 import { ChangeRecorder } from '../audit/change-recorder.ts';
 import { apiServerAddresses } from '../cluster/server-list.ts';
+import { recentEarlierServers } from '../cluster/server-records.ts';
 import { catchUp } from '../loops/cache-barrier.ts';
 import type { EventReport } from '../loops/event-recorder.ts';
 import type { ApiServers, NodeSessions } from '../loops/loop-ports.ts';
@@ -32,6 +33,8 @@ export interface CoreLoopPorts {
   readonly agentsExpectedFromMs?: number;
   /** The endpoints of the Service `kubernetes`. Default: the members of the store. */
   readonly apiServers?: ApiServers;
+  /** The servers that ignore the shares of canaries. Default: by the records of the members. */
+  earlierServers?(): readonly string[];
   /** Replaces the controllers, for tests of the simulation. */
   readonly controllers?: readonly Controller[];
   /** Changes each controller, for a fork that lacks some objects. */
@@ -59,6 +62,7 @@ export function startCoreLoops(core: Core, ports: CoreLoopPorts): AsyncDisposabl
     const recordEvent = events.record;
     const own = new CustomMetrics(cache, usage);
     const readings = loops.use(new AdapterMetrics({ extensions, kinds: registry.kinds, world, own }));
+    const revisions = usage.traffic.openRevisionLog();
     const sweeps = loops.use(new NamespaceSweeps({ extensions, cache, registry, world }));
     const objects = loops.use(new ExtensionObjects({ apis: extensions, cache, registry, world, log }));
     loops.use(
@@ -71,6 +75,10 @@ export function startCoreLoops(core: Core, ports: CoreLoopPorts): AsyncDisposabl
         apiServers,
         podUsage: (pod) => usageOfPod(pod, usage),
         readings,
+        canaries: {
+          earlierServers: ports.earlierServers ?? recentEarlierServers(store, self.name, world.clock),
+          revisionTraffic: (replicaSet) => revisions.of(replicaSet),
+        },
         extensionContent: (namespace) => sweeps.contentOf(namespace),
         extensions: objects,
         settings,

@@ -1,4 +1,4 @@
-import { serviceUnavailable } from '@berth/api';
+import { badRequest, nodeImages, serviceUnavailable } from '@berth/api';
 import { realWorld } from '@berth/world';
 import type { FastifyInstance } from 'fastify';
 import { accountAuthentication } from '../authn/account-authentication.ts';
@@ -103,6 +103,10 @@ const warningHeaderOf = (text: string): string => `299 - ${JSON.stringify(text)}
 function forkRoutes(app: FastifyInstance, { control, describe, warning }: ForkApiOptions): void {
   app.get('/berth/v1/simulation', async () => describe());
   app.post('/berth/v1/simulation', async (request) => await control(request.body));
+  // After the 503 of an unreachable agent, `berth stack deploy` would keep retrying at each node.
+  app.addHook('preHandler', async ({ routeOptions }) => {
+    if (routeOptions.url?.includes(`/${nodeImages.plural}/`) === true) throw badRequest(noContainers);
+  });
   if (warning === undefined) return;
   // A handler's own warnings replace the header that every response starts with.
   const header = warningHeaderOf(warning);

@@ -5,6 +5,8 @@ import {
   dnsAliasesOf,
   type Endpoint,
   type EndpointSlice,
+  type EndpointSplit,
+  endpointSplits,
   formatIpv4,
   type Node,
   parseIpv4,
@@ -169,14 +171,19 @@ function endpointsOf(port: ServicePort, slices: readonly EndpointSlice[]): agent
       port === noPort
         ? [0]
         : (slice.ports ?? []).filter(({ name }) => (name ?? '') === (port.name ?? '')).map((entry) => entry.port ?? 0);
+    const splits = endpointSplits(slice);
     for (const number of numbers)
       for (const endpoint of slice.endpoints ?? [])
-        for (const ip of endpoint.addresses) endpoints.set(`${ip}:${number}`, networkEndpoint(endpoint, ip, number));
+        for (const ip of endpoint.addresses)
+          endpoints.set(
+            `${ip}:${number}`,
+            networkEndpoint(endpoint, ip, number, splits.get(endpoint.targetRef?.name ?? '')),
+          );
   }
   return [...endpoints.values()].sort((a, b) => order(a.ip, b.ip) || a.port - b.port);
 }
 
-function networkEndpoint(endpoint: Endpoint, ip: string, port: number): agentV1.Endpoint {
+function networkEndpoint(endpoint: Endpoint, ip: string, port: number, split?: EndpointSplit): agentV1.Endpoint {
   // An absent condition means ready, see discovery.k8s.io/v1 EndpointConditions.
   const ready = endpoint.conditions?.ready ?? true;
   return {
@@ -190,6 +197,8 @@ function networkEndpoint(endpoint: Endpoint, ip: string, port: number): agentV1.
     zone: endpoint.zone ?? '',
     forZones: (endpoint.hints?.forZones ?? []).map(({ name }) => name),
     forNodes: (endpoint.hints?.forNodes ?? []).map(({ name }) => name),
+    ...(split && { group: split.group }),
+    ...(split?.share !== undefined && { share: split.share }),
   };
 }
 

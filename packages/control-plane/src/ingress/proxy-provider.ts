@@ -2,6 +2,8 @@ import {
   deepEqual,
   type Endpoint,
   type EndpointSlice,
+  endpointSplits,
+  isStandby,
   type Node,
   PersistentMap,
   type Pod,
@@ -165,32 +167,42 @@ function backendsOf(entry: RouteTableEntry | undefined): readonly (readonly [str
 function endpointsEntry(cache: ObjectCache, service: ServicePortReference): ProxyEndpoints {
   const { publishNotReadyAddresses } = cache.of(services).get(`${service.namespace}/${service.name}`)?.spec ?? {};
   const endpoints = usableEndpoints(cache, service);
-  return { kind: 'endpoints', service, endpoints, ...(publishNotReadyAddresses && { publishNotReadyAddresses }) };
+  return { kind: 'endpoints', service, ...endpoints, ...(publishNotReadyAddresses && { publishNotReadyAddresses }) };
 }
 
 /** As for cluster IPs: the ready endpoints or, if there are none, the terminating ones that still serve. */
-function usableEndpoints(cache: ObjectCache, { namespace, name, port }: ServicePortReference): ProxyEndpoint[] {
+function usableEndpoints(
+  cache: ObjectCache,
+  { namespace, name, port }: ServicePortReference,
+): Pick<ProxyEndpoints, 'endpoints' | 'previews'> {
   const servicePort = cache
     .of(services)
     .get(`${namespace}/${name}`)
     ?.spec.ports?.find((each) => each.port === port && (each.protocol ?? 'TCP') === 'TCP');
-  if (servicePort === undefined) return [];
+  if (servicePort === undefined) return { endpoints: [] };
   const slices: readonly EndpointSlice[] = cache.of(endpointSlices).labelled(namespace, { [serviceNameLabel]: name });
-  const all = slices.flatMap(({ addressType, endpoints = [], ports = [] }) => {
+  const all = slices.flatMap((slice) => {
+    const { addressType, endpoints = [], ports = [] } = slice;
     const number = ports.find((each) => (each.name ?? '') === (servicePort.name ?? ''))?.port;
-    return addressType !== 'IPv4' || number === undefined ? [] : endpoints.map((endpoint) => ({ ...endpoint, number }));
+    if (addressType !== 'IPv4' || number === undefined) return [];
+    const splits = endpointSplits(slice);
+    return endpoints.map((endpoint) => ({ ...endpoint, number, split: splits.get(endpoint.targetRef?.name ?? '') }));
   });
-  const ready = all.filter(({ conditions }) => conditions?.ready !== false);
+  const ready = all.filter(
+    ({ conditions, split }) => conditions?.ready !== false || isStandby({ ...conditions, ...split }),
+  );
   const chosen =
     ready.length > 0 ? ready : all.filter(({ conditions }) => conditions?.serving && conditions.terminating);
-  return chosen.flatMap((endpoint: Endpoint & { number: number }) => {
-    const { addresses, targetRef, number } = endpoint;
+  const convert = (endpoint: (typeof all)[number]): ProxyEndpoint[] => {
+    const { addresses, targetRef, number, split } = endpoint;
     const pod = targetRef?.kind === 'Pod' ? (targetRef.name ?? '') : '';
     const revision = revisionOf(cache.of(pods).get(`${namespace}/${pod}`));
     return addresses
       .slice(0, 1)
-      .map((address) => ({ family: 'IPv4', address, port: number, pod, revision, ...placeOf(endpoint) }));
-  });
+      .map((address) => ({ family: 'IPv4', address, port: number, pod, revision, ...placeOf(endpoint), ...split }));
+  };
+  const previews = all.filter(({ split }) => split?.preview !== undefined).flatMap(convert);
+  return { endpoints: chosen.flatMap(convert), ...(previews.length > 0 && { previews }) };
 }
 
 /** What a node needs to choose reachable and near endpoints. */

@@ -9,6 +9,7 @@ export interface ClusterViewOptions {
   readonly podUsage: PodUsages;
   readonly readings: View['metrics'];
   readonly extensionContent?: View['extensionContent'];
+  readonly canaries?: Pick<View, 'earlierServers' | 'revisionTraffic'>;
 }
 
 /** The view for the control loops. Reconciliation is synchronous, so everything that it reads is from one revision. */
@@ -22,6 +23,7 @@ export function clusterView(options: ClusterViewOptions): View {
     agentsConnectedSinceMs: () => sessions.connectedSinceMs,
     apiServers,
     podUsage,
+    ...options.canaries,
     metrics: readings,
     extensionContent: extensionContent ?? (() => ({ remaining: [], unavailable: [], failures: [] })),
   };

@@ -29,6 +29,7 @@ export interface ControllersOptions {
   readonly readings: View['metrics'];
   /** Default: no extension API servers. */
   readonly extensionContent?: View['extensionContent'];
+  readonly canaries?: Pick<View, 'earlierServers' | 'revisionTraffic'>;
   /** Default: there are none. */
   readonly extensions?: LoopExtensions;
   /** The fence of the leadership term in which these loops run. Every write carries it. */

@@ -36,7 +36,7 @@ function encoded({ group, key, series }: KeyedSeries, { fromSlot, toSlot }: Slot
 /** Replaces the steps that the page has. Steps outside the hour up to `lastSlot` are ignored, as from a wrong clock. */
 export function mergePage(store: SeriesStore, page: serverV1.UsageHistoryPage, lastSlot: number): void {
   for (const { columns, firstSlot, group, key, offsets } of page.series) {
-    const { length } = key.startsWith('route/') ? trafficColumns : usageColumns;
+    const { length } = /^(?:route|revision)\//.test(key) ? trafficColumns : usageColumns;
     const row = Array.from({ length }, () => Number.NaN);
     for (const [index, offset] of offsets.entries()) {
       const slot = firstSlot + offset;

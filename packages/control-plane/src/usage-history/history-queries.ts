@@ -3,6 +3,7 @@ import {
   type ConsumersResponse,
   type HistoryColumns,
   type HistoryFrame,
+  type RevisionHistoryResponse,
   type RolloutMark,
   type RouteHistoryResponse,
   resources,
@@ -63,6 +64,15 @@ export class HistoryQueries {
         return { kind, name, service, series: columnsOf(series, trafficColumns, lastSlot) };
       });
     return { ...this.#frame(this.#find(namespace, 'workload'), lastSlot), routes };
+  }
+
+  revisions(namespace: string, replicaSets: readonly string[]): RevisionHistoryResponse {
+    const { lastSlot } = this.#history;
+    const revisions = replicaSets.slice(0, routesMax).map((name) => {
+      const series = this.#group(namespace).get(seriesKeys.revision(name));
+      return { name, series: columnsOf(series, trafficColumns, lastSlot) };
+    });
+    return { ...this.#frame([], lastSlot), revisions };
   }
 
   /** At the step that contains `atMs`, or at the latest step. */

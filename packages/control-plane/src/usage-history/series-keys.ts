@@ -15,6 +15,7 @@ export const seriesKeys = {
   /** `resource` includes the API group. */
   workload: (resource: string, name: string): string => `workload/${resource}/${name}`,
   route: (kind: string, name: string, service: string): string => `route/${kind}/${name}/${service}`,
+  revision: (replicaSet: string): string => `revision/${replicaSet}`,
 } as const;
 
 /** The position of each usage column. */

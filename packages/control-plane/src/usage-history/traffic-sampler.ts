@@ -1,4 +1,4 @@
-import { type RouteSource, type RouteTraffic, resources } from '@berth/api';
+import { canaryStateOf, type RouteSource, type RouteTraffic, resources } from '@berth/api';
 import { routeInputs, routeTable } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
 import { slotAt } from './series.ts';
@@ -50,6 +50,25 @@ export class TrafficSampler {
       if (service === undefined && rows.length === 0 && !store.group(group).has(key)) continue;
       const values = trafficValues(rows);
       store.open(group, key, values.length).write(slotAt(atMs), values);
+    }
+    this.#sampleRevisions(reported, atMs);
+  }
+
+  /** Records both revisions of each canary, until one of them has no replicas. */
+  #sampleRevisions(reported: readonly RouteTraffic[], atMs: number): void {
+    const { cache, store } = this.#options;
+    const sets = cache.of(resources.replicaSets);
+    const byRevision = Map.groupBy(reported, (row) => `${row.serviceNamespace}/${row.revision}`);
+    for (const set of sets.list()) {
+      const { name, namespace = '' } = set.metadata;
+      const stable = set.spec.replicas ? canaryStateOf(set)?.stable : undefined;
+      if (stable === undefined || !sets.get(`${namespace}/${stable}`)?.spec.replicas) continue;
+      const group = cache.of(resources.namespaces).get(namespace)?.metadata.uid;
+      if (group === undefined) continue;
+      for (const revision of [name, stable]) {
+        const values = trafficValues(byRevision.get(`${namespace}/${revision}`) ?? []);
+        store.open(group, seriesKeys.revision(revision), values.length).write(slotAt(atMs), values);
+      }
     }
   }
 }

@@ -1,7 +1,8 @@
-import { type Pod, proxySection, type RouteTraffic, type Stored } from '@berth/api';
+import { type Pod, proxySection, type RouteTraffic, type Stored, sumOfRequests } from '@berth/api';
 import type { PodTraffic } from '@berth/controllers';
 import type { World } from '@berth/world';
 import type { NodeReports } from '../sections/node-reports.ts';
+import { RevisionTrafficLog } from './revision-traffic.ts';
 
 /** An agent reports every 5 s while its figures change. After this time, they describe only the past. */
 const lifetimeMs = 45_000;
@@ -11,11 +12,13 @@ const indexLifetimeMs = 1000;
 const textFields = ['kind', 'namespace', 'route', 'serviceNamespace', 'service', 'pod', 'revision'] as const;
 const countFields = ['requests', 'errors', 'responseMs', 'windowMs'] as const;
 
+type ProxyTraffic = RouteTraffic & { readonly proxyNode: string };
+
 interface TrafficIndex {
   readonly builtMs: number;
   readonly wallMs: number;
   readonly rows: readonly RouteTraffic[];
-  readonly byPod: ReadonlyMap<string, readonly RouteTraffic[]>;
+  readonly byPod: ReadonlyMap<string, readonly ProxyTraffic[]>;
 }
 
 /** The recent traffic of all ingress proxies. Every server has it, in memory. */
@@ -39,7 +42,7 @@ export class TrafficDirectory {
     return this.#current().rows;
   }
 
-  rowsOfPod({ metadata }: Stored<Pod>): readonly RouteTraffic[] {
+  rowsOfPod({ metadata }: Stored<Pod>): readonly ProxyTraffic[] {
     // The pod of a StatefulSet has the name of the one that it replaces.
     const revision = metadata.labels?.['controller-revision-hash'];
     const rows = this.#current().byPod.get(`${metadata.namespace}/${metadata.name}`) ?? [];
@@ -49,15 +52,20 @@ export class TrafficDirectory {
   ofPod(pod: Stored<Pod>): PodTraffic | undefined {
     const rows = this.rowsOfPod(pod);
     if (rows.length === 0) return undefined;
-    const sum = (field: keyof PodTraffic) => rows.reduce((total, row) => total + row[field], 0);
-    return { requests: sum('requests'), errors: sum('errors'), responseMs: sum('responseMs') };
+    return { ...sumOfRequests(rows), byProxy: rows };
+  }
+
+  openRevisionLog(): RevisionTrafficLog {
+    return new RevisionTrafficLog(this.#reports, this.#clock);
   }
 
   #current(): TrafficIndex {
     const nowMs = this.#clock.monotonicMs();
     if (this.#index !== undefined && nowMs - this.#index.builtMs < indexLifetimeMs) return this.#index;
-    const rows = [...this.#reports.all(proxySection).values()].flatMap(({ report, receivedMs }) =>
-      nowMs - receivedMs < lifetimeMs && Array.isArray(report.traffic) ? report.traffic.filter(isValid) : [],
+    const rows = [...this.#reports.all(proxySection)].flatMap(([proxyNode, { report, receivedMs }]) =>
+      nowMs - receivedMs < lifetimeMs && Array.isArray(report.traffic)
+        ? report.traffic.filter(isValid).map((row) => ({ ...row, proxyNode }))
+        : [],
     );
     const byPod = Map.groupBy(rows, ({ serviceNamespace, pod }) => `${serviceNamespace}/${pod}`);
     this.#index = { builtMs: nowMs, wallMs: this.#clock.wallMs(), rows, byPod };

@@ -11,6 +11,7 @@ import type { Controller, Now, Plan, View, Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import { type AutoscalerCondition, evaluationWrites } from './autoscaler-status.ts';
+import { withCanaryLoad } from './canary-load.ts';
 import { type KnownRecommendation, recommendationOf, toleranceOf } from './metric-recommendation.ts';
 import { podsOf, type ScaleTarget, scaleTarget } from './scale-target.ts';
 import { decisionOf } from './scaling-decisions.ts';
@@ -132,7 +133,7 @@ function scaleByMetrics(
     metrics,
   };
   const answers = (spec.metrics ?? []).map((metric) =>
-    recommendationOf(metric, autoscaler.metadata.namespace ?? '', scaled),
+    recommendationOf(metric, autoscaler.metadata.namespace ?? '', withCanaryLoad(scaled, view)),
   );
   const recommendations = answers.filter((answer) => answer.kind === 'known');
   const unknown = answers.filter((answer) => answer.kind === 'unknown');

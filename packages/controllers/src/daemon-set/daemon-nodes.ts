@@ -3,11 +3,11 @@ import {
   type Node,
   type PodSpec,
   type Stored,
-  selectsNode,
   type Taint,
   type Toleration,
   tolerates,
 } from '@berth/api';
+import { isSelected } from '../upgrade-domains.ts';
 
 /** Daemon pods tolerate all node problems, because the node may need them to recover. */
 const daemonTolerations: readonly Toleration[] = [
@@ -47,16 +47,6 @@ export function nodeFit({ spec }: DaemonSet, node: Stored<Node>): NodeFit {
     shouldRun: !untolerated.some(({ effect }) => effect === 'NoSchedule' || effect === 'NoExecute'),
     mayStay: !untolerated.some(({ effect }) => effect === 'NoExecute'),
   };
-}
-
-function isSelected({ affinity, nodeName = '', nodeSelector = {} }: PodSpec, { metadata }: Stored<Node>): boolean {
-  const { labels = {}, name } = metadata;
-  const required = affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution;
-  return (
-    (nodeName === '' || nodeName === name) &&
-    Object.entries(nodeSelector).every(([key, value]) => labels[key] === value) &&
-    (required === undefined || selectsNode(required, { name, labels }))
-  );
 }
 
 /** Restricts the pod to one node. The scheduler binds it as soon as the node has capacity. */

@@ -1,4 +1,5 @@
 import {
+  type ControllerRevision,
   type DaemonSet,
   type DaemonSetStatus,
   type Pod,
@@ -13,7 +14,7 @@ import { failedCreateEvents } from '../failed-create-events.ts';
 import { compareAge, keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, controllerReference, isDeleting } from '../ownership.ts';
 import { availableInMs, isFinished, isReady, replacementDelayMs } from '../pod-state.ts';
-import { revisionLabel, revisionOfPod } from '../revision-history.ts';
+import { labelOf, revisionLabel, revisionOfPod, templateOf } from '../revision-history.ts';
 import { progressOf } from '../rollout/set-progress.ts';
 import {
   type RolloutState,
@@ -24,7 +25,7 @@ import {
 } from '../rollout/set-rollout.ts';
 import { positiveCounts, statusWrites } from '../status-write.ts';
 import { notReadyTaint, unreachableTaint } from '../toleration.ts';
-import { type DomainOf, replicasToUpdate, upgradeDomains } from '../upgrade-domains.ts';
+import { type DomainOf, ofFirstDomain, replicasToUpdate, upgradeDomains } from '../upgrade-domains.ts';
 import { boundTo, nodeFit, targetNode } from './daemon-nodes.ts';
 
 const { daemonSets, nodes, pods } = resources;
@@ -93,15 +94,25 @@ function planOf(set: Stored<DaemonSet>, view: View, now: Now, rejection?: string
   const status = { ...statusOf(set, nodeStates, rolloutState.history.updateLabel), ...progress.status };
   const statusAndEvents = [...statusWrites(daemonSets, set, status), ...progress.events];
   if (rejection !== undefined) return { writes: statusAndEvents };
+  const domainOf = upgradeDomains(set, view);
+  const isHeld = heldNodes(nodeStates, rolloutState.state.kind === 'rollback' ? undefined : domainOf);
+  const served = nodeStates
+    .flatMap((each) => each.pods)
+    .find(({ isAvailable, isUpdated }) => isAvailable && !isUpdated);
+  const previous = served && rolloutState.history.known.find((each) => labelOf(each) === revisionOfPod(served.pod));
+  const create = (name: string): readonly Write[] =>
+    previous !== undefined && isHeld(name)
+      ? earlierCreation(set, name, previous, view)
+      : [creation(daemonSet, name, rolloutState.label)];
   const steps = [
     ...podsToCleanUp(owned, view, now).flatMap((pod) => [deletion(daemonSet, pod), ...failureEvents(daemonSet, pod)]),
     ...(isComplete && due.length > 0 ? outdatedOnTaintedNodes(daemonSet, nodeStates) : []).map((pod) =>
       deletion(daemonSet, pod),
     ),
-    ...nodeStates.flatMap((nodeState) => nodeWrites(daemonSet, nodeState, rolloutState)),
+    ...nodeStates.flatMap((nodeState) => nodeWrites(daemonSet, nodeState, rolloutState, create)),
     ...(rolloutState.state.kind === 'suspect'
       ? []
-      : updates(daemonSet, nodeStates, rolloutState.label, upgradeDomains(set, view))),
+      : updates(daemonSet, nodeStates, rolloutState.label, domainOf, isHeld)),
   ];
   const revisions = revisionWrites(set, rolloutState, { isComplete: isComplete && due.length > 0 });
   return { writes: [...claims, ...revisions, ...steps.slice(0, burst), ...statusAndEvents], ...progress.requeue };
@@ -173,12 +184,13 @@ function podsByNode(
 function nodeWrites(
   daemonSet: Stored<DaemonSet>,
   nodeState: NodePods,
-  { label, state }: RolloutState,
+  { state }: RolloutState,
+  create: (nodeName: string) => readonly Write[],
 ): readonly Write[] {
   const { hasLeftoverPod, mayStay, name, pods: present, shouldRun } = nodeState;
   const surges = surgeOf(daemonSet, 1) > 0;
   if (!mayStay) return present.map(({ pod }) => deletion(daemonSet, pod));
-  if (present.length === 0) return shouldRun && (surges || !hasLeftoverPod) ? [creation(daemonSet, name, label)] : [];
+  if (present.length === 0) return shouldRun && (surges || !hasLeftoverPod) ? create(name) : [];
   const old = present.filter(({ isUpdated }) => !isUpdated);
   const updated = present.filter(({ isUpdated }) => isUpdated);
   if (surges && old.length === 1 && updated.length === 1) {
@@ -200,6 +212,7 @@ function updates(
   nodeStates: readonly NodePods[],
   revision: string,
   domainOf: DomainOf | undefined,
+  isHeld: (nodeName: string) => boolean,
 ): readonly Write[] {
   if (daemonSet.spec.updateStrategy?.type === 'OnDelete') return [];
   const wanted = nodeStates.filter(({ shouldRun }) => shouldRun);
@@ -226,7 +239,36 @@ function updates(
   const working = old.filter(({ isAvailable }) => isAvailable);
   const unavailable = wanted.length - single.filter(({ isAvailable }) => isAvailable).length;
   const more = inTurn(working).slice(0, Math.max(0, maxUnavailable - unavailable));
-  return [...broken, ...more].map(({ pod }) => deletion(daemonSet, pod));
+  if (domainOf === undefined) return [...broken, ...more].map(({ pod }) => deletion(daemonSet, pod));
+  // Broken pods can use up `maxUnavailable`, so they may go before their turn, but only in one domain at a time.
+  const emptied = wanted.filter((each) => each.pods.length === 0);
+  const candidates = [...emptied, ...[...broken, ...more].filter(({ name }) => !isHeld(name))];
+  const [first] = ofFirstDomain(candidates, ({ name }) => domainOf(name));
+  return [...broken, ...more]
+    .filter(({ name }) => first !== undefined && !isHeld(name) && domainOf(name) === domainOf(first.name))
+    .map(({ pod }) => deletion(daemonSet, pod));
+}
+
+/** While a new pod is unavailable, its revision enters no further upgrade domain. */
+function heldNodes(nodeStates: readonly NodePods[], domainOf: DomainOf | undefined): (nodeName: string) => boolean {
+  if (domainOf === undefined) return () => false;
+  const updated = nodeStates.filter((each) => each.pods.some(({ isUpdated }) => isUpdated));
+  const entered = new Set(updated.map(({ name }) => domainOf(name)));
+  const isUnproven = updated.some(
+    (each) => each.shouldRun && each.pods.some((pod) => pod.isUpdated && !pod.isAvailable),
+  );
+  return (nodeName) => isUnproven && !entered.has(domainOf(nodeName));
+}
+
+function earlierCreation(
+  set: Stored<DaemonSet>,
+  nodeName: string,
+  revision: Stored<ControllerRevision>,
+  view: View,
+): readonly Write[] {
+  const earlier = { ...set, spec: { ...set.spec, template: templateOf(revision) } };
+  const node = view.of(nodes).get(nodeName);
+  return node !== undefined && nodeFit(earlier, node).shouldRun ? [creation(earlier, nodeName, labelOf(revision))] : [];
 }
 
 function creation(daemonSet: Stored<DaemonSet>, nodeName: string, revision: string): Write {

@@ -1,15 +1,16 @@
-import { monitorSeconds, type ReplicaSet, resources, type Stored } from '@berth/api';
+import {
+  canaryStateOf,
+  monitorSeconds,
+  provenAnnotation,
+  type ReplicaSet,
+  resources,
+  rolledBackAnnotation,
+  type Stored,
+} from '@berth/api';
 import type { Write } from '../controller.ts';
 import { revisionOf } from '../deployment-revision.ts';
 import { isDeleting } from '../ownership.ts';
-import {
-  isProven,
-  provenAnnotation,
-  type Rollback,
-  rollbackEvent,
-  rollbackOf,
-  rolledBackAnnotation,
-} from '../rollout/rollback-annotations.ts';
+import { isProven, type Rollback, rollbackEvent, rollbackOf } from '../rollout/rollback-annotations.ts';
 import type { Failure } from '../rollout/rollout-verdict.ts';
 import { currentAnnotations, highestRevision, withRevision } from './deployment-annotations.ts';
 import { type DeploymentState, guaranteedAvailable, specSize } from './deployment-state.ts';
@@ -42,9 +43,13 @@ export function rolloutTargetOf(state: DeploymentState): RolloutTarget {
 
 /**
  * The newest revision that was rolled out completely or, if there is none, the one with the most available replicas.
+ * A canary returns to the revision that was stable when it began.
  */
-export function lastGood({ old }: DeploymentState): Stored<ReplicaSet> | undefined {
+export function lastGood({ current, old }: DeploymentState): Stored<ReplicaSet> | undefined {
   const candidates = old.filter((set) => !isDeleting(set));
+  const canary = canaryStateOf(current);
+  const stable = candidates.find(({ metadata }) => metadata.name === canary?.stable);
+  if (stable !== undefined) return stable;
   const proven = candidates.filter(isProven).toSorted((left, right) => (revisionOf(left) < revisionOf(right) ? 1 : -1));
   const serving = candidates
     .filter((set) => guaranteedAvailable(set) > 0)
@@ -99,7 +104,8 @@ export function markWrites({ current, deployment, old }: DeploymentState, isComp
     return rollback === undefined ? [] : [annotated(set, annotations)];
   });
   if (!isMonitored || !isComplete || current === undefined || isProven(current)) return cleared;
-  return [...cleared, provenWrite(current)];
+  // Without replicas, nothing has shown that the revision works.
+  return specSize(current) === 0 ? cleared : [...cleared, provenWrite(current)];
 }
 
 export function provenWrite(set: Stored<ReplicaSet>): Write {

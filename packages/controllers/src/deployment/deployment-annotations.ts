@@ -1,6 +1,15 @@
-import { imageDigestsAnnotation, type ObjectMeta, type ReplicaSet, type Stored } from '@berth/api';
+import {
+  canaryPromotedAnnotation,
+  canaryStateAnnotation,
+  domainStepAnnotation,
+  imageDigestsAnnotation,
+  type ObjectMeta,
+  provenAnnotation,
+  type ReplicaSet,
+  rolledBackAnnotation,
+  type Stored,
+} from '@berth/api';
 import { type Annotations, revisionAnnotation, revisionIn, revisionOf } from '../deployment-revision.ts';
-import { provenAnnotation, rolledBackAnnotation } from '../rollout/rollback-annotations.ts';
 
 const revisionHistoryAnnotation = 'deployment.kubernetes.io/revision-history';
 const desiredReplicasAnnotation = 'deployment.kubernetes.io/desired-replicas';
@@ -18,6 +27,9 @@ const notCopied: ReadonlySet<string> = new Set([
   provenAnnotation,
   rolledBackAnnotation,
   imageDigestsAnnotation,
+  canaryStateAnnotation,
+  canaryPromotedAnnotation,
+  domainStepAnnotation,
 ]);
 
 const historyLengthMax = 2_000;

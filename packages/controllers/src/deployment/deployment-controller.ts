@@ -1,12 +1,15 @@
 import {
+  canaryStateOf,
   type DeploymentCondition,
   type DeploymentStatus,
+  type HealthReport,
   labelSelectorTerms,
   matchesLabels,
   monitorSeconds,
   type Pod,
   resources,
   type Stored,
+  upgradeDomainLabel,
 } from '@berth/api';
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write, WriteRejection } from '../controller.ts';
 import { revisionOf } from '../deployment-revision.ts';
@@ -26,6 +29,8 @@ import {
   rolloutTargetOf,
   sizesOf,
 } from './auto-rollback.ts';
+import { canaryEvidence } from './canary-evidence.ts';
+import { canaryWait, waitsForOtherCanary } from './canary-wait.ts';
 import {
   deadlineInMs,
   hasDeadline,
@@ -45,18 +50,28 @@ import {
   specSize,
 } from './deployment-state.ts';
 import { deploymentStatus, statusWrites } from './deployment-status.ts';
-import { domainScaleDownLimits } from './domain-limits.ts';
 import { isScalingEvent, proportionalSizes } from './proportional-scaling.ts';
 import { type RolloutStep, recreationStep } from './recreation.ts';
 import { creationWrite, currentHash, nextRevision, updateWrites } from './replica-set-writes.ts';
 import { cleanupWrites } from './revision-history.ts';
-import { rollingSizes, type Sizing } from './rolling-update.ts';
+import type { Sizing } from './rolling-update.ts';
 import { isRollingUpdate } from './rollout-bounds.ts';
 import { dependencyPollMs, rollbackTargetWrites, waitForDependencies } from './rollout-start.ts';
+import {
+  endingWrites,
+  nextSteps,
+  pausedStepWrites,
+  stepAnnotations,
+  steppedSizes,
+  stepWrites,
+} from './rollout-steps.ts';
 import { blocksRollout, isWaiting, reasonsWithoutEvent, withWaitingCondition } from './rollout-wait.ts';
 
 const { deployments } = resources;
 const { replicaSets } = resources;
+
+/** Traffic, the releases of servers, and changes of nodes or dependencies do not wake a Deployment. */
+const stepPollMs = 1_000;
 
 /** Rolls out Deployments by scaling one ReplicaSet per pod template. */
 export function deploymentController(settings: NodeLossSettings): Controller {
@@ -66,14 +81,21 @@ export function deploymentController(settings: NodeLossSettings): Controller {
       { resource: deployments.resource, keys: (object) => [objectKey(object)] },
       { resource: replicaSets.resource, keys: deploymentsOfReplicaSet },
       { resource: 'pods', keys: concernedDeploymentOfPod },
+      { resource: resources.healthReports.resource, keys: deploymentOfReport },
     ],
     reconcile(view, key, now): Plan {
       const deployment = view.of(deployments).get(key);
       if (deployment === undefined) return { writes: [] };
       const state = readDeploymentState(view, deployment);
       if (isDeleting(deployment)) return withoutRollout(state, { sized: [], cleaned: [] }, view, now);
+      const target = rolloutTargetOf(state);
+      const ending = endingWrites(state, target, view, now);
+      if (ending.length > 0) return { writes: [...state.claims, ...ending] };
+      // A canary keeps its step, and is still evaluated, while the Deployment is paused or scaled.
+      if (canaryStateOf(state.current)?.phase === 'steps') return rollout(state, view, now, settings);
       if (deployment.spec.paused === true || isScalingEvent(state)) {
-        const target = rolloutTargetOf(state);
+        const moved = pausedStepWrites(target.state, view);
+        if (moved.length > 0) return { writes: [...state.claims, ...moved] };
         const sized = updateWrites(state, sizesOf(state, target, proportionalSizes(target.state)));
         return withoutRollout(state, { sized, cleaned: deployment.spec.paused ? cleanupWrites(state) : [] }, view, now);
       }
@@ -138,8 +160,11 @@ function rollout(state: ClaimedDeploymentState, view: View, now: Now, settings: 
   if (verdict.kind === 'failed') return { writes: [...state.claims, ...rollbackWrites(state, verdict)] };
   const isRolling = isRollingUpdate(deployment);
   const isSuspect = verdict.kind === 'suspect';
+  const steps = target.rollback === undefined ? nextSteps(state, { isSuspect }, view, now) : {};
+  const stepped = stepWrites(target.state, steps);
+  if (stepped.length > 0) return { writes: [...state.claims, ...stepped] };
   const step: RolloutStep = isRolling
-    ? { sizing: rollingSizes(target.state, isSuspect ? new Map() : domainScaleDownLimits(target.state, view)) }
+    ? { sizing: steppedSizes(target.state, steps, { isSuspect }, view) }
     : recreationStep(target.state, view, now, settings);
   const { sizing } = step;
   // While a `Recreate` rollout waits for old pods to terminate, the current ReplicaSet is neither resized nor created.
@@ -151,9 +176,10 @@ function rollout(state: ClaimedDeploymentState, view: View, now: Now, settings: 
   if (created || current !== undefined) conditions = withCurrentSetCondition(state, conditions, now);
   const status = deploymentStatus(target.state, conditions, now);
   const isDone = isComplete(target.state, status);
+  const isInStep = canaryWait(state, view) !== undefined || waitsForOtherCanary(state, view);
   const progress =
     target.rollback === undefined
-      ? withoutRollbackCondition(withProgressCondition(state, status, now))
+      ? withoutRollbackCondition(withProgressCondition(state, status, { isInStep }, now))
       : withRollbackConditions(target.state, status.conditions ?? [], target.rollback, now);
   const waits = withWaitingCondition(target.state, progress, { isComplete: isDone, isSuspect }, view, now);
   const finished: DeploymentStatus = {
@@ -162,11 +188,17 @@ function rollout(state: ClaimedDeploymentState, view: View, now: Now, settings: 
     conditions: waits,
   };
   const sized = updateWrites(state, sizesOf(state, target, sizing ?? kept));
-  const recheckInMs = soonest(deadlineInMs(state, progress, now), verdict.recheckInMs, step.recheckInMs);
+  const isPolled = isInStep || steps.canary?.phase === 'steps' || steps.domain !== undefined;
+  const recheckInMs = soonest(
+    deadlineInMs(state, progress, now),
+    verdict.recheckInMs,
+    step.recheckInMs,
+    isPolled ? stepPollMs : undefined,
+  );
   return {
     writes: [
       ...state.claims,
-      ...(created ? [creationWrite(state, sizing.current)] : []),
+      ...(created ? [creationWrite(state, sizing.current, stepAnnotations(steps))] : []),
       ...sized,
       // Both replace whole ReplicaSets, so they cannot be in the same plan.
       ...(sized.length === 0 ? markWrites(state, isDone && target.rollback === undefined) : []),
@@ -192,8 +224,15 @@ function verdictOn(state: DeploymentState, { rollback }: RolloutTarget, view: Vi
   if (monitorSeconds(deployment.metadata) === undefined || !isMonitored) return notEvaluated;
   const podsOf = ({ metadata }: AnyObject) => view.of(resources.pods).ownedBy(metadata.uid);
   const replicas = { fresh: podsOf(current), old: state.old.flatMap(podsOf) };
+  const comparesZones = upgradeDomainLabel(deployment.metadata) !== undefined;
   return evaluateRollout(
-    { ...replicas, limits: replicaLimits(deployment), isOverdue: isOverdue(state, now) },
+    {
+      ...replicas,
+      comparesZones,
+      ...canaryEvidence(state, view, now),
+      limits: replicaLimits(deployment),
+      isOverdue: isOverdue(state, now),
+    },
     view,
     now,
   );
@@ -245,6 +284,12 @@ function creationRejected(state: DeploymentState, now: Now, { write, message }: 
       { kind: 'event', about: state.deployment, type: 'Warning', reason: 'ReplicaSetCreateError', message: text },
     ],
   };
+}
+
+function deploymentOfReport(object: AnyObject): readonly ObjectKey[] {
+  const { metadata, spec } = object as Stored<HealthReport>;
+  const isCritical = spec.state === 'Critical' && spec.subject.kind === 'Deployment';
+  return isCritical ? [keyOf(metadata.namespace, spec.subject.name)] : [];
 }
 
 /** The Deployment that controls a ReplicaSet, or all Deployments that could adopt it. */

@@ -9,7 +9,7 @@ type Conditions = readonly DeploymentCondition[];
 
 const progressing = 'Progressing';
 
-/** Kubernetes' reasons of the condition `Progressing`. */
+/** Kubernetes' reasons of the condition `Progressing`, and `CanaryWaiting`. */
 type ProgressReason =
   | 'NewReplicaSetCreated'
   | 'FoundNewReplicaSet'
@@ -18,6 +18,7 @@ type ProgressReason =
   | 'ProgressDeadlineExceeded'
   | 'ReplicaSetCreateError'
   | 'DeploymentPaused'
+  | 'CanaryWaiting'
   | 'DeploymentResumed';
 
 export function progressCondition(
@@ -51,11 +52,17 @@ export function withPauseCondition({ deployment }: DeploymentState, conditions: 
 }
 
 /** `kubectl rollout status` reads this: complete, still moving, or stuck for longer than `progressDeadlineSeconds`. */
-export function withProgressCondition(state: DeploymentState, next: DeploymentStatus, now: Now): Conditions {
+export function withProgressCondition(
+  state: DeploymentState,
+  next: DeploymentStatus,
+  { isInStep }: { readonly isInStep: boolean },
+  now: Now,
+): Conditions {
   const { deployment, current } = state;
   const conditions = next.conditions ?? [];
   if (!hasDeadline(deployment)) return withoutCondition(conditions, progressing);
   const before = findCondition(conditions, progressing);
+  if (deployment.spec.paused === true) return conditions;
   if (before?.reason === 'NewReplicaSetAvailable' && next.replicas === next.updatedReplicas) return conditions;
   const subject =
     current === undefined ? `Deployment "${deployment.metadata.name}"` : `ReplicaSet "${current.metadata.name}"`;
@@ -63,7 +70,12 @@ export function withProgressCondition(state: DeploymentState, next: DeploymentSt
     const message = `${subject} has successfully progressed.`;
     return setProgress(conditions, progressCondition('True', 'NewReplicaSetAvailable', message, now));
   }
-  if (hasProgressed(deployment.status ?? {}, next)) {
+  if (isInStep)
+    return setProgress(
+      conditions,
+      progressCondition('True', 'CanaryWaiting', `${subject} waits for a canary step.`, now),
+    );
+  if (before?.reason === 'CanaryWaiting' || hasProgressed(deployment.status ?? {}, next)) {
     return withCondition(conditions, progressCondition('True', 'ReplicaSetUpdated', `${subject} is progressing.`, now));
   }
   if ((deadlineInMs(state, conditions, now) ?? 1) <= 0) {
@@ -129,6 +141,7 @@ export function deadlineInMs({ deployment }: DeploymentState, conditions: Condit
     'NewReplicaSetAvailable',
     'ProgressDeadlineExceeded',
     'DeploymentPaused',
+    'CanaryWaiting',
   ];
   if (!hasDeadline(deployment) || before === undefined || over.includes(before.reason)) return undefined;
   const since = parseTime(before.lastUpdateTime ?? '') ?? now.wallMs;

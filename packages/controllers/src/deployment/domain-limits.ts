@@ -1,9 +1,9 @@
-import { resources } from '@berth/api';
+import { domainStepOf, resources } from '@berth/api';
 import type { View } from '../controller.ts';
 import { disconnection } from '../pod-disconnection.ts';
 import { isActive } from '../pod-state.ts';
 import { isUnschedulable } from '../rollout/wait-condition.ts';
-import { ofFirstDomain, upgradeDomains } from '../upgrade-domains.ts';
+import { begunDomains, ofFirstDomain, upgradeDomains } from '../upgrade-domains.ts';
 import {
   allSets,
   type DeploymentState,
@@ -20,7 +20,7 @@ import {
  */
 export function domainScaleDownLimits(state: DeploymentState, view: View): ReadonlyMap<string, number> | undefined {
   const { current, deployment, old } = state;
-  const domainOf = upgradeDomains(deployment, view);
+  const domainOf = upgradeDomains(deployment, view, begunDomains(domainStepOf(current)));
   if (domainOf === undefined) return undefined;
   // Ignore pods on a lost node: it is unknown when they will be ready or deleted.
   const activePodsOf = (uid: string) =>

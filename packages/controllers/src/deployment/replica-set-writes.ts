@@ -1,6 +1,6 @@
 import { podTemplateHash, type ReplicaSet, resources, type Stored } from '@berth/api';
 import type { EventDraft, NewObject, Write } from '../controller.ts';
-import { templateHashLabel } from '../deployment-revision.ts';
+import { type Annotations, templateHashLabel } from '../deployment-revision.ts';
 import { controllerReference } from '../ownership.ts';
 import { sameValue } from '../semantic-equality.ts';
 import { currentAnnotations, desiredReplicas, highestRevision, withSizes } from './deployment-annotations.ts';
@@ -21,7 +21,7 @@ export function currentHash({ deployment }: DeploymentState): string {
 }
 
 /** Creates the current ReplicaSet at its first size. */
-export function creationWrite(state: DeploymentState, replicas: number): Write {
+export function creationWrite(state: DeploymentState, replicas: number, steps: Annotations): Write {
   const { deployment } = state;
   const hash = currentHash(state);
   const { spec, metadata } = deployment.spec.template;
@@ -29,7 +29,7 @@ export function creationWrite(state: DeploymentState, replicas: number): Write {
   const { selector } = deployment.spec;
   const minReadySeconds = readySeconds(deployment);
   const name = `${deployment.metadata.name}-${hash}`;
-  const annotations = sizeAnnotations(state, currentAnnotations(undefined, deployment.metadata, nextRevision(state)));
+  const annotations = sizeAnnotations(state, currentAnnotations(steps, deployment.metadata, nextRevision(state)));
   const object: NewObject & Pick<ReplicaSet, 'spec'> = {
     apiVersion: 'apps/v1',
     kind: 'ReplicaSet',
@@ -93,7 +93,11 @@ function sizeAnnotations(
   return withSizes(annotations, wanted, wanted + rolloutBounds(deployment).maxSurge);
 }
 
-function update(state: DeploymentState, before: Stored<ReplicaSet>, object: Stored<ReplicaSet>): readonly Write[] {
+export function update(
+  state: DeploymentState,
+  before: Stored<ReplicaSet>,
+  object: Stored<ReplicaSet>,
+): readonly Write[] {
   if (sameValue(before, object)) return [];
   const from = specSize(before);
   const to = specSize(object);

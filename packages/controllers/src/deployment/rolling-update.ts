@@ -9,6 +9,7 @@ import {
   specSize,
   total,
 } from './deployment-state.ts';
+import type { DomainBounds } from './domain-step.ts';
 import { rolloutBounds } from './rollout-bounds.ts';
 
 /** New sizes of ReplicaSets by name; one that is not named keeps its size. `current` may not exist yet. */
@@ -23,12 +24,23 @@ export interface Sizing {
  * observed its latest size, because its status may include pods that are about to be deleted, or omit pods that are
  * about to be created. For `domainLimits`, see `domainScaleDownLimits`.
  */
-export function rollingSizes(state: DeploymentState, domainLimits?: ReadonlyMap<string, number>): Sizing {
+export function rollingSizes(
+  state: DeploymentState,
+  domainLimits?: ReadonlyMap<string, number>,
+  domain?: DomainBounds,
+): Sizing {
   const size = specSize(state.current);
   if (!allSets(state).every(isObserved)) return { current: size, old: new Map() };
-  const current = currentSize(state);
+  const current = Math.min(currentSize(state), domainSizeMax(state, domain));
   if (state.current !== undefined && current !== size) return { current, old: new Map() };
-  return { current, old: shrinkOld(state, current, domainLimits) };
+  return { current, old: shrinkOld(state, current, domainLimits, domain?.oldPods) };
+}
+
+/** The surplus of a canary step is removed from the first domain, as far as other pods are available. */
+function domainSizeMax(state: DeploymentState, domain: DomainBounds | undefined): number {
+  if (domain === undefined) return Number.POSITIVE_INFINITY;
+  const surplus = total(allSets(state), guaranteedAvailable) - specReplicasOf(state.deployment);
+  return Math.max(domain.size, specSize(state.current) - (domain.isFirst ? Math.max(0, surplus) : 0));
 }
 
 /** Size the current set may have now. Pods of a set that was shrunk but still deletes them count until they are gone. */
@@ -44,13 +56,16 @@ function shrinkOld(
   state: DeploymentState,
   current: number,
   domainLimits: ReadonlyMap<string, number> | undefined,
+  removable = Number.POSITIVE_INFINITY,
 ): ReadonlyMap<string, number> {
   const minAvailable = specReplicasOf(state.deployment) - rolloutBounds(state.deployment).maxUnavailable;
   const currentUnavailable = current - guaranteedAvailable(state.current);
   const spare = total(state.old, specSize) + current - minAvailable - currentUnavailable;
   const sizes = new Map<string, number>();
-  if (spare <= 0) return sizes;
-  takeUnhealthy(state.old, spare, sizes);
+  if (spare <= 0 || removable === 0) return sizes;
+  takeUnhealthy(state.old, Math.min(spare, removable), sizes);
+  // The limits of the domain still count the unhealthy pods.
+  if (sizes.size > 0 && Number.isFinite(removable)) return sizes;
   takeAvailable(state, minAvailable, sizes, domainLimits);
   return sizes;
 }

@@ -1,4 +1,6 @@
 import {
+  canaryStateOf,
+  canaryWaitReasons,
   type Deployment,
   type DeploymentCondition,
   monitorSeconds,
@@ -28,6 +30,7 @@ import {
   waitForReadiness,
   waiting,
 } from '../rollout/wait-condition.ts';
+import { canaryWait, withPosition } from './canary-wait.ts';
 import { deadlineInMs } from './deployment-progress.ts';
 import { type DeploymentState, possibleSize, specReplicasOf, specSize, total } from './deployment-state.ts';
 import { unfinishedOldPods } from './recreation.ts';
@@ -37,7 +40,13 @@ import { waitForDependencies } from './rollout-start.ts';
 type Conditions = readonly DeploymentCondition[];
 
 /** Rejected pods already cause the ReplicaSet's `FailedCreate` event and the `ReplicaFailure` condition. */
-const briefWaits: ReadonlySet<string> = new Set(['CopiesStarting', 'CopiesReplaced', 'Paused', 'PodsRefused']);
+const briefWaits: ReadonlySet<string> = new Set([
+  'CopiesStarting',
+  'CopiesReplaced',
+  'Paused',
+  'PodsRefused',
+  canaryWaitReasons.timed,
+]);
 const plainWaits: ReadonlySet<string> = new Set([...briefWaits, 'CopiesProving']);
 
 /** The wait reasons that cause no event. The monitoring period causes one only if automatic rollback is enabled. */
@@ -58,7 +67,7 @@ export function withWaitingCondition(
 ): Conditions {
   const wait = isComplete ? undefined : isSuspect ? waitForProbes : waitOf(state, view, now);
   if (wait === undefined) return withoutCondition(conditions, waiting);
-  const next = waitCondition(wait, outlook(state, conditions, now), conditions, now);
+  const next = waitCondition(withPosition(state, wait), outlook(state, conditions, now), conditions, now);
   return [...withoutCondition(conditions, waiting), { ...next, lastUpdateTime: next.lastTransitionTime }];
 }
 
@@ -66,7 +75,7 @@ function waitOf(state: DeploymentState, view: View, now: Now): Wait | undefined 
   const { current, deployment, old } = state;
   if (deployment.spec.paused === true)
     return { reason: 'Paused', what: 'for `kubectl rollout resume`: the Deployment is paused' };
-  const held = waitForDependencies(state, view);
+  const held = waitForDependencies(state, view) ?? canaryWait(state, view);
   if (held !== undefined) return held;
   const failure = findCondition(current?.status?.conditions, 'ReplicaFailure');
   if (failure?.status === 'True') return waitForAdmission(failure.message);
@@ -80,6 +89,7 @@ function waitOf(state: DeploymentState, view: View, now: Now): Wait | undefined 
     return lost ?? waitForReadiness(starting, replicaLimits(deployment), view, now);
   }
   if (availableReplicas < replicas) return waitForMinReady(replicas - availableReplicas);
+  if (canaryStateOf(current)?.phase === 'steps') return { reason: 'CopiesStarting', what: 'for the pods of the step' };
   if (specSize(current) < wanted || total(old, possibleSize) > 0) return waitForOldPods(state, view);
   return replicas === wanted
     ? undefined
@@ -112,6 +122,7 @@ function outlook(state: DeploymentState, conditions: Conditions, now: Now): stri
   const { metadata, spec } = state.deployment;
   if (findCondition(conditions, rolledBack) !== undefined) return outlooks.rollback;
   if (findCondition(conditions, 'Progressing')?.reason === 'ProgressDeadlineExceeded') return outlooks.overdue;
+  if (findCondition(conditions, 'Progressing')?.reason === 'CanaryWaiting') return '';
   const inMs = spec.paused === true ? undefined : deadlineInMs(state, conditions, now);
   if (inMs === undefined) return outlooks.endless;
   return deadlineOutlook(inMs, { canRollBack: monitorSeconds(metadata) !== undefined }, now);

@@ -8,11 +8,19 @@ import {
   type Service,
   type ServicePort,
   type Stored,
+  splitAnnotations,
   zoneLabel,
 } from '@berth/api';
 import type { AnyObject, Controller, ObjectKey, Plan, View } from '../controller.ts';
 import { keyOf, objectKey, splitKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
+import {
+  type CanaryEndpoint,
+  type CanaryEndpoints,
+  canaryEndpoints,
+  canaryWatches,
+  withoutIdleCanaries,
+} from './canary-endpoints.ts';
 import { hasSelector, podsBehind, servicesOfPod, servicesOnNode, servingTest, targetPort } from './service-pods.ts';
 import {
   headlessLabel,
@@ -32,6 +40,7 @@ export const endpointSliceController: Controller = {
     { resource: 'pods', keys: servicesOfPod },
     { resource: 'nodes', keys: servicesOnNode },
     { resource: sliceResource, keys: serviceOfSlice },
+    ...canaryWatches,
   ],
   reconcile(view, key): Plan {
     const existing = managedSlices(view, key);
@@ -48,8 +57,17 @@ export const endpointSliceController: Controller = {
         })),
       };
     }
-    const frame = { owner: service, labels: sliceLabels(service) };
-    return { writes: sliceWrites(groupsOf(service, view), existing, frame) };
+    const pods = podsBehind(service, view);
+    const canaries = canaryEndpoints(service, pods, view);
+    const annotationsOf = (endpoints: readonly Endpoint[]) =>
+      splitAnnotations(
+        endpoints.flatMap(({ targetRef: { name = '' } = {} }) => {
+          const split = canaries.get(name)?.split;
+          return split === undefined ? [] : [[name, split] as const];
+        }),
+      );
+    const frame = { owner: service, labels: sliceLabels(service), ...(canaries.size > 0 && { annotationsOf }) };
+    return { writes: sliceWrites(groupsOf(service, pods, canaries, view), existing, frame) };
   },
 };
 
@@ -81,11 +99,15 @@ function sliceLabels({ metadata, spec }: Stored<Service>): Readonly<Record<strin
  * Returns at least one group, so that a Service without endpoints can be distinguished from one that has not been
  * reconciled.
  */
-function groupsOf(service: Stored<Service>, view: View): readonly SliceGroup[] {
-  const pods = podsBehind(service, view);
-  const isServing = servingTest(pods);
+function groupsOf(
+  service: Stored<Service>,
+  pods: readonly Stored<Pod>[],
+  canaries: CanaryEndpoints,
+  view: View,
+): readonly SliceGroup[] {
+  const isServing = servingTest(withoutIdleCanaries(pods, canaries));
   const found = pods.map((pod) => ({
-    endpoint: endpointOf(pod, { serving: isServing(pod) }, service, view),
+    endpoint: withShare(endpointOf(pod, { serving: isServing(pod) }, service, view), canaries.get(pod.metadata.name)),
     ports: portsOf(pod, service.spec.ports ?? []),
   }));
   const groups = ['IPv4', 'IPv6'].flatMap((family) =>
@@ -134,6 +156,13 @@ function endpointOf(
     ...(zone === undefined ? {} : { zone }),
     ...(hints === undefined ? {} : { hints }),
   };
+}
+
+/** A stable pod at 0% stays serving and keeps its hints: see `isStandby`. */
+function withShare(endpoint: Endpoint, canary: CanaryEndpoint | undefined): Endpoint {
+  if (canary?.isWithheld !== true) return endpoint;
+  const serving = endpoint.conditions?.serving === true && canary.split.share === undefined;
+  return { ...endpoint, conditions: { ...endpoint.conditions, ready: false, serving } };
 }
 
 interface Place {

@@ -12,6 +12,7 @@ import type { Controller, Plan, Write } from '../controller.ts';
 import { compareText, objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import { sameValue } from '../semantic-equality.ts';
+import { type CanaryEndpoints, canaryEndpoints, canaryWatches, withoutIdleCanaries } from './canary-endpoints.ts';
 import { hasSelector, podsBehind, servicesOfPod, servingTest, targetPort } from './service-pods.ts';
 import { headlessLabel } from './slice-labels.ts';
 
@@ -34,6 +35,7 @@ export const endpointsObjectController: Controller = {
     { resource: 'services', keys: (service) => [objectKey(service)] },
     { resource: 'endpoints', keys: (endpoints) => [objectKey(endpoints)] },
     { resource: 'pods', keys: servicesOfPod },
+    ...canaryWatches,
   ],
   reconcile(view, key): Plan {
     const existing = view.of(resources.endpoints).get(key);
@@ -41,7 +43,8 @@ export const endpointsObjectController: Controller = {
     if (service === undefined)
       return { writes: existing !== undefined && isManagedEndpoints(existing) ? [removal(existing)] : [] };
     if (isDeleting(service) || !hasSelector(service)) return { writes: [] };
-    return { writes: endpointsWrites(service, podsBehind(service, view), existing) };
+    const pods = podsBehind(service, view);
+    return { writes: endpointsWrites(service, pods, canaryEndpoints(service, pods, view), existing) };
   },
 };
 
@@ -52,10 +55,11 @@ function removal(endpoints: Stored<Endpoints>): Write {
 function endpointsWrites(
   service: Stored<Service>,
   pods: readonly Stored<Pod>[],
+  canaries: CanaryEndpoints,
   existing: Stored<Endpoints> | undefined,
 ): readonly Write[] {
   const served = pods.filter((pod) => service.spec.publishNotReadyAddresses === true || !isDeleting(pod));
-  const subsets = subsetsOf(service, served.slice(0, addressesMax));
+  const subsets = subsetsOf(service, served.slice(0, addressesMax), canaries);
   const own = {
     labels: {
       ...service.metadata.labels,
@@ -77,12 +81,16 @@ function endpointsWrites(
 }
 
 /** Addresses with the same ports share a subset; subsets are in the order of their ports, addresses in that of their IPs. */
-function subsetsOf(service: Stored<Service>, pods: readonly Stored<Pod>[]): readonly EndpointSubset[] {
+function subsetsOf(
+  service: Stored<Service>,
+  pods: readonly Stored<Pod>[],
+  canaries: CanaryEndpoints,
+): readonly EndpointSubset[] {
   const byPorts = new Map<
     string,
     { ports: readonly EndpointPort[]; ready: EndpointAddress[]; notReady: EndpointAddress[] }
   >();
-  const isServing = servingTest(pods);
+  const isServing = servingTest(withoutIdleCanaries(pods, canaries));
   for (const pod of pods) {
     const ports = portsOf(pod, service);
     // It has none of the named target ports.
@@ -90,7 +98,8 @@ function subsetsOf(service: Stored<Service>, pods: readonly Stored<Pod>[]): read
     const id = JSON.stringify(ports);
     const group = byPorts.get(id) ?? { ports, ready: [], notReady: [] };
     const isServed = service.spec.publishNotReadyAddresses === true || isServing(pod);
-    (isServed ? group.ready : group.notReady).push(addressOf(pod, service));
+    const isWithheld = canaries.get(pod.metadata.name)?.isWithheld === true;
+    (isServed && !isWithheld ? group.ready : group.notReady).push(addressOf(pod, service));
     byPorts.set(id, group);
   }
   const byIp = (left: EndpointAddress, right: EndpointAddress): number => compareText(left.ip, right.ip);

@@ -19,6 +19,8 @@ export interface SliceTemplate {
   readonly owner: AnyObject;
   readonly labels: Readonly<Record<string, string>>;
   readonly annotations?: Readonly<Record<string, string>>;
+  /** Replaces `annotations` with some that describe the endpoints of one slice. */
+  annotationsOf?(endpoints: readonly Endpoint[]): Readonly<Record<string, string>>;
 }
 
 /**
@@ -81,19 +83,19 @@ function groupWrites(
   template: SliceTemplate,
 ): readonly Write[] {
   const isStale = (slice: Stored<EndpointSlice>): boolean =>
-    !fits(slice, group) || !sameValue(ownMetadata(template), pickMetadata(slice.metadata));
+    !fits(slice, group) || !sameValue(ownMetadata(template, slice.endpoints ?? []), pickMetadata(slice.metadata));
   const { create, update, remove } = packSlices(group.endpoints, slices, isStale);
   return [
     ...create.map((endpoints): Write => {
       const metadata = {
         generateName: `${template.owner.metadata.name}-`,
         namespace: template.owner.metadata.namespace ?? '',
-        ...ownMetadata(template),
+        ...ownMetadata(template, endpoints),
       };
       return { kind: 'create', resource: sliceResource, object: sliceOf(metadata, group, endpoints) };
     }),
     ...update.map(({ slice, endpoints }): Write => {
-      const metadata = { ...withoutOwn(slice.metadata), ...ownMetadata(template) };
+      const metadata = { ...withoutOwn(slice.metadata), ...ownMetadata(template, endpoints) };
       return { kind: 'update', resource: sliceResource, object: sliceOf(metadata, group, endpoints) };
     }),
     ...remove.map(removal),
@@ -111,7 +113,9 @@ function sliceOf<M extends ObjectMeta>(
 type OwnMetadata = Pick<ObjectMeta, 'labels' | 'annotations' | 'ownerReferences'>;
 
 /** The part of a slice's metadata that its controller decides on. */
-function ownMetadata({ owner, labels, annotations }: SliceTemplate): OwnMetadata {
+function ownMetadata(template: SliceTemplate, endpoints: readonly Endpoint[]): OwnMetadata {
+  const { owner, labels } = template;
+  const annotations = template.annotationsOf?.(endpoints) ?? template.annotations;
   return {
     labels,
     ...(annotations === undefined || Object.keys(annotations).length === 0 ? {} : { annotations }),

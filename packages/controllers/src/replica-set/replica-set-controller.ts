@@ -1,4 +1,13 @@
-import { labelSelectorTerms, matchesLabels, type Pod, type ReplicaSet, resources, type Stored } from '@berth/api';
+import {
+  domainStepOf,
+  labelSelectorTerms,
+  matchesLabels,
+  type Pod,
+  type PodTemplateSpec,
+  type ReplicaSet,
+  resources,
+  type Stored,
+} from '@berth/api';
 import { claimDependents } from '../claim.ts';
 import type { AnyObject, Controller, NewObject, ObjectKey, Plan, View, Write } from '../controller.ts';
 import { desiredReplicas } from '../deployment/deployment-annotations.ts';
@@ -6,7 +15,7 @@ import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, controllerReference, isDeleting } from '../ownership.ts';
 import { isReady } from '../pod-state.ts';
 import type { NodeLossSettings } from '../settings.ts';
-import { type DomainOf, upgradeDomains } from '../upgrade-domains.ts';
+import { begunDomains, type DomainOf, inDomain, upgradeDomains, waitsForEarlierDomain } from '../upgrade-domains.ts';
 import { rankForDeletion } from './deletion-rank.ts';
 import { type CountedPod, countPods, type PodCounts } from './pod-counts.ts';
 import { rejectionBackoffMs } from './rejection-backoff.ts';
@@ -89,7 +98,14 @@ function scaleDownDomains(replicaSet: Stored<ReplicaSet>, view: View): DomainOf 
   const isReplaced = (replicaSet.spec.replicas ?? 1) < (desiredReplicas(replicaSet) ?? 0);
   if (!isReplaced || owner?.kind !== 'Deployment') return undefined;
   const deployment = view.of(resources.deployments).get(keyOf(replicaSet.metadata.namespace, owner.name));
-  return deployment === undefined ? undefined : upgradeDomains(deployment, view);
+  if (deployment === undefined) return undefined;
+  const steps = view.of(resources.replicaSets).ownedBy(owner.uid).map(domainStepOf);
+  return upgradeDomains(deployment, view, steps.flatMap(begunDomains));
+}
+
+function podTemplate(replicaSet: Stored<ReplicaSet>): PodTemplateSpec {
+  // Without its Deployment, nothing would end the step.
+  return inDomain(replicaSet.spec.template ?? {}, controllerOf(replicaSet) && domainStepOf(replicaSet));
 }
 
 function scalingWrites(
@@ -107,7 +123,9 @@ function scalingWrites(
   const lost = counts.lost.map((pod) => ({ pod, ready: isReady(pod), available: false, disconnected: true }));
   const surplus = firstToDelete(counts.counted, -missing, domainOf);
   const surplusLost = firstToDelete(lost, lost.length - wanted);
-  return [...surplus, ...surplusLost].slice(0, burst).map(({ pod }) => deletion(replicaSet, pod));
+  const template = podTemplate(replicaSet);
+  const misplaced = missing < 0 ? [] : counts.counted.filter(({ pod }) => waitsForEarlierDomain(pod, template));
+  return [...surplus, ...surplusLost, ...misplaced].slice(0, burst).map(({ pod }) => deletion(replicaSet, pod));
 }
 
 /** The first `count` pods in deletion order. */
@@ -116,8 +134,8 @@ function firstToDelete(pods: readonly CountedPod[], count: number, domainOf?: Do
 }
 
 function creation(replicaSet: Stored<ReplicaSet>, original: string | undefined): Write {
-  const { template } = replicaSet.spec;
-  const { labels, annotations, finalizers } = template?.metadata ?? {};
+  const template = podTemplate(replicaSet);
+  const { labels, annotations, finalizers } = template.metadata ?? {};
   const pod: NewObject & { readonly spec: unknown } = {
     apiVersion: 'v1',
     kind: 'Pod',
@@ -132,7 +150,7 @@ function creation(replicaSet: Stored<ReplicaSet>, original: string | undefined):
       },
       original,
     ),
-    spec: template?.spec,
+    spec: template.spec,
   };
   return {
     kind: 'create',

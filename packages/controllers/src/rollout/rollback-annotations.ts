@@ -1,11 +1,7 @@
+import { provenAnnotation, rolledBackAnnotation } from '@berth/api';
 import { followsConfig } from '../config-rollout.ts';
 import type { AnyObject, EventDraft } from '../controller.ts';
 import type { Failure } from './rollout-verdict.ts';
-
-/** On the ReplicaSet or ControllerRevision of a revision that was rolled back: `SIGNAL: why`. */
-export const rolledBackAnnotation = 'berth.dev/undone';
-/** On a revision that was rolled out completely. */
-export const provenAnnotation = 'berth.dev/proven';
 
 /** The condition type and event reason of an automatic rollback. */
 export const rolledBack = 'RolledBack';

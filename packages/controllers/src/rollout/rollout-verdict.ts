@@ -1,8 +1,8 @@
-import { type Pod, parseTime, type Stored } from '@berth/api';
+import { type HealthReport, type Pod, parseTime, type Stored } from '@berth/api';
 import type { Now, View } from '../controller.ts';
 import { type ReplicaLimits, type ReplicaProblem, replicaHealth, type Signal } from '../replica-health.ts';
 import { slownessOf } from './probe-latency.ts';
-import { compareTraffic } from './traffic-comparison.ts';
+import { compareTraffic, type TrafficSample } from './traffic-comparison.ts';
 
 /** The result of comparing the new replicas of a rollout with the old ones. */
 export type Verdict =
@@ -16,12 +16,12 @@ export interface Failure {
 }
 
 /** A rollout in progress. */
-export interface RolloutSample {
-  readonly fresh: readonly Stored<Pod>[];
-  readonly old: readonly Stored<Pod>[];
+export interface RolloutSample extends TrafficSample {
   readonly limits: ReplicaLimits;
   /** The rollout made no progress before its deadline. */
   readonly isOverdue: boolean;
+  /** The critical reports about the workload that appeared during a canary. */
+  readonly reports?: readonly HealthReport[];
 }
 
 export const notEvaluated: Verdict = { kind: 'open', recheckInMs: undefined };
@@ -42,6 +42,11 @@ interface ReplicaSummary {
  * the rollout. A rollout also fails if most new replicas stay slow, or if their requests fail or are slow.
  */
 export function evaluateRollout(rollout: RolloutSample, view: View, now: Now): Verdict {
+  const [report] = rollout.reports ?? [];
+  if (report !== undefined) {
+    const detail = report.spec.message ? `: ${report.spec.message}` : '';
+    return { kind: 'failed', signal: 'HealthReport', why: `the report ${report.metadata.name} is critical${detail}` };
+  }
   const fresh = summarize(rollout.fresh, rollout.limits, view, now);
   // Old replicas may be months old. Only their restarts since the new ones were created count.
   const restartsSinceMs = rollout.fresh.reduce(
@@ -58,7 +63,7 @@ export function evaluateRollout(rollout: RolloutSample, view: View, now: Now): V
     const counts = `${fresh.problems.length} of ${freshCount} new replicas are failing${beside}`;
     return { kind: 'failed', signal: problem.signal, why: `${counts}; ${problem.detail}` };
   }
-  const replicas = { fresh: fresh.evaluated, old: old.evaluated };
+  const replicas = { ...rollout, fresh: fresh.evaluated, old: old.evaluated };
   const { failure, hasTraffic } = compareTraffic(replicas, rollout.limits.monitorMs, view, now);
   if (failure !== undefined) return { kind: 'failed', ...failure };
   const recheckInMs = hasTraffic ? Math.min(suspectPollMs, fresh.recheckInMs ?? suspectPollMs) : fresh.recheckInMs;

@@ -5,9 +5,12 @@ import {
   type Pod,
   type PodTemplateSpec,
   parseTime,
+  provenAnnotation,
   resources,
+  rolledBackAnnotation,
   type StatefulSet,
   type Stored,
+  upgradeDomainLabel,
 } from '@berth/api';
 import type { AnyObject, Controller, Now, View, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
@@ -16,14 +19,7 @@ import { isActive, isReady } from '../pod-state.ts';
 import { type ReplicaLimits, replicaLimits } from '../replica-health.ts';
 import { labelOf, type RevisionHistory, revisionHistory, revisionOfPod, templateOf } from '../revision-history.ts';
 import { sameValue } from '../semantic-equality.ts';
-import {
-  isProven,
-  provenAnnotation,
-  type Rollback,
-  rollbackEvent,
-  rollbackOf,
-  rolledBackAnnotation,
-} from './rollback-annotations.ts';
+import { isProven, type Rollback, rollbackEvent, rollbackOf } from './rollback-annotations.ts';
 import { evaluateRollout } from './rollout-verdict.ts';
 
 const { controllerRevisions } = resources;
@@ -76,7 +72,8 @@ export function rolloutStateOf(
   const { fresh = [], old = [] } = Object.groupBy(pods, (pod) => (revisionOfPod(pod) === label ? 'fresh' : 'old'));
   const progressedMs = present === undefined ? now.wallMs : Math.max(...[present, ...fresh].map(createdMs));
   const deadlineInMs = progressedMs + limits.deadlineMs - now.wallMs;
-  const verdict = evaluateRollout({ fresh, old, limits, isOverdue: deadlineInMs <= 0 }, view, now);
+  const comparesZones = upgradeDomainLabel(set.metadata) !== undefined;
+  const verdict = evaluateRollout({ fresh, old, limits, comparesZones, isOverdue: deadlineInMs <= 0 }, view, now);
   if (verdict.kind !== 'failed') return { ...requested, state: { ...verdict, deadlineInMs } };
   // The ControllerRevision was deleted. It has to be created again first.
   if (present === undefined) return { ...requested, state: { kind: 'suspect', deadlineInMs, recheckInMs: 1_000 } };

@@ -1,5 +1,15 @@
-import type { Pod, Stored } from '@berth/api';
-import type { Now, PodTraffic, View } from '../controller.ts';
+import {
+  compareLatency,
+  errorRequestsMin,
+  noRequests,
+  type PathTraffic,
+  type Pod,
+  resources,
+  type Stored,
+  sumOfPaths,
+  zoneLabel,
+} from '@berth/api';
+import type { Now, PodTraffic, RevisionTraffic, View } from '../controller.ts';
 import { availableInMs } from '../pod-state.ts';
 import type { Signal } from '../replica-health.ts';
 import { isSlower } from './probe-latency.ts';
@@ -10,11 +20,8 @@ const errorsMin = 5;
 const errorMargin = 0.05;
 /** In standard deviations: the chance that equally good revisions differ by more is about one in 30,000. */
 const significanceMin = 4;
-/** With fewer requests, the old replicas are no baseline, and nearly all requests to the new ones must fail. */
-const baselineRequestsMin = 10;
+/** If the old replicas had too few requests to be a baseline, nearly all requests to the new ones must fail. */
 const errorMarginWithoutBaseline = 0.9;
-/** With fewer requests, the first few slow ones of a new process dominate the average. */
-const latencyRequestsMin = 100;
 
 export interface TrafficComparison {
   /** Whether any replica received requests through the ingress proxy recently. */
@@ -22,29 +29,43 @@ export interface TrafficComparison {
   readonly failure?: { readonly signal: Signal; readonly why: string };
 }
 
-/** Compares the recent requests of the ingress proxies to new and old replicas. */
-export function compareTraffic(
-  replicas: { readonly fresh: readonly Stored<Pod>[]; readonly old: readonly Stored<Pod>[] },
-  monitorMs: number,
-  view: View,
-  now: Now,
-): TrafficComparison {
-  const [fresh, old] = [sumOf(replicas.fresh, view), sumOf(replicas.old, view)];
-  if (hasMoreErrors(fresh, old)) {
-    const beside = old.requests === 0 ? '' : `, and ${old.errors} of ${old.requests} to old ones`;
-    const why = `${fresh.errors} of ${fresh.requests} requests to new replicas failed${beside}`;
-    return { hasTraffic: true, failure: { signal: 'RequestErrors', why } };
-  }
-  const warm = sumOf(
-    replicas.fresh.filter((pod) => availableInMs(pod, monitorMs / 1000, now) === 0),
-    view,
-  );
-  const [warmMs, oldMs] = [warm.responseMs / warm.requests, old.responseMs / old.requests];
-  if (Math.min(warm.requests, old.requests) >= latencyRequestsMin && isSlower(warmMs, oldMs)) {
-    const why = `new replicas took ${Math.round(warmMs)} ms on average for ${warm.requests} requests, old ones ${Math.round(oldMs)} ms`;
-    return { hasTraffic: true, failure: { signal: 'RequestLatency', why } };
-  }
-  return { hasTraffic: fresh.requests + old.requests > 0 };
+export interface TrafficSample {
+  readonly fresh: readonly Stored<Pod>[];
+  readonly old: readonly Stored<Pod>[];
+  /** The new replicas are not spread like the old ones, so their distance to the proxies differs. */
+  readonly comparesZones?: boolean | undefined;
+  /** All requests of the current canary step. */
+  readonly stepTraffic?: readonly PathTraffic[] | undefined;
+}
+
+/**
+ * Compares the requests of the ingress proxies to new and old replicas. The recent requests show a failure that begins
+ * late in a long step, and the sum of the step shows one at a small share.
+ */
+export function compareTraffic(sample: TrafficSample, monitorMs: number, view: View, now: Now): TrafficComparison {
+  const { stepTraffic = [] } = sample;
+  const recent = sumOfPaths(recentPaths(sample, view));
+  const warm = sample.fresh.filter((pod) => availableInMs(pod, monitorMs / 1000, now) === 0);
+  const failure =
+    errorFailure(recent) ??
+    errorFailure(sumOfPaths(stepTraffic)) ??
+    latencyFailure(recentPaths({ ...sample, fresh: warm }, view)) ??
+    latencyFailure(stepTraffic);
+  return { hasTraffic: recent.fresh.requests + recent.old.requests > 0, ...(failure && { failure }) };
+}
+
+function errorFailure({ fresh, old }: PathTraffic): TrafficComparison['failure'] {
+  if (!hasMoreErrors(fresh, old)) return undefined;
+  const beside = old.requests === 0 ? '' : `, and ${old.errors} of ${old.requests} to old ones`;
+  const why = `${fresh.errors} of ${fresh.requests} requests to new replicas failed${beside}`;
+  return { signal: 'RequestErrors', why };
+}
+
+function latencyFailure(paths: readonly PathTraffic[]): TrafficComparison['failure'] {
+  const latency = compareLatency(paths);
+  if (latency === undefined || !isSlower(latency.freshMs, latency.oldMs)) return undefined;
+  const why = `new replicas took ${Math.round(latency.freshMs)} ms on average for ${latency.requests} requests, old ones ${Math.round(latency.oldMs)} ms`;
+  return { signal: 'RequestLatency', why };
 }
 
 /** A two-proportion z-test. Errors that both revisions have are not caused by the new one. */
@@ -52,14 +73,34 @@ function hasMoreErrors(fresh: PodTraffic, old: PodTraffic): boolean {
   if (fresh.errors < errorsMin) return false;
   const freshRate = fresh.errors / fresh.requests;
   const oldRate = old.errors / Math.max(1, old.requests);
-  if (old.requests < baselineRequestsMin) return freshRate - oldRate >= errorMarginWithoutBaseline;
+  if (old.requests < errorRequestsMin) return freshRate - oldRate >= errorMarginWithoutBaseline;
   const pooled = (fresh.errors + old.errors) / (fresh.requests + old.requests);
   const deviation = Math.sqrt(pooled * (1 - pooled) * (1 / fresh.requests + 1 / old.requests));
   return freshRate - oldRate >= Math.max(errorMargin, significanceMin * deviation);
 }
 
-function sumOf(pods: readonly Stored<Pod>[], view: View): PodTraffic {
-  const figures = pods.flatMap((pod) => view.podUsage(pod)?.traffic ?? []);
-  const sum = (field: keyof PodTraffic) => figures.reduce((total, each) => total + each[field], 0);
-  return { requests: sum('requests'), errors: sum('errors'), responseMs: sum('responseMs') };
+function recentPaths(sample: TrafficSample, view: View): readonly PathTraffic[] {
+  const paths = (['fresh', 'old'] as const).flatMap((side) =>
+    sample[side].flatMap((pod) => {
+      const traffic = view.podUsage(pod)?.traffic;
+      if (traffic === undefined) return [];
+      if (sample.comparesZones !== true) return onPath(side, { ...traffic, proxyNode: '', zone: '' }, view);
+      const zone = zoneOf(pod.spec.nodeName ?? '', view);
+      return (traffic.byProxy ?? [{ ...traffic, proxyNode: '' }]).map((each) => onPath(side, { ...each, zone }, view));
+    }),
+  );
+  return mergedPaths(paths);
+}
+
+export function onPath(side: 'fresh' | 'old', traffic: Omit<RevisionTraffic, 'seenMs'>, view: View): PathTraffic {
+  const path = `${zoneOf(traffic.proxyNode, view)}/${traffic.zone}`;
+  return { path, fresh: noRequests, old: noRequests, [side]: traffic };
+}
+
+export function mergedPaths(paths: readonly PathTraffic[]): readonly PathTraffic[] {
+  return [...Map.groupBy(paths, ({ path }) => path)].map(([path, same]) => sumOfPaths(same, path));
+}
+
+function zoneOf(nodeName: string, view: View): string {
+  return view.of(resources.nodes).get(nodeName)?.metadata.labels?.[zoneLabel] ?? '';
 }

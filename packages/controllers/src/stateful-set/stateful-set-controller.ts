@@ -15,7 +15,14 @@ import {
   rolloutStateOf,
 } from '../rollout/set-rollout.ts';
 import { positiveCounts, statusWrites } from '../status-write.ts';
-import { type DomainOf, replicasToUpdate, upgradeDomains } from '../upgrade-domains.ts';
+import {
+  type DomainOf,
+  inDomain,
+  replicasToUpdate,
+  upgradeDomains,
+  waitsForEarlierDomain,
+} from '../upgrade-domains.ts';
+import { domainStepWrites, isUpdateHealthy, recordedStep } from './domain-step.ts';
 import { claimName, missingClaims, retentionWrites } from './stateful-claims.ts';
 import { ordinalOf, podCreation, podDeletion } from './stateful-pods.ts';
 
@@ -82,6 +89,8 @@ function planOf(statefulSet: Stored<StatefulSet>, view: View, now: Now, rejectio
   const status = { ...statusOf(statefulSet, unfinished, rolloutState, { isComplete }), ...progress.status };
   const statusAndEvents = [...statusWrites(statefulSets, statefulSet, status), ...progress.events];
   if (rejection !== undefined) return { writes: statusAndEvents };
+  const stepped = domainStepWrites(statefulSet, { first: firstUpdated, replicas }, rolloutState, view);
+  if (stepped !== undefined) return { writes: [...claims, ...stepped, ...statusAndEvents] };
   return {
     writes: [
       ...claims,
@@ -167,9 +176,24 @@ function nextSteps(
   const byOrdinal = new Map(replicas.map((replica) => [replica.ordinal, replica]));
   const steps: Write[] = [];
   let waitsForNode = false;
+  const step = recordedStep(rolloutState);
+  const [confined, later] = [new Set(step?.ordinals), new Set(step?.later)];
+  const templateAt = (ordinal: number) => inDomain(rolloutState.template, confined.has(ordinal) ? step : undefined);
+  const misplaced = replicas.filter(
+    ({ isUpdated, ordinal, pod }) => isUpdated && waitsForEarlierDomain(pod, templateAt(ordinal)),
+  );
+  if (misplaced.length > 0) return misplaced.map(({ pod }) => podDeletion(statefulSet, pod));
+  const isProtected = protectedRevision(statefulSet, replicas) !== undefined;
+  const createPod = (ordinal: number) =>
+    missingPod(
+      statefulSet,
+      ordinal,
+      { ...rolloutState, template: templateAt(ordinal), isHeld: isProtected && later.has(ordinal) },
+      view,
+    );
   for (let ordinal = first; ordinal < end; ordinal += 1) {
     const replica = byOrdinal.get(ordinal);
-    if (replica === undefined) steps.push(...missingPod(statefulSet, ordinal, rolloutState, view));
+    if (replica === undefined) steps.push(...createPod(ordinal));
     else if (isFinished(replica.pod) && !isDeleting(replica.pod))
       steps.push(...(replica.delayMs > 0 ? [] : [podDeletion(statefulSet, replica.pod)]));
     else if (replica.isAvailable || !isOrdered) continue;
@@ -206,16 +230,19 @@ function canScaleDown(last: Replica, replicas: readonly Replica[]): boolean {
   return isDeleting(last.pod) || replicas.every((other) => other === last || other.isAvailable) || last.isAvailable;
 }
 
-/** Pods below the partition are created again with their previous revision. */
+/**
+ * Pods below the partition are created again with their previous revision. So is a pod that `isHeld` in a later upgrade
+ * domain while a new pod is unavailable.
+ */
 function missingPod(
   statefulSet: Stored<StatefulSet>,
   ordinal: number,
-  { history, label, template }: RolloutState,
+  { history, isHeld, label, template }: RolloutState & { readonly isHeld: boolean },
   view: View,
 ): readonly Write[] {
   const { status } = statefulSet;
   const current = history.known.find(({ metadata }) => metadata.name === status?.currentRevision);
-  const keepsOld = current !== undefined && ordinal < partitionOf(statefulSet);
+  const keepsOld = current !== undefined && (isHeld || ordinal < partitionOf(statefulSet));
   return keepsOld
     ? podCreation(statefulSet, ordinal, current.metadata.name, templateOf(current), view)
     : podCreation(statefulSet, ordinal, label, template, view);
@@ -270,9 +297,7 @@ function updates(
   const old = replicas.filter(
     ({ isUpdated, ordinal, pod }) => !isUpdated && !isDeleting(pod) && ordinal >= partitionOf(statefulSet),
   );
-  const isHealthy =
-    replicas.length >= wanted &&
-    replicas.every(({ isAvailable, isUpdated, pod }) => isAvailable || !(isUpdated || isDeleting(pod)));
+  const isHealthy = isUpdateHealthy(statefulSet, replicas);
   const inTurn = replicasToUpdate(old, domainOf, { isHealthy, nodeOf: ({ pod }) => pod.spec.nodeName });
   const keptRevision = protectedRevision(statefulSet, replicas);
   for (const replica of old.toReversed()) {

@@ -1,5 +1,6 @@
+import { isStandby } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
-import { chooseEndpoints, type Reach, unknownReach } from '../network/endpoint-choice.ts';
+import { chooseEndpoints, type Reach, splitEndpoints, unknownReach } from '../network/endpoint-choice.ts';
 import { usableEndpoints } from '../network/service-targets.ts';
 
 /** The DNS records of one name. */
@@ -116,9 +117,12 @@ export class ClusterZone {
     for (const port of ports) {
       const endpoints = usableEndpoints(port.endpoints);
       const chosen = new Set(
-        listsMembers ? endpoints : chooseEndpoints({ endpoints, publishNotReadyAddresses }, this.#reach).preferred,
+        listsMembers
+          ? splitEndpoints(endpoints).preferred
+          : chooseEndpoints({ endpoints, publishNotReadyAddresses }, this.#reach).preferred,
       );
       const records = endpoints.flatMap((endpoint): ServiceRecord | [] => {
+        if (isStandby(endpoint) && !chosen.has(endpoint)) return [];
         const target = this.#addEndpoint(name, endpoint);
         if (!chosen.has(endpoint)) return [];
         entry.addresses.add(endpoint.ip);
@@ -126,7 +130,8 @@ export class ClusterZone {
       });
       // Serving but not ready: its node has no contact with the servers. It keeps its own name, for which no other pod can answer.
       for (const endpoint of port.endpoints)
-        if (endpoint.hostname !== '' && endpoint.serving && !endpoint.terminating) this.#addEndpoint(name, endpoint);
+        if (endpoint.hostname !== '' && endpoint.serving && !endpoint.terminating && endpoint.group === undefined)
+          this.#addEndpoint(name, endpoint);
       this.#addPort(name, port, records);
     }
   }

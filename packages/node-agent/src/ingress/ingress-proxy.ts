@@ -4,6 +4,7 @@ import { backoffDelay, type ProxyReport, type ProxyStatus } from '@berth/api';
 import {
   ConnectionFailures,
   deletionCommands,
+  hasPreviews,
   type ProxyEntries,
   type ProxyPlan,
   type ProxySettings,
@@ -17,12 +18,12 @@ import {
 } from '@berth/proxy';
 import { messageOf, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
-import { changesChoice, chooseEndpoints } from '../network/endpoint-choice.ts';
+import { changesChoice } from '../network/endpoint-choice.ts';
 import type { ReachSource } from '../network/node-reach.ts';
 import { type HaproxyOptions, HaproxyProcess, structureId, type Worker } from './haproxy-process.ts';
 import { keyFaults } from './key-faults.ts';
 import { PasswordChecks } from './password-checks.ts';
-import { type ProxyOffer, proxyOffer, proxyOffers } from './proxy-endpoints.ts';
+import { type ProxyOffer, proxyChoice, proxyOffers } from './proxy-endpoints.ts';
 import type { ProxyNetwork } from './proxy-network.ts';
 import { type TrafficInstruments, TrafficMeter } from './traffic-meter.ts';
 
@@ -206,7 +207,8 @@ export class IngressProxy implements AsyncDisposable {
       this.#status?.state === 'ready'
         ? { ...this.#status, faults: reportedFaults(faults, this.#entries) }
         : this.#status;
-    const report = { status, traffic: this.#meter.recent() };
+    const revisions = this.#meter.revisions();
+    const report = { status, traffic: this.#meter.recent(), ...(revisions.length > 0 && { revisions }) };
     const text = JSON.stringify(report);
     if (text !== this.#reported) this.#options.onReport(report);
     this.#reported = text;
@@ -258,7 +260,7 @@ export class IngressProxy implements AsyncDisposable {
       if (content !== contentOf(entries, key)) this.#rejected.delete(key);
     const rejected = [...this.#rejected].map(([key, { reason }]) => [key, reason] as const);
     return proxyPlan(entries, settings, new Map([...keyFaults(entries), ...rejected]), (entry) =>
-      chooseEndpoints(proxyOffer(entry), this.#options.reach.current),
+      proxyChoice(entry, this.#options.reach.current),
     );
   }
 
@@ -277,11 +279,12 @@ export class IngressProxy implements AsyncDisposable {
   async #updateServers(plan: ProxyPlan, worker: Worker): Promise<boolean> {
     const before = this.#running;
     const running = before?.workerPid === worker.pid ? before : await this.#adopt(plan, worker);
-    const commands = serverCommands(plan, await this.#haproxy.stats());
+    const rows = await this.#haproxy.stats();
+    const commands = serverCommands(plan, rows);
     this.#running = { ...running, plan };
-    if (commands.length === 0) return true;
+    if (commands.length === 0) return hasPreviews(plan, rows);
     const output = await this.#haproxy.execute(commands);
-    if (serverCommands(plan, await this.#count(this.#running)).length === 0) return true;
+    if (serverCommands(plan, await this.#count(this.#running)).length === 0) return hasPreviews(plan, rows);
     this.#options.log.warn({ output: output.trim().slice(0, 500) }, 'haproxy needs a reload to change its endpoints');
     return false;
   }

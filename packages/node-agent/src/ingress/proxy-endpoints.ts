@@ -1,12 +1,18 @@
 import type { ProxyEndpoint, ProxyEndpoints } from '@berth/api';
-import { type ProxyEntries, serviceKey } from '@berth/proxy';
-import type { EndpointOffer } from '../network/endpoint-choice.ts';
+import { type ChosenEndpoints, type ProxyEntries, serviceKey } from '@berth/proxy';
+import { chooseEndpoints, type EndpointOffer, type Reach, reachableOrAll } from '../network/endpoint-choice.ts';
 
 export type ProxyOffer = EndpointOffer<ProxyEndpoint & { readonly ip: string }>;
 
 /** An entry in the form that `chooseEndpoints` takes. */
-export function proxyOffer({ endpoints, publishNotReadyAddresses }: ProxyEndpoints): ProxyOffer {
+function proxyOffer({ endpoints, publishNotReadyAddresses }: ProxyEndpoints): ProxyOffer {
   return { endpoints: endpoints.map((endpoint) => ({ ...endpoint, ip: endpoint.address })), publishNotReadyAddresses };
+}
+
+export function proxyChoice(entry: ProxyEndpoints, reach: Reach): ChosenEndpoints {
+  const choice = chooseEndpoints(proxyOffer(entry), reach);
+  if (!Array.isArray(entry.previews)) return choice;
+  return { ...choice, previews: reachableOrAll(proxyOffer({ ...entry, endpoints: entry.previews }), reach) };
 }
 
 /** By `serviceKey`. A malformed entry is left out here, and reported with the plan's faults. */

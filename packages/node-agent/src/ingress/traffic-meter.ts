@@ -1,4 +1,4 @@
-import { type RouteTraffic, sectionReportBytesMax } from '@berth/api';
+import { noRequests, type RevisionReading, type RouteTraffic, sectionReportBytesMax, sumOfRequests } from '@berth/api';
 import type { TrafficDelta } from '@berth/proxy';
 import type { World } from '@berth/world';
 import { Counter } from 'prom-client';
@@ -46,8 +46,10 @@ export class TrafficMeter {
   readonly #metrics: TrafficInstruments;
   readonly #clock: World['clock'];
   readonly #series = new Map<string, { readonly labels: Labels; readonly seenMs: number }>();
-  #readings: { readonly fromMs: number; readonly deltas: readonly TrafficDelta[] }[] = [];
+  #readings: { readonly id: number; readonly fromMs: number; readonly deltas: readonly TrafficDelta[] }[] = [];
   #lastReadingMs: number | undefined;
+  /** Follows the wall clock, so that a restarted agent does not repeat an ID. */
+  #lastId = 0;
 
   constructor(metrics: TrafficInstruments, clock: World['clock']) {
     this.#metrics = metrics;
@@ -58,9 +60,10 @@ export class TrafficMeter {
     const nowMs = this.#clock.monotonicMs();
     const fromMs = this.#lastReadingMs ?? nowMs;
     this.#lastReadingMs = nowMs;
+    this.#lastId = Math.max(this.#lastId + 1, Math.floor(this.#clock.wallMs()));
     this.#readings = [
       ...this.#readings.filter((reading) => reading.fromMs >= nowMs - windowMs),
-      { fromMs, deltas: deltas.filter(({ responses }) => responses.some((count) => count > 0)) },
+      { id: this.#lastId, fromMs, deltas: deltas.filter(({ responses }) => responses.some((count) => count > 0)) },
     ];
     for (const delta of deltas) this.#count(delta, nowMs);
     for (const [key, { labels, seenMs }] of this.#series) {
@@ -83,7 +86,9 @@ export class TrafficMeter {
     const readings = this.#readings.filter(({ fromMs }) => fromMs >= nowMs - windowMs);
     const spanMs = Math.round(Math.max(1000, (this.#lastReadingMs ?? 0) - (readings[0]?.fromMs ?? 0)));
     const rows = new Map<string, RouteTraffic>();
-    for (const { source, responses, responseMs, ...target } of readings.flatMap(({ deltas }) => deltas)) {
+    for (const { source, responses, responseMs, canaryZone: _, ...target } of readings.flatMap(
+      ({ deltas }) => deltas,
+    )) {
       const names = { ...target, kind: source.kind, namespace: source.namespace, route: source.name };
       const key = JSON.stringify(names);
       const { requests = 0, errors = 0, responseMs: earlierMs = 0 } = rows.get(key) ?? {};
@@ -102,6 +107,26 @@ export class TrafficMeter {
         bytes += JSON.stringify(row).length;
         return bytes < reportBytesMax;
       });
+  }
+
+  /** The recent readings of the revisions of canaries, the latest first. */
+  revisions(): RevisionReading[] {
+    const rows = this.#readings.toReversed().flatMap(({ id, deltas }) => {
+      const sums = new Map<string, RevisionReading>();
+      for (const { canaryZone: zone, responseMs, responses, revision, serviceNamespace: namespace } of deltas) {
+        if (zone === undefined) continue;
+        const key = `${namespace}/${revision}/${zone}`;
+        const requests = responses.reduce((sum, count) => sum + count, 0);
+        const added = { requests, errors: responses[4] ?? 0, responseMs: Math.round(responseMs) };
+        sums.set(key, { id, namespace, revision, zone, ...sumOfRequests([sums.get(key) ?? noRequests, added]) });
+      }
+      return [...sums.values()];
+    });
+    let bytes = 0;
+    return rows.filter((row) => {
+      bytes += JSON.stringify(row).length;
+      return bytes < reportBytesMax / 4;
+    });
   }
 
   #count({ source, service, revision, responses, responseMs }: TrafficDelta, nowMs: number): void {

@@ -1,6 +1,6 @@
 import type { agentV1 } from '@berth/wire';
 import type { HostCommands } from '../host/host-commands.ts';
-import { type Reach, reachableOrAll } from './endpoint-choice.ts';
+import { type Reach, reachableOrAll, splitEndpoints } from './endpoint-choice.ts';
 import type { Protocol, ServiceTarget } from './service-targets.ts';
 import { serviceTargets } from './service-targets.ts';
 
@@ -28,7 +28,9 @@ export function staleFlows(
       ),
     ),
   );
-  const used = flowsOf(serviceTargets(after, []));
+  const used = flowsOf(
+    serviceTargets(after, []).map((target) => ({ ...target, endpoints: splitEndpoints(target.endpoints).preferred })),
+  );
   return [...flowsOf(serviceTargets(before, [])).entries()]
     .filter(([key, { protocol }]) => (protocol === 'udp' ? !used.has(key) : !listed.has(key)))
     .map(([, flow]) => flow);

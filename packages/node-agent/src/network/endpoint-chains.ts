@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { chooseEndpoints, type Reach, reachableOrAll } from './endpoint-choice.ts';
+import { chooseEndpoints, type EndpointChoice, type Reach, reachableOrAll, splitEndpoints } from './endpoint-choice.ts';
 import type { Chain, NamedSet } from './ruleset.ts';
 import type { LocalNode, ServiceTarget, TargetEndpoint } from './service-targets.ts';
 
@@ -44,12 +44,12 @@ export function addTargetChains(parts: RulesetParts, target: ServiceTarget, reac
 
 /** If the near endpoints differ between the nodes on this host, host processes use all reachable ones. */
 function nearRules(parts: RulesetParts, target: ServiceTarget, reach: Reach): readonly string[] {
-  const endpoints = reachableOrAll(target, reach);
+  const endpoints = splitEndpoints(reachableOrAll(target, reach));
   const perNode = target.localNodes.map((node) => {
     const { nodeName, zone } = node;
-    return { node, near: chooseEndpoints(target, { ...reach, nodeName, zone }).preferred };
+    return { node, near: chooseEndpoints(target, { ...reach, nodeName, zone }) };
   });
-  const choices = new Set(perNode.map(({ near }) => near.map(({ ip, port }) => `${ip}:${port}`).join(' ')));
+  const choices = new Set(perNode.map(({ near }) => near.preferred.map(({ ip, port }) => `${ip}:${port}`).join(' ')));
   if (choices.size <= 1) return balancingRules(parts, target, perNode[0]?.near ?? endpoints);
   return [
     ...perNode.flatMap(({ near, node }) => fromPodsOf(node, balancingRules(parts, target, near))),
@@ -65,7 +65,7 @@ function localRules(
   reach: Reach,
 ): readonly string[] {
   if (endpoints.length === 0) return ['drop'];
-  return balancingRules(parts, target, reachableOrAll({ ...target, endpoints }, reach));
+  return balancingRules(parts, target, splitEndpoints(reachableOrAll({ ...target, endpoints }, reach)));
 }
 
 function fromPodsOf({ podCidr }: LocalNode, rules: readonly string[]): readonly string[] {
@@ -90,14 +90,34 @@ function internalLocalChain(parts: RulesetParts, target: ServiceTarget, reach: R
 function balancingRules(
   parts: RulesetParts,
   target: ServiceTarget,
-  endpoints: readonly TargetEndpoint[],
+  choice: EndpointChoice<TargetEndpoint>,
 ): readonly string[] {
+  const endpoints = choice.preferred;
   const [port, ...otherPorts] = new Set(endpoints.map((endpoint) => endpoint.port));
-  if (target.affinitySeconds > 0 || otherPorts.length > 0) return choosingRules(parts, target, endpoints);
-  const choices = endpoints.map(({ ip }, index) => `${index} : ${ip}`).join(', ');
-  const address =
-    endpoints.length === 1 ? endpoints[0]?.ip : `numgen random mod ${endpoints.length} map { ${choices} }`;
+  if (target.affinitySeconds > 0 || otherPorts.length > 0) return choosingRules(parts, target, choice);
+  const { keys, modulus } = randomKeys(choice);
+  const choices = endpoints.map(({ ip }, index) => `${keys[index]} : ${ip}`).join(', ');
+  const address = endpoints.length === 1 ? endpoints[0]?.ip : `numgen random mod ${modulus} map { ${choices} }`;
   return [translation(target, `${address}:${port}`)];
+}
+
+/** The random numbers that the endpoints of a canary divide among them. */
+const splitNumbers = 1_000_000;
+
+/** The random number, or the interval of them, that selects each preferred endpoint. */
+function randomKeys({ parts, preferred }: EndpointChoice<TargetEndpoint>): { keys: string[]; modulus: number } {
+  const widths = new Map(
+    parts?.flatMap(({ fraction, preferred: own }) =>
+      own.map((endpoint) => [endpoint, Math.round((splitNumbers * fraction) / own.length)] as const),
+    ),
+  );
+  let modulus = 0;
+  const keys = preferred.map((endpoint) => {
+    const first = modulus;
+    modulus += Math.max(1, widths.get(endpoint) ?? 1);
+    return modulus === first + 1 ? String(first) : `${first}-${modulus - 1}`;
+  });
+  return { keys, modulus };
 }
 
 /** nft requires the protocol match in the same rule as the port translation. */
@@ -112,11 +132,12 @@ function translation({ protocol }: ServiceTarget, destination: string): string {
 function choosingRules(
   { sets, chains }: RulesetParts,
   target: ServiceTarget,
-  endpoints: readonly TargetEndpoint[],
+  choice: EndpointChoice<TargetEndpoint>,
 ): readonly string[] {
+  const { keys, modulus } = randomKeys(choice);
   const { protocol, affinitySeconds, name, port } = target;
   const isSticky = affinitySeconds > 0;
-  const ids = endpoints.map((endpoint) => {
+  const ids = choice.preferred.map((endpoint) => {
     const id = hashOf(name, protocol, String(port), endpoint.ip, String(endpoint.port));
     const remember = `update @seen-${id} { ip saddr timeout ${affinitySeconds}s }`;
     const translate = translation(target, `${endpoint.ip}:${endpoint.port}`);
@@ -125,9 +146,9 @@ function choosingRules(
     if (isSticky) sets.set(`seen-${id}`, { kind: 'set', declaration });
     return id;
   });
-  const choices = ids.map((id, index) => `${index} : goto end-${id}`).join(', ');
+  const choices = ids.map((id, index) => `${keys[index]} : goto end-${id}`).join(', ');
   const known = isSticky ? ids.map((id) => `ip saddr @seen-${id} goto end-${id}`) : [];
-  return [...known, `numgen random mod ${ids.length} vmap { ${choices} }`];
+  return [...known, `numgen random mod ${modulus} vmap { ${choices} }`];
 }
 
 function hashOf(...parts: readonly string[]): string {

@@ -42,6 +42,9 @@ export interface PlacedEndpoint {
   readonly forZones?: readonly string[];
   /** False if the Service publishes the endpoint although its pod is not ready. */
   readonly serving?: boolean;
+  /** See `EndpointSplit`. */
+  readonly group?: string | undefined;
+  readonly share?: number | undefined;
 }
 
 /** The endpoints that the servers offer for one port of a Service. */
@@ -55,6 +58,13 @@ export interface EndpointChoice<E> {
   readonly preferred: readonly E[];
   /** The other reachable endpoints, for a caller that can retry. */
   readonly fallback: readonly E[];
+  /** During a canary: the same endpoints by revision. Without it, the preferred endpoints share the traffic equally. */
+  readonly parts?: readonly TrafficPart<E>[];
+}
+
+export interface TrafficPart<E> extends Omit<EndpointChoice<E>, 'parts'> {
+  /** Above 0. The fractions of a choice add up to 1. */
+  readonly fraction: number;
 }
 
 /** Zones whose round trip exceeds the shortest one by at most this much are equally near. */
@@ -62,8 +72,43 @@ export const equallyNearMs = 10;
 
 /** Chooses the endpoints for nftables, DNS and the ingress proxy. It keeps their order. */
 export function chooseEndpoints<E extends PlacedEndpoint>(offer: EndpointOffer<E>, reach: Reach): EndpointChoice<E> {
-  const candidates = reachableOrAll(offer, reach);
-  const preferred = nearest(candidates, reach);
+  return splitEndpoints(reachableOrAll(offer, reach), (endpoints) => nearest(endpoints, reach));
+}
+
+/**
+ * The other steps of `chooseEndpoints`. Each Deployment gets the traffic that its stable pods would get without a canary,
+ * and passes on the canary's share. A canary gets more only if no other endpoint is left.
+ */
+export function splitEndpoints<E extends PlacedEndpoint>(
+  candidates: readonly E[],
+  prefer: (endpoints: readonly E[]) => readonly E[] = (endpoints) => endpoints,
+): EndpointChoice<E> {
+  if (candidates.every(({ share }) => share === undefined)) return choiceOf(candidates, prefer(candidates));
+  const near = new Set(prefer(candidates.filter(({ share }) => share === undefined)));
+  const sized = [...Map.groupBy(candidates, ({ group }) => group).values()].flatMap((own) => {
+    const { canary = [], stable = [] } = Object.groupBy(own, ({ share }) =>
+      share === undefined ? 'stable' : 'canary',
+    );
+    // The slices of a large Service change one after another, so their shares can differ for a moment.
+    const share = canary.reduce((least, each) => Math.min(least, each.share ?? 0), canary.length > 0 ? 100 : 0);
+    const nearStable = stable.filter((endpoint) => near.has(endpoint));
+    const size = stable.length > 0 ? nearStable.length : canary.length;
+    return [
+      { size: nearStable.length * (100 - share), ...choiceOf(stable, nearStable) },
+      { size: size * share, ...choiceOf(canary, prefer(canary)) },
+    ].filter((part) => part.size > 0);
+  });
+  const total = sized.reduce((sum, { size }) => sum + size, 0);
+  if (total === 0) return choiceOf(candidates, candidates);
+  const parts = sized.map(({ size, ...part }) => ({ ...part, fraction: size / total }));
+  const inOrder = (tier: 'preferred' | 'fallback'): readonly E[] => {
+    const taken = new Set(parts.flatMap((part) => part[tier]));
+    return candidates.filter((endpoint) => taken.has(endpoint));
+  };
+  return { preferred: inOrder('preferred'), fallback: inOrder('fallback'), parts };
+}
+
+function choiceOf<E>(candidates: readonly E[], preferred: readonly E[]): EndpointChoice<E> {
   if (preferred.length === candidates.length) return { preferred, fallback: [] };
   const taken = new Set(preferred);
   return { preferred, fallback: candidates.filter((endpoint) => !taken.has(endpoint)) };

@@ -71,7 +71,12 @@ export function checkedNetworkTable(received: agentV1.NetworkTable, podCidr: Cid
         endpoints: kept(
           port.endpoints,
           () => `endpoint of ${serviceName(service)}`,
-          (endpoint) => ({ ...endpoint, ip: hostAddress(endpoint.ip), port: portNumber(endpoint.port) }),
+          (endpoint) => ({
+            ...endpoint,
+            ...(endpoint.share !== undefined && { share: percentage(endpoint.share) }),
+            ip: hostAddress(endpoint.ip),
+            port: portNumber(endpoint.port),
+          }),
         ),
       }),
     ),
@@ -135,6 +140,11 @@ function closedRanges(received: readonly string[], read: string[]): string[] {
 
 function portNumber(value: number): number {
   if (!Number.isInteger(value) || value < 0 || value > 65_535) throw new RangeError(`${value} is not a valid port`);
+  return value;
+}
+
+function percentage(value: number): number {
+  if (!(value >= 0 && value <= 100)) throw new RangeError(`${value} is not a share from 0 to 100`);
   return value;
 }
 

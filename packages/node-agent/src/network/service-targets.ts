@@ -1,3 +1,4 @@
+import { isStandby } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import type { EndpointOffer, PlacedEndpoint } from './endpoint-choice.ts';
 
@@ -79,7 +80,18 @@ export function serviceTargets(
           sourceRanges: service.sourceRanges,
           endpoints: usableEndpoints(port.endpoints).map((endpoint) => {
             const { forNodes, forZones, ip, nodeName, port: number, serving, zone } = endpoint;
-            return { ip, port: number, nodeName, isLocal: local.has(nodeName), forNodes, forZones, serving, zone };
+            const split = endpoint.group !== undefined && { group: endpoint.group, share: endpoint.share };
+            return {
+              ip,
+              port: number,
+              nodeName,
+              isLocal: local.has(nodeName),
+              forNodes,
+              forZones,
+              serving,
+              zone,
+              ...split,
+            };
           }),
           publishNotReadyAddresses: service.publishNotReadyAddresses,
           affinitySeconds: service.affinitySeconds,
@@ -95,7 +107,7 @@ export function serviceTargets(
  * The ready endpoints or, if there are none, the serving and terminating ones (Kubernetes' ProxyTerminatingEndpoints).
  */
 export function usableEndpoints(endpoints: readonly agentV1.Endpoint[]): readonly agentV1.Endpoint[] {
-  const ready = endpoints.filter((endpoint) => endpoint.ready);
+  const ready = endpoints.filter((endpoint) => endpoint.ready || isStandby(endpoint));
   return ready.length > 0 ? ready : endpoints.filter(({ serving, terminating }) => serving && terminating);
 }
 

@@ -78,6 +78,7 @@ export async function openFork(state: ForkState, options: ForkOptions): Promise<
       schedulers: header.schedulers,
       timings: header.timings,
       apiServers: () => apiServers,
+      earlierServers: () => [],
       adapt: (controller) =>
         backupControllers.includes(controller) || options.controllers?.includes(controller.name) === false
           ? { ...controller, watches: [] }

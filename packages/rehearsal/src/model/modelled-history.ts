@@ -1,5 +1,15 @@
-import { type Pod, podClaims, type RouteTraffic, resources, type Stored, wholeAmount } from '@berth/api';
+import {
+  canaryStateOf,
+  canaryWeight,
+  type Pod,
+  podClaims,
+  type RouteTraffic,
+  resources,
+  type Stored,
+  wholeAmount,
+} from '@berth/api';
 import { type Core, type KnownUsage, type RouteBackend, UsageHistory } from '@berth/control-plane';
+import { controllerOf } from '@berth/scenario';
 import { fractionOf, type ModelledUsage } from './modelled-usage.ts';
 import { workloadKeyOf } from './pod-times.ts';
 
@@ -78,15 +88,23 @@ function trafficOf({ cache }: Core, { service, source }: RouteBackend, atMs: num
   const load = 1 + 0.3 * Math.sin(2 * Math.PI * (atMs / 1_200_000 + own));
   const noise = fractionOf(`${atMs} ${source.name} ${name}`);
   const perPod = (requestsPerPodSecond * load * (0.95 + 0.1 * noise) * trafficWindowMs) / 1000;
-  const requests = Math.round(Math.max(1, ready.length) * perPod);
-  return [
-    {
+  const sets = ready.map((pod) => cache.of(resources.replicaSets).get(`${namespace}/${controllerOf(pod)?.name}`));
+  const canary = sets.find((set) => canaryStateOf(set)?.phase === 'steps');
+  const share = (canaryWeight(canary) ?? 0) / 100;
+  const count = Math.max(1, sets.filter((set) => canary === undefined || set !== canary).length);
+  const rowOf = (revision: string, fraction: number): RouteTraffic => {
+    const requests = Math.round(count * perPod * fraction);
+    return {
       ...{ kind: source.kind, namespace: source.namespace, route: source.name },
-      ...{ serviceNamespace: namespace, service: name, pod: first?.metadata.name ?? '', revision: '' },
+      ...{ serviceNamespace: namespace, service: name, pod: first?.metadata.name ?? '', revision },
       requests,
       errors: first === undefined ? requests : Math.round(requests * 0.004 * noise ** 4),
       responseMs: first === undefined ? 0 : requests * (15 + 30 * own) * load * (0.9 + 0.2 * noise),
       windowMs: trafficWindowMs,
-    },
+    };
+  };
+  return [
+    rowOf(canaryStateOf(canary)?.stable ?? '', 1 - share),
+    ...(canary ? [rowOf(canary.metadata.name, share)] : []),
   ];
 }

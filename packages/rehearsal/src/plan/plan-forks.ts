@@ -17,6 +17,7 @@ import { type Fork, openFork } from '../fork/fork.ts';
 import { ForkDriver } from '../fork/fork-driver.ts';
 import { zonesOf } from '../fork/machines.ts';
 import type { ForkState } from '../state/fork-state.ts';
+import { promoteCanaries } from './canary-promotion.ts';
 import { freeCapacity, missingCapacity } from './capacity.ts';
 import { assumed, noteOutsideParts, noteUnusedAssumptions, notSimulated, rolledBack } from './model-limits.ts';
 import { checkUpgrade } from './upgrade-check.ts';
@@ -87,6 +88,7 @@ async function runOnce(
   skipped.clear();
   times.assumed.clear();
   using _noting = noteOutsideParts(fork);
+  using _promoting = promoteCanaries(fork);
   using _unused = noteUnusedAssumptions(fork, request.assume);
   const driver = new ForkDriver(fork, request.namespace);
   const measured = await runScenario(driver, request, { settleLimitMs: host.settleLimitMs, keepsFaults: true });

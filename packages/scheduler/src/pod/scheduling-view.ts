@@ -7,6 +7,7 @@ import {
   type Pod,
   type PodSpec,
   podClaims,
+  startDomainAnnotation,
 } from '@berth/api';
 import { devicesAnnotation } from './device-demand.ts';
 import { gangAnnotation, gangSizeAnnotation, gangTopologyAnnotation } from './gang-spec.ts';
@@ -90,7 +91,7 @@ export function schedulingView(pod: Pod): SchedulingView {
     labels: metadata.labels ?? none,
     owner: metadata.ownerReferences?.find(({ controller }) => controller === true)?.uid ?? '',
     annotations: knownAnnotations(metadata.annotations),
-    placing: sharedPlacementSpec(pod, pin !== undefined),
+    placing: inStartDomain(sharedPlacementSpec(pod, pin !== undefined), pod),
     phase: phaseOf(pod),
     ...given('pin', pin),
     ...given('nodeName', spec.nodeName),
@@ -110,6 +111,25 @@ function sharedPlacementSpec(pod: Pod, isPinned: boolean): PlacementSpec {
   const placing = placementSpecs.get(spec) ?? placementSpec(pod, isPinned);
   placementSpecs.set(spec, placing);
   return placing;
+}
+
+/** Adds the upgrade domain of a pod that is not bound yet to its required node affinity. */
+function inStartDomain(placing: PlacementSpec, { metadata, spec }: Pod): PlacementSpec {
+  const text = metadata.annotations?.[startDomainAnnotation];
+  if (text === undefined || (spec.nodeName ?? '') !== '') return placing;
+  const [key = '', domain = ''] = text.split('=');
+  const alternatives = [
+    { key, operator: 'In', values: [domain] },
+    ...(domain === '' ? [{ key, operator: 'DoesNotExist' }] : []),
+  ];
+  const { affinity } = placing;
+  // An empty term matches no node.
+  const terms = requiredTerms(affinity)?.filter((term) => term.matchExpressions?.length || term.matchFields?.length);
+  const nodeSelectorTerms = (terms ?? [{}]).flatMap((term) =>
+    alternatives.map((added) => ({ ...term, matchExpressions: [...(term.matchExpressions ?? []), added] })),
+  );
+  const required = { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } };
+  return { ...placing, affinity: { ...affinity, nodeAffinity: { ...affinity?.nodeAffinity, ...required } } };
 }
 
 function phaseOf({ metadata, spec, status }: Pod): SchedulingView['phase'] {

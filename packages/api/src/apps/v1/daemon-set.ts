@@ -190,8 +190,8 @@ export const daemonSet: Kind<DaemonSet> = kind({
   },
   specChanged: specDiffers,
   checkClientStatus: checkCollisionCount,
-  checkCreate: ({ metadata }, errors) => checkRolloutAnnotations(metadata, errors),
-  checkUpdate: ({ metadata }, old, errors) => checkRolloutAnnotations(metadata, errors, old.metadata),
+  checkCreate: (object, errors) => checkRolloutAnnotations('DaemonSet', object, errors),
+  checkUpdate: (object, old, errors) => checkRolloutAnnotations('DaemonSet', object, errors, old),
   columns: [
     nameColumn,
     numberColumn(

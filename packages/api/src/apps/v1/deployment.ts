@@ -95,11 +95,11 @@ export const deployment: Kind<Deployment> = kind({
   prepareForCreate: (object) => {
     object.status = {};
   },
-  checkCreate({ metadata }, errors) {
-    checkRolloutAnnotations(metadata, errors);
+  checkCreate(object, errors) {
+    checkRolloutAnnotations('Deployment', object, errors);
   },
-  checkUpdate({ metadata }, old, errors) {
-    checkRolloutAnnotations(metadata, errors, old.metadata);
+  checkUpdate(object, old, errors) {
+    checkRolloutAnnotations('Deployment', object, errors, old);
   },
   checkStatusUpdate: ({ status }, _old, errors) => checkReplicaCounts(status, ['updatedReplicas'], errors),
   checkClientStatus: checkCollisionCount,

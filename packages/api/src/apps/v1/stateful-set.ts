@@ -103,10 +103,10 @@ export const statefulSet: Kind<StatefulSet> = kind({
     checkReplicaCounts(object.status, ['currentReplicas', 'updatedReplicas'], errors);
     checkCollisionCount(object, old, errors);
   },
-  checkCreate: ({ metadata }, errors) => checkRolloutAnnotations(metadata, errors),
+  checkCreate: (object, errors) => checkRolloutAnnotations('StatefulSet', object, errors),
   checkUpdate(object, old, errors) {
     checkStatefulSetUpdate(object, old, errors);
-    checkRolloutAnnotations(object.metadata, errors, old.metadata);
+    checkRolloutAnnotations('StatefulSet', object, errors, old);
   },
   columns: [
     nameColumn,

@@ -12,3 +12,8 @@ export const offlineStartMinutesMin = 5;
 export const buildVersionAnnotation = 'berth.dev/version';
 /** On a Node whose agent takes captures, and can receive the standby copies that are made from them. */
 export const captureVersionAnnotation = 'berth.dev/capture-version';
+/**
+ * On a Node whose agent applies the shares of canaries. It repeats the agent's version, because an annotation stays when
+ * an earlier agent is installed again.
+ */
+export const weightsVersionAnnotation = 'berth.dev/weights-version';

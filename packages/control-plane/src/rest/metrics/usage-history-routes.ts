@@ -54,6 +54,9 @@ export function usageHistoryRoutes(app: FastifyInstance, options: UsageHistoryRo
   inNamespace('/claims/:name', ({ name }) => seriesKeys.claim(name));
   inNamespace('/workloads/:resource/:name', ({ name, resource }) => seriesKeys.workload(resourceNamed(resource), name));
   get('namespaces/:namespace/consumers', ({ params, query }) => queries.consumers(params.namespace, timeIn(query)));
+  get('namespaces/:namespace/revisions', ({ params, query }) =>
+    queries.revisions(params.namespace, queryText(query, 'replicaSets')?.split(',').filter(Boolean) ?? []),
+  );
   get('namespaces/:namespace/routes', ({ params, query }) =>
     queries.routes(params.namespace, queryText(query, 'services')?.split(',').filter(Boolean) ?? []),
   );

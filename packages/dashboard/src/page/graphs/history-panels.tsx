@@ -1,5 +1,11 @@
 import './graphs.css';
-import type { HistoryFrame, RouteHistoryResponse, UsageHistoryResponse } from '@berth/api';
+import type {
+  CanaryStatus,
+  HistoryFrame,
+  RevisionHistoryResponse,
+  RouteHistoryResponse,
+  UsageHistoryResponse,
+} from '@berth/api';
 import { type ReactElement, useId, useMemo, useState } from 'react';
 import { type QueryResult, useApiQuery } from '../cluster/use-api-query.ts';
 import { useViewing } from '../cluster/viewing.ts';
@@ -8,6 +14,7 @@ import {
   clockText,
   incompleteText,
   lastSteps,
+  revisionCharts,
   routeCharts,
   routeLinesMax,
   type Subject,
@@ -44,19 +51,35 @@ export function RoutePanel(props: { readonly namespace: string; readonly service
   return <Panel label="Route graphs" query={query} chartsOf={routeCharts} empty={empty} note={note} />;
 }
 
+/** Both revisions of a canary, in the same charts. */
+export function RevisionPanel(props: { readonly namespace: string } & Pick<CanaryStatus, 'revisions'>): ReactElement {
+  const { namespace, revisions } = props;
+  const search = new URLSearchParams({ replicaSets: revisions.map(({ name }) => name).join(',') });
+  const path = `${subjectPath({ kind: 'namespace', namespace })}/revisions?${search}`;
+  const query = useApiQuery<RevisionHistoryResponse>(path, { everyMs: refreshMs });
+  const labels = revisions.map(({ revision, role }) => `Revision ${revision} (${role})`);
+  const chartsOf = (response: RevisionHistoryResponse) => revisionCharts(response, labels);
+  const empty = 'The built-in proxy has no traffic figures for these revisions from the last hour.';
+  return (
+    <Panel label="Revision graphs" query={query} chartsOf={chartsOf} empty={empty} note={undefined} minutes={15} />
+  );
+}
+
 interface PanelProps<Response extends HistoryFrame> {
   readonly label: string;
   readonly query: QueryResult<Response>;
   chartsOf(response: Response): readonly Chart[];
   readonly empty: string;
   readonly note: string | undefined;
+  /** The range at first. Default: an hour. */
+  readonly minutes?: number;
 }
 
 function Panel<Response extends HistoryFrame>(props: PanelProps<Response>): ReactElement {
   const { chartsOf, empty, label, note, query } = props;
   const { isForbidden, problem, value } = query;
   const { moment } = useViewing();
-  const [chosenMinutes, setMinutes] = useState(60);
+  const [chosenMinutes, setMinutes] = useState(props.minutes ?? 60);
   const pastMs = moment.kind === 'past' ? moment.atMs : undefined;
   const ageMs = value === undefined || pastMs === undefined ? 0 : value.endMs - pastMs;
   // The range grows until it includes the chosen moment.

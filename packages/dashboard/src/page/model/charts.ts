@@ -1,5 +1,6 @@
 import {
   type HistoryFrame,
+  type RevisionHistoryResponse,
   type RouteHistoryResponse,
   type TrafficColumn,
   type UsageColumn,
@@ -16,7 +17,7 @@ export type Subject =
   | { readonly kind: 'pod' | 'claim'; readonly namespace: string; readonly name: string }
   | { readonly kind: 'workload'; readonly resource: string; readonly namespace: string; readonly name: string };
 
-export type Unit = 'cores' | 'bytes' | 'bytesPerSecond' | 'count' | 'perSecond' | 'seconds';
+export type Unit = 'cores' | 'bytes' | 'bytesPerSecond' | 'count' | 'perSecond' | 'seconds' | 'percent';
 type Values = readonly (number | null)[];
 
 export interface Line {
@@ -116,6 +117,25 @@ export function routeCharts({ routes }: RouteHistoryResponse): readonly Chart[] 
   }));
 }
 
+/** `labels` are those of the revisions. Errors are a percentage, because the revisions get different shares. */
+export function revisionCharts({ revisions }: RevisionHistoryResponse, labels: readonly string[]): readonly Chart[] {
+  const gaps = revisions.find(({ series }) => series.requestsPerSecond)?.series.requestsPerSecond?.map(() => null);
+  if (gaps === undefined) return [];
+  return routeLayout.map(([title, unit, column]) => ({
+    title,
+    unit: column === 'errorsPerSecond' ? 'percent' : unit,
+    lines: revisions.map(({ name, series }, position) => ({
+      label: labels[position] ?? name,
+      role: 'measured',
+      values: (series[column] ?? gaps).map((value, at) => {
+        if (column !== 'errorsPerSecond' || value === null) return value;
+        const requests = series.requestsPerSecond?.[at];
+        return requests ? (100 * value) / requests : null;
+      }),
+    })),
+  }));
+}
+
 /** The times of the steps in the last `rangeMs` of a response. */
 export function timesOf({ endMs, startMs, stepMs }: HistoryFrame, rangeMs: number): readonly number[] {
   const length = Math.floor(Math.min(rangeMs, endMs - startMs) / stepMs) + 1;
@@ -135,6 +155,7 @@ const unitTexts: Readonly<Record<Unit, (value: number) => string>> = {
   bytesPerSecond: (value) => `${byteText(value)}/s`,
   count: (value) => value.toLocaleString('en'),
   perSecond: (value) => `${digits(value)}/s`,
+  percent: (value) => `${digits(value)}%`,
   seconds: (value) => (value < 1 ? `${digits(value * 1000)} ms` : `${digits(value)} s`),
 };
 

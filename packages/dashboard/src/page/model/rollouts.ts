@@ -7,6 +7,8 @@ import {
   type Pod,
   type PodTemplateSpec,
   type ReplicaSet,
+  type RolloutStatus,
+  rolloutStatusOf,
   type StatefulSet,
   type Stored,
 } from '@berth/api';
@@ -39,13 +41,15 @@ export interface Rollout {
   readonly namespace: string;
   readonly name: string;
   /** `stuck`: the progress deadline was exceeded, or the rollout was rolled back. */
-  readonly state: 'done' | 'moving' | 'stuck' | 'paused';
+  readonly state: 'done' | 'moving' | 'stuck' | 'paused' | 'manual';
   readonly wanted: number;
   readonly current: Revision | undefined;
   /** Newest first; some may still have replicas. */
   readonly earlier: readonly Revision[];
   /** What the rollout is waiting for; empty when it is done. */
   readonly waitsFor: readonly string[];
+  /** Only for a Deployment. */
+  readonly status?: RolloutStatus;
 }
 
 /** The display text of each state. */
@@ -54,6 +58,7 @@ export const stateTexts: Readonly<Record<Rollout['state'], string>> = {
   moving: 'in progress',
   stuck: 'stuck',
   paused: 'paused',
+  manual: 'waiting for promotion',
 };
 
 export interface RolloutParts {
@@ -81,12 +86,13 @@ export function rolloutsOf(parts: RolloutParts): readonly Rollout[] {
       const revisions = (setsOf.get(deployment.metadata.uid) ?? []).map((set) =>
         revisionOfSet(set, podsOf.get(set.metadata.uid) ?? []),
       );
-      return rolloutOf('deployments', 'Deployment', deployment, inOrder(revisions), {
+      const rollout = rolloutOf('deployments', 'Deployment', deployment, inOrder(revisions), {
         wanted: deployment.spec.replicas ?? 1,
         updated: deployment.status?.updatedReplicas ?? 0,
         available: deployment.status?.availableReplicas ?? 0,
         all: deployment.status?.replicas ?? 0,
       });
+      return withStatus(rollout, rolloutStatusOf(deployment, setsOf.get(deployment.metadata.uid) ?? []));
     }),
     ...parts.statefulsets.map((set) => {
       const { replicas = 0, readyReplicas = 0, updatedReplicas = 0 } = set.status ?? {};
@@ -118,7 +124,23 @@ export function rolloutsOf(parts: RolloutParts): readonly Rollout[] {
   );
 }
 
-const order: Readonly<Record<Rollout['state'], number>> = { stuck: 0, moving: 1, paused: 2, done: 3 };
+const order: Readonly<Record<Rollout['state'], number>> = { stuck: 0, manual: 1, moving: 2, paused: 3, done: 4 };
+
+/** During canary steps, no replica is missing or overdue because the revisions have different sizes. */
+function withStatus(rollout: Rollout, status: RolloutStatus): Rollout {
+  const { canary, message, phase, replicaSet } = status;
+  if (canary === undefined || canary.state.phase === 'done') return { ...rollout, status };
+  return {
+    ...rollout,
+    status,
+    state: phase === 'manual' ? 'manual' : rollout.state,
+    wanted: replicaSet?.spec.replicas ?? 0,
+    waitsFor:
+      phase === 'rolledBack'
+        ? [`A new template, because this one was rolled back. ${message}.`]
+        : rollout.waitsFor.slice(0, 1),
+  };
+}
 
 interface Counts {
   readonly wanted: number;

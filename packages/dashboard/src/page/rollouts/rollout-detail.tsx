@@ -8,6 +8,7 @@ import { ActionButton } from '../shell/action-button.tsx';
 import { FieldChanges } from '../shell/field-changes.tsx';
 import type { Routing } from '../shell/routing.ts';
 import { withClockTimes } from '../timeline/change-summary.tsx';
+import { CanaryPanel } from './canary-panel.tsx';
 import { ReplicaComparison } from './replica-comparison.tsx';
 
 /** One rollout with its old and new replicas, what it is waiting for, and rollback actions. */
@@ -18,7 +19,7 @@ export function RolloutDetail({
   readonly rollout: Rollout;
   readonly routing: Routing;
 }): ReactElement {
-  const { current, earlier, kind, name, namespace, state, waitsFor, label } = rollout;
+  const { current, earlier, kind, name, namespace, state, status, waitsFor, label } = rollout;
   const before = earlier[0];
   const at = { kind, name, namespace };
   const mayPatch = useCan({ verb: 'patch', group: 'apps', resource: kind, namespace, name });
@@ -44,6 +45,7 @@ export function RolloutDetail({
         </div>
       </header>
       <ReplicaComparison rollout={rollout} />
+      {status?.canary && <CanaryPanel name={name} namespace={namespace} status={status} canary={status.canary} />}
       {waitsFor.length === 0 ? null : (
         <section aria-labelledby="waits-title">
           <h2 id="waits-title">Waiting for</h2>

@@ -590,6 +590,15 @@ export interface Endpoint {
   /** Zones and nodes that should use it, see hints in discovery.k8s.io/v1; empty = all. */
   forZones: string[];
   forNodes: string[];
+  /**
+   * During a canary: the Deployment of the pod. Older agents ignore this field and the next, so the share stays 0, and
+   * the new endpoints unready, while the cluster has one.
+   */
+  group?:
+    | string
+    | undefined;
+  /** Only on the new revision: the percentage of the group's traffic that its endpoints get together. */
+  share?: number | undefined;
 }
 
 /** How to reach the pods of another node. */
@@ -4718,6 +4727,8 @@ function createBaseEndpoint(): Endpoint {
     zone: "",
     forZones: [],
     forNodes: [],
+    group: undefined,
+    share: undefined,
   };
 }
 
@@ -4752,6 +4763,12 @@ export const Endpoint: MessageFns<Endpoint> = {
     }
     for (const v of message.forNodes) {
       writer.uint32(82).string(v!);
+    }
+    if (message.group !== undefined) {
+      writer.uint32(90).string(message.group);
+    }
+    if (message.share !== undefined) {
+      writer.uint32(97).double(message.share);
     }
     return writer;
   },
@@ -4847,6 +4864,22 @@ export const Endpoint: MessageFns<Endpoint> = {
             }
 
             message.forNodes.push(reader.string());
+            continue;
+          }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.group = reader.string();
+            continue;
+          }
+          case 12: {
+            if (tag !== 97) {
+              break;
+            }
+
+            message.share = reader.double();
             continue;
           }
         }

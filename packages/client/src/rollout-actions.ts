@@ -1,0 +1,92 @@
+import {
+  canaryPromotedAnnotation,
+  type Deployment,
+  type ReplicaSet,
+  type RolloutStatus,
+  rolledBackAnnotation,
+  rolloutStatusOf,
+} from '@berth/api';
+import { ApiFailure, type JsonClient } from './json-client.ts';
+
+export interface DeploymentName {
+  readonly namespace: string;
+  readonly name: string;
+}
+
+export type RolloutAction = 'promote' | 'promoteAll' | 'abort';
+
+/** After this many conflicts with the controller's own writes, the conflict is reported. */
+const attemptsMax = 8;
+
+function appsPath(namespace: string, ...parts: readonly string[]): string {
+  return ['/apis/apps/v1/namespaces', ...[namespace, ...parts].map(encodeURIComponent)].join('/');
+}
+
+export async function readRollout(client: JsonClient, { name, namespace }: DeploymentName): Promise<RolloutStatus> {
+  const deployment = await client.json<Deployment>({ path: appsPath(namespace, 'deployments', name) });
+  const labelSelector = Object.entries(deployment.spec.selector.matchLabels ?? {})
+    .map((pair) => pair.join('='))
+    .join(',');
+  const { items } = await client.json<{ readonly items: readonly ReplicaSet[] }>({
+    path: appsPath(namespace, 'replicasets'),
+    query: { labelSelector },
+  });
+  return rolloutStatusOf(deployment, items);
+}
+
+/**
+ * Promotes or aborts the rollout that the user has `seen`, with one write to its ReplicaSet. Rejects if another revision
+ * has arrived since, or, for a promotion, another step.
+ */
+export async function actOnRollout(
+  client: JsonClient,
+  deployment: DeploymentName,
+  action: RolloutAction,
+  seen: RolloutStatus,
+): Promise<void> {
+  for (let attempt = 1; ; attempt++) {
+    const status = await readRollout(client, deployment);
+    const refusal = changeSince(seen, status, action) ?? refusalOf(status, action);
+    if (refusal !== undefined) throw new Error(`deployment/${deployment.name}: ${refusal}`);
+    const { name = '', resourceVersion } = status.replicaSet?.metadata ?? {};
+    try {
+      await client.json({
+        method: 'PATCH',
+        path: appsPath(deployment.namespace, 'replicasets', name),
+        contentType: 'application/merge-patch+json',
+        body: { metadata: { resourceVersion, annotations: annotationsOf(status, action) } },
+      });
+      return;
+    } catch (error) {
+      if (!(error instanceof ApiFailure && error.code === 409) || attempt === attemptsMax) throw error;
+    }
+  }
+}
+
+function annotationsOf({ canary, revision }: RolloutStatus, action: RolloutAction): Readonly<Record<string, string>> {
+  if (action === 'abort') return { [rolledBackAnnotation]: `Aborted: a user aborted revision ${revision}` };
+  return { [canaryPromotedAnnotation]: action === 'promoteAll' ? 'all' : String(canary?.state.step) };
+}
+
+function changeSince(seen: RolloutStatus, now: RolloutStatus, action: RolloutAction): string | undefined {
+  if (now.phase === 'pending') return 'the controller has not seen its latest change yet; try again';
+  if (now.revision !== seen.revision || now.replicaSet?.metadata.uid !== seen.replicaSet?.metadata.uid)
+    return `revision ${now.revision} has replaced revision ${seen.revision}; nothing was changed`;
+  const step = seen.canary?.state.step;
+  return action === 'promote' && now.canary?.state.step !== step
+    ? `step ${step} is over; nothing was changed`
+    : undefined;
+}
+
+function refusalOf(
+  { canAbort, canary, message, phase, revision }: RolloutStatus,
+  action: RolloutAction,
+): string | undefined {
+  if (phase === 'rolledBack') return `revision ${revision} is already rolled back (${message})`;
+  const undo = '`kubectl rollout undo` returns to the previous one';
+  if (phase === 'complete') return `revision ${revision} is already rolled out${action === 'abort' ? `; ${undo}` : ''}`;
+  if (action === 'abort') return canAbort ? undefined : `revision ${revision} has no automatic rollback; ${undo}`;
+  if (canary?.isInSteps !== true) return `revision ${revision} has no canary step to promote`;
+  if (action === 'promoteAll' || canary.state.timer !== undefined) return undefined;
+  return `step ${canary.state.step} has not begun: the rollout waits ${message ?? 'for its pods'}`;
+}

@@ -1,0 +1,69 @@
+import {
+  canaryStateOf,
+  canaryWaitReasons,
+  domainStepOf,
+  formatTime,
+  type PodDependency,
+  readableDependencies,
+  resources,
+  trafficShortage,
+  waitsForWorkloads,
+} from '@berth/api';
+import { findCondition } from '../conditions.ts';
+import type { View } from '../controller.ts';
+import { keyOf } from '../object-key.ts';
+import type { Wait } from '../rollout/wait-condition.ts';
+import { currentStep, outdatedMachines, stepsOf } from './canary.ts';
+import { type DeploymentState, guaranteedAvailable, specSize } from './deployment-state.ts';
+
+/** Further machines are only counted. */
+const namedMachinesMax = 3;
+
+/** A wait that is part of the steps, during which the progress deadline does not run. */
+export function canaryWait(state: DeploymentState, view: View): Wait | undefined {
+  const { current, deployment } = state;
+  const canary = canaryStateOf(current);
+  const step = currentStep(state, canary);
+  if (canary === undefined || step === undefined || deployment.spec.paused === true) return undefined;
+  const outdated = step.percent > 0 && guaranteedAvailable(current) >= specSize(current) ? outdatedMachines(view) : [];
+  if (outdated.length > 0) {
+    const more = outdated.length > namedMachinesMax ? ` and ${outdated.length - namedMachinesMax} more` : '';
+    const names = outdated.slice(0, namedMachinesMax).join(', ') + more;
+    return { reason: 'UpgradeNeeded', what: `for an upgrade of ${names}, whose release would ignore the share` };
+  }
+  if (canary.timer?.sinceMs === undefined) return undefined;
+  const shortage = trafficShortage(canary.traffic);
+  const note = shortage === undefined ? '' : ` (${shortage})`;
+  const { name, namespace } = deployment.metadata;
+  if (step.durationMs === undefined) {
+    const what = `for \`berth rollout promote deployment/${name} -n ${namespace}\`${note}`;
+    return { reason: canaryWaitReasons.manual, what };
+  }
+  const end = formatTime(canary.timer.sinceMs + step.durationMs - canary.timer.elapsedMs);
+  return { reason: canaryWaitReasons.timed, what: `for the step to end at ${end}${note}` };
+}
+
+/** Whether the new pods wait for a dependency that is in its canary steps, or that waits for such a dependency itself. */
+export function waitsForOtherCanary({ current, deployment }: DeploymentState, view: View): boolean {
+  const isInSteps = ({ kind, name }: PodDependency): boolean => {
+    const other = view.of(resources.deployments).get(keyOf(deployment.metadata.namespace, name));
+    if (kind !== 'Deployment' || other === undefined) return false;
+    if (findCondition(other.status?.conditions, 'Progressing')?.reason === 'CanaryWaiting') return true;
+    return view
+      .of(resources.replicaSets)
+      .ownedBy(other.metadata.uid)
+      .some((set) => canaryStateOf(set)?.phase === 'steps');
+  };
+  if (current === undefined || !readableDependencies(deployment.spec.template).some(isInSteps)) return false;
+  return view.of(resources.pods).ownedBy(current.metadata.uid).some(waitsForWorkloads);
+}
+
+/** Adds the canary step and the upgrade domain to any wait. */
+export function withPosition(state: DeploymentState, { reason, what }: Wait): Wait {
+  const [canary, domain] = [canaryStateOf(state.current), domainStepOf(state.current)];
+  const parts = [what];
+  if (canary?.phase === 'steps')
+    parts.push(`in step ${canary.step} of ${stepsOf(state).length} with ${canary.weight ?? 0}% of the traffic`);
+  if (domain !== undefined) parts.push(`in ${domain.label}=${domain.domain}`);
+  return { reason, what: parts.join(', ') };
+}

@@ -1,0 +1,148 @@
+import {
+  type CanaryState,
+  canaryPromotedAnnotation,
+  canaryStateAnnotation,
+  canaryStateOf,
+  canaryStepText,
+  type DomainStep,
+  domainStepAnnotation,
+  domainStepOf,
+  type ReplicaSet,
+  type Stored,
+  sumOfPaths,
+  trafficShortage,
+} from '@berth/api';
+import type { Now, View, Write } from '../controller.ts';
+import { type Annotations, revisionOf } from '../deployment-revision.ts';
+import { sameValue } from '../semantic-equality.ts';
+import type { RolloutTarget } from './auto-rollback.ts';
+import { canarySizes, currentStep, nextCanary, readyPods, stableOf, stepsOf } from './canary.ts';
+import { counted } from './canary-evidence.ts';
+import { type DeploymentState, specReplicasOf, specSize } from './deployment-state.ts';
+import { domainScaleDownLimits } from './domain-limits.ts';
+import { domainBounds, nextDomainStep } from './domain-step.ts';
+import { update } from './replica-set-writes.ts';
+import { rollingSizes, type Sizing } from './rolling-update.ts';
+
+/**
+ * The position of a revision in its canary steps and its upgrade domains. It is recorded on the ReplicaSet before any
+ * size changes because of it, so no pod starts or stops under an earlier position.
+ */
+export interface RolloutSteps {
+  readonly canary?: CanaryState | undefined;
+  readonly domain?: DomainStep | undefined;
+}
+
+interface Suspicion {
+  readonly isSuspect: boolean;
+}
+
+export function nextSteps(state: DeploymentState, suspicion: Suspicion, view: View, now: Now): RolloutSteps {
+  const canary = nextCanary(state, suspicion, view, now);
+  const step = currentStep(state, canary);
+  const isHeld = suspicion.isSuspect || (step !== undefined && step.percent < 100);
+  return {
+    canary,
+    domain: nextDomainStep(state, isHeld ? 'held' : step === undefined ? 'replaced' : 'available', view),
+  };
+}
+
+export function steppedSizes(
+  state: DeploymentState,
+  steps: RolloutSteps,
+  { isSuspect }: Suspicion,
+  view: View,
+): Sizing {
+  const bounds = steps.domain && domainBounds(state, steps.domain, view);
+  const step = currentStep(state, steps.canary);
+  if (steps.canary !== undefined && step !== undefined) return canarySizes(state, steps.canary, step, bounds);
+  return rollingSizes(state, isSuspect ? new Map() : domainScaleDownLimits(state, view), bounds);
+}
+
+export function stepAnnotations({ canary, domain }: RolloutSteps): Annotations {
+  return {
+    ...(canary && { [canaryStateAnnotation]: JSON.stringify(canary) }),
+    ...(domain && { [domainStepAnnotation]: JSON.stringify(domain) }),
+  };
+}
+
+/** Records the position of the current revision. */
+export function stepWrites(state: DeploymentState, steps: RolloutSteps): readonly Write[] {
+  const { current, deployment } = state;
+  if (current === undefined) return [];
+  const messages = [canaryNews(state, steps.canary), domainNews(current, steps.domain)];
+  const events = messages.flatMap((news): Write | [] => {
+    const message = `Revision ${revisionOf(current)} ${news}`;
+    return news === undefined
+      ? []
+      : { kind: 'event', about: deployment, type: 'Normal', reason: 'RolloutStep', message };
+  });
+  return [...recordWrites(state, current, steps), ...events];
+}
+
+/**
+ * Ends the steps of revisions that have failed or are replaced. One that was in its canary steps loses its traffic and
+ * its pods at once, because the stable revision has its full size.
+ */
+export function endingWrites(
+  own: DeploymentState,
+  { state, rollback }: RolloutTarget,
+  view: View,
+  now: Now,
+): readonly Write[] {
+  return state.old.flatMap((set) => {
+    const canary = canaryStateOf(set);
+    const hasFailed = rollback !== undefined && set === own.current;
+    const domain = hasFailed && specSize(set) > 0 ? domainStepOf(set) : undefined;
+    if (canary === undefined || canary.phase === 'stopped') return recordWrites(own, set, { canary, domain });
+    if (canary.phase === 'done' && !hasFailed) return recordWrites(own, set, {});
+    if (canary.phase === 'done' && readyPods(stableOf(own, canary)) < specReplicasOf(own.deployment)) return [];
+    const last = hasFailed ? counted(own, canary, view, now) : canary;
+    return recordWrites(own, set, { canary: { ...last, phase: 'stopped', weight: 0, timer: undefined } }, 0);
+  });
+}
+
+/** A paused rollout stays in its domain, unless that is lost. */
+export function pausedStepWrites(state: DeploymentState, view: View): readonly Write[] {
+  if (domainStepOf(state.current) === undefined) return [];
+  return stepWrites(state, { canary: canaryStateOf(state.current), domain: nextDomainStep(state, 'held', view) });
+}
+
+function recordWrites(
+  state: DeploymentState,
+  set: Stored<ReplicaSet>,
+  steps: RolloutSteps,
+  replicas = specSize(set),
+): readonly Write[] {
+  const before = set.metadata.annotations ?? {};
+  const {
+    [canaryStateAnnotation]: _canary,
+    [domainStepAnnotation]: _domain,
+    [canaryPromotedAnnotation]: promoted,
+    ...others
+  } = before;
+  // A promotion counts only for the step during which it was made.
+  const [was, is] = [canaryStateOf(set), steps.canary];
+  const isKept = promoted !== undefined && was?.phase === 'steps' && is?.phase === 'steps' && was.step === is.step;
+  const annotations = { ...others, ...stepAnnotations(steps), ...(isKept && { [canaryPromotedAnnotation]: promoted }) };
+  if (sameValue(before, annotations)) return [];
+  return update(state, set, { ...set, metadata: { ...set.metadata, annotations }, spec: { ...set.spec, replicas } });
+}
+
+function canaryNews(state: DeploymentState, next: CanaryState | undefined): string | undefined {
+  const before = canaryStateOf(state.current);
+  const step = currentStep(state, before);
+  if (before === undefined || step === undefined) return undefined;
+  if (next === undefined) return 'skips its remaining steps, because the stable revision has no replicas';
+  const position = `step ${before.step} of ${stepsOf(state).length}`;
+  if (before.timer === undefined && next.timer !== undefined) return `begins ${position}: ${canaryStepText(step)}`;
+  if (next.phase === 'steps' && next.step === before.step) return undefined;
+  const { errors, requests } = sumOfPaths(next.traffic).fresh;
+  const shortage = trafficShortage(next.traffic);
+  return `ends ${position} with ${errors} errors in ${requests} requests${shortage === undefined ? '' : `: ${shortage}`}`;
+}
+
+function domainNews(current: Stored<ReplicaSet>, next: DomainStep | undefined): string | undefined {
+  const isNew = next !== undefined && next.domain !== domainStepOf(current)?.domain;
+  return isNew ? `continues in ${next.label}=${next.domain}` : undefined;
+}
