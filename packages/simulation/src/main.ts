@@ -20,6 +20,7 @@ usage: npm run sim -- --cluster [OPTION]
   --keep-going      continue the search after a failure
   --short           draw short scenarios, as the tests do
   --operations      add a database and overlapping operations to each scenario
+  --canaries        add a Deployment with canary and zone steps, and a release that fails
   --hashes FILE     write the hash of every seed to this file
   --verify FILE     run the seeds of such a file again, in reverse order, and compare their hashes
   --seed N          run one seed twice, and check that both hashes are equal
@@ -74,6 +75,7 @@ async function runCluster(values: ReturnType<typeof parse>['values'], from: numb
     traces: values.trace === true,
     isShort: values.short === true,
     hasOperations: values.operations === true,
+    hasCanaries: values.canaries === true,
   };
   if (values.hours !== undefined || values.directed === true)
     throw new UsageError('--hours and --directed cannot be used with --cluster');
@@ -112,6 +114,7 @@ function parse() {
         verify: { type: 'string' },
         replay: { type: 'string', multiple: true },
         operations: { type: 'boolean' },
+        canaries: { type: 'boolean' },
         short: { type: 'boolean' },
         trace: { type: 'boolean' },
       },

@@ -6,6 +6,7 @@ import { createConcurrently, startCounterClients } from './counter-clients.ts';
 import { detectEscapes } from './escape-detector.ts';
 import { FaultInjector } from './fault-injector.ts';
 import { Cluster } from './hosts/cluster.ts';
+import { startCanaryChecks } from './invariants/canary-checks.ts';
 import { convergenceProblems, type Expectation, isBlocked, leftovers } from './invariants/convergence.ts';
 import { cordonProblems } from './invariants/maintenance-checks.ts';
 import { describeChange, Observer } from './invariants/observer.ts';
@@ -122,6 +123,7 @@ class ClusterRun {
     watching.use(detectEscapes((message) => observer.fail(0, message)));
     await this.#form();
     watching.use(startReachChecks(this.#cluster, (invariant, message) => observer.fail(invariant, message)));
+    watching.use(startCanaryChecks(this.#cluster, observer));
     const keys = new Set(observer.state.internalKeys);
     await this.#runSteps();
     const { lostPodLifetimeMs } = this.#scenario.settings;

@@ -5,7 +5,9 @@ import {
   cordonHoldersAnnotation,
   type Kind,
   moveFromAnnotation,
+  provenAnnotation,
   resources,
+  rolledBackAnnotation,
 } from '@berth/api';
 import type { Registry, WriteContext } from '@berth/registry';
 import type { StoreStatus } from '@berth/store';
@@ -17,6 +19,7 @@ import { appOf, isActive, isDeleting } from './invariants/stored-state.ts';
 import { type Manifest, manifest, manifestsOf, trafficLabel, userFinalizer } from './scenario/manifests.ts';
 import {
   type Change,
+  failingRelease,
   namespaces,
   type PodChange,
   templateQuota,
@@ -29,6 +32,8 @@ const context: WriteContext = { requester: { user: 'admin', groups: ['system:mas
 const adoptedKinds = [resources.pods, resources.replicaSets, resources.controllerRevisions];
 const timeoutMs = 3_000;
 const retryMs = 200;
+/** After this time without a stable revision, the failing release is left out. */
+const firstRolloutMs = 30_000;
 const moveWaitMs = 5_000;
 /** The time that the owner of a finalizer takes for its work. */
 const finalizationMs = 1_000;
@@ -92,6 +97,7 @@ export class User {
       if (change.kind === 'apply') await this.#applyWorkload(change.workload);
       else if (change.kind === 'delete')
         await this.#deleteWorkload(change.workload, change.foreground ? 'Foreground' : 'Background');
+      else if (change.kind === 'fail-release') await this.#failRelease(change);
       else if (change.kind === 'orphan') await this.#orphan(change.workload);
       else if (change.kind === 'maintain') await this.#maintain(change);
       else if (change.kind === 'operate') await this.#operate(change);
@@ -166,6 +172,32 @@ export class User {
   async #applyWorkload(workload: Workload): Promise<void> {
     for (const each of manifestsOf(workload)) await this.#apply(each);
     this.#workloads.set(workload.name, workload);
+  }
+
+  async #failRelease({ aborts, forMs, workload }: Change & { readonly kind: 'fail-release' }): Promise<void> {
+    const { virtual } = this.#cluster.environment;
+    const sets = () =>
+      this.#observer.state.of(resources.replicaSets).labelled(workload.namespace, { app: workload.name });
+    const isProven = () => sets().some(({ metadata }) => metadata.annotations?.[provenAnnotation] !== undefined);
+    const endMs = virtual.nowMs + firstRolloutMs;
+    await this.#until(() => isProven() || virtual.nowMs > endMs);
+    const serving = this.#workloads.get(workload.name);
+    if (serving === undefined || !isProven()) return;
+    const { percent, version } = failingRelease;
+    const hold = workload.canary ? { canary: `10%:1s, ${percent}%:manual, 100%:1s` } : { minReadySeconds: 500 };
+    await this.#applyWorkload({ ...serving, ...hold, version });
+    await virtual.timers.sleep(forMs / 2);
+    await this.#applyWorkload({ ...workload, ...hold, version });
+    await virtual.timers.sleep(forMs / 2);
+    const failing = sets().find(({ spec }) => spec.template?.spec?.containers[0]?.image?.endsWith(`:${version}`));
+    if (aborts && failing !== undefined) {
+      const value = { metadata: { annotations: { [rolledBackAnnotation]: 'Aborted: by the user' } } };
+      await this.#request((registry) =>
+        registry.patch(resources.replicaSets, failing.metadata, 'object', { type: 'merge', value }, context),
+      );
+      await virtual.timers.sleep(timeoutMs);
+    }
+    await this.#applyWorkload({ ...workload, minReadySeconds: 1 });
   }
 
   async #deleteWorkload(workload: Workload, propagation: 'Foreground' | 'Background'): Promise<void> {

@@ -14,6 +14,7 @@ export interface ClusterOptions {
   readonly traces: boolean;
   readonly isShort: boolean;
   readonly hasOperations: boolean;
+  readonly hasCanaries: boolean;
 }
 
 export interface ClusterSearch extends ClusterOptions {
@@ -39,6 +40,7 @@ function cpuSeconds(): number {
 /** Runs seeds in one thread. Returns the exit code. */
 export async function searchCluster({
   from,
+  hasCanaries,
   hasOperations,
   isShort,
   keepsGoing,
@@ -53,18 +55,18 @@ export async function searchCluster({
   if (hashFile !== undefined) await writeFile(hashFile, '');
   while (count < seeds && performance.now() < endMs && (failures === 0 || keepsGoing)) {
     const seed = from + count++;
-    const result = await runScenario(generateScenario(seed, { hasOperations, isShort }));
+    const result = await runScenario(generateScenario(seed, { hasCanaries, hasOperations, isShort }));
     simulatedMs += result.simulatedMs;
     if (hashFile !== undefined)
       await appendFile(
         hashFile,
-        `${seed} ${isShort ? 'short' : 'full'}${hasOperations ? '+operations' : ''} ${result.hash}\n`,
+        `${seed} ${isShort ? 'short' : 'full'}${hasOperations ? '+operations' : ''}${hasCanaries ? '+canaries' : ''} ${result.hash}\n`,
       );
     if (result.violation !== undefined) {
       failures++;
       print(`seed ${seed} violates ${describe(result.violation)}`);
       printProgress(
-        `To minimize it: npm run -s sim -- --cluster ${isShort ? '--short ' : ''}${hasOperations ? '--operations ' : ''}--shrink ${seed} > scenario.json`,
+        `To minimize it: npm run -s sim -- --cluster ${isShort ? '--short ' : ''}${hasOperations ? '--operations ' : ''}${hasCanaries ? '--canaries ' : ''}--shrink ${seed} > scenario.json`,
       );
     }
     if (count % progressSeeds === 0) printProgress(summary());
@@ -85,8 +87,8 @@ export async function verifyHashes(file: string): Promise<number> {
   let [count, differences, escapes] = [0, 0, 0];
   const summary = (): string =>
     `${counted(count, 'seed')} repeated, ${counted(differences, 'difference')}, ${counted(escapes, 'escape')} in ${Math.round(cpuSeconds())} CPU seconds`;
-  for (const { hash: expected, hasOperations, isShort, seed } of entries.toReversed()) {
-    const { hash, violation } = await runScenario(generateScenario(seed, { hasOperations, isShort }));
+  for (const { hash: expected, hasCanaries, hasOperations, isShort, seed } of entries.toReversed()) {
+    const { hash, violation } = await runScenario(generateScenario(seed, { hasCanaries, hasOperations, isShort }));
     if (hash !== expected) {
       differences++;
       print(`seed ${seed} has the hash ${hash} instead of ${expected}`);
@@ -105,6 +107,7 @@ interface HashEntry {
   readonly seed: number;
   readonly isShort: boolean;
   readonly hasOperations: boolean;
+  readonly hasCanaries: boolean;
   readonly hash: string;
 }
 
@@ -113,19 +116,26 @@ function parseHashes(text: string): HashEntry[] {
     .trimEnd()
     .split('\n')
     .map((line, index) => {
-      const [, seed, length, operations, hash] = /^(\d+) (short|full)(\+operations)? ([0-9a-f]{16})$/.exec(line) ?? [];
+      const [, seed, length, operations, canaries, hash] =
+        /^(\d+) (short|full)(\+operations)?(\+canaries)? ([0-9a-f]{16})$/.exec(line) ?? [];
       if (hash === undefined)
         throw new Error(`line ${index + 1} must have a seed, "short" or "full", and a hash, got "${line}"`);
-      return { seed: Number(seed), isShort: length === 'short', hasOperations: operations !== undefined, hash };
+      return {
+        seed: Number(seed),
+        isShort: length === 'short',
+        hasOperations: operations !== undefined,
+        hasCanaries: canaries !== undefined,
+        hash,
+      };
     });
 }
 
 /** Runs a seed twice, and compares the hashes. */
 export async function runClusterSeed(
   seed: number,
-  { hasOperations, isShort, traces }: ClusterOptions,
+  { hasCanaries, hasOperations, isShort, traces }: ClusterOptions,
 ): Promise<number> {
-  const scenario = generateScenario(seed, { hasOperations, isShort });
+  const scenario = generateScenario(seed, { hasCanaries, hasOperations, isShort });
   print(formatScenario(scenario));
   const first = await runScenario(scenario, { traces });
   const code = report(`seed ${seed}`, first);

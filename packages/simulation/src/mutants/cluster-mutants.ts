@@ -168,6 +168,39 @@ const operationBugs: readonly Mutant[] = [
   ]),
 ].map((each) => ({ ...each, needsOperations: true }));
 
+const canaryBugs: readonly Mutant[] = [
+  mutant('K1', 'new pods start in any zone', [
+    'controllers/src/replica-set/replica-set-controller.ts',
+    'controllerOf(replicaSet) && domainStepOf(replicaSet)',
+    'undefined',
+  ]),
+  mutant('K2', 'the Service table of a node has no shares', [
+    `${gateway}/network-table.ts`,
+    '...(split?.share !== undefined && { share: split.share }),',
+    '',
+  ]),
+  mutant('K3', 'a manual step ends without a promotion', [
+    'controllers/src/deployment/canary.ts',
+    '!isOver && !isPromoted(current, canary.step)',
+    '!isRunning',
+  ]),
+  mutant('K4', 'a canary step goes on to the next zone', [
+    'controllers/src/deployment/rollout-steps.ts',
+    'step !== undefined && step.percent < 100',
+    'false',
+  ]),
+  mutant('K5', 'each canary pod gets the share of the whole revision', [
+    'node-agent/src/network/endpoint-choice.ts',
+    'size: size * share,',
+    'size: size * share * canary.length,',
+  ]),
+  mutant('K6', 'the pods of a canary at 0% are ready endpoints', [
+    'controllers/src/endpoints/canary-endpoints.ts',
+    'isWithheld: split.share === 0',
+    'isWithheld: false',
+  ]),
+].map((each) => ({ ...each, needsCanaries: true }));
+
 /** The bugs that the simulation of the whole cluster must find. */
 export const clusterMutants: readonly Mutant[] = [
   ...formerBugs,
@@ -175,4 +208,5 @@ export const clusterMutants: readonly Mutant[] = [
   ...blindMutants,
   ...freshMutants,
   ...operationBugs,
+  ...canaryBugs,
 ];

@@ -71,6 +71,7 @@ export async function runClusterMutants({
     const { failed, lines } = await run(mutant, simulation, [
       '--cluster',
       ...(mutant.needsOperations ? ['--operations'] : []),
+      ...(mutant.needsCanaries ? ['--canaries'] : []),
       '--from',
       String(from),
       '--search',

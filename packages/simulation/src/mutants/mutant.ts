@@ -17,6 +17,8 @@ export interface Mutant {
   readonly expected: 'search' | 'script' | 'both';
   /** The search of the whole cluster needs `--operations` to reach the bug. */
   readonly needsOperations?: true;
+  /** Likewise for `--canaries`. */
+  readonly needsCanaries?: true;
   readonly patches: readonly Patch[];
 }
 

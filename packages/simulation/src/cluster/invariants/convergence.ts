@@ -94,8 +94,12 @@ export function isBlocked(expectation: Expectation, workload: Workload): boolean
   // Only the pods of a Deployment are replaced while they may still run.
   const waitsForNode =
     workload.kind !== 'Deployment' || workload.tolerationSeconds !== undefined || workload.claim !== undefined;
+  // Containers that a fault has crashed can roll back a good release.
+  const deployment = state.of(resources.deployments).get(`${workload.namespace}/${workload.name}`);
+  const isRolledBack = ['Crash', 'LostReadiness'].includes(conditionOf(deployment, 'RolledBack')?.reason ?? '');
   return (
     isQuotaUsed ||
+    isRolledBack ||
     pods.some((pod) => pod.spec.nodeName === undefined || (waitsForNode && isOnLostNode(expectation, pod)))
   );
 }

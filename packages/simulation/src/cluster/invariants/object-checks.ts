@@ -280,7 +280,9 @@ export class ObjectChecks {
     const { metadata, spec } = deployment;
     const sets = this.#state.of(resources.replicaSets).ownedBy(metadata.uid);
     const total = sets.reduce((sum, set) => sum + (set.spec.replicas ?? 0), 0);
-    const max = (this.#replicas.get(metadata.uid)?.most ?? 0) + Number(spec.strategy?.rollingUpdate?.maxSurge ?? 0);
+    const most = this.#replicas.get(metadata.uid)?.most ?? 0;
+    const canaryPods = metadata.annotations?.['berth.dev/canary'] === undefined ? 0 : most;
+    const max = most + Math.max(canaryPods, Number(spec.strategy?.rollingUpdate?.maxSurge ?? 0));
     if (total > max)
       this.#fail(6, `the ReplicaSets of ${metadata.name} have ${total} replicas, and at most ${max} are allowed`);
   }

@@ -24,6 +24,7 @@ export const invariantNames = {
   21: 'what is reported healthy is healthy',
   22: 'an offline start revives no removed pod and keeps addresses',
   23: 'traffic goes to reachable endpoints',
+  24: 'a failed revision never exceeds its step or leaves its zone',
 } as const;
 
 export type Invariant = keyof typeof invariantNames;

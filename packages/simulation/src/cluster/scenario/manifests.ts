@@ -45,7 +45,7 @@ export function manifestsOf(workload: Workload): readonly Manifest[] {
   const add = (of: unknown, body: object, metadata?: object): void =>
     void manifests.push(manifest(of as Kind, namespace, name, body, metadata));
   const labels = { app: name };
-  add(workloadKinds[kind], { spec: specOf(workload) });
+  add(workloadKinds[kind], { spec: specOf(workload) }, { annotations: stepsOf(workload) });
   if (secret)
     add(
       resources.secrets,
@@ -62,6 +62,15 @@ export function manifestsOf(workload: Workload): readonly Manifest[] {
     });
   }
   return manifests;
+}
+
+function stepsOf({ canary }: Workload): object | undefined {
+  if (canary === undefined) return undefined;
+  return {
+    'berth.dev/upgrade-domains': zoneLabel,
+    'berth.dev/auto-rollback': '5s',
+    'berth.dev/canary': canary || undefined,
+  };
 }
 
 function claimSpec(accessMode: string): object {

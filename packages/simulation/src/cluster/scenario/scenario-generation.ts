@@ -1,4 +1,5 @@
 import { SeededRandom } from '@berth/world';
+import { drawCanary } from './canary-generation.ts';
 import { drawDatabase, drawOperations } from './operation-generation.ts';
 import {
   type Fault,
@@ -16,6 +17,7 @@ import { drawChanges } from './workload-generation.ts';
 export interface ScenarioOptions {
   readonly isShort?: boolean;
   readonly hasOperations?: boolean;
+  readonly hasCanaries?: boolean;
 }
 
 /**
@@ -27,7 +29,7 @@ export interface ScenarioOptions {
  */
 export function generateScenario(
   seed: number,
-  { hasOperations = false, isShort = false }: ScenarioOptions = {},
+  { hasCanaries = false, hasOperations = false, isShort = false }: ScenarioOptions = {},
 ): Scenario {
   const random = new SeededRandom(seed, 'cluster scenario');
   const isBusy = random.chance(0.4);
@@ -42,11 +44,14 @@ export function generateScenario(
     ...(random.chance(isBusy ? 0.55 : 0.15) ? drawStoreFaults(random, settings, durationMs) : []),
     ...(hasOperations ? drawOperations(seed, settings, durationMs) : []),
     ...(hasOperations ? drawDatabase(seed, settings, durationMs) : []),
+    ...(hasCanaries ? drawCanary(seed, durationMs) : []),
   ];
   const offline = new SeededRandom(seed, 'offline start');
   const startsOffline = !isBusy && !isShort && offline.chance(0.4);
   const all = startsOffline ? withOfflineBoot(offline, steps, settings, durationMs) : steps;
-  return { seed, settings: { ...settings, startsOffline }, steps: all.sort((a, b) => a.atMs - b.atMs) };
+  // A fault can roll back a good release.
+  const isCompared = settings.isCompared && !hasCanaries;
+  return { seed, settings: { ...settings, startsOffline, isCompared }, steps: all.sort((a, b) => a.atMs - b.atMs) };
 }
 
 /**

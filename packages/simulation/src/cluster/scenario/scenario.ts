@@ -90,6 +90,8 @@ export interface Workload {
   /** Its Secret has a finalizer, which the user removes at the end. */
   readonly finalizer?: true;
   readonly database?: Database;
+  /** It is updated zone by zone, with these canary steps unless the text is empty. */
+  readonly canary?: string;
 }
 
 /** The pod of a database writes to two claims, and needs both from the same instant. */
@@ -100,6 +102,9 @@ export interface Database {
   /** The pre hook stops the writes until the post hook has run. A `flaky` post hook fails at its first attempt. */
   readonly hooks?: 'reliable' | 'flaky';
 }
+
+/** The tag of the image of a failing release, and the share of its manual step. */
+export const failingRelease = { version: 10, percent: 40 } as const;
 
 export const databaseName = { namespace: 'open', name: 'database' } as const;
 export const databaseClaims = ['data-database-0', 'wal-database-0'] as const;
@@ -126,6 +131,11 @@ export type Change =
   | { readonly kind: 'delete'; readonly workload: Workload; readonly foreground?: true }
   /** Deletes the workload without its dependents, and creates it again, so that it adopts them. */
   | { readonly kind: 'orphan'; readonly workload: Workload }
+  /**
+   * Once the workload is rolled out, releases a version that fails: nobody promotes it past its manual step, or, without
+   * steps, it never becomes available. After `forMs` the user may abort it, and then applies `workload`.
+   */
+  | { readonly kind: 'fail-release'; readonly workload: Workload; readonly forMs: number; readonly aborts: boolean }
   | { readonly kind: 'cordon' | 'uncordon'; readonly node: string }
   /** Creates a NodeMaintenance as its requester would, and deletes it after `forMs`. */
   | {
