@@ -1,3 +1,4 @@
+import { zoneLabel } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import type { PodTraffic } from '../src/controller.ts';
 import { condition } from './fixtures.ts';
@@ -28,4 +29,21 @@ describe.each(['Deployment', 'StatefulSet', 'DaemonSet'] as const)('a %s', (kind
     expect(condition(running.at('web'), 'RolledBack')?.reason).toBe(reason);
     expect(new Set(running.serving('web'))).toEqual(new Set([reason === undefined ? 'v2' : 'v1']));
   });
+});
+
+test.each([
+  { proxyNode: 'n1', reason: 'RequestLatency' },
+  { proxyNode: 'n2', reason: undefined },
+])('a zone-by-zone rollout compares only proxies of the same zone: $proxyNode', ({ proxyNode, reason }) => {
+  const running = new RunningWorkloads('Deployment');
+  running.cluster.edit('nodes', 'n2', ({ metadata }) => ({
+    metadata: { ...metadata, labels: { [zoneLabel]: 'far' } },
+  }));
+  const through = (node: string, sum: PodTraffic) => ({ ...sum, byProxy: [{ ...sum, proxyNode: node }] });
+  running.traffic = (pod) =>
+    imageOf(pod) === 'v2' ? through(proxyNode, traffic(200, 0, 400)) : through('n1', traffic(200, 0));
+  running.create('web', { annotations: { 'berth.dev/auto-rollback': '10s', 'berth.dev/upgrade-domains': zoneLabel } });
+  running.release('web', 'v2');
+  running.pass(80);
+  expect(condition(running.at('web'), 'RolledBack')?.reason).toBe(reason);
 });

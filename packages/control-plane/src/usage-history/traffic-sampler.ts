@@ -61,8 +61,8 @@ export class TrafficSampler {
     const byRevision = Map.groupBy(reported, (row) => `${row.serviceNamespace}/${row.revision}`);
     for (const set of sets.list()) {
       const { name, namespace = '' } = set.metadata;
-      const stable = set.spec.replicas ? canaryStateOf(set)?.stable : undefined;
-      if (stable === undefined || !sets.get(`${namespace}/${stable}`)?.spec.replicas) continue;
+      const stable = canaryStateOf(set)?.stable;
+      if (stable === undefined || !set.spec.replicas || !sets.get(`${namespace}/${stable}`)?.spec.replicas) continue;
       const group = cache.of(resources.namespaces).get(namespace)?.metadata.uid;
       if (group === undefined) continue;
       for (const revision of [name, stable]) {

@@ -49,10 +49,15 @@ test('a pod does not inherit the errors of the pod of another revision that had 
     n1: [row('db-0', 10, { errors: 10, revision: 'db-bad' }), row('db-0', 5, { revision: 'db-good' })],
   });
   const pod = podNamed('db-0', { 'controller-revision-hash': 'db-good' });
-  expect(server.usage.traffic.ofPod(pod)).toEqual({ requests: 5, errors: 0, responseMs: 100 });
+  expect(server.usage.traffic.ofPod(pod)).toEqual({
+    requests: 5,
+    errors: 0,
+    responseMs: 100,
+    byProxy: [expect.objectContaining({ proxyNode: 'n1', requests: 5 })],
+  });
 });
 
 test('malformed reports are ignored', () => {
   using server = serverWith({ n1: 'text', n2: [null, 3, row('a', -1), row('a', 1, { windowMs: 0 }), row('a', 10)] });
-  expect(server.usage.traffic.rows()).toEqual([row('a', 10)]);
+  expect(server.usage.traffic.rows()).toEqual([{ ...row('a', 10), proxyNode: 'n2' }]);
 });
