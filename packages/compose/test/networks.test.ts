@@ -107,3 +107,8 @@ test.each([
   expect(reaches(stack, podOf(guest.stack, 'a', 'guest'), 'b')).toBe(false);
   expect(reaches(stack, podOf(guest.stack, 'b', 'guest'), 'a')).toBe(false);
 });
+
+test('a network with an empty name is private, like one without a name', () => {
+  const stack = (network: string) => convert(`{services: {web: {image: a, networks: [n]}}, networks: {n: ${network}}}`);
+  expect(stack('{name: ""}').shared).toEqual(stack('{}').shared);
+});

@@ -32,7 +32,7 @@ function networksOf({ fields }: ComposeService, { project, stack }: Conversion):
     if (definition === undefined) return { key, label: undefined, isInternal: false };
     const external = isExternal(definition);
     // Any pod can carry a label, so a network admits other stacks only if its file says so.
-    const isShared = external || definition.has('name') || definition.flag('attachable') === true;
+    const isShared = external || Boolean(definition.text('name')) || definition.flag('attachable') === true;
     const name = givenName(external ? key : `${stack}_${key}`, definition);
     const label = isShared ? `network.berth.dev/${objectName(name)}` : undefined;
     return { key, label, isInternal: definition.flag('internal') === true };

@@ -65,7 +65,7 @@ export function isExternal(member: Fields): boolean {
 /** The name that Docker would know a volume, config or secret by, without the prefix of the project. */
 export function givenName(name: string, member: Fields | undefined): string {
   const external = member?.find('external')?.kind === 'map' ? member.fields('external')?.text('name') : undefined;
-  return external ?? member?.text('name') ?? name;
+  return external || member?.text('name') || name;
 }
 
 /** The name of a Service must start with a letter. */
