@@ -246,3 +246,11 @@ test('the command names an unreadable file, checks the others, and has three exi
   expect(none.stderr).toContain('the input has no Ingress');
   expect([one.status, all.status, none.status]).toEqual([0, 1, 2]);
 });
+
+test('a difference remains if Traefik trusts both the PROXY protocol and forwarded headers', async () => {
+  const options = ['address=:80', 'proxyProtocol.trustedIPs=192.0.2.1', 'forwardedHeaders.trustedIPs=192.0.2.1'];
+  const proxy = { image: 'traefik', command: options.map((option) => `--entrypoints.web.${option}`) };
+  const directory = directoryWith({ 'compose.yaml': { services: { proxy, web: routed('web') } } });
+  const { code, common } = await check({ filename: [directory] });
+  expect([code, common.filter(({ isRemoved }) => !isRemoved)]).toMatchObject([1, [{ message: like(/trusts both/) }]]);
+});

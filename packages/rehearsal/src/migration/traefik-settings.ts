@@ -196,11 +196,24 @@ function middlewareDifferences(
   ];
 }
 
+const headersBesideProxyProtocol: ControllerDifference = {
+  message: 'it trusts both the PROXY protocol and forwarded headers, but an Entrance trusts only one of them',
+  remedy:
+    'if your CDN or load balancer does not send the PROXY protocol, remove spec.proxyProtocol and list its addresses in spec.trustedProxies',
+};
+
 function clientDifferences({ http, https }: MainPoints): readonly ControllerDifference[] {
   const ranges = (option: string) => [...new Set([http, https].flatMap((each) => rangesIn(each?.options.get(option))))];
   const [senders, proxies] = [ranges('proxyprotocol.trustedips'), ranges('forwardedheaders.trustedips')];
   if (senders.length > 0)
-    return [{ message: 'it accepts the PROXY protocol', entrance: { trustedProxies: senders, proxyProtocol: true } }];
+    return [
+      {
+        message: 'it accepts the PROXY protocol',
+        entrance: { trustedProxies: senders, proxyProtocol: true },
+        remedy: 'unlike Traefik, Berth requires it from these addresses',
+      },
+      ...(proxies.length > 0 ? [headersBesideProxyProtocol] : []),
+    ];
   const message = "it takes the client's address from other proxies";
   if (proxies.length > 0) return [{ message, entrance: { trustedProxies: proxies } }];
   const trustsAll = ['forwardedheaders.insecure', 'proxyprotocol.insecure'].some(
