@@ -19,6 +19,8 @@ export interface PlannedBackend {
   readonly source?: RouteSource;
   /** Absent if the proxy responds itself. */
   readonly service?: ServicePortReference | undefined;
+  /** The key of its route, if it connects with TLS. */
+  readonly tlsRoute?: string;
   /** What follows the address in a `server` line. */
   readonly serverOptions: string;
   /** By server name. */
@@ -69,6 +71,10 @@ export class Backends {
     return this.#input.route(key);
   }
 
+  get refusals(): ReadonlyMap<string, string> {
+    return this.#input.destinations.refusals;
+  }
+
   /** Never empty. Call it between sections, because it may begin new ones. */
   of(key: string, mode: 'http' | 'tcp'): Shares {
     const id = `${mode} ${key}`;
@@ -100,13 +106,13 @@ export class Backends {
       this.#addServers(
         backend,
         key,
-        { source: route.source, service, serverOptions },
+        { source: route.source, service, serverOptions, ...(target.tls && { tlsRoute: key }) },
         mode === 'http' ? route.affinity : undefined,
       );
       if (external !== undefined && mode === 'http') {
         this.used.add('external');
         const server = `server resolved 0.0.0.0:${external.port} ${serverOptions}`;
-        this.#out.add([...this.#input.destinations.ofExternal(external.host), server], key);
+        this.#out.add([...this.#input.destinations.ofExternal(key, external.host), server], key);
       }
       return { backend, weight };
     });
@@ -143,7 +149,7 @@ export class Backends {
       'timeout server 10s',
       // The authentication request needs a connection of its own.
       ...namespaceShares.rules(route, 'http'),
-      ...destinations.ofAuth(auth),
+      ...destinations.ofAuth(key, auth),
       `http-request set-header ${subrequestHeader} ${namespaceId(route.source)}`,
       // Tells the server's responses from the proxy's own errors.
       'http-response set-header x-berth-answered 1',
@@ -151,7 +157,11 @@ export class Backends {
     this.#out.section(`backend ${name}`, lines, key);
     const serverOptions = poolOptions + authTlsOptions(auth, settings);
     if (auth.destination?.type === 'service')
-      this.#addServers(name, key, { service: auth.destination.service, serverOptions });
+      this.#addServers(name, key, {
+        service: auth.destination.service,
+        serverOptions,
+        ...(checkedAuthUrl(auth.url).isTls && { tlsRoute: key }),
+      });
     else this.#out.add([`server resolved 0.0.0.0:${checkedAuthUrl(auth.url).port} ${serverOptions}`], key);
     return name;
   }

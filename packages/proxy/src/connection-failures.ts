@@ -6,20 +6,34 @@ import type { StatRow } from './server-stats.ts';
 /** A failure is forgotten after this time without another one. */
 const memoryMs = 60_000;
 
-/** Finds the Service ports whose endpoints accept no connection, as with a wrong `targetPort`. */
+export const tlsFailure =
+  'TLS connections to a backend fail; check its port, and that it serves TLS with the expected certificate';
+
+interface Failure {
+  readonly servers: string;
+  readonly atMs: number;
+  readonly tlsRoute: string | undefined;
+}
+
+/**
+ * Finds the Service ports whose endpoints accept no connection, as with a wrong `targetPort`. A TLS handshake can fail
+ * because of one route's settings, so such failures count only for that route.
+ */
 export class ConnectionFailures {
   #worker: number | undefined;
   #counted = new Map<string, StatRow>();
-  readonly #failing = new Map<string, { readonly servers: string; readonly atMs: number }>();
+  readonly #failing = new Map<string, Failure>();
 
   read({ backends }: ProxyPlan, worker: number, rows: readonly StatRow[], nowMs: number): void {
     const earlier = worker === this.#worker ? this.#counted : undefined;
     this.#worker = worker;
     this.#counted = new Map(rows.map((row) => [`${row.backend}/${row.server}`, row]));
-    const working = new Set<string>();
-    for (const [backend, { service, servers }] of backends) {
+    const [planned, working] = [new Set<string>(), new Set<string>()];
+    for (const [backend, { service, servers, tlsRoute }] of backends) {
       if (service === undefined) continue;
-      const [key, names] = [serviceKey(service), [...servers.keys()].sort().join()];
+      const key = tlsRoute === undefined ? serviceKey(service) : `${serviceKey(service)} ${tlsRoute}`;
+      const names = [...servers.keys()].sort().join();
+      planned.add(key);
       if (this.#failing.get(key)?.servers !== names) this.#failing.delete(key);
       const hasGrown = (counter: 'failedConnections' | 'answers') =>
         servers.keys().some((server) => {
@@ -27,16 +41,18 @@ export class ConnectionFailures {
           return (this.#counted.get(id)?.[counter] ?? 0) > (earlier?.get(id)?.[counter] ?? 0);
         });
       if (hasGrown('answers')) working.add(key);
-      else if (hasGrown('failedConnections')) this.#failing.set(key, { servers: names, atMs: nowMs });
+      else if (hasGrown('failedConnections')) this.#failing.set(key, { servers: names, atMs: nowMs, tlsRoute });
     }
     for (const [key, { atMs }] of this.#failing)
-      if (working.has(key) || nowMs - atMs > memoryMs) this.#failing.delete(key);
+      if (working.has(key) || !planned.has(key) || nowMs - atMs > memoryMs) this.#failing.delete(key);
   }
 
-  /** By the keys of the `endpoints` entries. */
+  /** By the keys of the `endpoints` and `route` entries. */
   faults(entries: ProxyEntries): [string, string][] {
-    return Object.entries(this.#failing.size === 0 ? {} : entries)
+    const faults: [string, string][] = Object.entries(this.#failing.size === 0 ? {} : entries)
       .filter(([, entry]) => entry.kind === 'endpoints' && this.#failing.has(serviceKey(entry.service)))
       .map(([key]) => [key, 'connections to its endpoints fail']);
+    for (const { tlsRoute } of this.#failing.values()) if (tlsRoute !== undefined) faults.push([tlsRoute, tlsFailure]);
+    return faults;
   }
 }

@@ -1,4 +1,12 @@
-import type { ExternalAuth, ProxyClusterAddresses, ProxyRoute } from '@berth/api';
+import {
+  cidrContains,
+  cidrOf,
+  type ExternalAuth,
+  isIpv4,
+  type ProxyClusterAddresses,
+  type ProxyRoute,
+  parseIpv4,
+} from '@berth/api';
 import { checkedAuthUrl } from './auth-url.ts';
 import { word } from './config-text.ts';
 import type { ConfigWriter } from './config-writer.ts';
@@ -11,6 +19,8 @@ const refusal = 'http-request deny deny_status 502';
 
 /** The rules that resolve a host name, and refuse the addresses that a route must not reach. */
 export class Destinations {
+  /** By route, for the refused destinations that are addresses. A name is resolved only for a request. */
+  readonly refusals: Map<string, string> = new Map();
   readonly #out: ConfigWriter;
   readonly #settings: ProxySettings;
   readonly #cluster: ProxyClusterAddresses | undefined;
@@ -23,17 +33,28 @@ export class Destinations {
     this.#cluster = cluster;
   }
 
-  ofExternal(host: string): string[] {
+  ofExternal(key: string, host: string): string[] {
+    this.#noteRefusal(key, host, []);
     return this.#rules(host, [`${refusal} if ${this.#inside()}`]);
   }
 
-  ofAuth({ url, destination }: ExternalAuth): string[] {
+  ofAuth(key: string, { url, destination }: ExternalAuth): string[] {
     if (destination?.type === 'service') return [];
     const { host, port } = checkedAuthUrl(url);
     const name = host.endsWith('.svc') ? `${host}.${this.#settings.clusterDomain}` : host;
     if (destination === undefined) return this.#rules(name, []);
+    if (isIpv4(host)) this.#noteRefusal(key, host, [...(destination.allowed ?? []), ...this.#entranceAddresses(port)]);
     const isAllowed = inRanges(this.#out, address, destination.allowed ?? []);
     return this.#rules(name, [`${refusal} if ${this.#inside()} !${isAllowed} !${this.#entrance(port)}`]);
+  }
+
+  #noteRefusal(key: string, host: string, allowed: readonly string[]): void {
+    if (isIpv4(host) && contains(this.#cluster?.ranges ?? [], host) && !contains(allowed, host))
+      this.refusals.set(key, `its destination ${host} is a pod, Service or node; use the name of a Service`);
+  }
+
+  #entranceAddresses(port: number): readonly string[] {
+    return (this.#cluster?.entrances ?? []).flatMap(({ addresses, ports }) => (ports.includes(port) ? addresses : []));
   }
 
   #inside(): string {
@@ -44,12 +65,7 @@ export class Destinations {
   #entrance(port: number): string {
     const known = this.#entrances.get(port);
     if (known !== undefined) return known;
-    const open = (this.#cluster?.entrances ?? []).filter(({ ports }) => ports.includes(port));
-    const condition = inRanges(
-      this.#out,
-      address,
-      open.flatMap(({ addresses }) => addresses),
-    );
+    const condition = inRanges(this.#out, address, this.#entranceAddresses(port));
     this.#entrances.set(port, condition);
     return condition;
   }
@@ -68,6 +84,14 @@ export class Destinations {
       `http-request set-dst ${address}`,
     ];
   }
+}
+
+function contains(ranges: readonly string[], ip: string): boolean {
+  const wanted = parseIpv4(ip);
+  return ranges.some((range) => {
+    const [base = '', prefix = '32'] = range.split('/');
+    return isIpv4(base) && cidrContains(cidrOf(parseIpv4(base), Number(prefix)), wanted);
+  });
 }
 
 /** Services rarely have a certificate from a public CA. */

@@ -1,7 +1,7 @@
 export { parseAuthUrl } from './auth-url.ts';
 export { routeLines, ruleLines, sizeLines } from './config-cost.ts';
 export { pemOf } from './config-text.ts';
-export { ConnectionFailures } from './connection-failures.ts';
+export { ConnectionFailures, tlsFailure } from './connection-failures.ts';
 export { needsNewAgent, sectionEntry } from './earlier-agents.ts';
 export { type ProxyEntries, routeFaults, ruleFault } from './entry-faults.ts';
 export { reportedFaults } from './fault-report.ts';

@@ -26,7 +26,7 @@ export interface ProxyPlan {
   readonly ports: readonly number[];
   /** The ACME tokens that are served. */
   readonly challenges: readonly string[];
-  /** See `routeFaults`. */
+  /** See `routeFaults`. It also has the routes whose destination is refused. */
   readonly faults: ReadonlyMap<string, string>;
 }
 
@@ -80,6 +80,7 @@ export function proxyPlan(
     writeFrontend({ out, backends, settings }, input);
   }
   writeSharedParts(out, backends, authSocket, settings);
+  for (const [key, refusal] of backends.refusals) faults.set(key, refusal);
   return { lines: out.lines, files: out.files, backends: backends.planned, ports, challenges: [...tokens], faults };
 }
 

@@ -1,5 +1,5 @@
 import { proxyNodes, resources, type ServicePortReference, servingProxyOf } from '@berth/api';
-import { needsNewAgent } from '@berth/proxy';
+import { needsNewAgent, tlsFailure } from '@berth/proxy';
 import type { View } from '../controller.ts';
 import type { ProxyAddresses } from '../proxy/proxy-addresses.ts';
 import { backendProblem } from './backend-problems.ts';
@@ -70,7 +70,8 @@ export class RouteProblems {
       if (this.#hasOldAgent && needsNewAgent(entry)) yield outdated;
       const subject =
         entry.kind === 'certificate' ? secretText(needs, key) : `a ${entry.kind === 'route' ? 'rule' : 'port'}`;
-      if (fault !== undefined) yield { reason: 'ProxyFault', message: `a proxy rejects ${subject}: ${fault}` };
+      if (fault === tlsFailure) yield { reason: 'ProxyFault', message: fault };
+      else if (fault !== undefined) yield { reason: 'ProxyFault', message: `a proxy rejects ${subject}: ${fault}` };
     }
   }
 

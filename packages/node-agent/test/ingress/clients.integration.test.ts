@@ -8,7 +8,18 @@ import type { RouteAffinity } from '@berth/api';
 import { sectionEntry } from '@berth/proxy';
 import { freePorts } from '@berth/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Entries, echoing, endpoints, filtered, host, ProxyLab, prefix, route, site } from './proxy-lab.ts';
+import {
+  type Entries,
+  echoing,
+  endpoints,
+  filtered,
+  host,
+  ProxyLab,
+  prefix,
+  route,
+  site,
+  target,
+} from './proxy-lab.ts';
 
 let lab: ProxyLab;
 let entries: Entries;
@@ -198,4 +209,16 @@ test('endpoints that accept no connection are reported until they change', async
   await expect.poll(status).toHaveProperty('faults', { pods: 'connections to its endpoints fail' });
   await lab.serve({ ...filtered('web.test'), pods: endpoints('a', [await lab.listen(createServer())]) });
   expect(await status()).toHaveProperty('faults', {});
+});
+
+test('a failed TLS handshake is reported for its route, and not for the Service', async () => {
+  const secure = site('tls.test', route([{ ...target('a'), tls: {} }]));
+  await lab.serve({ ...filtered('web.test'), ...secure, pods: endpoints('a', [await lab.listen(createServer())]) });
+  expect((await lab.get('tls.test', '/')).status).toBe(503);
+  const faults = async () => {
+    await lab.proxy.measure();
+    const status = lab.report?.status;
+    return Object.entries((status?.state === 'ready' && status.faults) || {});
+  };
+  await expect.poll(faults).toEqual([[expect.stringContaining('tls.test'), expect.stringMatching(/^TLS connections/)]]);
 });

@@ -73,7 +73,7 @@ beforeAll(async () => {
     ...filteredInBlog('foreign.test', resolved(lab.httpPort)),
   };
   await lab.serve(entries);
-  expect(lab.warnings).toEqual([]);
+  expect(lab.warnings).toMatchObject(['external', 'inside', 'twice'].map((name) => ({ entry: `route-${name}.test` })));
 });
 
 beforeEach(() => {
@@ -180,6 +180,10 @@ test("the proxy's address passes only the allow-lists of the namespace that asks
 test("the cluster's addresses are reached only with a grant", async () => {
   expect([await statuses('inside', 'external'), asked?.url]).toEqual([[500, 502], undefined]);
   expect(await statuses('granted', 'twice')).toEqual([200, 500]);
+  const status = lab.report?.status;
+  expect(Object.entries((status?.state === 'ready' && status.faults) || {})).toEqual(
+    ['external', 'inside', 'twice'].map((name) => [expect.stringContaining(name), expect.stringContaining('or node')]),
+  );
   const outside: Entries = { ...entries, cluster: { kind: 'clusterAddresses', ranges: ['127.0.0.9'], entrances: [] } };
   await lab.serve(outside);
   // An update of the endpoints must leave the servers of resolved hosts alone.
