@@ -39,7 +39,14 @@ export {
   type RouteFindings,
   routeFindings,
 } from './routes/route-findings.ts';
-export { controllerName, dnsZone, routeInputs, servedSecret, systemNamespace } from './routes/route-inputs.ts';
+export {
+  controllerName,
+  dnsZone,
+  reachesAllPorts,
+  routeInputs,
+  servedSecret,
+  systemNamespace,
+} from './routes/route-inputs.ts';
 export { reviewedResources, reviewRouteObject } from './routes/route-review.ts';
 export { type ControllerSettings, defaultTimings, type NodeLossSettings } from './settings.ts';
 export { cloneTaskSources } from './snapshot/clone-tasks.ts';

@@ -24,6 +24,7 @@ import {
   nodeRanges,
   proxyServices,
   type RouteCompiler,
+  reachesAllPorts,
 } from '@berth/controllers';
 import { routeServices, sectionEntry } from '@berth/proxy';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
@@ -170,14 +171,13 @@ function endpointsEntry(cache: ObjectCache, service: ServicePortReference): Prox
 
 /** As for cluster IPs: the ready endpoints or, if there are none, the terminating ones that still serve. */
 function usableEndpoints(cache: ObjectCache, { namespace, name, port }: ServicePortReference): ProxyEndpoint[] {
-  const servicePort = cache
-    .of(services)
-    .get(`${namespace}/${name}`)
-    ?.spec.ports?.find((each) => each.port === port && (each.protocol ?? 'TCP') === 'TCP');
-  if (servicePort === undefined) return [];
+  const service = cache.of(services).get(`${namespace}/${name}`);
+  const servicePort = service?.spec.ports?.find((each) => each.port === port && (each.protocol ?? 'TCP') === 'TCP');
+  if (servicePort === undefined && !reachesAllPorts(service)) return [];
   const slices: readonly EndpointSlice[] = cache.of(endpointSlices).labelled(namespace, { [serviceNameLabel]: name });
   const all = slices.flatMap(({ addressType, endpoints = [], ports = [] }) => {
-    const number = ports.find((each) => (each.name ?? '') === (servicePort.name ?? ''))?.port;
+    const number =
+      servicePort === undefined ? port : ports.find((each) => (each.name ?? '') === (servicePort.name ?? ''))?.port;
     return addressType !== 'IPv4' || number === undefined ? [] : endpoints.map((endpoint) => ({ ...endpoint, number }));
   });
   const ready = all.filter(({ conditions }) => conditions?.ready !== false);

@@ -8,7 +8,7 @@ import {
   type Stored,
 } from '@berth/api';
 import { objectKey } from '../object-key.ts';
-import { namespaceOf, servicePort, systemNamespace } from './route-inputs.ts';
+import { namespaceOf, reachesAllPorts, servicePort, systemNamespace } from './route-inputs.ts';
 import { admitsNamespace } from './service-reach.ts';
 import type { StepView } from './step-cache.ts';
 
@@ -51,6 +51,9 @@ function destinationOf(
   // The name of a headless Service resolves to its pods, so the URL has their port.
   const ofPods = service.spec.clusterIP === 'None' ? service.spec.ports?.find((p) => p.targetPort === port) : undefined;
   const found = servicePort(view, key, ofPods?.port ?? port);
+  // Only those who could add the port to the Service may use it without that.
+  if ('reason' in found && reachesAllPorts(service) && [namespaceOf(service), systemNamespace].includes(namespace))
+    return { type: 'service', service: { namespace: namespaceOf(service), name: service.metadata.name, port } };
   if ('reason' in found) return { refusal: `the authentication server cannot be used: ${found.message}` };
   if (view.result(mayReach, `${namespace} ${key} ${found.targetPort ?? found.port}`))
     return {

@@ -2,7 +2,7 @@ import { type Pod, resources, type ServicePortReference } from '@berth/api';
 import type { View } from '../controller.ts';
 import { serviceNameLabel } from '../endpoints/slice-labels.ts';
 import type { ProxyAccess } from './proxy-access.ts';
-import { type RouteProblem, servicePort } from './route-inputs.ts';
+import { type RouteProblem, reachesAllPorts, servicePort } from './route-inputs.ts';
 
 /** Why the proxy gets no response from a port of a Service. Each message follows the name of the Service. */
 export function backendProblem(
@@ -10,14 +10,16 @@ export function backendProblem(
   access: ProxyAccess,
   { name, namespace, port }: ServicePortReference,
 ): RouteProblem | undefined {
-  const declared = servicePort(view, `${namespace}/${name}`, port);
+  const listed = servicePort(view, `${namespace}/${name}`, port);
+  const isUnlisted = 'reason' in listed && reachesAllPorts(view.of(resources.services).get(`${namespace}/${name}`));
+  const declared: typeof listed = isUnlisted ? { port, targetPort: port } : listed;
   if ('reason' in declared) return { reason: declared.reason, message: `has no TCP port ${port}` };
   const serving = view
     .of(resources.endpointSlices)
     .labelled(namespace, { [serviceNameLabel]: name })
     .filter(({ addressType }) => addressType === 'IPv4')
     .flatMap(({ endpoints = [], ports = [] }) => {
-      const number = ports.find((each) => (each.name ?? '') === (declared.name ?? ''))?.port;
+      const number = isUnlisted ? port : ports.find((each) => (each.name ?? '') === (declared.name ?? ''))?.port;
       return endpoints
         .filter(({ conditions }) => conditions?.ready !== false || (conditions.serving && conditions.terminating))
         .map(({ targetRef }) => ({ number, podName: targetRef?.kind === 'Pod' ? targetRef.name : undefined }));

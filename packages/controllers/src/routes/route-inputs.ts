@@ -169,3 +169,8 @@ export function protocolOf({ appProtocol = '' }: ServicePort): Pick<RouteTarget,
   if (['https', 'kubernetes.io/wss'].includes(appProtocol.toLowerCase())) return { tls: {} };
   return ['kubernetes.io/h2c', 'h2c', 'grpc'].includes(appProtocol) ? { protocol: 'http2' } : {};
 }
+
+/** The name of a headless Service resolves to its pods, so a URL with that name reaches ports that it does not list. */
+export function reachesAllPorts(service: Service | undefined): boolean {
+  return service?.spec.clusterIP === 'None' && Object.keys(service.spec.selector ?? {}).length > 0;
+}

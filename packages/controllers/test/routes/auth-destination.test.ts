@@ -129,3 +129,15 @@ test.each([
   protect('http://auth.a.svc/');
   expect(destination()).toBe(expected);
 });
+
+test.each([
+  ['b', 'b/pods'],
+  ['a', 503],
+])('a port that a headless Service of %s does not list leads to %s', (namespace, expected) => {
+  cluster.add('Service', `${namespace}/pods`, {
+    metadata: { annotations: { 'berth.dev/allow-auth-from': '*' } },
+    spec: { clusterIP: 'None', selector: { app: 'auth' } },
+  });
+  protect(`http://pods.${namespace}.svc:9091/`);
+  expect(destination()).toBe(expected);
+});

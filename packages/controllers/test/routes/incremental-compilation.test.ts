@@ -344,3 +344,18 @@ test.each([
   cluster.create('secrets', { metadata: { namespace: 'a', name: 'web' }, data: tlsData(pem) });
   expect(compiledText(cluster)).toBe(compiledText(new Server(cluster).view));
 });
+
+test('a node gets the pods of a headless authentication server at the port of the URL', () => {
+  const cluster = new RouteCluster();
+  const server = Server.following(cluster);
+  cluster.add('Node', 'n1', { spec: {} });
+  cluster.addServices('a/web', 'a/login');
+  cluster.replaceSpec('services', 'a/login', { clusterIP: 'None', selector: { app: 'login' } });
+  cluster.add('Ingress', 'a/web', {
+    metadata: { annotations: { 'nginx.ingress.kubernetes.io/auth-url': 'http://login:9091/' } },
+    spec: { defaultBackend: { service: { name: 'web', port: { number: 80 } } } },
+  });
+  expect(JSON.parse(server.updateNode()['+endpoints/a/login:9091'] ?? '{}').endpoints).toMatchObject([{ port: 9091 }]);
+  const { annotations } = cluster.at('ingresses.networking.k8s.io', 'a/web').metadata;
+  expect(annotations?.['berth.dev/ingress-status']).toBe('Served');
+});
