@@ -1,4 +1,4 @@
-import { nameSuggestion } from '@berth/api';
+import { nameSuggestion, traefikAnnotationPrefix } from '@berth/api';
 import type { AnnotationRow } from './annotation-row.ts';
 import { nginxRows } from './nginx-annotation-rows.ts';
 import { traefikRows } from './traefik-annotation-rows.ts';
@@ -44,7 +44,7 @@ export function refusal(key: string, remedy: string): string {
 
 /** Undefined if Berth applies the annotation, does what it asks anyway, or does not know its controller. */
 export function annotationProblem(key: string, value: string): AnnotationProblem | undefined {
-  const row = annotationRow(key) ?? misspelledPrefix(key);
+  const row = annotationRow(key) ?? misspelledPrefix(key) ?? withoutSlash(key);
   if (row === undefined || row.treatment === 'applied') return undefined;
   if (row.treatment === 'tuning')
     return { list: 'notes', message: `annotation ${key} only tunes ${row.controller}, and is not needed` };
@@ -75,4 +75,25 @@ function misspelledPrefix(key: string): AnnotationRow | undefined {
   if (meant === undefined) return undefined;
   if (!/^$|nginx|ingress|traefik|haproxy/.test(prefix) && nameSuggestion(prefix, prefixes) === '') return undefined;
   return { controller: '', key: '/*', treatment: 'ignored', remedy: `did you mean ${meant}?` };
+}
+
+/** The row for a Docker label of Traefik, or for a known prefix with another character in place of its slash. */
+function withoutSlash(key: string): AnnotationRow | undefined {
+  if (key.includes('/')) return undefined;
+  const prefix = prefixes.find((each) => each !== '' && key.startsWith(each.slice(0, -1)));
+  if (prefix !== undefined)
+    return {
+      controller: '',
+      key: '/*',
+      treatment: 'ignored',
+      remedy: `did you mean ${prefix}${key.slice(prefix.length)}?`,
+    };
+  if (!key.startsWith('traefik.')) return undefined;
+  return {
+    controller: 'Traefik',
+    key,
+    treatment: /^traefik\.frontend\.(?:auth|whitelist)|\.middlewares$/i.test(key) ? 'refused' : 'ignored',
+    remedy: `it is a Docker label, so remove it or use an annotation with the prefix ${traefikAnnotationPrefix}`,
+    harmless: [''],
+  };
 }

@@ -1,7 +1,7 @@
 import type { HostPattern, ProxyRule, RouteTableEntry } from '@berth/api';
 import type { CertificateRequest } from './certificate-requests.ts';
 import { defaultCovers, type EntranceEffects } from './entrance-effects.ts';
-import type { IngressEntrance } from './entrances.ts';
+import type { EntranceSettings, IngressEntrance } from './entrances.ts';
 import { everyHost, isWildcard } from './host-patterns.ts';
 import type { CompiledIngress } from './ingress-compiler.ts';
 import { conditionalRedirectKey, type EntrancePart } from './ingress-entrance.ts';
@@ -17,6 +17,8 @@ export interface HostInputs extends WildcardCertificates {
   readonly host: HostPattern;
   /** The owner's Ingresses come first, and then the older ones. */
   readonly uses: readonly HostUse[];
+  /** At these, another namespace's wildcard could receive the host's requests if the host had no entries. */
+  readonly closedAt: readonly EntranceSettings[];
   effectsOf(entrance: string): EntranceEffects;
 }
 
@@ -57,7 +59,19 @@ export function mergeHost(inputs: HostInputs): MergedHost {
     const frontends = { http: frontendKey(gateway, ports.http), https: frontendKey(gateway, ports.https) };
     addSite({ ...inputs, ...merged, uses, frontends });
   }
+  if (inputs.uses.some(({ part }) => part.isRouted))
+    for (const entrance of inputs.closedAt) closeHost(merged, inputs.host, entrance);
   return merged;
+}
+
+/** Keeps the entries that the host already has at this Entrance. */
+function closeHost({ entries }: MergedHost, host: HostPattern, { gateway, ports }: EntranceSettings): void {
+  const [plain, secure] = [frontendKey(gateway, ports.http), frontendKey(gateway, ports.https)];
+  const add = (key: string, entry: RouteTableEntry) => entries.set(key, entries.get(key) ?? entry);
+  const wildcard = isWildcard(host) && { singleLabel: true };
+  for (const frontend of [plain, secure])
+    add(`host ${frontend} ${host}`, { kind: 'host', frontend, host, ...wildcard, rules: [] });
+  if (!wildcard) add(`tls ${secure} ${host}`, { kind: 'tlsHost', frontend: secure, host });
 }
 
 function addSite(site: Site): void {
@@ -70,14 +84,20 @@ function addSite(site: Site): void {
   // An entry with neither closes the host, which another namespace's wildcard would otherwise serve.
   if (use !== undefined || isRouted)
     entries.set(`tls ${frontends.https} ${host}`, { kind: 'tlsHost', frontend: frontends.https, host, ...use });
+  const isOrdered = uses.some(({ source }) => outcomeOf(site, source).requests.length > 0);
   for (const { part, source } of isPassed ? [] : uses) {
     const outcome = outcomeOf(site, source);
-    if (certificate !== undefined && (certificate.fit !== 'other' || asksForHttps(source)))
+    const isForced = forcesHttps(source, part);
+    if (certificate !== undefined && (certificate.fit !== 'other' || isForced || asksForHttps(source)))
       outcome.certificate = certificate.key;
     const lacksTls = part.lacksSecret || (isHttpsOnly(source) && (source.ingress.spec?.tls ?? []).length === 0);
     if (certificate === undefined && lacksTls && part.automatic?.request === undefined)
       outcome.warnings.add(
         `host ${host} has no certificate; set secretName in spec.tls, or defaultCertificate or https.acme in the Entrance ${source.entrance.name}`,
+      );
+    else if (certificate === undefined && isForced && !isOrdered)
+      outcome.warnings.add(
+        `host ${host} redirects to HTTPS, but has no certificate; provide one, or list the load balancer that ends TLS in trustedProxies of the Entrance ${source.entrance.name}`,
       );
   }
 }
@@ -118,6 +138,21 @@ function isHttpsOnly({ entrance, traefikTls }: CompiledIngress): boolean {
 
 function asksForHttps(source: CompiledIngress): boolean {
   return isHttpsOnly(source) || (source.ingress.spec?.tls ?? []).length > 0;
+}
+
+/** Whether clients are sent to this proxy's HTTPS port even if the host has no certificate. */
+function forcesHttps(source: CompiledIngress, { paths }: EntrancePart): boolean {
+  if (source.errors.length > 0 || source.options.isPassthrough) return false;
+  return paths.some(({ rule }) => {
+    // A trusted proxy may end TLS.
+    if (Object.hasOwn(source.entries, conditionalRedirectKey(rule.route))) return false;
+    const route = source.entries[rule.route];
+    const filters = (route?.kind === 'route' && route.filters) || [];
+    return (
+      redirects({ rule, source }, undefined) ||
+      filters.some((each) => each.type === 'redirectScheme' && each.scheme === 'https' && (each.port ?? 443) === 443)
+    );
+  });
 }
 
 function isMeantFor(source: CompiledIngress, scheme: Scheme): boolean {

@@ -86,7 +86,6 @@ export interface CompiledIngress extends HostClaimant {
 }
 
 interface Draft extends IngressDraft {
-  readonly entrance: IngressEntrance;
   readonly faults: Set<string>;
   readonly entries: TableDraft;
   readonly parts: Map<HostPattern, HostPart>;
@@ -164,7 +163,7 @@ function draftOf(view: StepView, key: string, meter?: RouteMeter): Draft {
   const entrance = entranceOf(view, ingress);
   const traefik =
     meter === undefined
-      ? { ...traefikRouter(ingress), filters: [], warnings: [], conditions: {} }
+      ? { ...traefikRouter(ingress), filters: [], conditions: {} }
       : traefikOptions(view, ingress, meter);
   const all = (list: 'errors' | 'warnings') => new Set([options, entrance, traefik].flatMap((each) => each[list]));
   const problems = {

@@ -6,6 +6,7 @@ import {
   type RouteAction,
   type Stored,
 } from '@berth/api';
+import type { IngressEntrance } from './entrances.ts';
 import { everyHost } from './host-patterns.ts';
 import type { IngressOptions } from './ingress-annotations.ts';
 import type { RouteMeter } from './route-meter.ts';
@@ -15,6 +16,7 @@ import type { TraefikOptions } from './traefik-options.ts';
 export interface IngressDraft {
   readonly ingress: Stored<Ingress>;
   readonly options: IngressOptions;
+  readonly entrance: IngressEntrance;
   readonly traefik: TraefikOptions;
   readonly meter: RouteMeter;
   /** Any error keeps the whole Ingress from being served. */

@@ -1,10 +1,10 @@
 import { type HostPattern, type Ingress, PersistentMap, type RouteTableEntry, type Stored } from '@berth/api';
 import { CountedMap } from '../counted-map.ts';
 import { type EntranceEffects, entranceEffects } from './entrance-effects.ts';
-import { allEntrances } from './entrances.ts';
+import { allEntrances, type EntranceSettings } from './entrances.ts';
 import type { HostClaims } from './host-claims.ts';
 import { type HostUse, type MergedHost, mergeHost } from './host-merge.ts';
-import { everyHost, isWildcard } from './host-patterns.ts';
+import { everyHost, ingressWildcardOf, isWildcard } from './host-patterns.ts';
 import { claimState } from './ingress-claims.ts';
 import { type CompiledIngress, shareHostsAnnotation } from './ingress-compiler.ts';
 import type { NamespaceFragment } from './namespace-fragment.ts';
@@ -40,6 +40,8 @@ export interface MergedIngresses extends Placements {
   readonly entries: CountedMap<RouteTableEntry>;
   /** The names of the Entrances that have an Ingress. */
   readonly entrances: CountedMap<true>;
+  /** The settings of those Entrances. */
+  readonly listening: readonly EntranceSettings[];
   readonly effects: ReadonlyMap<string, EntranceEffects>;
 }
 
@@ -104,26 +106,32 @@ export const mergedIngresses: Step<MergedIngresses> = incremental((view, previou
   const [before, after] = [ingressesOf(previous), ingressesOf(placed)];
   const [removed, added] = [[...before.difference(after)], [...after.difference(before)]];
   const uses = changedUses(hosts, removed, added);
+  const entrancesOf = (list: typeof added) => [list.map(({ source }) => [source.entrance.name, true] as const)];
+  const used = entrances.replacing(entrancesOf(removed), entrancesOf(added));
+  const listening = view.result(allEntrances).filter(({ name }) => used.values.has(name));
   // The certificate of a wildcard also serves the other hosts of its namespace, and those of its guests.
   const wildcards = [...removed, ...added].filter(({ source }) => hasWildcardCertificate(source));
   const reassigned = placed.claims.owners.changedKeys(previous?.claims.owners);
   const affectsAll =
-    effects !== previous?.effects || reassigned.some(isWildcard) || wildcards.some(({ source }) => isOffered(source));
+    effects !== previous?.effects ||
+    !isIdentical(previous.listening, listening) ||
+    reassigned.some(isWildcard) ||
+    wildcards.some(({ source }) => isOffered(source));
   const neighbours = wildcards.length > 0 ? [...after].flatMap(({ source }) => source.hosts) : [];
-  const merge = hostMerger(placed, effects);
+  const merge = hostMerger(placed, effects, listening);
   const names = new Set([...uses.keys(), ...reassigned, ...(affectsAll ? hosts.keys() : neighbours)]);
   const merged = hosts.with(
     names.values().map((host) => [host, merge(host, hosts.get(host), uses.get(host))] as const),
   );
   const changed = merged.changedKeys(hosts);
   const entriesOf = (state: typeof hosts) => changed.map((host) => state.get(host)?.entries ?? []);
-  const entrancesOf = (list: typeof added) => [list.map(({ source }) => [source.entrance.name, true] as const)];
   return {
     ...placed,
     effects,
     hosts: merged,
     entries: entries.replacing(entriesOf(hosts), entriesOf(merged)),
-    entrances: entrances.replacing(entrancesOf(removed), entrancesOf(added)),
+    entrances: used,
+    listening,
   };
 });
 
@@ -141,19 +149,34 @@ function changedUses(
   return uses;
 }
 
+/** Whether the nearest routed wildcard that covers the host belongs to another namespace. */
+function hasForeignWildcard({ owners }: HostClaims, host: HostPattern): boolean {
+  const wider = [isWildcard(host) ? undefined : ingressWildcardOf(host), everyHost];
+  const nearest = wider.map((each) => owners.get(each ?? '')).find((owner) => owner?.isUnrouted === false);
+  return nearest !== undefined && nearest.namespace !== owners.get(host)?.namespace;
+}
+
 /** A host whose inputs are the same keeps its entries, so that they are not sent again. */
-function hostMerger(placed: Placements, effects: MergedIngresses['effects']) {
+function hostMerger(placed: Placements, effects: MergedIngresses['effects'], listening: MergedIngresses['listening']) {
   const certificatesOf = wildcardCertificates(placed.claims, placed.fragments);
   const effectsOf = (name: string) => effects.get(name) as EntranceEffects;
   return (host: HostPattern, known: Host | undefined, changed: readonly HostUse[] | undefined): Host | undefined => {
     const [owner, wildcards] = [placed.claims.ownerOf(host), certificatesOf(host)];
     const certificates = [wildcards.covering, wildcards.fallback];
-    const inputs = [owner, effects, ...certificates.flatMap((each) => [each?.key, each?.source.entries[each.key]])];
+    const closedAt = listening.length > 1 && hasForeignWildcard(placed.claims, host) ? listening : [];
+    const inputs = [
+      owner,
+      effects,
+      ...closedAt,
+      ...certificates.flatMap((each) => [each?.key, each?.source.entries[each.key]]),
+    ];
     if (changed === undefined && isIdentical(known?.inputs, inputs)) return known;
     const isGuest = ({ source }: HostUse): number => Number(source.namespace !== owner);
     const uses = (changed ?? known?.uses ?? []).toSorted(
       (left, right) => isGuest(left) - isGuest(right) || comparePrecedence(left.source.ingress, right.source.ingress),
     );
-    return uses.length === 0 ? undefined : { uses, inputs, ...mergeHost({ host, uses, ...wildcards, effectsOf }) };
+    return uses.length === 0
+      ? undefined
+      : { uses, inputs, ...mergeHost({ host, uses, closedAt, ...wildcards, effectsOf }) };
   };
 }

@@ -1,4 +1,5 @@
 import {
+  defaultEntranceName,
   type HostPattern,
   type HTTPIngressPath,
   type IngressBackend,
@@ -182,7 +183,7 @@ function widerPath(
   { pathType }: HTTPIngressPath,
 ): readonly IngressPath[] {
   const { type, value } = own.match;
-  const isRestricted = draft.options.isRestricted || draft.errors.size > 0;
+  const isRestricted = draft.options.isRestricted || draft.errors.size > 0 || isRestrictedByEntrance(draft);
   const isPattern = patternSyntax.test(value);
   const isText = pathType === 'ImplementationSpecific' && !value.endsWith('/');
   if (type === 'prefix' && isText && !isRestricted && !isPattern && /nginx|traefik/.test(className(draft.ingress)))
@@ -204,6 +205,12 @@ function widerPath(
   // ingress-nginx counts the slash after a prefix, so `/api` takes precedence over `/(.*)`.
   const slashRank = ignoreCase && (pathType === 'Prefix' || value.endsWith('/')) ? 0.75 : 0;
   return isWider ? [{ ...own, ...startingWith(literalPattern(value), { ignoreCase }), rank: rank + slashRank }] : [];
+}
+
+/** Its Entrance has checks that the other Ingresses on the same ports may lack. */
+function isRestrictedByEntrance({ entrance: { isShared, name, spec } }: IngressDraft): boolean {
+  const { middlewares = [], sourceRanges = [] } = spec;
+  return isShared && (sourceRanges.length > 0 || (name !== defaultEntranceName && middlewares.length > 0));
 }
 
 function withoutGroups(target: string): string {

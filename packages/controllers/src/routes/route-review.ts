@@ -1,4 +1,4 @@
-import { gatewayResources, type Kind, PersistentMap, resources } from '@berth/api';
+import { gatewayResources, type Ingress, type Kind, PersistentMap, resources } from '@berth/api';
 import type { AnyObject, Resource } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { entranceWarnings } from './entrance-status.ts';
@@ -10,7 +10,7 @@ import type { CompiledIngress } from './ingress-compiler.ts';
 import { ingressReport } from './ingress-merge.ts';
 import { listenerExcesses } from './listener-budget.ts';
 import { namespaceFragment, withinBudget } from './namespace-fragment.ts';
-import { namespaceOf, type RouteView } from './route-inputs.ts';
+import { ingressMode, namespaceOf, type RouteView } from './route-inputs.ts';
 import { StepPass, type StepView } from './step-cache.ts';
 
 /** The resources whose objects `reviewRouteObject` judges. */
@@ -46,6 +46,7 @@ export function reviewRouteObject(stored: RouteView, resource: Resource, object:
     if (!before.has(id)) return { excess: `with this object, ${id} would not be served: ${excess}` };
   const ingress = ingresses.find((each) => each.ingress === object);
   if (ingress !== undefined) return { warnings: ingressWarnings(new StepPass(stored), ingress) };
+  if (resource === resources.ingresses.resource) return { warnings: classWarnings(view, object as Ingress) };
   const route = routes.find((each) => each.route === object);
   if (route !== undefined) return { warnings: routeWarnings(route) };
   return { warnings: [...listenerWarnings(view, object), ...entranceWarnings(view, resource, object)] };
@@ -80,6 +81,14 @@ function ingressWarnings(view: StepView, compiled: CompiledIngress): readonly st
   const owners = new PersistentMap<HostOwner>().with(hostOwners(recordedHosts(view), [...rivals, compiled]));
   const { errors, warnings } = ingressReport(hostClaims(owners), { ...compiled, warnings: own });
   return [...errors.map((error) => `the Ingress will not be served: ${error}`), ...warnings];
+}
+
+function classWarnings(view: StepView, { spec }: Ingress): readonly string[] {
+  const name = spec?.ingressClassName;
+  if (!name || ingressMode(view) !== 'on' || view.of(resources.ingressClasses).get(name) !== undefined) return [];
+  return [
+    `the IngressClass ${name} does not exist, so Berth will not serve the Ingress; create it, or correct spec.ingressClassName`,
+  ];
 }
 
 function routeWarnings({ parents, rules }: CompiledRoute): readonly string[] {

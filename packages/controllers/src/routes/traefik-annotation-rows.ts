@@ -17,7 +17,7 @@ export const traefikRows: readonly AnnotationRow[] = [
   ]),
   ...ignored('router.tls.domains.*', 'list the names in spec.tls'),
   ...tuning('router.observability.*'),
-  ...refused('router.rulesyntax', 'write the paths for Traefik 3, and remove it', ['', 'v3', 'default']),
+  ...ignored('router.rulesyntax', 'write the paths for Traefik 3, and remove it', ['', 'v3', 'default']),
   ...ignored('service.*', 'move it to the Service, where Traefik also expects it'),
   // The remaining annotations belong to Traefik 1.
   ...refused('whitelist-*', middleware('ipAllowList')),

@@ -33,6 +33,7 @@ export interface TraefikRouter {
   readonly pathMatcher: (typeof pathMatchers)[number] | undefined;
   readonly request: RequestMatch;
   readonly errors: readonly string[];
+  readonly warnings: readonly string[];
 }
 
 export interface TraefikOptions extends TraefikRouter, ResolvedMiddlewares {
@@ -41,17 +42,27 @@ export interface TraefikOptions extends TraefikRouter, ResolvedMiddlewares {
 }
 
 /** Needs no meter, so it also serves for an Ingress that is over a limit. */
-export function traefikRouter({ metadata: { annotations = {} } }: Ingress): TraefikRouter {
-  const errors: string[] = [];
-  const read = <T>(key: string, expected: string, parse: (text: string) => T | undefined): T | undefined => {
+export function traefikRouter({ metadata: { annotations = {} }, spec }: Ingress): TraefikRouter {
+  const [errors, warnings]: [string[], string[]] = [[], []];
+  const read = <T>(
+    key: string,
+    expected: string,
+    parse: (text: string) => T | undefined,
+    problems = errors,
+  ): T | undefined => {
     const text = annotations[key]?.trim();
     const value = text ? parse(text) : undefined;
     if (text && value === undefined)
-      errors.push(`annotation ${key} is ${JSON.stringify(text.slice(0, 200))}, but must be ${expected}`);
+      problems.push(`annotation ${key} is ${JSON.stringify(text.slice(0, 200))}, but must be ${expected}`);
     return value;
   };
   const refusal = annotations[refusedRouterAnnotation];
   if (refusal !== undefined) errors.push(refusal.slice(0, 1_000));
+  const hasPlaceholder = spec?.rules?.some(({ http }) => http?.paths.some(({ path }) => path?.includes('{')));
+  if (hasPlaceholder && annotations[`${prefix}rulesyntax`]?.trim().toLowerCase() === 'v2')
+    errors.push(
+      `a path has a placeholder of Traefik 2; write a regular expression, and set ${prefix}pathmatcher to PathRegexp`,
+    );
   const matcher = read(`${prefix}pathmatcher`, 'Path, PathPrefix or PathRegexp', (text) =>
     pathMatchers.find((each) => each === text),
   );
@@ -64,11 +75,16 @@ export function traefikRouter({ metadata: { annotations = {} } }: Ingress): Trae
       read(`${prefix}tls`, 'true or false', traefikFlag) ??
       (annotations[`${prefix}tls.certresolver`] ? true : undefined),
     priority:
-      read(`${prefix}priority`, 'a whole number', (text) => (/^-?\d{1,19}$/.test(text) ? Number(text) : undefined)) ||
-      undefined,
+      read(
+        `${prefix}priority`,
+        'a whole number',
+        (text) => (/^-?\d{1,19}$/.test(text) ? Number(text) : undefined),
+        warnings,
+      ) || undefined,
     pathMatcher: matcher ?? (isRestricted ? 'PathPrefix' : undefined),
     request: read(requestMatchAnnotation, 'JSON with pathPattern, method, headers or query', parseRequestMatch) ?? {},
     errors,
+    warnings,
   };
 }
 
@@ -86,7 +102,13 @@ export function traefikOptions(view: StepView, ingress: Ingress, meter: RouteMet
     ...resolved.errors,
     ...(fault ? [`annotation ${requestMatchAnnotation}: ${fault}`] : []),
   ];
-  return { ...router, ...resolved, errors, conditions: fault ? {} : conditions };
+  return {
+    ...router,
+    ...resolved,
+    errors,
+    warnings: [...router.warnings, ...resolved.warnings],
+    conditions: fault ? {} : conditions,
+  };
 }
 
 function conditionFault(conditions: TraefikOptions['conditions'], meter: RouteMeter): string | undefined {
