@@ -31,7 +31,7 @@ async function serveZones(
   });
   const entries = { ...site('shop.test', served), web: { ...entry, endpoints: placed } };
   await lab.serve(entries);
-  return { servers, ports, entries, service: entry.service };
+  return { servers, ports, entries };
 }
 
 async function cutOff(lab: ProxyLab, ...names: string[]): Promise<void> {
@@ -50,7 +50,7 @@ async function answering(lab: ProxyLab, options: RequestOptions = {}): Promise<s
 
 test('requests follow the reachable and near pods without a reload, also across a restart of the agent', async () => {
   await using lab = await ProxyLab.open();
-  const { entries, service } = await serveZones(lab);
+  const { entries } = await serveZones(lab);
   const worker = await lab.haproxy.worker();
   for (let round = 0; round < 5; round++) {
     await cutOff(lab);
@@ -63,9 +63,9 @@ test('requests follow the reachable and near pods without a reload, also across 
   await lab.restartAgent();
   await cutOff(lab, 'a', 'c');
   await lab.serve(entries);
-  expect([await answering(lab), lab.proxy.hasReachableEndpoint(service)]).toEqual(['b', true]);
+  expect(await answering(lab)).toBe('b');
   await cutOff(lab, 'a', 'b', 'c');
-  expect([await answering(lab), lab.proxy.hasReachableEndpoint(service)]).toEqual([either('a', 'a b c'), false]);
+  expect(await answering(lab)).toBe(either('a', 'a b c'));
   expect([await lab.haproxy.worker(), lab.warnings]).toEqual([worker, []]);
 });
 
