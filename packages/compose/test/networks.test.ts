@@ -109,6 +109,7 @@ test.each([
 });
 
 test('a network with an empty name is private, like one without a name', () => {
-  const stack = (network: string) => convert(`{services: {web: {image: a, networks: [n]}}, networks: {n: ${network}}}`);
+  const stack = (network: string) =>
+    convert(`{services: {web: {image: a, networks: [n]}}, networks: {n: ${network}}}`).stack;
   expect(stack('{name: ""}').shared).toEqual(stack('{}').shared);
 });
