@@ -50,3 +50,11 @@ test.each<[string, agentV1.ServiceEntry[]]>([
   take(...services);
   expect(applied).toEqual([services]);
 });
+
+test('the addresses and endpoints of other nodes follow the table that the node confirms', async () => {
+  const { applied, take } = await restarted();
+  const far = (ip: string) => endpoint(ip, { nodeName: 'n2' });
+  take(balancer(['192.0.2.1', '192.0.2.3'], [endpoint('10.244.1.5'), far('10.244.2.5')]));
+  take(balancer(['192.0.2.2'], [endpoint('10.244.1.5', { ready: false }), far('10.244.2.6')]));
+  expect(applied.at(-1)).toEqual([balancer(['192.0.2.2', '192.0.2.1'], [far('10.244.2.6'), endpoint('10.244.1.5')])]);
+});

@@ -13,7 +13,8 @@ export interface ReturnGraceOptions {
 
 /**
  * The first tables of a session may still treat this node as lost, although its kernel has served clients all along.
- * A Service that they would close on this node keeps its earlier entry until the servers have noticed the return.
+ * A Service that they would close here keeps this node's addresses and endpoints until the servers notice the return.
+ * All other changes apply, because the node confirms these tables.
  */
 export class ReturnGrace implements Disposable {
   readonly #options: ReturnGraceOptions;
@@ -74,26 +75,39 @@ function withOpenServices(
   const known = new Map(earlier.services.map((service) => [keyOf(service), service]));
   const services = table.services.map((service) => {
     const before = known.get(keyOf(service));
-    return before !== undefined && closes(before, service, node) ? before : service;
+    // A new restriction must apply at once.
+    if (!before || service.clusterIp === '' || String(before.sourceRanges) !== String(service.sourceRanges))
+      return service;
+    const ports = service.ports.map((port) => {
+      const was = before.ports.find((each) => each.port === port.port && each.protocol === port.protocol);
+      return was === undefined ? port : keptOpen(service, was, port, node);
+    });
+    return ports.every((port, at) => port === service.ports[at]) ? service : { ...service, ports };
   });
   return services.every((service, at) => service === table.services[at]) ? table : { ...table, services };
 }
 
-/** Whether a port loses the node's load balancer address or, with a traffic policy `Local`, its last ready endpoint. */
-function closes(
-  before: agentV1.ServiceEntry,
-  after: agentV1.ServiceEntry,
-  { nodeName, nodeIp }: agentV1.NodeRoute,
-): boolean {
-  // A new restriction must apply at once.
-  if (after.clusterIp === '' || String(before.sourceRanges) !== String(after.sourceRanges)) return false;
-  const isLocal = after.externalTrafficPolicy === 'Local' || after.internalTrafficPolicy === 'Local';
-  const has = ({ endpoints }: agentV1.ServicePort, state: 'ready' | 'terminating'): boolean =>
-    isLocal && endpoints.some((endpoint) => endpoint.nodeName === nodeName && endpoint[state]);
-  return after.ports.some((port, at) => {
-    const was = before.ports[at];
-    if (was?.port !== port.port || has(port, 'terminating')) return false;
-    const losesAddress = was.balancerIps.includes(nodeIp) && !port.balancerIps.includes(nodeIp);
-    return losesAddress || (has(was, 'ready') && !has(port, 'ready'));
-  });
+/** Returns the port itself unless it loses the node's address or, with a traffic policy `Local`, its last ready endpoint. */
+function keptOpen(
+  { externalTrafficPolicy, internalTrafficPolicy }: agentV1.ServiceEntry,
+  was: agentV1.ServicePort,
+  port: agentV1.ServicePort,
+  { nodeName, nodeIp, publicIp }: agentV1.NodeRoute,
+): agentV1.ServicePort {
+  const isLocal = externalTrafficPolicy === 'Local' || internalTrafficPolicy === 'Local';
+  const own = ({ endpoints }: agentV1.ServicePort) => endpoints.filter((endpoint) => endpoint.nodeName === nodeName);
+  const isTerminating = own(port).some(({ terminating }) => terminating);
+  if (isLocal && isTerminating) return port;
+  const addresses = port.balancerIps.includes(nodeIp)
+    ? []
+    : was.balancerIps.filter((ip) => ip === nodeIp || ip === publicIp);
+  const isServed = (isLocal ? own(port) : port.endpoints).some(({ ready }) => ready);
+  const needsOwn = !isServed && !isTerminating && (isLocal || addresses.length > 0);
+  const kept = needsOwn ? own(was).filter(({ ready }) => ready) : [];
+  if (addresses.length + kept.length === 0) return port;
+  return {
+    ...port,
+    balancerIps: [...new Set([...port.balancerIps, ...addresses])],
+    endpoints: [...port.endpoints.filter(({ ip }) => !kept.some((each) => each.ip === ip)), ...kept],
+  };
 }
