@@ -1,3 +1,4 @@
+import { parseCidr } from '@berth/api';
 import { messageOf, realWorld } from '@berth/world';
 import { HostPodCgroups } from './cgroup/pod-cgroups.ts';
 import { LogDirectory } from './container-logs/log-directory.ts';
@@ -158,7 +159,7 @@ async function removeNetwork(
   const shared = SharedDirectory.of(scope.clusterId, commands.filePrefix);
   if (await hasNetworkOwner(shared)) return;
   await deleteAddresses(commands, await listPoolAddresses(commands, scope.clusterId));
-  await closeLoopback(commands);
+  await closeLoopback(commands, podCidr === undefined ? undefined : parseCidr(podCidr));
   await nft.deleteTable(serviceTableName(scope.clusterId));
   await shared.remove();
   if (podCidr === undefined) return;

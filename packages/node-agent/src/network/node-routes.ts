@@ -61,10 +61,14 @@ export async function openLoopback(interfaces: readonly (string | undefined)[]):
   await switchLoopback(interfaces, '1');
 }
 
-/** Call before the service table, and with it the `guard` chain, is deleted. */
-export async function closeLoopback(commands: HostCommands): Promise<void> {
+/**
+ * Call before the service table, and with it the `guard` chain, is deleted. The interfaces of other clusters on this
+ * machine stay open, unless this cluster's pod CIDR is unknown.
+ */
+export async function closeLoopback(commands: HostCommands, clusterCidr: Cidr | undefined): Promise<void> {
+  const own = (await markedRoutes(commands)).filter(({ dst }) => !clusterCidr || isInside(clusterCidr, dst));
   await switchLoopback(
-    (await markedRoutes(commands)).map(({ dev }) => dev),
+    own.map(({ dev }) => dev),
     '0',
   );
 }

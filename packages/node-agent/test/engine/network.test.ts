@@ -6,9 +6,13 @@ import { networkInterfaces } from 'node:os';
 import type { Pod } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { cleanup } from '../../src/cleanup.ts';
+import { IdentityFiles } from '../../src/identity/node-identity.ts';
 import { EngineNode, machine, untilTerminated } from '../support/engine-node.ts';
+import { claimNetworkBlock } from '../support/network-block.ts';
 import { withOtherMachine } from '../support/other-machine.ts';
 import { ask, runInNetwork, whoPath, whoServer } from '../support/pod-program.ts';
+import { identityFor } from '../support/scripted-server.ts';
 
 let node: EngineNode;
 let server: Pod;
@@ -222,6 +226,10 @@ test('a node port at 127.0.0.1 can be served by a pod on another host', async ()
     const far = { ...endpoint(server), ip, nodeName: 'far', hostname: 'far' };
     const others = [{ nodeName: 'far', nodeIp: ip, podCidr: node.block.nodeCidr(3), zone: '' }];
     await routeBeside(others, service({}, { nodePort: node.block.port(4), endpoints: [far] }));
+    // The removal of another cluster from this machine must not close it.
+    const [nodeName, dataDir] = [`other-${node.name}`, `${node.directory}/other`];
+    await new IdentityFiles(dataDir).save(identityFor(node.ca, nodeName, nodeName, [], await claimNetworkBlock()));
+    await cleanup({ nodeName, dataDir });
     expect(await runInNetwork(undefined, ask(`http://127.0.0.1:${node.block.port(4)}/`))).toBe('far');
   });
 });
