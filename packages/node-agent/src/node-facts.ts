@@ -42,7 +42,6 @@ export async function describeNode(options: AgentOptions, host: Host, nodeIp: st
     },
     taints: options.taints,
     addresses: [nodeIp],
-    ipv6Address: options.nodeIpv6,
     capacity,
     allocatable: nodeAllocatable(capacity, options.reserved),
     runtimes: engineInfo.runtimes,

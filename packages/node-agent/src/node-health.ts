@@ -1,5 +1,6 @@
 import type { World } from '@berth/world';
 import type { AgentOptions } from './agent-options.ts';
+import { ipv6Problem } from './ipv6/host-ipv6.ts';
 import { DiskWatch } from './node/disk-watch.ts';
 import { diskSpace, memoryAvailableBytes, pidsInUse } from './node/host-facts.ts';
 import { NodeWatch, type NodeWatchOptions } from './node/node-watch.ts';
@@ -13,6 +14,7 @@ export function openNodeWatch(
   onChange: NodeWatchOptions['onChange'],
 ): NodeWatch {
   const { engine, engineInfo, directories, imageDirectory } = host;
+  const { nodeIpv6 } = options;
   const disks = [
     { path: options.dataDir, holds: "the agent's data" },
     { path: directories.onDisk, holds: 'emptyDir volumes' },
@@ -29,6 +31,7 @@ export function openNodeWatch(
     pidsFreeShare: async () => 1 - (await pidsInUse()) / host.pidsMax,
     volumeProblems: () => storage.disk.problems(),
     unresponsiveVolumes: () => storage.access.unresponsivePaths(),
+    ipv6Address: async () => (nodeIpv6 && (await ipv6Problem(nodeIpv6)) === undefined ? nodeIpv6 : undefined),
     onChange,
   });
 }

@@ -1,14 +1,22 @@
+import type { NodeSystemInfo } from '@berth/api';
 import { FakeWorld } from '@berth/testing';
 import { expect, test } from 'vitest';
 import { DiskWatch } from '../src/node/disk-watch.ts';
 import type { DiskSpace } from '../src/node/host-facts.ts';
+import { nodeStatus } from '../src/node/node-status.ts';
 import { NodeWatch } from '../src/node/node-watch.ts';
 
 const spacious = { totalBytes: 1000, freeBytes: 500, totalInodes: 1000, freeInodes: 500 };
 
 function openWatch() {
   const world = new FakeWorld();
-  const machine = { engineDisk: Promise.resolve<DiskSpace>(spacious), memory: 2 ** 30, pids: 0.5, reports: 0 };
+  const machine = {
+    engineDisk: Promise.resolve<DiskSpace>(spacious),
+    memory: 2 ** 30,
+    pids: 0.5,
+    reports: 0,
+    hasIpv6: false,
+  };
   const disks = [
     { path: '/data', holds: 'volumes' },
     { path: '/docker', holds: 'images' },
@@ -21,6 +29,7 @@ function openWatch() {
     pidsFreeShare: async () => machine.pids,
     volumeProblems: async () => ({}),
     unresponsiveVolumes: () => [],
+    ipv6Address: async () => (machine.hasIpv6 ? '2001:db8::1' : undefined),
     onChange: () => machine.reports++,
   });
   const problemsAfter = async (change: Partial<typeof machine>, waitMs = 10_000) => {
@@ -28,7 +37,7 @@ function openWatch() {
     await world.advance(waitMs);
     return Object.fromEntries(Object.entries(watch.health.problems).filter(([, problem]) => problem !== undefined));
   };
-  return { machine, problemsAfter };
+  return { machine, problemsAfter, watch };
 }
 
 const disk = (change: Partial<DiskSpace>) => ({ engineDisk: Promise.resolve({ ...spacious, ...change }) });
@@ -69,4 +78,14 @@ test('an unresponsive disk is reported, and the other checks continue', async ()
   machine.pids = 1;
   answer.resolve(spacious);
   expect(await problemsAfter({})).toEqual({});
+});
+
+test('a node lists its IPv6 address only while an interface has it', async () => {
+  const { problemsAfter, watch } = openWatch();
+  const facts = { name: 'n1', labels: {}, taints: [], addresses: [], capacity: {}, allocatable: {}, runtimes: [] };
+  for (const hasIpv6 of [false, true, false]) {
+    await problemsAfter({ hasIpv6 });
+    const { addresses } = nodeStatus({ ...facts, system: {} as NodeSystemInfo }, watch.health);
+    expect(addresses?.some(({ address }) => address === '2001:db8::1')).toBe(hasIpv6);
+  }
 });

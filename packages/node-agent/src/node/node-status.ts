@@ -16,8 +16,6 @@ export interface NodeFacts {
   readonly taints: readonly Taint[];
   /** The most important address first. */
   readonly addresses: readonly string[];
-  /** It is not among the `hostIPs` of pods, which cannot reach it. */
-  readonly ipv6Address?: string | undefined;
   readonly capacity: ResourceList;
   readonly allocatable: ResourceList;
   readonly system: NodeSystemInfo;
@@ -54,6 +52,8 @@ export interface NodeHealth {
   readonly images: readonly ImageRecord[];
   /** Absent while the agent does not listen there. */
   readonly kubeletPort?: number;
+  /** Only while an interface has it, because statuses and public DNS send clients there. */
+  readonly ipv6Address?: string | undefined;
 }
 
 /** As many as the kubelet reports. */
@@ -75,7 +75,7 @@ export function nodeStatus(facts: NodeFacts, health: NodeHealth): NodeStatus {
     capacity: facts.capacity,
     allocatable: facts.allocatable,
     addresses: [
-      ...facts.addresses.concat(facts.ipv6Address ?? []).map((address) => ({ type: 'InternalIP', address })),
+      ...facts.addresses.concat(health.ipv6Address ?? []).map((address) => ({ type: 'InternalIP', address })),
       { type: 'Hostname', address: facts.labels[hostnameLabel] ?? facts.name },
     ],
     daemonEndpoints: { kubeletEndpoint: { Port: health.kubeletPort ?? 0 } },

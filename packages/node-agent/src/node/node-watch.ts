@@ -33,6 +33,7 @@ export interface NodeWatchOptions {
   readonly volumeProblems: () => Promise<NodeProblems>;
   /** Volumes whose file system has recently been unresponsive. */
   readonly unresponsiveVolumes: () => readonly string[];
+  readonly ipv6Address?: () => Promise<NodeHealth['ipv6Address']>;
   /** Only called when something has changed. */
   readonly onChange: (health: NodeHealth) => void;
 }
@@ -90,6 +91,7 @@ export class NodeWatch implements Disposable {
 
   async #check(): Promise<void> {
     const { disks, memoryAvailableBytes, pidsFreeShare, unresponsiveVolumes, volumeProblems } = this.#options;
+    const ipv6Address = await this.#options.ipv6Address?.();
     const { pressure, unresponsive } = await disks.check();
     const isMemoryLow = ((await memoryAvailableBytes()) ?? memoryBytesMin) < memoryBytesMin;
     const problems: NodeProblems = {
@@ -99,7 +101,7 @@ export class NodeWatch implements Disposable {
       FileSystemUnresponsive: unresponsiveProblem([...unresponsive, ...unresponsiveVolumes()]),
       ...(await volumeProblems()),
     };
-    this.#change({ problems });
+    this.#change({ problems, ipv6Address });
   }
 
   #change(change: Partial<NodeHealth>): void {
