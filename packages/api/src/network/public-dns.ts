@@ -20,7 +20,7 @@ export interface PublicZone {
   /** The topology zones of all nodes, so that the name of a site outlasts its proxies. */
   readonly sites: readonly string[];
   readonly proxies: readonly PublicProxy[];
-  /** A proxy is alive if it accepts a connection on one of these ports. */
+  /** A proxy is alive if it responds on one of these ports. */
   readonly ports: readonly number[];
   /** Where clients reach each Entrance and Gateway: at the proxies, or at one address. */
   readonly targets: Readonly<Record<string, 'proxies' | { readonly address: string }>>;

@@ -154,8 +154,8 @@ export class PublicNameServer implements AsyncDisposable {
     const { failing } = this.#checks;
     const [first, ...others] = proxies.filter(({ isReady, node }) => isReady && failing.has(node));
     if (first === undefined || ports.length === 0) return undefined;
-    const more = others.length > 0 ? `, nor to ${others.length} more` : '';
-    return `the name server cannot connect to the proxy of the ready node ${first.node} at ${failing.get(first.node)}, port ${ports.join(' or ')}${more}; check the public addresses and firewalls`;
+    const more = others.length > 0 ? `, nor from ${others.length} more` : '';
+    return `the name server gets no response from the proxy of the ready node ${first.node} at ${failing.get(first.node)}, port ${ports.join(' or ')}${more}; check that proxy, the public addresses and the firewalls`;
   }
 
   #setReport(report: PublicDnsReport): void {

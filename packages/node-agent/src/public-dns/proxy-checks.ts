@@ -4,7 +4,12 @@ import type { World } from '@berth/world';
 
 export const checkIntervalMs = 2_000;
 /** Long enough for one repeated SYN. */
-const checkTimeoutMs = 1_500;
+const checkTimeoutMs = 1_800;
+/**
+ * The kernel also accepts connections for a frozen proxy, so a check needs a reaction. This is neither HTTP, TLS nor
+ * the PROXY protocol, so every frontend responds or closes the connection at once, and no pod receives it.
+ */
+const checkText = 'berth-public-dns-check\r\n\r\n';
 
 interface Success {
   readonly port: number;
@@ -48,7 +53,10 @@ export class ProxyChecks {
 
   async #connect(host: string, port: number): Promise<number> {
     const { promise, reject, resolve } = Promise.withResolvers<number>();
-    const socket = connect({ host, port }, () => resolve(port)).on('error', reject);
+    const socket = connect({ host, port }, () => {
+      for (const reaction of ['data', 'end', 'error']) socket.prependListener(reaction, () => resolve(port));
+      socket.resume().write(checkText);
+    }).on('error', reject);
     using _deadline = this.#world.timers.after(checkTimeoutMs, () => reject(new Error('timeout')));
     return await promise.finally(() => socket.destroy());
   }

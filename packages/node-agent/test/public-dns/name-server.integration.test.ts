@@ -39,8 +39,10 @@ function start(): Promise<void> {
 }
 
 test('the answers follow the checks of the proxies, and end with the zone', async () => {
-  const own = createServer().listen(proxyPort, '127.0.0.1').unref();
-  await using _other = createServer().listen(proxyPort, '127.0.0.2');
+  const own = createServer((socket) => socket.resume().end())
+    .listen(proxyPort, '127.0.0.1')
+    .unref();
+  await using _other = createServer((socket) => socket.resume().end()).listen(proxyPort, '127.0.0.2');
   await start();
   await expect.poll(() => report).toEqual({ challenges: ['one', 'two'] });
   expect(await lookUp()).toBe('127.0.0.9');
@@ -49,6 +51,17 @@ test('the answers follow the checks of the proxies, and end with the zone', asyn
   await expect.poll(() => report.problem).toContain('proxy of the ready node a1 at 127.0.0.1');
   await server.apply(new Map());
   expect([await lookUp(), report]).toEqual(['ECONNREFUSED', {}]);
+});
+
+test('a frozen proxy, whose kernel still accepts connections, is in no answer', async () => {
+  await using _frozen = createServer((socket) => socket.resume()).listen(proxyPort, '127.0.0.1');
+  await using _other = createServer((socket) => socket.on('data', () => socket.resetAndDestroy())).listen(
+    proxyPort,
+    '127.0.0.2',
+  );
+  await start();
+  await until(() => report.challenges !== undefined);
+  expect(await lookUp()).toBe('127.0.0.2');
 });
 
 test('a port in use is reported and taken when it is free, and a thread that dies is replaced', async () => {
