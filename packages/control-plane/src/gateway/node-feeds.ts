@@ -64,8 +64,10 @@ export class NodeFeeds implements Disposable {
       });
       return feed;
     });
+    const isReporting = (nodeName: string, section: string): boolean =>
+      sessions.get(nodeName)?.feeds.hasSection(section) === true;
     this.#refreshing = world.timers.every(reportRefreshMs, () => {
-      for (const report of this.reports.refresh((nodeName) => sessions.has(nodeName))) this.#share(report);
+      for (const report of this.reports.refresh(isReporting)) this.#share(report);
     });
   }
 

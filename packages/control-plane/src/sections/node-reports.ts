@@ -61,13 +61,13 @@ export class NodeReports {
     return true;
   }
 
-  /** Forgets expired reports. Keeps and returns those of the nodes that are connected to this server. */
-  refresh(isConnected: (nodeName: string) => boolean): readonly serverV1.SharedReport[] {
+  /** Forgets expired reports. Keeps and returns those of this server's agents that still know the section. */
+  refresh(isReporting: (nodeName: string, section: string) => boolean): readonly serverV1.SharedReport[] {
     const nowMs = this.#world.clock.monotonicMs();
     const own: serverV1.SharedReport[] = [];
     for (const [section, reports] of this.#sections)
       for (const [nodeName, stored] of reports) {
-        if (isConnected(nodeName)) {
+        if (isReporting(nodeName, section)) {
           stored.refreshedMs = nowMs;
           own.push({ nodeName, section, json: stored.json });
         } else if (nowMs - stored.refreshedMs > reportLifetimeMs) {

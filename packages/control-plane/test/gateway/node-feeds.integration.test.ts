@@ -1,5 +1,9 @@
 import { resources, type Section } from '@berth/api';
+import { FakeWorld } from '@berth/testing';
+import { pino } from 'pino';
 import { expect, test } from 'vitest';
+import type { AgentSession } from '../../src/gateway/agent-session.ts';
+import { NodeFeeds } from '../../src/gateway/node-feeds.ts';
 import type { OpenSectionProvider } from '../../src/sections/section-provider.ts';
 import { type GatewayFixture, openGatewayFixture } from './gateway-fixture.ts';
 import type { ScriptedAgent } from './scripted-agent.ts';
@@ -124,4 +128,17 @@ test("a node's report reaches the other servers, unless it is invalid or for an 
     agent.send({ $case: 'sectionReport', value: { name, json } });
   await expect.poll(() => second.gateway.feeds.reports.get(section, 'n1')?.report).toEqual({ count: 3 });
   expect(first.gateway.feeds.reports.all({ name: 'unknown' }).size).toBe(0);
+});
+
+test('a report expires when the agent is replaced by an earlier one that lacks the section', async () => {
+  const [world, log] = [new FakeWorld(), pino({ level: 'silent' })];
+  await using fixture = await openGatewayFixture();
+  const sessions = new Map<string, AgentSession>();
+  using feeds = new NodeFeeds({ cache: fixture.cache, world, log, sections: [configMapSection] }, sessions);
+  for (const [nodeName, sections] of Object.entries({ current: [section.name], earlier: [] })) {
+    sessions.set(nodeName, { feeds: feeds.forSession({ features: { sections } } as never) } as AgentSession);
+    feeds.reports.put({ nodeName, section: section.name, json: '{}' });
+  }
+  await world.advance(60_000);
+  expect([...feeds.reports.all(section).keys()]).toEqual(['current']);
 });
