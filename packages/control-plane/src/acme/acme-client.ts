@@ -49,6 +49,9 @@ export class AcmeError extends Error {
   }
 }
 
+/** The authority has validated the exact hosts of an order, but not one of its wildcards. */
+export class WildcardError extends AcmeError {}
+
 export interface RenewalWindow {
   readonly startMs: number;
   readonly endMs: number;
@@ -230,6 +233,8 @@ export class AcmeClient {
     const thumbprint = await jose().calculateJwkThumbprint(this.#publicKey);
     await publish(pending.map(({ host, token }) => ({ host, token, keyAuthorization: `${token}.${thumbprint}` })));
     for (const { url } of pending) await this.#post(url, {});
+    // Wildcards come last, so that their failure shows that the other hosts are valid.
+    pending.sort((left, right) => Number(left.host.startsWith('*')) - Number(right.host.startsWith('*')));
     for (const { authorization } of pending) await this.#awaitStatus(authorization, 'valid');
   }
 
@@ -237,11 +242,12 @@ export class AcmeClient {
     const { signal, world } = this.#options;
     for (let pauseMs = pollMs.first; ; pauseMs *= 2) {
       const reply = await this.#post(url);
-      const { challenges = [], error, identifier, status } = reply.body;
+      const { challenges = [], error, identifier, status, wildcard } = reply.body;
       if (status === wanted) return reply.body;
       if (status !== 'pending' && status !== 'processing') {
         const { detail = `its status is ${status}` } = error ?? challenges.find((each) => each.error)?.error ?? {};
-        throw new AcmeError(`${identifier ? `the validation of ${identifier.value}` : 'the order'} failed: ${detail}`);
+        const Failure = wildcard === true ? WildcardError : AcmeError;
+        throw new Failure(`${identifier ? `the validation of ${identifier.value}` : 'the order'} failed: ${detail}`);
       }
       await world.timers.sleep(Math.min(Math.max(pauseMs, this.#retryAfterMs(reply)), pollMs.longest), signal);
     }

@@ -16,13 +16,14 @@ import type { Outbound } from '../http/outbound-port.ts';
 import type { RecordEvent } from '../loops/event-report.ts';
 import { createServerRequest, generateKeyPair } from '../pki/x509.ts';
 import type { NodeReports } from '../sections/node-reports.ts';
-import { AcmeClient, AcmeError, type PublishChallenges } from './acme-client.ts';
+import { AcmeClient, AcmeError, type PublishChallenges, WildcardError } from './acme-client.ts';
 import { AcmeObjects, type AcmeObjectsOptions, type IssuedCertificate, reportNameOf } from './acme-objects.ts';
-import { certificateIn, renewalMs } from './certificate-secrets.ts';
+import { certificateIn, fallbackHosts, renewalMs } from './certificate-secrets.ts';
 import {
   attemptCount,
   earliestOrderMs,
   earliestRepeatMs,
+  type OrderHistory,
   type OrderIdentity,
   withCertificate,
   withDelay,
@@ -218,10 +219,11 @@ export class CertificateManager implements AsyncDisposable {
   }
 
   #start(order: Order): void {
-    if (order.hosts.some((host) => this.#orderedHosts.has(host))) return;
-    for (const host of order.hosts) this.#orderedHosts.add(host);
+    const hosts = [...order.hosts, ...(order.coveredHosts ?? [])];
+    if (hosts.some((host) => this.#orderedHosts.has(host))) return;
+    for (const host of hosts) this.#orderedHosts.add(host);
     const work = this.#guarded(this.#attempt(order)).finally(() => {
-      for (const host of order.hosts) this.#orderedHosts.delete(host);
+      for (const host of hosts) this.#orderedHosts.delete(host);
       this.#orders.delete(order.namespace);
       this.#checkAfter(settleMs);
     });
@@ -238,33 +240,49 @@ export class CertificateManager implements AsyncDisposable {
   }
 
   async #attempt(order: Order): Promise<void> {
-    const { hosts, identity, namespace, secretName: name, settings } = order;
+    const { identity, namespace, secretName: name, settings } = order;
     const { clock } = this.#options.world;
     const before = await this.#objects.latestSecret({ namespace, name });
     const nowMs = clock.wallMs();
     if (this.#dueMs(order, before) > nowMs) return;
     await this.#objects.changeHistory(namespace, nowMs, (history) => withOrder(history, identity, nowMs));
-    const plan = this.#challenges.plan(order, attemptCount(this.#objects.history(namespace, nowMs), identity));
-    let issued: Secret;
+    const attempt = attemptCount(this.#objects.history(namespace, nowMs), identity);
+    const plan = this.#challenges.plan(order, attempt);
+    let dueMs: number;
     try {
-      issued = await this.#issue(order, plan, issuedIdOf(before, settings.directory));
-      const expiry = formatTime(certificateIn(issued)?.validToDate.getTime() ?? 0);
-      this.#record(
-        order,
-        'Normal',
-        'CertificateIssued',
-        `Secret ${name} has a certificate for ${hosts.join(', ')} until ${expiry}`,
-      );
+      dueMs = await this.#issue(order, plan, issuedIdOf(before, settings.directory));
     } catch (error) {
-      if (!this.#stopping.signal.aborted)
-        await this.#reportFailure(order, plan, error, certificateIn(before)?.validToDate.getTime());
+      if (this.#stopping.signal.aborted) return;
+      await this.#reportFailure(order, plan, error, certificateIn(before)?.validToDate.getTime());
+      // The authority's other refusals would only be repeated, and count against its limits.
+      if (error instanceof WildcardError || !(error instanceof AcmeError)) await this.#fallBack(order, attempt, before);
       return;
     }
-    const [atMs, dueMs] = [clock.wallMs(), renewalMs(issued, hosts, settings.directory)];
+    const atMs = clock.wallMs();
     await this.#objects.changeHistory(namespace, atMs, (history) => withCertificate(history, identity, atMs, dueMs));
   }
 
-  async #issue(order: Order, plan: ChallengePlan, replaces: string | undefined): Promise<Secret> {
+  /** Gets a certificate for the hosts that do not need the wildcards. The failed order keeps its report and its delay. */
+  async #fallBack(failed: Order, attempt: number, before: Secret | undefined): Promise<void> {
+    const nowMs = this.#options.world.clock.wallMs();
+    const order = orderOf({ ...failed, hosts: fallbackHosts(failed, before, nowMs + criticalMs) }, failed.settings);
+    const { hosts, identity, namespace, settings } = order;
+    const earliestMs = earliestOrderMs(this.#objects.history(namespace, nowMs), identity);
+    if (hosts.length === 0 || Math.max(this.#dueMs(order, before), earliestMs) > nowMs) return;
+    const note = (change: (history: OrderHistory) => OrderHistory) =>
+      this.#objects.changeHistory(namespace, nowMs, (history) => ({ ...change(history), attempts: history.attempts }));
+    await note((history) => withOrder(history, identity, nowMs));
+    await this.#issue(order, this.#challenges.plan(order, attempt), issuedIdOf(before, settings.directory)).then(
+      (dueMs) => note((history) => withCertificate(history, identity, nowMs, dueMs)),
+      (error: unknown) => {
+        const message = `the order without the wildcards failed too: ${messageOf(error).slice(0, 850)}`;
+        if (!this.#stopping.signal.aborted) this.#record(order, 'Warning', 'CertificateFailed', message);
+      },
+    );
+  }
+
+  /** Returns when the new certificate is due for renewal. */
+  async #issue(order: Order, plan: ChallengePlan, replaces: string | undefined): Promise<number> {
     const { hosts, namespace, secretName: name, settings } = order;
     const { world } = this.#options;
     const { directory } = settings;
@@ -291,7 +309,10 @@ export class CertificateManager implements AsyncDisposable {
     await this.#store(order, { chainPem, keyPem, directory });
     if (dueMs <= world.clock.wallMs())
       throw new Error("the new certificate is already due for renewal; check the leader's clock");
-    return candidate;
+    const expiry = formatTime(certificateIn(candidate)?.validToDate.getTime() ?? 0);
+    const message = `Secret ${name} has a certificate for ${hosts.join(', ')} until ${expiry}`;
+    this.#record(order, 'Normal', 'CertificateIssued', message);
+    return dueMs;
   }
 
   async #store(order: Order, issued: IssuedCertificate, attempt = 1): Promise<void> {

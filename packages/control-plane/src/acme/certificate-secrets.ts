@@ -1,6 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { Secret } from '@berth/api';
-import { servedCertificates, servedSecret } from '@berth/controllers';
+import { type CertificateRequest, servedCertificates, servedSecret } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
 import { Gauge, type Registry } from 'prom-client';
 
@@ -37,6 +37,24 @@ export function renewalMs(secret: Secret | undefined, hosts: readonly string[], 
   if (hosts.some((host) => certificate.checkHost(host, { subject: 'never' }) === undefined)) return 0;
   const [fromMs, toMs] = [certificate.validFromDate.getTime(), certificate.validToDate.getTime()];
   return fromMs + ((toMs - fromMs) * 2) / 3;
+}
+
+/**
+ * What to order when the wildcards of a request cannot be validated. A wildcard of the present certificate stays if that
+ * is valid until `keptUntilMs`, so that a temporary failure does not take it away. Empty if nothing can be left out.
+ */
+export function fallbackHosts(
+  { coveredHosts = [], hosts }: Pick<CertificateRequest, 'coveredHosts' | 'hosts'>,
+  secret: Secret | undefined,
+  keptUntilMs: number,
+): readonly string[] {
+  const certificate = certificateIn(secret);
+  const isLasting = certificate !== undefined && certificate.validToDate.getTime() > keptUntilMs;
+  const kept = new Set(
+    hosts.filter((host) => !host.startsWith('*') || (isLasting && certificate.checkHost(host, { subject: 'never' }))),
+  );
+  if (kept.size === hosts.length) return [];
+  return [...kept, ...coveredHosts.filter((host) => !kept.has(host.replace(/^[^.]+/, '*')))].sort();
 }
 
 /** Covers the certificates that users provide, too. */

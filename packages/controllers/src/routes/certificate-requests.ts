@@ -9,6 +9,8 @@ export interface CertificateRequest {
   readonly about: AnyObject;
   readonly secretName: string;
   readonly hosts: readonly string[];
+  /** Requested too, and left out of `hosts` because one of its wildcards covers them. */
+  readonly coveredHosts?: readonly string[];
   /** `namespace/name` of the Gateway that answers the challenges. Absent for an Ingress. */
   readonly gateway?: string;
   /** The Gateway has no HTTP listener on port 80, so only DNS-01 can work. */
@@ -43,7 +45,10 @@ export function mergedRequests(requests: readonly CertificateRequest[]): readonl
       const hosts = group.filter(({ gateway }) => gateway === first.gateway).flatMap((request) => request.hosts);
       const all = new Set(hosts);
       // Let's Encrypt rejects an order with a host that one of its wildcards covers.
-      return { ...first, hosts: [...all].filter((host) => !all.has(ingressWildcardOf(host) ?? '')).sort() };
+      const { covered, listed = [] } = Object.groupBy([...all].sort(), (host) =>
+        all.has(ingressWildcardOf(host) ?? '') ? 'covered' : 'listed',
+      );
+      return { ...first, hosts: listed, ...(covered && { coveredHosts: covered }) };
     }),
   );
 }
