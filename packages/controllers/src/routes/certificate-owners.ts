@@ -1,7 +1,7 @@
 import { type HostPattern, isInZone, isReservedName } from '@berth/api';
 import { claimRecord } from '../claim-record.ts';
 import type { GatewayHost } from './gateway-hosts.ts';
-import { type HostClaims, recordKey } from './host-claims.ts';
+import { type HostClaims, hostClaimsName, recordKey } from './host-claims.ts';
 import { ingressWildcardOf, isWildcard } from './host-patterns.ts';
 import { dnsZone, type RouteView, systemConfigMap, systemNamespace } from './route-inputs.ts';
 
@@ -72,7 +72,7 @@ export function certificateOwners(
       if (!mayUse(namespace, host))
         return `host ${host} belongs to another namespace, so ACME orders no certificate for it; ${ownerAdvice}`;
       if (!coversOthers(namespace, host)) return reservation(host);
-      return `host ${host} covers a host of another namespace, so ACME orders no certificate for it; list exact hosts, or choose a wildcard that only this namespace uses`;
+      return `host ${host} covers a host of another namespace, so ACME neither orders nor renews its certificate; list exact hosts, or give an Ingress a rule for the wildcard and ask an administrator to remove the other namespace's hosts below it from the ConfigMaps ${hostClaimsName} and ${listenerClaimsName} in kube-system`;
     },
     dnsRefusal(namespace, host) {
       if (zone === undefined || !isInZone(zone, host)) return undefined;

@@ -256,7 +256,7 @@ function ownEntries(
 }
 
 function parentProblems(
-  { problems, reachOf }: StatusContext,
+  { compilation: { owners }, problems, reachOf }: StatusContext,
   compiled: CompiledRoute,
   parent: RouteParent,
 ): readonly RouteProblem[] {
@@ -270,7 +270,20 @@ function parentProblems(
   const warnings = [...(compiled.rules?.warnings ?? [])].map(
     (message): RouteProblem => ({ reason: 'IgnoredSetting', message, isUncertain: true }),
   );
-  return [...unserved, ...problems.of(parentNeeds(compiled, parent), reachOf(parent.gateway.key)), ...warnings];
+  const refusals = listenersOf(compiled, parent)
+    .filter(({ rejection }) => rejection === undefined)
+    .flatMap((listener) =>
+      (compiled.hosts.get(listener) ?? []).flatMap(
+        (host) => owners.dnsRefusal(namespaceOf(listener.owner), host) ?? [],
+      ),
+    );
+  const unpublished = [...new Set(refusals)].map((message) => ({ reason: 'HostNotPublished', message }));
+  return [
+    ...unserved,
+    ...unpublished,
+    ...problems.of(parentNeeds(compiled, parent), reachOf(parent.gateway.key)),
+    ...warnings,
+  ];
 }
 
 export function routeWrites(context: StatusContext, compiled: CompiledRoute): readonly Write[] {

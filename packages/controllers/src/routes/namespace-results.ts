@@ -23,17 +23,29 @@ export interface NamespaceResult {
   readonly routes: readonly CompiledRoute[];
   /** For each route. */
   readonly omissions: readonly (string | undefined)[];
+  readonly dnsRefusals: readonly (string | undefined)[];
 }
 
 interface Results {
   readonly ingresses: MergedIngresses;
   readonly omissions: MergedGateways['omissions'];
   readonly owners: CertificateOwners;
+  /** For each route with a host to which public DNS does not lead: a text that changes with the causes. */
+  readonly dnsRefusals: ReadonlyMap<CompiledRoute, string>;
   readonly byNamespace: PersistentMap<NamespaceResult>;
 }
 
 export function allCertificateOwners(view: StepView): CertificateOwners {
   return certificateOwners(view, view.result(ingressClaims), view.result(gatewayHosts));
+}
+
+function routeDnsRefusals(view: StepView): Results['dnsRefusals'] {
+  const owners = view.result(allCertificateOwners);
+  const refusals = new Map<CompiledRoute, string>();
+  for (const { host, namespace, route } of view.result(gatewayHosts))
+    if (route !== undefined && owners.dnsRefusal(namespace, host) !== undefined)
+      refusals.set(route, `${refusals.get(route) ?? owners.zone} ${namespace}/${host}`);
+  return refusals;
 }
 
 export const namespaceResults: Step<Results> = incremental((view, previous) => {
@@ -43,12 +55,16 @@ export const namespaceResults: Step<Results> = incremental((view, previous) => {
   const merged = hosts.changedKeys(previous?.ingresses.hosts).flatMap((host) => hosts.get(host)?.uses ?? []);
   const mergedSources = new Set(merged.map(({ source }) => source));
   const omitted = omissions === previous?.omissions ? [] : [...omissions.keys(), ...(previous?.omissions.keys() ?? [])];
+  const dnsRefusals = view.result(routeDnsRefusals);
+  const refused = [...dnsRefusals.keys(), ...(previous?.dnsRefusals.keys() ?? [])].filter(
+    (route) => dnsRefusals.get(route) !== previous?.dnsRefusals.get(route),
+  );
   const reassigned = owners.changedHosts(previous?.owners);
   const namespaces = new Set([
     ...fragments.changedKeys(previous?.ingresses.fragments),
     ...byNamespace.changedKeys(previous?.ingresses.byNamespace),
     ...merged.map(({ source }) => source.namespace),
-    ...omitted.map(({ route }) => namespaceOf(route)),
+    ...[...omitted, ...refused].map(({ route }) => namespaceOf(route)),
     ...reassigned.flatMap((host) => hosts.get(host)?.uses ?? []).map(({ source }) => source.namespace),
   ]);
   const resultOf = (namespace: string): NamespaceResult | undefined => {
@@ -65,14 +81,20 @@ export const namespaceResults: Step<Results> = incremental((view, previous) => {
       );
       return old !== undefined && isCurrent ? old : reportOf(placed, hosts, owners);
     });
-    const result = { reports, routes, omissions: routes.map((route) => omissions.get(route)) };
-    const fields = ['reports', 'routes', 'omissions'] as const;
+    const result = {
+      reports,
+      routes,
+      omissions: routes.map((route) => omissions.get(route)),
+      dnsRefusals: routes.map((route) => dnsRefusals.get(route)),
+    };
+    const fields = ['reports', 'routes', 'omissions', 'dnsRefusals'] as const;
     return fields.every((field) => isIdentical(before?.[field], result[field])) ? before : result;
   };
   const changes = namespaces.values().map((namespace) => [namespace, resultOf(namespace)] as const);
   return {
     ingresses,
     omissions,
+    dnsRefusals,
     owners,
     byNamespace: (previous?.byNamespace ?? new PersistentMap<NamespaceResult>()).with(changes),
   };

@@ -55,6 +55,7 @@ export interface Compilation extends MergedGateways {
   readonly routes: readonly CompiledRoute[];
   readonly policies: readonly CompiledPolicy[];
   readonly owners: CertificateOwners;
+  readonly dnsRefusals: ReadonlyMap<CompiledRoute, string>;
   readonly publicHosts: PersistentMap<PublicHost>;
   readonly requests: readonly CertificateRequest[];
   /** Why a Gateway or ListenerSet gets no certificate that it requests, by host. */
@@ -75,7 +76,7 @@ export function compileRoutes(view: RouteView): Compilation {
 }
 
 function mergeFragments(view: StepView): Compilation {
-  const { byNamespace: namespaces, ingresses, owners } = view.result(namespaceResults);
+  const { byNamespace: namespaces, dnsRefusals, ingresses, owners } = view.result(namespaceResults);
   const { attachments, omissions } = view.result(mergedGateways);
   const { refusedCertificates, requests } = view.result(listenerRequests);
   const { entries } = view.result(allEntries);
@@ -91,6 +92,7 @@ function mergeFragments(view: StepView): Compilation {
     entries,
     namespaces,
     owners,
+    dnsRefusals,
     attachments,
     omissions,
     refusedCertificates,

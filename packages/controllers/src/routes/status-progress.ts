@@ -8,7 +8,7 @@ import { dependencyKeys, dependentsOf, type RouteObject } from './route-needs.ts
  * others again. A new instance plans the same writes, with more work.
  */
 export class StatusProgress {
-  /** The value is the omission of a route, which can change while the route stays the same value. */
+  /** The value has the omission and the DNS refusals of a route, which can change while it stays the same value. */
   readonly #correct = new WeakMap<RouteObject, string>();
   /** The addresses that those statuses were made from, by `gateway`. */
   readonly #reaches = new Map<string | undefined, string>();
@@ -19,7 +19,7 @@ export class StatusProgress {
     context: StatusContext,
     writesOf: (context: StatusContext, object: RouteObject) => readonly Write[],
   ): readonly Write[] {
-    const { namespaces, omissions } = context.compilation;
+    const { dnsRefusals, namespaces, omissions } = context.compilation;
     this.#forgetChangedAddresses(context);
     const reachOf: StatusContext['reachOf'] = (gateway) => {
       const reach = context.reachOf(gateway);
@@ -31,10 +31,10 @@ export class StatusProgress {
       .flatMap((namespace) => namespaces.get(namespace) ?? [])
       .flatMap(({ reports, routes }) => [...reports, ...routes])
       .flatMap((object) => {
-        const omission = ('route' in object && omissions.get(object)) || '';
-        if (this.#correct.get(object) === omission) return [];
+        const outcome = 'route' in object ? [omissions.get(object), dnsRefusals.get(object)].join() : '';
+        if (this.#correct.get(object) === outcome) return [];
         const own = writesOf({ ...context, reachOf }, object);
-        if (own.length === 0) this.#correct.set(object, omission);
+        if (own.length === 0) this.#correct.set(object, outcome);
         return own;
       });
     if (writes.length === 0) this.#complete = namespaces;

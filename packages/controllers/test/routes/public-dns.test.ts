@@ -1,4 +1,4 @@
-import { gatewayResources, ingressStatusOf } from '@berth/api';
+import { gatewayResources, ingressStatusOf, resources } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
 import { certificateRequests, publicHosts } from '../../src/routes/route-compiler.ts';
 import { RouteCluster } from './route-cluster.ts';
@@ -71,6 +71,7 @@ test.each([
 test.each([addIngress, addRoute])("a wildcard is ordered only while it covers no other namespace's host", (add) => {
   addIngress('a/web', 'a.apps.test', ['*.apps.test', 'a.apps.test', 'apps.test']);
   expect(orders()).toEqual(['a *.apps.test,apps.test']);
+  expect(certificateRequests(cluster)[0]?.coveredHosts).toEqual(['a.apps.test']);
   expect([...publicHosts(cluster).keys()]).toEqual(['a.apps.test']);
   add('b/web', 'b.apps.test');
   expect(orders()).toEqual(['a a.apps.test,apps.test']);
@@ -90,4 +91,34 @@ test('of two Gateways without port 80, the first gets the wildcard', () => {
   const spec = { gatewayClassName: 'berth', listeners: [{ ...listener, tls: { certificateRefs: [{ name: 'tls' }] } }] };
   for (const key of ['b/web', 'a/web']) cluster.add('Gateway', key, { metadata: { annotations: acme }, spec });
   expect(certificateRequests(cluster)).toMatchObject([{ gateway: 'b/web', lacksHttp: true }]);
+});
+
+test.each([
+  ['berth-ingress-hosts', addIngress],
+  ['berth-listener-hosts', addRoute],
+])('a team gets its wildcard back by a rule for it and a change of %s', (record, add) => {
+  addIngress('a/web', 'a.apps.test', ['*.a.apps.test']);
+  add('b/web', 'b.a.apps.test');
+  addIngress('a/rest', '*.a.apps.test');
+  expect([orders(), statusOf('a/web')]).toEqual([[], expect.stringContaining(record)]);
+  const { 'b.a.apps.test': _, ...data } = cluster.of(resources.configMaps).get(`kube-system/${record}`)?.data ?? {};
+  cluster.edit('configmaps', `kube-system/${record}`, () => ({ data }));
+  expect([orders(), routesOf('b.a.apps.test')]).toEqual([['a *.a.apps.test'], undefined]);
+});
+
+test("an administrator's shared wildcard keeps one team from taking all free names of the zone", () => {
+  const metadata = { annotations: { 'berth.dev/share-hosts': '*' } };
+  cluster.add('Ingress', 'kube-system/zone', { metadata, spec: { rules: [{ host: '*.apps.test' }] } });
+  addIngress('b/web', '*.apps.test');
+  addIngress('a/web', 'a.apps.test', ['a.apps.test']);
+  expect([orders(), routesOf('a.apps.test')?.[0]?.services]).toEqual([['a a.apps.test'], ['a/web']]);
+});
+
+test("a route's status says so while its name belongs to another namespace", () => {
+  const status = () => JSON.stringify(cluster.at(gatewayResources.httpRoutes, 'b/web'));
+  addIngress('a/web', 'shop.apps.test');
+  addRoute('b/web', 'shop.apps.test');
+  expect(status()).toContain('host shop.apps.test belongs to another namespace');
+  cluster.replaceSpec(ingresses, 'a/web', { rules: [{ host: 'a.apps.test', http }] });
+  expect(status()).not.toContain('another namespace');
 });
