@@ -1,4 +1,4 @@
-// Requires: root, docker, busybox, kubectl, ip, nft, iptables, conntrack, haproxy, wg, wireguard-go, curl, pebble, named, unbound
+// Requires: root, docker, busybox, kubectl, ip, nft, iptables, conntrack, haproxy, wg, wireguard-go, curl, socat, pebble, named, unbound
 
 import { X509Certificate } from 'node:crypto';
 import { Resolver } from 'node:dns/promises';
@@ -126,6 +126,16 @@ test('a public address is in the statuses, and pods reach it although no router 
   await expect.poll(listed, polling).toBe(nodes.map(addressOf).join(' '));
 });
 
+test('a frozen proxy leaves the answers, and returns', async () => {
+  const signal = (name: string) => onHost('node-2', `kill -${name} ${worker}`);
+  const info = await onHost('node-2', 'echo show info | socat -t 10 - /run/berth/ingress-*/socket');
+  const worker = /^Pid: (\d+)/m.exec(info)?.[1];
+  await signal('STOP');
+  await expect.poll(() => askNode('node-1', 'dc-2.sites'), polling).toBe(addressOf('node-1'));
+  await signal('CONT');
+  await expect.poll(() => askNode('node-1', 'dc-2.sites'), polling).toBe(addressOf('node-2'));
+});
+
 test('20,000 queries per second, of which a quarter is damaged, leave the node ready', async () => {
   const state = () => field('node/node-1', `.status.conditions[?(@.type=="Ready")]['status','lastTransitionTime']`);
   const [before, { pid }] = [await state(), await cluster.host('node-1')];
@@ -157,6 +167,8 @@ test('a site that is cut off offers itself only for its own pods, and wildcards 
   await untilLost(cluster.kubectl, 'node-3', withinMs);
   await expect.poll(() => askNode('node-3', 'single'), polling).toBe(nodes.slice(0, 2).map(addressOf).join());
   expect([await askNode('node-3', 'shop'), await askNode('node-3', 'new')]).toEqual([addressOf('node-3'), 'ESERVFAIL']);
+  const readyServers = () => field('endpointslice/kubernetes', '.endpoints[*].conditions.ready');
+  await expect.poll(readyServers, polling).toBe('true true false');
   const hosts = ['*.new.apps.test', '*.outside.test', 'new.apps.test'];
   await kubectl.apply(ingress('new', '*.new.apps.test', hosts));
   const names = async () =>

@@ -694,9 +694,9 @@ export {
   balancingAddress,
   isPrivateRange,
   type PublishedAddresses,
-  publicAddressesKey,
   publicAddressOf,
   publishedAddresses,
+  publishedNodes,
 } from './network/published-addresses.ts';
 export {
   areNodesSites,

@@ -175,6 +175,8 @@ export interface ApiServerAddress {
   /** An IP address, never a name. */
   readonly ip: string;
   readonly port: number;
+  /** Whether the leader has a connection to it. Absent for the leader itself, and if the store does not know. */
+  readonly isReachable?: boolean;
 }
 
 /** The time of a reconciliation, taken once by the runner. */

@@ -12,6 +12,7 @@ export { everyKind } from './controller.ts';
 export { CountedMap } from './counted-map.ts';
 export { blocksOwnerDeletion, isOwnerGone } from './garbage-collector/assumptions.ts';
 export { reviewBalancer } from './load-balancer/balancer-warnings.ts';
+export { nodesForClients } from './load-balancer/node-addresses.ts';
 export { heldAddress, poolOf } from './load-balancer/pool-allocation.ts';
 export { poolCandidates } from './load-balancer/pool-candidates.ts';
 export { isBalanced, portGrantMessage } from './load-balancer/port-claims.ts';

@@ -35,7 +35,8 @@ export const networkSettingsController: Controller = {
         .of(nodes)
         .list()
         .some(({ metadata }) => now.wallMs - (parseTime(metadata.creationTimestamp) ?? 0) > newNodeAgeMsMax);
-    const data = { ...(isUpgraded ? upgradedClusterNetworkSettings : newClusterNetworkSettings) };
+    const { publicAddresses: _, ...knownToEarlierServers } = upgradedClusterNetworkSettings;
+    const data = { ...(isUpgraded ? knownToEarlierServers : newClusterNetworkSettings) };
     const object = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name, namespace }, data };
     return { writes: [{ kind: 'create', resource: configMaps.resource, object }] };
   },

@@ -10,7 +10,6 @@ import {
   proxyNodes,
   proxyStatusOf,
   publishedAddresses,
-  resources,
   type Stored,
   servingProxyOf,
   zoneLabel,
@@ -19,6 +18,7 @@ import {
 import type { View } from './controller.ts';
 import { claimState } from './load-balancer/balancer-claims.ts';
 import { balancerOf } from './load-balancer/balancers.ts';
+import { nodesForClients } from './load-balancer/node-addresses.ts';
 import { compareText } from './object-key.ts';
 import { proxyServices } from './proxy/proxy-services.ts';
 import { defaultTarget } from './routes/zone-hosts.ts';
@@ -30,7 +30,7 @@ const checkedPortsMax = 4;
 
 /** Reads the record of holders instead of the statuses, which are empty while the servers reach no node. */
 export function publicZone(view: Pick<View, 'of'>, name: string): PublicZone {
-  const [nodes, state] = [view.of(resources.nodes).list(), claimState(view)];
+  const [nodes, state] = [nodesForClients(view), claimState(view)];
   const servers = zoneServers(name, nodes);
   const targets: Record<string, PublicZone['targets'][string]> = {};
   const ports: number[] = [];

@@ -178,6 +178,19 @@ test('the service kubernetes leads to every server that pods can reach', () => {
   ]);
 });
 
+test('a server that the leader cannot reach is not ready until it returns', () => {
+  cluster.create('namespaces', namespace('default'));
+  for (const isReachable of [false, true]) {
+    cluster.servers = [
+      { ip: '192.0.2.10', port: 6443 },
+      { ip: '192.0.2.11', port: 6443, isReachable },
+    ];
+    expect(runTwice(cluster, kubernetes, 'default/kubernetes').requeueAfterMs).toBe(1_000);
+    expect(slices()[0]?.endpoints?.map(({ conditions }) => conditions?.ready)).toEqual([true, isReachable]);
+    expect(endpointsOf('default/kubernetes')?.subsets?.[0]?.addresses).toHaveLength(isReachable ? 2 : 1);
+  }
+});
+
 test('servers on different ports have a slice each, and one that leaves is taken out', () => {
   cluster.create('namespaces', namespace('default'));
   cluster.servers = [

@@ -16,7 +16,12 @@ function settledSettings(cluster: FakeCluster): ConfigMap['data'] {
 test('a new cluster has the overlay, policies and ingress on, even if a node has just joined', () => {
   const cluster = new FakeCluster();
   cluster.create('nodes', { apiVersion: 'v1', kind: 'Node', metadata: { name: 'n1' }, spec: {} });
-  expect(settledSettings(cluster)).toEqual({ overlay: 'on', policies: 'enforce', ingress: 'on' });
+  expect(settledSettings(cluster)).toEqual({
+    overlay: 'on',
+    policies: 'enforce',
+    ingress: 'on',
+    publicAddresses: 'on',
+  });
 });
 
 test('a cluster that already runs pods keeps its traffic as it is', () => {

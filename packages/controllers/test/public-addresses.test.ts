@@ -15,12 +15,16 @@ let loops: Loops;
 beforeEach(() => {
   cluster = new FakeCluster();
   loops = new Loops(cluster, [loadBalancerController]);
-  addConfigMap('berth-public-addresses');
+  addConfigMap('berth-network', { publicAddresses: 'on' });
   for (const number of [1, 2, 3]) addNode(number);
 });
 
 function addConfigMap(name: string, data = {}): void {
   cluster.create('configmaps', { metadata: { namespace: 'kube-system', name }, data });
+}
+
+function setNetwork(data: Record<string, string>): void {
+  cluster.edit('configmaps', 'kube-system/berth-network', () => ({ data }));
 }
 
 /** Nodes 1 and 2 share a public address, and node 1 is a name server with IPv6. */
@@ -75,7 +79,7 @@ test.each([
 });
 
 test('a Service does not get port 53 of a name server', () => {
-  addConfigMap('berth-network', { dnsZone: 'apps.test' });
+  setNetwork({ publicAddresses: 'on', dnsZone: 'apps.test' });
   expect(addBalancer({ ports: [{ port: 53, protocol: 'UDP' }] })).toEqual(['10.0.0.3']);
 });
 
@@ -86,4 +90,13 @@ test('a public zone has no private proxy, and a limited number from every site',
   for (let number = 10; number < 500; number += 1) addNode(number, `z${Math.floor(number / 10)}`);
   const sites = publicZone(cluster, 'apps.test').proxies.map(({ site }) => site);
   expect([sites.length, new Set(sites).size]).toEqual([256, 50]);
+});
+
+test('an upgraded cluster publishes no public address until the setting is on', () => {
+  setNetwork({ overlay: 'on', policies: 'enforce', ingress: 'on' });
+  expect(addBalancer()).toEqual(['10.0.0.1', '10.0.0.2', '10.0.0.3']);
+  expect(JSON.stringify(publicZone(cluster, 'apps.test'))).not.toContain(shared);
+  setNetwork({ publicAddresses: 'on' });
+  loops.settle();
+  expect(proxyAddresses(cluster, undefined).addresses).toContain(shared);
 });

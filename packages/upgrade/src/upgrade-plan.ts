@@ -10,6 +10,8 @@ export interface PlanInput extends UpgradeStatus {
   readonly backupAgeMs: number | undefined;
   readonly hasSnapshots: boolean;
   readonly hasEntrances?: boolean;
+  /** Public addresses or public DNS are on. They came with the same release as Entrances. */
+  readonly hasPublicSettings?: boolean;
 }
 
 export interface Finding {
@@ -74,7 +76,13 @@ function obstacleOf({ isReady, report, version }: Machine, target: Build | undef
   return undefined;
 }
 
-function skewFindings({ clusterVersion, hasEntrances, machines, target }: PlanInput): readonly Finding[] {
+function skewFindings({
+  clusterVersion,
+  hasEntrances,
+  hasPublicSettings,
+  machines,
+  target,
+}: PlanInput): readonly Finding[] {
   const versions = [...new Set(machines.flatMap(({ version }) => version ?? []))];
   if (target === undefined)
     return versions.length > 1 ? [{ level: 'warning', message: `the machines run ${versions.join(', ')}` }] : [];
@@ -91,6 +99,10 @@ function skewFindings({ clusterVersion, hasEntrances, machines, target }: PlanIn
   if (hasEntrances === true && !appliesEntrances(target))
     error(
       `${target.version} ignores Entrances, and would serve their classes to every client: delete the Entrances and the Ingresses of their classes first`,
+    );
+  if (hasPublicSettings === true && !appliesEntrances(target))
+    error(
+      `${target.version} supports neither public addresses nor public DNS: run "berth network dns off" and "berth network set publicAddresses=off" first`,
     );
   const [major = 0, minor = 0, patch = 0] = numbersOf(target.version);
   for (const version of versions) {

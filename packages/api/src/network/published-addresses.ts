@@ -1,13 +1,9 @@
+import type { ConfigMap } from '../core/v1/config-map.ts';
 import type { Node } from '../core/v1/node.ts';
+import { networkSettings } from '../networking/network-settings.ts';
 import { isIpv4, isIpv6 } from '../text/ip-address.ts';
 import { parseIpNumber, parseNetwork } from '../text/ip-number.ts';
 import { publicAddressAnnotation } from './overlay.ts';
-
-/**
- * This ConfigMap exists while the statuses of Services may carry public addresses. A server of an earlier release passes
- * a status to its nodes as it is, and they would stop serving their private addresses.
- */
-export const publicAddressesKey = 'kube-system/berth-public-addresses';
 
 export interface PublishedAddresses {
   /** The IPv4 `InternalIP`. */
@@ -16,6 +12,19 @@ export interface PublishedAddresses {
   readonly ipv4: string;
   /** Only the ingress proxy and the public name server listen at it. */
   readonly ipv6: string | undefined;
+}
+
+/** The nodes as load balancers and public DNS see them: without public addresses, unless the network settings allow those. */
+export function publishedNodes<N extends Node>(
+  nodes: readonly N[],
+  settings: Pick<ConfigMap, 'data'> | undefined,
+): readonly N[] {
+  if (networkSettings(settings).publicAddresses === 'on') return nodes;
+  return nodes.map((node) => {
+    if (publicAddressOf(node) === undefined) return node;
+    const { [publicAddressAnnotation]: _, ...annotations } = node.metadata.annotations ?? {};
+    return { ...node, metadata: { ...node.metadata, annotations } };
+  });
 }
 
 /** Where clients reach a node. Undefined if it has no IPv4 address. */

@@ -12,21 +12,30 @@ export interface NetworkSettings {
   readonly policies: 'enforce' | 'audit';
   /** `explicit`: the built-in proxy serves only objects that name its class. */
   readonly ingress: 'on' | 'explicit' | 'off';
+  /** `off`: only tunnels use the public addresses of nodes. Earlier releases reject this key, so it may be absent. */
+  readonly publicAddresses: 'on' | 'off';
 }
 
 export const networkSettingValues: { readonly [Name in keyof NetworkSettings]: readonly NetworkSettings[Name][] } = {
   overlay: ['on', 'off'],
   policies: ['enforce', 'audit'],
   ingress: ['on', 'explicit', 'off'],
+  publicAddresses: ['on', 'off'],
 };
 
-export const newClusterNetworkSettings: NetworkSettings = { overlay: 'on', policies: 'enforce', ingress: 'on' };
+export const newClusterNetworkSettings: NetworkSettings = {
+  overlay: 'on',
+  policies: 'enforce',
+  ingress: 'on',
+  publicAddresses: 'on',
+};
 
 /** These settings leave the traffic of a cluster from an earlier release as it is. */
 export const upgradedClusterNetworkSettings: NetworkSettings = {
   overlay: 'off',
   policies: 'audit',
   ingress: 'explicit',
+  publicAddresses: 'off',
 };
 
 /** Reads the ConfigMap. Without it, and for a value that is added to `errors`, an upgraded cluster's settings apply. */
@@ -35,7 +44,7 @@ export function networkSettings(
   errors: FieldErrorList = new FieldErrorList(),
 ): NetworkSettings {
   if (configMap === undefined) return upgradedClusterNetworkSettings;
-  const { data = {} } = configMap;
+  const data: Readonly<Record<string, string>> = { publicAddresses: 'off', ...configMap.data };
   const read = <Name extends keyof NetworkSettings>(name: Name): NetworkSettings[Name] => {
     const values = networkSettingValues[name];
     const value = values.find((each) => each === data[name]);
@@ -48,7 +57,12 @@ export function networkSettings(
   const names = [...Object.keys(networkSettingValues), 'dnsZone'];
   for (const name of Object.keys(data).filter((each) => !names.includes(each)))
     errors.invalid('data', name, `is not a network setting; expected one of ${names.join(', ')}`);
-  return { overlay: read('overlay'), policies: read('policies'), ingress: read('ingress') };
+  return {
+    overlay: read('overlay'),
+    policies: read('policies'),
+    ingress: read('ingress'),
+    publicAddresses: read('publicAddresses'),
+  };
 }
 
 /** Leaves room for the name of a namespace's challenges. */

@@ -1,14 +1,17 @@
 import { getServers } from 'node:dns';
 import { isIP } from 'node:net';
 import {
+  type ConfigMap,
   checkDnsSubdomain,
   checkDnsZone,
   dnsZoneOf,
   isInZone,
   type NameServer,
   type Node,
+  networkSettings,
   publicAddressAnnotation,
   publicDnsLabel,
+  publishedNodes,
   zoneServers,
 } from '@berth/api';
 import { messageOf } from '@berth/world';
@@ -42,13 +45,14 @@ export async function networkDns(
     throw new Error('--host and --resolver belong to the check; run "berth network dns" without a zone');
   if (options.resolver !== undefined && isIP(options.resolver) === 0)
     throw new Error(`--resolver is ${JSON.stringify(options.resolver)}; expected an IP address`);
-  const zone = dnsZoneOf(await patchSettings(client, given === undefined ? {} : { dnsZone: settingOf(given) }));
+  const settings = await patchSettings(client, given === undefined ? {} : { dnsZone: settingOf(given) });
+  const zone = dnsZoneOf(settings);
   terminal.line(zone === undefined ? 'Public DNS is off' : `The zone of public DNS is ${zone}`);
   if (zone === undefined) return 0;
   const host = normalized(options.host ?? `sites.${zone}`);
   if (checkDnsSubdomain(host) !== undefined || !isInZone(zone, host))
     throw new Error(`--host is ${JSON.stringify(options.host)}; expected a name in the zone ${zone}`);
-  const servers = await nameServersOf(client, terminal, zone);
+  const servers = await nameServersOf(client, terminal, zone, settings);
   if (servers.length === 0) return given === undefined ? 1 : 0;
   if (given !== undefined) {
     terminal.line('Create these records in the parent zone, and then check them with "berth network dns":');
@@ -71,11 +75,21 @@ function settingOf(given: string): string | null {
   return normalized(given);
 }
 
-async function nameServersOf(client: ApiClient, terminal: Terminal, zone: string): Promise<readonly NameServer[]> {
+async function nameServersOf(
+  client: ApiClient,
+  terminal: Terminal,
+  zone: string,
+  settings: ConfigMap,
+): Promise<readonly NameServer[]> {
   const path = `/api/v1/nodes?labelSelector=${encodeURIComponent(`${publicDnsLabel}=true`)}`;
-  const { isPrivate, nameServers } = zoneServers(zone, (await client.json<{ items: readonly Node[] }>({ path })).items);
+  const { items } = await client.json<{ items: readonly Node[] }>({ path });
+  const { isPrivate, nameServers } = zoneServers(zone, publishedNodes(items, settings));
   const warn = (text: string): void => terminal.error(`berth: warning: ${text}`);
   const remedy = `set the annotation ${publicAddressAnnotation}`;
+  if (networkSettings(settings).publicAddresses === 'off')
+    warn(
+      `the zone ignores ${publicAddressAnnotation}; "berth network set publicAddresses=on" publishes these addresses, and serves all load balancers and Ingresses at them`,
+    );
   if (nameServers.length === 0)
     warn(`no node answers for the zone; run "kubectl label node NAME ${publicDnsLabel}=true", and repeat this command`);
   else if (isPrivate) warn(`the name servers have only private addresses; for clients on the internet, ${remedy}`);

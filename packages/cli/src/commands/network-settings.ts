@@ -27,7 +27,9 @@ export async function patchSettings(
     });
 }
 
-function parseSetting(arg: string): readonly [string, string] {
+function parseSetting(arg: string): readonly [string, string | null] {
+  // After a downgrade, servers would reject every change of a ConfigMap that has this key.
+  if (arg === 'publicAddresses=off') return ['publicAddresses', null];
   const allowed = Object.entries<readonly string[]>(networkSettingValues);
   const [setting = '', value = '', ...rest] = arg.split('=');
   if (rest.length === 0 && allowed.some(([each, values]) => each === setting && values.includes(value)))

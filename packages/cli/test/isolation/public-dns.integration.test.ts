@@ -8,6 +8,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { loopbackNameServer } from '../../../node-agent/test/public-dns/example-zone.ts';
 import type { Ask, Reply } from '../../src/commands/dns-delegation.ts';
 import { networkDns } from '../../src/commands/network-dns.ts';
+import { patchSettings, setNetwork } from '../../src/commands/network-settings.ts';
 import { recordingTerminal } from '../cluster-fixture.ts';
 import { SharedCluster } from './shared-cluster.ts';
 import { acme, first, gateway, ingress, listener, object, second } from './team-objects.ts';
@@ -85,6 +86,13 @@ test('the zone is validated, and needs a labelled node', async () => {
   await expect.poll(problems, polling).not.toContain('berth network dns');
 });
 
+test('the command names the setting without which the zone has no public addresses', async () => {
+  expect(await command('apps.test')).not.toContain('publicAddresses');
+  await setNetwork(cluster.admin, recordingTerminal(), ['publicAddresses=off']);
+  expect((await patchSettings(cluster.admin, {})).data).not.toHaveProperty('publicAddresses');
+  expect(await command('apps.test')).toContain('berth network set publicAddresses=on');
+});
+
 test('the check names wrong records, and what it could not check', async () => {
   const ask: Ask = async (_server, name, type) =>
     ({ rcode: 'NOERROR', answers: [{ name, type, data: 'old.test' }] }) as Reply;
@@ -137,6 +145,13 @@ test("outside the zone, a team needs its own CNAME record, although the authorit
     .poll(problems)
     .toContain('_acme-challenge.shop.apps.test must be a CNAME record for rival._acme-challenge.other.test');
   expect([...served.values()].at(-1)).toBe('rival._acme-challenge.other.test');
+});
+
+test('a wildcard without its CNAME record leaves the other hosts of its Secret their certificate', async () => {
+  await cluster.put(first, ingress('mixed', ['*.outside.test', 'mixed.other.test'], acme, 'mixed'));
+  await expect.poll(() => certified(first, 'mixed'), polling).toEqual(['mixed.other.test']);
+  await expect.poll(problems).toContain('_acme-challenge.outside.test must be a CNAME record');
+  await remove(`${cluster.pathOf('Ingress', first)}/mixed`);
 });
 
 test('an order survives a change of the leader', async () => {

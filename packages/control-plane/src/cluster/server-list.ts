@@ -1,6 +1,6 @@
 import { isIP } from 'node:net';
 import type { ApiServerAddress } from '@berth/controllers';
-import type { MemberAddress, MemberStatus, Store } from '@berth/store';
+import type { MemberAddress, MemberStatus, Members, Store } from '@berth/store';
 
 /** The servers that this server knows, sorted by name. The list always includes this server. */
 export function serverList(store: Pick<Store, 'status'>, self: MemberAddress): readonly MemberAddress[] {
@@ -19,12 +19,15 @@ export function serverList(store: Pick<Store, 'status'>, self: MemberAddress): r
 export function apiServerAddresses(
   store: Pick<Store, 'status'>,
   self: MemberAddress,
+  members?: Pick<Members, 'list'>,
 ): () => readonly ApiServerAddress[] {
   return () =>
-    serverList(store, self).flatMap(({ apiAddress }) => {
+    serverList(store, self).flatMap(({ apiAddress, name }) => {
+      const peer = name === self.name ? undefined : members?.list().find((member) => member.name === name);
+      const reach = peer && { isReachable: peer.unreachable === undefined };
       const at = apiAddress.lastIndexOf(':');
       const ip = apiAddress.slice(0, at).replace(/^\[(.*)\]$/, '$1');
-      return isIP(ip) === 0 ? [] : [{ ip, port: Number(apiAddress.slice(at + 1)) }];
+      return isIP(ip) === 0 ? [] : [{ ip, port: Number(apiAddress.slice(at + 1)), ...reach }];
     });
 }
 

@@ -37,7 +37,7 @@ import { createEventRecorder, type EventRecorder } from '../loops/event-recorder
 import { loopMetrics as createLoopMetrics, type LoopMetrics } from '../loops/loop-metrics.ts';
 import { policyAdmission } from '../policy/policy-admission.ts';
 import { PolicyWarnings } from '../policy/policy-warnings.ts';
-import { dnsZoneAdmission } from '../public-dns/server-support.ts';
+import { publicSettingsAdmission } from '../public-dns/server-support.ts';
 import { reviewKinds } from '../rest/objects/review-handlers.ts';
 import { nodeCapacity } from '../scheduling/binding-reservations.ts';
 import { deviceTaints } from '../scheduling/device-taints.ts';
@@ -126,7 +126,7 @@ export function openCore(store: Store, world: World, ports: CorePorts): Core & A
       balancerAdmission(cache, authorize),
       dnsSettingsAdmission(clusterDomain),
       entranceAdmission(store, self.name),
-      dnsZoneAdmission(store, self.name),
+      publicSettingsAdmission(store, self.name),
       routeAdmission(cache),
       policyAdmission(cache),
       policyWarnings,

@@ -2,8 +2,8 @@ import { defaultTimings } from '@berth/controllers';
 import type { Fence } from '@berth/store';
 import { CertificateManager } from '../acme/certificate-manager.ts';
 import type { BackupContext } from '../backup/backup-context.ts';
+import { apiServerAddresses } from '../cluster/server-list.ts';
 import { whileLeader } from '../loops/while-leader.ts';
-import { startPublicAddressLoop } from '../public-dns/server-support.ts';
 import { PlacementQuestions } from '../scheduling/placement-questions.ts';
 import { RebalanceLoop } from '../scheduling/rebalance-loop.ts';
 import { startUpgradeLoop } from '../upgrade/upgrade-loop.ts';
@@ -31,7 +31,7 @@ type LeaderTask = (fence: Fence) => AsyncDisposable;
 /** The leader's work besides the controllers and the scheduler. Each task starts again in every term. */
 function leaderTasks(
   { log, options, world }: ServerContext,
-  { cache, events, outbound, registry, self, store }: ServerState,
+  { cache, events, outbound, registry, store }: ServerState,
   { feeds: { reports } }: ServerNodes,
   { backups, upgrades: { machines } }: Operations,
 ): readonly LeaderTask[] {
@@ -39,7 +39,6 @@ function leaderTasks(
   const { rebalanceEveryMs: everyMs, schedulers } = options;
   const tasks: LeaderTask[] = [
     (fence) => new CertificateManager({ ...shared, reports, fence }),
-    (fence) => startPublicAddressLoop({ ...shared, store, ownName: self.name, fence }),
     (fence) => startTargetTasks(backups, fence),
     (fence) => startUpgradeLoop({ ...shared, store, reports, machines, fence }),
   ];
@@ -64,6 +63,7 @@ export function startLeaderLoops(
   const start = (): AsyncDisposable =>
     startCoreLoops(state, {
       sessions: nodes.directory,
+      apiServers: apiServerAddresses(state.store, state.self, state.group?.members),
       usage: nodes.usage,
       schedulers: options.schedulers,
       timings: options.timings,

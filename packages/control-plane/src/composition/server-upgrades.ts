@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { clusterHealth, formatTime, parseTime, resources } from '@berth/api';
+import { clusterHealth, formatTime, networkSettingsKey, parseTime, resources } from '@berth/api';
 import { saveSnapshot } from '@berth/store';
 import {
   BuildDirectory,
@@ -14,6 +14,7 @@ import {
 } from '@berth/upgrade';
 import { serverIdentityError } from '../authn/grpc-credentials.ts';
 import { serverList } from '../cluster/server-list.ts';
+import { publicSettings } from '../public-dns/server-support.ts';
 import { clusterMachines } from '../upgrade/cluster-machines.ts';
 import { assertSupported, UpgradeRecord } from '../upgrade/upgrade-record.ts';
 import type { UpgradeContext } from '../upgrade/upgrade-routes.ts';
@@ -58,6 +59,7 @@ export async function openUpgrades(
         })),
         backupAgeMs: backupTimes.length === 0 ? undefined : nowMs - Math.max(...backupTimes),
         hasSnapshots: group !== undefined,
+        hasPublicSettings: publicSettings(cache.of(resources.configMaps).get(networkSettingsKey)).length > 0,
         hasEntrances: cache.of(resources.entrances).list().length > 0,
       };
     },

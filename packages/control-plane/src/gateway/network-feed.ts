@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type ApiObject, isPodReady, type Node, type Pod, resources, type Stored } from '@berth/api';
-import { wasReadyWhenDisconnected } from '@berth/controllers';
+import { nodesForClients, wasReadyWhenDisconnected } from '@berth/controllers';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
@@ -98,7 +98,7 @@ export class NetworkFeed implements Disposable {
       slices: changed.flatMap(({ metadata: { name, namespace = '' } }) =>
         cache.of(endpointSlices).labelled(namespace, { [serviceNameLabel]: name }),
       ),
-      nodes: cache.of(nodes).list(),
+      nodes: nodesForClients(cache),
       keepsHostName: (key) => keepsHostName(cache.of(pods).get(key)),
       dnsConfigMap: cache.of(configMaps).get(clusterDnsKey),
     });

@@ -5,12 +5,13 @@ import {
   allNodeAddresses,
   loadBalancerPools,
   type Node,
+  networkSettingsKey,
   type PoolAddress,
   poolAddressSection,
   resources,
   type Service,
 } from '@berth/api';
-import { heldAddress, isBalanced, poolCandidates, poolOf } from '@berth/controllers';
+import { heldAddress, isBalanced, nodesForClients, poolCandidates, poolOf } from '@berth/controllers';
 import type { OpenSectionProvider } from '../sections/section-provider.ts';
 
 /** The holder of an address sends heartbeats to each other candidate. Further eligible nodes are not used. */
@@ -22,7 +23,7 @@ const { configMaps, endpointSlices, nodes, services } = resources;
 export const poolAddressProvider: OpenSectionProvider = ({ cache }) => ({
   section: poolAddressSection,
   concerns({ resource, key, before, after }) {
-    if (resource === configMaps.resource) return key === addressPoolsKey;
+    if (resource === configMaps.resource) return key === addressPoolsKey || key === networkSettingsKey;
     if (resource !== services.resource && resource !== nodes.resource && resource !== endpointSlices.resource)
       return false;
     if (cache.of(configMaps).get(addressPoolsKey) === undefined) return false;
@@ -37,7 +38,7 @@ export const poolAddressProvider: OpenSectionProvider = ({ cache }) => ({
     const pools = loadBalancerPools(cache.of(configMaps).get(addressPoolsKey));
     const entries = new Map<string, PoolAddress>();
     if (pools.length === 0) return () => entries;
-    const allNodes = cache.of(nodes).list();
+    const allNodes = nodesForClients(cache);
     const nodeIps = allNodeAddresses(allNodes);
     for (const service of cache.of(services).list().filter(isBalanced)) {
       const address = heldAddress(service);

@@ -12,7 +12,7 @@ import {
   resources,
   type Service,
 } from '@berth/api';
-import { proxyServices } from '@berth/controllers';
+import { nodesForClients, proxyServices } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
 import { balancerIps, privateAddresses } from '../gateway/network-table.ts';
 import { CachedPolicyCluster } from './cached-policy-cluster.ts';
@@ -84,7 +84,7 @@ export class ConnectionEnds {
   publishedAt(dialed: Dialed): { readonly service: Service; readonly targets: readonly Target[] } | undefined {
     const { address, port, protocol, source } = dialed;
     const isNode = this.ofAddress(address).kind === 'node';
-    const privateIps = privateAddresses(this.#cache.of(resources.nodes).list());
+    const privateIps = privateAddresses(nodesForClients(this.#cache));
     for (const service of this.#cache.of(resources.services).list())
       for (const declared of service.spec.ports ?? []) {
         const isExternalIp = declared.port === port && service.spec.externalIPs?.includes(address) === true;

@@ -9,7 +9,7 @@ import {
   resources,
   zoneServers,
 } from '@berth/api';
-import { dnsZone } from '@berth/controllers';
+import { dnsZone, nodesForClients } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
 import type { NodeReports } from '../sections/node-reports.ts';
 
@@ -50,7 +50,7 @@ export function readyNameServers({ cache, reports }: NameServerSources): readonl
 export function publicDnsProblems(sources: NameServerSources): readonly HealthProblem[] {
   const zone = dnsZone(sources.cache);
   if (zone === undefined) return [];
-  const { nameServers } = zoneServers(zone, sources.cache.of(resources.nodes).list());
+  const { nameServers } = zoneServers(zone, nodesForClients(sources.cache));
   const unlabelled = `no node answers for the zone ${zone}; give nodes the label ${publicDnsLabel}=true`;
   if (nameServers.length === 0) return [healthProblem('PublicDnsDegraded', clusterSubject, unlabelled)];
   const about = (name: string, message: string) => healthProblem('PublicDnsDegraded', { kind: 'Node', name }, message);

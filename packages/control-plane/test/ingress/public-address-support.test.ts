@@ -1,4 +1,4 @@
-import { newClusterNetworkSettings, publicAddressesKey, resources } from '@berth/api';
+import { newClusterNetworkSettings, resources } from '@berth/api';
 import { createRegistry, openObjectCache } from '@berth/registry';
 import { memoryStore } from '@berth/store';
 import { until } from '@berth/testing';
@@ -8,21 +8,22 @@ import { pino } from 'pino';
 import { expect, test } from 'vitest';
 import { NetworkFeed } from '../../src/gateway/network-feed.ts';
 import { ReportCheck } from '../../src/gateway/report-check.ts';
-import { whileLeader } from '../../src/loops/while-leader.ts';
-import { dnsZoneAdmission, startPublicAddressLoop } from '../../src/public-dns/server-support.ts';
+import { publicSettingsAdmission } from '../../src/public-dns/server-support.ts';
 
 const { configMaps, nodes, services } = resources;
 const context = { requester: { user: 'admin', groups: [] }, cause: 'user:admin' };
 const annotations = { 'berth.dev/public-address': '203.0.113.1' };
+const settings = { namespace: 'kube-system', name: 'berth-network' };
 const log = pino({ level: 'silent' });
 
 async function openCluster(stack: AsyncDisposableStack) {
   const addresses = { apiAddress: '', gatewayAddress: '', peerAddress: '' };
   const members = ['s1', 's2'].map((name) => ({ ...addresses, name, memberId: name, role: 'voter' as const }));
   const store = stack.use(memoryStore(world, { members }));
-  const registry = createRegistry({ store, world, admission: [dnsZoneAdmission(store, 's1')] });
+  const registry = createRegistry({ store, world, admission: [publicSettingsAdmission(store, 's1')] });
   const cache = stack.use(openObjectCache({ store, world }));
   await registry.create(resources.namespaces, undefined, { metadata: { name: 'kube-system' } }, context);
+  await registry.create(configMaps, 'kube-system', { metadata: settings, data: newClusterNetworkSettings }, context);
   const addNode = async (name: string, address: string): Promise<void> => {
     await registry.create(nodes, undefined, { metadata: { name, annotations } }, context);
     const status = { addresses: [{ type: 'InternalIP', address }] };
@@ -31,23 +32,17 @@ async function openCluster(stack: AsyncDisposableStack) {
   return { store, registry, cache, addNode };
 }
 
-test('statuses stay private, and no zone is accepted, while a server has an earlier release', async () => {
+test('public addresses and a zone can only be turned off while a server has an earlier release', async () => {
   await using stack = new AsyncDisposableStack();
-  const { addNode, cache, registry, store } = await openCluster(stack);
-  stack.use(
-    whileLeader(store, (fence) => startPublicAddressLoop({ cache, registry, store, fence, world, log, ownName: 's1' })),
-  );
-  const metadata = { namespace: 'kube-system', name: 'berth-network' };
-  await registry.create(configMaps, 'kube-system', { metadata, data: newClusterNetworkSettings }, context);
-  const setZone = (dnsZone: string) =>
-    registry.modify(configMaps, metadata, 'object', (each) => ({ ...each, data: { ...each.data, dnsZone } }), context);
-  await setZone('apps.test');
-  await addNode('n1', '10.0.0.1');
-  await until(() => cache.of(configMaps).get(publicAddressesKey) !== undefined);
+  const { registry, store } = await openCluster(stack);
+  const set = (data: Record<string, string>) =>
+    registry.modify(configMaps, settings, 'object', (each) => ({ ...each, data: { ...each.data, ...data } }), context);
+  await set({ dnsZone: 'apps.test' });
   const value = Buffer.from(JSON.stringify({ name: 's2', build: { ...ownBuild(), clusterVersionMax: 2 } }));
   await store.txn({ compare: [], success: [{ kind: 'put', key: '/berth/servers/s2', value }], cause: 'test' });
-  await until(() => cache.of(configMaps).get(publicAddressesKey) === undefined);
-  await expect(setZone('other.test')).rejects.toThrow('a server of an earlier release (s2)');
+  await set({ publicAddresses: 'off' });
+  await expect(set({ publicAddresses: 'on' })).rejects.toThrow('data[publicAddresses]');
+  await expect(set({ dnsZone: 'other.test' })).rejects.toThrow('a server of an earlier release (s2)');
 });
 
 test('a new node behind a shared public address serves the load balancers, whose status does not change', async () => {

@@ -89,6 +89,11 @@ test('a node is cordoned and drained before it gets its reboot task, and is unco
   await expect.poll(status).toMatchObject({ reboots: [{ phase: 'done' }], machines: [{}, { isCordoned: false }] });
 });
 
+test('while public addresses are on, a release without them cannot be applied', async () => {
+  const earlier = { build: { ...build, clusterVersionMax: 2 }, digest, force: true };
+  expect((await post('/berth/v1/upgrade/apply', earlier)).body.message).toContain('publicAddresses=off');
+});
+
 test('while an Entrance exists, a release that would ignore it cannot be applied', async () => {
   expect((await post('/apis/berth.dev/v1/entrances', { metadata: { name: 'lan' } })).status).toBe(201);
   const earlier = { build: { ...build, clusterVersionMax: 2 }, digest, force: true };

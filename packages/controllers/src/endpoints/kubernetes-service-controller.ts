@@ -13,6 +13,8 @@ const key = keyOf(namespace, name);
 const portName = 'https';
 /** How often the list of servers is checked, as in Kubernetes. */
 const serverCheckMs = 10_000;
+/** Pods that hold a lease must not lose it because their requests go to a failed server. */
+const reachCheckMs = 1_000;
 /** The servers' own slices carry no manager label in Kubernetes either; the mirroring controller must leave them alone. */
 const skipMirror = { 'endpointslice.kubernetes.io/skip-mirror': 'true' };
 
@@ -34,14 +36,15 @@ export function kubernetesServiceController(settings: Pick<ControllerSettings, '
     ],
     reconcile(view): Plan {
       if (view.of(resources.namespaces).get(namespace) === undefined) return { writes: [] };
-      const groups = groupByPort(view.apiServers());
+      const servers = view.apiServers();
+      const groups = groupByPort(servers);
       return {
         writes: [
           ...serviceWrites(view, settings.kubernetesServiceIp, groups[0]?.port),
           ...endpointsWrites(view, groups),
           ...sliceWrites(view, groups),
         ],
-        requeueAfterMs: serverCheckMs,
+        requeueAfterMs: servers.some(({ isReachable }) => isReachable !== undefined) ? reachCheckMs : serverCheckMs,
       };
     },
   };
@@ -50,6 +53,8 @@ export function kubernetesServiceController(settings: Pick<ControllerSettings, '
 interface PortGroup {
   readonly port: number;
   readonly ips: readonly string[];
+  /** They stay listed, because nodes end the connections to a removed endpoint, and the server may only be slow. */
+  readonly unready: readonly string[];
 }
 
 /** Omits loopback addresses: they are useless inside a pod, and the API rejects them in endpoints. */
@@ -59,6 +64,10 @@ function groupByPort(servers: readonly ApiServerAddress[]): readonly PortGroup[]
   return ports.map((port) => ({
     port,
     ips: [...new Set(reachable.filter((server) => server.port === port).map(({ ip }) => ip))].sort(compareText),
+    unready: reachable
+      .filter((server) => server.port === port && server.isReachable === false)
+      .map(({ ip }) => ip)
+      .sort(compareText),
   }));
 }
 
@@ -79,8 +88,9 @@ function serviceWrites(view: View, clusterIP: string, targetPort = 6443): readon
 }
 
 function endpointsWrites(view: View, groups: readonly PortGroup[]): readonly Write[] {
-  const subsets = groups.map(({ port, ips }) => ({
-    addresses: ips.map((ip) => ({ ip })),
+  const subsets = groups.map(({ port, ips, unready }) => ({
+    ...(unready.length < ips.length && { addresses: ips.filter((ip) => !unready.includes(ip)).map((ip) => ({ ip })) }),
+    ...(unready.length > 0 && { notReadyAddresses: unready.map((ip) => ({ ip })) }),
     ports: [{ name: portName, port, protocol: 'TCP' }],
   }));
   const existing = view.of(resources.endpoints).get(key);
@@ -116,9 +126,9 @@ function sliceWrites(view: View, groups: readonly PortGroup[]): readonly Write[]
 function sliceWrite(
   existing: Stored<EndpointSlice> | undefined,
   sliceName: string,
-  { port, ips }: PortGroup,
+  { port, ips, unready }: PortGroup,
 ): readonly Write[] {
-  const endpoints = ips.map((ip): Endpoint => ({ addresses: [ip], conditions: { ready: true } }));
+  const endpoints = ips.map((ip): Endpoint => ({ addresses: [ip], conditions: { ready: !unready.includes(ip) } }));
   const content = { endpoints, ports: [{ name: portName, port, protocol: 'TCP' }] };
   if (existing === undefined) {
     const object: EndpointSlice = {

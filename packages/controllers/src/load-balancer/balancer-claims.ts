@@ -9,6 +9,7 @@ import {
 import type { ClaimRecord } from '../claim-record.ts';
 import type { View } from '../controller.ts';
 import { type OwnGateway, ownGateways } from './balancers.ts';
+import { nodesForClients } from './node-addresses.ts';
 
 /**
  * The ConfigMap in `kube-system` that records the holder of each port of the nodes, such as `80.TCP`, and of each pool
@@ -33,7 +34,7 @@ export function claimState(view: Pick<View, 'of'>): ClaimState {
   const configMaps = view.of(resources.configMaps);
   const recorded = configMaps.get(`kube-system/${balancerClaimsName}`)?.data ?? {};
   const entries = Object.entries(recorded);
-  const nodes = view.of(resources.nodes).list();
+  const nodes = nodesForClients(view);
   return {
     view,
     recorded,

@@ -7,7 +7,6 @@ import {
   loadBalancersQuota,
   type Node,
   networkSettingsKey,
-  publicAddressesKey,
   type ResourceQuota,
   resources,
   type Service,
@@ -34,7 +33,7 @@ const allBalancers = '*load-balancers';
 /** The Service is served, but not as requested, or with more than its namespace would get today. */
 const warningType = 'LoadBalancerWarning';
 const claimsKey = `kube-system/${balancerClaimsName}`;
-const settingsKeys = [addressPoolsKey, networkSettingsKey, publicAddressesKey, claimsKey];
+const settingsKeys = [addressPoolsKey, networkSettingsKey, claimsKey];
 /** The Service wants a pool address, and has none or no node that can hold it. */
 const poolError = 'LoadBalancerPoolError';
 /** The maximum number of addresses in an event. The status lists all of them. */

@@ -4,12 +4,14 @@ import {
   isNameServer,
   isPrivateRange,
   type Node,
+  networkSettingsKey,
   type PublishedAddresses,
-  publicAddressesKey,
   publicDnsPort,
   publishedAddresses,
+  publishedNodes,
   resources,
   type Service,
+  type Stored,
 } from '@berth/api';
 import { findCondition } from '../conditions.ts';
 import type { View } from '../controller.ts';
@@ -23,20 +25,23 @@ export interface NodeAddresses {
   readonly ofNameServers: ReadonlySet<string | undefined>;
 }
 
+/** All nodes, with only the addresses that load balancers and public DNS may use. */
+export function nodesForClients(view: Pick<View, 'of'>): readonly Stored<Node>[] {
+  return publishedNodes(view.of(resources.nodes).list(), view.of(resources.configMaps).get(networkSettingsKey));
+}
+
 export function nodeAddresses(view: Pick<View, 'of'>): NodeAddresses {
-  const nodes = view.of(resources.nodes).list();
-  const isPublished = view.of(resources.configMaps).get(publicAddressesKey) !== undefined;
-  const addressesOf = (node: Node): PublishedAddresses | undefined => {
-    const own = publishedAddresses(node);
-    return isPublished ? own : own && { ...own, ipv4: own.internal };
-  };
+  const nodes = nodesForClients(view);
   const serving = nodes.flatMap((node) => {
-    const own = balancingAddress(node) === undefined ? undefined : addressesOf(node);
+    const own = balancingAddress(node) === undefined ? undefined : publishedAddresses(node);
     const isReady = findCondition(node.status?.conditions, 'Ready')?.status === 'True';
     return own === undefined || !isReady ? [] : [[node.metadata.name, own] as const];
   });
   const nameServers = dnsZone(view) === undefined ? [] : nodes.filter(isNameServer);
-  return { serving: new Map(serving), ofNameServers: new Set(nameServers.map((node) => addressesOf(node)?.ipv4)) };
+  return {
+    serving: new Map(serving),
+    ofNameServers: new Set(nameServers.map((node) => publishedAddresses(node)?.ipv4)),
+  };
 }
 
 /** `localTo` holds the slices of a Service that is served only by nodes with one of its endpoints. */

@@ -99,6 +99,10 @@ const meanings = {
     explicit: 'The built-in proxy serves only routes that name its class.',
     off: 'The built-in proxy serves no route.',
   },
+  publicAddresses: {
+    on: 'Load balancers and Ingresses use the public addresses of the nodes.',
+    off: 'Only tunnels use the public addresses of the nodes.',
+  },
 } as const;
 
 function useSystemConfigMap(key: string): Objects<ConfigMap> {
@@ -112,11 +116,12 @@ function Settings(): ReactElement | null {
   const acme = acmeSettingsOf(useSystemConfigMap(`kube-system/${acmeObjectNames.settings}`).items[0]);
   const pools = loadBalancerPools(useSystemConfigMap(addressPoolsKey).items[0]);
   if (stored.state === 'loading' || stored.state === 'denied') return null;
-  const { ingress, overlay, policies } = networkSettings(stored.items[0]);
+  const { ingress, overlay, policies, publicAddresses } = networkSettings(stored.items[0]);
   const rows: readonly (readonly [name: string, value: string, meaning: string])[] = [
     ['overlay', overlay, meanings.overlay[overlay]],
     ['policies', policies, meanings.policies[policies]],
     ['ingress', ingress, meanings.ingress[ingress]],
+    ['publicAddresses', publicAddresses, meanings.publicAddresses[publicAddresses]],
     [
       'Automatic HTTPS',
       acme ? 'on' : 'off',
