@@ -1,6 +1,7 @@
 // Requires: root, docker, busybox, ip, nft, iptables, conntrack
 
 import { execFileSync } from 'node:child_process';
+import { readFile, writeFile } from 'node:fs/promises';
 import { type AddressInfo, createServer } from 'node:net';
 import { networkInterfaces } from 'node:os';
 import type { Pod } from '@berth/api';
@@ -229,6 +230,9 @@ test('a node port at 127.0.0.1 can be served by a pod on another host', async ()
     // The removal of another cluster from this machine must not close it.
     const [nodeName, dataDir] = [`other-${node.name}`, `${node.directory}/other`];
     await new IdentityFiles(dataDir).save(identityFor(node.ca, nodeName, nodeName, [], await claimNetworkBlock()));
+    const record = JSON.parse(await readFile(`${node.dataDir}/node.json`, 'utf8'));
+    const own = { nodeName, clusterId: nodeName, runtimeDir: `${dataDir}/run` };
+    await writeFile(`${dataDir}/node.json`, JSON.stringify({ ...record, ...own }));
     await cleanup({ nodeName, dataDir });
     expect(await runInNetwork(undefined, ask(`http://127.0.0.1:${node.block.port(4)}/`))).toBe('far');
   });
