@@ -7,6 +7,7 @@ import { progressWrite } from '../../control-plane/src/audit/history-writers.ts'
 import { ApiClient as TestClient } from '../../control-plane/test/server/running-server.ts';
 import type { ApiClient } from '../src/client/api-client.ts';
 import { reportSubject, sendHealthReport } from '../src/commands/health-report.ts';
+import { patchSettings } from '../src/commands/network-settings.ts';
 import { status } from '../src/commands/status.ts';
 import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
 import { EmbeddedServers } from './embedded-servers.ts';
@@ -331,6 +332,12 @@ const provocations = {
           metadata: { name },
           spec: { type: 'LoadBalancer', ports: [{ port: 8088 }] },
         });
+    },
+  ],
+  PublicDnsDegraded: [
+    /^! Warning cluster: no node answers for the zone apps\.test/,
+    async ({ client }) => {
+      await expect.poll(() => patchSettings(client, { dnsZone: 'apps.test' })).toBeDefined();
     },
   ],
   PolicyOverLimit: [
