@@ -715,9 +715,9 @@ export {
   balancingAddress,
   isPrivateRange,
   type PublishedAddresses,
-  publicAddressesKey,
   publicAddressOf,
   publishedAddresses,
+  publishedNodes,
 } from './network/published-addresses.ts';
 export {
   areNodesSites,

@@ -12,6 +12,7 @@ export { everyKind } from './controller.ts';
 export { CountedMap } from './counted-map.ts';
 export { blocksOwnerDeletion, isOwnerGone } from './garbage-collector/assumptions.ts';
 export { reviewBalancer } from './load-balancer/balancer-warnings.ts';
+export { nodesForClients } from './load-balancer/node-addresses.ts';
 export { heldAddress, poolOf } from './load-balancer/pool-allocation.ts';
 export { poolCandidates } from './load-balancer/pool-candidates.ts';
 export { isBalanced, portGrantMessage } from './load-balancer/port-claims.ts';
@@ -39,7 +40,14 @@ export {
   type RouteFindings,
   routeFindings,
 } from './routes/route-findings.ts';
-export { controllerName, dnsZone, routeInputs, servedSecret, systemNamespace } from './routes/route-inputs.ts';
+export {
+  controllerName,
+  dnsZone,
+  reachesAllPorts,
+  routeInputs,
+  servedSecret,
+  systemNamespace,
+} from './routes/route-inputs.ts';
 export { reviewedResources, reviewRouteObject } from './routes/route-review.ts';
 export { type ControllerSettings, defaultTimings, type NodeLossSettings } from './settings.ts';
 export { cloneTaskSources } from './snapshot/clone-tasks.ts';

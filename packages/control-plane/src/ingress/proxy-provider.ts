@@ -26,6 +26,7 @@ import {
   nodeRanges,
   proxyServices,
   type RouteCompiler,
+  reachesAllPorts,
 } from '@berth/controllers';
 import { routeServices, sectionEntry } from '@berth/proxy';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
@@ -175,15 +176,14 @@ function usableEndpoints(
   cache: ObjectCache,
   { namespace, name, port }: ServicePortReference,
 ): Pick<ProxyEndpoints, 'endpoints' | 'previews'> {
-  const servicePort = cache
-    .of(services)
-    .get(`${namespace}/${name}`)
-    ?.spec.ports?.find((each) => each.port === port && (each.protocol ?? 'TCP') === 'TCP');
-  if (servicePort === undefined) return { endpoints: [] };
+  const service = cache.of(services).get(`${namespace}/${name}`);
+  const servicePort = service?.spec.ports?.find((each) => each.port === port && (each.protocol ?? 'TCP') === 'TCP');
+  if (servicePort === undefined && !reachesAllPorts(service)) return { endpoints: [] };
   const slices: readonly EndpointSlice[] = cache.of(endpointSlices).labelled(namespace, { [serviceNameLabel]: name });
   const all = slices.flatMap((slice) => {
     const { addressType, endpoints = [], ports = [] } = slice;
-    const number = ports.find((each) => (each.name ?? '') === (servicePort.name ?? ''))?.port;
+    const number =
+      servicePort === undefined ? port : ports.find((each) => (each.name ?? '') === (servicePort.name ?? ''))?.port;
     if (addressType !== 'IPv4' || number === undefined) return [];
     const splits = endpointSplits(slice);
     return endpoints.map((endpoint) => ({ ...endpoint, number, split: splits.get(endpoint.targetRef?.name ?? '') }));
