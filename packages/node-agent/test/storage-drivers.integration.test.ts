@@ -165,8 +165,7 @@ test('a registrar whose socket replaces an earlier one is registered again', asy
   mkdirSync(join(directory, 'next/plugins_registry'), { recursive: true });
   await next.start(join(directory, 'next'));
   renameSync(join(directory, 'next', socket), join(directory, socket));
-  await untilPresent(0);
-  await untilPresent(1);
+  await until(() => present.length === 1 && present[0] !== before);
   next.stop();
   expect(next.asked).toEqual(['registered true']);
   expect(registry.find(name)).not.toBe(before);
