@@ -192,13 +192,32 @@ describe('two of three servers lost', () => {
   });
 });
 
+interface StoredObject {
+  readonly kind: string;
+  readonly metadata: { readonly name: string; readonly resourceVersion?: string; readonly generation?: number };
+}
+
 describe('SIGKILL for all servers', () => {
   afterAll(startServers);
-  /** All stored objects, except kinds that change with time alone. */
-  const everything = async (): Promise<string> => {
+  /**
+   * All stored objects, except kinds that change with time alone. The endpoints of the Service "kubernetes" follow the
+   * readiness of the servers, so they are read once all servers are ready, and without the counters of their changes.
+   */
+  const everything = async (): Promise<readonly StoredObject[]> => {
     const kinds =
       'namespaces,nodes,pods,replicasets,deployments,services,endpoints,endpointslices,configmaps,secrets,serviceaccounts';
-    return kubectl.run('get', kinds, '-A', '-o', 'yaml');
+    const readyServers = 'jsonpath={.subsets[*].addresses[*].ip}';
+    await until({
+      what: 'all servers are ready endpoints of the Service "kubernetes"',
+      withinMs: 30_000,
+      poll: () => kubectl.in('default').run('get', 'endpoints', 'kubernetes', '-o', readyServers),
+      condition: (addresses) => addresses.split(' ').length === serverNames.length,
+    });
+    const { items } = await kubectl.json<{ items: StoredObject[] }>('get', kinds, '-A');
+    return items.map((object) => {
+      const { resourceVersion, generation, ...metadata } = object.metadata;
+      return object.kind.startsWith('Endpoint') && metadata.name === 'kubernetes' ? { ...object, metadata } : object;
+    });
   };
 
   test('running containers keep serving during the outage, and all objects are unchanged afterwards', async () => {
@@ -218,7 +237,7 @@ describe('SIGKILL for all servers', () => {
     const begin = performance.now();
     await startServers();
     record({ what: 'all servers killed and started -> all ready' }, performance.now() - begin);
-    expect(await everything()).toBe(before.objects);
+    expect(await everything()).toEqual(before.objects);
     expect(containerRuns(await docker.runningOf({ namespace: podNamespace }))).toEqual(before.containers);
   });
 
