@@ -258,6 +258,14 @@ export { defaultAmong, defaultClassAnnotation, namedStorageClass } from './core/
 export { componentStatus } from './core/v1/component-status.ts';
 export type { ConfigMap } from './core/v1/config-map.ts';
 export { configMap } from './core/v1/config-map.ts';
+export {
+  type ConfigSources,
+  configValue,
+  importedVariables,
+  type KeyedVolume,
+  keyedFiles,
+  type MissingConfig,
+} from './core/v1/config-resolution.ts';
 export type { Container, ContainerPort } from './core/v1/container.ts';
 export type { Lifecycle, LifecycleHandler, SleepAction } from './core/v1/container-lifecycle.ts';
 export type * from './core/v1/container-probe.ts';
@@ -274,6 +282,7 @@ export type * from './core/v1/environment.ts';
 export type { EphemeralContainer } from './core/v1/ephemeral-container.ts';
 export type { Event, EventSeries, EventSource } from './core/v1/event.ts';
 export { event } from './core/v1/event.ts';
+export { isImageReference } from './core/v1/image-reference.ts';
 export type * from './core/v1/limit-range.ts';
 export type { Namespace, NamespaceCondition, NamespaceSpec, NamespaceStatus } from './core/v1/namespace.ts';
 export { namespace, namespaceFinalizer } from './core/v1/namespace.ts';

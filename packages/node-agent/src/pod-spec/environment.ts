@@ -1,5 +1,12 @@
 import { isUtf8 } from 'node:buffer';
-import type { Container, EnvVarSource, Pod } from '@berth/api';
+import {
+  type ConfigSources,
+  type Container,
+  configValue,
+  type EnvVarSource,
+  importedVariables,
+  type Pod,
+} from '@berth/api';
 import { PodStepError } from '../pod-model/pod-ports.ts';
 import type { ConfigView } from './config-store.ts';
 import { type DownwardApiValues, fieldValue, resourceFieldValue } from './downward-value.ts';
@@ -22,7 +29,8 @@ export function environmentOf(
   sources: EnvironmentSources,
 ): ReadonlyMap<string, string> {
   const variables = new Map<string, string>();
-  for (const [name, value] of importedVariables(pod, container, sources.config)) variables.set(name, value);
+  for (const [name, value] of importedVariables(container, configSources(pod, sources.config)))
+    variables.set(name, value);
   const lookUp = (name: string) => variables.get(name) ?? sources.services.get(name);
   for (const { name, value, valueFrom } of container.env ?? []) {
     if (valueFrom === undefined) {
@@ -36,22 +44,6 @@ export function environmentOf(
   return variables;
 }
 
-function* importedVariables(pod: Pod, container: Container, config: ConfigView): Generator<[string, string]> {
-  const namespace = pod.metadata.namespace ?? '';
-  for (const { prefix = '', configMapRef, secretRef } of container.envFrom ?? []) {
-    if (configMapRef?.name !== undefined) {
-      const found = config.get('ConfigMap', namespace, configMapRef.name);
-      if (found === undefined && configMapRef.optional !== true) throw missing('configmap', configMapRef.name);
-      for (const [key, value] of Object.entries(found?.data ?? {})) yield [prefix + key, value];
-    }
-    if (secretRef?.name !== undefined) {
-      const found = config.get('Secret', namespace, secretRef.name);
-      if (found === undefined && secretRef.optional !== true) throw missing('secret', secretRef.name);
-      for (const [key, value] of Object.entries(found?.data ?? {})) yield [prefix + key, fromBase64(value)];
-    }
-  }
-}
-
 function referredValue(
   pod: Pod,
   container: Container,
@@ -63,17 +55,21 @@ function referredValue(
     const { containerName } = source.resourceFieldRef;
     return resourceFieldValue(namedContainer(pod, containerName) ?? container, source.resourceFieldRef, facts);
   }
-  const namespace = pod.metadata.namespace ?? '';
-  const fromMap = source.configMapKeyRef;
-  if (fromMap !== undefined) {
-    const found = config.get('ConfigMap', namespace, fromMap.name ?? '');
-    return keyOf('configmap', namespace, fromMap, found === undefined ? undefined : (found.data ?? {}));
-  }
-  const fromSecret = source.secretKeyRef;
-  if (fromSecret === undefined) return undefined;
-  const found = config.get('Secret', namespace, fromSecret.name ?? '');
-  const value = keyOf('secret', namespace, fromSecret, found === undefined ? undefined : (found.data ?? {}));
-  return value === undefined ? undefined : fromBase64(value);
+  return configValue(source, configSources(pod, config));
+}
+
+function configSources({ metadata: { namespace = '' } }: Pod, config: ConfigView): ConfigSources {
+  return {
+    namespace,
+    dataOf(kind, name) {
+      const found = config.get(kind, namespace, name);
+      return found && (found.data ?? {});
+    },
+    decode: (text) => Buffer.from(text, 'base64').toString('utf8'),
+    onMissing({ message }) {
+      throw new PodStepError('CreateContainerConfigError', message);
+    },
+  };
 }
 
 /**
@@ -100,29 +96,6 @@ export function binaryVariables(
   return new Map(found.filter(([name, bytes]) => isBinary(bytes) && environment.get(name) === bytes.toString('utf8')));
 }
 
-function keyOf(
-  kind: 'configmap' | 'secret',
-  namespace: string,
-  reference: { readonly name?: string; readonly key: string; readonly optional?: boolean },
-  data: Readonly<Record<string, string>> | undefined,
-): string | undefined {
-  const name = reference.name ?? '';
-  const value = data?.[reference.key];
-  if (value !== undefined || reference.optional === true) return value;
-  if (data === undefined) throw missing(kind, name);
-  const kindName = kind === 'configmap' ? 'ConfigMap' : 'Secret';
-  const message = `couldn't find key ${reference.key} in ${kindName} ${namespace}/${name}`;
-  throw new PodStepError('CreateContainerConfigError', message);
-}
-
 export function namedContainer(pod: Pod, name: string | undefined): Container | undefined {
   return [...(pod.spec.initContainers ?? []), ...pod.spec.containers].find((container) => container.name === name);
-}
-
-function missing(kind: string, name: string): PodStepError {
-  return new PodStepError('CreateContainerConfigError', `${kind} "${name}" not found`);
-}
-
-function fromBase64(text: string): string {
-  return Buffer.from(text, 'base64').toString('utf8');
 }
