@@ -65,7 +65,7 @@ test(
     await page.goBack();
     await replaceInYaml(page, 'replicas: -2', 'replicas: 2');
     await press(page, 'Review');
-    await shows(page, 'All checks hold.');
+    await shows(page, /No check failed\. Checked: .*routes/);
     await shows(page, /placement is not judged/);
     await press(page, 'Apply');
     await page.getByRole('link', { name: 'Open application blog' }).click();

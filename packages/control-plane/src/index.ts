@@ -1,6 +1,7 @@
 export { type ListenAddress, UsageError } from '@berth/flags';
 export { adminKubeconfigPath } from './authn/admin-kubeconfig.ts';
 export { releaseServerNames } from './authn/identity-records.ts';
+export { grantsOf } from './authz/role-grants.ts';
 export { contentDirectory, contentFiles, isOfCluster, readManifest } from './backup/backup-catalog.ts';
 export { type BackupContext, ObjectWriter } from './backup/backup-context.ts';
 export { restoredClusterChanges } from './backup/cluster-restore.ts';
@@ -47,6 +48,7 @@ export {
 export type { Planner } from './rest/export/export-routes.ts';
 export { serverVersion } from './rest/server-version.ts';
 export { type SchedulerConfig, standardSchedulers } from './scheduling/placement-engine.ts';
+export { PlacementQuestions } from './scheduling/placement-questions.ts';
 export { parseSchedulers } from './scheduling/scheduler-configuration.ts';
 export { giveUpSecretKeys, missingSecretKeys } from './secrets/restored-secrets.ts';
 export { type Server, startServer } from './server.ts';

@@ -26,6 +26,7 @@ export { listenPortOf, proxyServices } from './proxy/proxy-services.ts';
 export { publicZone } from './public-zone.ts';
 export type { CertificateRequest } from './routes/certificate-requests.ts';
 export { suggestsInternal } from './routes/entrances.ts';
+export { type RequestOutcome, RequestOutcomes, type RouteRequest } from './routes/request-outcomes.ts';
 export {
   certificateRequests,
   publicHosts,

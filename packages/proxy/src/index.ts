@@ -11,7 +11,7 @@ export { hashFault, isCostly, parseUsers } from './password-hashes.ts';
 export { configFileName, configText, type ProxyPlan, proxyPlan, rejectedEntries, structureOf } from './proxy-plan.ts';
 export { type ProxySettings, parseBuild } from './proxy-settings.ts';
 export { unknownVariables } from './request-variables.ts';
-export { routeServices, serviceKey } from './route-filters.ts';
+export { filtersOf, routeServices, serviceKey } from './route-filters.ts';
 export { deletionCommands, hasPreviews, serverCommands } from './server-commands.ts';
 export { parseStats, type StatRow, statCommand } from './server-stats.ts';
 export { TrafficCounter, type TrafficDelta } from './traffic-counter.ts';

@@ -16,7 +16,7 @@ export async function applyAll(fork: Fork, namespace: string, manifests: readonl
   const writes = new ObjectWrites(fork, namespace);
   for (const manifest of manifests) {
     const { detail, kind, subject } = await fork.world.run(writes.apply(manifest as Manifest, 'client'));
-    expect.soft(kind, `${subject}: ${detail}`).not.toBe('rejected');
+    expect(kind, `${subject}: ${detail}`).not.toBe('rejected');
   }
 }
 

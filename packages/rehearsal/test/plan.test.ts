@@ -118,7 +118,7 @@ test('a zone that does not exist is an error that lists the zones', async () => 
 });
 
 test('the Services of a deleted namespace are not reported as lacking endpoints', async () => {
-  expect(failuresOf(await runOf({ steps: [{ delete: 'namespace/shop' }] }))).toEqual([]);
+  expect(failuresOf(await runOf({ steps: [{ delete: 'namespace/shop' }] }))).toMatchObject([{ check: 'dataKept' }]);
 });
 
 test('a fork without nodes keeps the zones of the endpoints', async () => {
@@ -146,7 +146,7 @@ test('deleting or scaling a withheld object is not simulated, but a missing obje
   expect(runs[0]?.effects.map(({ detail }) => detail)).toEqual([
     'not simulated, because it is withheld',
     'not simulated, because it is withheld',
-    'configmaps "absent" not found',
+    expect.stringMatching(/^configmaps "absent" not found; the nearest names are shop\//),
   ]);
 });
 

@@ -10,7 +10,7 @@ import {
   type Report,
   type WorkloadResult,
 } from './report.ts';
-import type { Check, Limits } from './scenario.ts';
+import { type Check, type ComparisonKind, isComparison, type Limits } from './scenario.ts';
 
 type Problem = Pick<Finding, 'subject' | 'message' | 'lasting'> & { readonly isWarning?: true };
 
@@ -20,14 +20,15 @@ interface Judged {
   readonly problems: readonly Problem[];
 }
 
-/** Applies the checks to the measurements. */
+/** Applies the checks to the measurements. Comparisons are left out. */
 export function judge(
   checks: readonly Check[],
   measured: Measurements,
   { namespaces }: Limits,
 ): { readonly checks: readonly CheckResult[]; readonly findings: readonly Finding[] } {
   const findings: Finding[] = [];
-  const results = checks.map((check): CheckResult => {
+  const results = checks.flatMap((check): CheckResult | [] => {
+    if (isComparison(check.kind)) return [];
     const applies = ({ name, namespace }: OutageResult): boolean =>
       (check.namespace === undefined ? (namespaces?.includes(namespace) ?? true) : check.namespace === namespace) &&
       (check.name ?? name) === name;
@@ -68,7 +69,7 @@ export function exceededLimit(checks: readonly Check[], measured: Measurements, 
 
 type Judge = (check: Check, measured: Measurements, applies: (subject: OutageResult) => boolean) => readonly Judged[];
 
-const judges: Readonly<Record<Check['kind'], Judge>> = {
+const judges: Readonly<Record<Exclude<Check['kind'], ComparisonKind>, Judge>> = {
   recovered: (check, { workloads }, applies) =>
     workloads.filter(applies).map((workload) => ({ outage: workload, problems: recoveryProblems(workload, check) })),
   scheduled: (_check, { workloads }, applies) =>
@@ -107,7 +108,11 @@ function recoveryProblems(workload: WorkloadResult, { limitMs }: Check): readonl
   const { causes, desired, id, longestMs, openSinceMs, pending, readyAtEnd } = workload;
   if (openSinceMs !== undefined) {
     const why = [...causes, ...pending.slice(0, 1).map(({ message }) => message)].join('; ');
-    const message = `${id} has ${readyAtEnd} of ${counted(desired, 'pod')} ready${why === '' ? '' : `: ${why}`}`;
+    const state =
+      readyAtEnd < desired
+        ? `${id} has ${readyAtEnd} of ${counted(desired, 'pod')} ready`
+        : `the rollout of ${id} does not finish, and its earlier pods keep running`;
+    const message = why === '' ? state : `${state}: ${why}`;
     return [{ subject: id, message, lasting: Math.max(1, desired - readyAtEnd) }];
   }
   if (limitMs === undefined || longestMs <= limitMs) return [];
@@ -134,7 +139,10 @@ export function withFindings(report: Report, findings: readonly Finding[]): Repo
   return { ...report, findings, grade: gradeOf(findings) };
 }
 
-/** Marks the findings that a control run without any step has too, and at least as badly. */
+/** A workload that starts by itself takes about as long in both runs. */
+const sameDurationMs = 1_000;
+
+/** Marks the findings that a control run without any step has too, and at least as badly, and its workloads. */
 export function withoutExistingProblems(report: Report, control: Report): Report {
   const isExisting = (finding: Finding): boolean =>
     control.findings.some(
@@ -144,5 +152,14 @@ export function withoutExistingProblems(report: Report, control: Report): Report
   const findings = report.findings.map(
     (each): Finding => (isExisting(each) ? { ...each, severity: 'existing' } : each),
   );
-  return withFindings(report, findings);
+  const controlled = new Map(control.workloads.map((workload) => [workload.id, workload]));
+  const written = new Set(report.effects.filter(({ kind }) => kind !== 'unchanged').map(({ subject }) => subject));
+  const workloads = report.workloads.map((own): WorkloadResult => {
+    const other = controlled.get(own.id);
+    const isSame =
+      (['lowest', 'readyAtEnd', 'desired', 'openSinceMs'] as const).every((name) => own[name] === other?.[name]) &&
+      (own.openSinceMs !== undefined || Math.abs(own.longestMs - (other?.longestMs ?? 0)) <= sameDurationMs);
+    return isSame && report !== control && !written.has(own.id) ? { ...own, isUnrelated: true } : own;
+  });
+  return { ...withFindings(report, findings), workloads };
 }

@@ -3,6 +3,8 @@ import type { Action } from './scenario.ts';
 
 /** The resources that checks and drains need. A driver reports their objects, and may report others. */
 export const observedResources: readonly string[] = [
+  'namespaces',
+  'services',
   'nodes',
   'deployments.apps',
   'statefulsets.apps',

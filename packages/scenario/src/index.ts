@@ -11,6 +11,7 @@ export {
 } from './driver.ts';
 export { Field, ScenarioError } from './field-reader.ts';
 export { beginMaintenances, type MaintainedNodes, type MaintenanceApi } from './maintenances.ts';
+export { expectNames, nearestNames } from './names.ts';
 export { controllerOf, Observer, podControllers } from './observer.ts';
 export { parseDrill, readScenario } from './parse-scenario.ts';
 export {
@@ -25,6 +26,7 @@ export {
   type UpgradeResult,
   verdictOf,
 } from './plan.ts';
+export { passedText, withAccepted, withIdentifiers } from './plan-verdict.ts';
 export {
   effectText,
   podFaultEffect,
@@ -54,8 +56,10 @@ export {
   type ChaosFault,
   type ChaosStep,
   type Check,
+  type ComparisonKind,
   chaosFaults,
   defaultChecks,
+  isComparison,
   type Limits,
   type Manifest,
   type ObjectPath,

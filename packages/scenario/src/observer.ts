@@ -9,6 +9,7 @@ import {
   unreachable,
 } from '@berth/api';
 import type { Observation } from './driver.ts';
+import type { KnownNames } from './names.ts';
 import { Outage } from './outage.ts';
 import type { Measurements, OutageResult } from './report.ts';
 import { podStateOf, WorkloadState } from './workload-state.ts';
@@ -32,6 +33,7 @@ export class Observer {
   /** The UIDs of the slices whose Service a step has deleted. They may still change before they are removed. */
   readonly #removedSlices = new Set<string>();
   readonly #budgets = new Map<string, Outage>();
+  readonly #names = { namespace: new Set<string>(), service: new Set<string>() };
   readonly #quorum = new Outage();
   readonly #poweredOff = new Set<string>();
   readonly #pods = { created: 0, deleted: 0 };
@@ -55,6 +57,12 @@ export class Observer {
     const isDown = ({ id, outage }: WorkloadState): boolean =>
       outage.isOpen && (namespaces?.includes(id.split('/')[1] ?? '') ?? true);
     return !this.#quorum.isOpen && !this.#workloads.values().some(isDown);
+  }
+
+  /** What has been observed so far. */
+  names(): KnownNames {
+    const workload = new Set(this.#workloads.keys().map((id) => id.slice(id.indexOf('/') + 1)));
+    return { ...this.#names, workload, budget: new Set(this.#budgets.keys()) };
   }
 
   readyPods(): readonly Stored<Pod>[] {
@@ -108,6 +116,8 @@ export class Observer {
     const { name, namespace = '' } = object.metadata;
     const key = `${namespace}/${name}`;
     if (resource === 'pods') this.#takePod(object as Stored<Pod>, exists);
+    else if (resource === 'namespaces') this.#names.namespace.add(name);
+    else if (resource === 'services') this.#names.service.add(key);
     else if (resource === 'nodes') setOrDelete(this.nodes, name, exists ? (object as Stored<Node>) : undefined);
     else if (resource === 'endpointslices.discovery.k8s.io') this.#takeSlice(object as Stored<EndpointSlice>, exists);
     else if (resource === 'poddisruptionbudgets.policy') {

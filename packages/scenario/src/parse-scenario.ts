@@ -4,6 +4,7 @@ import {
   type Assumption,
   applyModes,
   type Check,
+  type ComparisonKind,
   chaosFaults,
   defaultChecks,
   type Limits,
@@ -31,13 +32,17 @@ export function parseDrill(value: unknown): Scenario & { readonly name: string }
   return { name: root.at('metadata').at('name').text(), ...readScenario(spec) };
 }
 
-/** Reads the fields of a scenario from an object, whose other keys the caller checks. */
-export function readScenario(spec: Field): Scenario {
-  const checks = spec.at('checks').list().map(readCheck);
+/** Reads the fields of a scenario from an object, whose other keys the caller checks. `comparisons` are further checks. */
+export function readScenario(spec: Field, comparisons: readonly ComparisonKind[] = []): Scenario {
+  const checks = spec
+    .at('checks')
+    .list()
+    .map((check) => readCheck(check, comparisons));
+  const all = [...defaultChecks, ...comparisons.map((kind): Check => ({ kind, severity: 'failure' }))];
   return {
     seed: spec.at('seed').isSet ? spec.at('seed').integer(0, 2 ** 31 - 1) : 1,
     steps: spec.at('steps').list().map(readStep),
-    checks: checks.length === 0 ? defaultChecks : checks,
+    checks: checks.length === 0 ? all : checks,
     limits: readLimits(spec.at('limits')),
     assume: spec.at('assume').list().map(readAssumption),
   };
@@ -135,7 +140,7 @@ function readManifest(field: Field): Manifest {
 }
 
 /** For each check, the field that names one object and the field that limits an outage. */
-const checkFields: Readonly<Record<Check['kind'], { readonly subject?: string; readonly limit?: string }>> = {
+const checkFields: Readonly<Partial<Record<Check['kind'], { readonly subject?: string; readonly limit?: string }>>> = {
   recovered: { subject: 'workload', limit: 'within' },
   endpointGap: { subject: 'service', limit: 'atMost' },
   budgetsHold: { subject: 'budget' },
@@ -143,10 +148,10 @@ const checkFields: Readonly<Record<Check['kind'], { readonly subject?: string; r
   quorumHolds: { limit: 'within' },
 };
 
-function readCheck(check: Field): Check {
-  const kind = check.choice(Object.keys(checkFields) as readonly Check['kind'][], ['severity']);
+function readCheck(check: Field, comparisons: readonly ComparisonKind[]): Check {
+  const kind = check.choice([...(Object.keys(checkFields) as readonly Check['kind'][]), ...comparisons], ['severity']);
   const field = check.at(kind);
-  const { limit, subject } = checkFields[kind];
+  const { limit, subject } = checkFields[kind] ?? {};
   if (field.isSet) field.keys([...(subject === undefined ? [] : ['namespace', subject]), ...(limit ? [limit] : [])]);
   return {
     kind,

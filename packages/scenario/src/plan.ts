@@ -1,7 +1,7 @@
 import { Field } from './field-reader.ts';
 import { readScenario, scenarioFields } from './parse-scenario.ts';
-import type { Report } from './report.ts';
-import type { Scenario } from './scenario.ts';
+import type { Finding, Report } from './report.ts';
+import { comparisonKinds, type Scenario } from './scenario.ts';
 
 /** A scenario to run on forks. This is the body of `POST /berth/v1/plan`. */
 export interface PlanRequest extends Scenario {
@@ -15,30 +15,41 @@ export interface PlanRequest extends Scenario {
   readonly strict: boolean;
   /** Also reports what this version of Berth cannot read or would rewrite. */
   readonly upgrade: boolean;
+  /** The identifiers of findings that are intended. */
+  readonly accept?: readonly string[];
 }
 
 /** Throws a `ScenarioError`. */
 export function parsePlanRequest(value: unknown): PlanRequest {
   const root = new Field(value, '');
-  root.keys([...scenarioFields, 'namespace', 'eachZone', 'seeds', 'strict', 'upgrade']);
+  root.keys([...scenarioFields, 'namespace', 'eachZone', 'seeds', 'strict', 'upgrade', 'accept']);
   const flag = (name: string): boolean => root.at(name).isSet && root.at(name).boolean();
   return {
-    ...readScenario(root),
+    ...readScenario(root, comparisonKinds),
     namespace: root.at('namespace').isSet ? root.at('namespace').text() : 'default',
     eachZone: flag('eachZone'),
     seeds: root.at('seeds').isSet ? root.at('seeds').integer(1, 100) : 1,
     strict: flag('strict'),
     upgrade: flag('upgrade'),
+    ...root.at('accept').optional('accept', (ids) => ids.list().map((id) => id.text())),
   };
 }
 
-/** The namespaces whose Secret values a plan needs, to see whether applying a Secret changes it. */
-export function secretNamespacesOf({ namespace, steps }: PlanRequest): readonly string[] {
+const kindsWithCertificates: readonly string[] = ['Ingress', 'Gateway', 'ListenerSet', 'HTTPRoute', 'GRPCRoute'];
+
+/**
+ * The namespaces whose Secret values a plan needs, to see whether applying a Secret changes it, and whether the
+ * certificate of a changed route is valid. An export has them only if the user may read them.
+ */
+export function secretNamespacesOf({ checks, namespace, steps }: PlanRequest): readonly string[] {
   const objects = steps.flatMap((step) =>
     step.kind === 'action' && step.action.kind === 'apply' ? step.action.objects : [],
   );
+  const kinds = ['Secret', ...(checks.some(({ kind }) => kind === 'routesServed') ? kindsWithCertificates : [])];
   return [
-    ...new Set(objects.filter(({ kind }) => kind === 'Secret').map(({ metadata }) => metadata.namespace ?? namespace)),
+    ...new Set(
+      objects.filter(({ kind }) => kinds.includes(kind)).map(({ metadata }) => metadata.namespace ?? namespace),
+    ),
   ];
 }
 
@@ -71,6 +82,12 @@ export interface PlanRun extends Report {
   readonly free: readonly FreeCapacity[];
   readonly assumed: readonly string[];
   readonly notSimulated: readonly string[];
+  /** What no check has judged. This and the next fields are absent in the results of earlier servers. */
+  readonly notJudged?: readonly string[];
+  /** Consequences that are probably intended. */
+  readonly notes?: readonly string[];
+  /** The findings that the request accepts. They do not affect the grade. */
+  readonly accepted?: readonly Finding[];
 }
 
 export interface UpgradeResult {

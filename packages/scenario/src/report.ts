@@ -14,6 +14,8 @@ export interface WorkloadResult extends OutageSummary {
   readonly desired: number;
   /** For a Deployment with canary steps: the most pods at one time, which can exceed `maxSurge`. */
   readonly peak?: number;
+  /** In a plan: it has the same figures without the steps. */
+  readonly isUnrelated?: true;
   /** Why pods are missing at the end. Pods that cannot be scheduled are in `pending`. */
   readonly causes: readonly string[];
   /** The pods that cannot be scheduled at the end, by the scheduler's message. */
@@ -44,6 +46,8 @@ export interface Measurements {
 }
 
 export interface Finding {
+  /** In a plan: names the problem, and is the same in each plan that has it. */
+  readonly id?: string;
   readonly check: Check['kind'] | 'write' | 'aborted' | 'simulated';
   /** `existing`: the problem also occurs without the scenario's steps. It does not affect the grade. */
   readonly severity: Severity | 'existing';
@@ -53,6 +57,8 @@ export interface Finding {
   readonly advice?: string;
   /** The number of pods that are missing at the end; 1 for any other problem that lasts, 0 for one that has passed. */
   readonly lasting: number;
+  /** In a plan that loses each zone after changes: whether the loss causes it without the changes too. */
+  readonly alsoWithoutChanges?: boolean;
 }
 
 export interface CheckResult extends Check {

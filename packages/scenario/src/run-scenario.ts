@@ -3,17 +3,22 @@ import { actionOfFault, Chaos } from './chaos.ts';
 import { exceededLimit, gradeOf, judge } from './checks.ts';
 import { type Driver, type Performed, ScenarioAborted, type StepEffect } from './driver.ts';
 import { ScenarioError } from './field-reader.ts';
+import { expectNames } from './names.ts';
 import { Observer } from './observer.ts';
 import { counted, durationText, type Finding, type Report } from './report.ts';
 import type { Action, ChaosStep, Scenario, Step } from './scenario.ts';
 
 export interface RunOptions {
+  /** The namespace of applied objects that name none. Default: `default`. */
+  readonly namespace?: string;
   /** How long the cluster gets to settle after the last step. Default: 15 minutes, within `limits.duration`. */
   readonly settleLimitMs?: number;
   /** Leaves the lasting faults in place after the run. For a fork, which is discarded. */
   readonly keepsFaults?: boolean;
   /** Aborts as soon as a check with the severity `failure` has exceeded its limit. */
   readonly abortsOnFailedCheck?: boolean;
+  /** Called before the first step, with whether every workload has all its pods. */
+  onBegin?(isHealthy: boolean): void;
   /** Further findings at the end, before the faults are healed. */
   findings?(): readonly Finding[];
   /** Called for each effect as it happens. */
@@ -27,7 +32,7 @@ const checkIntervalMs = 500;
 
 /**
  * Runs the steps, waits until the cluster has settled, and applies the checks. Rejects with a `ScenarioError` before the
- * first step if the driver does not support one of them. Faults are healed however the run ends.
+ * first step if the driver does not support one of them, or if a check names nothing. Faults are healed however the run ends.
  */
 export async function runScenario(driver: Driver, scenario: Scenario, options: RunOptions = {}): Promise<Report> {
   for (const [index, step] of scenario.steps.entries())
@@ -37,6 +42,7 @@ export async function runScenario(driver: Driver, scenario: Scenario, options: R
     }
   const run = new ScenarioRun(driver, scenario, options);
   using _observing = await driver.observe((observation) => run.observer.observe(observation, driver.nowMs()));
+  expectNames(scenario, run.observer.names(), options.namespace);
   try {
     return await run.report();
   } finally {
@@ -90,6 +96,7 @@ class ScenarioRun {
     const { settleLimitMs = 900_000 } = this.#options;
     this.#startMs = this.#driver.nowMs();
     this.observer.begin(this.#startMs);
+    this.#options.onBegin?.(this.observer.isHealthy());
     const own: Finding[] = [];
     let isSettled = true;
     try {

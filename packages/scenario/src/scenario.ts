@@ -73,9 +73,23 @@ export type Step =
 
 export type Severity = 'failure' | 'warning';
 
+/** These compare a fork before and after the steps, so only plans have them. */
+export const comparisonKinds = [
+  'routesServed',
+  'connectionsAllowed',
+  'podsReplaceable',
+  'dataKept',
+  'zonesSurvivable',
+] as const;
+export type ComparisonKind = (typeof comparisonKinds)[number];
+
+export function isComparison(kind: string): kind is ComparisonKind {
+  return comparisonKinds.some((each) => each === kind);
+}
+
 /** Without `namespace` and `name`, a check applies to all namespaces of the scenario. */
 export interface Check {
-  readonly kind: 'recovered' | 'endpointGap' | 'budgetsHold' | 'scheduled' | 'quorumHolds';
+  readonly kind: 'recovered' | 'endpointGap' | 'budgetsHold' | 'scheduled' | 'quorumHolds' | ComparisonKind;
   readonly severity: Severity;
   readonly namespace?: string;
   /** The name of a workload, Service or budget. */

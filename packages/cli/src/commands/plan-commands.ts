@@ -56,6 +56,11 @@ function planCommand(plan: Command, commands: ObjectCommands): void {
     )
     .option('--ask-webhooks', 'first send the objects to the real cluster as a dry run, so that its webhooks see them')
     .option('--seeds <count>', 'repeat the plan with other random choices, and show ranges (default 1)', wholeNumber)
+    .option(
+      '--accept <id>',
+      'accept an intended finding, so that it does not fail the plan; can be repeated',
+      collected,
+    )
     .option('--strict', 'fail if anything could not be simulated')
     .option('--upgrade', 'report what this version of Berth cannot read or would rewrite')
     .option('--time-limit <duration>', 'simulated time that the cluster gets to settle (default 15m)', seconds)

@@ -30,7 +30,7 @@ export function exitCodeOf(report: Report): number {
   return report.grade === 'A' || report.grade === 'B' ? drillExitCodes.passed : drillExitCodes.failed;
 }
 
-const checkNames: Readonly<Record<Check['kind'], string>> = {
+const checkNames: Readonly<Partial<Record<Check['kind'], string>>> = {
   recovered: 'recovered',
   endpointGap: 'endpoint gap',
   budgetsHold: 'budget not met',
@@ -44,11 +44,13 @@ export function drillLines(styles: Pick<Terminal, 'style'>, result: DrillResult)
   const reports = measured === undefined ? [predicted] : [predicted, measured];
   const headings = ['PREDICTED', 'MEASURED'].slice(0, reports.length);
   const checks = predicted.checks.map(({ kind, limitMs, name, namespace }, index) => [
-    `${checkNames[kind]} ${[namespace ?? [], name ?? []].flat().join('/')}`.trim(),
+    `${checkNames[kind] ?? kind} ${[namespace ?? [], name ?? []].flat().join('/')}`.trim(),
     limitMs === undefined ? '-' : durationText(limitMs),
     ...reports.map((report) => checkText(report.checks[index])),
   ]);
-  const ids = [...new Set(reports.flatMap(({ workloads }) => workloads.map(({ id }) => id)))].sort();
+  const ids = [
+    ...new Set(reports.flatMap(({ workloads }) => workloads.flatMap(({ id, isUnrelated }) => (isUnrelated ? [] : id)))),
+  ].sort();
   const workloads = ids.map((id) => [
     id,
     ...reports.map((report) => workloadText(report.workloads.find((each) => each.id === id))),

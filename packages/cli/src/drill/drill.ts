@@ -73,6 +73,7 @@ async function drillLocally(terminal: Terminal, dev: DevContext, file: DrillFile
   const predicted = await predict(terminal, client, scenario);
   using progress = showProgress(terminal, dev, interruption);
   const measured = await runScenario(driver, scenario, {
+    namespace: client.namespace,
     findings: () => driver.drains.findings,
     onEffect: (effect, atMs) => progress.onEffect(effectText(effect), atMs),
   });

@@ -16,6 +16,7 @@ export interface PlanFlags extends SourceFlags, ManifestChoice, ProjectFlags {
   readonly lose?: readonly string[];
   readonly cut?: readonly string[];
   readonly assume?: readonly string[];
+  readonly accept?: readonly string[];
   readonly askWebhooks?: boolean;
   readonly seeds?: number;
   readonly strict?: boolean;

@@ -4,6 +4,7 @@ import {
   type Finding,
   type PlanResult,
   type PlanRun,
+  passedText,
   type StepEffect,
   type UpgradeResult,
   type WorkloadResult,
@@ -25,6 +26,7 @@ const effectSigns: Readonly<Record<StepEffect['kind'], string>> = {
 
 /** Longer lists are shortened. `-o json` has everything. */
 const listedMax = 8;
+const findingsMax = 40;
 
 /** The report of `berth plan`. With several seeds, figures are ranges and the findings are those of the worst run. */
 export function planLines(styles: Styles, result: PlanResult, sourceName: string): readonly string[] {
@@ -35,11 +37,16 @@ export function planLines(styles: Styles, result: PlanResult, sourceName: string
   const sections = [
     [`Fork of ${sourceName} at revision ${source.revision}: ${size}. Nothing real is changed.`],
     ...(runs[0]?.zone === undefined ? scenarioSections(styles, runs) : zoneSections(styles, byZone)),
+    [
+      ...new Set(runs.flatMap(({ accepted = [] }) => accepted.map(({ message }) => `ACCEPTED  ${message}`))),
+      ...shortened(distinct(({ notes = [] }) => notes)).map((text) => `${styles.style('dim', 'NOTE')}  ${text}`),
+    ],
     upgrade === undefined ? [] : upgradeLines(styles, upgrade, result.plannedBy),
     [
       ...(runs[0]?.zone === undefined ? podLines(runs) : []),
       ...shortened(distinct(({ assumed }) => assumed)).map((text) => `Assumed: ${text}.`),
       ...distinct(({ notSimulated }) => notSimulated).map((text) => `Not simulated: ${text}.`),
+      ...distinct(({ notJudged = [] }) => notJudged).map((text) => `Not judged: ${text}.`),
       styles.style('bold', verdictLine(result, byZone)),
     ],
   ];
@@ -49,7 +56,7 @@ export function planLines(styles: Styles, result: PlanResult, sourceName: string
 function scenarioSections(styles: Styles, runs: readonly PlanRun[]): readonly (readonly string[])[] {
   const worst = worstOf(runs);
   const workloads = Map.groupBy(
-    runs.flatMap((run) => run.workloads),
+    runs.flatMap((run) => run.workloads.filter(({ isUnrelated }) => isUnrelated !== true)),
     ({ id }) => id,
   );
   const rows = [...workloads].map(([id, results]) => [
@@ -65,16 +72,41 @@ function scenarioSections(styles: Styles, runs: readonly PlanRun[]): readonly (r
     worst.workloads.flatMap(({ desired, id, peak = 0 }) =>
       peak > desired ? `${id} needs up to ${peak} pods during its rollout, and ${desired} afterwards.` : [],
     ),
-    worst.findings.flatMap((finding) => findingLines(styles, finding)),
+    listedFindings(styles, worst.findings),
   ];
+}
+
+/** Failures come first. Each line that fails or warns is followed by the flag that accepts it. */
+function listedFindings(styles: Styles, findings: readonly Finding[], prefix = ''): readonly string[] {
+  return (['failure', 'warning', 'existing'] as const).flatMap((wanted) => {
+    const own = findings.filter(({ severity }) => severity === wanted);
+    const most = wanted === 'existing' ? listedMax : findingsMax;
+    const lines = own.slice(0, most).flatMap((finding) => {
+      const { check, id } = finding;
+      const isAcceptable = id !== undefined && wanted !== 'existing' && check !== 'write';
+      return [
+        ...findingLines(styles, finding, prefix),
+        ...(isAcceptable ? [styles.style('dim', `      if intended: --accept ${shellWord(id)}`)] : []),
+      ];
+    });
+    return own.length > most ? [...lines, `      and ${own.length - most} more; see -o json`] : lines;
+  });
+}
+
+function shellWord(text: string): string {
+  return /^[\w@:./-]+$/.test(text) ? text : `'${text.replaceAll("'", "'\\''")}'`;
 }
 
 function zoneSections(styles: Styles, byZone: readonly (readonly PlanRun[])[]): readonly (readonly string[])[] {
   const worst = byZone.map(worstOf);
   const rows = byZone.map((runs, index) => {
     const { effects, findings, isSettled, zone = '' } = worst[index] as PlanRun;
-    const outcome = !isSettled ? 'did not settle' : failuresOf(findings) > 0 ? styles.style('red', 'FAIL') : 'survives';
-    const caused = runs.flatMap((run) => run.workloads.filter(({ id }) => !isExisting(run, id)));
+    const marks = findings.flatMap(({ alsoWithoutChanges }) => alsoWithoutChanges ?? []);
+    const failed = marks.length === 0 ? 'FAIL' : marks.includes(false) ? 'FAIL, new' : 'FAIL, as before';
+    const outcome = !isSettled ? 'did not settle' : failuresOf(findings) > 0 ? styles.style('red', failed) : 'survives';
+    const caused = runs.flatMap((run) =>
+      run.workloads.filter(({ id, isUnrelated }) => !isUnrelated && !isExisting(run, id)),
+    );
     const slowest = runs.map((run) =>
       Math.max(0, ...run.workloads.filter((each) => caused.includes(each)).map(({ longestMs }) => longestMs)),
     );
@@ -89,13 +121,13 @@ function zoneSections(styles: Styles, byZone: readonly (readonly PlanRun[])[]): 
     formatTable([['ZONE', 'LOSES', 'RECOVERED', 'RESULT'], ...rows]),
     [
       ...worst.flatMap(({ findings, zone }) =>
-        findings
-          .filter(({ severity }) => severity !== 'existing')
-          .flatMap((each) => findingLines(styles, each, `without ${zone}: `)),
+        listedFindings(
+          styles,
+          findings.filter(({ severity }) => severity !== 'existing'),
+          `without ${zone}: `,
+        ),
       ),
-      ...[...new Map(existing.map((each) => [each.subject, each])).values()].flatMap((each) =>
-        findingLines(styles, each),
-      ),
+      ...listedFindings(styles, [...new Map(existing.map((each) => [each.subject, each])).values()]),
     ],
   ];
 }
@@ -116,13 +148,16 @@ function effectLines(effects: readonly StepEffect[]): readonly string[] {
 
 export function findingLines(
   { style }: Styles,
-  { advice, message, severity }: Finding,
+  { advice, alsoWithoutChanges, message, severity }: Finding,
   prefix = '',
 ): readonly string[] {
   const label = { failure: style('red', 'FAIL'), warning: style('yellow', 'WARN'), existing: style('dim', 'NOTE') }[
     severity
   ];
-  const text = severity === 'existing' ? `also without this change: ${message}` : `${prefix}${message}`;
+  const text =
+    severity === 'existing'
+      ? `also without this change: ${message}`
+      : `${prefix}${message}${alsoWithoutChanges === true ? ' (also without the changes)' : ''}`;
   return [`${label}  ${text}`, ...(advice === undefined ? [] : [`      ${advice}`])];
 }
 
@@ -159,12 +194,17 @@ function verdictLine({ runs, upgrade, verdict }: PlanResult, byZone: readonly (r
   if (verdict === 'notSettled') return `The cluster did not settle within ${durationText(unsettled?.durationMs ?? 0)}.`;
   if (runs[0]?.zone !== undefined) {
     const failing = byZone.filter((each) => failuresOf(worstOf(each).findings) > 0).length;
+    const fresh = byZone.filter((each) =>
+      worstOf(each).findings.some(({ alsoWithoutChanges }) => alsoWithoutChanges === false),
+    ).length;
+    const since = fresh === 0 ? '' : `; the changes add failures for ${fresh}`;
     if (failing > 0)
-      return `The cluster does not survive the loss of ${failing} of its ${counted(byZone.length, 'zone')}.`;
-    if (verdict === 'passed') return 'The cluster survives the loss of any one zone.';
+      return `The cluster does not survive the loss of ${failing} of its ${counted(byZone.length, 'zone')}${since}.`;
+    if (verdict === 'passed' && runs.every(({ accepted = [] }) => accepted.length === 0))
+      return 'The cluster survives the loss of any one zone.';
   }
   const failures = failuresOf(worstOf(runs).findings) + (upgrade?.unreadable.length ?? 0);
-  return failures === 0 ? 'All checks hold.' : `${counted(failures, 'check')} failed.`;
+  return failures === 0 ? passedText(runs) : `${counted(failures, 'check')} failed.`;
 }
 
 function failuresOf(findings: readonly Finding[]): number {

@@ -6,6 +6,7 @@ import {
   type PlanResult,
   planExitCodes,
   secretNamespacesOf,
+  withAccepted,
   withFindings,
 } from '@berth/scenario';
 import { messageOf } from '@berth/world';
@@ -33,7 +34,9 @@ export async function plan(commands: PlanContext, flags: PlanFlags): Promise<voi
 
 /** The user gave a flag, not a step: `steps[0]: addNodes is ...` becomes `--add-nodes is ...`. */
 function withFlagName(message: string): string {
-  return message.replace(/^steps\[\d+\]: (\w+)/, (_, kind: string) => `--${kind.replace('addNodes', 'add-nodes')}`);
+  return message
+    .replace(/^steps\[\d+\]: (\w+)/, (_, kind: string) => `--${kind.replace('addNodes', 'add-nodes')}`)
+    .replace(/^accept:/, '--accept:');
 }
 
 async function planCluster(commands: PlanContext, client: ApiClient, flags: PlanFlags): Promise<number> {
@@ -88,13 +91,26 @@ async function mayWrite(client: ApiClient, { resource, verb }: Access): Promise<
 function withRejections(result: PlanResult, rejections: readonly string[]): PlanResult {
   if (rejections.length === 0) return result;
   const findings = rejections.map(
-    (message): Finding => ({ check: 'write', severity: 'failure', subject: '', message, lasting: 1 }),
+    (message): Finding => ({
+      id: `webhook:${message.split(':')[0]}`,
+      check: 'write',
+      severity: 'failure',
+      subject: '',
+      message,
+      lasting: 1,
+    }),
   );
   const runs = result.runs.map((each) => ({ ...each, ...withFindings(each, [...findings, ...each.findings]) }));
   return { ...result, runs, verdict: 'failed' };
 }
 
-function print(terminal: Terminal, result: PlanResult, sourceName: string, { output, upgrade }: PlanFlags): number {
+function print(
+  terminal: Terminal,
+  planned: PlanResult,
+  sourceName: string,
+  { accept = [], output, upgrade }: PlanFlags,
+): number {
+  const result = withAccepted(planned, accept);
   const [own, other] = [result.plannedBy, result.source.version];
   if (other !== '' && other !== own && upgrade !== true)
     terminal.error(`Warning: the cluster runs ${other}, but this plan used the controllers of ${own}`);

@@ -115,8 +115,8 @@ export class ClusterDriver implements Driver {
     const { cache, store } = this.#core;
     const { namespaces } = this.#driven.scenario.limits;
     const report = (observation: Observation & { readonly kind: 'put' | 'deleted' }): void => {
-      if (observation.resource === nodes.resource || namespaces.includes(observation.object.metadata.namespace ?? ''))
-        listener(observation);
+      const { name, namespace = observation.resource === 'namespaces' ? name : '' } = observation.object.metadata;
+      if (observation.resource === nodes.resource || namespaces.includes(namespace)) listener(observation);
     };
     for (const resource of observedResources)
       for (const object of cache.of(resource).list()) report({ kind: 'put', resource, object });

@@ -1,4 +1,4 @@
-import { type Drill, isNodeReady, resources, zoneLabel } from '@berth/api';
+import { type ApiObject, type Drill, isNodeReady, resources, zoneLabel } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 import {
   type BoundedScenario,
@@ -6,6 +6,7 @@ import {
   drillCeilingKey,
   drillLabel,
   isMovable,
+  nearestNames,
   parseCeiling,
   parseDrill,
   ScenarioError,
@@ -26,6 +27,10 @@ export function permittedScenario(cache: ObjectCache, { metadata, spec }: Drill)
     throw new ScenarioError('drills are off in this cluster; an administrator allows them with "berth drill ceiling"');
   const scenario = withinCeiling(written, parseCeiling(ceiling.data), cache.of(nodes).list().length);
   const closed = scenario.limits.namespaces.find((name) => !hasOptedIn(cache, name));
+  if (closed !== undefined && cache.of(namespaces).get(closed) === undefined) {
+    const open = namesOf(cache.of(namespaces).list()).filter((name) => hasOptedIn(cache, name));
+    throw new ScenarioError(`spec.limits.namespaces: namespace "${closed}" not found${nearestNames(closed, open)}`);
+  }
   if (closed !== undefined)
     throw new ScenarioError(`the namespace ${closed} has not opted in to drills with the label ${drillLabel}=allowed`);
   return scenario;
@@ -40,22 +45,40 @@ export function expectTargets(cache: ObjectCache, { limits, steps }: BoundedScen
       throw new ScenarioError(`spec.steps[${index}]: ${why}`);
     };
     if ('pod' in action && cache.of(pods).get(`${action.namespace}/${action.pod}`) === undefined)
-      reject(`pod ${action.namespace}/${action.pod} not found`);
+      reject(
+        `pod ${action.namespace}/${action.pod} not found${nearestNames(action.pod, namesOf(cache.of(pods).list(action.namespace)))}`,
+      );
     if (!('target' in action)) continue;
     const names = nodesOfTarget(cache, action.target);
-    if (names.length === 0) reject(`${action.target.kind} "${action.target.name}" not found`);
+    const { kind, name } = action.target;
+    if (names.length === 0) {
+      const known = cache
+        .of(nodes)
+        .list()
+        .flatMap((node) => targetNameOf(node, kind) ?? []);
+      reject(`${kind} "${name}" not found${nearestNames(name, new Set(known))}`);
+    }
     if (names.length > limits.nodes)
       reject(`it affects ${counted(names.length, 'node')}, and the limit is ${limits.nodes}`);
-    for (const reason of names.flatMap((name) => whyIneligible(cache, name) ?? [])) reject(reason);
+    for (const reason of names.flatMap((each) => whyIneligible(cache, each) ?? [])) reject(reason);
   }
 }
 
 export function nodesOfTarget(cache: ObjectCache, { kind, name }: Target): readonly string[] {
-  return cache
-    .of(nodes)
-    .list()
-    .filter(({ metadata }) => (kind === 'zone' ? metadata.labels?.[zoneLabel] : metadata.name) === name)
-    .map(({ metadata }) => metadata.name);
+  return namesOf(
+    cache
+      .of(nodes)
+      .list()
+      .filter((node) => targetNameOf(node, kind) === name),
+  );
+}
+
+function targetNameOf({ metadata }: ApiObject, kind: Target['kind']): string | undefined {
+  return kind === 'zone' ? metadata.labels?.[zoneLabel] : metadata.name;
+}
+
+function namesOf(objects: readonly ApiObject[]): readonly string[] {
+  return objects.map(({ metadata }) => metadata.name ?? '');
 }
 
 /** Undefined if the node is ready and all its pods, except those of DaemonSets, have opted in. */

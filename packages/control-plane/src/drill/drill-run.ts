@@ -2,6 +2,7 @@ import { type Drill, type DrillEffect, type DrillStatus, formatTime, parseTime, 
 import {
   type BoundedScenario,
   effectText,
+  expectNames,
   Observer,
   type Report,
   runScenario,
@@ -87,6 +88,7 @@ async function expectSafeStart(
   if (lost !== undefined) throw new ScenarioError(`server ${lost.name} is unreachable, so the quorum is at risk`);
   const observer = new Observer();
   using _observing = await driver.observe((observation) => observer.observe(observation, 0));
+  expectNames(scenario, observer.names());
   observer.begin(0);
   const unhealthy = observer.measurements(0).workloads.find(({ openSinceMs }) => openSinceMs !== undefined);
   if (unhealthy !== undefined) throw new ScenarioError(`${unhealthy.id} is not healthy before the first step`);

@@ -103,6 +103,24 @@ export class PlacementQuestions {
     return { revision, answer: { ...answer, stranded } };
   }
 
+  /** For each group of nodes, the UIDs of the pods that would find no other node if only that group were lost. */
+  async strandedBy(groups: readonly (readonly string[])[]): Promise<readonly (readonly string[])[]> {
+    return (await this.#ask((session) => groups.map((nodes) => session.nodeLoss(nodes).stranded))).answer;
+  }
+
+  /** For each new pod by itself: why it would stay pending, or undefined. */
+  async refusals(newPods: readonly Pod[]): Promise<readonly (string | undefined)[]> {
+    const refusalOf = (session: Session, pod: Pod): string | undefined => {
+      const step = (change: ClusterChange, decisions: number) =>
+        takeStep(session, { changes: [change], decisions, reviews: 0 }, () => 0);
+      const view = schedulingView(pod);
+      const { rejected } = step({ kind: 'pod', pod: view }, 1);
+      step({ kind: 'pod-gone', uid: view.uid }, 0);
+      return rejected.find(({ uid }) => uid === view.uid)?.message;
+    };
+    return (await this.#ask((session) => newPods.map((pod) => refusalOf(session, pod)))).answer;
+  }
+
   #namesOfPods(): ReadonlyMap<string, Pod['metadata']> {
     return new Map(
       this.#options.cache

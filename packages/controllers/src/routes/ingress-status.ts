@@ -20,7 +20,10 @@ import { ingressNeeds } from './route-needs.ts';
 const problemsMax = 10;
 
 /** Those of the compiler's findings because of which requests fail. */
-function failuresOf({ compilation, view }: StatusContext, report: IngressReport): readonly string[] {
+export function failuresOf(
+  { compilation, view }: Pick<StatusContext, 'compilation'> & { readonly view: RouteView },
+  report: IngressReport,
+): readonly string[] {
   const { certificates, ingress, requests, source, usable, warnings } = report;
   const uncertified = usable.filter(({ host, isRouted }) => !certificates.has(host) && (isRouted || !isWildcard(host)));
   const lost = [...new Set(source.parts).difference(new Set(usable))].filter(({ isRouted }) => isRouted);

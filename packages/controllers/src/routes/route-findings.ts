@@ -3,6 +3,7 @@ import type { AnyObject, View } from '../controller.ts';
 import { certificateProblems } from './certificate-problems.ts';
 import { entranceEffects } from './entrance-effects.ts';
 import type { CompiledRoute } from './gateway-routes.ts';
+import { failuresOf } from './ingress-status.ts';
 import type { IngressReport } from './namespace-results.ts';
 import { unknownToNginx } from './nginx-annotation-rows.ts';
 import { ProxyAccess } from './proxy-access.ts';
@@ -19,6 +20,8 @@ export interface RouteFindings {
   /** With one of these, nothing of the object is served. */
   readonly errors: readonly string[];
   readonly warnings: readonly string[];
+  /** The compiler's warnings because of which some requests fail, or do not reach the object. */
+  readonly failures: readonly string[];
   /** Warnings about what the previous controller ignores too. */
   readonly notes: readonly string[];
 }
@@ -57,12 +60,14 @@ export function routeFindings(view: Pick<View, 'of'>, options: FindingOptions): 
   ];
   const routes = compilation.routes.filter(({ parents }) => parents.length > 0);
   return [...compilation.ingresses.reports, ...routes].map((each) => {
-    const { entrances, errors, warnings } = 'ingress' in each ? ofIngress(each) : ofRoute(compilation, each);
+    const { entrances, errors, failures, warnings } =
+      'ingress' in each ? ofIngress({ compilation, view }, each) : ofRoute(compilation, each);
     const all = [...new Set([...warnings, ...needsOf(each).flatMap(unmet)])];
     return {
       object: 'ingress' in each ? each.ingress : each.route,
       entrances,
       errors: [...new Set(errors)].map(withRemedy),
+      failures: [...new Set(failures)].map(withRemedy),
       warnings: all.filter((text) => !text.endsWith(unknownToNginx)).map(withRemedy),
       notes: all.filter((text) => text.endsWith(unknownToNginx)),
     };
@@ -82,8 +87,13 @@ function withRemedy(message: string): string {
   return remedy === undefined ? message : `${message}; ${remedy}`;
 }
 
-function ofIngress({ errors, source, warnings }: IngressReport): Problems {
-  return { entrances: [source.entrance.name], errors, warnings };
+function ofIngress(context: Parameters<typeof failuresOf>[0], report: IngressReport): Problems {
+  const { errors, source, warnings } = report;
+  const failures = [
+    ...failuresOf(context, report).filter((text) => !text.endsWith('from ACME')),
+    ...warnings.filter((text) => text.endsWith('is served by another Ingress')),
+  ];
+  return { entrances: [source.entrance.name], errors, failures, warnings };
 }
 
 function ofRoute({ omissions }: Compilation, compiled: CompiledRoute): Problems {
@@ -96,12 +106,12 @@ function ofRoute({ omissions }: Compilation, compiled: CompiledRoute): Problems 
       const fault = rejection ?? unresolved;
       return fault === undefined ? [] : `listener ${spec.name}${isServed ? '' : ' is not served'}: ${fault.message}`;
     });
+    const failures =
+      cause === undefined ? faults : [`parent ${reference.name} does not serve the route: ${cause.message}`];
     return {
       isServed: rejection === undefined && listeners.some(({ isServed }) => isServed),
-      messages: [
-        ...(cause === undefined ? faults : [`parent ${reference.name} does not serve the route: ${cause.message}`]),
-        ...[gateway.entrance.warning ?? [], gateway.entrance.effects.warnings].flat(),
-      ],
+      failures,
+      messages: [...failures, ...[gateway.entrance.warning ?? [], gateway.entrance.effects.warnings].flat()],
     };
   });
   const dropped = [rules?.invalid ?? [], rules?.rejected ?? [], omissions.get(compiled) ?? []].flat();
@@ -110,15 +120,16 @@ function ofRoute({ omissions }: Compilation, compiled: CompiledRoute): Problems 
     ...outcomes.flatMap(({ messages }) => messages),
     ...foreign.map(({ name }) => `parent ${name} is no Gateway of Berth; add that Gateway, or correct spec.parentRefs`),
   ];
-  const ofRules = [
+  const unserved = [
     ...dropped.map((fault) => `a rule is not served: ${fault}`),
     ...(rules?.unresolved ?? []).map(({ message }) => message),
-    ...(rules?.warnings ?? []),
   ];
+  const ofRules = [...unserved, ...(rules?.warnings ?? [])];
+  const failures = [...outcomes.flatMap((each) => each.failures), ...unserved];
   const entrances = parents.map(({ gateway }) => gateway.entrance.name);
   return outcomes.some(({ isServed }) => isServed)
-    ? { entrances, errors: [], warnings: [...ofParents, ...ofRules] }
-    : { entrances, errors: ofParents, warnings: ofRules };
+    ? { entrances, errors: [], failures, warnings: [...ofParents, ...ofRules] }
+    : { entrances, errors: ofParents, failures, warnings: ofRules };
 }
 
 /** The problems of each Entrance's own settings. Its routes repeat them. */

@@ -1,4 +1,4 @@
-import { proxyNodes, resources, type ServicePortReference, servingProxyOf } from '@berth/api';
+import { type ProxyRoute, proxyNodes, resources, type ServicePortReference, servingProxyOf } from '@berth/api';
 import { needsNewAgent, tlsFailure } from '@berth/proxy';
 import type { View } from '../controller.ts';
 import type { ProxyAddresses } from '../proxy/proxy-addresses.ts';
@@ -51,6 +51,10 @@ export class RouteProblems {
     ];
     const distinct = [...new Map(problems.map((problem) => [problem.message, problem])).values()];
     return distinct.sort((left, right) => Number(left.isUncertain === true) - Number(right.isUncertain === true));
+  }
+
+  ofBackends(route: ProxyRoute): readonly RouteProblem[] {
+    return servicesOf(route).flatMap((service) => this.#ofBackend(service));
   }
 
   *#ofProxies(needs: RouteNeeds, { lostPorts, problem }: ProxyAddresses): Iterable<RouteProblem> {

@@ -99,7 +99,7 @@ async function usedWith(
   quota: Stored<ResourceQuota>,
   draft: ApiObject,
   before: ApiObject | undefined,
-  { additionalOps, kind, name }: AdmissionRequest,
+  { additionalOps, context, kind, name }: AdmissionRequest,
 ): Promise<Readonly<Record<string, string>> | undefined> {
   const { spec = {}, status } = quota;
   if (!isInScope(spec, kind, draft)) return undefined;
@@ -120,9 +120,12 @@ async function usedWith(
   if (grown.length === 0) return undefined;
   const isCounted = grown.every(({ resource }) => status?.used?.[resource] !== undefined);
   const counted = isCounted ? undefined : await count(quota, kind, additionalOps.reader);
+  const { dryRun, replaces } = context;
+  const released = dryRun && replaces && isInScope(spec, kind, replaces) ? quotaUsage(kind, replaces) : undefined;
   const steps = grown.map(({ more, most, resource }) => {
     const known = status?.used?.[resource];
-    const used = known === undefined ? (counted?.get(resource) ?? parseQuantity('0')) : parseQuantity(known);
+    const total = known === undefined ? (counted?.get(resource) ?? parseQuantity('0')) : parseQuantity(known);
+    const used = difference(total, released?.get(resource));
     return { resource, more, most, used, next: addQuantities(used, more) };
   });
   const over = steps.filter(({ most, next }) => compareQuantities(next, most) > 0);

@@ -37,6 +37,8 @@ export interface WriteContext {
   readonly fieldManager?: { readonly name: string; readonly subresource: string };
   readonly fence?: Fence;
   readonly dryRun?: boolean;
+  /** For the dry run of a creation: quotas count as if this object of the same kind had been deleted. */
+  readonly replaces?: ApiObject | undefined;
   /** Shared by the creations of equal pods that differ only in their generated names. */
   readonly siblings?: SiblingGroup;
   /** How unknown fields are handled. Default `Ignore`, which drops them. */

@@ -6,6 +6,7 @@ import {
   Drains,
   type Driver,
   type Finding,
+  nearestNames,
   type Observation,
   observedResources,
   type Performed,
@@ -179,7 +180,13 @@ export class ForkDriver implements Driver {
   async #hitPod({ kind, namespace, pod: name }: PodAction): Promise<Performed> {
     const { core, model } = this.#fork;
     const pod = core.cache.of(resources.pods).get(`${namespace}/${name}`);
-    if (pod === undefined) throw new ScenarioError(`pod ${namespace}/${name} not found`);
+    if (pod === undefined) {
+      const known = core.cache
+        .of(resources.pods)
+        .list()
+        .map(({ metadata }) => `${metadata.namespace}/${metadata.name}`);
+      throw new ScenarioError(`pod ${namespace}/${name} not found${nearestNames(`${namespace}/${name}`, known)}`);
+    }
     if (kind === 'deletePod') await core.registry.delete(resources.pods, { namespace, name }, {}, modelContext);
     else
       model.nodes

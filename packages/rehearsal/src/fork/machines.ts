@@ -1,6 +1,6 @@
 import { hostnameLabel, type Node, resources, zoneLabel } from '@berth/api';
 import type { WriteContext } from '@berth/registry';
-import { ScenarioError, type Target } from '@berth/scenario';
+import { nearestNames, ScenarioError, type Target } from '@berth/scenario';
 import type { ModelledNode, NodePower } from '../model/modelled-node.ts';
 import type { Fork } from './fork.ts';
 
@@ -33,7 +33,8 @@ export function machinesOf(fork: Fork, { kind, name }: Target): Machines {
     node: [...model.nodes.keys()],
     server: fork.state.header.servers.map((each) => each.name),
   }[kind];
-  const listed = `${known.slice(0, 10).join(', ')}${known.length > 10 ? ' and others' : ''}`;
+  if (known.length > 10) throw new ScenarioError(`${kind} "${name}" not found${nearestNames(name, known)}`);
+  const listed = known.join(', ');
   const none = kind === 'zone' ? `no node that you may list has the label ${zoneLabel}` : `you may list no ${kind}`;
   throw new ScenarioError(`${kind} "${name}" not found; ${known.length === 0 ? none : `the ${kind}s are ${listed}`}`);
 }

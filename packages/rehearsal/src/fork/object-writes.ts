@@ -12,8 +12,15 @@ import {
   threeWayPatch,
   withLastApplied,
 } from '@berth/api';
-import type { ObjectName, WriteContext } from '@berth/registry';
-import { type ApplyMode, type Manifest, type ObjectPath, ScenarioError, type StepEffect } from '@berth/scenario';
+import { type ObjectName, objectKey, type WriteContext } from '@berth/registry';
+import {
+  type ApplyMode,
+  type Manifest,
+  nearestNames,
+  type ObjectPath,
+  ScenarioError,
+  type StepEffect,
+} from '@berth/scenario';
 import type { Fork } from './fork.ts';
 
 /** A write that a step made in the fork. */
@@ -23,6 +30,7 @@ export interface RecordedWrite {
   readonly access: Access;
   readonly kind: Kind;
   readonly name: ObjectName;
+  readonly before: Stored<ApiObject> | undefined;
   readonly after: Stored<ApiObject> | undefined;
 }
 
@@ -122,6 +130,7 @@ export class ObjectWrites {
   ): Promise<StepEffect> {
     const { core, skipped } = this.#fork;
     const subject = subjectOf(kind, name);
+    let before: Stored<ApiObject> | undefined;
     const record = (verb: string, after?: Stored<ApiObject>, subresource?: string): void => {
       const { group, plural, version } = kind;
       const { name: own, ...scope } = name;
@@ -133,17 +142,24 @@ export class ObjectWrites {
         ...(verb === 'create' ? {} : { name: own }),
         ...(subresource ? { subresource } : {}),
       };
-      this.writes.push({ subject, access: { verb, path: '', resource }, kind, name, after });
+      this.writes.push({ subject, access: { verb, path: '', resource }, kind, name, before, after });
     };
     if (this.#isWithheld(kind, name)) skipped.set(`the present state of ${subject}, which is withheld`, 1);
     try {
       const read = await core.registry.read(kind, name, { kind: 'local' }).catch((error: unknown) => {
         if (!(error instanceof ApiError && error.reason === 'NotFound')) throw error;
       });
-      return { subject, ...(await write(read?.object(), record)) };
+      before = read?.object();
+      return { subject, ...(await write(before, record)) };
     } catch (error) {
       if (!(error instanceof ApiError)) throw error;
-      return { kind: 'rejected', subject, detail: error.message };
+      const isMissing = error.reason === 'NotFound' && error.message.startsWith(kind.plural);
+      const known = isMissing ? core.cache.of(kind.resource).list() : [];
+      const nearest = nearestNames(
+        objectKey(name),
+        known.map(({ metadata }) => objectKey(metadata)),
+      );
+      return { kind: 'rejected', subject, detail: error.message + nearest };
     }
   }
 

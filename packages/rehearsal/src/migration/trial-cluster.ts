@@ -1,16 +1,4 @@
-import {
-  ApiError,
-  type ApiObject,
-  acmeObjectNames,
-  base64Encode,
-  type Kind,
-  type Node,
-  type Pod,
-  proxyStatusAnnotation,
-  resources,
-  type Service,
-} from '@berth/api';
-import { createCaCertificate, generateKeyPair } from '@berth/control-plane';
+import { ApiError, type ApiObject, acmeObjectNames, type Kind, type Pod, resources, type Service } from '@berth/api';
 import {
   entranceFindings,
   type MissingReference,
@@ -20,6 +8,7 @@ import {
 } from '@berth/controllers';
 import type { Fork } from '../fork/fork.ts';
 import { modelContext } from '../fork/machines.ts';
+import { assumedCertificate, assumedUsers, withProxies } from '../model/route-stand-ins.ts';
 import { openSimulatedCluster } from '../serve/simulated-cluster.ts';
 import { selects } from './controller-workloads.ts';
 import { fieldAt, groupOf, keyOf, kindRole, listAt, textsAt } from './input-kinds.ts';
@@ -28,10 +17,6 @@ import { fieldAt, groupOf, keyOf, kindRole, listAt, textsAt } from './input-kind
 const controllers = ['custom-definition', 'ingress-classes', 'network-settings', 'system-namespaces'];
 /** Long enough for the cache and for these controllers. */
 const settleMs = 1_000;
-/** The hash of an empty password. No proxy receives it. */
-const assumedUsers = 'user:{SHA}2jmj7l5rSw0yVb/vlWAYkK/YBwk=';
-
-const encoded = (text: string): string => base64Encode(new TextEncoder().encode(text));
 
 /** A new cluster in memory, with the real admission and route compiler. */
 export class TrialCluster implements AsyncDisposable {
@@ -118,8 +103,11 @@ export class TrialCluster implements AsyncDisposable {
       const stored = this.#fork.core.cache.of(resources.services).get(missing.key);
       if (stored !== undefined && (!this.assumed.has(id) || missing.port === undefined)) return false;
       content = { spec: { clusterIP: 'None', ports: withPort(stored, missing.port) } };
-    } else if (missing.type === 'users') content = { data: { auth: encoded(assumedUsers) } };
-    else content = { type: 'kubernetes.io/tls', data: await this.#assumedCertificate() };
+    } else if (missing.type === 'users') content = { data: assumedUsers };
+    else {
+      this.#certificate ??= await assumedCertificate(this.#fork.world);
+      content = { type: 'kubernetes.io/tls', data: this.#certificate };
+    }
     if ((await this.write({ ...base, ...content })) !== undefined) return false;
     this.assumed.add(id);
     await this.#fork.world.runFor(1);
@@ -133,16 +121,8 @@ export class TrialCluster implements AsyncDisposable {
   }> {
     const { core, world } = this.#fork;
     await world.runFor(settleMs);
-    // A modelled node runs no proxy, and policies are compared only with proxies that run.
-    const [node] = core.cache.of(resources.nodes).list();
-    const annotations = { [proxyStatusAnnotation]: JSON.stringify({ state: 'ready', ports: [], challenges: [] }) };
-    const patch = { type: 'merge', value: { metadata: { annotations } } } as const;
-    await world.run(
-      core.registry.patch<Node>(resources.nodes, { name: node?.metadata.name ?? '' }, 'object', patch, modelContext),
-    );
-    await world.runFor(settleMs);
     const byNamespace = Map.groupBy(workloads, ({ metadata }) => metadata.namespace);
-    const routes = routeFindings(core.cache, {
+    const routes = routeFindings(withProxies(core.cache), {
       nowMs: world.clock.wallMs(),
       isKnownSecret: (key) => !this.assumed.has(`Secret ${key}`),
       podsOf(key) {
@@ -160,14 +140,6 @@ export class TrialCluster implements AsyncDisposable {
   #kindOf(object: Pick<ApiObject, 'apiVersion' | 'kind'>): Kind | undefined {
     const { all } = this.#fork.core.registry.kinds;
     return all.find(({ apiVersion, kind }) => apiVersion === object.apiVersion && kind === object.kind);
-  }
-
-  async #assumedCertificate(): Promise<Readonly<Record<string, string>>> {
-    if (this.#certificate !== undefined) return this.#certificate;
-    const keys = await generateKeyPair();
-    const pem = await createCaCertificate(this.#fork.world, keys, { commonName: 'assumed', lifetimeMs: 86_400_000 });
-    this.#certificate = { 'tls.crt': encoded(pem), 'tls.key': encoded(keys.privateKey) };
-    return this.#certificate;
   }
 }
 

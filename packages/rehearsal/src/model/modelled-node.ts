@@ -7,7 +7,6 @@ import {
   type PodStatus,
   parseCidr,
   podClaims,
-  podReferences,
   resources,
   type Stored,
   zoneLabel,
@@ -24,6 +23,7 @@ import {
 import type { World } from '@berth/world';
 import type { Withheld } from '../state/withheld.ts';
 import { ModelledPod, type PodHost } from './modelled-pod.ts';
+import { podConfig } from './pod-config.ts';
 import type { LearnedTimes } from './pod-times.ts';
 
 /** `silent`: the agent does not report, but the containers run. */
@@ -37,7 +37,7 @@ export interface NodeDependencies {
   readonly volumeWriter: LocalVolumeReports;
 }
 
-const { configMaps, nodes, persistentVolumeClaims, persistentVolumes, pods, secrets } = resources;
+const { nodes, persistentVolumeClaims, persistentVolumes, pods } = resources;
 
 /** A node and its agent. While connected, it follows the cache and reports through the gateway's own writers. */
 export class ModelledNode implements PodHost, Disposable {
@@ -148,16 +148,13 @@ export class ModelledNode implements PodHost, Disposable {
 
   obstacleOf(pod: Stored<Pod>): string | undefined {
     const { core, withheld } = this.#parts;
-    const kinds = { ConfigMap: configMaps, Secret: secrets, PersistentVolumeClaim: persistentVolumeClaims };
-    // A missing pull secret does not stop a pod.
-    const { imagePullSecrets: _pullSecrets, ...spec } = pod.spec;
-    for (const { kind, name, namespace } of podReferences({ ...pod, spec }, { withOptional: false })) {
-      const resource = kinds[kind as keyof typeof kinds]?.resource;
-      if (resource === undefined || withheld.has(resource, namespace)) continue;
-      if (core.cache.of(resource).get(`${namespace}/${name}`) === undefined)
-        return `${kind.toLowerCase()} "${name}" not found`;
-    }
-    return undefined;
+    const { namespace } = pod.metadata;
+    const [missing] = podConfig(pod, { cache: core.cache, withheld }).missing;
+    if (missing !== undefined || withheld.has(persistentVolumeClaims.resource, namespace)) return missing?.message;
+    const claim = podClaims(pod).find(
+      ({ name }) => core.cache.of(persistentVolumeClaims).get(`${namespace}/${name}`) === undefined,
+    );
+    return claim && `persistentvolumeclaim "${claim.name}" not found`;
   }
 
   prepare(pod: Stored<Pod>): { readonly pulls: boolean; readonly podIp: string | undefined } {

@@ -96,7 +96,7 @@ export class NodeModel implements Disposable {
     } else if (resource === nodes.resource) this.#takeNode(key, after as Stored<Node> | undefined);
     else if (resource === persistentVolumes.resource && after?.metadata.deletionTimestamp !== undefined)
       this.nodes.get(localVolumeLocation(after as PersistentVolume)?.nodeName ?? '')?.reportVolume(key);
-    else if (referencedResources.has(resource) && before === undefined) this.#retryBlockedPods();
+    else if (referencedResources.has(resource) && after !== undefined) this.#retryBlockedPods();
   }
 
   #takeNode(name: string, object: Stored<Node> | undefined): void {

@@ -1,6 +1,7 @@
 import type { Access } from '@berth/api';
 import { serverVersion } from '@berth/control-plane';
 import {
+  defaultChecks,
   type Finding,
   type PlanRequest,
   type PlanResult,
@@ -9,23 +10,29 @@ import {
   runScenario,
   type Scenario,
   ScenarioError,
+  type Step,
   verdictOf,
+  withAccepted,
   withFindings,
+  withIdentifiers,
   withoutExistingProblems,
 } from '@berth/scenario';
+import { ClusterState } from '../comparison/cluster-state.ts';
+import type { ForkAtRest } from '../comparison/pod-replacement.ts';
 import { type Fork, openFork } from '../fork/fork.ts';
 import { ForkDriver } from '../fork/fork-driver.ts';
 import { zonesOf } from '../fork/machines.ts';
 import type { ForkState } from '../state/fork-state.ts';
 import { promoteCanaries } from './canary-promotion.ts';
 import { freeCapacity, missingCapacity } from './capacity.ts';
+import { comparedReport, hasChanges } from './compared-report.ts';
 import { assumed, noteOutsideParts, noteUnusedAssumptions, notSimulated, rolledBack } from './model-limits.ts';
 import { checkUpgrade } from './upgrade-check.ts';
 
 export interface PlanHost {
   /** Whether the user may make a write in the real cluster. */
   mayWrite(access: Access): Promise<boolean>;
-  /** Called before each run. `total` is not known before the first. */
+  /** Called before each run, and again for each further fork that it is compared with. `total` is not known before the first. */
   onRun(done: number, total: number): void;
   /** The simulated time that a cluster gets to settle. */
   readonly settleLimitMs: number;
@@ -34,39 +41,87 @@ export interface PlanHost {
 /** A fork runs untouched for this long after the grace period of a new leader, before the first step. */
 const warmUpMs = 1_000;
 
-/** Runs a request on as many forks of the state as it needs. Rejects with a `ScenarioError` if it cannot run. */
-export async function planForks(state: ForkState, request: PlanRequest, host: PlanHost): Promise<PlanResult> {
-  const start = async (seed: number): Promise<Fork> => {
-    const fork = await openFork(state, { seed, assume: request.assume });
+const lossOf = (zone: string): Step => ({
+  kind: 'action',
+  action: { kind: 'lose', target: { kind: 'zone', name: zone } },
+});
+
+/** The forks of one plan. */
+class PlanForks {
+  readonly host: PlanHost;
+  /** The run in progress, and the number of runs. */
+  progress: readonly [done: number, total: number] = [0, 1];
+  readonly #state: ForkState;
+  readonly #request: PlanRequest;
+  #control: (ForkAtRest & { readonly report: Report }) | undefined;
+  #untouched: ForkAtRest | undefined;
+
+  constructor(state: ForkState, request: PlanRequest, host: PlanHost) {
+    this.#state = state;
+    this.#request = request;
+    this.host = host;
+  }
+
+  async start(seed: number = this.#request.seed): Promise<Fork> {
+    const fork = await openFork(this.#state, { seed, assume: this.#request.assume });
     await fork.world.runFor(fork.graceMs + warmUpMs);
     return fork;
-  };
-  let unused: Fork | undefined = await start(request.seed);
+  }
+
+  /** Tells the problems that the steps cause from those that the cluster has, or is about to have. */
+  async control(): Promise<ForkAtRest & { readonly report: Report }> {
+    if (this.#control !== undefined) return this.#control;
+    const { checks, limits } = this.#request;
+    // The steps may create what a check names, so the control run has its checks without names.
+    const general = checks.map(({ name: _name, namespace: _namespace, ...check }) => check);
+    const { namespaces: _namespaces, ...otherLimits } = limits;
+    const { fork, report } = await this.#run({ ...this.#request, steps: [], checks: general, limits: otherLimits });
+    this.#control = { fork, report, state: new ClusterState(fork) };
+    return this.#control;
+  }
+
+  async baseline(): Promise<ForkAtRest> {
+    if (this.#control !== undefined) return this.#control;
+    const fork = this.#untouched?.fork ?? (await this.start());
+    this.#untouched ??= { fork, state: new ClusterState(fork) };
+    return this.#untouched;
+  }
+
+  lose(zone: string, moment: 'before' | 'after'): Promise<{ readonly fork: Fork; readonly report: Report }> {
+    const changes = moment === 'before' ? [] : this.#request.steps;
+    const steps = [...changes, { kind: 'settle', limitMs: this.host.settleLimitMs } as const, lossOf(zone)];
+    return this.#run({ ...this.#request, steps, checks: defaultChecks, limits: {} });
+  }
+
+  async #run(request: PlanRequest): Promise<{ readonly fork: Fork; readonly report: Report }> {
+    this.host.onRun(...this.progress);
+    const fork = await this.start();
+    using _promoting = promoteCanaries(fork);
+    const options = { settleLimitMs: this.host.settleLimitMs, keepsFaults: true };
+    return { fork, report: await runScenario(new ForkDriver(fork, request.namespace), request, options) };
+  }
+}
+
+/** Runs a request on as many forks of the state as it needs. Rejects with a `ScenarioError` if it cannot run. */
+export async function planForks(state: ForkState, request: PlanRequest, host: PlanHost): Promise<PlanResult> {
+  const forks = new PlanForks(state, request, host);
+  let unused: Fork | undefined = await forks.start();
   const zones = request.eachZone ? zonesOf(unused) : [undefined];
   if (zones.length === 0) throw new ScenarioError('no node that you may list has a zone, so no zone can be lost');
-  let control: Report | undefined;
-  /** Tells the problems that the steps cause from those that the cluster has, or is about to have. */
-  const controlRun = async (): Promise<Report> => {
-    const { settleLimitMs } = host;
-    control ??= await runScenario(
-      new ForkDriver(await start(request.seed)),
-      { ...request, steps: [] },
-      { settleLimitMs },
-    );
-    return control;
-  };
   const runs: PlanRun[] = [];
   for (const zone of zones)
     for (let seed = request.seed; seed < request.seed + request.seeds; seed++) {
-      host.onRun(runs.length, zones.length * request.seeds);
-      const loss =
-        zone === undefined
-          ? []
-          : [{ kind: 'action', action: { kind: 'lose', target: { kind: 'zone', name: zone } } } as const];
-      const fork = unused ?? (await start(seed));
+      forks.progress = [runs.length, zones.length * request.seeds];
+      host.onRun(...forks.progress);
+      const fork = unused ?? (await forks.start(seed));
       unused = undefined;
-      const run = await runOnce(fork, { ...request, seed, steps: [...request.steps, ...loss] }, host, controlRun);
-      runs.push(zone === undefined ? run : { zone, ...run });
+      const steps = zone === undefined ? request.steps : [...request.steps, lossOf(zone)];
+      // Further seeds would repeat the same forks for the zones.
+      const checks = request.checks.filter(({ kind }) => kind !== 'zonesSurvivable' || seed === request.seed);
+      const run = await runOnce(fork, { ...request, seed, steps, checks }, forks);
+      const findings =
+        zone === undefined ? run.findings : await withEarlierLosses(run, { ...request, seed }, zone, forks);
+      runs.push({ ...(zone !== undefined && { zone }), ...run, findings: withIdentifiers(findings, zone) });
     }
   const result = {
     source: state.source,
@@ -74,24 +129,50 @@ export async function planForks(state: ForkState, request: PlanRequest, host: Pl
     runs,
     ...(request.upgrade ? { upgrade: await checkUpgrade(state) } : {}),
   };
-  return { ...result, verdict: verdictOf(result) };
+  return withAccepted({ ...result, verdict: verdictOf(result) }, request.accept ?? []);
 }
 
-async function runOnce(
-  fork: Fork,
+/** Marks each failure of a lost zone by whether the loss causes it without the changes too. */
+async function withEarlierLosses(
+  { findings }: PlanRun,
   request: PlanRequest,
-  host: PlanHost,
-  controlRun: () => Promise<Report>,
-): Promise<PlanRun> {
+  zone: string,
+  forks: PlanForks,
+): Promise<readonly Finding[]> {
+  if (!hasChanges(request) || !findings.some(({ severity }) => severity === 'failure')) return findings;
+  forks.host.onRun(...forks.progress);
+  const checks = request.checks.map(({ name: _name, namespace: _namespace, ...check }) => check);
+  const alone = await runOnce(
+    await forks.start(request.seed),
+    { ...request, steps: [lossOf(zone)], checks, limits: {} },
+    forks,
+  );
+  const identityOf = ({ check, id, subject }: Finding): string =>
+    id ?? `${check === 'scheduled' ? 'recovered' : check} ${subject}`;
+  const known = new Set(alone.findings.filter(({ severity }) => severity === 'failure').map(identityOf));
+  return findings.map((each) =>
+    each.severity === 'failure' ? { ...each, alsoWithoutChanges: known.has(identityOf(each)) } : each,
+  );
+}
+
+async function runOnce(fork: Fork, request: PlanRequest, forks: PlanForks): Promise<PlanRun> {
   const { core, skipped, state, times } = fork;
+  const { host } = forks;
   const wasAtRest = core.store.status().revision === state.header.revision;
+  const original = new ClusterState(fork);
   skipped.clear();
   times.assumed.clear();
   using _noting = noteOutsideParts(fork);
   using _promoting = promoteCanaries(fork);
   using _unused = noteUnusedAssumptions(fork, request.assume);
   const driver = new ForkDriver(fork, request.namespace);
-  const measured = await runScenario(driver, request, { settleLimitMs: host.settleLimitMs, keepsFaults: true });
+  let wasHealthy = true;
+  const measured = await runScenario(driver, request, {
+    ...{ settleLimitMs: host.settleLimitMs, keepsFaults: true, namespace: request.namespace },
+    onBegin(isHealthy) {
+      wasHealthy = isHealthy;
+    },
+  });
   const isPlaced = state.source.placement !== 'none';
   const facts = {
     seed: request.seed,
@@ -99,24 +180,34 @@ async function runOnce(
     assumed: assumed(fork, hasZoneFaults(request)),
     notSimulated: notSimulated(fork),
   };
-  const own = [
-    ...(await writeFindings(fork, driver, host)),
-    ...(request.strict ? facts.notSimulated.map(strictFinding) : []),
-  ];
-  const wasUnhealthy = [...measured.workloads, ...measured.budgets].some(({ openSinceMs }) => openSinceMs === 0);
-  const needsControl = measured.findings.length > 0 && (!wasAtRest || wasUnhealthy);
-  const report = needsControl
-    ? withoutExistingProblems(measured, request.steps.length === 0 ? measured : await controlRun())
-    : measured;
-  const advice = isPlaced ? await missingCapacity(fork, report) : new Map<string, string>();
+  const own = await writeFindings(fork, driver, host);
+  const wasBroken = measured.budgets.some(({ openSinceMs }) => openSinceMs === 0);
+  const needsControl = !wasHealthy || (measured.findings.length > 0 && (!wasAtRest || wasBroken));
+  const control = !needsControl
+    ? undefined
+    : request.steps.length === 0
+      ? { report: measured, state: new ClusterState(fork) }
+      : await forks.control();
+  const caused = control === undefined ? measured : withoutExistingProblems(measured, control.report);
   const unplaced = new Set(
-    isPlaced ? [] : report.workloads.filter(({ pending }) => pending.length > 0).map(({ id }) => id),
+    isPlaced ? [] : caused.workloads.filter(({ pending }) => pending.length > 0).map(({ id }) => id),
   );
-  const findings = report.findings.flatMap((finding): readonly Finding[] => {
-    const text = finding.check === 'scheduled' ? advice.get(finding.subject) : undefined;
-    return unplaced.has(finding.subject) ? [] : [text === undefined ? finding : { ...finding, advice: text }];
+  const { limitsReached, ...report } = await comparedReport({
+    ...{ fork, request, original, writes: driver.objects.writes, before: control?.state ?? original },
+    report: withFindings(
+      caused,
+      caused.findings.filter(({ subject }) => !unplaced.has(subject)),
+    ),
+    baseline: () => forks.baseline(),
+    lose: (zone, moment) => forks.lose(zone, moment),
   });
-  return { ...withFindings(report, [...own, ...findings]), ...facts };
+  const advice = isPlaced ? await missingCapacity(fork, report) : new Map<string, string>();
+  const findings = report.findings.map((finding): Finding => {
+    const text = finding.check === 'scheduled' ? advice.get(finding.subject) : undefined;
+    return text === undefined ? finding : { ...finding, advice: text };
+  });
+  const strict = request.strict ? [...facts.notSimulated, ...limitsReached].map(strictFinding) : [];
+  return { ...report, ...withFindings(report, [...own, ...strict, ...findings]), ...facts };
 }
 
 function hasZoneFaults({ steps }: Scenario): boolean {
@@ -146,5 +237,6 @@ async function writeFindings(fork: Fork, driver: ForkDriver, { mayWrite }: PlanH
 }
 
 function strictFinding(what: string): Finding {
-  return { check: 'simulated', severity: 'failure', subject: '', message: `not simulated: ${what}`, lasting: 0 };
+  const id = `simulated:${what.replace(/ \([\d,]+ calls?\)$/, '').replaceAll(/[^\w./-]+/g, '-')}`;
+  return { id, check: 'simulated', severity: 'failure', subject: '', message: `not simulated: ${what}`, lasting: 0 };
 }

@@ -12,7 +12,7 @@ export interface LossOutcome extends Condition {
 export function lossOutcome(run: PlanRun): LossOutcome {
   const { findings, quorum, workloads } = run;
   const existing = new Set(findings.filter(({ severity }) => severity === 'existing').map(({ subject }) => subject));
-  const outages = [quorum, ...workloads.filter(({ id }) => !existing.has(id))];
+  const outages = [quorum, ...workloads.filter(({ id, isUnrelated }) => !isUnrelated && !existing.has(id))];
   const lasts = outages.some(({ openSinceMs }) => openSinceMs !== undefined);
   const [failure, warning] = ['failure', 'warning'].map((wanted) =>
     findings.find(({ severity }) => severity === wanted),

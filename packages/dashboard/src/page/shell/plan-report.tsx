@@ -1,4 +1,4 @@
-import { counted, durationText, type Finding, type PlanResult, type WorkloadResult } from '@berth/scenario';
+import { counted, durationText, type Finding, type PlanResult, passedText, type WorkloadResult } from '@berth/scenario';
 import { type ReactElement, useEffect, useState } from 'react';
 import type { Plan } from '../cluster/plan-request.ts';
 import type { Health } from '../model/health.ts';
@@ -11,6 +11,8 @@ const severities: Readonly<Record<Finding['severity'], { readonly health: Health
   warning: { health: 'waiting', label: 'Warning' },
   existing: { health: 'unknown', label: 'Existing problem' },
 };
+
+const severityOrder = Object.keys(severities);
 
 /** Further rows of a list are only counted. */
 const rowsMax = 50;
@@ -47,9 +49,7 @@ function Summary({ plan }: { readonly plan: Plan }): ReactElement | string {
       ? ['bad', `${counted(count('failure'), 'check')} failed.`]
       : verdict === 'notSettled'
         ? ['waiting', `The cluster did not settle within ${durationText(runs[0]?.durationMs ?? 0)}.`]
-        : count('warning') > 0
-          ? ['waiting', `All checks hold, with ${counted(count('warning'), 'warning')}.`]
-          : ['good', 'All checks hold.'];
+        : [count('warning') > 0 ? 'waiting' : 'good', passedText(runs)];
   return (
     <>
       <Mark health={health} /> <strong>{text}</strong>
@@ -78,6 +78,9 @@ function Details({ result: { runs, source } }: { readonly result: PlanResult }):
       message: `${zone === undefined ? '' : `Without ${zone}: `}${finding.message}`,
     })),
   );
+  findings.sort((a, b) => severityOrder.indexOf(a.severity) - severityOrder.indexOf(b.severity));
+  const workloads = only?.workloads.filter(({ isUnrelated }) => isUnrelated !== true) ?? [];
+  const removedRoutes = runs.flatMap(({ effects }) => effects.filter(({ subject }) => subject.startsWith('route ')));
   const { created = 0, deleted = 0, pending = 0, waiting = 0 } = only?.pods ?? {};
   return (
     <>
@@ -95,10 +98,18 @@ function Details({ result: { runs, source } }: { readonly result: PlanResult }):
           {findings.length > rowsMax ? <li>and {findings.length - rowsMax} more</li> : null}
         </ul>
       )}
-      {only === undefined || only.workloads.length === 0 ? null : <Workloads workloads={only.workloads} />}
+      {workloads.length === 0 ? null : <Workloads workloads={workloads} />}
       {only === undefined ? null : (
         <p>{`Pods: ${created} created, ${deleted} deleted, ${pending} pending, ${waiting} not ready at the end.`}</p>
       )}
+      <Sentences
+        title="Notes"
+        texts={[
+          ...removedRoutes.map(({ detail, subject }) => `${subject}: ${detail}`),
+          ...runs.flatMap(({ notes = [] }) => notes),
+        ]}
+      />
+      <Sentences title="Not judged" texts={runs.flatMap(({ notJudged = [] }) => notJudged)} />
       <Sentences title="Not simulated" texts={runs.flatMap(({ notSimulated }) => notSimulated)} />
       <Sentences title="Assumed" texts={runs.flatMap(({ assumed }) => assumed)} />
       <small>{`Simulated at revision ${source.revision}. No program ran, so the plan cannot know whether an image works.`}</small>

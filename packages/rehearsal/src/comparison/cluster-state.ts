@@ -1,0 +1,175 @@
+import {
+  type ApiObject,
+  type DaemonSet,
+  isFinalPhase,
+  type Job,
+  type Kind,
+  networkSettingsKey,
+  newClusterNetworkSettings,
+  type Pod,
+  type PodTemplateSpec,
+  resources,
+  type Stored,
+} from '@berth/api';
+import type { KindCache } from '@berth/registry';
+import { controllerOf } from '@berth/scenario';
+import type { Fork } from '../fork/fork.ts';
+import { type PodConfig, podConfig } from '../model/pod-config.ts';
+import { indexOf, type ObjectView } from '../model/route-stand-ins.ts';
+import type { Withheld } from '../state/withheld.ts';
+
+/** An object that has or creates pods, and that no such object controls. */
+export interface Workload {
+  /** Such as `deployment/shop/web`. */
+  readonly id: string;
+  readonly namespace: string;
+  readonly object: Stored<ApiObject>;
+  /** The pod that it would create next, before admission. */
+  readonly template: Pod;
+  /** Those that have not finished and are not terminating. */
+  readonly pods: readonly Stored<Pod>[];
+  /** It creates no pod until a user changes it. */
+  readonly isIdle: boolean;
+  readonly config: PodConfig;
+}
+
+interface WorkloadSpec {
+  readonly replicas?: number;
+  readonly suspend?: boolean;
+  readonly template?: PodTemplateSpec;
+  readonly jobTemplate?: { readonly spec?: { readonly template?: PodTemplateSpec } };
+  readonly volumeClaimTemplates?: readonly ApiObject[];
+}
+
+const { cronJobs, daemonSets, deployments, jobs, pods, replicaSets, replicationControllers, statefulSets } = resources;
+const { configMaps } = resources;
+const [settingsNamespace = '', settingsName = ''] = networkSettingsKey.split('/');
+/** If the network settings are withheld, those of a new cluster are assumed. */
+const settingsPlace = { namespace: settingsNamespace, name: settingsName };
+/** Owners come before what they control. */
+const workloadKinds = [
+  deployments,
+  statefulSets,
+  daemonSets,
+  cronJobs,
+  replicationControllers,
+  replicaSets,
+  jobs,
+  pods,
+];
+
+/** The objects of a fork at one moment. Taking it copies no object, and indexes are built on first use. */
+export class ClusterState implements ObjectView {
+  readonly of: ObjectView['of'];
+  readonly withheld: Withheld;
+  readonly domain: string;
+  #workloads: { readonly byId: Map<string, Workload>; readonly byUid: Map<string, Workload> } | undefined;
+
+  constructor({ core: { cache, settings }, state }: Fork) {
+    const lists = new Map(
+      cache
+        .counts()
+        .keys()
+        .map((resource) => [resource, cache.of(resource).list()] as const),
+    );
+    if (state.withheld.has(configMaps.resource, settingsPlace.namespace)) {
+      const assumed = { apiVersion: 'v1', kind: 'ConfigMap', metadata: settingsPlace, data: newClusterNetworkSettings };
+      lists.set(configMaps.resource, [assumed as ApiObject as Stored<ApiObject>, ...cache.of(configMaps).list()]);
+    }
+    const indexes = new Map<string, KindCache<ApiObject>>();
+    this.withheld = state.withheld;
+    this.domain = settings.clusterDomain;
+    this.of = ((kind: Kind | string) => {
+      const resource = typeof kind === 'string' ? kind : kind.resource;
+      const index = indexes.get(resource) ?? indexOf(resource, lists.get(resource) ?? []);
+      indexes.set(resource, index);
+      return index;
+    }) as ObjectView['of'];
+  }
+
+  /** By ID. */
+  get workloads(): ReadonlyMap<string, Workload> {
+    this.#workloads ??= this.#findWorkloads();
+    return this.#workloads.byId;
+  }
+
+  workloadOf({ metadata }: Stored<Pod>): Workload | undefined {
+    this.#workloads ??= this.#findWorkloads();
+    return this.#workloads.byUid.get(metadata.uid);
+  }
+
+  #findWorkloads() {
+    const byId = new Map<string, Workload>();
+    const byUid = new Map<string, Workload & { readonly pods: Stored<Pod>[] }>();
+    const autoscaled = new Set(
+      this.of(resources.horizontalPodAutoscalers)
+        .list()
+        .filter(({ spec }) => spec.minReplicas === 0)
+        .map(({ metadata, spec: { scaleTargetRef: target } }) => idOf(target.kind, { ...metadata, name: target.name })),
+    );
+    for (const kind of workloadKinds as readonly Kind[])
+      for (const object of this.of(kind).list()) {
+        if (object.metadata.deletionTimestamp !== undefined) continue;
+        const owner = byUid.get(controllerOf(object)?.uid ?? '');
+        const workload = owner ?? this.#workloadOf(object, autoscaled);
+        byUid.set(object.metadata.uid, workload);
+        if (owner === undefined) byId.set(workload.id, workload);
+        const pod = object.kind === 'Pod' ? (object as Stored<Pod>) : undefined;
+        if (pod !== undefined && !isFinalPhase(pod.status?.phase)) workload.pods.push(pod);
+      }
+    return { byId, byUid };
+  }
+
+  #workloadOf(object: Stored<ApiObject>, autoscaled: ReadonlySet<string>): Workload & { readonly pods: Stored<Pod>[] } {
+    const id = idOf(object.kind, object.metadata);
+    const template = templateOf(object);
+    const objects = { cache: this, withheld: this.withheld };
+    let config: PodConfig | undefined;
+    return {
+      ...{ id, object, template, namespace: object.metadata.namespace ?? '', pods: [] },
+      isIdle: isIdle(object) && !autoscaled.has(id),
+      get config() {
+        config ??= podConfig(template, objects);
+        return config;
+      },
+    };
+  }
+}
+
+/** As reports name objects: `deployment/shop/web`. */
+export function idOf(
+  kind: string,
+  { name, namespace }: { readonly name?: string; readonly namespace?: string },
+): string {
+  return [kind.toLowerCase(), namespace ?? [], name].flat().join('/');
+}
+
+function templateOf(object: Stored<ApiObject>): Pod {
+  if (object.kind === 'Pod') return object as Stored<Pod>;
+  const { name, namespace = '', uid } = object.metadata;
+  const { jobTemplate, template = jobTemplate?.spec?.template, volumeClaimTemplates = [] } = specOf(object);
+  const { annotations = {}, labels = {} } = template?.metadata ?? {};
+  const claimed = volumeClaimTemplates.map(({ metadata: { name: volume = '' } }) => ({
+    name: volume,
+    persistentVolumeClaim: { claimName: `${volume}-${name}-0` },
+  }));
+  const own = template?.spec?.volumes?.filter((volume) => !claimed.some((each) => each.name === volume.name)) ?? [];
+  return {
+    apiVersion: 'v1',
+    kind: 'Pod',
+    metadata: { name, namespace, uid, annotations, labels },
+    spec: { containers: [], ...template?.spec, volumes: [...own, ...claimed] },
+  };
+}
+
+export function specOf(object: ApiObject): WorkloadSpec {
+  return (object as { readonly spec?: WorkloadSpec }).spec ?? {};
+}
+
+function isIdle(object: Stored<ApiObject>): boolean {
+  const { replicas, suspend } = specOf(object);
+  if (object.kind === 'Pod') return isFinalPhase((object as Stored<Pod>).status?.phase);
+  const { conditions = [] } = (object as Stored<Job | DaemonSet>).status ?? {};
+  const isFinished = conditions.some(({ status, type }) => status === 'True' && ['Complete', 'Failed'].includes(type));
+  return replicas === 0 || suspend === true || isFinished;
+}

@@ -1,0 +1,348 @@
+import {
+  type ApiObject,
+  deepEqual,
+  type GatewayRoute,
+  gatewayResources,
+  ingressClassAnnotation,
+  networkSettings,
+  networkSettingsKey,
+  type RouteSource,
+  type RouteTarget,
+  resources,
+  type ServicePortReference,
+  type Stored,
+} from '@berth/api';
+import {
+  missingReference,
+  type RequestOutcome,
+  RequestOutcomes,
+  type RouteFindings,
+  type RouteRequest,
+  routeFindings,
+} from '@berth/controllers';
+import { nearestNames } from '@berth/scenario';
+import {
+  hasValues,
+  type ObjectView,
+  withAssumedClasses,
+  withAssumedSecrets,
+  withProxies,
+} from '../model/route-stand-ins.ts';
+import { type ClusterState, idOf } from './cluster-state.ts';
+import { type Comparison, listed, type Problem } from './comparison.ts';
+
+/** Further rules of the route table are not followed. Each counts once for HTTP and once for HTTPS. */
+const requestsMax = 20_000;
+
+export const routeResources: readonly string[] = [
+  resources.ingresses.resource,
+  gatewayResources.httpRoutes,
+  gatewayResources.grpcRoutes,
+  gatewayResources.tlsRoutes,
+];
+
+export interface RouteOptions {
+  /** The same for both states, so that no certificate expires between them. */
+  readonly nowMs: number;
+  readonly certificate: Readonly<Record<string, string>>;
+  /** The state whose Ingresses have the status that the real cluster gave them. */
+  readonly original: ClusterState;
+}
+
+export interface FollowedRequest {
+  readonly request: RouteRequest;
+  readonly outcome: RequestOutcome;
+}
+
+/** The routes of one state, as the real compiler serves them. */
+export class ServedRoutes {
+  readonly view: ObjectView;
+  readonly outcomes: RequestOutcomes;
+  readonly followed: readonly FollowedRequest[];
+  /** By the ID of the object. */
+  readonly findings: ReadonlyMap<string, RouteFindings>;
+  /** The Secrets of certificates whose names and dates are unknown. */
+  readonly unknownSecrets: Set<string> = new Set();
+  /** The addresses that lead to each Service, by `NAMESPACE/NAME`. */
+  readonly byService: ReadonlyMap<string, readonly { readonly address: string; readonly port: number }[]>;
+
+  constructor(state: ClusterState, { certificate, nowMs, original }: RouteOptions) {
+    const { withheld } = state;
+    const isKnownSecret = (key: string): boolean => {
+      const isKnown = hasValues(state.of(resources.secrets).get(key));
+      if (!isKnown) this.unknownSecrets.add(key);
+      return isKnown;
+    };
+    this.view = withProxies(withAssumedSecrets(withAssumedClasses(state, withheld, original), withheld, certificate));
+    const outcomes = new RequestOutcomes(this.view, { nowMs, isKnownSecret });
+    this.outcomes = outcomes;
+    this.followed = [
+      ...outcomes
+        .requests()
+        .take(requestsMax)
+        .map((request) => ({ request, outcome: outcomes.of(request) })),
+    ];
+    const found = routeFindings(this.view, { nowMs, isKnownSecret, podsOf: () => [] });
+    this.findings = new Map(found.map((each) => [idOf(each.object.kind, each.object.metadata), each]));
+    const uses = this.followed.flatMap(({ outcome, request }) =>
+      servicesOf(outcome).map((service) => ({ key: keyOf(service), address: addressOf(request), port: service.port })),
+    );
+    this.byService = Map.groupBy(uses, ({ key }) => key);
+  }
+
+  /** Why the compiler does not serve all of an object. */
+  faultsOf(id: string): readonly string[] {
+    const { errors = [], failures = [] } = this.findings.get(id) ?? {};
+    return [...errors, ...failures];
+  }
+}
+
+export interface RoutePair {
+  readonly before: ServedRoutes;
+  readonly after: ServedRoutes;
+}
+
+const keyOf = ({ name, namespace }: ServicePortReference): string => `${namespace}/${name}`;
+const sourceId = (source: RouteSource | undefined): string => (source === undefined ? '' : idOf(source.kind, source));
+
+export function servicesOf({ targets }: RequestOutcome): readonly ServicePortReference[] {
+  return targets.flatMap(({ service }) => service ?? []);
+}
+
+/** `shop.example/api`. It is the same for HTTP and HTTPS on their usual ports. */
+export function addressOf({ frontend: { port }, host, rule }: RouteRequest): string {
+  return `${host}${port === 80 || port === 443 ? '' : `:${port}`}${rule?.path.value.replace(/\.\*$/, '') ?? ''}`;
+}
+
+/** Each request that reached a ready pod must still do so, and each new one must. */
+export function compareRoutes(comparison: Comparison, routes: RoutePair): void {
+  const { after, before } = routes;
+  const explained = new Set<string>();
+  const add = (problem: Problem): void => {
+    explained.add(problem.subject);
+    comparison.add('routesServed', problem);
+  };
+  const removed = new Map<string, Set<string>>();
+  for (const followed of before.followed) {
+    const change = changeOf(comparison, routes, followed);
+    const subject = sourceId(followed.outcome.source);
+    if (change.isRemoved) removed.set(subject, (removed.get(subject) ?? new Set()).add(addressOf(followed.request)));
+    for (const problem of change.problems) add(problem);
+  }
+  for (const [subject, addresses] of removed)
+    comparison.effects.push({
+      kind: 'deleted',
+      subject: `route ${listed(addresses)}`,
+      detail: `no longer served by ${subject}`,
+    });
+  for (const { outcome, request } of after.followed) {
+    if (outcome.failure === undefined) continue;
+    const [address, subject, earlier] = [addressOf(request), sourceId(request.source), before.outcomes.of(request)];
+    const cause = causeOf(comparison, after, outcome, subject);
+    const isOld = earlier.failure !== undefined && sourceId(earlier.source) === sourceId(outcome.source);
+    if (isUnknown(comparison, cause)) continue;
+    const message = `the route ${address} of ${subject} ${isOld ? 'is not' : 'will not be'} served: ${cause}`;
+    add({ id: `route:${address}`, subject, message, severity: isOld ? 'existing' : 'failure' });
+  }
+  for (const resource of routeResources)
+    for (const object of comparison.after.of(resource).list()) compareObject(comparison, routes, object, explained);
+  noteLimits(comparison, routes);
+}
+
+function changeOf(
+  comparison: Comparison,
+  routes: RoutePair,
+  { outcome: old, request }: FollowedRequest,
+): { readonly problems: readonly Problem[]; readonly isRemoved?: true } {
+  if (old.failure !== undefined) return { problems: [] };
+  const now = routes.after.outcomes.of(request);
+  const [address, subject] = [addressOf(request), sourceId(old.source)];
+  const route = `the route ${address} of ${subject}`;
+  const problem = (severity: Problem['severity'], aspect: string, message: string): Problem => ({
+    ...{ id: `${aspect}:${address}`, subject },
+    ...{ message, severity },
+  });
+  const isReplaced = sourceId(now.source) !== subject || !deepEqual(now.rule?.path, old.rule?.path);
+  const isDiverted =
+    isReplaced &&
+    old.targets.length > 0 &&
+    !now.targets.some((each) => old.targets.some((was) => isSameBackend(each, was)));
+  if ((isDiverted || (isReplaced && now.failure !== undefined)) && isRemovedOnPurpose(comparison, old)) {
+    const left = servicesOf(old)
+      .map(keyOf)
+      .filter((key) => isLeftUnrouted(comparison, routes, key));
+    const message = `${route} is deleted, and no other route leads to service/${left[0]}, which remains`;
+    return { isRemoved: true, problems: left.length === 0 ? [] : [problem('warning', 'route', message)] };
+  }
+  if (now.failure !== undefined) {
+    const cause = causeOf(comparison, routes.after, now, subject);
+    if (isUnknown(comparison, cause)) return { problems: [] };
+    const loss = now.failure.stage === 'https' ? 'loses HTTPS' : 'is no longer served';
+    return { problems: [problem('failure', 'route', `${route} ${loss}: ${cause}`)] };
+  }
+  const isConditional = (old.rule?.headers ?? old.rule?.query ?? old.rule?.method) !== undefined;
+  // A rule that becomes a redirect, or is widened, has not gone to another application.
+  const isTaken = isDiverted && !isConditional && (now.targets.length > 0 || sourceId(now.source) !== subject);
+  const [backend] = servicesOf(now);
+  const taker = `the rule ${now.rule?.path.value} of ${sourceId(now.source)}${backend ? `, for service/${keyOf(backend)}` : ''}`;
+  const lost = old.protections.filter((each) => now.targets.length > 0 && !now.protections.includes(each));
+  const problems = [
+    isTaken && problem('failure', 'route', `${route} is taken over by ${taker}`),
+    now.certificateProblem !== undefined &&
+      old.certificateProblem === undefined &&
+      !now.certificateProblem.endsWith('stays in use') &&
+      problem('failure', 'route', `clients of ${route} will reject its certificate: ${now.certificateProblem}`),
+    lost.length > 0 && problem('warning', 'protection', `${route} loses its ${lost.join(' and its ')}`),
+    changesProtocol(comparison, old, now) &&
+      problem(
+        'warning',
+        'protocol',
+        `${route} switches TLS to its pods on or off, but the pods and their port stay the same`,
+      ),
+  ];
+  return { problems: problems.filter((each) => each !== false) };
+}
+
+function isSameBackend(left: RouteTarget, right: RouteTarget): boolean {
+  return left.service && right.service
+    ? keyOf(left.service) === keyOf(right.service)
+    : deepEqual(left.external, right.external);
+}
+
+function changesProtocol({ after, before }: Comparison, old: RequestOutcome, now: RequestOutcome): boolean {
+  return now.targets.some(({ service, tls }) => {
+    const earlier = old.targets.find((each) => deepEqual(each.service, service));
+    if (service === undefined || earlier === undefined || (tls === undefined) === (earlier.tls === undefined))
+      return false;
+    const [was, is] = [before, after].map((state) => {
+      const { ports, selector = {} } = state.of(resources.services).get(keyOf(service))?.spec ?? {};
+      const pods = state.of(resources.pods).labelled(service.namespace, selector);
+      return [ports?.map(({ targetPort }) => targetPort), pods.map(({ metadata }) => metadata.uid)];
+    });
+    return deepEqual(was, is);
+  });
+}
+
+/** A step has deleted the object of the route or its namespace, or the route goes together with its Services. */
+function isRemovedOnPurpose({ after, changes: { deleted } }: Comparison, old: RequestOutcome): boolean {
+  if (deleted.has(sourceId(old.source)) || deleted.has(`namespace/${old.source?.namespace}`)) return true;
+  const isGone = (service: ServicePortReference): boolean =>
+    after.of(resources.services).get(keyOf(service)) === undefined;
+  return servicesOf(old).length > 0 && servicesOf(old).every(isGone);
+}
+
+function isLeftUnrouted({ after }: Comparison, routes: RoutePair, key: string): boolean {
+  return after.of(resources.services).get(key) !== undefined && !routes.after.byService.has(key);
+}
+
+function causeOf(
+  comparison: Comparison,
+  routes: ServedRoutes,
+  { failure, source }: RequestOutcome,
+  subject: string,
+): string {
+  if (failure?.stage === 'backend') return failure.message;
+  const id = failure?.stage === 'refused' ? sourceId(source) : subject;
+  const object = routeResources
+    .flatMap((resource) => comparison.after.of(resource).get(id.slice(id.indexOf('/') + 1)) ?? [])
+    .find(({ kind, metadata }) => idOf(kind, metadata) === id);
+  const faults =
+    object !== undefined && !routes.findings.has(id) ? [unservedCause(routes.view, object).text] : routes.faultsOf(id);
+  return faults.length === 0 ? (failure?.message ?? '') : faults.slice(0, 2).join('; ');
+}
+
+/** Whether the cause may be an object that the user may not list. That is recorded. */
+function isUnknown({ after: { withheld }, notJudged }: Comparison, cause: string): boolean {
+  const { type, ...reference } = missingReference(cause) ?? {};
+  const isHidden =
+    (/Entrance/.test(cause) && withheld.has(resources.entrances.resource)) ||
+    ((type === 'middleware' || type === 'authServer') && withheld.has(resources.services.resource, 'kube-system')) ||
+    (type === 'service' &&
+      'key' in reference &&
+      withheld.has(resources.services.resource, reference.key.split('/')[0]));
+  if (isHidden) notJudged.add('routes that depend on objects that you may not list');
+  return isHidden;
+}
+
+/** Why the built-in ingress ignores an object. `isForeign`: another controller may serve it. */
+function unservedCause(
+  view: ObjectView,
+  object: Stored<ApiObject>,
+): { readonly text: string; readonly isForeign: boolean } {
+  if (object.kind !== 'Ingress') {
+    const parents = ((object as Stored<GatewayRoute>).spec?.parentRefs ?? []).map(
+      ({ kind = 'Gateway', name, namespace = object.metadata.namespace }) => ({ kind, key: `${namespace}/${name}` }),
+    );
+    const isForeign = parents.some(
+      ({ key, kind }) => kind !== 'Gateway' || view.of(gatewayResources.gateways).get(key),
+    );
+    const text = `its parent ${listed(parents.map(({ key }) => key))} ${isForeign ? 'is no Gateway of Berth' : 'does not exist'}`;
+    return { text, isForeign };
+  }
+  const { metadata, spec } =
+    view.of(resources.ingresses).get(`${object.metadata.namespace}/${object.metadata.name}`) ?? {};
+  const name = spec?.ingressClassName ?? metadata?.annotations?.[ingressClassAnnotation];
+  const known = view
+    .of(resources.ingressClasses)
+    .list()
+    .map((each) => each.metadata.name);
+  const { ingress: mode } = networkSettings(view.of(resources.configMaps).get(networkSettingsKey));
+  if (mode === 'off') return { text: 'the built-in ingress is off', isForeign: true };
+  if (name === undefined)
+    return { text: 'it names no ingress class, and no class of Berth is the default', isForeign: true };
+  return known.includes(name)
+    ? { text: `its ingress class ${name} belongs to another controller`, isForeign: true }
+    : { text: `its ingress class ${name} does not exist${nearestNames(name, known)}`, isForeign: false };
+}
+
+/** The problems of an object that no single request shows, such as a rule that is left out of the table. */
+function compareObject(
+  comparison: Comparison,
+  { after, before }: RoutePair,
+  object: Stored<ApiObject>,
+  explained: ReadonlySet<string>,
+): void {
+  const subject = idOf(object.kind, object.metadata);
+  const add = (severity: Problem['severity'], message: string, aspect = 'route'): void =>
+    comparison.add('routesServed', { id: `${aspect}:${subject}`, subject, message, severity });
+  const [old, now] = [before.findings.get(subject), after.findings.get(subject)];
+  if (
+    explained.has(subject) &&
+    comparison.findings.some((each) => each.subject === subject && each.severity === 'failure')
+  )
+    return;
+  if (now === undefined) {
+    const { isForeign, text } = unservedCause(after.view, object);
+    const { withheld } = comparison.after;
+    const isHidden = withheld.has(
+      object.kind === 'Ingress' ? resources.ingressClasses.resource : gatewayResources.gatewayClasses,
+    );
+    const earlier = routeResources.flatMap((each) => comparison.before.of(each).list(object.metadata.namespace));
+    const isOld = old === undefined && earlier.some(({ metadata }) => metadata.uid === object.metadata.uid);
+    if (isForeign || isHidden) comparison.notJudged.add('routes of other controllers');
+    else add(isOld ? 'existing' : 'failure', `${subject} is not served: ${text}`);
+    return;
+  }
+  const known = new Set([old?.errors, old?.failures, old?.warnings].flat());
+  const faults = after.faultsOf(subject).filter((text) => !isUnknown(comparison, text));
+  const fresh = now.warnings.filter((text) => !known.has(text) && !after.faultsOf(subject).includes(text));
+  const [held, rejected] = [/stays in use$/, /^Secret \S+ has /].map((form) => fresh.find((text) => form.test(text)));
+  const fault = faults.find((text) => !known.has(text)) ?? (held === undefined ? rejected : undefined);
+  if (fault !== undefined)
+    add('failure', `${subject} will not be ${now.errors.length > 0 ? '' : 'fully '}served: ${fault}`);
+  else if (held !== undefined) add('warning', `${subject} does not get its new certificate: ${held}`, 'certificate');
+  else if (faults[0] !== undefined && !explained.has(subject))
+    add('existing', `${subject} is not fully served: ${faults[0]}`);
+  else for (const text of fresh.slice(0, 3)) comparison.notes.add(`${subject}: ${text}`);
+}
+
+function noteLimits(comparison: Comparison, { after, before }: RoutePair): void {
+  const { changes, notJudged } = comparison;
+  const secrets = [...after.unknownSecrets].filter((key) => changes.concerns(key.split('/')[0] ?? ''));
+  if (secrets.length > 0)
+    notJudged.add(`the names and dates of the certificates in ${listed(secrets)}, because the fork lacks their values`);
+  if (after.followed.length > 0 && comparison.after.withheld.has(resources.ingresses.resource, 'kube-system'))
+    notJudged.add('whether another namespace owns the host of a route');
+  if (Math.max(before.followed.length, after.followed.length) >= requestsMax)
+    comparison.reachLimit(`the rules of routes after the first ${requestsMax.toLocaleString('en-US')}`);
+}

@@ -1,0 +1,236 @@
+import {
+  type ConnectionEnd,
+  clusterHealth,
+  type HealthProblem,
+  type ListObjects,
+  proxyPeer,
+  resources,
+  type Service,
+  type ServicePort,
+  type Stored,
+} from '@berth/api';
+import { objectKey } from '@berth/registry';
+import { type ClusterState, idOf } from './cluster-state.ts';
+import { type Comparison, listed, type Problem } from './comparison.ts';
+import type { ConnectionPair, Connections } from './connection-changes.ts';
+import { portDoubt } from './listening-ports.ts';
+import type { RoutePair } from './route-changes.ts';
+import { isHeadless, outside } from './service-access.ts';
+
+/** One Service in both states. */
+interface ServiceChange {
+  readonly key: string;
+  readonly subject: string;
+  readonly old: Stored<Service> | undefined;
+  readonly service: Stored<Service>;
+  /** The ports that reached a ready pod before. */
+  readonly working: readonly ServicePort[];
+  /** The ports that routes or workloads name afterwards. */
+  readonly used: readonly (number | undefined)[];
+  /** Whether a route or a workload named the Service before. Their own checks report what they lose. */
+  readonly hadUsers: boolean;
+}
+
+const isPublished = ({ spec }: Service): boolean => spec.type === 'LoadBalancer' || spec.type === 'NodePort';
+const isSamePort = (left: ServicePort, right: ServicePort): boolean =>
+  left.port === right.port && left.protocol === right.protocol;
+const isOfProxy = ({ metadata }: Service): boolean =>
+  metadata.namespace === proxyPeer.namespace && metadata.labels?.['app.kubernetes.io/name'] === 'berth-ingress';
+
+/** Each port of a Service that reached a ready pod must still do so. */
+export function compareServices(comparison: Comparison, pair: ConnectionPair, routes: RoutePair): void {
+  const [usedBefore, usedAfter] = (['before', 'after'] as const).map((side) => {
+    const named = pair[side].clients.flatMap((client) =>
+      pair[side]
+        .usesOf(client)
+        .flatMap(({ port, service }) => (service ? { key: objectKey(service.metadata), port } : [])),
+    );
+    const routed = [...routes[side].byService].flatMap(([key, uses]) => uses.map(({ port }) => ({ key, port })));
+    return Map.groupBy([...named, ...routed], ({ key }) => key);
+  });
+  for (const service of comparison.after.of(resources.services).list()) {
+    if (isOfProxy(service) || service.spec.type === 'ExternalName') continue;
+    const key = objectKey(service.metadata);
+    const old = comparison.before.of(resources.services).get(key);
+    const working = old?.spec.ports?.filter((port) => pair.before.access.backendsOf(old, port).length > 0) ?? [];
+    const change = {
+      ...{ key, old, service, working, subject: idOf('Service', service.metadata) },
+      used: usedAfter?.get(key)?.map(({ port }) => port) ?? [],
+      hadUsers: usedBefore?.has(key) === true,
+    };
+    const problems = [
+      ...removedPorts(comparison, change),
+      ...(service.spec.ports ?? []).flatMap((port) => portProblem(comparison, pair, routes, change, port) ?? []),
+      ...isolation(pair, routes, change),
+    ];
+    for (const problem of problems) comparison.add('routesServed', problem);
+  }
+  for (const old of comparison.before.of(resources.services).list()) compareDeleted(comparison, pair, routes, old);
+  compareHealth(comparison);
+}
+
+function failure({ key, subject }: ServiceChange, port: number | string, message: string): Problem {
+  return { id: `service:${key}:${port}`, subject, message, severity: 'failure' };
+}
+
+function removedPorts(comparison: Comparison, change: ServiceChange): readonly Problem[] {
+  const { hadUsers, old, service, subject, working } = change;
+  const { ports = [], type } = service.spec;
+  const hasOther = working.some((port) => ports.some((each) => isSamePort(each, port)));
+  return working.flatMap((port) => {
+    const kept = ports.find((each) => isSamePort(each, port));
+    if (old?.spec.type === 'LoadBalancer' && (type !== 'LoadBalancer' || kept === undefined))
+      return failure(change, port.port, `${subject} no longer publishes port ${port.port} outside the cluster`);
+    if (old?.spec.type === 'NodePort' && !ports.some(({ nodePort }) => nodePort === port.nodePort))
+      return failure(change, port.port, `${subject} no longer publishes the node port ${port.nodePort}`);
+    if (kept !== undefined || isHeadless(service)) return [];
+    const message = `${subject} no longer has port ${port.port}/${port.protocol}`;
+    const isReplaced = ports.some((each) => each.port === port.port);
+    if (isReplaced || (!hadUsers && !hasOther)) return failure(change, port.port, message);
+    if (!hadUsers) comparison.notes.add(`${message}, for which no use is known`);
+    return [];
+  });
+}
+
+function portProblem(
+  comparison: Comparison,
+  { after, before }: ConnectionPair,
+  routes: RoutePair,
+  change: ServiceChange,
+  port: ServicePort,
+): Problem | undefined {
+  const { key, old, service, subject, used, working } = change;
+  const earlier = working.find((each) => isSamePort(each, port));
+  const backends = after.access.backendsOf(service, port);
+  const addresses = routes.after.byService.get(key)?.filter((each) => each.port === port.port) ?? [];
+  const { name, namespace = '' } = service.metadata;
+  if (backends.length === 0) {
+    if (earlier === undefined || addresses.length > 0) return undefined;
+    const [problem] = routes.after.outcomes.backendProblems({ namespace, name, port: port.port });
+    const cause = port.protocol === 'TCP' ? problem?.message : 'it has no ready endpoint';
+    return cause === undefined
+      ? undefined
+      : failure(change, port.port, `port ${port.port} of ${subject} no longer reaches a pod: ${cause}`);
+  }
+  const isNeeded =
+    earlier !== undefined ||
+    used.includes(port.port) ||
+    (working.length > 0 && used.includes(undefined) && service.spec.ports?.length === 1);
+  if (!isNeeded || (isHeadless(service) && !used.includes(port.port)) || !comparison.changes.concerns(namespace))
+    return undefined;
+  const known = old && earlier ? before.access.backendsOf(old, earlier) : [];
+  for (const { port: target, workload } of backends) {
+    const isKnown = known.some((each) => each.port === target && each.workload?.id === workload?.id);
+    const doubt = workload && portDoubt(comparison.before, workload, target);
+    if (doubt === undefined || (isKnown && doubt.severity === 'warning')) continue;
+    const served = addresses.length === 0 ? '' : `; it serves ${listed(addresses.map(({ address }) => address))}`;
+    const message = `${subject} sends port ${port.port} to port ${target}, but ${doubt.reason}${served}`;
+    return { ...failure(change, port.port, message), severity: earlier === undefined ? 'warning' : doubt.severity };
+  }
+  const denials =
+    old && earlier && isPublished(old) && isPublished(service)
+      ? [outsideDenial(before, old, earlier), outsideDenial(after, service, port)]
+      : [];
+  if (denials[0] !== undefined || denials[1] === undefined) return undefined;
+  return failure(
+    change,
+    port.port,
+    `clients outside the cluster can no longer reach port ${port.port} of ${subject}: ${denials[1]}`,
+  );
+}
+
+/** Undefined if the policies admit some address. */
+function outsideDenial({ access }: Connections, service: Stored<Service>, port: ServicePort): string | undefined {
+  const blocks = access
+    .policiesOf(service.metadata.namespace ?? '')
+    .flatMap(({ spec }) => spec?.ingress ?? [])
+    .flatMap(({ from = [] }) => from.flatMap(({ ipBlock }) => ipBlock?.cidr.split('/')[0] ?? []));
+  const sources = [outside, ...blocks.slice(0, 20).map((address): ConnectionEnd => ({ kind: 'address', address }))];
+  const denials = sources.flatMap((source) =>
+    access.backendsOf(service, port).map((each) => access.denial(source, each)),
+  );
+  return denials.includes(undefined) ? undefined : denials[0];
+}
+
+/** A Service without known users has unknown ones, and policies that admit no workload at all cut them off. */
+function isolation({ after, before }: ConnectionPair, routes: RoutePair, change: ServiceChange): readonly Problem[] {
+  const { hadUsers, key, old, service, subject, working } = change;
+  const namespace = service.metadata.namespace ?? '';
+  const isJudged =
+    old !== undefined && working.length > 0 && !hadUsers && !routes.after.byService.has(key) && !isPublished(service);
+  if (!isJudged || isHeadless(service) || after.access.policiesOf(namespace).length === 0) return [];
+  const denialOfAll = (connections: Connections, own: Stored<Service>): string | undefined => {
+    const backends = own.spec.ports?.flatMap((port) => connections.access.backendsOf(own, port)) ?? [];
+    let denial: string | undefined;
+    for (const client of connections.clients) {
+      if (backends.some(({ workload }) => workload === client)) continue;
+      const obstacle = connections.obstacle(client, own);
+      if (obstacle?.kind !== 'policy') return undefined;
+      denial ??= obstacle.message;
+    }
+    return denial;
+  };
+  const denial = denialOfAll(after, service);
+  if (denial === undefined || denialOfAll(before, old) !== undefined) return [];
+  const isPartial = after.state.withheld.has(resources.pods.resource, proxyPeer.namespace);
+  const problem = failure(
+    change,
+    'policies',
+    `no workload${isPartial ? ' that you may list' : ''} can reach ${subject} any longer: ${denial}`,
+  );
+  return [isPartial ? { ...problem, severity: 'warning' } : problem];
+}
+
+/** The users of a deleted Service report it themselves, but those outside the cluster are unknown. */
+function compareDeleted(
+  comparison: Comparison,
+  { after, before }: ConnectionPair,
+  routes: RoutePair,
+  old: Stored<Service>,
+): void {
+  const key = objectKey(old.metadata);
+  const services = comparison.after.of(resources.services);
+  if (!isPublished(old) || isOfProxy(old) || services.get(key) !== undefined) return;
+  const behind = ({ access }: Connections, service: Stored<Service>) =>
+    service.spec.ports?.flatMap((port) =>
+      access.backendsOf(service, port).flatMap(({ workload }) => workload?.id ?? []),
+    ) ?? [];
+  const reachable = services
+    .list(old.metadata.namespace)
+    .filter((each) => isPublished(each) || routes.after.byService.has(objectKey(each.metadata)))
+    .flatMap((each) => behind(after, each));
+  const left = behind(before, old).find(
+    (id) => comparison.after.workloads.get(id)?.isIdle === false && !reachable.includes(id),
+  );
+  const subject = idOf('Service', old.metadata);
+  const message = `${subject} is deleted, and nothing else publishes ${left}, which remains`;
+  if (left !== undefined)
+    comparison.add('routesServed', { id: `service:${key}`, subject, message, severity: 'warning' });
+}
+
+/** The other problems of the health model are those of pods and routes, or of parts that do not run in a fork. */
+const comparedCodes: ReadonlySet<string> = new Set(['LoadBalancerCondition', 'PolicyOverLimit']);
+
+function compareHealth(comparison: Comparison): void {
+  const kinds = [resources.services.resource, resources.networkPolicies.resource];
+  const problemsOf = (state: ClusterState): readonly HealthProblem[] => {
+    const list: ListObjects = (kind) => (kinds.includes(kind.resource) ? state.of(kind).list() : []);
+    return clusterHealth(list, { servers: [], problems: [] }, 0).problems.filter(({ code }) => comparedCodes.has(code));
+  };
+  const known = new Set(problemsOf(comparison.before).map(({ subject }) => idOf(subject.kind, subject)));
+  for (const { action, message, subject: named } of problemsOf(comparison.after)) {
+    const subject = idOf(named.kind, named);
+    const service = comparison.after.of(resources.services).get(`${named.namespace}/${named.name}`);
+    const isServed =
+      named.kind === 'Service' &&
+      !service?.status?.conditions?.some(({ status, type }) => status === 'True' && type.endsWith('Error'));
+    const severity = known.has(subject) ? 'existing' : isServed ? 'warning' : 'failure';
+    comparison.add('routesServed', {
+      id: `health:${subject}`,
+      subject,
+      message: `${subject}: ${message}`,
+      advice: action,
+      severity,
+    });
+  }
+}
