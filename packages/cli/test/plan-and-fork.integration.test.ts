@@ -47,6 +47,21 @@ test('berth plan deploys a Compose file on a fork, and exits with 1 for pods tha
   expect((await cluster.run('kubectl', 'get', 'namespace', 'blog')).stderr).toContain('NotFound');
 });
 
+test('berth plan fails for a claim in use, and prints the flags that accept its findings', async () => {
+  const flags = ['plan', '--delete', 'pvc/shop/data-db-0'];
+  const { code, stdout } = await cluster.berth(...flags);
+  expect([code, stdout]).toEqual([1, expect.stringMatching(/FAIL {2}the data of .*10Gi.*Not judged: what the app/s)]);
+  const accepting = [...stdout.matchAll(/(--accept) (\S+)/g)].flatMap((match) => match.slice(1));
+  expect(await cluster.berth(...flags, ...accepting)).toMatchObject({
+    code: 0,
+    stdout: expect.stringContaining('No check failed, with 2 accepted findings.'),
+  });
+  expect(await cluster.berth(...flags, '--accept', 'data:shop/data')).toMatchObject({
+    code: 2,
+    stderr: expect.stringContaining('--accept: the plan has no finding "data:shop/data"'),
+  });
+});
+
 test('berth plan exits with 2 if it cannot run', async () => {
   expect(await cluster.berth('plan', '--lose', 'dc-1')).toMatchObject({
     code: 2,

@@ -277,3 +277,13 @@ test.each([
   expect(await cluster.ended()).toMatchObject({ phase: 'Aborted', message });
   await expectHealed(cluster);
 });
+
+test('a drill whose check names nothing is rejected before its first fault', async () => {
+  const { create, ended } = await openCluster();
+  await create({ ...drain('node-1'), checks: [{ recovered: { workload: 'shop/wbe' } }] });
+  expect(await ended()).toMatchObject({
+    phase: 'Rejected',
+    message: 'checks[0].recovered: workload "shop/wbe" not found; the nearest name is shop/web',
+    effects: [],
+  });
+});

@@ -163,7 +163,7 @@ test.each<readonly [string, readonly object[], RegExp]>([
   [
     'the only route of an application that remains',
     remove('httproute/docs'),
-    /^warning route:docs.test:8081\/ .*no other route leads to service\/shop\/docs/,
+    /^warning route:docs.test:8081\/ .*no other route leads to deployment\/shop\/docs/,
   ],
   [
     'a routed Deployment without replicas',
@@ -204,7 +204,7 @@ test.each<readonly [string, readonly object[], RegExp]>([
   [
     'a policy that omits a CronJob',
     [apply(policy('api', 'api', { ingress: [{ from: [podsOf('web'), proxy] }] }))],
-    /^failure connection:cronjob\/shop\/report:service\/shop\/api .*its command/,
+    /^failure connection:cronjob\/shop\/report:service\/shop\/api .*the command/,
   ],
   [
     'denied egress',
@@ -225,6 +225,30 @@ test.each<readonly [string, readonly object[], RegExp]>([
     'a mistyped host in a variable',
     change(shop.api, { 'main/env/0/value': 'dbb' }),
     /^failure connection:deployment\/shop\/api:service\/shop\/db .*names dbb, which is no Service; the nearest names are db,/,
+  ],
+  [
+    'another port of a Service whose client names only the host',
+    change(shop.dbService, { 'spec/ports/0/port': 5433 }),
+    /^failure service:shop\/db:5432 /,
+  ],
+  [
+    'a Service for local clients only',
+    change(shop.dbService, { 'spec/internalTrafficPolicy': 'Local' }),
+    /^failure connection:deployment\/shop\/api:service\/shop\/db .*internalTrafficPolicy/,
+  ],
+  [
+    'an alias of a Service that does not exist',
+    change(shop.dbService, { spec: { type: 'ExternalName', externalName: 'db.bank.svc.cluster.local' } }),
+    /^failure service:shop\/db:alias /,
+  ],
+  [
+    'an init container that waits for no Service',
+    change(shop.docs, {
+      'pod/initContainers': [
+        { name: 'wait', image: 'docs:1', command: ['sh', '-c', 'until nc -z queue 5672; do sleep 1; done'] },
+      ],
+    }),
+    /^warning connection:deployment\/shop\/docs:queue /,
   ],
   ["the node's resolver", change(shop.api, { 'pod/dnsPolicy': 'Default' }), /^failure dns:deployment\/shop\/api /],
   [

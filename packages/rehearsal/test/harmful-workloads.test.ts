@@ -121,6 +121,16 @@ test.each<readonly [string, readonly object[], RegExp]>([
     /^failure pod:deployment\/shop\/web:web\/memory .*64Mi, but uses 100Mi/,
   ],
   [
+    'a memory limit just above the usage',
+    change(shop.web, { 'main/resources/limits/memory': '110Mi' }),
+    /^warning pod:deployment\/shop\/web:web\/memory /,
+  ],
+  [
+    'runAsNonRoot without a user',
+    change(shop.web, { 'pod/securityContext': { runAsNonRoot: true } }),
+    /^warning pod:deployment\/shop\/web:web\/user /,
+  ],
+  [
     'runAsNonRoot as root',
     change(shop.web, { 'pod/securityContext': { runAsNonRoot: true, runAsUser: 0 } }),
     /^failure pod:deployment\/shop\/web:web\/user /,

@@ -73,6 +73,10 @@ test.each<readonly [string, readonly object[]]>([
       ),
     ],
   ],
+  [
+    'an alias of another Service',
+    change(shop.legacyService, { spec: { type: 'ExternalName', externalName: 'docs.shop.svc.cluster.local' } }),
+  ],
   ['a node port', change(shop.legacyService, { 'spec/type': 'NodePort' })],
   ['edited settings', change(shop.settings, { 'data/COLOR': 'red', 'data/UNUSED': undefined, 'data/NEW': 'db' })],
   [

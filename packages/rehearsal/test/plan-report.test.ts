@@ -1,5 +1,5 @@
 import { resources, zoneLabel } from '@berth/api';
-import { defaultChecks, parsePlanRequest, passedText } from '@berth/scenario';
+import { defaultChecks, parsePlanRequest, passedText, withAccepted } from '@berth/scenario';
 import { beforeAll, expect, test } from 'vitest';
 import { modelContext } from '../src/fork/machines.ts';
 import { type ForkState, forkStateOf, openFork, planForks } from '../src/forks.ts';
@@ -127,6 +127,18 @@ test('an unused claim is a warning that names its backup, and a retained volume 
   });
 });
 
+test('a deleted definition with objects is a loss of data', async () => {
+  const versions = [{ name: 'v1', served: true, storage: true, schema: { openAPIV3Schema: { type: 'object' } } }];
+  const spec = { group: 'shop.test', scope: 'Namespaced', names: { kind: 'Order', plural: 'orders' }, versions };
+  const defined = await stateAfter([
+    object('CustomResourceDefinition', 'orders.shop.test', { apiVersion: 'apiextensions.k8s.io/v1', spec }),
+    object('Order', 'first', { apiVersion: 'shop.test/v1' }),
+  ]);
+  expect(linesOf(await exportedRun(defined, { steps: remove('crd/orders.shop.test') }))).toEqual([
+    expect.stringMatching(/^failure .* with its 1 object$/),
+  ]);
+});
+
 test('denied connections without evidence of use are one note, and so is a new single volume', async () => {
   const run = await exportedRun(state, {
     steps: [apply(policy('db', 'db', { ingress: [{ from: [podsOf('api')] }] }))],
@@ -160,12 +172,14 @@ test('a dependency and a DNS Service with pods are evidence of use', async () =>
 });
 
 test('the loss of each zone tells new failures from earlier ones', async () => {
-  const { runs } = await plan(state, { steps: [pinned], eachZone: true });
-  const failures = runs.flatMap(({ findings }) => findings).filter(({ severity }) => severity === 'failure');
+  const result = await plan(state, { steps: [pinned], eachZone: true });
+  const failures = result.runs.flatMap(({ findings }) => findings).filter(({ severity }) => severity === 'failure');
   const marksOf = (subject: string) =>
     failures.filter((each) => each.subject === subject).map(({ alsoWithoutChanges }) => alsoWithoutChanges);
   expect([marksOf('deployment/shop/web'), marksOf('statefulset/shop/db')]).toEqual([[false], [true]]);
   expect(failures.map(({ id }) => id)).toContain('scheduled:deployment/shop/web@dc-2');
+  const accept = failures.map(({ id = '' }) => id.split('@')[0] ?? '');
+  expect(withAccepted(result, accept).verdict).toBe('passed');
 });
 
 test('an ordinary change opens no fork for a zone, and a cluster over the limit is reported as not judged', async () => {

@@ -13,18 +13,24 @@ export function withIdentifiers(findings: readonly Finding[], zone?: string): re
   });
 }
 
-/** Moves the findings with these identifiers to `accepted`. Throws a `ScenarioError` for one that matches no finding. */
+/**
+ * Moves the findings with these identifiers to `accepted`. One without `@ZONE` stands for every lost zone. Throws a
+ * `ScenarioError` for one that matches no finding.
+ */
 export function withAccepted(result: PlanResult, ids: readonly string[]): PlanResult {
   if (ids.length === 0) return result;
-  const known = new Set(result.runs.flatMap(({ findings }) => findings.flatMap(({ id }) => id ?? [])));
+  const namesOf = ({ id = '' }: Finding): readonly string[] => [id, id.replace(/@[^@]*$/, '')];
+  const known = new Set(result.runs.flatMap(({ findings }) => findings.flatMap(namesOf)));
   const unknown = ids.find((id) => !known.has(id));
   if (unknown !== undefined)
     throw new ScenarioError(
       `accept: the plan has no finding "${unknown}"${nearestNames(unknown, known) || '; it has no finding at all'}`,
     );
-  const wanted = new Set<string | undefined>(ids);
+  const wanted = new Set(ids);
   const runs = result.runs.map((run): PlanRun => {
-    const accepted = run.findings.filter(({ id, severity }) => wanted.has(id) && severity !== 'existing');
+    const accepted = run.findings.filter(
+      (finding) => finding.severity !== 'existing' && namesOf(finding).some((id) => wanted.has(id)),
+    );
     const findings = run.findings.filter((finding) => !accepted.includes(finding));
     return { ...run, findings, accepted, grade: gradeOf(findings) };
   });

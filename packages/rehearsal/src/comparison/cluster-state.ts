@@ -9,6 +9,7 @@ import {
   type Pod,
   type PodTemplateSpec,
   resources,
+  type Service,
   type Stored,
 } from '@berth/api';
 import type { KindCache } from '@berth/registry';
@@ -96,6 +97,14 @@ export class ClusterState implements ObjectView {
   workloadOf({ metadata }: Stored<Pod>): Workload | undefined {
     this.#workloads ??= this.#findWorkloads();
     return this.#workloads.byUid.get(metadata.uid);
+  }
+
+  /** The workloads whose pods a Service selects. */
+  workloadsBehind(service: Service | undefined): readonly Workload[] {
+    const { selector = {} } = service?.spec ?? {};
+    const selected =
+      Object.keys(selector).length === 0 ? [] : this.of(pods).labelled(service?.metadata.namespace ?? '', selector);
+    return [...new Set(selected.flatMap((pod) => this.workloadOf(pod) ?? []))];
   }
 
   #findWorkloads() {

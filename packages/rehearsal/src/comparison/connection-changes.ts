@@ -5,10 +5,9 @@ import { containersOf } from '../model/pod-config.ts';
 import { type ClusterState, idOf, type Workload } from './cluster-state.ts';
 import { type Comparison, listed, type Problem } from './comparison.ts';
 import { isHeadless, outside, ServiceAccess } from './service-access.ts';
-import { type Mention, ServiceMentions } from './service-mentions.ts';
+import { initCommand, type Mention, ServiceMentions } from './service-mentions.ts';
 
-/** Further pairs of a workload and a Service are judged only if the workload names the Service. */
-const connectionsMax = 50_000;
+export const connectionLimitText = 'some connections without evidence of use, because there are too many';
 const dnsServiceKey = 'kube-system/kube-dns';
 
 /** A mention, and what a connection to it would meet. */
@@ -59,7 +58,23 @@ export class Connections {
           .find((denial) => denial !== undefined),
       );
     if (denials.length === 0) return { kind: 'endpoints', message: 'the Service has no ready endpoint' };
-    return denials.includes(undefined) ? undefined : { kind: 'policy', message: denials[0] ?? '' };
+    return denials.includes(undefined)
+      ? this.#remoteness(client, service)
+      : { kind: 'policy', message: denials[0] ?? '' };
+  }
+
+  /** Only a DaemonSet has a pod on whichever node a client runs on. */
+  #remoteness(client: Workload, service: Stored<Service>): Use['obstacle'] {
+    if (service.spec.internalTrafficPolicy !== 'Local' || isHeadless(service)) return undefined;
+    const workloads = this.state.workloadsBehind(service);
+    if (workloads.some((each) => each === client || each.object.kind === 'DaemonSet')) return undefined;
+    const nodes = new Set(workloads.flatMap(({ pods }) => pods.map(({ spec }) => spec.nodeName)));
+    if (nodes.size >= this.state.of(resources.nodes).list().length || client.template.spec.affinity?.podAffinity)
+      return undefined;
+    return {
+      kind: 'policy',
+      message: 'with internalTrafficPolicy Local, only clients on the nodes of its pods reach it',
+    };
   }
 
   /** Policies always allow a node's own DNS server, so only a DNS Service with pods can be cut off. */
@@ -90,6 +105,9 @@ export class Connections {
 
   #useOf(workload: Workload, mention: Mention): Use | [] {
     const service = this.mentions.resolve(workload.namespace, mention.host);
+    // A variable such as DD_SERVICE names the workload itself.
+    const isOwnName = mention.port === undefined && mention.origin.startsWith('the variable');
+    if (isOwnName && this.state.workloadsBehind(service).includes(workload)) return [];
     if (service !== undefined) return { ...mention, service, obstacle: this.obstacle(workload, service, mention.port) };
     return { ...mention, service, obstacle: { kind: 'name', message: 'no Service has that name' } };
   }
@@ -181,14 +199,18 @@ function problemOf(
     return obstacle.kind === 'policy' && !denied.has(identityOf(use))
       ? problem('warning', `${client.id} cannot reach ${named}: ${obstacle.message}`)
       : undefined;
-  if (replaced?.service === undefined || !pair.after.mentions.isInternal(host)) return undefined;
+  if ((replaced?.service === undefined && origin !== initCommand) || !pair.after.mentions.isInternal(host))
+    return undefined;
   const { services } = resources;
   if (comparison.after.withheld.has(services.resource, host.split('.')[1] ?? client.namespace)) return undefined;
   const known = comparison.after
     .of(services)
     .list(client.namespace)
     .map(({ metadata }) => metadata.name);
-  const [was, nearest] = [idOf('Service', replaced.service.metadata), use.isSecret ? '' : nearestNames(host, known)];
+  const nearest = use.isSecret ? '' : nearestNames(host, known);
+  if (replaced?.service === undefined)
+    return problem('warning', `${origin} of ${client.id} names ${host}, which is no Service${nearest}`, host);
+  const was = idOf('Service', replaced.service.metadata);
   const message = `${origin} of ${client.id} named ${was}, and now names ${use.isSecret ? 'a host' : host}, which is no Service${nearest}`;
   return problem('failure', message, was);
 }
@@ -267,15 +289,11 @@ function noteOtherDenials(comparison: Comparison, pair: ConnectionPair): void {
   const reported = new Set(comparison.findings.map(({ id }) => id));
   const internet = { end: outside, port: 443, protocol: 'TCP' };
   const denied: string[] = [];
-  let count = 0;
   for (const client of after.clients) {
     const earlier = before.state.workloads.get(client.id);
     const judged = changed.has(client.namespace) ? services : inChanged;
-    count += judged.length;
-    if (count > connectionsMax) {
-      comparison.reachLimit(
-        `connections without evidence of use, after the first ${connectionsMax.toLocaleString('en-US')}`,
-      );
+    if (judged.length > 0 && after.access.isOverLimit) {
+      comparison.reachLimit(connectionLimitText);
       break;
     }
     if (earlier === undefined || changed.size === 0) continue;

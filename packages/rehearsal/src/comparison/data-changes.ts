@@ -1,6 +1,6 @@
 import { type PersistentVolume, type PersistentVolumeClaim, podClaims, resources, type Stored } from '@berth/api';
 import { objectKey } from '@berth/registry';
-import { controllerOf } from '@berth/scenario';
+import { controllerOf, counted } from '@berth/scenario';
 import { type ClusterState, idOf, type Workload } from './cluster-state.ts';
 import { type Comparison, listed } from './comparison.ts';
 
@@ -24,6 +24,12 @@ export function compareData(comparison: Comparison): void {
       comparison.add('dataKept', { id: `data:${subject}`, subject, message, severity: 'failure' });
     } else if (now !== undefined && policyOf(volume) === 'Retain' && policyOf(now) !== 'Retain')
       comparison.notes.add(`${subject} will be deleted with its claim`);
+  }
+  for (const { kind, metadata } of before.of(resources.customResourceDefinitions).list()) {
+    const [subject, { length }] = [idOf(kind, metadata), before.of(metadata.name).list()];
+    const message = `${subject} is deleted with its ${counted(length, 'object')}`;
+    if (length > 0 && comparison.changes.deleted.has(subject))
+      comparison.add('dataKept', { id: `data:${subject}`, subject, message, severity: 'failure' });
   }
   for (const workload of after.workloads.values()) compareMounts(comparison, workload);
 }

@@ -12,107 +12,23 @@ import {
   type ServicePortReference,
   type Stored,
 } from '@berth/api';
-import {
-  missingReference,
-  type RequestOutcome,
-  RequestOutcomes,
-  type RouteFindings,
-  type RouteRequest,
-  routeFindings,
-} from '@berth/controllers';
+import { missingReference, type RequestOutcome } from '@berth/controllers';
 import { nearestNames } from '@berth/scenario';
-import {
-  hasValues,
-  type ObjectView,
-  withAssumedClasses,
-  withAssumedSecrets,
-  withProxies,
-} from '../model/route-stand-ins.ts';
-import { type ClusterState, idOf } from './cluster-state.ts';
+import type { ObjectView } from '../model/route-stand-ins.ts';
+import { idOf } from './cluster-state.ts';
 import { type Comparison, listed, type Problem } from './comparison.ts';
+import {
+  addressOf,
+  type FollowedRequest,
+  keyOf,
+  type RoutePair,
+  requestsMax,
+  routeResources,
+  type ServedRoutes,
+  servicesOf,
+} from './served-routes.ts';
 
-/** Further rules of the route table are not followed. Each counts once for HTTP and once for HTTPS. */
-const requestsMax = 20_000;
-
-export const routeResources: readonly string[] = [
-  resources.ingresses.resource,
-  gatewayResources.httpRoutes,
-  gatewayResources.grpcRoutes,
-  gatewayResources.tlsRoutes,
-];
-
-export interface RouteOptions {
-  /** The same for both states, so that no certificate expires between them. */
-  readonly nowMs: number;
-  readonly certificate: Readonly<Record<string, string>>;
-  /** The state whose Ingresses have the status that the real cluster gave them. */
-  readonly original: ClusterState;
-}
-
-export interface FollowedRequest {
-  readonly request: RouteRequest;
-  readonly outcome: RequestOutcome;
-}
-
-/** The routes of one state, as the real compiler serves them. */
-export class ServedRoutes {
-  readonly view: ObjectView;
-  readonly outcomes: RequestOutcomes;
-  readonly followed: readonly FollowedRequest[];
-  /** By the ID of the object. */
-  readonly findings: ReadonlyMap<string, RouteFindings>;
-  /** The Secrets of certificates whose names and dates are unknown. */
-  readonly unknownSecrets: Set<string> = new Set();
-  /** The addresses that lead to each Service, by `NAMESPACE/NAME`. */
-  readonly byService: ReadonlyMap<string, readonly { readonly address: string; readonly port: number }[]>;
-
-  constructor(state: ClusterState, { certificate, nowMs, original }: RouteOptions) {
-    const { withheld } = state;
-    const isKnownSecret = (key: string): boolean => {
-      const isKnown = hasValues(state.of(resources.secrets).get(key));
-      if (!isKnown) this.unknownSecrets.add(key);
-      return isKnown;
-    };
-    this.view = withProxies(withAssumedSecrets(withAssumedClasses(state, withheld, original), withheld, certificate));
-    const outcomes = new RequestOutcomes(this.view, { nowMs, isKnownSecret });
-    this.outcomes = outcomes;
-    this.followed = [
-      ...outcomes
-        .requests()
-        .take(requestsMax)
-        .map((request) => ({ request, outcome: outcomes.of(request) })),
-    ];
-    const found = routeFindings(this.view, { nowMs, isKnownSecret, podsOf: () => [] });
-    this.findings = new Map(found.map((each) => [idOf(each.object.kind, each.object.metadata), each]));
-    const uses = this.followed.flatMap(({ outcome, request }) =>
-      servicesOf(outcome).map((service) => ({ key: keyOf(service), address: addressOf(request), port: service.port })),
-    );
-    this.byService = Map.groupBy(uses, ({ key }) => key);
-  }
-
-  /** Why the compiler does not serve all of an object. */
-  faultsOf(id: string): readonly string[] {
-    const { errors = [], failures = [] } = this.findings.get(id) ?? {};
-    return [...errors, ...failures];
-  }
-}
-
-export interface RoutePair {
-  readonly before: ServedRoutes;
-  readonly after: ServedRoutes;
-}
-
-const keyOf = ({ name, namespace }: ServicePortReference): string => `${namespace}/${name}`;
 const sourceId = (source: RouteSource | undefined): string => (source === undefined ? '' : idOf(source.kind, source));
-
-export function servicesOf({ targets }: RequestOutcome): readonly ServicePortReference[] {
-  return targets.flatMap(({ service }) => service ?? []);
-}
-
-/** `shop.example/api`. It is the same for HTTP and HTTPS on their usual ports. */
-export function addressOf({ frontend: { port }, host, rule }: RouteRequest): string {
-  return `${host}${port === 80 || port === 443 ? '' : `:${port}`}${rule?.path.value.replace(/\.\*$/, '') ?? ''}`;
-}
 
 /** Each request that reached a ready pod must still do so, and each new one must. */
 export function compareRoutes(comparison: Comparison, routes: RoutePair): void {
@@ -168,11 +84,10 @@ function changeOf(
     old.targets.length > 0 &&
     !now.targets.some((each) => old.targets.some((was) => isSameBackend(each, was)));
   if ((isDiverted || (isReplaced && now.failure !== undefined)) && isRemovedOnPurpose(comparison, old)) {
-    const left = servicesOf(old)
-      .map(keyOf)
-      .filter((key) => isLeftUnrouted(comparison, routes, key));
-    const message = `${route} is deleted, and no other route leads to service/${left[0]}, which remains`;
-    return { isRemoved: true, problems: left.length === 0 ? [] : [problem('warning', 'route', message)] };
+    const left = unroutedWorkload(comparison, routes, old);
+    const severity = comparison.changes.deleted.has(subject) ? 'warning' : 'failure';
+    const message = `${route} is deleted, and no other route leads to ${left}, which remains`;
+    return { isRemoved: true, problems: left === undefined ? [] : [problem(severity, 'route', message)] };
   }
   if (now.failure !== undefined) {
     const cause = causeOf(comparison, routes.after, now, subject);
@@ -186,6 +101,9 @@ function changeOf(
   const [backend] = servicesOf(now);
   const taker = `the rule ${now.rule?.path.value} of ${sourceId(now.source)}${backend ? `, for service/${keyOf(backend)}` : ''}`;
   const lost = old.protections.filter((each) => now.targets.length > 0 && !now.protections.includes(each));
+  const gained = now.protections.filter((each) => old.targets.length > 0 && !old.protections.includes(each));
+  if (gained.length > 0)
+    comparison.notes.add(`the new ${gained.join(' and ')} of ${route} may keep present clients out`);
   const problems = [
     isTaken && problem('failure', 'route', `${route} is taken over by ${taker}`),
     now.certificateProblem !== undefined &&
@@ -231,8 +149,12 @@ function isRemovedOnPurpose({ after, changes: { deleted } }: Comparison, old: Re
   return servicesOf(old).length > 0 && servicesOf(old).every(isGone);
 }
 
-function isLeftUnrouted({ after }: Comparison, routes: RoutePair, key: string): boolean {
-  return after.of(resources.services).get(key) !== undefined && !routes.after.byService.has(key);
+/** A workload behind a removed route that keeps its pods, and that no route or load balancer leads to. */
+function unroutedWorkload({ after, before }: Comparison, routes: RoutePair, old: RequestOutcome): string | undefined {
+  return servicesOf(old)
+    .flatMap((service) => before.workloadsBehind(before.of(resources.services).get(keyOf(service))))
+    .map(({ id }) => after.workloads.get(id))
+    .find((workload) => workload !== undefined && !workload.isIdle && !routes.after.published.has(workload.id))?.id;
 }
 
 function causeOf(

@@ -24,9 +24,13 @@ export interface Backend {
   readonly protocol: string;
 }
 
+/** How often a policy is compared with a connection. Afterwards, only connections with evidence of use are judged. */
+const policyComparisonsMax = 1_000_000;
+
 /** A documentation address (RFC 5737), which stands for the internet. */
 export const outside: ConnectionEnd = { kind: 'address', address: '203.0.113.1' };
 
+export const isPublished = ({ spec }: Service): boolean => spec.type === 'LoadBalancer' || spec.type === 'NodePort';
 export const isHeadless = ({ spec }: Service): boolean => spec.clusterIP === 'None';
 
 /** The endpoints of Services and the verdicts of network policies, in one state. */
@@ -36,10 +40,15 @@ export class ServiceAccess {
   readonly #policies = new Map<string, readonly NetworkPolicy[]>();
   readonly #backends = new Map<string, readonly Backend[]>();
   readonly #ends = new Map<Workload, ConnectionEnd>();
+  #comparisons = 0;
 
   constructor(state: ClusterState) {
     this.#state = state;
     this.#isEnforced = networkSettings(state.of(resources.configMaps).get(networkSettingsKey)).policies === 'enforce';
+  }
+
+  get isOverLimit(): boolean {
+    return this.#comparisons > policyComparisonsMax;
   }
 
   policiesOf(namespace: string): readonly NetworkPolicy[] {
@@ -88,6 +97,7 @@ export class ServiceAccess {
     for (const direction of ['egress', 'ingress'] as const) {
       const own = direction === 'egress' ? source : destination;
       const policies = own.kind === 'pod' ? this.policiesOf(own.pod.namespace) : [];
+      this.#comparisons += 1 + policies.length;
       const verdict = policyVerdict(policies, { source, destination, port, protocol }, direction);
       if (verdict.kind === 'denied')
         return verdictTexts(direction, verdict)

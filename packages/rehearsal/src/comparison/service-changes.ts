@@ -12,10 +12,10 @@ import {
 import { objectKey } from '@berth/registry';
 import { type ClusterState, idOf } from './cluster-state.ts';
 import { type Comparison, listed, type Problem } from './comparison.ts';
-import type { ConnectionPair, Connections } from './connection-changes.ts';
+import { type ConnectionPair, type Connections, connectionLimitText } from './connection-changes.ts';
 import { portDoubt } from './listening-ports.ts';
-import type { RoutePair } from './route-changes.ts';
-import { isHeadless, outside } from './service-access.ts';
+import type { RoutePair } from './served-routes.ts';
+import { isHeadless, isPublished, outside } from './service-access.ts';
 
 /** One Service in both states. */
 interface ServiceChange {
@@ -31,7 +31,6 @@ interface ServiceChange {
   readonly hadUsers: boolean;
 }
 
-const isPublished = ({ spec }: Service): boolean => spec.type === 'LoadBalancer' || spec.type === 'NodePort';
 const isSamePort = (left: ServicePort, right: ServicePort): boolean =>
   left.port === right.port && left.protocol === right.protocol;
 const isOfProxy = ({ metadata }: Service): boolean =>
@@ -49,7 +48,7 @@ export function compareServices(comparison: Comparison, pair: ConnectionPair, ro
     return Map.groupBy([...named, ...routed], ({ key }) => key);
   });
   for (const service of comparison.after.of(resources.services).list()) {
-    if (isOfProxy(service) || service.spec.type === 'ExternalName') continue;
+    if (isOfProxy(service)) continue;
     const key = objectKey(service.metadata);
     const old = comparison.before.of(resources.services).get(key);
     const working = old?.spec.ports?.filter((port) => pair.before.access.backendsOf(old, port).length > 0) ?? [];
@@ -58,14 +57,17 @@ export function compareServices(comparison: Comparison, pair: ConnectionPair, ro
       used: usedAfter?.get(key)?.map(({ port }) => port) ?? [],
       hadUsers: usedBefore?.has(key) === true,
     };
-    const problems = [
-      ...removedPorts(comparison, change),
-      ...(service.spec.ports ?? []).flatMap((port) => portProblem(comparison, pair, routes, change, port) ?? []),
-      ...isolation(pair, routes, change),
-    ];
+    const problems =
+      service.spec.type === 'ExternalName'
+        ? aliasProblems(pair, change)
+        : [
+            ...removedPorts(comparison, change),
+            ...(service.spec.ports ?? []).flatMap((port) => portProblem(comparison, pair, routes, change, port) ?? []),
+            ...isolation(comparison, pair, routes, change),
+          ];
     for (const problem of problems) comparison.add('routesServed', problem);
   }
-  for (const old of comparison.before.of(resources.services).list()) compareDeleted(comparison, pair, routes, old);
+  for (const old of comparison.before.of(resources.services).list()) compareDeleted(comparison, routes, old);
   compareHealth(comparison);
 }
 
@@ -74,7 +76,7 @@ function failure({ key, subject }: ServiceChange, port: number | string, message
 }
 
 function removedPorts(comparison: Comparison, change: ServiceChange): readonly Problem[] {
-  const { hadUsers, old, service, subject, working } = change;
+  const { hadUsers, old, service, subject, used, working } = change;
   const { ports = [], type } = service.spec;
   const hasOther = working.some((port) => ports.some((each) => isSamePort(each, port)));
   return working.flatMap((port) => {
@@ -86,7 +88,9 @@ function removedPorts(comparison: Comparison, change: ServiceChange): readonly P
     if (kept !== undefined || isHeadless(service)) return [];
     const message = `${subject} no longer has port ${port.port}/${port.protocol}`;
     const isReplaced = ports.some((each) => each.port === port.port);
-    if (isReplaced || (!hadUsers && !hasOther)) return failure(change, port.port, message);
+    // A workload that names only the host has the port in its program.
+    if (isReplaced || (!hasOther && (!hadUsers || used.includes(undefined))))
+      return failure(change, port.port, message);
     if (!hadUsers) comparison.notes.add(`${message}, for which no use is known`);
     return [];
   });
@@ -125,7 +129,7 @@ function portProblem(
     if (doubt === undefined || (isKnown && doubt.severity === 'warning')) continue;
     const served = addresses.length === 0 ? '' : `; it serves ${listed(addresses.map(({ address }) => address))}`;
     const message = `${subject} sends port ${port.port} to port ${target}, but ${doubt.reason}${served}`;
-    return { ...failure(change, port.port, message), severity: earlier === undefined ? 'warning' : doubt.severity };
+    return { ...failure(change, port.port, message), severity: doubt.severity };
   }
   const denials =
     old && earlier && isPublished(old) && isPublished(service)
@@ -153,12 +157,22 @@ function outsideDenial({ access }: Connections, service: Stored<Service>, port: 
 }
 
 /** A Service without known users has unknown ones, and policies that admit no workload at all cut them off. */
-function isolation({ after, before }: ConnectionPair, routes: RoutePair, change: ServiceChange): readonly Problem[] {
+function isolation(
+  comparison: Comparison,
+  { after, before }: ConnectionPair,
+  routes: RoutePair,
+  change: ServiceChange,
+): readonly Problem[] {
   const { hadUsers, key, old, service, subject, working } = change;
   const namespace = service.metadata.namespace ?? '';
   const isJudged =
     old !== undefined && working.length > 0 && !hadUsers && !routes.after.byService.has(key) && !isPublished(service);
   if (!isJudged || isHeadless(service) || after.access.policiesOf(namespace).length === 0) return [];
+  if (!comparison.changes.concerns(namespace)) return [];
+  if (after.access.isOverLimit) {
+    comparison.reachLimit(connectionLimitText);
+    return [];
+  }
   const denialOfAll = (connections: Connections, own: Stored<Service>): string | undefined => {
     const backends = own.spec.ports?.flatMap((port) => connections.access.backendsOf(own, port)) ?? [];
     let denial: string | undefined;
@@ -182,30 +196,29 @@ function isolation({ after, before }: ConnectionPair, routes: RoutePair, change:
 }
 
 /** The users of a deleted Service report it themselves, but those outside the cluster are unknown. */
-function compareDeleted(
-  comparison: Comparison,
-  { after, before }: ConnectionPair,
-  routes: RoutePair,
-  old: Stored<Service>,
-): void {
-  const key = objectKey(old.metadata);
-  const services = comparison.after.of(resources.services);
-  if (!isPublished(old) || isOfProxy(old) || services.get(key) !== undefined) return;
-  const behind = ({ access }: Connections, service: Stored<Service>) =>
-    service.spec.ports?.flatMap((port) =>
-      access.backendsOf(service, port).flatMap(({ workload }) => workload?.id ?? []),
-    ) ?? [];
-  const reachable = services
-    .list(old.metadata.namespace)
-    .filter((each) => isPublished(each) || routes.after.byService.has(objectKey(each.metadata)))
-    .flatMap((each) => behind(after, each));
-  const left = behind(before, old).find(
-    (id) => comparison.after.workloads.get(id)?.isIdle === false && !reachable.includes(id),
-  );
-  const subject = idOf('Service', old.metadata);
-  const message = `${subject} is deleted, and nothing else publishes ${left}, which remains`;
+function compareDeleted(comparison: Comparison, routes: RoutePair, old: Stored<Service>): void {
+  const { after, before } = comparison;
+  const [key, subject] = [objectKey(old.metadata), idOf('Service', old.metadata)];
+  if (!isPublished(old) || isOfProxy(old) || after.of(resources.services).get(key) !== undefined) return;
+  const left = before
+    .workloadsBehind(old)
+    .find(({ id }) => after.workloads.get(id)?.isIdle === false && !routes.after.published.has(id));
+  const message = `${subject} is deleted, and nothing else publishes ${left?.id}, which remains`;
   if (left !== undefined)
     comparison.add('routesServed', { id: `service:${key}`, subject, message, severity: 'warning' });
+}
+
+/** A Service that reached pods, and becomes a name for a host that is no Service. */
+function aliasProblems({ after }: ConnectionPair, change: ServiceChange): readonly Problem[] {
+  const { service, subject, working } = change;
+  const host = service.spec.externalName?.replace(/\.$/, '') ?? '';
+  if (working.length === 0 || after.mentions.resolve('', host) !== undefined) return [];
+  const problem = failure(
+    change,
+    'alias',
+    `${subject} no longer leads to its pods, but to ${host}, which is no Service`,
+  );
+  return [after.mentions.isInternal(host) ? problem : { ...problem, severity: 'warning' }];
 }
 
 /** The other problems of the health model are those of pods and routes, or of parts that do not run in a fork. */

@@ -42,8 +42,13 @@ function addressesIn(text: string): readonly Address[] {
   });
 }
 
-function originOf({ kind, name }: Setting): string {
-  return kind === 'command' ? 'its command' : `the ${kind} ${name}`;
+/** No other container starts while an init container waits for a host. */
+export const initCommand = 'the command of an init container';
+
+function originOf({ template }: Workload, { container, kind, name }: Setting): string {
+  if (kind !== 'command') return `the ${kind} ${name}`;
+  const init = template.spec.initContainers?.find((each) => each.name === container);
+  return init === undefined || init.restartPolicy === 'Always' ? 'the command' : initCommand;
 }
 
 /** Finds the Services that the workloads of one state name. */
@@ -102,7 +107,8 @@ export class ServiceMentions {
     );
   }
 
-  #inSettings({ config: { settings } }: Workload): readonly Mention[] {
+  #inSettings(workload: Workload): readonly Mention[] {
+    const { settings } = workload.config;
     return settings.flatMap((setting) => {
       const { container, isSecret, kind, name } = setting;
       const text = kind === 'variable' ? `${name}=${setting.text}` : setting.text;
@@ -115,7 +121,7 @@ export class ServiceMentions {
         port: undefined,
       }));
       return [...addresses, ...linked].map(({ host, port }) => ({
-        ...{ host, isSecret, origin: originOf(setting) },
+        ...{ host, isSecret, origin: originOf(workload, setting) },
         port: port ?? (Number(paired) || undefined),
       }));
     });

@@ -16,6 +16,8 @@ interface ContainerChange {
 /** The message follows `container NAME of WORKLOAD`. */
 type ContainerProblem = readonly [severity: Problem['severity'], aspect: string, message: string];
 
+/** The usage is one sample, so a limit below this multiple of it is a warning. */
+const memoryMargin = 1.25;
 /** An agent reports only this many images, the largest first. */
 const reportedImagesMax = 50;
 
@@ -167,8 +169,16 @@ function memoryProblems(
     (most, { metadata }) => Math.max(most, usage[metadata.uid]?.[container.name]?.[1] ?? 0),
     0,
   );
-  if (wholeAmount(limit) === 0 || wholeAmount(limit) >= usedBytes) return [];
-  return [['failure', 'memory', `gets a memory limit of ${limit}, but uses ${Math.ceil(usedBytes / 2 ** 20)}Mi now`]];
+  const [limitBytes, oldBytes] = [wholeAmount(limit), wholeAmount(old?.resources?.limits?.['memory'] ?? '0')];
+  const isRaised = oldBytes > 0 && limitBytes >= oldBytes;
+  if (limitBytes === 0 || isRaised || limitBytes >= memoryMargin * usedBytes) return [];
+  return [
+    [
+      limitBytes < usedBytes ? 'failure' : 'warning',
+      'memory',
+      `gets a memory limit of ${limit}, but uses ${Math.ceil(usedBytes / 2 ** 20)}Mi now`,
+    ],
+  ];
 }
 
 function userProblems({ container, earlier, old, workload }: ContainerChange): readonly ContainerProblem[] {

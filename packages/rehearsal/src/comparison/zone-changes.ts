@@ -4,7 +4,7 @@ import type { Fork } from '../fork/fork.ts';
 import type { ClusterState } from './cluster-state.ts';
 import { type Comparison, listed } from './comparison.ts';
 import { placementQuestions } from './pod-replacement.ts';
-import { addressOf, type RoutePair, routeResources, type ServedRoutes, servicesOf } from './route-changes.ts';
+import { addressOf, type RoutePair, routeResources, type ServedRoutes, servicesOf } from './served-routes.ts';
 
 /** A fork after the loss of a zone. */
 export interface ZoneLoss {
@@ -48,12 +48,11 @@ export async function compareZones(comparison: Comparison, trials: ZoneTrials): 
   const now = await exposuresOf(trials.fork, after, trials.routes.after);
   if (now.values().every(({ left, routes }) => left.size + routes.size === 0)) return;
   const old = await exposuresOf(trials.fork, before, trials.routes.before);
+  const addresses = new Set(trials.routes.before.followed.map(({ request }) => addressOf(request)));
   const candidates = [...now].flatMap(([zone, exposure]) => {
     const workloads = endangered(comparison, zone, exposure, old).filter((id) => !trials.failing.has(id));
     const routes = [...exposure.routes].filter((address) => old.values().every((each) => !each.routes.has(address)));
-    const served = routes.filter((address) =>
-      trials.routes.before.followed.some(({ request }) => addressOf(request) === address),
-    );
+    const served = routes.filter((address) => addresses.has(address));
     return workloads.length + served.length === 0 ? [] : { zone, workloads, routes: served };
   });
   const { nodes, pods } = trials.fork.state.source;

@@ -15,8 +15,9 @@ import { Comparison, listed, type PlanChanges } from '../comparison/comparison.t
 import { Connections, compareConnections } from '../comparison/connection-changes.ts';
 import { compareData } from '../comparison/data-changes.ts';
 import { compareReplacement, type ForkAtRest } from '../comparison/pod-replacement.ts';
-import { compareRoutes, type RoutePair, routeResources, ServedRoutes } from '../comparison/route-changes.ts';
+import { compareRoutes } from '../comparison/route-changes.ts';
 import { compareSafeguards } from '../comparison/safeguard-changes.ts';
+import { type RoutePair, routeResources, ServedRoutes } from '../comparison/served-routes.ts';
 import { compareServices } from '../comparison/service-changes.ts';
 import { compareTemplates } from '../comparison/template-changes.ts';
 import { compareZones } from '../comparison/zone-changes.ts';
