@@ -151,7 +151,7 @@ function changesOf({ request, writes }: FinishedRun): PlanChanges {
 
 /** Whether a comparison applies to this plan and can run. If it cannot, that is recorded. */
 function isJudged({ after, notJudged }: Comparison, { fork, request, writes }: FinishedRun, { kind }: Check): boolean {
-  if (!isComparison(kind)) return false;
+  if (!isComparison(kind) || (kind === 'podsReplaceable' && writes.length === 0)) return false;
   const namespaces = new Set(writes.flatMap(({ name }) => name.namespace ?? []));
   const hidden = neededResources[kind].filter(({ resource }) =>
     namespaces.size === 0
