@@ -135,6 +135,10 @@ test.each<readonly [string, readonly object[]]>([
   ],
   ['a quota with room for the CronJob', [apply(object('ResourceQuota', 'most', { spec: { hard: { pods: '10' } } }))]],
   [
+    'a quota that the pods fill',
+    [...remove('cronjob/report'), apply(object('ResourceQuota', 'most', { spec: { hard: { pods: '9' } } }))],
+  ],
+  [
     'default limits',
     [apply(object('LimitRange', 'usual', { spec: { limits: [{ type: 'Container', default: { cpu: '1' } }] } }))],
   ],

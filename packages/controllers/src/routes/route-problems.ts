@@ -1,4 +1,4 @@
-import { type ProxyRoute, proxyNodes, resources, type ServicePortReference, servingProxyOf } from '@berth/api';
+import { proxyNodes, resources, type ServicePortReference, servingProxyOf } from '@berth/api';
 import { needsNewAgent, tlsFailure } from '@berth/proxy';
 import type { View } from '../controller.ts';
 import type { ProxyAddresses } from '../proxy/proxy-addresses.ts';
@@ -53,7 +53,7 @@ export class RouteProblems {
     return distinct.sort((left, right) => Number(left.isUncertain === true) - Number(right.isUncertain === true));
   }
 
-  ofBackends(route: ProxyRoute): readonly RouteProblem[] {
+  ofBackends(route: RouteNeeds['routes'][number][1]): readonly RouteProblem[] {
     return servicesOf(route).flatMap((service) => this.#ofBackend(service));
   }
 
