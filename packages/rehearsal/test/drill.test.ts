@@ -281,9 +281,10 @@ test.each([
 test('a drill whose check names nothing is rejected before its first fault', async () => {
   const { create, ended } = await openCluster();
   await create({ ...drain('node-1'), checks: [{ recovered: { workload: 'shop/wbe' } }] });
-  expect(await ended()).toMatchObject({
+  const status = await ended();
+  expect(status.effects).toBeUndefined();
+  expect(status).toMatchObject({
     phase: 'Rejected',
     message: 'checks[0].recovered: workload "shop/wbe" not found; the nearest name is shop/web',
-    effects: [],
   });
 });

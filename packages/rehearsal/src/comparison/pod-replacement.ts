@@ -1,4 +1,13 @@
-import { ApiError, type Node, type Pod, podClaims, resources, type Stored, startDependencies } from '@berth/api';
+import {
+  ApiError,
+  type Node,
+  type Pod,
+  parseExactJson,
+  podClaims,
+  resources,
+  type Stored,
+  startDependencies,
+} from '@berth/api';
 import { PlacementQuestions } from '@berth/control-plane';
 import { controllerOf } from '@berth/scenario';
 import type { Fork } from '../fork/fork.ts';
@@ -160,7 +169,7 @@ async function dryRun({ core, world }: Fork, { namespace, object, pods, template
     labels,
     ownerReferences: owner && [owner],
   };
-  const pod: unknown = JSON.parse(JSON.stringify({ ...template, metadata }));
+  const pod = parseExactJson(JSON.stringify({ ...template, metadata }));
   const context = { requester, cause: 'plan', dryRun: true, replaces: pods[0] };
   try {
     return (await world.run(core.registry.create(resources.pods, namespace, pod, context))).object();
