@@ -1,4 +1,4 @@
-import { resources, zoneLabel } from '@berth/api';
+import { proxyStatusAnnotation, resources, zoneLabel } from '@berth/api';
 import { defaultChecks, parsePlanRequest, passedText, withAccepted } from '@berth/scenario';
 import { beforeAll, expect, test } from 'vitest';
 import { modelContext } from '../src/fork/machines.ts';
@@ -94,6 +94,14 @@ test('a route that is deleted by name is an effect, and one that a stack deploy 
   expect(linesOf(await exportedRun(state, { steps: [deploy, ...remove('ingress/labels')] }))).toEqual([
     expect.stringMatching(/^failure route:stack.test\/ /),
   ]);
+});
+
+test("the proxy's Service that goes with the last route of a Gateway is no outage", async () => {
+  const status = JSON.stringify({ state: 'ready', ports: [10_000, 10_001, 10_002], challenges: [], faults: {} });
+  const node = edited(object('Node', 'node-1'), { 'metadata/annotations': { [proxyStatusAnnotation]: status } });
+  const steps = remove('httproute/docs', 'gateway/edge', 'service/docs', 'deployment/docs');
+  const run = await exportedRun(await stateAfter([node]), { steps });
+  expect([run.services.map(({ namespace }) => namespace), run.findings]).toEqual([['kube-system'], []]);
 });
 
 test('an unused claim is a warning that names its backup, and a retained volume is a note', async () => {

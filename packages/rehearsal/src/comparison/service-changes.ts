@@ -33,7 +33,7 @@ interface ServiceChange {
 
 const isSamePort = (left: ServicePort, right: ServicePort): boolean =>
   left.port === right.port && left.protocol === right.protocol;
-const isOfProxy = ({ metadata }: Service): boolean =>
+export const isOfProxy = ({ metadata }: Service): boolean =>
   metadata.namespace === proxyPeer.namespace && metadata.labels?.['app.kubernetes.io/name'] === 'berth-ingress';
 
 /** Each port of a Service that reached a ready pod must still do so. */

@@ -18,7 +18,7 @@ import { compareReplacement, type ForkAtRest } from '../comparison/pod-replaceme
 import { compareRoutes } from '../comparison/route-changes.ts';
 import { compareSafeguards } from '../comparison/safeguard-changes.ts';
 import { type RoutePair, routeResources, ServedRoutes } from '../comparison/served-routes.ts';
-import { compareServices } from '../comparison/service-changes.ts';
+import { compareServices, isOfProxy } from '../comparison/service-changes.ts';
 import { compareTemplates } from '../comparison/template-changes.ts';
 import { compareZones } from '../comparison/zone-changes.ts';
 import type { Fork } from '../fork/fork.ts';
@@ -178,7 +178,7 @@ function isJudged({ after, notJudged }: Comparison, { fork, request, writes }: F
 /** What the observer measures as an outage, although no user would notice it. */
 function isHarmless(
   finding: Finding,
-  { report, request }: FinishedRun,
+  { before, report, request }: FinishedRun,
   routes: RoutePair,
   { access, state }: Connections,
 ): boolean {
@@ -192,6 +192,10 @@ function isHarmless(
         (each) => each.namespace !== namespace || each.lowest >= Math.min(each.readyAtStart, each.desired),
       )
     );
+  // The proxy's Services come and go with the routes, and no modelled node reports their ports.
+  const earlier =
+    finding.check === 'endpointGap' ? before.of(resources.services).get(`${namespace}/${name}`) : undefined;
+  if (earlier !== undefined && isOfProxy(earlier) && !hasFaults(request)) return true;
   const service =
     finding.check === 'endpointGap' && finding.lasting > 0
       ? state.of(resources.services).get(`${namespace}/${name}`)
