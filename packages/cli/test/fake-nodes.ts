@@ -27,7 +27,7 @@ export function fakeNodes(
   return realWorld.timers.every(50, () => void look().catch(() => undefined));
 }
 
-function statusOf(pod: Pod, state: PodState, idOf: (image: string) => string): Pod['status'] {
+export function statusOf(pod: Pod, state: PodState, idOf: (image: string) => string): Pod['status'] {
   const isReady = state === 'healthy' || state === 'exited';
   const status = isReady ? 'True' : 'False';
   const ended = { exitCode: state === 'crashing' ? 3 : 0, reason: 'Error' };

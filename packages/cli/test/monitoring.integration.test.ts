@@ -1,7 +1,7 @@
 import { fileURLToPath } from 'node:url';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
-import { apply } from '../src/apply/apply.ts';
+import { apply } from '../src/commands/apply.ts';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { openCluster, recordingTerminal } from './cluster-fixture.ts';

@@ -22,7 +22,8 @@ const firstPauseMs = 50;
 export interface ApplyCommand {
   readonly client: JsonClient;
   readonly terminal: { error(text: string): void };
-  readonly options: { readonly dryRun: boolean };
+  /** `true` is a dry run on the server. `client` sends no write, so `after` is the object of the file. */
+  readonly options: { readonly dryRun: boolean | 'client' };
 }
 
 export type ApplyOutcome = 'created' | 'configured' | 'unchanged';
@@ -63,6 +64,7 @@ async function applyOnce(command: ApplyCommand, target: Target, wanted: Manifest
   const path = pathOf(target.resource, target.namespace, target.name);
   const current = await find(client, path);
   if (current === undefined) {
+    if (options.dryRun === 'client') return { outcome: 'created', before: undefined, after: wanted };
     const collection = pathOf(target.resource, target.namespace);
     const after = await client.json<LiveObject>({ method: 'POST', path: collection, query, body: wanted });
     return { outcome: 'created', before: undefined, after };
@@ -76,6 +78,7 @@ async function applyOnce(command: ApplyCommand, target: Target, wanted: Manifest
   const message = kindOfObject(wanted.apiVersion, wanted.kind)?.message;
   const body = threeWayPatch(message, { applied, current, wanted });
   if (Object.keys(body).length === 0) return { outcome: 'unchanged', before: current, after: current };
+  if (options.dryRun === 'client') return { outcome: 'configured', before: current, after: wanted };
   const contentType = message === undefined ? 'application/merge-patch+json' : 'application/strategic-merge-patch+json';
   const after = await client.json<LiveObject>({ method: 'PATCH', path, query, contentType, body });
   return { outcome: isSame(current, after, options.dryRun) ? 'unchanged' : 'configured', before: current, after };

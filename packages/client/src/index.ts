@@ -1,4 +1,14 @@
 export { type Applied, type ApplyCommand, type ApplyOutcome, applyOne, type LiveObject } from './apply.ts';
+export {
+  type ApplySet,
+  asMember,
+  openApplySet,
+  pruneApplySet,
+  recordApplySet,
+  type Surplus,
+  surplusOf,
+  targetName,
+} from './apply-set.ts';
 export { cordon, evict, isUnmanaged, podsToMove } from './eviction.ts';
 export { ApiFailure, type FailureCause, found, type JsonClient, type JsonRequest } from './json-client.ts';
 export { type Manifest, type ManifestObject, parseManifests, placeText } from './manifests.ts';

@@ -22,7 +22,7 @@ export {
 export type { DeployContext, DeployingProgram, Login, ReadStack } from './deploy/deploy-context.ts';
 export { type ImageInspections, type InspectionRequest, inspectImages } from './deploy/image-inspection.ts';
 export { accountPullSecrets, type RegistryAuth, registryAuth, registryOfServer } from './deploy/registry-auth.ts';
-export { rollbackOf, type ServiceState, serviceState } from './deploy/service-state.ts';
+export { type RolledOutWorkload, rollbackOf, type ServiceState, serviceState } from './deploy/service-state.ts';
 export { convertSingleFile, type SingleFile } from './deploy/single-file.ts';
 export { isPolicy, isRouting, managedKinds, mayWritePolicies } from './deploy/stack-kinds.ts';
 export { checkStackName } from './deploy/stack-name.ts';
@@ -50,7 +50,7 @@ export {
   type StackPlan,
 } from './deploy/stack-plan.ts';
 export { releaseExternal, removals, surplusObjects, unusedContents } from './deploy/stack-pruning.ts';
-export { type LiveService, liveServices } from './deploy/stack-view.ts';
+export { type LiveService, liveServiceOf, liveServices } from './deploy/stack-view.ts';
 export {
   createNamespace,
   finishDeploy,

@@ -50,7 +50,7 @@ async function commandHelps(): Promise<readonly CommandHelp[]> {
 
 /** Commands that kubectl also has, and those of their flags that kubectl lacks. */
 const likeKubectl = /^berth (?:get|describe|logs|exec|port-forward|cp|apply|delete|scale)\b/;
-const ownFlags = /^--(?:at|no-wait|dry-run)\b/;
+const ownFlags = /^--(?:at|no-wait|dry-run|wait|timeout|prune|applyset)\b/;
 
 /** Decides where a flag is explained: with its command, among the common flags, or in kubectl's manual. */
 function sectionOf(

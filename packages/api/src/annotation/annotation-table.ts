@@ -8,6 +8,7 @@ import { volumePlacementError } from '../core/v1/volume-placement.ts';
 import { engineChecks, engineLimitsText } from '../pod-security/engine-checks.ts';
 import { isIpv4 } from '../text/ip-address.ts';
 import { type AnnotationRule, anyText, integer, matching, nodeLabel, oneOf } from './annotation-rule.ts';
+import { applySetRules } from './apply-annotation-rules.ts';
 import { autoRollbackError } from './auto-rollback.ts';
 import { backupRules } from './backup-annotation-rules.ts';
 import { ingressRules } from './ingress-annotation-rules.ts';
@@ -331,6 +332,7 @@ const clusterRules: readonly AnnotationRule[] = [
     anyText('JSON'),
     'Server-side apply keeps it up to date.',
   ),
+  ...applySetRules,
   state(
     'berth.dev/default-storage-class',
     ['Namespace'],

@@ -1,6 +1,6 @@
 import { discover, type Manifest, type Target, targetOf } from '@berth/client';
 import { type ApiClient, ApiFailure, failureLine, ServerUnreachable } from '../client/api-client.ts';
-import { loadManifests, type ManifestChoice } from '../client/manifest-files.ts';
+import { type LoadedManifests, loadManifests, type ManifestChoice } from '../client/manifest-files.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
 /** The manifest sources and the namespace for their objects. */
@@ -19,7 +19,17 @@ export async function runManifests(
   run: ManifestRun,
   work: (manifest: Manifest, target: Target) => Promise<string>,
 ): Promise<number> {
-  const { errors, manifests } = await loadManifests(run, (message) => terminal.error(`Warning: ${message}`));
+  const loaded = await loadManifests(run, (message) => terminal.error(`Warning: ${message}`));
+  return runLoadedManifests(client, terminal, loaded, run, work);
+}
+
+export async function runLoadedManifests(
+  client: ApiClient,
+  terminal: Terminal,
+  { errors, manifests }: LoadedManifests,
+  run: Pick<ManifestRun, 'namespace'>,
+  work: (manifest: Manifest, target: Target) => Promise<string>,
+): Promise<number> {
   for (const failure of errors) terminal.error(failure);
   const known = await discover(client);
   const counts = new Map<string, number>();

@@ -1,12 +1,13 @@
 import type { World } from '@berth/world';
 import type { Command } from 'commander';
-import type { ApplyOptions } from '../apply/apply.ts';
+import type { ApplyOptions } from './apply.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { pointInTimeFlag } from '../client/point-in-time.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import type { DeleteOptions } from './delete.ts';
 import type { DescribeOptions } from './describe.ts';
 import { drillCommand } from './drill-command.ts';
+import { type DryRun, dryRunOf, withDryRunFlag } from './dry-run-flag.ts';
 import { oneOf, seconds, wholeNumber } from './flag-values.ts';
 import type { GetOptions } from './get-options.ts';
 import { historyCommands } from './history-commands.ts';
@@ -98,18 +99,24 @@ function addReading(berth: Command, { terminal, withClient, world }: ObjectComma
 }
 
 function addWriting(berth: Command, { terminal, withClient, world }: ObjectCommands): void {
-  berth
-    .command('apply')
+  withDryRunFlag(berth.command('apply'))
     .description('create or update the objects in manifest files')
     .option('-f, --filename <file...>', 'YAML or JSON file, directory or URL; - is standard input')
     .option('-k, --kustomize <directory>', 'kustomization directory (requires kubectl)')
     .option('-R, --recursive', 'also read subdirectories')
     .option('-n, --namespace <name>', 'namespace for objects that do not specify one')
-    .option('--dry-run', 'validate on the server without saving changes', false)
-    .action(async (flags: ApplyOptions) => {
+    .option('--wait', 'wait for the workloads; exit code 3 after a rollback, 4 at the timeout, 5 at a manual step')
+    .option('--timeout <time>', 'with --wait: how long to wait, e.g. 90s, 10m (default 10m)', seconds)
+    .option(
+      '--prune',
+      'then delete the objects of the ApplySet that the files no longer have, except claims and namespaces',
+    )
+    .option('--applyset <name>', 'with --prune: the Secret that records the set, or configmaps/NAME')
+    .action(async (given: Omit<ApplyOptions, 'dryRun'> & { readonly dryRun: DryRun }) => {
+      const flags = { ...given, dryRun: dryRunOf(given.dryRun) };
       if (flags.filename === undefined && flags.kustomize === undefined)
         throw new Error('specify what to apply: -f FILE or -k DIRECTORY');
-      return withClient(async (client) => (await import('../apply/apply.ts')).apply(client, terminal, world, flags));
+      return withClient(async (client) => (await import('./apply.ts')).apply(client, terminal, world, flags));
     });
   berth
     .command('delete [type] [names...]')

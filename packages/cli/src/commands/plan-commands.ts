@@ -33,6 +33,8 @@ function planCommand(plan: Command, commands: ObjectCommands): void {
     .option('-f, --filename <path>', 'apply a file, directory or URL; - is standard input; can be repeated', collected)
     .option('-R, --recursive', 'read the subdirectories of -f')
     .option('-k, --kustomize <dir>', 'apply a kustomization')
+    .option('--prune', 'also delete what `berth apply --prune` would')
+    .option('--applyset <name>', 'with --prune: the Secret that records the set, or configmaps/NAME')
     .option('--stack <name>', 'deploy Compose files as this stack')
     .option('-c, --compose-file <file>', 'with --stack: a Compose file; can be repeated', collected)
     .option('--env-file <file>', 'with --stack: a file with variables; can be repeated', collected)

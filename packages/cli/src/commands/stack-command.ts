@@ -4,6 +4,7 @@ import type { StackContext } from '../stack/stack-context.ts';
 import type { StackLogsOptions } from '../stack/stack-logs.ts';
 import type { ProjectFlags } from '../stack/stack-project.ts';
 import type { ListFlags } from '../terminal/list-output.ts';
+import { type DryRun, dryRunOf, withDryRunFlag } from './dry-run-flag.ts';
 import { collected, seconds, wholeNumber } from './flag-values.ts';
 import { withJsonFlag, withListFlags } from './list-flags.ts';
 import type { ObjectCommands } from './object-commands.ts';
@@ -22,7 +23,7 @@ interface DiffFlags extends ProjectFlags {
 }
 
 interface DeployFlags extends DiffFlags, WaitFlags {
-  readonly dryRun: boolean;
+  readonly dryRun: DryRun;
   readonly push: boolean;
 }
 
@@ -80,14 +81,17 @@ function addFileCommands(stack: Command, { terminal }: ObjectCommands, withStack
       return read === undefined ? 1 : work(context, read);
     });
   const noAuth = ['--no-registry-auth', 'do not store your docker login in the namespace'] as const;
-  withWaitFlags(withProjectFlags(stack.command('deploy <name>')))
+  withDryRunFlag(withWaitFlags(withProjectFlags(stack.command('deploy <name>'))))
     .description('create or update a stack from Compose files and wait until it is ready')
     .option('--push', 'push locally built images to their registries', false)
     .option(...noAuth)
-    .option('--dry-run', 'validate on the server without saving changes', false)
     .action(async (name: string, flags: DeployFlags) =>
       withFiles(name, flags, async (context, read) =>
-        (await import('../stack/deploy.ts')).deploy(context, read, { ...flags, timeoutSeconds: flags.timeout }),
+        (await import('../stack/deploy.ts')).deploy(context, read, {
+          ...flags,
+          dryRun: dryRunOf(flags.dryRun),
+          timeoutSeconds: flags.timeout,
+        }),
       ),
     );
   withProjectFlags(stack.command('convert <name>'))

@@ -1,12 +1,12 @@
 import type { ApiObject } from '@berth/api';
-import { applyOne, type ManifestObject } from '@berth/client';
+import { applyOne, asMember, type ManifestObject, surplusOf } from '@berth/client';
 import { type PlanRequest, parsePlanRequest, ScenarioError } from '@berth/scenario';
+import { applySetOf, checkPruneFlags, loadInput, type PruneFlags } from '../apply/apply-set-input.ts';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
-import { loadManifests, type ManifestChoice } from '../client/manifest-files.ts';
 import type { ProjectFlags } from '../stack/stack-project.ts';
 import type { PlanContext, SourceFlags } from './fork-source.ts';
 
-export interface PlanFlags extends SourceFlags, ManifestChoice, ProjectFlags {
+export interface PlanFlags extends SourceFlags, PruneFlags, ProjectFlags {
   readonly stack?: string;
   readonly delete?: readonly string[];
   readonly scale?: readonly string[];
@@ -109,14 +109,23 @@ function targetOf(flag: string, text: string, kinds: readonly string[]): object 
   return { [kind]: name };
 }
 
-async function fileSteps({ terminal }: Context, flags: PlanFlags): Promise<readonly object[]> {
+async function fileSteps({ client, terminal }: Context, flags: PlanFlags): Promise<readonly object[]> {
+  checkPruneFlags(flags);
+  if (flags.prune === true && (client === undefined || flags.at !== undefined))
+    throw new Error('--prune requires the present state of a cluster, not --snapshot or --at');
   if (flags.filename === undefined && flags.kustomize === undefined) return [];
-  const { errors, manifests } = await loadManifests(flags, (message) => terminal.error(`Warning: ${message}`));
+  const { errors, manifests } = await loadInput(flags, (message) => terminal.error(`Warning: ${message}`));
   if (errors.length > 0) throw new Error(errors.join('\n'));
-  const step = { apply: { objects: manifests.map(({ object }) => object) } };
+  const set = client && (await applySetOf(client, flags, manifests));
+  const step = { apply: { objects: manifests.map(({ object }) => (set ? asMember(set, object) : object)) } };
   const flag = flags.kustomize === undefined ? '--filename' : '--kustomize';
   check({ steps: [step] }, 'steps[0].apply.', `${flag}: `);
-  return [step];
+  const surplus = client && set ? await surplusOf(client, set) : [];
+  const deletions = surplus.flatMap(({ action, target: { name, namespace, resource } }) => {
+    const type = resource.group === '' ? resource.plural : `${resource.plural}.${resource.group}`;
+    return action === 'prune' ? [{ delete: [type, namespace ?? [], name].flat().join('/') }] : [];
+  });
+  return [step, ...deletions];
 }
 
 /** What `berth stack deploy` would write and delete. No image is built or pulled. */

@@ -26,7 +26,7 @@ import { exitCodes, reportRollout, type WaitOptions } from './rollout-report.ts'
 import type { StackContext } from './stack-context.ts';
 
 export interface DeployOptions extends WaitOptions {
-  readonly dryRun: boolean;
+  readonly dryRun: boolean | 'client';
   /** Push locally built images to their registries. */
   readonly push: boolean;
   /** False: the user's `docker login` is not stored in the namespace. */
@@ -43,9 +43,10 @@ export async function deploy(given: StackContext, read: ReadStack, options: Depl
   const context = { ...given, client: given.client.withRetries(world) };
   if (!(await hasNamespace(context))) {
     if (options.dryRun) {
-      terminal.error(
-        `the namespace ${context.namespace} does not exist yet, so the server cannot validate the objects`,
-      );
+      if (options.dryRun !== 'client')
+        terminal.error(
+          `the namespace ${context.namespace} does not exist yet, so the server cannot validate the objects`,
+        );
       for (const object of objectsOfNewStack(read)) terminal.line(`${nameOf(object, context)} created (dry run)`);
       return exitCodes.ready;
     }
@@ -67,11 +68,12 @@ export async function deploy(given: StackContext, read: ReadStack, options: Depl
   return result === undefined ? exitCodes.ready : await reportRollout(context, result, options);
 }
 
-async function dryRun(context: StackContext, read: ReadStack, { registryAuth = true }: DeployOptions): Promise<number> {
+async function dryRun(context: StackContext, read: ReadStack, options: DeployOptions): Promise<number> {
+  const { registryAuth = true } = options;
   const plan = await planLocally(context, read, { nodes: (await knownNodes(context)) ?? [], registryAuth });
   if (plan === undefined) return exitCodes.failed;
   for (const object of objectsIn(plan)) {
-    const { outcome } = await applyObject(context, manifestOf(object), { dryRun: true });
+    const { outcome } = await applyObject(context, manifestOf(object), options);
     if (!isVersion(object)) context.terminal.line(`${nameOf(object, context)} ${outcome} (dry run)`);
   }
   for (const object of await removals(context, plan))

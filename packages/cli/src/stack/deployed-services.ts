@@ -1,5 +1,5 @@
-import { startDependencies } from '@berth/api';
-import { type LiveService, liveServices, objectName } from '@berth/compose';
+import { type StartDependency, startDependencies } from '@berth/api';
+import { type Dependency, type LiveService, liveServices, objectName } from '@berth/compose';
 import { type FollowedService, rollOut } from './rollout.ts';
 import { exitCodes, reportRollout, type WaitOptions } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';
@@ -24,15 +24,14 @@ export function serviceNamed(
   return found;
 }
 
-export function followed({ workload }: LiveService): FollowedService {
-  const waitsFor = startDependencies(workload.spec.template).map(({ isOptional, kind, name, until }) => {
-    const usual = kind === 'Job' && until === undefined ? 'service_completed_successfully' : 'service_healthy';
-    return {
-      service: name,
-      condition: until === 'started' ? 'service_started' : usual,
-      isRequired: isOptional !== true,
-    } as const;
-  });
+/** `service` is the name under which the dependency is followed. */
+export function dependencyOf({ isOptional, kind, until }: StartDependency, service: string): Dependency {
+  const usual = kind === 'Job' && until === undefined ? 'service_completed_successfully' : 'service_healthy';
+  return { service, condition: until === 'started' ? 'service_started' : usual, isRequired: isOptional !== true };
+}
+
+export function followed({ workload }: LiveService): FollowedService & Pick<LiveService, 'workload'> {
+  const waitsFor = startDependencies(workload.spec.template).map((each) => dependencyOf(each, each.name));
   return { name: workload.metadata.name ?? '', workload, waitsFor };
 }
 

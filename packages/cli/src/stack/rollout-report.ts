@@ -15,33 +15,31 @@ export const exitCodes = { ready: 0, failed: 1, rolledBack: 3, timedOut: 4, manu
 /** Prints the outcome of a rollout and returns the exit code. */
 export async function reportRollout(
   context: StackContext,
-  { outcome, failures }: RolloutResult,
-  options: WaitOptions,
+  result: RolloutResult,
+  { timeoutSeconds }: WaitOptions,
 ): Promise<number> {
-  const { terminal } = context;
+  const { namespace, stack, terminal } = context;
+  const status = `berth stack ps ${stack}${namespace === stack ? '' : ` -n ${namespace}`}`;
+  const promotion = `SERVICE -n ${namespace}`;
+  reportOutcome(terminal, result, { timeoutSeconds, status, promotion, failure: 'the stack is not ready' });
+  return result.outcome === 'ready' && !(await showAddresses(context)) ? exitCodes.failed : exitCodes[result.outcome];
+}
+
+/** `status` is the command that shows more, and `promotion` the arguments of `berth rollout promote`. */
+export function reportOutcome(
+  terminal: StackContext['terminal'],
+  { outcome, failures }: RolloutResult,
+  words: { readonly timeoutSeconds: number } & Readonly<Record<'status' | 'promotion' | 'failure', string>>,
+): void {
+  const { failure, promotion, status, timeoutSeconds } = words;
   for (const { logTail, service } of failures) for (const line of logTail) terminal.error(`${service} | ${line}`);
-  const status = `berth stack ps ${context.stack}${context.namespace === context.stack ? '' : ` -n ${context.namespace}`}`;
-  switch (outcome) {
-    case 'ready':
-      return (await showAddresses(context)) ? exitCodes.ready : exitCodes.failed;
-    case 'rolledBack':
-      terminal.error('berth: the update failed and was rolled back');
-      break;
-    case 'manualStep':
-      terminal.error(
-        `berth: the update waits at a manual step; continue with \`berth rollout promote SERVICE -n ${context.namespace}\`, or \`abort\``,
-      );
-      break;
-    case 'timedOut':
-      terminal.error(
-        `berth: not ready within ${options.timeoutSeconds} s; the rollout continues in the background, see \`${status}\``,
-      );
-      break;
-    case 'failed':
-      terminal.error(`berth: the stack is not ready, see \`${status}\``);
-      break;
-  }
-  return exitCodes[outcome];
+  const messages = {
+    rolledBack: 'the update failed and was rolled back',
+    manualStep: `the update waits at a manual step; continue with \`berth rollout promote ${promotion}\`, or \`abort\``,
+    timedOut: `not ready within ${timeoutSeconds} s; the rollout continues in the background, see \`${status}\``,
+    failed: `${failure}, see \`${status}\``,
+  };
+  if (outcome !== 'ready') terminal.error(`berth: ${messages[outcome]}`);
 }
 
 /** Prints the addresses of published ports. Returns false if a port is in use or needs a grant. */

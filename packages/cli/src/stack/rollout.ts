@@ -3,6 +3,7 @@ import {
   inStartOrder,
   type LiveService,
   liveServices,
+  type RolledOutWorkload,
   type ServiceState,
   type StackService,
   serviceState,
@@ -18,7 +19,16 @@ export interface RolloutResult {
   readonly failures: readonly { readonly service: string; readonly logTail: readonly string[] }[];
 }
 
-export type FollowedService = Pick<StackService, 'name' | 'workload' | 'waitsFor'>;
+export interface FollowedService extends Pick<StackService, 'name' | 'waitsFor'> {
+  readonly workload: RolledOutWorkload;
+  /** How long it must be ready, unless it has completed. */
+  readonly steadyMs?: number;
+}
+
+export type RolloutContext = Pick<StackContext, 'client' | 'terminal' | 'world'>;
+
+/** The present state of a followed service; undefined if it does not exist yet. */
+type LiveLookup = (service: FollowedService) => LiveService<RolledOutWorkload> | undefined;
 
 /** `blocked`: it waits for a service that has failed. `manual`: it, or a dependency, waits for a promotion. */
 type Step = 'waiting' | 'starting' | 'ready' | 'failed' | 'rolling back' | 'rolled back' | 'blocked' | 'manual';
@@ -26,6 +36,8 @@ type Step = 'waiting' | 'starting' | 'ready' | 'failed' | 'rolling back' | 'roll
 interface Progress {
   readonly service: FollowedService;
   step: Step;
+  /** Empty until the service has been seen. */
+  namespace: string;
   state: ServiceState | undefined;
   /** When it reached its current phase, on the monotonic clock. */
   sinceMs: number;
@@ -34,34 +46,47 @@ interface Progress {
 
 const pollIntervalMs = 500;
 /** A Job that runs this long is treated as a long-running service. */
-const steadyMs = 5_000;
+const jobSteadyMs = 5_000;
 /** How long after the monitoring period the controller may take to start rolling back a failed service. */
 const rollbackGraceMs = 30_000;
 
 const settled: ReadonlySet<Step> = new Set<Step>(['ready', 'failed', 'rolled back', 'blocked', 'manual']);
 const givenUp: ReadonlySet<Step> = new Set<Step>(['failed', 'rolling back', 'rolled back', 'blocked']);
 
+/** Follows the services of a stack. */
+export function rollOut(
+  context: StackContext,
+  services: readonly FollowedService[],
+  { timeoutMs }: { readonly timeoutMs: number },
+): Promise<RolloutResult> {
+  const read = async (): Promise<LiveLookup> => {
+    const live = await liveServices(context);
+    return ({ workload }) => live.get(workload.metadata.name ?? '');
+  };
+  return followRollouts(context, services, { timeoutMs, read });
+}
+
 /**
  * Watches services until all are ready or have failed. It writes nothing, because the controllers enforce the start
  * order and roll back. It tolerates server restarts and leader changes.
  */
-export async function rollOut(
-  context: StackContext,
+export async function followRollouts(
+  context: RolloutContext,
   services: readonly FollowedService[],
-  { timeoutMs }: { readonly timeoutMs: number },
+  { read, timeoutMs }: { readonly timeoutMs: number; read(): Promise<LiveLookup> },
 ): Promise<RolloutResult> {
   const { clock, timers } = context.world;
   const display = progressDisplay(context.terminal);
   const all = new Map(
     inStartOrder(services).map((service): [string, Progress] => [
       service.name,
-      { service, step: 'waiting', state: undefined, sinceMs: 0, logLines: [] },
+      { service, step: 'waiting', namespace: '', state: undefined, sinceMs: 0, logLines: [] },
     ]),
   );
   const deadline = clock.monotonicMs() + timeoutMs;
   let isTimedOut = false;
   for (;;) {
-    const problem = await advanceAll(context, all);
+    const problem = await advanceAll(context, all, read);
     const rows = [...all.values()].map((each) => rowOf(each, all));
     display.show(problem === undefined ? rows : [...rows, { name: 'the cluster', note: problem, mark: 'running' }]);
     if ([...all.values()].every(({ step }) => settled.has(step))) break;
@@ -71,8 +96,8 @@ export async function rollOut(
   }
   // The logs of a service that is still starting may explain the timeout.
   for (const each of all.values()) {
-    const { state, step } = each;
-    if (state !== undefined && step === 'starting') each.logLines = await logTail(context, state);
+    const { namespace, state, step } = each;
+    if (state !== undefined && step === 'starting') each.logLines = await logTail({ ...context, namespace }, state);
   }
   display.end();
   const steps = new Set([...all.values()].map(({ step }) => step));
@@ -93,11 +118,15 @@ export async function rollOut(
 }
 
 /** Updates the progress of all services. Returns a message if a transient error prevented that. */
-async function advanceAll(context: StackContext, all: ReadonlyMap<string, Progress>): Promise<string | undefined> {
+async function advanceAll(
+  context: RolloutContext,
+  all: ReadonlyMap<string, Progress>,
+  read: () => Promise<LiveLookup>,
+): Promise<string | undefined> {
   try {
-    const live = await liveServices(context);
+    const liveOf = await read();
     for (const each of all.values()) {
-      const present = live.get(each.service.workload.metadata.name ?? '');
+      const present = liveOf(each.service);
       // Keep the first failure, because restarts continue to change the state.
       if (present !== undefined && each.step !== 'failed' && each.step !== 'rolled back')
         each.step = await nextStep(context, each, all, present);
@@ -110,22 +139,23 @@ async function advanceAll(context: StackContext, all: ReadonlyMap<string, Progre
 }
 
 async function nextStep(
-  context: StackContext,
+  context: RolloutContext,
   each: Progress,
   all: ReadonlyMap<string, Progress>,
-  { pods, workload }: LiveService,
+  { pods, workload }: LiveService<RolledOutWorkload>,
 ): Promise<Step> {
   const state = serviceState(workload, pods);
   const nowMs = context.world.clock.monotonicMs();
   const before = each.state;
+  each.namespace = workload.metadata.namespace ?? '';
   if (state.isRolledBack) {
     each.state = { ...state, note: state.rollbackReason ?? state.note };
     return state.phase === 'ready' ? 'rolled back' : state.phase === 'failed' ? 'failed' : 'rolling back';
   }
   if (before?.phase !== state.phase) each.sinceMs = nowMs;
   each.state = state;
-  if (state.phase === 'ready')
-    return workload.kind !== 'Job' || state.isCompleted || nowMs - each.sinceMs >= steadyMs ? 'ready' : 'starting';
+  const { steadyMs = workload.kind === 'Job' ? jobSteadyMs : 0 } = each.service;
+  if (state.phase === 'ready') return state.isCompleted || nowMs - each.sinceMs >= steadyMs ? 'ready' : 'starting';
   const awaited = pendingDependencies(each, all);
   if (workload.kind === 'Deployment' && waitsForPromotion(workload)) return 'manual';
   const followsManual = each.service.waitsFor.some(({ service }) => all.get(service)?.step === 'manual');
@@ -138,7 +168,7 @@ async function nextStep(
     state.phase === 'failed' && (monitor === undefined || nowMs - each.sinceMs > monitor * 1_000 + rollbackGraceMs);
   // A rollback deletes the failed pods, so their output is read as soon as there is any.
   if (hasFailed || (monitor !== undefined && state.failingContainer !== undefined && before?.note !== state.note))
-    each.logLines = await logTail(context, state);
+    each.logLines = await logTail({ ...context, namespace: each.namespace }, state);
   return hasFailed ? 'failed' : 'starting';
 }
 

@@ -23,7 +23,7 @@ const lastLines = 10;
 
 /** The last log lines and probe failure of a failed container, which usually show the cause. */
 export async function logTail(
-  { client, namespace }: StackContext,
+  { client, namespace }: Pick<StackContext, 'client' | 'namespace'>,
   { failingContainer }: ServiceState,
 ): Promise<readonly string[]> {
   if (failingContainer === undefined) return [];

@@ -1,5 +1,8 @@
-import type { ContainerStatus, Job, Pod } from '@berth/api';
+import type { ContainerStatus, Job, Pod, StatefulSet } from '@berth/api';
 import type { Workload } from '../convert/workloads.ts';
+
+/** A stack has no StatefulSet, but `berth apply --wait` follows one in the same way. */
+export type RolledOutWorkload = Workload | (StatefulSet & { readonly kind: 'StatefulSet' });
 
 /** The rollout state of a service. */
 export interface ServiceState {
@@ -24,7 +27,7 @@ const permanentReasons: ReadonlySet<string> = new Set(['ErrImageNeverPull', 'Inv
 const permanentMessage = /not found|manifest unknown|denied|unauthorized|no basic auth|invalid reference/i;
 
 /** Derives the state from a workload and its newest pods. */
-export function serviceState(workload: Workload, pods: readonly Pod[]): ServiceState {
+export function serviceState(workload: RolledOutWorkload, pods: readonly Pod[]): ServiceState {
   const activePods = pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
   const problem = activePods.map(podProblem).find((each) => each !== undefined);
   const isStarted = activePods.some(({ status }) => status?.phase === 'Running' || status?.phase === 'Succeeded');
@@ -68,16 +71,16 @@ interface Count {
 }
 
 /** Why the controller has rolled the present template back; undefined when it has not. */
-export function rollbackOf({ kind, metadata, status }: Workload): string | undefined {
+export function rollbackOf({ kind, metadata, status }: RolledOutWorkload): string | undefined {
   if (kind === 'Job' || (status?.observedGeneration ?? 0) < (metadata.generation ?? 0)) return undefined;
   const condition = status?.conditions?.find((each) => each.type === 'RolledBack' && each.status === 'True');
   return condition === undefined ? undefined : (condition.message ?? condition.reason ?? '');
 }
 
 /** `pods` are those of the earlier revision. */
-function countAfterRollback(workload: Workload, pods: readonly Pod[]): Count {
+function countAfterRollback(workload: RolledOutWorkload, pods: readonly Pod[]): Count {
   const wanted =
-    workload.kind === 'Deployment'
+    workload.kind === 'Deployment' || workload.kind === 'StatefulSet'
       ? (workload.spec.replicas ?? 1)
       : workload.kind === 'DaemonSet'
         ? (workload.status?.desiredNumberScheduled ?? 0)
@@ -88,9 +91,16 @@ function countAfterRollback(workload: Workload, pods: readonly Pod[]): Count {
   return { isReady: ready >= wanted, isCompleted: false, note: `${ready}/${wanted} ready, rolled back` };
 }
 
-function countOf(workload: Workload): Count {
+function countOf(workload: RolledOutWorkload): Count {
   const generation = workload.metadata.generation ?? 0;
   if (workload.kind === 'Job') return countOfJob(workload);
+  const waiting = workload.status?.conditions?.find(({ type }) => type === 'Waiting');
+  // The update strategy leaves the remaining replicas to the user.
+  if (
+    ['OnDelete', 'Partition'].includes(waiting?.reason ?? '') &&
+    (workload.status?.observedGeneration ?? 0) >= generation
+  )
+    return { isReady: true, isCompleted: false, note: `waits ${waiting?.message}` };
   if (workload.kind === 'DaemonSet') {
     const { status } = workload;
     const { desiredNumberScheduled: wanted = 0, numberAvailable = 0, updatedNumberScheduled = 0 } = status ?? {};
@@ -106,17 +116,18 @@ function countOf(workload: Workload): Count {
   const wanted = spec.replicas ?? 1;
   const { availableReplicas = 0, replicas = 0, updatedReplicas = 0 } = status ?? {};
   const isSeen = (status?.observedGeneration ?? 0) >= generation;
-  const isReady = isSeen && updatedReplicas === wanted && replicas === wanted && availableReplicas === wanted;
+  // A StatefulSet counts a replica as available before its monitoring period is over.
+  const isOver = isSeen && (workload.kind === 'Deployment' || waiting === undefined);
+  const isReady = isOver && updatedReplicas === wanted && replicas === wanted && availableReplicas === wanted;
   const late = status?.conditions?.find(
     ({ reason, type }) => type === 'Progressing' && reason === 'ProgressDeadlineExceeded',
   );
   const ready = isSeen ? Math.min(availableReplicas, updatedReplicas) : 0;
   const isInStep = isSeen && status?.conditions?.some(({ reason }) => reason === 'CanaryWaiting') === true;
-  const wait = status?.conditions?.find(({ type }) => type === 'Waiting')?.message;
   return {
     isReady,
     isCompleted: false,
-    note: isInStep ? `waits ${wait}` : `${ready}/${wanted} ready`,
+    note: isInStep ? `waits ${waiting?.message}` : `${ready}/${wanted} ready`,
     ...(isSeen && late !== undefined && { failure: `${ready}/${wanted} ready, progress deadline exceeded` }),
   };
 }

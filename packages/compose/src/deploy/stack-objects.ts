@@ -2,6 +2,7 @@ import { type ApiObject, type Kind, kindOfObject, resources } from '@berth/api';
 import {
   ApiFailure,
   type Applied,
+  type ApplyCommand,
   applyOne,
   found,
   type JsonClient,
@@ -91,7 +92,7 @@ export function selectorOf(stack: string): string {
 export async function applyObject(
   { client, namespace, terminal, world }: DeployContext,
   object: ManifestObject,
-  options: { readonly dryRun: boolean },
+  options: ApplyCommand['options'],
 ): Promise<Applied> {
   const target = targetOfObject(object, namespace);
   if (object.kind === 'ConfigMap' || object.kind === 'Secret') return replaceContent(client, target, object, options);
@@ -113,17 +114,19 @@ async function replaceContent(
   client: JsonClient,
   target: Target,
   object: ManifestObject,
-  { dryRun }: { readonly dryRun: boolean },
+  { dryRun }: ApplyCommand['options'],
 ): Promise<Applied> {
   const query = { fieldManager: 'berth-stack', dryRun: dryRun ? 'All' : undefined };
   const path = pathOf(target.resource, target.namespace, target.name);
   const before = await found<LiveObject>(client, path);
   if (before === undefined) {
+    if (dryRun === 'client') return { outcome: 'created', before, after: object };
     const collection = pathOf(target.resource, target.namespace);
     const made = await created<LiveObject>(client, { path: collection, query, body: object });
     if (made !== undefined) return { outcome: 'created', before, after: made };
   }
-  const after = await client.json<LiveObject>({ method: 'PUT', path, query, body: object });
+  const after =
+    dryRun === 'client' ? object : await client.json<LiveObject>({ method: 'PUT', path, query, body: object });
   const isSame = ['data', 'binaryData'].every(
     (field) => JSON.stringify(before?.[field]) === JSON.stringify(after[field]),
   );

@@ -14,12 +14,12 @@ import { pathOf } from '@berth/client';
 import { serviceLabel } from '../convert/object-parts.ts';
 import type { Workload } from '../convert/workloads.ts';
 import type { DeployContext } from './deploy-context.ts';
-import { rollbackOf } from './service-state.ts';
+import { type RolledOutWorkload, rollbackOf } from './service-state.ts';
 import { resourceOf, selectorOf } from './stack-objects.ts';
 
 /** A service as it is in the cluster, by the name of its workload. */
-export interface LiveService {
-  readonly workload: Workload;
+export interface LiveService<T extends RolledOutWorkload = Workload> {
+  readonly workload: T;
   /** The pods of its current template or, after a rollback, the pods that replace them. */
   readonly pods: readonly Pod[];
   readonly allPods: readonly Pod[];
@@ -49,11 +49,24 @@ export async function liveServices(
   for (const workload of workloads) {
     const { name = '' } = workload.metadata;
     const own = pods.filter(({ metadata }) => metadata.labels?.[serviceLabel] === name);
-    const isPresent = presentPodTest(workload, { replicaSets, revisions });
-    const isRolledBack = rollbackOf(workload) !== undefined;
-    services.set(name, { workload, pods: own.filter((pod) => isPresent(pod) !== isRolledBack), allPods: own });
+    services.set(name, liveServiceOf(workload, own, { replicaSets, revisions }));
   }
   return services;
+}
+
+interface Revisions {
+  readonly replicaSets: readonly ReplicaSet[];
+  readonly revisions: readonly ControllerRevision[];
+}
+
+export function liveServiceOf<T extends RolledOutWorkload>(
+  workload: T,
+  allPods: readonly Pod[],
+  history: Revisions,
+): LiveService<T> {
+  const isPresent = presentPodTest(workload, history);
+  const isRolledBack = rollbackOf(workload) !== undefined;
+  return { workload, pods: allPods.filter((pod) => isPresent(pod) !== isRolledBack), allPods };
 }
 
 async function listOf<T>(
@@ -70,21 +83,19 @@ async function listOf<T>(
 
 /** If the controller has not created a revision for the current template yet, no pod matches. */
 function presentPodTest(
-  { kind, metadata, spec, status }: Workload,
-  {
-    replicaSets,
-    revisions,
-  }: { readonly replicaSets: readonly ReplicaSet[]; readonly revisions: readonly ControllerRevision[] },
+  { kind, metadata, spec, status }: RolledOutWorkload,
+  { replicaSets, revisions }: Revisions,
 ): (pod: Pod) => boolean {
   if (kind === 'Job') return () => true;
   if (kind === 'Deployment') {
     const present = replicaSets.filter((set) => deepEqual(comparable(set.spec.template), comparable(spec.template)));
     return (pod) => present.some((set) => set.metadata.labels?.[hashLabel] === pod.metadata.labels?.[hashLabel]);
   }
-  const [newest] = revisions
-    .filter((revision) => revision.metadata.labels?.[serviceLabel] === metadata.name)
-    .toSorted((one, other) => (one.revision < other.revision ? 1 : -1));
   const isSeen = (status?.observedGeneration ?? 0) >= (metadata.generation ?? 0);
+  if (kind === 'StatefulSet') return (pod) => isSeen && pod.metadata.labels?.[revisionLabel] === status?.updateRevision;
+  const [newest] = revisions
+    .filter((revision) => revision.metadata.ownerReferences?.some(({ uid }) => uid === metadata.uid))
+    .toSorted((one, other) => (one.revision < other.revision ? 1 : -1));
   return (pod) => isSeen && pod.metadata.labels?.[revisionLabel] === newest?.metadata.labels?.[revisionLabel];
 }
 

@@ -1,0 +1,107 @@
+import {
+  type ApplyCommand,
+  type ApplySet,
+  applyOne,
+  asMember,
+  found,
+  type Manifest,
+  pruneApplySet,
+  recordApplySet,
+  type Surplus,
+  surplusOf,
+  type Target,
+  targetName,
+} from '@berth/client';
+import type { World } from '@berth/world';
+import type { ApiClient } from '../client/api-client.ts';
+import type { Terminal } from '../terminal/terminal.ts';
+import type { AppliedObject } from '../stack/applied-workloads.ts';
+import { applySetOf, checkPruneFlags, loadInput, type PruneFlags } from '../apply/apply-set-input.ts';
+import { runLoadedManifests } from '../apply/manifest-run.ts';
+
+export interface ApplyOptions extends PruneFlags, Pick<ApplyCommand['options'], 'dryRun'> {
+  readonly wait?: boolean;
+  /** In seconds. */
+  readonly timeout?: number;
+}
+
+const defaultTimeoutSeconds = 600;
+
+/**
+ * `berth apply -f FILE`: creates missing objects and updates existing ones with a three-way merge, like kubectl's
+ * client-side apply. Prints one line per object. A rejected object does not stop the others, but sets exit code 1.
+ * Waiting and pruning each follow only if everything before has succeeded.
+ */
+export async function apply(
+  client: ApiClient,
+  terminal: Terminal,
+  world: World,
+  options: ApplyOptions,
+): Promise<number> {
+  const { dryRun, timeout: timeoutSeconds = defaultTimeoutSeconds, wait = false } = options;
+  checkPruneFlags(options);
+  if (options.timeout !== undefined && !wait) throw new Error('--timeout requires --wait');
+  const command: ApplyCommand = { client, terminal, options };
+  const input = await loadInput(options, (message) => terminal.error(`Warning: ${message}`));
+  if (options.prune === true && input.errors.length > 0)
+    throw new Error([...input.errors, 'nothing was applied or pruned'].join('\n'));
+  const set = await applySetOf(client, options, input.manifests);
+  const applied: AppliedObject[] = [];
+  const applyManifest = async ({ object }: Manifest, target: Target): Promise<string> => {
+    const { after, outcome } = await applyOne(
+      command,
+      world,
+      set === undefined ? object : asMember(set, object),
+      target,
+    );
+    applied.push({ target, object: after });
+    terminal.line(`${targetName(target)} ${outcome}${suffixOf(options)}`);
+    return outcome;
+  };
+  const early = set === undefined ? undefined : await record(client, set, options, input.manifests, applyManifest);
+  const manifests = input.manifests.filter((manifest) => manifest !== early);
+  let code = await runLoadedManifests(client, terminal, { ...input, manifests }, options, applyManifest);
+  if (code === 0 && wait && dryRun === false) {
+    const { awaitWorkloads } = await import('../stack/applied-workloads.ts');
+    code = await awaitWorkloads({ client, terminal, world }, applied, timeoutSeconds);
+  }
+  if (set === undefined) return code;
+  if (code === 0) await prune(client.withRetries(world), terminal, set, options);
+  else terminal.error('berth: nothing was pruned');
+  return code;
+}
+
+/** Writes the parent of the set. If the input creates the parent's namespace, applies and returns that manifest first. */
+async function record(
+  client: ApiClient,
+  set: ApplySet,
+  { dryRun }: ApplyOptions,
+  manifests: readonly Manifest[],
+  applyManifest: (manifest: Manifest, target: Target) => Promise<unknown>,
+): Promise<Manifest | undefined> {
+  const { namespace } = set.parent;
+  const target = set.members.find(({ name, resource }) => resource.kind === 'Namespace' && name === namespace);
+  const manifest = manifests.find(({ object }) => object.kind === 'Namespace' && object.metadata.name === namespace);
+  const isNew = target !== undefined && (await found(client, `/api/v1/namespaces/${namespace}`)) === undefined;
+  if (isNew && manifest !== undefined) await applyManifest(manifest, target);
+  if (dryRun === false || (dryRun === true && !isNew)) await recordApplySet(client, set, { dryRun });
+  return isNew ? manifest : undefined;
+}
+
+async function prune(client: ApiClient, terminal: Terminal, set: ApplySet, options: ApplyOptions): Promise<void> {
+  const { dryRun } = options;
+  const onDone = (surplus: Surplus): void => terminal.line(`${surplusText(surplus)}${suffixOf(options)}`);
+  if (dryRun === 'client') for (const surplus of await surplusOf(client, set)) onDone(surplus);
+  else await pruneApplySet(client, set, { dryRun, onDone });
+}
+
+function surplusText(surplus: Surplus): string {
+  const name = targetName(surplus.target);
+  if (surplus.action === 'prune') return `${name} pruned`;
+  const remedy = surplus.action === 'release' ? '; it leaves the set, and `berth delete` removes it' : '';
+  return `${name} kept, because ${surplus.reason}${remedy}`;
+}
+
+function suffixOf({ dryRun }: ApplyOptions): string {
+  return dryRun === 'client' ? ' (dry run)' : dryRun ? ' (server dry run)' : '';
+}

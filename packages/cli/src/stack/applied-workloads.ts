@@ -1,0 +1,143 @@
+import { type ControllerRevision, deepEqual, type Pod, type ReplicaSet, startDependencies } from '@berth/api';
+import { type LiveObject, pathOf, type Target } from '@berth/client';
+import { type LiveService, liveServiceOf, type RolledOutWorkload } from '@berth/compose';
+import type { ApiClient } from '../client/api-client.ts';
+import { lines } from '../client/lines.ts';
+import { dependencyOf } from './deployed-services.ts';
+import { type FollowedService, followRollouts, type RolloutContext } from './rollout.ts';
+import { exitCodes, reportOutcome } from './rollout-report.ts';
+
+/** An object as the server returned it from the apply. */
+export interface AppliedObject {
+  readonly target: Target;
+  readonly object: LiveObject;
+}
+
+interface AppliedWorkload extends FollowedService {
+  readonly target: Target;
+}
+
+const workloadKinds: ReadonlySet<string> = new Set([
+  'apps/Deployment',
+  'apps/StatefulSet',
+  'apps/DaemonSet',
+  'batch/Job',
+]);
+/** A changed ConfigMap or Secret starts the rollout of a workload that follows it a moment after the apply. */
+const followConfigMs = 5_000;
+/** These restart the applied template, and do not replace it. */
+const restartAnnotations = ['berth.dev/config-hash', 'kubectl.kubernetes.io/restartedAt'];
+
+/** Waits for the workloads among the applied objects, as `berth stack deploy` does, and returns the exit code. */
+export async function awaitWorkloads(
+  context: RolloutContext,
+  applied: readonly AppliedObject[],
+  timeoutSeconds: number,
+): Promise<number> {
+  const chosen = applied.filter(({ target: { resource } }) => workloadKinds.has(`${resource.group}/${resource.kind}`));
+  const isOneNamespace = new Set(chosen.map(({ target }) => target.namespace)).size === 1;
+  const nameOf = (kind: string, namespace: string | undefined, name: string): string =>
+    [kind.toLowerCase(), ...(isOneNamespace ? [] : [namespace]), name].join('/');
+  const all = chosen.map(({ object, target }): AppliedWorkload => {
+    const workload = object as unknown as RolledOutWorkload;
+    const followsConfig = workload.metadata.annotations?.['berth.dev/follow-config'] === 'true';
+    return {
+      name: nameOf(workload.kind, target.namespace, target.name),
+      target,
+      workload,
+      waitsFor: startDependencies(workload.spec.template).map((each) =>
+        dependencyOf(each, nameOf(each.kind, target.namespace, each.name)),
+      ),
+      steadyMs: workload.kind === 'Job' ? Infinity : followsConfig ? followConfigMs : 0,
+    };
+  });
+  // Of an object that the input has twice, the later version is stored.
+  const workloads = [...new Map(all.map((each) => [each.name, each])).values()];
+  const deletedJobs = new Map<string, RolledOutWorkload>();
+  const result = await followRollouts(context, workloads, {
+    timeoutMs: timeoutSeconds * 1_000,
+    async read() {
+      const live = await readWorkloads(context.client, workloads, deletedJobs);
+      return ({ name }) => live.get(name);
+    },
+  });
+  reportOutcome(context.terminal, result, {
+    timeoutSeconds,
+    promotion: 'deployment/NAME',
+    status: 'berth status',
+    failure: 'a workload is not ready',
+  });
+  return exitCodes[result.outcome];
+}
+
+/** Throws if the applied revision is gone, because the outcome of another revision says nothing about it. */
+async function readWorkloads(
+  client: ApiClient,
+  workloads: readonly AppliedWorkload[],
+  deletedJobs: Map<string, RolledOutWorkload>,
+): Promise<ReadonlyMap<string, LiveService<RolledOutWorkload>>> {
+  const lists = new Map<string, Promise<{ readonly items: readonly unknown[] }>>();
+  const listed = async <T>(path: string): Promise<readonly T[]> => {
+    const list = lists.get(path) ?? client.json({ path });
+    lists.set(path, list);
+    return (await list).items as readonly T[];
+  };
+  const live = new Map<string, LiveService<RolledOutWorkload>>();
+  for (const each of workloads) {
+    const { name, target, workload: applied } = each;
+    const { kind, metadata } = applied;
+    const siblings = await listed<RolledOutWorkload>(pathOf(target.resource, target.namespace));
+    const present =
+      siblings.find((other) => other.metadata.uid === metadata.uid) ??
+      deletedJobs.get(name) ??
+      (await finishedJob(client, each));
+    if (present === undefined) throw new Error(`${name} was deleted before its rollout had finished`);
+    if (!siblings.includes(present)) deletedJobs.set(name, present);
+    if (kind !== 'Job' && !deepEqual(revisionOf(present), revisionOf(applied)))
+      throw new Error(`${name}: a later change has replaced the pod template that was applied`);
+    const apps = `/apis/apps/v1/namespaces/${target.namespace}`;
+    const replicaSets =
+      kind === 'Deployment' ? ownedBy([present], await listed<ReplicaSet>(`${apps}/replicasets`)) : [];
+    const revisions = kind === 'DaemonSet' ? await listed<ControllerRevision>(`${apps}/controllerrevisions`) : [];
+    const pods = ownedBy([present, ...replicaSets], await listed<Pod>(`/api/v1/namespaces/${target.namespace}/pods`));
+    // List items omit their kind.
+    live.set(name, liveServiceOf({ ...present, kind } as RolledOutWorkload, pods, { replicaSets, revisions }));
+  }
+  return live;
+}
+
+/** The last state of a Job that has finished and was then deleted, as `ttlSecondsAfterFinished` does. */
+async function finishedJob(
+  client: ApiClient,
+  { target, workload }: AppliedWorkload,
+): Promise<RolledOutWorkload | undefined> {
+  if (workload.kind !== 'Job') return undefined;
+  const { resourceVersion } = workload.metadata;
+  const query = { watch: true, fieldSelector: `metadata.name=${target.name}`, resourceVersion, timeoutSeconds: 10 };
+  const stream = await client.open({ path: pathOf(target.resource, target.namespace), query });
+  try {
+    for await (const line of lines(stream)) {
+      const { object, type } = JSON.parse(line) as { readonly type: string; readonly object: typeof workload };
+      if (type !== 'DELETED') continue;
+      const isFinished = object.status?.conditions?.some((each) => ['Complete', 'Failed'].includes(each.type));
+      return isFinished === true ? object : undefined;
+    }
+    return undefined;
+  } finally {
+    stream.destroy();
+  }
+}
+
+function revisionOf({ spec: { template } }: RolledOutWorkload): unknown {
+  const annotations = Object.entries(template.metadata?.annotations ?? {});
+  const own = Object.fromEntries(annotations.filter(([key]) => !restartAnnotations.includes(key)));
+  return [template.metadata?.labels, own, template.spec];
+}
+
+function ownedBy<T extends Pod | ReplicaSet>(
+  owners: readonly (RolledOutWorkload | ReplicaSet)[],
+  objects: readonly T[],
+): readonly T[] {
+  const uids = new Set(owners.map(({ metadata }) => metadata.uid));
+  return objects.filter(({ metadata }) => metadata.ownerReferences?.some(({ uid }) => uids.has(uid)));
+}
