@@ -42,6 +42,7 @@ export {
   previewHeaderError,
 } from './annotation/canary.ts';
 export { recordedState } from './annotation/recorded-state.ts';
+export { shareWeightOf } from './annotation/share-weight.ts';
 export { customKinds, type WebhookConverter } from './apiextensions/custom-kind.ts';
 export type { WebhookConversion } from './apiextensions/v1/custom-resource-conversion.ts';
 export {

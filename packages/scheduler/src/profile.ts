@@ -16,6 +16,7 @@ import { balance } from './rule/score/balance.ts';
 import { interPodPreference } from './rule/score/inter-pod-preference.ts';
 import { pack } from './rule/score/pack.ts';
 import { preferredNodeAffinity } from './rule/score/preferred-node-affinity.ts';
+import { recentFailures } from './rule/score/recent-failures.ts';
 import { spread } from './rule/score/spread.ts';
 import { stranding } from './rule/score/stranding.ts';
 import { toleratedTaints } from './rule/score/tolerated-taints.ts';
@@ -49,6 +50,8 @@ export const standardFilters: readonly Filter[] = [
 ];
 
 const preferenceScores: readonly { readonly rule: Score; readonly weight: number }[] = [
+  // It must outweigh the spread, which prefers the very node that has lost the pods.
+  { rule: recentFailures, weight: 100 },
   { rule: toleratedTaints, weight: 3 },
   { rule: preferredNodeAffinity, weight: 2 },
   { rule: topologyBalance, weight: 2 },

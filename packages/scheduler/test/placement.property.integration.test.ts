@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { createSession } from '../src/index.ts';
 import { decide } from './decisions.ts';
 import { node, pod } from './objects.ts';
-import { crowdedHistory, history, replicatedHistory } from './random-cluster.ts';
+import { crowdedHistory, history, replicatedHistory, sharedHistory } from './random-cluster.ts';
 import { orderOf, ReferenceScheduler } from './reference/reference-scheduler.ts';
 
 const numRuns = randomCases(1_000);
@@ -13,6 +13,7 @@ test.each([
   { clusters: 'all kinds of pods', histories: history },
   { clusters: 'many pods of few kinds', histories: replicatedHistory },
   { clusters: 'too little capacity for pods of several priorities', histories: crowdedHistory },
+  { clusters: 'namespaces that compete', histories: sharedHistory },
 ])('$clusters: every decision is the one that the slow reference makes, whatever happens', ({ histories }) => {
   fc.assert(
     fc.property(histories, (events) => {

@@ -11,7 +11,7 @@ export type ClusterEvent =
   | { readonly kind: 'pod-gone'; readonly uid: string }
   | { readonly kind: 'pod-terminating'; readonly uid: string }
   | { readonly kind: 'pod-relabelled'; readonly uid: string; readonly app: string }
-  | { readonly kind: 'namespace'; readonly name: string; readonly team: string }
+  | { readonly kind: 'namespace'; readonly name: string; readonly team: string; readonly weight: number }
   | { readonly kind: 'victims-gone' }
   | { readonly kind: 'budget'; readonly budget: DisruptionBudget }
   | { readonly kind: 'binding-failed'; readonly uid: string }
@@ -217,7 +217,7 @@ function clusterEvent(
     .map(([name, to]): ClusterEvent => ({ kind: 'pod-relabelled', uid: name, app: to }));
   const namespace = fc
     .tuple(fc.constantFrom('one', 'two'), fc.constantFrom('red', 'blue'))
-    .map(([name, team]): ClusterEvent => ({ kind: 'namespace', name, team }));
+    .map(([name, team]): ClusterEvent => ({ kind: 'namespace', name, team, weight: team === 'red' ? 3 : 1 }));
   return fc.oneof(
     { weight: nodeWeight, arbitrary: someNode.map((made): ClusterEvent => ({ kind: 'node', node: made })) },
     { weight: 1, arbitrary: fc.constantFrom(...nodeNames).map((name): ClusterEvent => ({ kind: 'node-gone', name })) },
@@ -293,3 +293,36 @@ export const crowdedHistory: fc.Arbitrary<readonly ClusterEvent[]> = historyOf(
   fc.array(smallNode, { minLength: 1, maxLength: 3 }),
   clusterEvent(smallNode, importantPod, 1),
 );
+
+const sharedNode: fc.Arbitrary<Node> = fc
+  .tuple(fc.constantFrom('n0', 'n1', 'n2'), fc.constantFrom('1', '2'), fc.nat({ max: 4 }))
+  .map(([name, cpu, roll]) => {
+    const taints = roll === 0 ? [{ key: 'node.kubernetes.io/unreachable', effect: 'NoSchedule' }] : [];
+    return node(name, { cpu, memory: '2Gi', taints, extra: { 'example.com/widget': '2' } });
+  });
+
+const competingPod: fc.Arbitrary<Pod> = fc
+  .tuple(somePod, fc.constantFrom('one', 'two', 'three'), fc.constantFrom('300m', '500m'), fc.nat({ max: 9 }))
+  .map(([{ metadata, spec }, namespace, cpu, roll]) => {
+    const containers = spec.containers.map(({ name, resources }) => ({
+      name,
+      resources: { requests: { ...resources?.requests, cpu } },
+    }));
+    const nodeSelectorTerms = [{ matchFields: [{ key: 'metadata.name', operator: 'In', values: ['n0'] }] }];
+    const affinity = { nodeAffinity: { requiredDuringSchedulingIgnoredDuringExecution: { nodeSelectorTerms } } };
+    const rules = [{ affinity }, { affinity }, { priority: 5 }][roll];
+    return { apiVersion: 'v1', kind: 'Pod', metadata: { ...metadata, namespace }, spec: { containers, ...rules } };
+  });
+
+/** Three namespaces compete for too little capacity, which is freed a pod at a time. Some nodes are lost. */
+export const sharedHistory: fc.Arbitrary<readonly ClusterEvent[]> = fc
+  .tuple(
+    fc.array(sharedNode, { minLength: 1, maxLength: 3 }),
+    fc.array(competingPod, { minLength: 12, maxLength: 20 }),
+    historyOf(fc.constant([]), fc.oneof(clusterEvent(sharedNode, competingPod, 4), schedule)),
+  )
+  .map(([nodes, pods, later]) => [
+    ...nodes.map((made): ClusterEvent => ({ kind: 'node', node: made })),
+    ...pods.map((made): ClusterEvent => ({ kind: 'pod', pod: made })),
+    ...later,
+  ]);

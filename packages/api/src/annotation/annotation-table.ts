@@ -14,6 +14,7 @@ import { backupRules } from './backup-annotation-rules.ts';
 import { ingressRules } from './ingress-annotation-rules.ts';
 import { rolloutStepRules } from './rollout-annotation-rules.ts';
 import { serviceRules } from './service-annotation-rules.ts';
+import { shareWeightRule } from './share-weight.ts';
 import { snapshotRules } from './snapshot-annotation-rules.ts';
 
 const int32Max = 2 ** 31 - 1;
@@ -333,6 +334,7 @@ const clusterRules: readonly AnnotationRule[] = [
     'Server-side apply keeps it up to date.',
   ),
   ...applySetRules,
+  shareWeightRule,
   state(
     'berth.dev/default-storage-class',
     ['Namespace'],

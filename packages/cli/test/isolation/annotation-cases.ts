@@ -29,6 +29,9 @@ export const annotationValues: Annotations = {
     `metallb.io/loadBalancerIPs metallb.universe.tf/loadBalancerIPs lbipam.cilium.io/ips io.cilium/lb-ipam-ips
     kube-vip.io/loadbalancerIPs`,
   ),
+  'applyset.kubernetes.io/tooling': 'kubectl/v1',
+  'applyset.kubernetes.io/contains-group-kinds': 'Secret',
+  'applyset.kubernetes.io/additional-namespaces': first,
   ...each('lan', 'berth.dev/address-pool metallb.io/address-pool metallb.universe.tf/address-pool'),
   ...each('*', 'berth.dev/share-hosts berth.dev/allow-auth-from'),
   ...each('deployment/web', 'berth.dev/depends-on berth.dev/depends-on-optional'),

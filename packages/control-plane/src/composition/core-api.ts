@@ -113,7 +113,7 @@ function coreRoutes(app: FastifyInstance, server: HandlerDependencies, core: Cor
   policyRoutes(app, server, ports.network);
   certificateRoute(app, server);
   issuerRoutes(app, { tokens, apiAddress: self.apiAddress });
-  placementRoutes(app, server, new PlacementQuestions({ cache, schedulers, timers }));
+  placementRoutes(app, server, new PlacementQuestions({ cache, schedulers, timers, podFailures: core.podFailures }));
   exportRoutes(app, server, { ...ports, settings: core.settings, caBundle: core.signer.trusted }, ports.planner);
   app.get('/metrics', async (_request, reply) => reply.type(metrics.contentType).send(await metrics.metrics()));
 }

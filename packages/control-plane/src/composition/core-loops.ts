@@ -89,6 +89,7 @@ export function startCoreLoops(core: Core, ports: CoreLoopPorts): AsyncDisposabl
         ...common,
         metrics,
         schedulers,
+        podFailures: core.podFailures,
         catchUp: (signal) => catchUp(common, signal),
         engine,
         recordEvent: (event) => recordEvent(schedulingReport(event)),

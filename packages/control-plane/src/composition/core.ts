@@ -41,6 +41,7 @@ import { publicSettingsAdmission } from '../public-dns/server-support.ts';
 import { reviewKinds } from '../rest/objects/review-handlers.ts';
 import { nodeCapacity } from '../scheduling/binding-reservations.ts';
 import { deviceTaints } from '../scheduling/device-taints.ts';
+import { PodFailures } from '../scheduling/pod-failures.ts';
 import { volumeBinding } from '../scheduling/volume-admission.ts';
 import type { Signer } from './signer-port.ts';
 
@@ -75,6 +76,7 @@ export interface Core extends Required<Omit<CorePorts, 'onSkippedWebhook'>> {
   readonly extensions: ExtensionApis;
   readonly admissionFailures: AdmissionFailures;
   readonly policyWarnings: PolicyWarnings;
+  readonly podFailures: PodFailures;
 }
 
 /** Opens the core on a store, which the caller closes afterwards. `startCoreLoops` and `openCoreApi` build on it. */
@@ -151,6 +153,7 @@ export function openCore(store: Store, world: World, ports: CorePorts): Core & A
   return {
     ...{ store, world, self, settings, signer, outbound, log, metrics, loopMetrics },
     ...{ cache, registry, newest, authorize, events, extensions, admissionFailures, policyWarnings },
+    podFailures: parts.use(new PodFailures(cache, world.clock)),
     rulesOf: rulesByRoles({ cache, newest }),
     [Symbol.asyncDispose]: () => parts.disposeAsync(),
   };

@@ -31,7 +31,7 @@ type LeaderTask = (fence: Fence) => AsyncDisposable;
 /** The leader's work besides the controllers and the scheduler. Each task starts again in every term. */
 function leaderTasks(
   { log, options, world }: ServerContext,
-  { cache, events, outbound, registry, store }: ServerState,
+  { cache, events, outbound, podFailures, registry, store }: ServerState,
   { feeds: { reports } }: ServerNodes,
   { backups, upgrades: { machines } }: Operations,
 ): readonly LeaderTask[] {
@@ -43,7 +43,7 @@ function leaderTasks(
     (fence) => startUpgradeLoop({ ...shared, store, reports, machines, fence }),
   ];
   if (everyMs === undefined) return tasks;
-  const questions = new PlacementQuestions({ cache, schedulers, timers: world.timers });
+  const questions = new PlacementQuestions({ cache, schedulers, timers: world.timers, podFailures });
   return [...tasks, (fence) => new RebalanceLoop({ ...shared, everyMs, questions, fence })];
 }
 

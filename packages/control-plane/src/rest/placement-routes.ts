@@ -10,6 +10,7 @@ import { Visibility } from './visibility.ts';
 
 /** The default number of nodes that are reported in detail. */
 const nodesDefault = 20;
+const namespacesMax = 20;
 const movesDefault = 10;
 const replicasDefault = 1_000;
 
@@ -29,7 +30,10 @@ export function placementRoutes(
     if (answered === undefined) throw notFound({ group: '', resource: 'pods' }, params.name);
     const { revision, answer } = answered;
     const suggestions = await visibleSuggestions(server, new Visibility(server, requester, 'get'), answer.suggestions);
-    return { ...params, revision, ...summarize({ ...answer, suggestions }, nodesMax) };
+    const { avoided, share } = answer;
+    const queue =
+      answer.queue && (await visibleQueue(new Visibility(server, requester, 'list'), params.namespace, answer.queue));
+    return { ...params, revision, ...summarize({ ...answer, suggestions }, nodesMax), share, queue, avoided };
   });
 
   app.get<{ Params: { namespace: string; name: string } }>(
@@ -60,6 +64,23 @@ export function placementRoutes(
     const { revision, answer } = await questions.rebalance({ movesMax, gainMin, packBelowPercent, ...scope });
     return { revision, ...answer };
   });
+}
+
+/** Lists the first namespaces whose pods the user may list, and the pod's own. `ahead` counts the others too. */
+async function visibleQueue(
+  visibility: Visibility,
+  own: string,
+  { namespaces, ...counts }: NonNullable<Explanation['queue']>,
+) {
+  const visible: (typeof namespaces)[number][] = [];
+  for (const [at, each] of namespaces.entries()) {
+    const { namespace } = each;
+    const isShown =
+      namespace === own ||
+      (at < namespacesMax && (await visibility.scopeOf(resources.pods.resource, { namespace })) !== undefined);
+    if (isShown) visible.push(each);
+  }
+  return { ...counts, ahead: namespaces.findIndex(({ namespace }) => namespace === own), namespaces: visible };
 }
 
 /** Suggestions name only the pods that the user may read. */

@@ -4,7 +4,8 @@ import { type DisruptionBudget, schedulingView } from '@berth/scheduler';
 import { budgetChange, budgetResource } from './budget-change.ts';
 import { ClaimFeed } from './claim-feed.ts';
 import type { ClusterChange } from './placement-engine.ts';
-import { labelsOfNamespace, slimNode } from './slim-object.ts';
+import type { PodFailures } from './pod-failures.ts';
+import { namespaceChange, slimNode } from './slim-object.ts';
 
 /** What scheduling needs of the object cache. */
 export type SchedulingCache = Pick<ObjectCache, 'of' | 'onChange'>;
@@ -24,6 +25,7 @@ export interface FeedListener {
 export class ClusterFeed implements Disposable {
   readonly #cache: SchedulingCache;
   readonly #listener: FeedListener;
+  readonly #failures: Pick<PodFailures, 'viewOf'> | undefined;
   readonly #claims: ClaimFeed;
   readonly #following: Disposable;
   /** By kind and identity, in the order in which the objects first changed. */
@@ -31,7 +33,8 @@ export class ClusterFeed implements Disposable {
   /** As the cache has them, by uid. */
   readonly #pods = new Map<string, Pod>();
 
-  constructor(cache: SchedulingCache, listener: FeedListener) {
+  constructor(cache: SchedulingCache, listener: FeedListener, failures?: Pick<PodFailures, 'viewOf'>) {
+    this.#failures = failures;
     this.#cache = cache;
     this.#listener = listener;
     this.#claims = new ClaimFeed(cache);
@@ -125,12 +128,12 @@ export class ClusterFeed implements Disposable {
     const pod = schedulingView(after);
     const isBinding = before?.spec.nodeName !== after.spec.nodeName;
     if (before !== undefined && !isBinding && deepEqual(schedulingView(before), pod)) return;
-    this.#changes.set(`pod ${uid}`, { kind: 'pod', pod });
+    const avoiding = isAssigned(after) ? undefined : this.#failures?.viewOf(after, pod);
+    this.#changes.set(`pod ${uid}`, { kind: 'pod', pod: avoiding ?? pod });
   }
 
   #putNamespace(namespace: Namespace): void {
-    const name = namespace.metadata.name ?? '';
-    this.#changes.set(`namespace ${name}`, { kind: 'namespace', name, labels: labelsOfNamespace(namespace) });
+    this.#changes.set(`namespace ${namespace.metadata.name}`, namespaceChange(namespace));
   }
 
   #remove(resource: string, gone: object): void {

@@ -7,7 +7,12 @@ export type ClusterChange =
   | { readonly kind: 'node-gone'; readonly name: string }
   | { readonly kind: 'pod'; readonly pod: SchedulingView }
   | { readonly kind: 'pod-gone'; readonly uid: string }
-  | { readonly kind: 'namespace'; readonly name: string; readonly labels: Readonly<Record<string, string>> }
+  | {
+      readonly kind: 'namespace';
+      readonly name: string;
+      readonly labels: Readonly<Record<string, string>>;
+      readonly weight: number;
+    }
   | { readonly kind: 'namespace-gone'; readonly name: string }
   | { readonly kind: 'budget'; readonly budget: DisruptionBudget }
   | { readonly kind: 'budget-gone'; readonly namespace: string; readonly name: string }

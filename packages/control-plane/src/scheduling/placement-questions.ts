@@ -17,8 +17,9 @@ import { budgetChange, budgetResource } from './budget-change.ts';
 import { claimView } from './claim-view.ts';
 import { driversChange } from './drivers-change.ts';
 import type { ClusterChange, SchedulerConfig } from './placement-engine.ts';
+import type { AvoidedNode, PodFailures } from './pod-failures.ts';
 import { sessionFor, takeStep } from './session-step.ts';
-import { labelsOfNamespace, slimNode } from './slim-object.ts';
+import { namespaceChange, slimNode } from './slim-object.ts';
 
 const { pods } = resources;
 
@@ -32,6 +33,8 @@ export interface PlacementQuestionsOptions {
   /** The same configuration as the running scheduler. */
   readonly schedulers: readonly SchedulerConfig[];
   readonly timers: Pick<Timers, 'sleep'>;
+  /** Without it, no node is avoided. */
+  readonly podFailures?: Pick<PodFailures, 'avoidedBy' | 'viewOf'>;
 }
 
 /** A result, and the revision of the cluster state that it is based on. */
@@ -66,11 +69,17 @@ export class PlacementQuestions {
   }
 
   /** Undefined when there is no such pod. */
-  async explain(namespace: string, name: string): Promise<Answered<Explanation> | undefined> {
-    const uid = this.#options.cache.of(pods).get(`${namespace}/${name}`)?.metadata.uid;
-    if (uid === undefined) return undefined;
+  async explain(
+    namespace: string,
+    name: string,
+  ): Promise<Answered<Explanation & { readonly avoided: readonly AvoidedNode[] }> | undefined> {
+    const pod = this.#options.cache.of(pods).get(`${namespace}/${name}`);
+    if (pod === undefined) return undefined;
+    const { uid } = pod.metadata;
     const { answer, revision } = await this.#ask((session) => session.explain(uid), uid);
-    return answer === undefined ? undefined : { revision, answer };
+    return answer === undefined
+      ? undefined
+      : { revision, answer: { ...answer, avoided: this.#options.podFailures?.avoidedBy(pod) ?? [] } };
   }
 
   async rebalance(
@@ -148,18 +157,9 @@ export class PlacementQuestions {
   }
 
   #snapshot(excludedUid: string | undefined): readonly ClusterChange[] {
-    const { cache } = this.#options;
+    const { cache, podFailures } = this.#options;
     return [
-      ...cache
-        .of(resources.namespaces)
-        .list()
-        .map(
-          (namespace): ClusterChange => ({
-            kind: 'namespace',
-            name: namespace.metadata.name,
-            labels: labelsOfNamespace(namespace),
-          }),
-        ),
+      ...cache.of(resources.namespaces).list().map(namespaceChange),
       ...cache
         .of(resources.nodes)
         .list()
@@ -176,7 +176,8 @@ export class PlacementQuestions {
       ...cache
         .of(pods)
         .list()
-        .map((pod): ClusterChange => ({ kind: 'pod', pod: schedulingView(pod) })),
+        // Bound pods avoid nodes too, or the rebalancer would plan moves that the scheduler does not make.
+        .map((pod): ClusterChange => ({ kind: 'pod', pod: podFailures?.viewOf(pod) ?? schedulingView(pod) })),
     ];
   }
 }

@@ -5,11 +5,12 @@ import type { World } from '@berth/world';
 import type { Logger } from 'pino';
 import type { Registry as MetricsRegistry } from 'prom-client';
 import { type BindingResult, BindingWriter } from './binding-writer.ts';
-import { ClusterFeed, type SchedulingCache } from './cluster-feed.ts';
+import { ClusterFeed, type FeedListener, type SchedulingCache } from './cluster-feed.ts';
 import { EvictionWriter } from './eviction-writer.ts';
 import { inProcessEngine } from './in-process-engine.ts';
 import { mainThreadEngine } from './main-thread-engine.ts';
 import type { PlacementEngine, Preempting, SchedulerConfig, StepRequest, StepResult } from './placement-engine.ts';
+import type { PodFailures } from './pod-failures.ts';
 import { type SchedulingMetrics, schedulingMetrics } from './scheduling-metrics.ts';
 import { UnschedulableWriter } from './unschedulable-writer.ts';
 import { WakeSignal } from './wake-signal.ts';
@@ -38,6 +39,8 @@ export interface SchedulingOptions {
   /** Default: a thread of its own. `on-demand` starts that thread only for a large cluster or after slow steps. */
   readonly engine?: 'thread' | 'in-process' | 'on-demand';
   readonly schedulers: readonly SchedulerConfig[];
+  /** Without it, no node is avoided. */
+  readonly podFailures?: Pick<PodFailures, 'viewOf'>;
 }
 
 /** The maximum number of changes in one step, so that no step takes long. */
@@ -108,7 +111,7 @@ class SchedulingLoop {
       },
       onFailed: ({ metadata }, err) => log.warn({ err, pod: metadata.name }, 'failed to delete a preemption victim'),
     });
-    this.#feed = new ClusterFeed(cache, {
+    const listener: FeedListener = {
       onChanges: () => this.#wakeSignal.notify(),
       onAssigned: (uid) => {
         this.#unschedulable.forget(uid);
@@ -119,7 +122,8 @@ class SchedulingLoop {
         this.#bindings.forget(uid);
         this.#evictions.forget(uid);
       },
-    });
+    };
+    this.#feed = new ClusterFeed(cache, listener, options.podFailures);
     this.#running = this.#run();
   }
 

@@ -76,7 +76,7 @@ function applyChange(session: Session, change: ClusterChange): void {
       session.removePod(change.uid);
       break;
     case 'namespace':
-      session.setNamespace(change.name, change.labels);
+      session.setNamespace(change.name, change.labels, change.weight);
       break;
     case 'namespace-gone':
       session.setNamespace(change.name, undefined);

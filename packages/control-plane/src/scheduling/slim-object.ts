@@ -1,4 +1,5 @@
-import type { Namespace, Node } from '@berth/api';
+import { type Namespace, type Node, shareWeightOf } from '@berth/api';
+import type { ClusterChange } from './placement-engine.ts';
 
 /** Only what the scheduler reads of a node goes to its thread. */
 export function slimNode({ metadata, spec, status }: Node): Node {
@@ -12,8 +13,13 @@ export function slimNode({ metadata, spec, status }: Node): Node {
   };
 }
 
-export function labelsOfNamespace({ metadata }: Namespace): Readonly<Record<string, string>> {
-  return metadata.labels ?? {};
+export function namespaceChange({ metadata }: Namespace): ClusterChange {
+  return {
+    kind: 'namespace',
+    name: metadata.name ?? '',
+    labels: metadata.labels ?? {},
+    weight: shareWeightOf(metadata),
+  };
 }
 
 /** An object with one property, or an empty object if the value is undefined. API objects have no undefined fields. */

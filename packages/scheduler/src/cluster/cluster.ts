@@ -11,6 +11,8 @@ import { NamespaceTable } from '../pod/namespace-table.ts';
 import { amountsOf } from '../pod/pod-requests.ts';
 import { PodSpecs, type SpecFacts } from '../pod/pod-spec.ts';
 import { type PodId, PodTable } from '../pod/pod-table.ts';
+import type { SchedulingView } from '../pod/scheduling-view.ts';
+import { ShareTable } from '../pod/share-table.ts';
 import { ClaimTable, type VolumeClaim } from '../volume/claim-table.ts';
 import { DriverTable, type NodeDriver } from '../volume/driver-table.ts';
 import { PortTable } from './port-table.ts';
@@ -46,6 +48,7 @@ export class Cluster {
   readonly specs: PodSpecs;
   readonly labelSets: LabelSets = new LabelSets();
   readonly topology: Topology;
+  readonly shares: ShareTable;
   /** Incremented by every lasting change. Unschedulable pods may be retried after it changes. */
   version = 0;
   readonly gangFocus: GangFocus = { domain: -1 };
@@ -57,6 +60,7 @@ export class Cluster {
     this.devices = new Devices(deviceResources);
     this.specs = new PodSpecs(this.resources, deviceResources);
     this.topology = new Topology(this.nodes, this.pods, this.labelSets);
+    this.shares = new ShareTable(this.nodes, this.resources, deviceResources);
   }
 
   /** Adds or updates a node and returns its slot. */
@@ -70,11 +74,13 @@ export class Cluster {
       slot = this.nodes.add(facts);
       this.pods.reserveNodes(this.nodes.capacity);
       this.topology.nodeEntered(slot, true);
+      this.shares.setNode(slot, facts);
     } else if (this.nodes.differs(facts)) {
       this.relabel(slot, facts);
     }
     this.nodes.setAllocatable(slot, allocatable);
     if (this.nodes.changes.head !== headBefore) this.version += 1;
+    this.shares.epoch += 1;
     this.#setDevices(slot);
     return slot;
   }
@@ -85,9 +91,12 @@ export class Cluster {
     const before = this.nodes.facts[slot];
     const isMoved = before === undefined || !sameLabels(before.labels, facts.labels);
     for (const pod of residents) this.#count(pod, slot, -1);
+    for (const pod of residents) this.#countShare(pod, slot, -1);
     this.topology.nodeLeft(slot, isMoved);
     this.nodes.setFacts(slot, facts);
     this.topology.nodeEntered(slot, isMoved);
+    this.shares.setNode(slot, facts);
+    for (const pod of residents) this.#countShare(pod, slot, 1);
     for (const pod of residents) this.#count(pod, slot, 1);
     this.version += 1;
   }
@@ -100,6 +109,7 @@ export class Cluster {
     }
     this.topology.nodeLeft(slot, true);
     this.nodes.remove(slot);
+    this.shares.setNode(slot, undefined);
     this.version += 1;
   }
 
@@ -120,6 +130,7 @@ export class Cluster {
     const { devices } = this.pods.specs[pod] as SpecFacts;
     if (devices.length > 0) this.devices.assign(pod, slot, devices, given);
     this.resume(pod);
+    this.#countShare(pod, slot, 1);
     const { priority } = this.pods.specs[pod] as SpecFacts;
     if (priority < this.lowestPriority) this.lowestPriority = priority;
     this.nodes.changes.touch(slot);
@@ -129,6 +140,7 @@ export class Cluster {
   unplace(pod: PodId): void {
     const slot = this.pods.slot[pod] as number;
     this.suspend(pod);
+    this.#countShare(pod, slot, -1);
     this.pods.unlink(pod);
     this.nodes.changes.touch(slot);
     this.nodes.relieved.touch(slot);
@@ -199,10 +211,19 @@ export class Cluster {
     return holds;
   }
 
+  /** The caller counts the references, and calls `dropLabels` after the last. */
+  labelsOf(pod: SchedulingView): LabelSet {
+    return this.labelSets.intern(pod, (set) => {
+      set.namespaceId = this.shares.acquire(set.namespace);
+      this.topology.linkCounters(set);
+    });
+  }
+
   /** Forgets a label set that no pod has any more. */
   dropLabels(set: LabelSet): void {
     for (const holds of set.holds.values()) for (const counter of holds) this.topology.release(counter);
     this.labelSets.drop(set);
+    this.shares.release(set.namespaceId);
   }
 
   #setDevices(slot: number): void {
@@ -230,6 +251,10 @@ export class Cluster {
     const holds = spec.carriesTerms ? this.holdsOf(spec, set) : noCounters;
     if (spec.claims.length > 0) this.drivers.count(slot, set.namespace, spec.claims, difference);
     this.topology.count(set, holds, slot, this.pods.terminating[pod] === 1, difference);
+  }
+
+  #countShare(pod: PodId, slot: number, sign: 1 | -1): void {
+    this.shares.count((this.pods.labels[pod] as LabelSet).namespaceId, this.pods.specs[pod] as SpecFacts, slot, sign);
   }
 
   #countAll(set: LabelSet, difference: 1 | -1): void {

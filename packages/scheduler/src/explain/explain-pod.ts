@@ -1,8 +1,10 @@
 import { Simulation } from '../plan/simulation.ts';
+import type { LabelSet } from '../pod/label-set.ts';
 import { type PodId, podState } from '../pod/pod-table.ts';
 import { notPinned } from '../ranking/diagnosis.ts';
 import type { PodClass } from '../ranking/pod-class.ts';
 import type { Explanation } from './explanation.ts';
+import { queuePlaceOf } from './queue-place.ts';
 import { type SuggestDependencies, suggest } from './suggest.ts';
 import { evaluateNodes } from './verdicts.ts';
 
@@ -20,6 +22,8 @@ export function explainPod(parts: SuggestDependencies, pod: PodId, podClass: Pod
   const { cluster } = parts;
   const { pods, nodes } = cluster;
   const slot = pods.slot[pod] as number;
+  const share = cluster.shares.shareOf((pods.labels[pod] as LabelSet).namespaceId);
+  const queue = queuePlaceOf(cluster, pod);
   using simulation = new Simulation(cluster);
   if (slot >= 0) simulation.remove(pod);
   const verdicts = evaluateNodes(cluster, podClass, pin);
@@ -31,5 +35,7 @@ export function explainPod(parts: SuggestDependencies, pod: PodId, podClass: Pod
     node: slot < 0 ? undefined : nodes.nameOf(slot),
     nodes: verdicts.nodes,
     suggestions: fits || slot >= 0 ? [] : suggest(parts, podClass, candidates),
+    share,
+    queue,
   };
 }

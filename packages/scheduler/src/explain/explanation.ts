@@ -1,3 +1,5 @@
+import type { NamespaceShare } from '../pod/share-table.ts';
+import type { QueuePlace } from './queue-place.ts';
 import type { Suggestion } from './suggestion.ts';
 
 /** The result of evaluating one node for a pod. */
@@ -35,4 +37,7 @@ export interface Explanation {
   readonly nodes: readonly NodeVerdict[];
   /** Changes that would make an unschedulable pod fit. Each was verified against the current state. */
   readonly suggestions: readonly Suggestion[];
+  /** Of the pod's namespace. */
+  readonly share: NamespaceShare;
+  readonly queue: QueuePlace | undefined;
 }

@@ -78,11 +78,12 @@ export class GangDecisions {
 
   /** The gang's unplaced, ungated pods, in queue order. */
   #waiting(gang: Gang): readonly PodId[] {
-    const { state } = this.#parts.cluster.pods;
+    const { pods } = this.#parts.cluster;
+    const { state } = pods;
     const waiting = [...gang.members].filter(
       (pod) => state[pod] === podState.pending || state[pod] === podState.parked,
     );
-    return waiting.sort((left, right) => (this.#parts.queue.precedes(left, right) ? -1 : 1));
+    return waiting.sort((left, right) => (pods.precedes(left, right) ? -1 : 1));
   }
 
   #present(gang: Gang): number {

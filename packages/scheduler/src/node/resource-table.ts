@@ -4,6 +4,11 @@ export const memoryColumn = 1;
 export const podsColumn = 2;
 const builtIn: readonly string[] = ['cpu', 'memory', 'pods', 'ephemeral-storage'];
 
+/** Whether the resource counts toward the share of a namespace: CPU, memory and all that is not built in. */
+export function isSharedColumn(column: number): boolean {
+  return column === cpuColumn || column === memoryColumn || column >= builtIn.length;
+}
+
 /** Maps resource names to column numbers. A name keeps its column forever. */
 export class ResourceTable {
   readonly #names: string[] = [...builtIn];

@@ -13,6 +13,8 @@ export class LabelSet {
   readonly labels: Readonly<Record<string, string>>;
   /** Uid of the controlling owner, or empty. */
   readonly owner: string;
+  /** The namespace in the table of shares. */
+  namespaceId = -1;
   /** The number of pods that use this set. */
   references = 0;
   /** The head of the pod table's linked list of placed pods with these labels, or -1. */

@@ -32,6 +32,7 @@ export interface SpecFacts {
   readonly gangTopology: string | undefined;
   /** Names of its volume claims, in its own namespace. */
   readonly claims: readonly string[];
+  readonly avoidedNodes: readonly string[];
 }
 
 export const defaultSchedulerName = 'default-scheduler';
@@ -129,5 +130,6 @@ function specFacts(id: number, spec: PlacementSpec, requests: PodRequests): Omit
     antiAffinity,
     carriesTerms: affinity !== none || antiAffinity !== none,
     claims: spec.claims ?? [],
+    avoidedNodes: spec.avoidedNodes ?? [],
   };
 }

@@ -43,6 +43,8 @@ export class PodTable {
   created: Float64Array = new Float64Array(0);
   /** The arrival sequence number, which breaks ties between pods created at the same time. */
   arrival: Float64Array = new Float64Array(0);
+  /** Its place in the heap of queued or unschedulable pods that it is in. */
+  heapPlaces: Int32Array = new Int32Array(0);
   nextOnNode: Int32Array = new Int32Array(0);
   previousOnNode: Int32Array = new Int32Array(0);
   nextWithLabels: Int32Array = new Int32Array(0);
@@ -75,6 +77,15 @@ export class PodTable {
     const known: PodId[] = [];
     for (let pod = 0; pod < this.#ids; pod += 1) if (this.#known[pod] === 1) known.push(pod);
     return known.sort((left, right) => (this.arrival[left] as number) - (this.arrival[right] as number));
+  }
+
+  /** The order inside a namespace: higher priority first, then the older, then the one known first. */
+  precedes(left: PodId, right: PodId): boolean {
+    const { specs, created, arrival } = this;
+    const priority = (specs[left] as SpecFacts).priority - (specs[right] as SpecFacts).priority;
+    if (priority !== 0) return priority > 0;
+    const age = (created[left] as number) - (created[right] as number);
+    return age === 0 ? (arrival[left] as number) < (arrival[right] as number) : age < 0;
   }
 
   add(uid: string, name: string): PodId {
@@ -152,6 +163,7 @@ export class PodTable {
     this.slot = grownInts(this.slot, this.capacity, -1);
     this.created = grownFloats(this.created, this.capacity);
     this.arrival = grownFloats(this.arrival, this.capacity);
+    this.heapPlaces = grownInts(this.heapPlaces, this.capacity, 0);
     this.nextOnNode = grownInts(this.nextOnNode, this.capacity, -1);
     this.previousOnNode = grownInts(this.previousOnNode, this.capacity, -1);
     this.nextWithLabels = grownInts(this.nextWithLabels, this.capacity, -1);

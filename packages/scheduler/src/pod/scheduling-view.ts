@@ -45,6 +45,8 @@ export interface PlacementSpec extends Pick<PodSpec, (typeof specFields)[number]
   readonly initContainers?: readonly PlacementContainer[];
   /** Names of volume claims, in the pod's own namespace. */
   readonly claims?: readonly string[];
+  /** The nodes on which its workload keeps failing. Only the caller knows the other pods' statuses, and adds this. */
+  readonly avoidedNodes?: readonly string[];
 }
 
 /** `resources` has only requests, and `ports` has only host ports. */

@@ -1,89 +1,103 @@
 import { grownCapacity, grownInts } from '../node/growth.ts';
+import { type HeapOrder, IdHeap } from '../node/id-heap.ts';
+import type { LabelSet } from '../pod/label-set.ts';
 import type { SpecFacts } from '../pod/pod-spec.ts';
 import type { PodId, PodTable } from '../pod/pod-table.ts';
+import type { NamespaceId, ShareTable } from '../pod/share-table.ts';
 
-/** Pods waiting for a decision: higher priority first, then the older, then the one known first. A binary heap. */
-export class PendingQueue {
+/**
+ * Pods waiting for a decision: higher priority first, then the namespace with the lowest weighted share, then the older
+ * pod, then the one known first. Each namespace has a heap of pods, and one more heap orders the namespaces.
+ */
+export class PendingQueue implements HeapOrder {
   length = 0;
+  /** Of the namespaces. */
+  heapPlaces: Int32Array = new Int32Array(0);
   readonly #pods: PodTable;
-  #heap: Int32Array = new Int32Array(0);
-  /** The heap index of each pod, or -1. */
-  #places: Int32Array = new Int32Array(0);
+  readonly #shares: ShareTable;
+  readonly #heaps: IdHeap[] = [];
+  readonly #sorted = new IdHeap(this);
+  /** The weighted share with which each namespace was sorted. */
+  readonly #sortedShares: number[] = [];
+  /** A namespace leaves `#sorted` before its pods change, and returns at the next `pop`. */
+  readonly #unsorted = new Set<NamespaceId>();
+  #epoch = -1;
 
-  constructor(pods: PodTable) {
+  constructor(pods: PodTable, shares: ShareTable) {
     this.#pods = pods;
+    this.#shares = shares;
   }
 
   has(pod: PodId): boolean {
-    return pod < this.#places.length && (this.#places[pod] as number) >= 0;
+    return this.#heaps[this.#namespaceOf(pod)]?.has(pod) === true;
   }
 
   push(pod: PodId): void {
-    if (this.has(pod)) return;
-    this.#places = grownInts(this.#places, this.#pods.capacity, -1);
-    if (this.length === this.#heap.length)
-      this.#heap = grownInts(this.#heap, grownCapacity(this.#heap.length, this.length + 1), -1);
-    this.#siftUp(pod, this.length++);
+    const namespace = this.#namespaceOf(pod);
+    while (this.#heaps.length <= namespace) this.#addHeap();
+    const heap = this.#heaps[namespace] as IdHeap;
+    if (heap.has(pod)) return;
+    this.#unsort(namespace);
+    heap.add(pod);
+    this.length += 1;
   }
 
   /** The next pod to decide on, or -1. */
   pop(): PodId {
     if (this.length === 0) return -1;
-    const pod = this.#heap[0] as number;
+    const pod = (this.#heaps[this.#nextNamespace()] as IdHeap).first;
     this.remove(pod);
     return pod;
   }
 
   remove(pod: PodId): void {
     if (!this.has(pod)) return;
-    const place = this.#places[pod] as number;
-    this.#places[pod] = -1;
+    const namespace = this.#namespaceOf(pod);
+    this.#unsort(namespace);
+    (this.#heaps[namespace] as IdHeap).delete(pod);
     this.length -= 1;
-    if (place === this.length) return;
-    const last = this.#heap[this.length] as number;
-    const parent = (place - 1) >> 1;
-    if (place > 0 && this.precedes(last, this.#heap[parent] as number)) this.#siftUp(last, place);
-    else this.#siftDown(last, place);
   }
 
-  #siftUp(pod: PodId, from: number): void {
-    let place = from;
-    while (place > 0) {
-      const parent = (place - 1) >> 1;
-      const above = this.#heap[parent] as number;
-      if (!this.precedes(pod, above)) break;
-      this.#set(above, place);
-      place = parent;
+  /** Whether the first pod of the left namespace is served before that of the right one. */
+  precedes(left: NamespaceId, right: NamespaceId): boolean {
+    const { specs } = this.#pods;
+    const one = (this.#heaps[left] as IdHeap).first;
+    const other = (this.#heaps[right] as IdHeap).first;
+    const share = (this.#sortedShares[left] as number) - (this.#sortedShares[right] as number);
+    const isSamePriority = (specs[one] as SpecFacts).priority === (specs[other] as SpecFacts).priority;
+    return isSamePriority && share !== 0 ? share < 0 : this.#pods.precedes(one, other);
+  }
+
+  #nextNamespace(): NamespaceId {
+    const shares = this.#shares;
+    // A namespace that waits alone needs no share.
+    if (this.#sorted.size === 0 && this.#unsorted.size === 1) for (const namespace of this.#unsorted) return namespace;
+    for (const namespace of this.#epoch === shares.epoch ? shares.changed : [...this.#sorted.ids])
+      if (namespace < this.#heaps.length) this.#unsort(namespace);
+    this.#epoch = shares.epoch;
+    shares.changed.clear();
+    for (const namespace of this.#unsorted) {
+      if ((this.#heaps[namespace] as IdHeap).size === 0) continue;
+      this.#sortedShares[namespace] = shares.weightedShareOf(namespace);
+      this.#sorted.add(namespace);
     }
-    this.#set(pod, place);
+    this.#unsorted.clear();
+    return this.#sorted.first;
   }
 
-  #siftDown(pod: PodId, from: number): void {
-    let place = from;
-    for (;;) {
-      let child = place * 2 + 1;
-      if (child >= this.length) break;
-      if (child + 1 < this.length && this.precedes(this.#heap[child + 1] as number, this.#heap[child] as number))
-        child += 1;
-      const below = this.#heap[child] as number;
-      if (!this.precedes(below, pod)) break;
-      this.#set(below, place);
-      place = child;
-    }
-    this.#set(pod, place);
+  #unsort(namespace: NamespaceId): void {
+    this.#sorted.delete(namespace);
+    this.#unsorted.add(namespace);
   }
 
-  #set(pod: PodId, place: number): void {
-    this.#heap[place] = pod;
-    this.#places[pod] = place;
+  #addHeap(): void {
+    const count = this.#heaps.push(new IdHeap(this.#pods));
+    this.#sortedShares.push(0);
+    if (count > this.heapPlaces.length)
+      this.heapPlaces = grownInts(this.heapPlaces, grownCapacity(this.heapPlaces.length, count), 0);
   }
 
-  /** Whether the left pod is served before the right one. */
-  precedes(left: PodId, right: PodId): boolean {
-    const { specs, created, arrival } = this.#pods;
-    const priority = (specs[left] as SpecFacts).priority - (specs[right] as SpecFacts).priority;
-    if (priority !== 0) return priority > 0;
-    const age = (created[left] as number) - (created[right] as number);
-    return age === 0 ? (arrival[left] as number) < (arrival[right] as number) : age < 0;
+  #namespaceOf(pod: PodId): NamespaceId {
+    return (this.#pods.labels[pod] as LabelSet).namespaceId;
   }
 }

@@ -1,4 +1,5 @@
 import type { Cluster } from '../cluster/cluster.ts';
+import { IdHeap } from '../node/id-heap.ts';
 import type { TopologyKey } from '../node/topology-key.ts';
 import type { Counter } from '../pod/counter.ts';
 import type { PodId } from '../pod/pod-table.ts';
@@ -70,8 +71,10 @@ export class PodClass implements NodeEvaluator, Adjustment {
   readonly priority: number;
   readonly rules: PreparedRules;
   readonly shared: SharedRanking;
-  /** The currently unschedulable pods of this class, except pinned ones. */
-  readonly parked: Set<PodId> = new Set();
+  /** The currently unschedulable pods of this class, except pinned and nominated ones. */
+  readonly parked: IdHeap;
+  /** The pods that wait for their victims, except pinned ones. */
+  readonly nominated: IdHeap;
   /** The unschedulable pods that are pinned to a node. */
   readonly parkedPinned: Set<PodId> = new Set();
   /**
@@ -114,6 +117,8 @@ export class PodClass implements NodeEvaluator, Adjustment {
     this.priority = subject.spec.priority;
     this.rules = rules;
     this.shared = shared;
+    this.parked = new IdHeap(cluster.pods);
+    this.nominated = new IdHeap(cluster.pods);
     this.#cluster = cluster;
     this.#search = search;
     const tests = rules.topologyTests.map(({ test }) => test);
@@ -127,7 +132,7 @@ export class PodClass implements NodeEvaluator, Adjustment {
   }
 
   get hasParked(): boolean {
-    return this.parked.size > 0 || this.parkedPinned.size > 0;
+    return this.parked.size > 0 || this.nominated.size > 0 || this.parkedPinned.size > 0;
   }
 
   /** Bytes of what it does not share. */

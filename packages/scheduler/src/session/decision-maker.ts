@@ -36,6 +36,8 @@ export class DecisionMaker {
   readonly #gangDecisions: GangDecisions;
   /** Parked pods whose rejection reasons have to be reported again. */
   readonly #outdated = new Set<PodId>();
+  /** The class in which a requeued pod was parked. Its class can be another one by now. */
+  readonly #requeuedFrom = new Map<PodId, PodClass>();
   #decisions = 0;
   /** The cluster version at which parked pods were last checked for a retry. */
   #checkedVersion = 0;
@@ -62,18 +64,23 @@ export class DecisionMaker {
       const pod = queue.pop();
       if (pod < 0) break;
       this.#decide(pod, sink);
+      if (this.#requeuedFrom.size > 0) this.#continueFormerClass(pod);
       decided += 1;
     }
     return decided;
   }
 
-  /** Schedules all pending pods as one batch for each priority. */
+  /** Schedules all pending pods as one batch for each priority, or one at a time if namespaces compete. */
   scheduleBatch(sink: DecisionSink): number {
     const { queue, gangs } = this.#parts;
     const { pods } = this.#cluster;
     this.#prepare();
     const waiting: PodId[] = [];
     for (let pod = queue.pop(); pod >= 0; pod = queue.pop()) waiting.push(pod);
+    if (new Set(waiting.map((pod) => (pods.labels[pod] as LabelSet).namespaceId)).size > 1) {
+      for (const pod of waiting) queue.push(pod);
+      return this.schedule(Number.POSITIVE_INFINITY, sink);
+    }
     for (const set of Map.groupBy(waiting, (pod) => (pods.specs[pod] as SpecFacts).priority).values())
       placeBatch(set, {
         cluster: this.#cluster,
@@ -111,6 +118,8 @@ export class DecisionMaker {
   /** Moves a parked or nominated pod back to the queue. */
   requeue(pod: PodId): void {
     const { unschedulablePods, queue } = this.#parts;
+    const former = unschedulablePods.classOf(pod);
+    if (former !== undefined) this.#requeuedFrom.set(pod, former);
     unschedulablePods.remove(pod);
     if (this.#cluster.pods.state[pod] !== podState.nominated) this.#cluster.pods.state[pod] = podState.pending;
     queue.push(pod);
@@ -152,7 +161,7 @@ export class DecisionMaker {
       return;
     }
     pods.state[pod] = podState.parked;
-    this.#parts.unschedulablePods.add(pod, podClass, pin !== notPinned);
+    this.#parts.unschedulablePods.add(pod, podClass, pin === notPinned ? 'parked' : 'parkedPinned');
     sink.unschedulable(pods.uids[pod] as string, this.#rejection(podClass, pin));
   }
 
@@ -220,28 +229,39 @@ export class DecisionMaker {
       return;
     }
     preemption.nominate(pod, candidate);
-    unschedulablePods.add(pod, podClass, pin !== notPinned);
+    unschedulablePods.add(pod, podClass, pin === notPinned ? 'nominated' : 'parkedPinned');
     const victims = candidate.victims.map((victim) => pods.uids[victim] as string);
     sink.preempting(pods.uids[pod] as string, nodes.nameOf(candidate.slot), victims);
+    if (podClass.parked.size > 0) this.#requeueFirst(podClass);
   }
 
-  /** Requeues the first parked pod of a class that can now be scheduled. */
+  /**
+   * Requeues the first parked pod of a class that can now be scheduled, and for each node the first that is pinned to
+   * it. A class has one namespace and one priority, so the queue then holds the pod that is next among all that fit.
+   */
   #requeueFirst(podClass: PodClass): void {
-    if (podClass.parked.size > 0) {
-      const fits = podClass.fitsAnywhere();
-      for (const pod of podClass.parked) {
-        if (!fits && this.#cluster.pods.state[pod] === podState.nominated) continue;
-        if (!fits && !this.#couldPreempt(pod, podClass, notPinned)) break;
-        this.requeue(pod);
-        return;
-      }
+    const { pods } = this.#cluster;
+    const { nominated, parked, parkedPinned } = podClass;
+    const earlier = (one: PodId, other: PodId): PodId =>
+      one < 0 || (other >= 0 && pods.precedes(other, one)) ? other : one;
+    if (parked.size + nominated.size > 0) {
+      if (podClass.fitsAnywhere()) this.requeue(earlier(parked.first, nominated.first));
+      else if (parked.size > 0 && this.#couldPreempt(parked.first, podClass, notPinned)) this.requeue(parked.first);
     }
-    for (const pod of podClass.parkedPinned) {
+    if (parkedPinned.size === 0) return;
+    const firsts = new Map<number, PodId>();
+    for (const pod of parkedPinned) {
       const pin = this.pinOf(pod);
-      if (this.#choose(podClass, pin) < 0 && !this.#couldPreempt(pod, podClass, pin)) continue;
-      this.requeue(pod);
-      return;
+      if (this.#choose(podClass, pin) >= 0 || this.#couldPreempt(pod, podClass, pin))
+        firsts.set(pin, earlier(firsts.get(pin) ?? -1, pod));
     }
+    for (const pod of firsts.values()) this.requeue(pod);
+  }
+
+  #continueFormerClass(pod: PodId): void {
+    const former = this.#requeuedFrom.get(pod);
+    this.#requeuedFrom.delete(pod);
+    if (former?.isLive === true && former !== this.classOf(pod)) this.#requeueFirst(former);
   }
 
   /** Whether a parked pod could now preempt others. Pods of lower priority may have been placed since it was parked. */
@@ -270,7 +290,7 @@ export class DecisionMaker {
       if (podClass.rejectedAt === version) continue;
       const before = podClass.rejection?.message;
       const hasChanged = this.#rejection(podClass, notPinned).message !== before;
-      if (hasChanged) for (const pod of podClass.parked) this.#outdated.add(pod);
+      if (hasChanged) for (const pod of podClass.parked.ids) this.#outdated.add(pod);
       for (const pod of podClass.parkedPinned) this.#outdated.add(pod);
     }
   }

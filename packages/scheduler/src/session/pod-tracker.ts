@@ -83,6 +83,7 @@ export class PodTracker {
     const { pods } = this.#cluster;
     const id = pods.find(uid);
     if (id < 0) return;
+    this.#recheckIfQueued(id);
     this.#withdraw(id);
     this.#listener.onForgotten(id);
     this.#forget(pods.specs[id] as SpecFacts, pods.labels[id] as LabelSet);
@@ -164,9 +165,8 @@ export class PodTracker {
 
   /** Throws for an invalid pod, before anything has changed. */
   #parse(pod: SchedulingView): ParsedPod {
-    const { labelSets, specs, topology } = this.#cluster;
-    const spec = specs.acquire(pod, pod.owner === '' ? pod.namespace : pod.owner);
-    const labels = labelSets.intern(pod, (set) => topology.linkCounters(set));
+    const spec = this.#cluster.specs.acquire(pod, pod.owner === '' ? pod.namespace : pod.owner);
+    const labels = this.#cluster.labelsOf(pod);
     labels.references += 1;
     const devices = pod.annotations[devicesAnnotation];
     const pinned = pod.pin === undefined ? 0 : 1;
@@ -189,15 +189,24 @@ export class PodTracker {
     const labels = pods.labels[id] as LabelSet;
     if (next.spec !== spec || next.labels !== labels || next.terminating !== pods.terminating[id]) {
       const slot = pods.slot[id] as number;
+      this.#recheckIfQueued(id);
       if (slot >= 0) this.#cluster.unplace(id);
       this.#describe(id, next);
       if (slot >= 0) this.#place(id, slot);
       if (pods.state[id] === podState.parked) {
         this.#listener.unpark(id);
         this.#enqueue(id);
+      } else if (pods.state[id] === podState.nominated) {
+        this.#listener.unpark(id);
+        this.#queue.push(id);
       }
     }
     this.#forget(spec, labels);
+  }
+
+  /** A queued pod may stand for the parked pods of its class, so the next one must take its place. */
+  #recheckIfQueued(id: PodId): void {
+    if (this.#queue.has(id)) this.#cluster.version += 1;
   }
 
   /** Updates the pod's state and node to match the store. */

@@ -66,7 +66,7 @@ class SchedulingSession implements Session {
     this.#fallback = profiles[0] ?? packing;
     this.#records = new DecisionLog(recordsMax);
     this.#cluster = new Cluster(options);
-    this.#queue = new PendingQueue(this.#cluster.pods);
+    this.#queue = new PendingQueue(this.#cluster.pods, this.#cluster.shares);
     this.#classes = new ClassTable(this.#cluster);
     this.#preemption = new Preemption(this.#cluster, this.#budgets);
     this.#decisions = new DecisionMaker({
@@ -107,8 +107,9 @@ class SchedulingSession implements Session {
     this.#tracker.remove(uid);
   }
 
-  setNamespace(name: string, labels: Readonly<Record<string, string>> | undefined): void {
+  setNamespace(name: string, labels: Readonly<Record<string, string>> | undefined, weight = 1): void {
     this.#cluster.setNamespace(name, labels);
+    this.#cluster.shares.setWeight(name, weight);
   }
 
   setNodeDrivers(nodeName: string, drivers: readonly NodeDriver[]): void {

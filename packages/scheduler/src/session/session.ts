@@ -47,8 +47,8 @@ export interface Session {
   /** A pod in any state: pending, bound, being deleted, done. */
   upsertPod(pod: Pod | SchedulingView): void;
   removePod(uid: string): void;
-  /** Labels that terms with a namespaceSelector read; undefined when the namespace is gone. */
-  setNamespace(name: string, labels: Readonly<Record<string, string>> | undefined): void;
+  /** Labels that terms with a namespaceSelector read; undefined when the namespace is gone. The default weight is 1. */
+  setNamespace(name: string, labels: Readonly<Record<string, string>> | undefined, weight?: number): void;
   /** All storage drivers of a node, which need not be known yet. */
   setNodeDrivers(nodeName: string, drivers: readonly NodeDriver[]): void;
   upsertClaim(claim: VolumeClaim): void;
@@ -63,7 +63,8 @@ export interface Session {
   schedule(limit: number, sink: DecisionSink): number;
   /**
    * Schedules all pending pods as one batch for each priority, which packs them more tightly than scheduling them one
-   * at a time. Intended for pods that are submitted together. The order of arrival is ignored.
+   * at a time. Intended for pods that are submitted together. The order of arrival is ignored. Pods of several
+   * namespaces are scheduled one at a time, by their shares.
    */
   scheduleBatch(sink: DecisionSink): number;
   /**

@@ -17,9 +17,9 @@ export class UnschedulablePods {
     return this.#classOf.get(pod);
   }
 
-  add(pod: PodId, podClass: PodClass, isPinned: boolean): void {
+  add(pod: PodId, podClass: PodClass, among: 'parked' | 'nominated' | 'parkedPinned'): void {
     this.#classOf.set(pod, podClass);
-    (isPinned ? podClass.parkedPinned : podClass.parked).add(pod);
+    podClass[among].add(pod);
     this.classes.add(podClass);
   }
 
@@ -28,6 +28,7 @@ export class UnschedulablePods {
     if (podClass === undefined) return;
     this.#classOf.delete(pod);
     podClass.parked.delete(pod);
+    podClass.nominated.delete(pod);
     podClass.parkedPinned.delete(pod);
     if (!podClass.hasParked) this.classes.delete(podClass);
   }

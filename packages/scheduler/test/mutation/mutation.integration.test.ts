@@ -3,13 +3,13 @@ import { registerHooks } from 'node:module';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import * as scheduler from '../../src/index.ts';
-import { crowdedHistory, history, replicatedHistory } from '../random-cluster.ts';
+import { crowdedHistory, history, replicatedHistory, sharedHistory } from '../random-cluster.ts';
 import { orderOf, ReferenceScheduler } from '../reference/reference-scheduler.ts';
 import { type Place, type PlantedFault, plantedFaults } from './planted-faults.ts';
 
 const sources = new URL('../../src/', import.meta.url).href;
 
-const histories = { crowded: crowdedHistory, replicated: replicatedHistory, roomy: history };
+const histories = { crowded: crowdedHistory, replicated: replicatedHistory, roomy: history, shared: sharedHistory };
 const kinds = Object.keys(histories) as Place[0][];
 
 /** The histories of each kind in a round, and the rounds before a fault counts as undetected. */

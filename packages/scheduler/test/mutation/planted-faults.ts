@@ -1,5 +1,5 @@
 /** One history of the search: its kind, the seed of its round, and its number in that round. */
-export type Place = readonly [kind: 'crowded' | 'replicated' | 'roomy', seed: number, run: number];
+export type Place = readonly [kind: 'crowded' | 'replicated' | 'roomy' | 'shared', seed: number, run: number];
 
 /** A plausible bug: one text in one file below src/ is replaced by another. */
 export interface PlantedFault {
@@ -16,6 +16,34 @@ export interface PlantedFault {
 
 /** Faults in filters, counters, indexes, preemption and simulations, where they would be silent. */
 export const plantedFaults: readonly PlantedFault[] = [
+  {
+    name: 'weights are ignored',
+    foundAt: ['roomy', 1, 175],
+    file: 'pod/share-table.ts',
+    right: 'return share / weight;',
+    wrong: 'return share;',
+  },
+  {
+    name: 'lost nodes count toward shares',
+    foundAt: ['shared', 1, 1],
+    file: 'pod/share-table.ts',
+    right: 'this.#lostSlots.add(slot);',
+    wrong: 'this.#lostSlots.delete(slot);',
+  },
+  {
+    name: 'a namespace keeps its place in the queue when its share changes',
+    foundAt: ['shared', 1, 174],
+    file: 'queue/pending-queue.ts',
+    right: 'this.#epoch === shares.epoch ? shares.changed :',
+    wrong: 'true ? [] :',
+  },
+  {
+    name: 'namespaces share their parked pods',
+    foundAt: ['shared', 1, 20],
+    file: 'ranking/class-table.ts',
+    right: 'const { labels, spec } = subject;',
+    wrong: "const { spec } = subject, labels = { namespace: '' };",
+  },
   {
     name: 'a node that is exactly large enough is rejected',
     foundAt: ['crowded', 1, 2],

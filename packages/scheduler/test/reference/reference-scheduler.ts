@@ -6,6 +6,7 @@ import { rejectionReasons } from './reference-filters.ts';
 import { cheapestCandidate, type PreemptionState, type ReferenceCandidate } from './reference-preemption.ts';
 import { scoreOf } from './reference-scores.ts';
 import { selects } from './reference-selectors.ts';
+import { weightedShare } from './reference-shares.ts';
 
 /**
  * The tie-breaking order in these tests, from the number in the name, so that reference and session agree without
@@ -18,6 +19,7 @@ export function orderOf(name: string): number {
 /**
  * Replays a history beside a session and checks each decision: the node is the best that fits, a rejected pod fits on
  * no node and has the right reasons, the victims are the cheapest, and no pod waits although it fits.
+ * No pod is placed before another one that fits and comes first by priority, share and age.
  */
 export class ReferenceScheduler {
   readonly #nodes = new Map<string, Node>();
@@ -36,6 +38,9 @@ export class ReferenceScheduler {
   readonly #doomed = new Map<string, readonly DisruptionBudget[]>();
   /** Disruptions used up since the budget was last written. */
   readonly #spent = new Map<DisruptionBudget, number>();
+  readonly #weights = new Map<string, number>();
+  /** The waiting pods that have fitted ever since the call of `schedule` began. */
+  #fitting: readonly Pod[] = [];
   #clock = 0;
 
   constructor(session: Session) {
@@ -74,7 +79,8 @@ export class ReferenceScheduler {
         break;
       case 'namespace':
         this.#namespaces[event.name] = { team: event.team };
-        this.#session.setNamespace(event.name, { team: event.team });
+        this.#weights.set(event.name, event.weight);
+        this.#session.setNamespace(event.name, { team: event.team }, event.weight);
         break;
       case 'budget':
         this.#putBudget(event.budget);
@@ -155,13 +161,46 @@ export class ReferenceScheduler {
   }
 
   #schedule(limit: number): void {
+    this.#fitting = this.#waitingThatFit([...this.#pods.values()]);
     const decided = this.#session.schedule(limit, {
-      placed: (uid, node, score) => this.#checkPlaced(uid, node, score),
-      preempting: (uid, node, victims) => this.#checkPreempting(uid, node, victims),
+      placed: (uid, node, score) => {
+        this.#checkOrder(uid);
+        this.#checkPlaced(uid, node, score);
+      },
+      preempting: (uid, node, victims) => {
+        this.#checkOrder(uid);
+        this.#checkPreempting(uid, node, victims);
+      },
       unschedulable: (uid, { diagnosis }) => this.#checkRejected(uid, diagnosis.reasons),
     });
     if (decided < limit) this.#checkNoSchedulablePodWaits();
     this.#checkCounts();
+  }
+
+  #waitingThatFit(pods: readonly Pod[]): readonly Pod[] {
+    const cluster = this.#view('');
+    return pods.filter(
+      (pod) =>
+        !cluster.placed.some((other) => uidOf(other) === uidOf(pod)) &&
+        pod.spec.nodeName === undefined &&
+        cluster.nodes.some((node) => rejectionReasons(cluster, pod, node).length === 0),
+    );
+  }
+
+  #checkOrder(uid: string): void {
+    const cluster = this.#view('');
+    const rankOf = (pod: Pod): readonly number[] => {
+      const { creationTimestamp = '', namespace = '' } = pod.metadata;
+      const share = weightedShare(cluster, namespace, this.#weights.get(namespace) ?? 1);
+      return [-(pod.spec.priority ?? 0), share, Date.parse(creationTimestamp), this.#arrivals.get(uidOf(pod)) ?? 0];
+    };
+    const own = rankOf(this.#pods.get(uid) as Pod);
+    this.#fitting = this.#waitingThatFit(this.#fitting);
+    for (const other of this.#fitting) {
+      const rank = rankOf(other);
+      const difference = rank.map((value, at) => value - (own[at] as number)).find((each) => each !== 0) ?? 0;
+      if (difference < 0) throw new Error(`${uid} with ${own} went before ${uidOf(other)} with ${rank}`);
+    }
   }
 
   #checkPlaced(uid: string, node: string, score: number): void {

@@ -1,0 +1,81 @@
+/** The order of the ids in heaps. Heaps with one order share `heapPlaces`, so an id can be in only one of them. */
+export interface HeapOrder {
+  readonly heapPlaces: Int32Array;
+  precedes(left: number, right: number): boolean;
+}
+
+/** A binary heap of small integers, any of which can be removed. The order of its ids must not change. */
+export class IdHeap {
+  readonly #order: HeapOrder;
+  readonly #ids: number[] = [];
+
+  constructor(order: HeapOrder) {
+    this.#order = order;
+  }
+
+  get size(): number {
+    return this.#ids.length;
+  }
+
+  /** -1 if the heap is empty. */
+  get first(): number {
+    return this.#ids.length === 0 ? -1 : (this.#ids[0] as number);
+  }
+
+  /** In no particular order. */
+  get ids(): readonly number[] {
+    return this.#ids;
+  }
+
+  has(id: number): boolean {
+    const place = this.#order.heapPlaces[id] as number;
+    return place < this.#ids.length && this.#ids[place] === id;
+  }
+
+  add(id: number): void {
+    this.#siftUp(id, this.#ids.push(id) - 1);
+  }
+
+  /** Returns whether the heap had the id. */
+  delete(id: number): boolean {
+    if (!this.has(id)) return false;
+    const place = this.#order.heapPlaces[id] as number;
+    const last = this.#ids.pop() as number;
+    if (last === id) return true;
+    if (place > 0 && this.#order.precedes(last, this.#ids[(place - 1) >> 1] as number)) this.#siftUp(last, place);
+    else this.#siftDown(last, place);
+    return true;
+  }
+
+  #siftUp(id: number, from: number): void {
+    const ids = this.#ids;
+    const order = this.#order;
+    let place = from;
+    while (place > 0) {
+      const parent = (place - 1) >> 1;
+      const above = ids[parent] as number;
+      if (!order.precedes(id, above)) break;
+      ids[place] = above;
+      order.heapPlaces[above] = place;
+      place = parent;
+    }
+    ids[place] = id;
+    order.heapPlaces[id] = place;
+  }
+
+  #siftDown(id: number, from: number): void {
+    const ids = this.#ids;
+    const order = this.#order;
+    let place = from;
+    for (let child = place * 2 + 1; child < ids.length; child = place * 2 + 1) {
+      if (child + 1 < ids.length && order.precedes(ids[child + 1] as number, ids[child] as number)) child += 1;
+      const below = ids[child] as number;
+      if (!order.precedes(below, id)) break;
+      ids[place] = below;
+      order.heapPlaces[below] = place;
+      place = child;
+    }
+    ids[place] = id;
+    order.heapPlaces[id] = place;
+  }
+}
