@@ -41,6 +41,7 @@ export {
   parsePreviewHeader,
   previewHeaderError,
 } from './annotation/canary.ts';
+export { providerIdError, removeAfterAnnotation, removeAfterError, removeAfterMs } from './annotation/node-removal.ts';
 export { recordedState } from './annotation/recorded-state.ts';
 export { shareWeightOf } from './annotation/share-weight.ts';
 export { customKinds, type WebhookConverter } from './apiextensions/custom-kind.ts';
@@ -313,6 +314,7 @@ export { volumeFinalizer } from './core/v1/persistent-volume.ts';
 export type * from './core/v1/persistent-volume-claim.ts';
 export { claimFinalizer } from './core/v1/persistent-volume-claim.ts';
 export type * from './core/v1/persistent-volume-spec.ts';
+export { isPinnedTo } from './core/v1/pinned-volume.ts';
 export type { Pod } from './core/v1/pod.ts';
 export { pod } from './core/v1/pod.ts';
 export type * from './core/v1/pod-affinity.ts';

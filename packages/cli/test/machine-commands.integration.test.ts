@@ -61,11 +61,15 @@ test('node add copies the installation, joins with a token that is on no command
   const { add, read, root } = standInMachine();
   const label = `note=it's $(touch ${root}/expanded) "x"`;
   let isDone = false;
-  const adding = add('new', { agentFlags: ['--label', label], offlineStart: '7d', sshOption: ['Port=2222'] }).finally(
-    () => {
-      isDone = true;
-    },
-  );
+  const adding = add('new', {
+    agentFlags: ['--label', label],
+    offlineStart: '7d',
+    providerId: 'hcloud://1',
+    removeAfter: '15m',
+    sshOption: ['Port=2222'],
+  }).finally(() => {
+    isDone = true;
+  });
   await expect.poll(() => isDone || read('token'), { timeout: 40_000 }).toMatch(/^berth1\.agent\./);
   expect(await tokens()).toHaveLength(1);
   await post('/api/v1/nodes', {
@@ -75,7 +79,18 @@ test('node add copies the installation, joins with a token that is on no command
   expect(await adding).toBe(0);
   const words = read('arguments').trim().split('\n');
   const own = ['agent', 'install', '--name', 'new', '--server', cluster.server.url];
-  expect(words.slice(0, -1)).toEqual([...own, '--offline-start', '7d', '--label', label, '--token-file']);
+  expect(words.slice(0, -1)).toEqual([
+    ...own,
+    '--offline-start',
+    '7d',
+    '--provider-id',
+    'hcloud://1',
+    '--remove-after',
+    '15m',
+    '--label',
+    label,
+    '--token-file',
+  ]);
   expect(read('ssh-arguments')).toMatch(/^-T\n-o\nPort=2222\n--\nme@example\n/);
   expect(read('ssh-arguments')).not.toMatch(/berth1\.|StrictHostKeyChecking/);
   expect([existsSync(words.at(-1) ?? ''), existsSync(join(root, 'expanded'))]).toEqual([false, false]);

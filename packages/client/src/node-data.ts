@@ -1,6 +1,7 @@
 import {
   formatTime,
   hostnameLabel,
+  isPinnedTo,
   type Node,
   type PersistentVolume,
   snapshotGroup,
@@ -52,18 +53,4 @@ async function hostnameOf(client: JsonClient, nodeName: string): Promise<string>
     if (error instanceof ApiFailure && error.code === 404) return nodeName;
     throw error;
   }
-}
-
-/** Storage drivers for local disks use topology keys of their own, with the node's name as the value. */
-function isPinnedTo({ spec }: PersistentVolume, nodeName: string, host: string): boolean {
-  const terms = spec?.nodeAffinity?.required?.nodeSelectorTerms ?? [];
-  return (
-    terms.length > 0 &&
-    terms.every(({ matchExpressions = [], matchFields = [] }) =>
-      [...matchExpressions, ...matchFields].some(
-        ({ operator, values = [] }) =>
-          operator === 'In' && values.length > 0 && values.every((value) => value === nodeName || value === host),
-      ),
-    )
-  );
 }

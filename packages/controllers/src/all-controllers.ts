@@ -32,6 +32,7 @@ import { accountSecretsController } from './namespace/service-account-secrets.ts
 import { systemNamespacesController } from './namespace/system-namespaces.ts';
 import { networkSettingsController } from './network-settings.ts';
 import { nodeLifecycleController } from './node-lifecycle/node-lifecycle-controller.ts';
+import { nodeRemovalController } from './node-lifecycle/node-removal-controller.ts';
 import { podDependencyController } from './order/pod-dependency.ts';
 import { podGarbageCollector } from './pod-garbage-collector.ts';
 import { policyStatusController } from './policy-status.ts';
@@ -99,6 +100,7 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     replicaSetController(settings),
     replicaSetController(settings, replicationControllerOwner),
     nodeLifecycleController(settings),
+    nodeRemovalController(settings),
     nodeMaintenanceController,
     resourceQuotaController,
     policyStatusController,

@@ -67,6 +67,8 @@ export interface View {
   agentsConnectedSinceMs(): number | undefined;
   /** The HTTPS addresses at which pods can reach the servers of this cluster. */
   apiServers(): readonly ApiServerAddress[];
+  /** The names of the servers, and the hosts that they advertise. Changes trigger no watch. Default: none. */
+  serverNames?(): readonly string[];
   /** The latest resource usage that the pod's agent measured, if any. */
   podUsage(pod: Stored<Pod>): PodUsage | undefined;
   /**

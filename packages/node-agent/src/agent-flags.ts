@@ -7,7 +7,9 @@ import {
   offlineStartMinutesMin,
   parseIpv4,
   parseQuantity,
+  providerIdError,
   regionLabel,
+  removeAfterError,
   type Taint,
   wholeAmount,
   zoneLabel,
@@ -44,6 +46,14 @@ export const agentFlags: FlagTable = {
   zone: { value: 'NAME', help: 'value of the label topology.kubernetes.io/zone' },
   label: { value: 'KEY=VALUE', multiple: true, help: 'label of the node; can be repeated' },
   taint: { value: 'KEY[=VALUE]:EFFECT', multiple: true, help: 'taint that the node registers with; can be repeated' },
+  'provider-id': {
+    value: 'ID',
+    help: 'spec.providerID, by which a node autoscaler finds the machine; it cannot be changed later',
+  },
+  'remove-after': {
+    value: 'DURATION',
+    help: 'let the servers remove the node once it has been lost this long and holds no data, such as 15m (default: never)',
+  },
   'engine-socket': { value: 'PATH', help: 'socket of the Docker Engine (default: /var/run/docker.sock)' },
   'kubelet-dir': {
     value: 'DIR',
@@ -150,6 +160,8 @@ export function parseAgentOptions(args: readonly string[]): AgentOptions {
     createNodeIp,
     labels: { ...topology(flags), ...Object.fromEntries(flags.texts('label').map((text) => pair('--label', text))) },
     taints: flags.texts('taint').map(parseTaint),
+    providerId: validText(flags, 'provider-id', providerIdError),
+    removeAfter: validText(flags, 'remove-after', removeAfterError),
     engineSocket: flags.raw('engine-socket') ?? '/var/run/docker.sock',
     kubeletDir: resolve(flags.raw('kubelet-dir') ?? '/var/lib/kubelet'),
     machinePid: flags.integer('machine-pid'),
@@ -198,6 +210,13 @@ function topology(flags: Flags): Readonly<Record<string, string>> {
     ...(region === undefined ? {} : { [regionLabel]: region }),
     ...(zone === undefined ? {} : { [zoneLabel]: zone }),
   };
+}
+
+function validText(flags: Flags, name: string, errorOf: (text: string) => string | undefined): string | undefined {
+  const text = flags.raw(name);
+  const error = text === undefined ? undefined : errorOf(text);
+  if (error !== undefined) throw new UsageError(`--${name} ${error}, got ${JSON.stringify(text)}`);
+  return text;
 }
 
 function pair(flag: string, text: string): [string, string] {

@@ -25,6 +25,9 @@ export interface AgentOptions {
   readonly createNodeIp: boolean;
   readonly labels: Readonly<Record<string, string>>;
   readonly taints: readonly Taint[];
+  readonly providerId?: string | undefined;
+  /** A duration, as the annotation of the Node has it. */
+  readonly removeAfter?: string | undefined;
   readonly engineSocket: string;
   /** Absolute path where CSI drivers put their sockets and mount volumes. Drivers expect `/var/lib/kubelet`. */
   readonly kubeletDir: string;

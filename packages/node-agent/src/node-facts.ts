@@ -4,6 +4,7 @@ import {
   hostnameLabel,
   offlineStartLabel,
   overlayVersionAnnotation,
+  removeAfterAnnotation,
   weightsVersionAnnotation,
 } from '@berth/api';
 import { ownBuild } from '@berth/upgrade';
@@ -41,7 +42,9 @@ export async function describeNode(options: AgentOptions, host: Host, nodeIp: st
       [overlayVersionAnnotation]: '1',
       [buildVersionAnnotation]: ownBuild().version,
       [weightsVersionAnnotation]: ownBuild().version,
+      ...(options.removeAfter === undefined ? {} : { [removeAfterAnnotation]: options.removeAfter }),
     },
+    providerId: options.providerId,
     taints: options.taints,
     addresses: [nodeIp],
     capacity,

@@ -175,6 +175,17 @@ test('--offline-start is off by default, and needs a duration in which a machine
   expect(() => parseAgentOptions([...least, '--offline-start', '30s'])).toThrow('must be at least 5m, got "30s"');
 });
 
+test('--provider-id and --remove-after are checked', () => {
+  const options = parseAgentOptions([...least, '--provider-id', 'aws:///eu-1a/i-0a', '--remove-after', '15m']);
+  expect(options).toMatchObject({ providerId: 'aws:///eu-1a/i-0a', removeAfter: '15m' });
+  for (const text of ['', 'two words'])
+    expect(() => parseAgentOptions([...least, `--provider-id=${text}`])).toThrow('--provider-id must be 1 to 512');
+  for (const text of ['30s', '15', '400d'])
+    expect(() => parseAgentOptions([...least, '--remove-after', text])).toThrow(
+      `from 1m to 365d, such as 15m, got "${text}"`,
+    );
+});
+
 test('--node-ip takes an IPv6 address in any notation', () => {
   const options = parseAgentOptions([...least, '--node-ip', '192.0.2.7,2001:DB8:0::07']);
   expect(options).toMatchObject({ nodeIp: '192.0.2.7', nodeIpv6: '2001:db8::7' });

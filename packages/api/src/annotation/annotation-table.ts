@@ -12,6 +12,7 @@ import { applySetRules } from './apply-annotation-rules.ts';
 import { autoRollbackError } from './auto-rollback.ts';
 import { backupRules } from './backup-annotation-rules.ts';
 import { ingressRules } from './ingress-annotation-rules.ts';
+import { removeAfterRule } from './node-removal.ts';
 import { rolloutStepRules } from './rollout-annotation-rules.ts';
 import { serviceRules } from './service-annotation-rules.ts';
 import { shareWeightRule } from './share-weight.ts';
@@ -350,6 +351,7 @@ const clusterRules: readonly AnnotationRule[] = [
     { description: 'an IPv4 address', validate: (text) => (isIpv4(text) ? undefined : 'must be an IPv4 address') },
     'The address at which [clients](public-dns.md#public-addresses) reach the node, and other sites its [tunnels](overlay.md#nat-and-relays).',
   ),
+  removeAfterRule,
   checked('berth.dev/relay', ['Node'], boolean, 'Prefers or excludes the node as a relay of the overlay.'),
   option('berth.dev/rotate-keys', ['Node'], anyText(), 'Each new value makes the node replace its WireGuard keys.'),
   state(

@@ -41,6 +41,14 @@ export function offlineDuration(text: string): string {
   return isValid ? text : invalid(`a duration of at least ${offlineStartMinutesMin}m, such as 7d`, text);
 }
 
+/** Returns the text if `errorOf` finds no error in it. */
+export function checkedBy(errorOf: (text: string) => string | undefined): (text: string) => string {
+  return (text) => {
+    const error = errorOf(text);
+    return error === undefined ? text : invalid(error.replace(/^must be /, ''), text);
+  };
+}
+
 /** The number in `dc-2`, `dc2` or `2`. */
 export function dataCenter(text: string): number {
   return Number(/^(?:dc-?)?(\d{1,2})$/.exec(text)?.[1] ?? invalid('a data center such as dc-2 or 2', text));

@@ -1,8 +1,9 @@
+import { providerIdError, removeAfterError } from '@berth/api';
 import type { Command } from 'commander';
 import { installationDirectory, isInstalled } from '../installation.ts';
 import type { NodeAdditionFlags } from '../remote/node-addition.ts';
 import type { BundleFlags } from '../support/support-bundle.ts';
-import { collected, offlineDuration, offlineStartHelp, seconds } from './flag-values.ts';
+import { checkedBy, collected, offlineDuration, offlineStartHelp, seconds } from './flag-values.ts';
 import type { ObjectCommands } from './object-commands.ts';
 
 const sshOptionHelp = 'option for ssh -o, such as Port=2222; can be repeated';
@@ -22,6 +23,12 @@ export function nodeAddCommand(node: Command, { terminal, withClient, world }: O
       'IPv4 address of the node, and after a comma an IPv6 address for its ingress proxy',
     )
     .option('--offline-start <duration>', offlineStartHelp, offlineDuration)
+    .option('--provider-id <id>', 'the ID by which a node autoscaler finds the machine', checkedBy(providerIdError))
+    .option(
+      '--remove-after <duration>',
+      'remove the node once it has been lost this long and holds no data',
+      checkedBy(removeAfterError),
+    )
     .option('--reinstall', 'continue if the machine already has an agent service')
     .option('--timeout <time>', 'how long to wait until the node is Ready (default 5m)', seconds, 300)
     .action(async (destination: string, agentFlags: readonly string[], flags: NodeAdditionFlags) =>

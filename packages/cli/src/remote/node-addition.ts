@@ -14,6 +14,8 @@ export interface NodeAdditionFlags extends PackageFlags, SshOptions {
   readonly nodeIp?: string;
   readonly reinstall?: boolean;
   readonly offlineStart?: string;
+  readonly providerId?: string;
+  readonly removeAfter?: string;
   /** How long to wait for the node, in seconds. */
   readonly timeout: number;
   /** More flags for `berth agent install`. */
@@ -63,6 +65,8 @@ export async function addNode(context: Context, destination: string, flags: Node
     const own = ['--name', name, ...servers.flatMap((url) => ['--server', url])];
     if (flags.nodeIp !== undefined) own.push('--node-ip', flags.nodeIp);
     if (flags.offlineStart !== undefined) own.push('--offline-start', flags.offlineStart);
+    if (flags.providerId !== undefined) own.push('--provider-id', flags.providerId);
+    if (flags.removeAfter !== undefined) own.push('--remove-after', flags.removeAfter);
     await host.run(joining, [program, 'agent', 'install', ...own, ...flags.agentFlags], {
       input: `${token}\n`,
       onLine: (line) => terminal.line(`  ${line}`),

@@ -32,6 +32,8 @@ export interface IdentityRecord {
 export interface Revocation {
   /** The time of the revocation. */
   readonly struckMs: number;
+  /** The `--remove-after` of a node that was removed for its absence. */
+  readonly lostFor?: string;
   readonly cordoned?: true;
 }
 
@@ -132,11 +134,12 @@ function isPerson(kind: Identity['kind']): boolean {
   return kind === 'admin' || kind === 'user';
 }
 
-function revokedNameMessage(identity: Identity, { struckMs }: Revocation): string {
+function revokedNameMessage(identity: Identity, { lostFor, struckMs }: Revocation): string {
   const { kind, name } = identity;
   const when = new Date(struckMs).toISOString();
   const what = isPerson(kind) ? `the kubeconfig of ${name} was revoked` : `${kind} ${name} was removed`;
-  return `${what} at ${when}: ${recoveryAdvice[kind]}`;
+  const why = lostFor === undefined ? '' : `, because it was lost for longer than its --remove-after ${lostFor}`;
+  return `${what} at ${when}${why}: ${recoveryAdvice[kind]}`;
 }
 
 export function revokedKeyMessage({ kind, name }: Identity): string {

@@ -1,4 +1,4 @@
-import { type NodeSpec, resources } from '@berth/api';
+import { type Node, type NodeSpec, parseTime, removeAfterAnnotation, removeAfterMs, resources } from '@berth/api';
 import type { AdmissionStep } from '@berth/registry';
 import type { Clock } from '@berth/world';
 import { groups } from '../pki/identity.ts';
@@ -6,7 +6,7 @@ import { parseRecord, recordKey, revocationKey, revoke } from './identity-record
 
 /**
  * Revokes a node's identity in the transaction that deletes its Node object. When the machine rejoins and registers,
- * the node is cordoned if it was cordoned before.
+ * the node is cordoned if it was cordoned before, unless it was removed for its absence: the next one is a new machine.
  */
 export function returningNodes(clock: Pick<Clock, 'wallMs'>): AdmissionStep {
   return {
@@ -22,10 +22,25 @@ export function returningNodes(clock: Pick<Clock, 'wallMs'>): AdmissionStep {
       if (record !== undefined && parseRecord(record).cordoned === true)
         draft['spec'] = { ...(draft['spec'] as NodeSpec | undefined), unschedulable: true };
     },
-    release({ metadata: { name }, spec }, additionalOps) {
+    release(node, additionalOps) {
+      const { name } = node.metadata;
+      const { spec } = node;
+      const lostFor = overdueAfter(node as object as Node, clock.wallMs());
       const wasCordoned = (spec as NodeSpec | undefined)?.unschedulable === true;
-      const revocation = { struckMs: clock.wallMs(), ...(wasCordoned ? { cordoned: true as const } : {}) };
+      const revocation = {
+        struckMs: clock.wallMs(),
+        ...(lostFor === undefined ? wasCordoned && { cordoned: true as const } : { lostFor }),
+      };
       additionalOps.addOperations(revoke({ kind: 'node', name }, revocation));
     },
   };
+}
+
+/** The node's `--remove-after`, if it has been lost that long. */
+function overdueAfter({ metadata, status }: Node, nowMs: number): string | undefined {
+  const ready = status?.conditions?.find(({ type }) => type === 'Ready');
+  const lostMs = ready?.status === 'Unknown' ? nowMs - (parseTime(ready.lastTransitionTime ?? '') ?? nowMs) : 0;
+  return lostMs >= (removeAfterMs(metadata) ?? Number.POSITIVE_INFINITY)
+    ? metadata.annotations?.[removeAfterAnnotation]
+    : undefined;
 }

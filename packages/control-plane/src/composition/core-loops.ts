@@ -4,7 +4,7 @@ import type { Fence } from '@berth/store';
 import { ExtensionObjects } from '../aggregation/extension-objects.ts';
 import { NamespaceSweeps } from '../aggregation/namespace-sweeps.ts';
 import { ChangeRecorder } from '../audit/change-recorder.ts';
-import { apiServerAddresses } from '../cluster/server-list.ts';
+import { apiServerAddresses, serverList } from '../cluster/server-list.ts';
 import { recentEarlierServers } from '../cluster/server-records.ts';
 import { catchUp } from '../loops/cache-barrier.ts';
 import type { EventReport } from '../loops/event-recorder.ts';
@@ -73,6 +73,8 @@ export function startCoreLoops(core: Core, ports: CoreLoopPorts): AsyncDisposabl
         metrics: loopMetrics,
         recordEvent,
         apiServers,
+        serverNames: () =>
+          serverList(store, self).flatMap(({ apiAddress, name }) => [name, apiAddress.replace(/:\d+$/, '')]),
         podUsage: (pod) => usageOfPod(pod, usage),
         readings,
         canaries: {

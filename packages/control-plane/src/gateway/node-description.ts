@@ -16,7 +16,7 @@ export interface NodeReport {
 
 /** The Node object for a joining node. It includes only the fields that an agent may set. */
 export function newNode(name: string, report: NodeReport): Node {
-  const { taints } = report.node.spec ?? {};
+  const { providerID, taints } = report.node.spec ?? {};
   return {
     apiVersion: 'v1',
     kind: 'Node',
@@ -24,18 +24,21 @@ export function newNode(name: string, report: NodeReport): Node {
       name,
       ...withLabelsOfAgent({}, metadataFrom(name, report)),
     },
-    spec: taints === undefined ? {} : { taints },
+    spec: { ...(providerID !== undefined && { providerID }), ...(taints && { taints }) },
   };
 }
 
-/** Merges the agent's labels and annotations into `current`; undefined if nothing changes. */
+/** Merges the agent's labels, annotations and first provider ID into `current`; undefined if nothing changes. */
 export function mergedNode<T extends Node>(current: T, report: NodeReport): T | undefined {
   const { metadata } = current;
   const { labels, annotations } = withLabelsOfAgent(metadata, metadataFrom(metadata.name ?? '', report));
+  const providerID = current.spec.providerID ?? report.node.spec?.providerID;
+  const spec = providerID === undefined ? current.spec : { ...current.spec, providerID };
   const isSame =
+    providerID === current.spec.providerID &&
     isDeepStrictEqual(labels, current.metadata.labels ?? {}) &&
     isDeepStrictEqual(annotations, current.metadata.annotations ?? {});
-  return isSame ? undefined : { ...current, metadata: { ...current.metadata, labels, annotations } };
+  return isSame ? undefined : { ...current, metadata: { ...current.metadata, labels, annotations }, spec };
 }
 
 /** `current` with the agent's status and Ready=True; undefined when nothing changes. `wallTime` is RFC 3339. */

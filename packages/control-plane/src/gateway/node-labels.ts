@@ -5,6 +5,7 @@ import {
   proxyNodeLabel,
   publicDnsLabel,
   regionLabel,
+  removeAfterAnnotation,
   zoneLabel,
 } from '@berth/api';
 
@@ -64,9 +65,11 @@ export function withLabelsOfAgent(
     ([key, value]) => key === offlineStartLabel || (before[key] !== value && !isChosen(key)),
   );
   const sorted = Object.fromEntries(Object.entries(reported).sort(([left], [right]) => (left < right ? -1 : 1)));
+  // An agent that no longer has the flag must not be removed.
+  const { [removeAfterAnnotation]: _removeAfter, ...annotations } = metadata.annotations ?? {};
   return {
     labels: { ...kept, ...Object.fromEntries(changed) },
-    annotations: { ...metadata.annotations, ...reportedAnnotations, [agentLabelsAnnotation]: JSON.stringify(sorted) },
+    annotations: { ...annotations, ...reportedAnnotations, [agentLabelsAnnotation]: JSON.stringify(sorted) },
   };
 }
 

@@ -10,7 +10,10 @@ import {
   type PodStatus,
   parseCidr,
   parseIpv4,
+  providerIdError,
   publicAddressAnnotation,
+  removeAfterAnnotation,
+  removeAfterError,
   resources,
   type Stored,
 } from '@berth/api';
@@ -57,7 +60,11 @@ export class ReportCheck {
   node(given: Node): Node {
     const { metadata, spec, status } = given;
     const { labels = {}, annotations } = validFields(nodeMetadata, { ...metadata }, this.#onDropped);
-    const { taints } = validFields(nodeSpec, { taints: spec.taints }, this.#onDropped);
+    const { providerID, taints } = validFields(
+      nodeSpec,
+      { providerID: spec.providerID, taints: spec.taints },
+      this.#onDropped,
+    );
     return {
       apiVersion: 'v1',
       kind: 'Node',
@@ -65,7 +72,10 @@ export class ReportCheck {
         labels: this.#ownLabels(labels),
         ...(annotations === undefined ? {} : { annotations: this.#ownAnnotations(annotations) }),
       },
-      spec: taints === undefined ? {} : { taints },
+      spec: {
+        ...(taints && { taints }),
+        ...(providerID !== undefined && this.#isOwnProviderId(providerID) && { providerID }),
+      },
       status: this.#status(status ?? {}),
     };
   }
@@ -139,6 +149,22 @@ export class ReportCheck {
     return other === undefined || isNeighbour ? undefined : `it belongs to node ${other.metadata.name}`;
   }
 
+  /** An autoscaler deletes the machine that the ID names. A lost node may be an earlier name of the same machine. */
+  #isOwnProviderId(id: string): boolean {
+    const stored = this.#self()?.spec.providerID;
+    if (stored === id) return true;
+    const other = this.#options.cache
+      .of(resources.nodes)
+      .list()
+      .find((node) => node.spec.providerID === id && isReady(node));
+    const problem =
+      stored === undefined
+        ? (providerIdError(id) ?? (other && `it belongs to node ${other.metadata.name}`))
+        : `the node has ${JSON.stringify(stored)}, which cannot be changed; remove the node and join it again`;
+    if (problem !== undefined) this.#onDropped(`provider ID ${JSON.stringify(id.slice(0, 200))}: ${problem}`);
+    return problem === undefined;
+  }
+
   #isPodAddress(ip: string, pod: Stored<Pod> | undefined): boolean {
     const node = this.#self();
     const block = node?.spec.podCIDR;
@@ -162,7 +188,10 @@ export class ReportCheck {
     const { [publicAddressAnnotation]: address, ...own } = annotations;
     if (address !== undefined)
       this.#onDropped(`annotation ${publicAddressAnnotation}: only an administrator may set it`);
-    return own;
+    const { [removeAfterAnnotation]: removeAfter, ...others } = own;
+    const error = removeAfter === undefined ? undefined : removeAfterError(removeAfter);
+    if (error !== undefined) this.#onDropped(`annotation ${removeAfterAnnotation}: ${error}`);
+    return error === undefined ? own : others;
   }
 
   #isTooLong(bytes: Uint8Array, what: string): boolean {

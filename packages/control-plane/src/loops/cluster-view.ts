@@ -6,6 +6,7 @@ export interface ClusterViewOptions {
   readonly registry: Pick<LoopRegistry, 'kinds'>;
   readonly sessions: NodeSessions;
   readonly apiServers: ApiServers;
+  readonly serverNames?: View['serverNames'];
   readonly podUsage: PodUsages;
   readonly readings: View['metrics'];
   readonly extensionContent?: View['extensionContent'];
@@ -22,6 +23,7 @@ export function clusterView(options: ClusterViewOptions): View {
     nodeSession: (nodeName) => sessions.get(nodeName),
     agentsConnectedSinceMs: () => sessions.connectedSinceMs,
     apiServers,
+    serverNames: options.serverNames ?? (() => []),
     podUsage,
     ...options.canaries,
     metrics: readings,

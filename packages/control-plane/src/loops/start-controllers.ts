@@ -25,6 +25,7 @@ export interface ControllersOptions {
   readonly cache: LoopCache;
   readonly sessions: NodeSessions;
   readonly apiServers: ApiServers;
+  readonly serverNames?: View['serverNames'];
   readonly podUsage: PodUsages;
   readonly readings: View['metrics'];
   /** Default: no extension API servers. */

@@ -230,3 +230,27 @@ test("an IPv6 address is kept only after an IPv4 one, and not if it is another n
   expect(await kept('n1', '10.1.0.1', '2001:db8::1')).toEqual(['10.1.0.1', '2001:db8::1']);
   expect(await kept('n2', '2001:db8::2', '10.1.0.2', '2001:db8::1', '2001:db8::01', '::1')).toEqual(['10.1.0.2']);
 });
+
+test('a provider ID is set once and belongs to one node, and --remove-after follows the agent', async () => {
+  let hellos = 0;
+  const report = async (name: string, providerID?: string, removeAfter?: string) => {
+    const agent = await fixture.agent(name);
+    const hello = String(++hellos);
+    agent.keepAlive();
+    agent.hello(
+      {},
+      { metadata: { annotations: { hello, 'berth.dev/remove-after': removeAfter } }, spec: { providerID } },
+    );
+    const { metadata, spec } = await fixture.settled<Node>(
+      'nodes',
+      name,
+      (node) => isReady(node) && node.metadata.annotations?.['hello'] === hello,
+    );
+    return [spec.providerID, metadata.annotations?.['berth.dev/remove-after']];
+  };
+  expect(await report('n1', 'cloud://1', '15m')).toEqual(['cloud://1', '15m']);
+  expect(await report('n1', 'cloud://other')).toEqual(['cloud://1', undefined]);
+  expect(await report('n2', 'cloud://1', '1s')).toEqual([undefined, undefined]);
+  expect(await report('n2', 'cloud://2', '1h')).toEqual(['cloud://2', '1h']);
+  expect(logged.join()).toMatch(/cannot be changed; remove the node.*must be a duration from 1m/s);
+});

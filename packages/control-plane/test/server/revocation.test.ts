@@ -242,6 +242,34 @@ test('a node whose object was deleted is rejected until it rejoins, and keeps it
   expect(body.spec).toMatchObject({ unschedulable: true });
 });
 
+test('a node that was removed for its absence is told so, and its successor is not cordoned', async () => {
+  const admin = await cluster.admin('s1');
+  const path = '/api/v1/nodes/n3';
+  const identity = await join('s1', { token: agentToken, name: 'n3' });
+  const conditions = [{ type: 'Ready', status: 'Unknown', lastTransitionTime: '2026-01-01T00:00:00Z' }];
+  const metadata = { name: 'n3', annotations: { 'berth.dev/remove-after': '15m' } };
+  await admin.send('/api/v1/nodes', {
+    method: 'POST',
+    body: { metadata, spec: { unschedulable: true }, status: { conditions } },
+  });
+  // The controller would first wait for a minute.
+  await admin.send(path, { method: 'DELETE' });
+  using returned = new ScriptedAgent(cluster.gatewayOf('s1'), 'n3', identity);
+  returned.hello();
+  expect((await returned.end())?.details).toMatch(
+    /^node n3 was removed at .*, because it was lost for longer than its --remove-after 15m: to rejoin/,
+  );
+  using successor = new ScriptedAgent(
+    cluster.gatewayOf('s1'),
+    'n3',
+    await join('s1', { token: agentToken, name: 'n3' }),
+  );
+  successor.hello();
+  successor.keepAlive();
+  const { body } = await admin.until(path, ({ status: code }) => code === 200);
+  expect(body.spec).not.toHaveProperty('unschedulable');
+});
+
 /** Watches all namespaces. */
 function openWatch(
   url: string,

@@ -13,6 +13,7 @@ export interface NodeFacts {
   readonly name: string;
   readonly labels: Readonly<Record<string, string>>;
   readonly annotations?: Readonly<Record<string, string>>;
+  readonly providerId?: string | undefined;
   readonly taints: readonly Taint[];
   /** The most important address first. */
   readonly addresses: readonly string[];
@@ -65,7 +66,10 @@ export function describedNode(facts: NodeFacts, health: NodeHealth): Node {
     apiVersion: 'v1',
     kind: 'Node',
     metadata: { name: facts.name, labels: facts.labels, ...(facts.annotations && { annotations: facts.annotations }) },
-    spec: facts.taints.length === 0 ? {} : { taints: facts.taints },
+    spec: {
+      ...(facts.providerId !== undefined && { providerID: facts.providerId }),
+      ...(facts.taints.length > 0 && { taints: facts.taints }),
+    },
     status: nodeStatus(facts, health),
   };
 }
