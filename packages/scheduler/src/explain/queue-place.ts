@@ -1,6 +1,5 @@
 import type { Cluster } from '../cluster/cluster.ts';
 import type { LabelSet } from '../pod/label-set.ts';
-import type { SpecFacts } from '../pod/pod-spec.ts';
 import { type PodId, podState } from '../pod/pod-table.ts';
 import type { NamespaceId, NamespaceShare } from '../pod/share-table.ts';
 
@@ -19,9 +18,10 @@ export function queuePlaceOf({ pods, shares }: Cluster, pod: PodId): QueuePlace 
   const isWaiting = (each: PodId): boolean =>
     pods.state[each] === podState.pending || pods.state[each] === podState.parked;
   if (!isWaiting(pod)) return undefined;
-  const priorityOf = (each: PodId): number => (pods.specs[each] as SpecFacts).priority;
+  const priorityOf = (each: PodId): number => pods.priorities[each] as number;
   const namespaceOf = (each: PodId): NamespaceId => (pods.labels[each] as LabelSet).namespaceId;
-  const waiting = pods.ids().filter(isWaiting);
+  const waiting: PodId[] = [];
+  for (let each = 0; each < pods.capacity; each += 1) if (isWaiting(each)) waiting.push(each);
   const peers = waiting
     .filter((each) => priorityOf(each) === priorityOf(pod))
     .sort((left, right) => (pods.precedes(left, right) ? -1 : 1));

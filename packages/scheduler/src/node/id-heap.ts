@@ -42,8 +42,8 @@ export class IdHeap {
     const place = this.#order.heapPlaces[id] as number;
     const last = this.#ids.pop() as number;
     if (last === id) return true;
-    if (place > 0 && this.#order.precedes(last, this.#ids[(place - 1) >> 1] as number)) this.#siftUp(last, place);
-    else this.#siftDown(last, place);
+    // The last id nearly always belongs at the bottom, so this takes half the comparisons of sifting it down.
+    this.#siftUp(last, this.#sinkHole(place));
     return true;
   }
 
@@ -63,19 +63,36 @@ export class IdHeap {
     order.heapPlaces[id] = place;
   }
 
-  #siftDown(id: number, from: number): void {
+  /** Fills a place with its first child, and so on. Returns the place at the bottom that is left. */
+  #sinkHole(from: number): number {
     const ids = this.#ids;
     const order = this.#order;
     let place = from;
     for (let child = place * 2 + 1; child < ids.length; child = place * 2 + 1) {
       if (child + 1 < ids.length && order.precedes(ids[child + 1] as number, ids[child] as number)) child += 1;
       const below = ids[child] as number;
-      if (!order.precedes(below, id)) break;
       ids[place] = below;
       order.heapPlaces[below] = place;
       place = child;
     }
-    ids[place] = id;
-    order.heapPlaces[id] = place;
+    return place;
+  }
+}
+
+/** A set of small integers that is cheaper to add to than a `Set`. */
+export class IdSet {
+  /** In the order in which they were added. */
+  readonly ids: number[] = [];
+  readonly #isMember: boolean[] = [];
+
+  add(id: number): void {
+    while (this.#isMember.length <= id) this.#isMember.push(false);
+    if (this.#isMember[id] === true) return;
+    this.#isMember[id] = true;
+    this.ids.push(id);
+  }
+
+  clear(): void {
+    for (let id = this.ids.pop(); id !== undefined; id = this.ids.pop()) this.#isMember[id] = false;
   }
 }

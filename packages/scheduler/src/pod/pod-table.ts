@@ -39,6 +39,8 @@ export class PodTable {
   pinned: Uint8Array = new Uint8Array(0);
   /** Whether it was chosen as a preemption victim. */
   doomed: Uint8Array = new Uint8Array(0);
+  /** The priority of its spec, which the queue compares often. */
+  priorities: Int32Array = new Int32Array(0);
   /** Milliseconds since the epoch. */
   created: Float64Array = new Float64Array(0);
   /** The arrival sequence number, which breaks ties between pods created at the same time. */
@@ -81,8 +83,8 @@ export class PodTable {
 
   /** The order inside a namespace: higher priority first, then the older, then the one known first. */
   precedes(left: PodId, right: PodId): boolean {
-    const { specs, created, arrival } = this;
-    const priority = (specs[left] as SpecFacts).priority - (specs[right] as SpecFacts).priority;
+    const { priorities, created, arrival } = this;
+    const priority = (priorities[left] as number) - (priorities[right] as number);
     if (priority !== 0) return priority > 0;
     const age = (created[left] as number) - (created[right] as number);
     return age === 0 ? (arrival[left] as number) < (arrival[right] as number) : age < 0;
@@ -161,6 +163,7 @@ export class PodTable {
     this.pinned = grownBytes(this.pinned, this.capacity);
     this.doomed = grownBytes(this.doomed, this.capacity);
     this.slot = grownInts(this.slot, this.capacity, -1);
+    this.priorities = grownInts(this.priorities, this.capacity, 0);
     this.created = grownFloats(this.created, this.capacity);
     this.arrival = grownFloats(this.arrival, this.capacity);
     this.heapPlaces = grownInts(this.heapPlaces, this.capacity, 0);

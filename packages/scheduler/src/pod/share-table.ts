@@ -1,3 +1,4 @@
+import { IdSet } from '../node/id-heap.ts';
 import type { NodeFacts } from '../node/node-facts.ts';
 import type { NodeTable } from '../node/node-table.ts';
 import { isSharedColumn, type ResourceTable } from '../node/resource-table.ts';
@@ -35,7 +36,7 @@ const lostTaints: readonly string[] = ['node.kubernetes.io/unreachable', 'node.k
  */
 export class ShareTable {
   /** The namespaces whose share or weight has changed. The queue clears it. */
-  readonly changed: Set<NamespaceId> = new Set();
+  readonly changed: IdSet = new IdSet();
   /** Raised when the capacity of the cluster may have changed, and with it all shares. */
   epoch = 0;
   readonly #nodes: NodeTable;
@@ -94,8 +95,9 @@ export class ShareTable {
     const { used } = account;
     const { amounts, columns } = requests;
     for (let at = 0; at < columns.length; at += 1) add(used, columns[at] as number, sign * (amounts[at] as number));
-    for (const demand of devices)
-      add(used, this.#resources.columnOf(demand.resource), sign * demand.devices * demand.units);
+    if (devices.length > 0)
+      for (const demand of devices)
+        add(used, this.#resources.columnOf(demand.resource), sign * demand.devices * demand.units);
     account.pods += sign;
     // Sums beyond 2^53 are rounded, and would leave a remainder.
     if (account.pods === 0) used.fill(0);

@@ -1,5 +1,5 @@
 import { grownCapacity, grownInts } from '../node/growth.ts';
-import { type HeapOrder, IdHeap } from '../node/id-heap.ts';
+import { type HeapOrder, IdHeap, IdSet } from '../node/id-heap.ts';
 import type { LabelSet } from '../pod/label-set.ts';
 import type { SpecFacts } from '../pod/pod-spec.ts';
 import type { PodId, PodTable } from '../pod/pod-table.ts';
@@ -20,7 +20,7 @@ export class PendingQueue implements HeapOrder {
   /** The weighted share with which each namespace was sorted. */
   readonly #sortedShares: number[] = [];
   /** A namespace leaves `#sorted` before its pods change, and returns at the next `pop`. */
-  readonly #unsorted = new Set<NamespaceId>();
+  readonly #unsorted = new IdSet();
   #epoch = -1;
 
   constructor(pods: PodTable, shares: ShareTable) {
@@ -45,17 +45,14 @@ export class PendingQueue implements HeapOrder {
   /** The next pod to decide on, or -1. */
   pop(): PodId {
     if (this.length === 0) return -1;
-    const pod = (this.#heaps[this.#nextNamespace()] as IdHeap).first;
-    this.remove(pod);
+    const namespace = this.#nextNamespace();
+    const pod = (this.#heaps[namespace] as IdHeap).first;
+    this.#take(pod, namespace);
     return pod;
   }
 
   remove(pod: PodId): void {
-    if (!this.has(pod)) return;
-    const namespace = this.#namespaceOf(pod);
-    this.#unsort(namespace);
-    (this.#heaps[namespace] as IdHeap).delete(pod);
-    this.length -= 1;
+    if (this.has(pod)) this.#take(pod, this.#namespaceOf(pod));
   }
 
   /** Whether the first pod of the left namespace is served before that of the right one. */
@@ -71,18 +68,24 @@ export class PendingQueue implements HeapOrder {
   #nextNamespace(): NamespaceId {
     const shares = this.#shares;
     // A namespace that waits alone needs no share.
-    if (this.#sorted.size === 0 && this.#unsorted.size === 1) for (const namespace of this.#unsorted) return namespace;
-    for (const namespace of this.#epoch === shares.epoch ? shares.changed : [...this.#sorted.ids])
+    if (this.#sorted.size === 0 && this.#unsorted.ids.length === 1) return this.#unsorted.ids[0] as number;
+    for (const namespace of this.#epoch === shares.epoch ? shares.changed.ids : [...this.#sorted.ids])
       if (namespace < this.#heaps.length) this.#unsort(namespace);
     this.#epoch = shares.epoch;
     shares.changed.clear();
-    for (const namespace of this.#unsorted) {
+    for (const namespace of this.#unsorted.ids) {
       if ((this.#heaps[namespace] as IdHeap).size === 0) continue;
       this.#sortedShares[namespace] = shares.weightedShareOf(namespace);
       this.#sorted.add(namespace);
     }
     this.#unsorted.clear();
     return this.#sorted.first;
+  }
+
+  #take(pod: PodId, namespace: NamespaceId): void {
+    this.#unsort(namespace);
+    (this.#heaps[namespace] as IdHeap).delete(pod);
+    this.length -= 1;
   }
 
   #unsort(namespace: NamespaceId): void {

@@ -177,6 +177,7 @@ export class PodTracker {
     const { pods } = this.#cluster;
     if (devices !== undefined && spec.devices.length > 0) pods.deviceNotes.set(id, devices);
     pods.specs[id] = spec;
+    pods.priorities[id] = spec.priority;
     pods.labels[id] = labels;
     pods.terminating[id] = terminating;
     pods.pinned[id] = pinned;

@@ -34,7 +34,7 @@ export const plantedFaults: readonly PlantedFault[] = [
     name: 'a namespace keeps its place in the queue when its share changes',
     foundAt: ['shared', 1, 174],
     file: 'queue/pending-queue.ts',
-    right: 'this.#epoch === shares.epoch ? shares.changed :',
+    right: 'this.#epoch === shares.epoch ? shares.changed.ids :',
     wrong: 'true ? [] :',
   },
   {
