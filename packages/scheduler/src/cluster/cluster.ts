@@ -254,7 +254,7 @@ export class Cluster {
   }
 
   #countShare(pod: PodId, slot: number, sign: 1 | -1): void {
-    this.shares.count((this.pods.labels[pod] as LabelSet).namespaceId, this.pods.specs[pod] as SpecFacts, slot, sign);
+    this.shares.count(this.pods.namespaceOf(pod), this.pods.specs[pod] as SpecFacts, slot, sign);
   }
 
   #countAll(set: LabelSet, difference: 1 | -1): void {

@@ -1,5 +1,4 @@
 import { Simulation } from '../plan/simulation.ts';
-import type { LabelSet } from '../pod/label-set.ts';
 import { type PodId, podState } from '../pod/pod-table.ts';
 import { notPinned } from '../ranking/diagnosis.ts';
 import type { PodClass } from '../ranking/pod-class.ts';
@@ -22,7 +21,7 @@ export function explainPod(parts: SuggestDependencies, pod: PodId, podClass: Pod
   const { cluster } = parts;
   const { pods, nodes } = cluster;
   const slot = pods.slot[pod] as number;
-  const share = cluster.shares.shareOf((pods.labels[pod] as LabelSet).namespaceId);
+  const share = cluster.shares.shareOf(pods.namespaceOf(pod));
   const queue = queuePlaceOf(cluster, pod);
   using simulation = new Simulation(cluster);
   if (slot >= 0) simulation.remove(pod);

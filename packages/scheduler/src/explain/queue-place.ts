@@ -1,5 +1,4 @@
 import type { Cluster } from '../cluster/cluster.ts';
-import type { LabelSet } from '../pod/label-set.ts';
 import { type PodId, podState } from '../pod/pod-table.ts';
 import type { NamespaceId, NamespaceShare } from '../pod/share-table.ts';
 
@@ -19,7 +18,7 @@ export function queuePlaceOf({ pods, shares }: Cluster, pod: PodId): QueuePlace 
     pods.state[each] === podState.pending || pods.state[each] === podState.parked;
   if (!isWaiting(pod)) return undefined;
   const priorityOf = (each: PodId): number => pods.priorities[each] as number;
-  const namespaceOf = (each: PodId): NamespaceId => (pods.labels[each] as LabelSet).namespaceId;
+  const namespaceOf = (each: PodId): NamespaceId => pods.namespaceOf(each);
   const waiting: PodId[] = [];
   for (let each = 0; each < pods.capacity; each += 1) if (isWaiting(each)) waiting.push(each);
   const peers = waiting

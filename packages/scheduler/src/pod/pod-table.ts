@@ -81,6 +81,10 @@ export class PodTable {
     return known.sort((left, right) => (this.arrival[left] as number) - (this.arrival[right] as number));
   }
 
+  namespaceOf(pod: PodId): number {
+    return (this.labels[pod] as LabelSet).namespaceId;
+  }
+
   /** The order inside a namespace: higher priority first, then the older, then the one known first. */
   precedes(left: PodId, right: PodId): boolean {
     const { priorities, created, arrival } = this;

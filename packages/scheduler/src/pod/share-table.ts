@@ -20,6 +20,7 @@ export interface NamespaceShare {
 
 interface Account {
   readonly namespace: string;
+  weight: number;
   /** The label sets of the namespace. */
   references: number;
   /** The pods that `used` counts. */
@@ -61,7 +62,7 @@ export class ShareTable {
     if (id === undefined) {
       id = this.#vacant.pop() ?? this.#accounts.length;
       this.#ids.set(namespace, id);
-      this.#accounts[id] = { namespace, references: 0, pods: 0, used: [] };
+      this.#accounts[id] = { namespace, weight: this.#weights.get(namespace) ?? 1, references: 0, pods: 0, used: [] };
     }
     (this.#accounts[id] as Account).references += 1;
     return id;
@@ -79,7 +80,9 @@ export class ShareTable {
     if (weight === 1) this.#weights.delete(namespace);
     else this.#weights.set(namespace, weight);
     const id = this.#ids.get(namespace);
-    if (id !== undefined) this.changed.add(id);
+    if (id === undefined) return;
+    (this.#accounts[id] as Account).weight = weight;
+    this.changed.add(id);
   }
 
   /** No pod may be counted on the node at this moment. `facts` is undefined for a removed node. */
@@ -105,28 +108,30 @@ export class ShareTable {
   }
 
   shareOf(id: NamespaceId): NamespaceShare {
-    const { namespace, used } = this.#accounts[id] as Account;
-    const totals = this.#currentTotals();
-    let share = 0;
-    let resource: string | undefined;
-    for (let column = 0; column < used.length; column += 1) {
-      const total = totals[column] ?? 0;
-      const part = total > 0 ? (used[column] as number) / total : 0;
-      if (part <= share) continue;
-      share = part;
-      resource = this.#resources.nameOf(column);
-    }
-    return { namespace, weight: this.#weights.get(namespace) ?? 1, resource, share };
+    const { namespace, used, weight } = this.#accounts[id] as Account;
+    const share = this.#dominantShare(used);
+    const column = used.findIndex((amount, at) => amount / (this.#totals[at] ?? 0) === share);
+    return { namespace, weight, share, resource: share > 0 ? this.#resources.nameOf(column) : undefined };
   }
 
   /** The lower value is served first. */
   weightedShareOf(id: NamespaceId): number {
-    const { share, weight } = this.shareOf(id);
-    return share / weight;
+    const { used, weight } = this.#accounts[id] as Account;
+    return this.#dominantShare(used) / weight;
   }
 
-  #currentTotals(): readonly number[] {
-    if (this.#totalsEpoch === this.epoch) return this.#totals;
+  #dominantShare(used: readonly number[]): number {
+    if (this.#totalsEpoch !== this.epoch) this.#sumTotals();
+    const totals = this.#totals;
+    let share = 0;
+    for (let column = Math.min(used.length, totals.length) - 1; column >= 0; column -= 1) {
+      const total = totals[column] as number;
+      if (total > 0) share = Math.max(share, (used[column] as number) / total);
+    }
+    return share;
+  }
+
+  #sumTotals(): void {
     const { allocatable, facts, slots, stride } = this.#nodes;
     this.#totalsEpoch = this.epoch;
     this.#totals = Array.from({ length: stride }, (_, column) => {
@@ -137,7 +142,6 @@ export class ShareTable {
           total += allocatable[slot * stride + column] as number;
       return this.#deviceResources.includes(this.#resources.nameOf(column)) ? total * unitsPerDevice : total;
     });
-    return this.#totals;
   }
 }
 

@@ -1,7 +1,5 @@
 import { grownCapacity, grownInts } from '../node/growth.ts';
 import { type HeapOrder, IdHeap, IdSet } from '../node/id-heap.ts';
-import type { LabelSet } from '../pod/label-set.ts';
-import type { SpecFacts } from '../pod/pod-spec.ts';
 import type { PodId, PodTable } from '../pod/pod-table.ts';
 import type { NamespaceId, ShareTable } from '../pod/share-table.ts';
 
@@ -29,11 +27,11 @@ export class PendingQueue implements HeapOrder {
   }
 
   has(pod: PodId): boolean {
-    return this.#heaps[this.#namespaceOf(pod)]?.has(pod) === true;
+    return this.#heaps[this.#pods.namespaceOf(pod)]?.has(pod) === true;
   }
 
   push(pod: PodId): void {
-    const namespace = this.#namespaceOf(pod);
+    const namespace = this.#pods.namespaceOf(pod);
     while (this.#heaps.length <= namespace) this.#addHeap();
     const heap = this.#heaps[namespace] as IdHeap;
     if (heap.has(pod)) return;
@@ -52,16 +50,16 @@ export class PendingQueue implements HeapOrder {
   }
 
   remove(pod: PodId): void {
-    if (this.has(pod)) this.#take(pod, this.#namespaceOf(pod));
+    if (this.has(pod)) this.#take(pod, this.#pods.namespaceOf(pod));
   }
 
   /** Whether the first pod of the left namespace is served before that of the right one. */
   precedes(left: NamespaceId, right: NamespaceId): boolean {
-    const { specs } = this.#pods;
+    const { priorities } = this.#pods;
     const one = (this.#heaps[left] as IdHeap).first;
     const other = (this.#heaps[right] as IdHeap).first;
     const share = (this.#sortedShares[left] as number) - (this.#sortedShares[right] as number);
-    const isSamePriority = (specs[one] as SpecFacts).priority === (specs[other] as SpecFacts).priority;
+    const isSamePriority = priorities[one] === priorities[other];
     return isSamePriority && share !== 0 ? share < 0 : this.#pods.precedes(one, other);
   }
 
@@ -98,9 +96,5 @@ export class PendingQueue implements HeapOrder {
     this.#sortedShares.push(0);
     if (count > this.heapPlaces.length)
       this.heapPlaces = grownInts(this.heapPlaces, grownCapacity(this.heapPlaces.length, count), 0);
-  }
-
-  #namespaceOf(pod: PodId): NamespaceId {
-    return (this.#pods.labels[pod] as LabelSet).namespaceId;
   }
 }

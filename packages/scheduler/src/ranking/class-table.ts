@@ -46,9 +46,8 @@ export class ClassTable {
     this.shape = this.#cluster.topology.shape;
     const parked: PodId[] = [];
     for (const podClass of [...this.#classes.values()]) {
-      for (const pod of podClass.parked.ids) parked.push(pod);
-      for (const pod of podClass.nominated.ids) parked.push(pod);
-      for (const pod of podClass.parkedPinned) parked.push(pod);
+      for (const { nominated, pinned, rejected } of podClass.parked.values())
+        for (const pod of [...rejected.ids, ...nominated.ids, ...pinned]) parked.push(pod);
       this.#drop(podClass);
     }
     return parked;
@@ -184,8 +183,8 @@ export class ClassTable {
 
 /** Pods with equal keys are treated alike by every rule of the profile, in the queue and in preemption. */
 function classKey(subject: Subject, profile: Profile, settings: RuleSettings): string {
-  const { labels, spec } = subject;
-  const parts: string[] = [profile.schedulerName, `${labels.namespace} ${spec.priority} ${spec.preempts}`];
+  const { spec } = subject;
+  const parts: string[] = [profile.schedulerName, `${spec.priority} ${spec.preempts}`];
   for (const filter of profile.rules.filters) parts.push(filter.key(subject, settings));
   for (const { rule } of profile.rules.scores) parts.push(rule.key(subject, settings));
   const { deviceChoice } = profile.rules;

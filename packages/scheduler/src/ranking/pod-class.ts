@@ -1,8 +1,9 @@
 import type { Cluster } from '../cluster/cluster.ts';
-import { IdHeap } from '../node/id-heap.ts';
+import type { IdHeap } from '../node/id-heap.ts';
 import type { TopologyKey } from '../node/topology-key.ts';
 import type { Counter } from '../pod/counter.ts';
 import type { PodId } from '../pod/pod-table.ts';
+import type { NamespaceId } from '../pod/share-table.ts';
 import type { Profile } from '../profile.ts';
 import type { DomainScore, NodeScore, Subject, TopologyTest, UsageTest } from '../rule/rule.ts';
 import type { Refusal } from './diagnosis.ts';
@@ -56,6 +57,15 @@ export interface SharedRanking {
   references: number;
 }
 
+/** The unschedulable pods of one class and namespace. */
+export interface ParkedPods {
+  readonly rejected: IdHeap;
+  /** They wait for their victims. */
+  readonly nominated: IdHeap;
+  /** The pods of both kinds that are pinned to a node. */
+  readonly pinned: Set<PodId>;
+}
+
 /** A class gets its own ranking if a search in the shared one visits more nodes than this. */
 const visitsMax = 128;
 
@@ -71,12 +81,8 @@ export class PodClass implements NodeEvaluator, Adjustment {
   readonly priority: number;
   readonly rules: PreparedRules;
   readonly shared: SharedRanking;
-  /** The currently unschedulable pods of this class, except pinned and nominated ones. */
-  readonly parked: IdHeap;
-  /** The pods that wait for their victims, except pinned ones. */
-  readonly nominated: IdHeap;
-  /** The unschedulable pods that are pinned to a node. */
-  readonly parkedPinned: Set<PodId> = new Set();
+  /** The currently unschedulable pods of this class. Only namespaces that have some are listed. */
+  readonly parked: Map<NamespaceId, ParkedPods> = new Map();
   /**
    * The last rejection reported for the parked pods. `rejectedAt` is its cluster version. Pinned pods get their own.
    */
@@ -117,8 +123,6 @@ export class PodClass implements NodeEvaluator, Adjustment {
     this.priority = subject.spec.priority;
     this.rules = rules;
     this.shared = shared;
-    this.parked = new IdHeap(cluster.pods);
-    this.nominated = new IdHeap(cluster.pods);
     this.#cluster = cluster;
     this.#search = search;
     const tests = rules.topologyTests.map(({ test }) => test);
@@ -132,7 +136,7 @@ export class PodClass implements NodeEvaluator, Adjustment {
   }
 
   get hasParked(): boolean {
-    return this.parked.size > 0 || this.nominated.size > 0 || this.parkedPinned.size > 0;
+    return this.parked.size > 0;
   }
 
   /** Bytes of what it does not share. */

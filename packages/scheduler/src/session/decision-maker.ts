@@ -6,6 +6,7 @@ import type { GangTable } from '../gang/gang-table.ts';
 import type { LabelSet } from '../pod/label-set.ts';
 import type { SpecFacts } from '../pod/pod-spec.ts';
 import { type PodId, podState } from '../pod/pod-table.ts';
+import type { NamespaceId } from '../pod/share-table.ts';
 import type { Preemption, PreemptionCandidate } from '../preemption/preemption.ts';
 import type { Profile } from '../profile.ts';
 import type { PendingQueue } from '../queue/pending-queue.ts';
@@ -77,7 +78,7 @@ export class DecisionMaker {
     this.#prepare();
     const waiting: PodId[] = [];
     for (let pod = queue.pop(); pod >= 0; pod = queue.pop()) waiting.push(pod);
-    if (new Set(waiting.map((pod) => (pods.labels[pod] as LabelSet).namespaceId)).size > 1) {
+    if (new Set(waiting.map((pod) => pods.namespaceOf(pod))).size > 1) {
       for (const pod of waiting) queue.push(pod);
       return this.schedule(Number.POSITIVE_INFINITY, sink);
     }
@@ -133,7 +134,8 @@ export class DecisionMaker {
     for (const pod of classes.settle()) this.requeue(pod);
     if (this.#checkedVersion === this.#cluster.version) return;
     this.#checkedVersion = this.#cluster.version;
-    for (const podClass of unschedulablePods.classes) this.#requeueFirst(podClass);
+    for (const podClass of unschedulablePods.classes)
+      for (const namespace of podClass.parked.keys()) this.#requeueFirst(podClass, namespace);
     this.#gangDecisions.requeue();
   }
 
@@ -161,7 +163,7 @@ export class DecisionMaker {
       return;
     }
     pods.state[pod] = podState.parked;
-    this.#parts.unschedulablePods.add(pod, podClass, pin === notPinned ? 'parked' : 'parkedPinned');
+    this.#parts.unschedulablePods.add(pod, podClass, pin === notPinned ? 'rejected' : 'pinned');
     sink.unschedulable(pods.uids[pod] as string, this.#rejection(podClass, pin));
   }
 
@@ -201,7 +203,7 @@ export class DecisionMaker {
     this.#cluster.pods.state[pod] = podState.assumed;
     this.#cluster.place(pod, slot, devices);
     this.#reportPlaced(pod, podClass.bestScore, sink);
-    if (podClass.hasParked) this.#requeueFirst(podClass);
+    if (podClass.hasParked) this.#requeueFirst(podClass, this.#cluster.pods.namespaceOf(pod));
   }
 
   #reportPlaced(pod: PodId, score: number, sink: DecisionSink): void {
@@ -229,28 +231,32 @@ export class DecisionMaker {
       return;
     }
     preemption.nominate(pod, candidate);
-    unschedulablePods.add(pod, podClass, pin === notPinned ? 'nominated' : 'parkedPinned');
+    unschedulablePods.add(pod, podClass, pin === notPinned ? 'nominated' : 'pinned');
     const victims = candidate.victims.map((victim) => pods.uids[victim] as string);
     sink.preempting(pods.uids[pod] as string, nodes.nameOf(candidate.slot), victims);
-    if (podClass.parked.size > 0) this.#requeueFirst(podClass);
+    const namespace = pods.namespaceOf(pod);
+    if (podClass.parked.get(namespace)?.rejected.size !== 0) this.#requeueFirst(podClass, namespace);
   }
 
   /**
-   * Requeues the first parked pod of a class that can now be scheduled, and for each node the first that is pinned to
-   * it. A class has one namespace and one priority, so the queue then holds the pod that is next among all that fit.
+   * Requeues the first parked pod of a class and namespace if it can now be scheduled, and for each node the first that
+   * is pinned to it. A class has one priority, so the queue then holds the pod that is next among all that fit.
    */
-  #requeueFirst(podClass: PodClass): void {
+  #requeueFirst(podClass: PodClass, namespace: NamespaceId): void {
+    const group = podClass.parked.get(namespace);
+    if (group === undefined) return;
     const { pods } = this.#cluster;
-    const { nominated, parked, parkedPinned } = podClass;
+    const { nominated, pinned, rejected } = group;
     const earlier = (one: PodId, other: PodId): PodId =>
       one < 0 || (other >= 0 && pods.precedes(other, one)) ? other : one;
-    if (parked.size + nominated.size > 0) {
-      if (podClass.fitsAnywhere()) this.requeue(earlier(parked.first, nominated.first));
-      else if (parked.size > 0 && this.#couldPreempt(parked.first, podClass, notPinned)) this.requeue(parked.first);
+    if (rejected.size + nominated.size > 0) {
+      if (podClass.fitsAnywhere()) this.requeue(earlier(rejected.first, nominated.first));
+      else if (rejected.size > 0 && this.#couldPreempt(rejected.first, podClass, notPinned))
+        this.requeue(rejected.first);
     }
-    if (parkedPinned.size === 0) return;
+    if (pinned.size === 0) return;
     const firsts = new Map<number, PodId>();
-    for (const pod of parkedPinned) {
+    for (const pod of pinned) {
       const pin = this.pinOf(pod);
       if (this.#choose(podClass, pin) >= 0 || this.#couldPreempt(pod, podClass, pin))
         firsts.set(pin, earlier(firsts.get(pin) ?? -1, pod));
@@ -261,7 +267,8 @@ export class DecisionMaker {
   #continueFormerClass(pod: PodId): void {
     const former = this.#requeuedFrom.get(pod);
     this.#requeuedFrom.delete(pod);
-    if (former?.isLive === true && former !== this.classOf(pod)) this.#requeueFirst(former);
+    if (former?.isLive === true && former !== this.classOf(pod))
+      this.#requeueFirst(former, this.#cluster.pods.namespaceOf(pod));
   }
 
   /** Whether a parked pod could now preempt others. Pods of lower priority may have been placed since it was parked. */
@@ -290,8 +297,10 @@ export class DecisionMaker {
       if (podClass.rejectedAt === version) continue;
       const before = podClass.rejection?.message;
       const hasChanged = this.#rejection(podClass, notPinned).message !== before;
-      if (hasChanged) for (const pod of podClass.parked.ids) this.#outdated.add(pod);
-      for (const pod of podClass.parkedPinned) this.#outdated.add(pod);
+      for (const { pinned, rejected } of podClass.parked.values()) {
+        if (hasChanged) for (const pod of rejected.ids) this.#outdated.add(pod);
+        for (const pod of pinned) this.#outdated.add(pod);
+      }
     }
   }
 

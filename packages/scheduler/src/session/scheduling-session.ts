@@ -52,7 +52,7 @@ class SchedulingSession implements Session {
   readonly #classes: ClassTable;
   readonly #budgets = new BudgetTable();
   readonly #preemption: Preemption;
-  readonly #unschedulablePods = new UnschedulablePods();
+  readonly #unschedulablePods: UnschedulablePods;
   readonly #gangs = new GangTable();
   readonly #records: DecisionLog;
   readonly #profiles: ReadonlyMap<string, Profile>;
@@ -67,6 +67,7 @@ class SchedulingSession implements Session {
     this.#records = new DecisionLog(recordsMax);
     this.#cluster = new Cluster(options);
     this.#queue = new PendingQueue(this.#cluster.pods, this.#cluster.shares);
+    this.#unschedulablePods = new UnschedulablePods(this.#cluster.pods);
     this.#classes = new ClassTable(this.#cluster);
     this.#preemption = new Preemption(this.#cluster, this.#budgets);
     this.#decisions = new DecisionMaker({

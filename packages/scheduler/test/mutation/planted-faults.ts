@@ -20,8 +20,8 @@ export const plantedFaults: readonly PlantedFault[] = [
     name: 'weights are ignored',
     foundAt: ['roomy', 1, 175],
     file: 'pod/share-table.ts',
-    right: 'return share / weight;',
-    wrong: 'return share;',
+    right: 'this.#dominantShare(used) / weight;',
+    wrong: 'this.#dominantShare(used);',
   },
   {
     name: 'lost nodes count toward shares',
@@ -38,11 +38,11 @@ export const plantedFaults: readonly PlantedFault[] = [
     wrong: 'true ? [] :',
   },
   {
-    name: 'namespaces share their parked pods',
+    name: 'only one namespace of a class is retried',
     foundAt: ['shared', 1, 20],
-    file: 'ranking/class-table.ts',
-    right: 'const { labels, spec } = subject;',
-    wrong: "const { spec } = subject, labels = { namespace: '' };",
+    file: 'session/decision-maker.ts',
+    right: 'of podClass.parked.keys())',
+    wrong: 'of [...podClass.parked.keys()].slice(0, 1))',
   },
   {
     name: 'a node that is exactly large enough is rejected',
