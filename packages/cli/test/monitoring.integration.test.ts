@@ -1,9 +1,9 @@
 import { fileURLToPath } from 'node:url';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
-import { apply } from '../src/commands/apply.ts';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
+import { apply } from '../src/commands/apply.ts';
 import { openCluster, recordingTerminal } from './cluster-fixture.ts';
 
 const manifests = fileURLToPath(new URL('../../../deploy/monitoring/monitoring.yaml', import.meta.url));

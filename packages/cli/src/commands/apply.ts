@@ -13,11 +13,11 @@ import {
   targetName,
 } from '@berth/client';
 import type { World } from '@berth/world';
-import type { ApiClient } from '../client/api-client.ts';
-import type { Terminal } from '../terminal/terminal.ts';
-import type { AppliedObject } from '../stack/applied-workloads.ts';
 import { applySetOf, checkPruneFlags, loadInput, type PruneFlags } from '../apply/apply-set-input.ts';
 import { runLoadedManifests } from '../apply/manifest-run.ts';
+import type { ApiClient } from '../client/api-client.ts';
+import type { AppliedObject } from '../stack/applied-workloads.ts';
+import type { Terminal } from '../terminal/terminal.ts';
 
 export interface ApplyOptions extends PruneFlags, Pick<ApplyCommand['options'], 'dryRun'> {
   readonly wait?: boolean;

@@ -1,9 +1,9 @@
 import type { World } from '@berth/world';
 import type { Command } from 'commander';
-import type { ApplyOptions } from './apply.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { pointInTimeFlag } from '../client/point-in-time.ts';
 import type { Terminal } from '../terminal/terminal.ts';
+import type { ApplyOptions } from './apply.ts';
 import type { DeleteOptions } from './delete.ts';
 import type { DescribeOptions } from './describe.ts';
 import { drillCommand } from './drill-command.ts';
