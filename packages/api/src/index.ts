@@ -113,6 +113,18 @@ export {
 export type * from './authorization/v1/rules-review.ts';
 export { selfSubjectRulesReview } from './authorization/v1/rules-review.ts';
 export {
+  holdSecondsMax,
+  ingressMetrics,
+  scaledToZeroCondition,
+  selectsWorkload,
+  sleepStateOf,
+  type Wakeable,
+  type WakeableWorkload,
+  wakeFailedReason,
+  wakesOnRequest,
+  wakingAutoscaler,
+} from './autoscaling/scale-to-zero.ts';
+export {
   readScalingDecisions,
   type ScalingDecision,
   scalingDecisionsAnnotation,
@@ -539,6 +551,7 @@ export {
 } from './ingress/middleware-spec.ts';
 export {
   type ProxyBinding,
+  type ProxyDemand,
   type ProxyEndpoint,
   type ProxyEndpoints,
   type ProxyReport,
@@ -546,11 +559,13 @@ export {
   proxySection,
   type RevisionReading,
   type RouteTraffic,
+  type ServiceDemand,
 } from './ingress/proxy-section.ts';
 export {
   checkedProxyStatus,
   isChallengeServed,
   type ProxyStatus,
+  proxiesWithoutHolding,
   proxyAddressOf,
   proxyNodeLabel,
   proxyNodes,

@@ -1,3 +1,5 @@
+import { holdSecondsMax } from '@berth/api';
+
 /** A longer body of a denial is left out, because a Lua socket stalls once its buffer has been full. */
 const denialBytesMax = 20_480;
 
@@ -122,7 +124,8 @@ core.register_action("authenticate", { "http-req" }, function(txn, socket_name, 
   txn:set_priv(state)
   if method == "request" then method = txn.sf:method() end
   local socket = core.tcp()
-  socket:settimeout(15)
+  -- The server may have to be woken first.
+  socket:settimeout(${holdSecondsMax + 15})
   if not socket:connect(socket_name) then return end
   socket:send(request_text(txn, backend, dialect, method, passed))
   local response = read_head(socket)

@@ -15,6 +15,7 @@ import type { ConfigWriter } from './config-writer.ts';
 import { authTlsOptions, type Destinations } from './destinations.ts';
 import { namespaceId, type RouteContext } from './filter-context.ts';
 import { filterRules, streamRules } from './filter-rules.ts';
+import type { HeldRequests } from './held-requests.ts';
 import type { NamespaceShares } from './namespace-shares.ts';
 import { checksAddedServers, countsBodies, type ProxySettings } from './proxy-settings.ts';
 import { filtersOf, keepsPath } from './route-filters.ts';
@@ -45,6 +46,7 @@ export interface BackendInput {
   readonly authSocket: string;
   readonly destinations: Destinations;
   readonly namespaceShares: NamespaceShares;
+  readonly held: HeldRequests;
   /** Undefined if the route is missing or faulty. */
   route(key: string): ProxyRoute | undefined;
   endpoints(service: ServicePortReference): ChosenEndpoints | undefined;
@@ -57,6 +59,9 @@ const timeoutMsMax = 2 ** 31 - 1;
 
 /** Servers that are added at runtime get no connection pool by default. */
 const poolOptions = 'pool-max-conn 1000 pool-purge-delay 2s';
+
+const streamTimeoutRule = 'http-request set-timeout server 1h if { req.hdr(accept) -m beg text/event-stream }';
+const unsafeMethodRule = 'http-request disable-l7-retry if !METH_GET';
 
 /** Writes the backends of each route when it is first used. */
 export class Backends {
@@ -100,15 +105,16 @@ export class Backends {
     const filters = filtersOf(route);
     for (const { type } of filters) this.used.add(type);
     const shared = mode === 'tcp' ? ['mode tcp', ...streamRules(route, context)] : filterRules(filters, context);
-    return targets.map((target) => {
+    return targets.map((target, at) => {
       const { service, external, weight } = target;
       const backend = this.#out.name('route');
       const own = mode === 'tcp' ? [] : targetRules(route, target, context);
-      this.#out.section(
-        `backend ${backend}`,
-        [...this.#input.namespaceShares.rules(route, mode), ...shared, ...own],
-        key,
+      const rules = this.#input.held.around(
+        { backend, mode, identity: `target ${at} ${key}`, route, service },
+        [...shared, ...own],
+        own.filter((rule) => rule === streamTimeoutRule || rule === unsafeMethodRule),
       );
+      this.#out.section(`backend ${backend}`, [...this.#input.namespaceShares.rules(route, mode), ...rules], key);
       const serverOptions = this.#serverOptions(key, target);
       this.#addServers(
         backend,
@@ -127,13 +133,14 @@ export class Backends {
 
   #context(key: string, route: ProxyRoute): RouteContext {
     const { authSocket, settings } = this.#input;
+    let authServers = 0;
     return {
       source: route.source,
       authSocket,
       passwordSocket: `unix@${settings.passwordSocket ?? '/none'}`,
       countsBodies: countsBodies(settings),
       list: (lines) => this.#out.list(lines),
-      authBackend: (auth) => this.#writeAuthBackend(key, route, auth),
+      authBackend: (auth) => this.#writeAuthBackend(key, route, auth, authServers++),
       concurrencyTable: () => this.#concurrencyTable(route.source.namespace),
     };
   }
@@ -149,23 +156,26 @@ export class Backends {
     return name;
   }
 
-  #writeAuthBackend(key: string, route: ProxyRoute, auth: ExternalAuth): string {
-    const { destinations, namespaceShares, settings } = this.#input;
+  #writeAuthBackend(key: string, route: ProxyRoute, auth: ExternalAuth, ordinal: number): string {
+    const { destinations, held, namespaceShares, settings } = this.#input;
     const name = this.#out.name('auth');
+    const service = auth.destination?.type === 'service' ? auth.destination.service : undefined;
     const lines = [
       'timeout server 10s',
       // The authentication request needs a connection of its own.
       ...namespaceShares.rules(route, 'http'),
-      ...destinations.ofAuth(key, auth),
-      `http-request set-header ${subrequestHeader} ${namespaceId(route.source)}`,
+      ...held.around({ backend: name, mode: 'http', identity: `auth ${ordinal} ${key}`, route, service }, [
+        ...destinations.ofAuth(key, auth),
+        `http-request set-header ${subrequestHeader} ${namespaceId(route.source)}`,
+      ]),
       // Tells the server's responses from the proxy's own errors.
       'http-response set-header x-berth-answered 1',
     ];
     this.#out.section(`backend ${name}`, lines, key);
     const serverOptions = poolOptions + authTlsOptions(auth, settings);
-    if (auth.destination?.type === 'service')
+    if (service !== undefined)
       this.#addServers(name, key, {
-        service: auth.destination.service,
+        service,
         serverOptions,
         ...(checkedAuthUrl(auth.url).isTls && { tlsRoute: key }),
       });
@@ -221,14 +231,12 @@ export function targetRules(route: ProxyRoute, target: RouteTarget, context: Rou
   const headerRules = filterRules(headers, context, 't');
   if ((target.service ?? target.external) === undefined) return [...headerRules, 'http-request return status 500'];
   return [
-    timeoutMs === undefined
-      ? 'http-request set-timeout server 1h if { req.hdr(accept) -m beg text/event-stream }'
-      : `timeout server ${Math.min(timeoutMs || timeoutMsMax, timeoutMsMax)}`,
+    timeoutMs === undefined ? streamTimeoutRule : `timeout server ${Math.min(timeoutMs || timeoutMsMax, timeoutMsMax)}`,
     ...headerRules,
     ...(target.service === undefined ? [] : affinityRules(route.affinity)),
     ...path,
     // A pod may close an idle connection just as a request is sent. Only safe requests are then repeated.
     'retry-on conn-failure empty-response',
-    'http-request disable-l7-retry unless METH_GET',
+    unsafeMethodRule,
   ];
 }

@@ -6,6 +6,7 @@ export { ConnectionFailures, tlsFailure } from './connection-failures.ts';
 export { needsNewAgent, sectionEntry } from './earlier-agents.ts';
 export { type ProxyEntries, routeFaults, ruleFault } from './entry-faults.ts';
 export { reportedFaults } from './fault-report.ts';
+export { type HoldNotice, type HoldSubject, heldNoticeMs, openNoticeMs, parseNotice } from './hold-script.ts';
 export { ratesCommand, ratesFileName } from './limit-rules.ts';
 export { hashFault, isCostly, parseUsers } from './password-hashes.ts';
 export { configFileName, configText, type ProxyPlan, proxyPlan, rejectedEntries, structureOf } from './proxy-plan.ts';

@@ -1,13 +1,15 @@
 import type { ProxyEndpoints, ProxyHost, ProxyRule, ProxySectionEntry } from '@berth/api';
 import { authScript } from './auth-script.ts';
 import type { ChosenEndpoints } from './backend-servers.ts';
-import { Backends, type PlannedBackend } from './backends.ts';
+import { type BackendInput, Backends, type PlannedBackend } from './backends.ts';
 import { pemOf, word } from './config-text.ts';
 import { type ConfigFile, type ConfigLine, ConfigWriter } from './config-writer.ts';
 import { Destinations, machineFault } from './destinations.ts';
 import { currentEntry } from './earlier-agents.ts';
 import { type ProxyEntries, routeFaults, ruleFault } from './entry-faults.ts';
 import { type CertifiedHost, isHttps, writeFrontend } from './frontends.ts';
+import { HeldRequests } from './held-requests.ts';
+import type { HoldSubject } from './hold-script.ts';
 import { rateScript } from './limit-rules.ts';
 import { NamespaceShares } from './namespace-shares.ts';
 import { isConditional } from './path-lookups.ts';
@@ -23,6 +25,8 @@ export interface ProxyPlan {
   /** The files beside the configuration, by name. */
   readonly files: ReadonlyMap<string, ConfigFile>;
   readonly backends: ReadonlyMap<string, PlannedBackend>;
+  /** The backends that hold requests while they have no server, by name. */
+  readonly holding: ReadonlyMap<string, HoldSubject>;
   readonly ports: readonly number[];
   /** The ACME tokens that are served. */
   readonly challenges: readonly string[];
@@ -60,7 +64,9 @@ export function proxyPlan(
   const out = new ConfigWriter();
   writeDefaults(out, settings);
   const authSocket = `abns@berth-auth-${ports[0]}`;
-  const backends = backendsOf(out, of, settings, authSocket, choose);
+  const waking = [...of('endpoints').values()].flatMap(({ service, wakes }) => (wakes ? serviceKey(service) : []));
+  const held = new HeldRequests(new Set(waking), settings);
+  const backends = backendsOf(out, of, { settings, authSocket, held }, choose);
   const hosts = Map.groupBy(of('host').values(), ({ frontend }) => frontend);
   const tlsHosts = Map.groupBy(certifiedHosts(out, of), ({ frontend }) => frontend);
   const secure = Map.groupBy(
@@ -80,8 +86,11 @@ export function proxyPlan(
     writeFrontend({ out, backends, settings }, input);
   }
   writeSharedParts(out, backends, authSocket, settings);
+  const holdScript = held.finish(out);
+  if (holdScript !== undefined) out.lines.splice(2, 0, { text: `  lua-load ${out.file('lua', holdScript)}` });
   for (const [key, refusal] of backends.refusals) faults.set(key, refusal);
-  return { lines: out.lines, files: out.files, backends: backends.planned, ports, challenges: [...tokens], faults };
+  const { files, lines } = out;
+  return { lines, files, backends: backends.planned, holding: held.subjects, ports, challenges: [...tokens], faults };
 }
 
 function writeSharedParts(out: ConfigWriter, { used }: Backends, authSocket: string, settings: ProxySettings): void {
@@ -116,15 +125,14 @@ function validEntries(entries: ProxyEntries, faults: ReadonlyMap<string, string>
 function backendsOf(
   out: ConfigWriter,
   of: Entries,
-  settings: ProxySettings,
-  authSocket: string,
+  shared: Pick<BackendInput, 'authSocket' | 'held' | 'settings'>,
   choose: Choose,
 ): Backends {
+  const { settings } = shared;
   const endpoints = new Map([...of('endpoints').values()].map((entry) => [serviceKey(entry.service), choose(entry)]));
   const routes = of('route');
   return new Backends(out, {
-    settings,
-    authSocket,
+    ...shared,
     destinations: new Destinations(out, settings, [...of('clusterAddresses').values()][0]),
     namespaceShares: new NamespaceShares(out, [...routes.values()], settings),
     route: (key) => routes.get(key),

@@ -7,6 +7,13 @@ export interface ProxySettings {
   readonly keepsIdleConnections?: boolean;
   /** The path at which the workers reach the agent's check of passwords. */
   readonly passwordSocket?: string;
+  /** Absent if the proxy cannot hold requests. */
+  readonly holding?: {
+    /** The path at which the workers tell the agent about held requests. */
+    readonly noticeSocket: string;
+    /** At most 64 letters and digits that no other text or proxy has, even if a user chooses the text. */
+    digest(text: string): string;
+  };
   readonly listenAddress: string;
   /** Absent on a node without an IPv6 address. */
   readonly ipv6ListenAddress?: string | undefined;

@@ -63,7 +63,7 @@ const returnRules = [keptPathRule(), `http-request set-header ${sniHeader} %[var
  * Chooses the HTTP version of a second pass. HAProxy 2.6.12 ends an aborted HTTP/2 request like a complete one, so a body
  * without a declared length goes on in HTTP/1. gRPC needs HTTP/2, and its messages declare their lengths.
  */
-const versionRules = [
+export const versionRules: readonly string[] = [
   'set-var(txn.version) fc_http_major',
   'set-var(txn.version) int(1) if !METH_GET !{ req.hdr(content-length) -m found } !{ req.hdr(content-type) -m beg application/grpc }',
 ];

@@ -1,5 +1,6 @@
 import { canarySuffix, type PlannedServer, serverText, weightOf } from './backend-servers.ts';
 import type { PlannedBackend } from './backends.ts';
+import { isSuccessor } from './held-requests.ts';
 import type { ProxyPlan } from './proxy-plan.ts';
 import type { StatRow } from './server-stats.ts';
 
@@ -66,6 +67,7 @@ export function deletionCommands(plan: ProxyPlan, rows: readonly StatRow[]): str
 function unwanted({ backends }: Pick<ProxyPlan, 'backends'>, rows: readonly StatRow[]): StatRow[] {
   return rows.filter(({ backend, server }) => {
     const planned = backends.get(backend);
-    return server !== undefined && planned?.service !== undefined && !planned.servers.has(server);
+    if (server === undefined || isSuccessor(server)) return false;
+    return planned?.service !== undefined && !planned.servers.has(server);
   });
 }

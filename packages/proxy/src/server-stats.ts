@@ -6,6 +6,8 @@ export interface StatRow {
   readonly isDisabled: boolean;
   readonly weight?: number;
   readonly openRequests: number;
+  /** All requests or streams so far. */
+  readonly sessions?: number;
   /** Responses by status class, 1xx to 5xx. A server's failed connections and timeouts count as 5xx. */
   readonly responses: readonly number[];
   /** HTTP requests for which no connection could be made. */
@@ -39,6 +41,7 @@ export function parseStats(csv: string): StatRow[] {
       isDisabled: text('status').startsWith('MAINT'),
       weight: count('uweight'),
       openRequests: count('scur'),
+      sessions: count('stot'),
       responses: [1, 2, 3, 4, 5].map((digit) => count(`hrsp_${digit}xx`) + (digit === 5 ? Math.max(0, failures) : 0)),
       failedConnections: text('mode') === 'http' ? count('econ') : 0,
       answers: [1, 2, 3, 4, 5].reduce((sum, digit) => sum + count(`hrsp_${digit}xx`), 0),

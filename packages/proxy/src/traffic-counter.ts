@@ -1,4 +1,5 @@
 import type { ProxyEndpoint, RouteSource } from '@berth/api';
+import type { HoldSubject } from './hold-script.ts';
 import type { ProxyPlan } from './proxy-plan.ts';
 import type { StatRow } from './server-stats.ts';
 
@@ -13,6 +14,8 @@ export interface TrafficDelta {
   readonly revision: string;
   /** Only during a canary of the pod's Deployment: the pod's zone. */
   readonly canaryZone?: string;
+  /** See `RouteTraffic`. */
+  readonly isRefused?: true;
   /** By status class, 1xx to 5xx. */
   readonly responses: readonly number[];
   /** The sum of the response times, estimated from HAProxy's moving average. */
@@ -28,8 +31,21 @@ export class TrafficCounter {
   readonly #attributed = new Map<string, readonly number[]>();
   /** A removed endpoint still finishes its requests. */
   readonly #endpoints = new Map<string, ProxyEndpoint>();
+  #sessions = new Map<string, number>();
 
-  read({ backends }: ProxyPlan, rows: readonly StatRow[]): TrafficDelta[] {
+  /** The backends that can hold requests, and whose pods have open requests or got one since the last call. */
+  used({ holding }: ProxyPlan, rows: readonly StatRow[]): HoldSubject[] {
+    const before = this.#sessions;
+    this.#sessions = new Map();
+    return rows.flatMap(({ backend, openRequests, server, sessions = 0 }) => {
+      const subject = holding.get(backend);
+      if (subject === undefined || server === undefined) return [];
+      this.#sessions.set(`${backend}/${server}`, sessions);
+      return openRequests > 0 || sessions > (before.get(`${backend}/${server}`) ?? 0) ? subject : [];
+    });
+  }
+
+  read({ backends, holding }: ProxyPlan, rows: readonly StatRow[]): TrafficDelta[] {
     const present = new Set<string>();
     // HAProxy lists the servers of a backend before its totals.
     const deltas = rows.flatMap(({ backend, server, responses: totals, responseMs }): TrafficDelta[] => {
@@ -58,6 +74,7 @@ export class TrafficCounter {
           ...names,
           pod,
           ...canary,
+          ...(server === undefined && holding.has(backend) && { isRefused: true }),
           revision,
           responses,
           responseMs: server === undefined ? 0 : count * responseMs,

@@ -2,7 +2,7 @@ import type { EndpointSplit } from '../rollout/traffic-split.ts';
 import type { Section } from '../section/section.ts';
 import type { ProxyStatus } from './proxy-status.ts';
 import type { ServicePortReference } from './route-filters.ts';
-import type { RouteTableEntry } from './route-table.ts';
+import type { RouteSource, RouteTableEntry } from './route-table.ts';
 
 /** Carries the routes to the agents, and the proxies' state and traffic back. */
 export const proxySection: Section<ProxySectionEntry, ProxyReport> = { name: 'ingress' };
@@ -13,6 +13,24 @@ export interface ProxyReport {
   readonly traffic: readonly RouteTraffic[];
   /** The readings of the last 30 seconds. Absent without a canary. */
   readonly revisions?: readonly RevisionReading[];
+  /** Absent if the node runs no proxy that can hold requests. */
+  readonly demand?: ProxyDemand;
+}
+
+export interface ProxyDemand {
+  readonly services: readonly ServiceDemand[];
+  /** Other Services may have requests too. */
+  readonly isPartial?: true;
+}
+
+/** A Service that can be woken, and had an admitted request in about the last 30 seconds or still has an open one. */
+export interface ServiceDemand {
+  readonly namespace: string;
+  readonly service: string;
+  /** The route of such a request. */
+  readonly source: RouteSource;
+  /** The requests that wait for a pod. */
+  readonly held: number;
 }
 
 /** The requests to the pods of one revision in one zone since the previous reading. Several reports repeat it. */
@@ -45,6 +63,8 @@ export interface RouteTraffic {
   /** The time until the response headers, summed over the requests. */
   readonly responseMs: number;
   readonly windowMs: number;
+  /** The proxy itself answered these requests for a Service that can be woken, so they must not wake it. */
+  readonly isRefused?: true;
 }
 
 /** The route table, and the entries that the server adds to it. */
@@ -65,6 +85,8 @@ export interface ProxyEndpoints {
   readonly publishNotReadyAddresses?: true;
   /** The pods of canaries that have a preview header, also at 0%. Older agents ignore them. */
   readonly previews?: readonly ProxyEndpoint[];
+  /** An autoscaler wakes the Service's workload, so requests wait for an endpoint. Older agents ignore it. */
+  readonly wakes?: true;
 }
 
 export interface ProxyEndpoint extends Partial<EndpointSplit> {

@@ -15,6 +15,8 @@ export type ProxyStatus =
       readonly faults?: Readonly<Record<string, string>>;
       /** Why it still serves earlier routes. */
       readonly stale?: string;
+      /** It can hold requests until a workload has been woken. */
+      readonly holds?: true;
     }
   | { readonly state: 'failed'; readonly message: string };
 
@@ -35,7 +37,7 @@ export function proxyStatusOf({ metadata }: Node): ProxyStatus | undefined {
 }
 
 export function checkedProxyStatus(value: unknown): ProxyStatus | undefined {
-  const { state, ports, challenges, faults, stale, message } = (value ?? {}) as Record<string, unknown>;
+  const { state, ports, challenges, faults, stale, holds, message } = (value ?? {}) as Record<string, unknown>;
   if (state === 'failed' && typeof message === 'string') return { state, message };
   if (state !== 'ready' || !Array.isArray(ports) || !Array.isArray(challenges)) return undefined;
   const isValid = ports.every(Number.isInteger) && challenges.every((token) => typeof token === 'string');
@@ -48,6 +50,7 @@ export function checkedProxyStatus(value: unknown): ProxyStatus | undefined {
     challenges,
     faults: Object.fromEntries(texts),
     ...(typeof stale === 'string' ? { stale } : {}),
+    ...(holds === true && { holds }),
   };
 }
 
@@ -71,4 +74,12 @@ export const proxyNodeLabel = 'berth.dev/ingress';
 export function proxyNodes<T extends Node>(nodes: readonly T[]): readonly T[] {
   const labelled = nodes.filter(({ metadata }) => metadata.labels?.[proxyNodeLabel] === 'true');
   return labelled.length > 0 ? labelled : nodes.filter(({ metadata }) => metadata.labels?.[proxyNodeLabel] !== 'false');
+}
+
+/** The nodes whose proxies answer 503 for a sleeping workload, because of an older agent or an HAProxy without Lua. */
+export function proxiesWithoutHolding(nodes: readonly Node[]): readonly string[] {
+  return proxyNodes(nodes).flatMap((node) => {
+    const status = proxyStatusOf(node);
+    return status?.state === 'ready' && status.holds !== true ? (node.metadata.name ?? '') : [];
+  });
 }

@@ -1,5 +1,3 @@
-import { access, readFile } from 'node:fs/promises';
-import { availableParallelism } from 'node:os';
 import { backoffDelay, type ProxyReport, type ProxyStatus } from '@berth/api';
 import {
   ConnectionFailures,
@@ -8,7 +6,7 @@ import {
   type ProxyEntries,
   type ProxyPlan,
   type ProxySettings,
-  parseBuild,
+  parseNotice,
   proxyPlan,
   rejectedEntries,
   reportedFaults,
@@ -20,19 +18,19 @@ import { messageOf, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
 import { changesChoice } from '../network/endpoint-choice.ts';
 import type { ReachSource } from '../network/node-reach.ts';
-import { type HaproxyOptions, HaproxyProcess, structureId, type Worker } from './haproxy-process.ts';
+import { DemandMeter, heldTraffic } from './demand-meter.ts';
+import { HaproxyProcess, structureId, type Worker } from './haproxy-process.ts';
 import { keyFaults } from './key-faults.ts';
+import { type MachineOptions, machineSettings, noticeSocket, passwordSocket } from './machine-settings.ts';
 import { PasswordChecks } from './password-checks.ts';
 import { type ProxyOffer, proxyChoice, proxyOffers } from './proxy-endpoints.ts';
 import type { ProxyNetwork } from './proxy-network.ts';
 import { type TrafficInstruments, TrafficMeter } from './traffic-meter.ts';
+import { WorkerSocket } from './worker-socket.ts';
 
-export interface IngressProxyOptions extends HaproxyOptions {
+export interface IngressProxyOptions extends MachineOptions {
   /** Resolves when the node's network is set up. */
   readonly network: Promise<ProxyNetwork>;
-  readonly clusterDomain: string;
-  /** Decides the number of threads. Default: those that the agent may use. */
-  readonly cpus?: number | undefined;
   readonly reach: ReachSource;
   readonly metrics: TrafficInstruments;
   readonly world: World;
@@ -48,16 +46,6 @@ const livenessIntervalMs = 1000;
 const measureEvery = 5;
 /** Every so many also verify the worker and its network interface. */
 const fullCheckEvery = 30;
-/** HAProxy's threads wait for each other by spinning, which wastes much CPU time when pods compete for the CPUs. */
-const cpusPerThread = 4;
-const threadsMax = 8;
-/** Further connections wait in the kernel's queue. */
-const connectionsMax = 20_000;
-/** The user `nobody`. */
-const workerUid = 65_534;
-/** Relative to the workers' root directory. */
-const passwordSocket = '/pw';
-const caBundles = ['/etc/ssl/certs/ca-certificates.crt', '/etc/pki/tls/certs/ca-bundle.crt'];
 
 interface Running {
   readonly plan: ProxyPlan;
@@ -72,7 +60,9 @@ export class IngressProxy implements AsyncDisposable {
   readonly #options: IngressProxyOptions;
   readonly #haproxy: HaproxyProcess;
   readonly #meter: TrafficMeter;
+  readonly #demand: DemandMeter;
   readonly #passwords: PasswordChecks;
+  readonly #notices: WorkerSocket;
   readonly #connections = new ConnectionFailures();
   readonly #stop = new AbortController();
   readonly #timer: Disposable;
@@ -100,6 +90,12 @@ export class IngressProxy implements AsyncDisposable {
     this.#haproxy = new HaproxyProcess(options);
     this.#passwords = new PasswordChecks(this.#haproxy.emptyDirectory + passwordSocket, options.world);
     this.#meter = new TrafficMeter(options.metrics, options.world.clock);
+    this.#demand = new DemandMeter(options.metrics, options.world.clock);
+    this.#notices = new WorkerSocket(this.#haproxy.emptyDirectory + noticeSocket, (socket, line) => {
+      socket.end('\n');
+      const notice = parseNotice(line);
+      if (notice !== undefined && this.#demand.take(notice) && this.#status !== undefined) this.#report();
+    });
     this.#timer = options.world.timers.every(livenessIntervalMs, () => void this.#check());
     this.#subscription = options.reach.subscribe((before, after) => {
       if (this.#offers.values().some((offer) => changesChoice(offer, before, after))) this.#schedule();
@@ -114,6 +110,7 @@ export class IngressProxy implements AsyncDisposable {
     this.#retry?.[Symbol.dispose]();
     await this.#queue;
     this.#passwords[Symbol.dispose]();
+    this.#notices[Symbol.dispose]();
   }
 
   /** Resolves when no new request can be routed by earlier entries, which is also true if HAProxy cannot start. */
@@ -155,6 +152,7 @@ export class IngressProxy implements AsyncDisposable {
     this.#isChecking = true;
     this.#checks += 1;
     if (this.#checks % measureEvery === 0) await this.measure();
+    else if (this.#demand.isHolding) this.#report();
     if (this.#checks % fullCheckEvery === 0 || (await this.#haproxy.masterPid()) === undefined) {
       this.#needsConnecting = true;
       this.#schedule();
@@ -208,7 +206,13 @@ export class IngressProxy implements AsyncDisposable {
         ? { ...this.#status, faults: reportedFaults(faults, this.#entries) }
         : this.#status;
     const revisions = this.#meter.revisions();
-    const report = { status, traffic: this.#meter.recent(), ...(revisions.length > 0 && { revisions }) };
+    const demand = this.#demand.current();
+    const report = {
+      status,
+      traffic: [...this.#meter.recent(), ...heldTraffic(demand)],
+      ...(revisions.length > 0 && { revisions }),
+      ...(status?.state === 'ready' && status.holds && { demand }),
+    };
     const text = JSON.stringify(report);
     if (text !== this.#reported) this.#options.onReport(report);
     this.#reported = text;
@@ -219,6 +223,7 @@ export class IngressProxy implements AsyncDisposable {
       this.#running = undefined;
       this.#meter.clear();
       this.#passwords[Symbol.dispose]();
+      this.#notices[Symbol.dispose]();
       await this.#haproxy.remove();
       return undefined;
     }
@@ -229,10 +234,12 @@ export class IngressProxy implements AsyncDisposable {
       // The program may have been installed or upgraded.
       this.#settings = undefined;
     }
-    this.#settings ??= await this.#inspect(network);
+    this.#settings ??= await machineSettings(this.#options, this.#haproxy, network);
     const settings = this.#settings;
     let plan = this.#plan(entries, settings);
     await this.#passwords.listen();
+    await this.#notices.listen();
+    if (masterPid !== undefined && this.#running === undefined) this.#demand.adopt();
     if (masterPid === undefined) {
       plan = await this.#install(entries, settings, plan);
       this.#needsConnecting = true;
@@ -247,7 +254,7 @@ export class IngressProxy implements AsyncDisposable {
       plan = await this.#install(entries, settings, plan);
       await this.#reload(masterPid, plan, worker);
     }
-    return { state: 'ready', ports: plan.ports, challenges: plan.challenges };
+    return { state: 'ready', ports: plan.ports, challenges: plan.challenges, ...(settings.holding && { holds: true }) };
   }
 
   async #replaceHung(error: unknown): Promise<never> {
@@ -303,7 +310,9 @@ export class IngressProxy implements AsyncDisposable {
   /** Skips what the worker has counted so far, which an earlier agent may have reported. */
   async #adopt(plan: ProxyPlan, worker: Worker): Promise<Running> {
     const running = this.#begin(plan, worker);
-    running.counter.read(plan, await this.#haproxy.stats());
+    const rows = await this.#haproxy.stats();
+    running.counter.read(plan, rows);
+    running.counter.used(plan, rows);
     this.#meter.record([]);
     return running;
   }
@@ -319,36 +328,9 @@ export class IngressProxy implements AsyncDisposable {
   async #count({ plan, counter, workerPid }: Running): Promise<readonly StatRow[]> {
     const rows = await this.#haproxy.stats();
     this.#meter.record(counter.read(plan, rows));
+    for (const subject of counter.used(plan, rows)) this.#demand.used(subject);
     this.#connections.read(plan, workerPid, rows, this.#options.world.clock.monotonicMs());
     return rows;
-  }
-
-  async #inspect({ listenAddress, ipv6ListenAddress, nameServer }: ProxyNetwork): Promise<ProxySettings> {
-    const { clusterDomain, commands, cpus = availableParallelism() } = this.#options;
-    const build = await commands.run('haproxy', ['-vv']).catch((cause: unknown) => {
-      if (!messageOf(cause).includes('ENOENT')) throw cause;
-      const advice = '`apt-get install haproxy` or `dnf install haproxy`';
-      throw new Error(`the ingress proxy needs the program haproxy: install it with ${advice}`, { cause });
-    });
-    const [, filesMax = 2 ** 20] =
-      /^Max open files +\S+ +(\d+)/m.exec(await readFile('/proc/self/limits', 'utf8')) ?? [];
-    const { socketPath, emptyDirectory } = this.#haproxy;
-    return {
-      ...parseBuild(build),
-      ...(process.getuid?.() === 0
-        ? { confinement: { uid: workerUid, emptyDirectory }, passwordSocket }
-        : { passwordSocket: emptyDirectory + passwordSocket }),
-      keepsIdleConnections: await this.#haproxy.accepts('option idle-close-on-response'),
-      threads: Math.min(Math.ceil(cpus / cpusPerThread), threadsMax),
-      // Each connection needs two file descriptors.
-      connectionsMax: Math.min(connectionsMax, Math.floor(Number(filesMax) * 0.45)),
-      systemCaFile: await Promise.any(caBundles.map((path) => access(path).then(() => path))).catch(() => undefined),
-      socketPath,
-      listenAddress,
-      ipv6ListenAddress,
-      nameServer,
-      clusterDomain,
-    };
   }
 }
 

@@ -2,6 +2,7 @@ import { noRequests, type RevisionReading, type RouteTraffic, sectionReportBytes
 import type { TrafficDelta } from '@berth/proxy';
 import type { World } from '@berth/world';
 import { Counter } from 'prom-client';
+import { type DemandInstruments, demandInstruments } from './demand-meter.ts';
 
 /** The servers get the sums of this period. */
 const windowMs = 30_000;
@@ -13,7 +14,7 @@ const seriesLifetimeMs = 300_000;
 const labelNames = ['namespace', 'kind', 'route', 'service', 'revision'] as const;
 type Labels = Record<(typeof labelNames)[number], string>;
 
-export interface TrafficInstruments {
+export interface TrafficInstruments extends DemandInstruments {
   readonly ingressRequests: Counter<keyof Labels | 'code'>;
   readonly ingressResponseSeconds: Counter<keyof Labels>;
   readonly ingressReloads: Counter;
@@ -21,6 +22,7 @@ export interface TrafficInstruments {
 
 export function trafficInstruments(): TrafficInstruments {
   return {
+    ...demandInstruments(),
     ingressRequests: new Counter({
       name: 'berth_ingress_requests_total',
       help: "Requests to this node's ingress proxy, by route, revision and status class.",

@@ -1,0 +1,120 @@
+import type { ProxyRoute, ServicePortReference } from '@berth/api';
+import type { ConfigWriter } from './config-writer.ts';
+import { isSet } from './filter-context.ts';
+import { type HoldSubject, holdScript } from './hold-script.ts';
+import type { ProxySettings } from './proxy-settings.ts';
+import { serviceKey } from './route-filters.ts';
+import { versionRules } from './second-passes.ts';
+
+type Mode = 'http' | 'tcp';
+
+/** The name of a pod cannot begin with this. */
+const successorPrefix = 'SUCCESSOR';
+const waitedHeader = 'x-berth-waited-ms';
+const isEmpty = '{ nbsrv eq 0 }';
+const isMoved = '{ var(txn.hold) -m str moved }';
+const isResumed = isSet('resumed');
+
+/** Whether the server leads to the next worker, and not to a pod. */
+export function isSuccessor(server: string): boolean {
+  return server.startsWith(successorPrefix);
+}
+
+/** A backend that leads to a Service. */
+export interface HoldTarget {
+  readonly backend: string;
+  readonly mode: Mode;
+  /** Tells the backend from all others, also in the next configuration. */
+  readonly identity: string;
+  readonly route: ProxyRoute;
+  readonly service: ServicePortReference | undefined;
+}
+
+/**
+ * Holds the requests for Services whose workloads scale to zero. A request waits after all its filters. After a reload,
+ * the old worker gets no new servers, so it passes the request to the same backend of the new one, which skips them.
+ */
+export class HeldRequests {
+  /** By backend. */
+  readonly subjects: Map<string, HoldSubject> = new Map();
+  readonly #binds: Record<Mode, string[]> = { http: [], tcp: [] };
+  readonly #services: ReadonlySet<string>;
+  readonly #settings: ProxySettings;
+
+  /** `services` has the `serviceKey` of each Service that can be woken. */
+  constructor(services: ReadonlySet<string>, settings: ProxySettings) {
+    this.#services = services;
+    this.#settings = settings;
+  }
+
+  /** The rules of a backend, with those that hold its requests. `resumed` are the actions that a resumed one needs too. */
+  around(target: HoldTarget, rules: readonly string[], resumed: readonly string[] = []): readonly string[] {
+    const { backend, identity, mode, route, service } = target;
+    const { holding } = this.#settings;
+    if (holding === undefined || service === undefined || !this.#services.has(serviceKey(service))) return rules;
+    const socket = `abns@berth-held-${holding.digest(`${mode} ${serviceKey(service)} ${identity}`)}`;
+    this.subjects.set(backend, { source: route.source, service });
+    this.#binds[mode].push(`bind ${socket} name ${backend}`);
+    const server = (name: string, options = '') => `server ${successorPrefix}${name} ${socket} weight 0${options}`;
+    if (mode === 'tcp') {
+      const hold = (condition: string) => `tcp-request content lua.hold ${backend} if ${condition}`;
+      return [
+        'tcp-request inspect-delay 70s',
+        hold(`${isResumed} ${isEmpty}`),
+        `tcp-request content accept if ${isResumed}`,
+        ...rules,
+        hold(isEmpty),
+        `use-server ${successorPrefix} if ${isMoved}`,
+        server(''),
+      ];
+    }
+    return [
+      ...resumed.map((rule) => rule.replace(' if ', ` if ${isResumed} `)),
+      ...holdRules(backend, `${isResumed} ${isEmpty}`),
+      `http-request allow if ${isResumed}`,
+      `http-after-response allow if ${isResumed}`,
+      ...rules,
+      ...holdRules(backend, isEmpty),
+      `ignore-persist if ${isMoved}`,
+      `use-server ${successorPrefix}2 if ${isMoved} { var(txn.version) -m int 2 }`,
+      `use-server ${successorPrefix}1 if ${isMoved}`,
+      server('1'),
+      server('2', ' proto h2'),
+    ];
+  }
+
+  /** Writes the frontends for the requests of old workers. Returns the script, if any backend needs it. */
+  finish(out: ConfigWriter): string | undefined {
+    const { http, tcp } = this.#binds;
+    if (http.length > 0)
+      out.section('frontend held-http', [
+        ...http,
+        ...[
+          'set-var(txn.resumed) bool(1)',
+          `set-var(txn.waited) req.fhdr(${waitedHeader})`,
+          `del-header ${waitedHeader}`,
+          ...versionRules,
+        ].map((action) => `http-request ${action}`),
+        'use_backend %[so_name]',
+      ]);
+    if (tcp.length > 0)
+      out.section('frontend held-tcp', [
+        'mode tcp',
+        ...tcp,
+        'tcp-request content set-var(txn.resumed) bool(1)',
+        'use_backend %[so_name]',
+      ]);
+    return this.subjects.size === 0 ? undefined : holdScript(this.subjects, this.#settings);
+  }
+}
+
+function holdRules(backend: string, condition: string): string[] {
+  const refusal = 'content-type text/plain string "The service is starting.\\n" hdr retry-after 5';
+  return [
+    `lua.hold ${backend} if ${condition}`,
+    `return status 503 ${refusal} if ${condition} !${isSet('hold')}`,
+    `set-header ${waitedHeader} %[var(txn.waited)] if ${isMoved}`,
+    // The timeout of the route applies in the next worker.
+    `set-timeout server 24d if ${isMoved}`,
+  ].map((action) => `http-request ${action}`);
+}
