@@ -8,6 +8,7 @@ import type {
   ObjectMeta,
   Pod,
   RequestCounts,
+  ServiceDemand,
   Stored,
 } from '@berth/api';
 
@@ -79,6 +80,8 @@ export interface View {
   /** The servers that ignore the shares of canaries. Changes trigger no watch. Default: none. */
   earlierServers?(): readonly string[] | 'unknown';
   readonly metrics: MetricReadings;
+  /** Default: no proxy reports. */
+  readonly proxyDemand?: DemandReadings | undefined;
   /**
    * What extension API servers still hold in a terminating namespace, or undefined if not known yet. Changes trigger no
    * watch.
@@ -114,6 +117,14 @@ export interface MetricReadings {
   external(namespace: string, metric: MetricIdentifier): readonly number[];
   /** Why the metrics adapter returned no value. Undefined if no adapter serves the metric. */
   adapterError?(namespace: string, subject: MetricSubject, metric: MetricIdentifier): string | undefined;
+}
+
+/** The requests for the Services that can be woken. Only a newly held request triggers a reconciliation. */
+export interface DemandReadings {
+  /** One row for each proxy and Service. */
+  inNamespace(namespace: string): readonly ServiceDemand[];
+  /** Whether the rows include all that the node's proxy has. */
+  isComplete(nodeName: string): boolean;
 }
 
 /** What a metric is about. */
@@ -345,6 +356,8 @@ export interface Controller {
   readonly initialKeys?: readonly ReconcileKey[];
   /** The keys to reconcile when a node's session changes. */
   nodeSessionKeys?(nodeName: string): readonly ReconcileKey[];
+  /** The keys to reconcile when a proxy begins to hold requests for a Service. */
+  heldRequestKeys?(service: ObjectKey, view: View): readonly ReconcileKey[];
   reconcile(view: View, key: ReconcileKey, now: Now): Plan;
   /**
    * Returns the status updates and events that show users why a write was rejected. The key is retried with backoff in

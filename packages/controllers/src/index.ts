@@ -1,4 +1,6 @@
 export { allControllers, backupControllers } from './all-controllers.ts';
+export { reconcileWithoutMetrics } from './autoscaler/autoscaler-controller.ts';
+export { servicesWokenBy, wakeablesBehind, wakeInputs } from './autoscaler/wakeables.ts';
 export { firstBatch, nextBatch, verificationBatch } from './backup/backup-batches.ts';
 export { claimsToBackUp, isInPlace } from './backup/backup-claims.ts';
 export { backupTaskSource } from './backup/backup-node-tasks.ts';

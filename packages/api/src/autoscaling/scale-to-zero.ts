@@ -21,8 +21,8 @@ export const wakeFailedReason = 'WakeFailed';
 export type WakeableWorkload = Deployment | StatefulSet;
 
 /** An autoscaler that scales its workload to zero, and wakes it for a request. */
-export interface Wakeable<Autoscaler extends HorizontalPodAutoscaler = HorizontalPodAutoscaler> {
-  readonly autoscaler: Autoscaler;
+export interface Wakeable {
+  readonly autoscaler: HorizontalPodAutoscaler;
   readonly workload: WakeableWorkload;
 }
 

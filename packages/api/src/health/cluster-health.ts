@@ -73,6 +73,7 @@ export const healthKinds: readonly Kind[] = [
   resources.deployments,
   resources.events,
   resources.healthReports,
+  resources.horizontalPodAutoscalers,
   resources.jobs,
   resources.nodes,
   resources.persistentVolumeClaims,
@@ -98,7 +99,8 @@ export interface ZoneHealth {
 
 /** Evaluates the health model over the objects that `list` returns. */
 export function clusterHealth(list: ListObjects, controlPlane: ControlPlaneHealth, nowMs: number): ClusterHealth {
-  const inspected = inspectWorkloads(list, nowMs);
+  const outage = controlPlane.problems.find(({ code }) => code === 'NoLeader' || code === 'WritesFailing');
+  const inspected = inspectWorkloads(list, nowMs, outage);
   const { problems: staleStandbys, standbys } = inspectStandbys(list, nowMs);
   const problems = ordered([
     ...controlPlane.problems,

@@ -56,6 +56,7 @@ export type ProblemCode =
   | 'NodeNotReady'
   | 'NodeCondition'
   | 'WorkloadUnavailable'
+  | 'WakeFailed'
   | 'ReplicasNotCreated'
   | 'RolloutStalled'
   | 'RolledBack'
@@ -158,6 +159,10 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   WorkloadUnavailable: critical(
     'A workload has no ready replica, and is not merely starting.',
     'Run "berth describe {object}" and read the problems of its pods.',
+  ),
+  WakeFailed: critical(
+    'A workload that scales to zero cannot be woken, so its requests fail.',
+    'Remove the cause in the message. "berth describe {object}" has details.',
   ),
   ReplicasNotCreated: warning(
     'The pods of a workload are rejected, for example by a quota or by Pod Security.',

@@ -1,6 +1,7 @@
 import type { DaemonSet } from '../apps/v1/daemon-set.ts';
 import type { Deployment } from '../apps/v1/deployment.ts';
 import type { StatefulSet } from '../apps/v1/stateful-set.ts';
+import { sleepStateOf, type WakeableWorkload, wakingAutoscaler } from '../autoscaling/scale-to-zero.ts';
 import type { Job } from '../batch/v1/job.ts';
 import type { ApiObject } from '../kind/api-object.ts';
 import * as resources from '../resources.ts';
@@ -19,6 +20,8 @@ export interface WorkloadReplicas extends ProblemSubject {
   readonly desired: number;
   /** What an unfinished rollout is waiting for. */
   readonly rollout?: string;
+  /** It has no replicas until a request wakes it. */
+  readonly sleeping?: true;
 }
 
 export interface WorkloadFindings {
@@ -28,8 +31,14 @@ export interface WorkloadFindings {
 
 type Workload = DaemonSet | Deployment | StatefulSet;
 
-/** The problems of pods, rolled up to the workloads that own them, and the problems of the workloads themselves. */
-export function inspectWorkloads(list: ListObjects, nowMs: number): WorkloadFindings {
+/**
+ * The problems of pods, rolled up to the workloads that own them, and the problems of the workloads themselves. `outage`
+ * is the problem because of which the servers cannot write.
+ */
+export function inspectWorkloads(list: ListObjects, nowMs: number, outage?: HealthProblem): WorkloadFindings {
+  const autoscalers = Map.groupBy(list(resources.horizontalPodAutoscalers), ({ metadata, spec }) =>
+    keyOf({ ...spec.scaleTargetRef, namespace: metadata.namespace ?? '' }),
+  );
   const ownerOf = topOwners(list);
   const warnings = lastPodWarnings(list(resources.events));
   const podsByOwner = Map.groupBy(list(resources.pods), (pod) => keyOf(ownerOf('Pod', pod)));
@@ -49,11 +58,23 @@ export function inspectWorkloads(list: ListObjects, nowMs: number): WorkloadFind
     const ready = pods.filter((pod) => takesTraffic(pod) && isPodHealthy(pod)).length;
     const desired = desiredReplicas(kind, workload);
     const rollout = conditionOf(workload, 'Waiting', 'True')?.message;
-    workloads.push({ ...subject, ready, desired, ...(rollout === undefined ? {} : { rollout }) });
+    const autoscaler = wakingAutoscaler(kind, workload, autoscalers.get(keyOf(subject)) ?? []);
+    const sleep = autoscaler && sleepStateOf({ autoscaler, workload: workload as WakeableWorkload });
+    const sleeping = sleep?.kind === 'sleeping';
+    workloads.push({
+      ...subject,
+      ready,
+      desired,
+      ...(rollout === undefined ? {} : { rollout }),
+      ...(sleeping && { sleeping }),
+    });
     const own = conditionProblems(subject, workload);
     const [cause] = [...(podProblems.get(keyOf(subject)) ?? []), ...own.filter(({ code }) => code !== 'RolledBack')];
     if (desired > 0 && ready === 0 && cause !== undefined)
       problems.push(healthProblem('WorkloadUnavailable', subject, `0 of ${desired} replicas are ready`, cause.since));
+    else if (sleep?.kind === 'failed') problems.push(healthProblem('WakeFailed', subject, sleep.message, sleep.since));
+    else if (sleeping && outage !== undefined)
+      problems.push(healthProblem('WakeFailed', subject, 'it sleeps, and the servers cannot write', outage.since));
     problems.push(...own);
   }
   return { workloads, problems: [...problems, ...failedJobs(list, ownerOf), ...[...podProblems.values()].flat()] };

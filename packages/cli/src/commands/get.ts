@@ -13,6 +13,7 @@ import {
   visibleColumns,
   withTypes,
 } from './object-table.ts';
+import { withSleepingRows } from './sleeping-rows.ts';
 import { watchTable } from './watch-table.ts';
 
 interface NamedObject {
@@ -142,7 +143,9 @@ async function printTables(command: GetCommand, selections: readonly Selection[]
     if (first === undefined) continue;
     const columns = visibleColumns(first, view);
     const head = headOf(first, view);
-    const rows = found.flatMap((table) => bodyOf(table, view, columns));
+    const namespace = namespaceOf(client, resource, options);
+    const tables = await Promise.all(found.map((table) => withSleepingRows(client, resource, namespace, table)));
+    const rows = tables.flatMap((table) => bodyOf(table, view, columns));
     if (rows.length === 0) continue;
     if (printedTables > 0) terminal.line();
     printedTables++;

@@ -142,9 +142,9 @@ async function nextStep(
   context: RolloutContext,
   each: Progress,
   all: ReadonlyMap<string, Progress>,
-  { pods, workload }: LiveService<RolledOutWorkload>,
+  { autoscaler, pods, workload }: LiveService<RolledOutWorkload>,
 ): Promise<Step> {
-  const state = serviceState(workload, pods);
+  const state = serviceState(workload, pods, autoscaler);
   const nowMs = context.world.clock.monotonicMs();
   const before = each.state;
   each.namespace = workload.metadata.namespace ?? '';

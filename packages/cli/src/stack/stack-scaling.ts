@@ -35,6 +35,10 @@ export async function scaleStack(given: StackContext, args: readonly string[], o
     const { workload } = service;
     await patchWorkload(context, workload, '/scale', { spec: { replicas } });
     context.terminal.line(`${workload.metadata.name} scaled from ${replicasOf(workload)} to ${replicas}`);
+    if (service.autoscaler !== undefined && (replicas > 0 || service.autoscaler.spec.minReplicas === 0))
+      context.terminal.error(
+        `Warning: the autoscaler of ${workload.metadata.name} will change this number; set x-berth-autoscale in the file instead`,
+      );
     if (replicas > 1 && replicasOf(workload) <= 1 && claimsOf(workload).length > 0)
       context.terminal.error(
         `Warning: the replicas of ${workload.metadata.name} share its volumes and run on one node`,

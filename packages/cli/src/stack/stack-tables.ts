@@ -100,8 +100,8 @@ function serviceTables(items: readonly ReturnType<typeof serviceItem>[], nowMs: 
   ];
 }
 
-function stateOf({ pods, workload }: LiveService): ReturnType<typeof serviceState> {
-  return serviceState(workload, pods);
+function stateOf({ autoscaler, pods, workload }: LiveService): ReturnType<typeof serviceState> {
+  return serviceState(workload, pods, autoscaler);
 }
 
 function portsOf(

@@ -4,6 +4,7 @@ import type { Fields } from '../document/fields.ts';
 import { checkKeys, type KeyTable } from '../keys/key-support.ts';
 import { configKeys, networkKeys, projectKeys, secretKeys, volumeKeys } from '../keys/project-keys.ts';
 import { serviceKeys } from '../keys/service-keys.ts';
+import { autoscaled } from './autoscaling.ts';
 import { type BuildPlan, buildPlans } from './build-plan.ts';
 import { imageFactsAnnotation } from './cluster-facts.ts';
 import { contentObjects } from './contents.ts';
@@ -50,7 +51,7 @@ export interface StackService {
 
 /** A project as objects of the API. */
 export interface Stack extends ExternalObjects {
-  /** The policies, configs, secrets, claims and Services that must exist before the workloads start. */
+  /** The policies, configs, secrets, claims and Services that must exist before the workloads start, and the autoscalers. */
   readonly shared: readonly ApiObject[];
   readonly services: readonly StackService[];
   readonly routers: readonly RouterResult[];
@@ -76,7 +77,7 @@ export function stackOf(given: Conversion): Stack {
   const groups = groupsOf(services);
   const storage = new StackStorage(groups, conversion);
   const builds = buildPlans(services, conversion);
-  const converted = convertServices(groups, storage, new Set(builds.map(({ image }) => image)));
+  const unscaled = convertServices(groups, storage, new Set(builds.map(({ image }) => image)));
   const selectorOf = ({ name }: ComposeService) => labelsOf(conversion, storage.mainOf(name)?.name ?? name);
   const traefik = traefikStack(services, selectorOf, conversion);
   const objects = [
@@ -89,7 +90,8 @@ export function stackOf(given: Conversion): Stack {
     ...traefik.objects,
     ...services.flatMap((service) => webObjects(service, selectorOf(service), conversion)),
   ];
-  const shared = withTrafficDistribution(objects, services);
+  const { converted, autoscalers } = withAutoscalers(unscaled, groups, objects, conversion);
+  const shared = [...withTrafficDistribution(objects, services), ...autoscalers];
   if (problems.errors.length === 0)
     checkObjects(conversion, services, [...shared, ...converted.map(({ workload }) => workload)]);
   const volumes = new Set(storage.allMounts.flatMap((mount) => (mount.type === 'volume' ? [mount.source] : [])));
@@ -146,6 +148,25 @@ function convertServices(
       isServer: isServer(fields) && !completing.has(name),
     };
   });
+}
+
+function withAutoscalers(
+  services: readonly StackService[],
+  groups: readonly PodGroup[],
+  objects: readonly ApiObject[],
+  conversion: Conversion,
+): { readonly converted: readonly StackService[]; readonly autoscalers: readonly ApiObject[] } {
+  const results = services.map((service) => {
+    const group = groups.find(({ main }) => main.name === service.name) as PodGroup;
+    const dependent = () =>
+      services.find(({ waitsFor }) => waitsFor.some((each) => each.service === service.name))?.name;
+    const { autoscaler, workload } = autoscaled(group, service.workload, { conversion, objects, dependent });
+    return { service: { ...service, workload }, autoscaler };
+  });
+  return {
+    converted: results.map(({ service }) => service),
+    autoscalers: results.flatMap(({ autoscaler }) => autoscaler ?? []),
+  };
 }
 
 function imagesOf({ main, members }: PodGroup, conversion: Conversion): readonly ServiceImage[] {

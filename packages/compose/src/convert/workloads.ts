@@ -28,6 +28,8 @@ export type Workload =
 
 type Form = Workload['kind'];
 
+export const autoscaleKey = 'x-berth-autoscale';
+
 /** The `backoffLimit` of a Job that is retried until it succeeds. */
 const unlimitedRetries = 1_000_000;
 /** The Kubernetes default. It is raised only for a long `minReadySeconds`. */
@@ -176,7 +178,7 @@ function serves(fields: Fields): boolean {
   return (
     replicasOf(fields) !== 1 ||
     fields.fields('deploy')?.has('update_config') === true ||
-    ['ports', 'expose', 'healthcheck'].some((key) => fields.has(key))
+    ['ports', 'expose', 'healthcheck', autoscaleKey].some((key) => fields.has(key))
   );
 }
 
@@ -207,7 +209,9 @@ export function withPodAnnotations<T extends Workload>(workload: T, added: Reado
   }));
 }
 
+/** For an autoscaled service, the most replicas. */
 function replicasOf(fields: Fields): number {
+  if (fields.has(autoscaleKey)) return fields.fields(autoscaleKey)?.whole('max') ?? 1;
   return fields.whole('scale') ?? fields.fields('deploy')?.whole('replicas') ?? 1;
 }
 

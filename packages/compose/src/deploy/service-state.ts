@@ -1,4 +1,12 @@
-import type { ContainerStatus, Job, Pod, StatefulSet } from '@berth/api';
+import {
+  type ContainerStatus,
+  type HorizontalPodAutoscaler,
+  type Job,
+  type Pod,
+  type StatefulSet,
+  sleepStateOf,
+  wakesOnRequest,
+} from '@berth/api';
 import type { Workload } from '../convert/workloads.ts';
 
 /** A stack has no StatefulSet, but `berth apply --wait` follows one in the same way. */
@@ -27,7 +35,11 @@ const permanentReasons: ReadonlySet<string> = new Set(['ErrImageNeverPull', 'Inv
 const permanentMessage = /not found|manifest unknown|denied|unauthorized|no basic auth|invalid reference/i;
 
 /** Derives the state from a workload and its newest pods. */
-export function serviceState(workload: RolledOutWorkload, pods: readonly Pod[]): ServiceState {
+export function serviceState(
+  workload: RolledOutWorkload,
+  pods: readonly Pod[],
+  autoscaler?: HorizontalPodAutoscaler,
+): ServiceState {
   const activePods = pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
   const problem = activePods.map(podProblem).find((each) => each !== undefined);
   const isStarted = activePods.some(({ status }) => status?.phase === 'Running' || status?.phase === 'Succeeded');
@@ -42,6 +54,14 @@ export function serviceState(workload: RolledOutWorkload, pods: readonly Pod[]):
   };
   if (count.failure !== undefined)
     return { ...common, phase: 'failed', note: count.failure, ...failedContainerOf(activePods) };
+  const sleep =
+    autoscaler &&
+    wakesOnRequest(autoscaler) &&
+    workload.kind === 'Deployment' &&
+    sleepStateOf({ autoscaler, workload });
+  if (count.isReady && sleep && sleep.kind === 'failed') return { ...common, phase: 'failed', note: sleep.message };
+  if (count.isReady && sleep && sleep.kind === 'sleeping')
+    return { ...common, phase: 'ready', note: common.isRolledBack ? 'Sleeping, rolled back' : 'Sleeping' };
   if (count.isReady) return { ...common, phase: 'ready', note: isDone ? 'done' : count.note };
   if (problem === undefined) return { ...common, phase: 'progressing', note: count.note, ...unreadyOf(activePods) };
   const { isPermanent, note, ...failingContainer } = problem;

@@ -3,7 +3,7 @@ import { found, pathOf } from '@berth/client';
 import type { DeployContext } from './deploy-context.ts';
 import { replaceableKinds, resourceOf } from './stack-objects.ts';
 
-const { ingresses, networkPolicies, routeMiddlewares } = resources;
+const { horizontalPodAutoscalers, ingresses, networkPolicies, routeMiddlewares } = resources;
 
 /** An administrator may reserve NetworkPolicies for themselves. The user's stacks then have none. */
 export function mayWritePolicies(context: Pick<DeployContext, 'client' | 'namespace'>): Promise<boolean> {
@@ -25,7 +25,8 @@ export async function mayCreate(
 
 /** The kinds that this user's deploys create and delete, except volumes. */
 export async function managedKinds(context: DeployContext): Promise<readonly Kind[]> {
-  const [hasIngresses, hasMiddlewares, hasPolicies] = await Promise.all([
+  const [hasAutoscalers, hasIngresses, hasMiddlewares, hasPolicies] = await Promise.all([
+    mayCreate(context, horizontalPodAutoscalers),
     mayCreate(context, ingresses),
     mayWriteMiddlewares(context),
     mayWritePolicies(context),
@@ -33,6 +34,7 @@ export async function managedKinds(context: DeployContext): Promise<readonly Kin
   return [
     ...(hasIngresses ? [ingresses] : []),
     ...(hasMiddlewares ? [routeMiddlewares] : []),
+    ...(hasAutoscalers ? [horizontalPodAutoscalers] : []),
     ...replaceableKinds,
     ...(hasPolicies ? [networkPolicies] : []),
   ];

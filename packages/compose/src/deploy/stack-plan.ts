@@ -2,6 +2,7 @@ import { type ApiObject, type ImageNode, namespaceImage, type PersistentVolumeCl
 import type { ClusterFacts, ImageFacts } from '../convert/cluster-facts.ts';
 import type { Stack } from '../convert/stack.ts';
 import { withPodAnnotations } from '../convert/workloads.ts';
+import { withStartingReplicas } from './autoscaled-replicas.ts';
 import { type Content, isContent, withContentVersions } from './content-versions.ts';
 import type { DeployContext, DeployingProgram, ReadStack } from './deploy-context.ts';
 import { type ImageInspections, inspectImages } from './image-inspection.ts';
@@ -79,7 +80,7 @@ export async function planStack(
     const id =
       inspections.newer.get(name) ?? live.get(name)?.workload.spec.template.metadata?.annotations?.[imageIdAnnotation];
     const workload = withPodAnnotations(
-      workloads[index] ?? service.workload,
+      withStartingReplicas(workloads[index] ?? service.workload, stack.shared, live.get(name)?.workload),
       id === undefined ? {} : { [imageIdAnnotation]: id },
     );
     return { ...service, workload };

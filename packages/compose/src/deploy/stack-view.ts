@@ -3,6 +3,7 @@ import {
   type DaemonSet,
   type Deployment,
   deepEqual,
+  type HorizontalPodAutoscaler,
   type Job,
   type Kind,
   type Pod,
@@ -10,7 +11,7 @@ import {
   type ReplicaSet,
   resources,
 } from '@berth/api';
-import { pathOf } from '@berth/client';
+import { ApiFailure, pathOf } from '@berth/client';
 import { serviceLabel } from '../convert/object-parts.ts';
 import type { Workload } from '../convert/workloads.ts';
 import type { DeployContext } from './deploy-context.ts';
@@ -23,6 +24,8 @@ export interface LiveService<T extends RolledOutWorkload = Workload> {
   /** The pods of its current template or, after a rollback, the pods that replace them. */
   readonly pods: readonly Pod[];
   readonly allPods: readonly Pod[];
+  /** Absent also if the user may not list autoscalers. */
+  readonly autoscaler?: HorizontalPodAutoscaler | undefined;
 }
 
 const hashLabel = 'pod-template-hash';
@@ -31,13 +34,17 @@ const revisionLabel = 'controller-revision-hash';
 export async function liveServices(
   context: Pick<DeployContext, 'client' | 'namespace' | 'stack'>,
 ): Promise<ReadonlyMap<string, LiveService>> {
-  const [deployments, daemonSets, jobs, replicaSets, revisions, pods] = await Promise.all([
+  const [deployments, daemonSets, jobs, replicaSets, revisions, pods, autoscalers] = await Promise.all([
     listOf<Deployment>(context, resources.deployments),
     listOf<DaemonSet>(context, resources.daemonSets),
     listOf<Job>(context, resources.jobs),
     listOf<ReplicaSet>(context, resources.replicaSets),
     listOf<ControllerRevision>(context, resources.controllerRevisions),
     listOf<Pod>(context, resources.pods),
+    listOf<HorizontalPodAutoscaler>(context, resources.horizontalPodAutoscalers).catch((error: unknown) => {
+      if (error instanceof ApiFailure && error.code === 403) return [];
+      throw error;
+    }),
   ]);
   // List items omit their kind.
   const workloads: readonly Workload[] = [
@@ -49,7 +56,8 @@ export async function liveServices(
   for (const workload of workloads) {
     const { name = '' } = workload.metadata;
     const own = pods.filter(({ metadata }) => metadata.labels?.[serviceLabel] === name);
-    services.set(name, liveServiceOf(workload, own, { replicaSets, revisions }));
+    const autoscaler = autoscalers.find(({ spec }) => spec.scaleTargetRef.name === name);
+    services.set(name, { ...liveServiceOf(workload, own, { replicaSets, revisions }), autoscaler });
   }
   return services;
 }

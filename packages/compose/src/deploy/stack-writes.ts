@@ -12,6 +12,7 @@ import type { ExpectedObject } from '../convert/expected-objects.ts';
 import { stackLabel } from '../convert/object-parts.ts';
 import type { Stack, StackService } from '../convert/stack.ts';
 import type { Workload } from '../convert/workloads.ts';
+import { autoscalerOf, isAutoscaler, replicasRelease } from './autoscaled-replicas.ts';
 import { contentKey, contentsOf, isContent, isVersion, plainKey } from './content-versions.ts';
 import type { DeployContext } from './deploy-context.ts';
 import { serviceState } from './service-state.ts';
@@ -49,6 +50,7 @@ export async function writeStack(
   const deferred = await applyShared(context, plan, options);
   await remove(context, surplus.filter(isRouting));
   await applyWorkloads(context, plan, { ...options, unchanged });
+  for (const autoscaler of plan.shared.filter(isAutoscaler)) await write(context, autoscaler);
   return deferred;
 }
 
@@ -152,7 +154,7 @@ async function applyShared(
   const { later = [], now = [] } = Object.groupBy(plan.shared, (object) =>
     held.includes(contentKey(object)) && !isVersion(object) ? 'later' : 'now',
   );
-  for (const object of now) await write(context, object);
+  for (const object of now.filter((each) => !isAutoscaler(each))) await write(context, object);
   return later;
 }
 
@@ -188,6 +190,8 @@ async function applyWorkloads(
   for (const service of inStartOrder(plan.services)) {
     const { workload } = service;
     const { outcome } = await applyObject(context, manifestOf(workload), { dryRun: false });
+    const release = autoscalerOf(workload, plan.shared) && replicasRelease(workload, namespace);
+    if (release !== undefined) await patchWorkload(context, workload, '', release);
     if (isRetried(service) && workload.kind !== 'Job') await restartPods(context, workload);
     if (isRetried(service))
       terminal.line(`${nameOf(workload, context)} is unchanged but was not running: it is started again`);

@@ -77,6 +77,7 @@ export function startCoreLoops(core: Core, ports: CoreLoopPorts): AsyncDisposabl
           serverList(store, self).flatMap(({ apiAddress, name }) => [name, apiAddress.replace(/:\d+$/, '')]),
         podUsage: (pod) => usageOfPod(pod, usage),
         readings,
+        proxyDemand: loops.use(usage.traffic.openDemand()),
         canaries: {
           earlierServers: ports.earlierServers ?? recentEarlierServers(store, self.name, world.clock),
           revisionTraffic: (replicaSet) => revisions.of(replicaSet),

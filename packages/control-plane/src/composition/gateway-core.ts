@@ -78,7 +78,10 @@ export async function openGatewayCore(
   const peers = () => others().map((peer) => peerQueries(clients, world, peer));
   const clocks = starting.use(new ServerClocks({ store, world, log, metrics, peers }));
   const usage: UsageDirectory = starting.use(
-    new UsageDirectory(world, { all: (section) => gateway.feeds.reports.all(section) }),
+    new UsageDirectory(world, {
+      all: (section) => gateway.feeds.reports.all(section),
+      onChange: (section, listener) => gateway.feeds.reports.onChange(section, listener),
+    }),
   );
   const sharing = starting.use(new UsageSharing({ clients, world, otherGateways }));
   const contact = starting.use(new LeaderContact({ store, cache, world }));

@@ -27,6 +27,9 @@ import {
   proxyServices,
   type RouteCompiler,
   reachesAllPorts,
+  servicesWokenBy,
+  wakeablesBehind,
+  wakeInputs,
 } from '@berth/controllers';
 import { routeServices, sectionEntry } from '@berth/proxy';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
@@ -49,6 +52,10 @@ export function proxyProvider({ readsPods, routeTable, routeInputs }: RouteCompi
           (slice) => `${slice?.metadata.namespace}/${slice?.metadata.labels?.[serviceNameLabel]}`,
         );
         if (keys.filter((each) => section.invalidateService(each)).length > 0 || table === undefined) return true;
+      }
+      if (wakeInputs.includes(resource) && !deepEqual(specVersion(before), specVersion(after))) {
+        const keys = [before, after].flatMap((object) => (object === undefined ? [] : servicesWokenBy(cache, object)));
+        if (keys.filter((each) => section.invalidateService(each)).length > 0) return true;
       }
       if (resource === services.resource) section.invalidateService(key);
       if (resource === services.resource || resource === serviceCidrs.resource) section.invalidateAddresses();
@@ -73,6 +80,16 @@ export function proxyProvider({ readsPods, routeTable, routeInputs }: RouteCompi
       },
     };
   };
+}
+
+/** An autoscaler has no generation. */
+function specVersion(object: ObjectChange['after']): unknown {
+  return (
+    object && [
+      object.metadata.generation ?? (object as { readonly spec?: unknown }).spec,
+      object.metadata.deletionTimestamp,
+    ]
+  );
 }
 
 function proxyFacts(node: ObjectChange['after']): unknown {
@@ -167,14 +184,24 @@ function backendsOf(entry: RouteTableEntry | undefined): readonly (readonly [str
 
 function endpointsEntry(cache: ObjectCache, service: ServicePortReference): ProxyEndpoints {
   const { publishNotReadyAddresses } = cache.of(services).get(`${service.namespace}/${service.name}`)?.spec ?? {};
-  const endpoints = usableEndpoints(cache, service);
-  return { kind: 'endpoints', service, ...endpoints, ...(publishNotReadyAddresses && { publishNotReadyAddresses }) };
+  const wakes = wakeablesBehind(cache, `${service.namespace}/${service.name}`).length > 0;
+  return {
+    kind: 'endpoints',
+    service,
+    ...usableEndpoints(cache, service, { wakes }),
+    ...(publishNotReadyAddresses && { publishNotReadyAddresses }),
+    ...(wakes && { wakes }),
+  };
 }
 
-/** As for cluster IPs: the ready endpoints or, if there are none, the terminating ones that still serve. */
+/**
+ * As for cluster IPs: the ready endpoints or, if there are none, the terminating ones that still serve. If a request
+ * `wakes` the Service, it waits for a new pod instead, because the old one may exit at any moment.
+ */
 function usableEndpoints(
   cache: ObjectCache,
   { namespace, name, port }: ServicePortReference,
+  { wakes }: { readonly wakes: boolean },
 ): Pick<ProxyEndpoints, 'endpoints' | 'previews'> {
   const service = cache.of(services).get(`${namespace}/${name}`);
   const servicePort = service?.spec.ports?.find((each) => each.port === port && (each.protocol ?? 'TCP') === 'TCP');
@@ -188,11 +215,12 @@ function usableEndpoints(
     const splits = endpointSplits(slice);
     return endpoints.map((endpoint) => ({ ...endpoint, number, split: splits.get(endpoint.targetRef?.name ?? '') }));
   });
-  const ready = all.filter(
-    ({ conditions, split }) => conditions?.ready !== false || isStandby({ ...conditions, ...split }),
-  );
+  const ready = all
+    .filter(({ conditions, split }) => conditions?.ready !== false || isStandby({ ...conditions, ...split }))
+    // With `publishNotReadyAddresses`, every pod counts as ready.
+    .filter(({ conditions }) => !wakes || (conditions?.serving !== false && conditions?.terminating !== true));
   const chosen =
-    ready.length > 0 ? ready : all.filter(({ conditions }) => conditions?.serving && conditions.terminating);
+    ready.length > 0 || wakes ? ready : all.filter(({ conditions }) => conditions?.serving && conditions.terminating);
   const convert = (endpoint: (typeof all)[number]): ProxyEndpoint[] => {
     const { addresses, targetRef, number, split } = endpoint;
     const pod = targetRef?.kind === 'Pod' ? (targetRef.name ?? '') : '';

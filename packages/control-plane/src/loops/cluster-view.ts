@@ -9,6 +9,7 @@ export interface ClusterViewOptions {
   readonly serverNames?: View['serverNames'];
   readonly podUsage: PodUsages;
   readonly readings: View['metrics'];
+  readonly proxyDemand?: View['proxyDemand'];
   readonly extensionContent?: View['extensionContent'];
   readonly canaries?: Pick<View, 'earlierServers' | 'revisionTraffic'>;
 }
@@ -27,6 +28,7 @@ export function clusterView(options: ClusterViewOptions): View {
     podUsage,
     ...options.canaries,
     metrics: readings,
+    proxyDemand: options.proxyDemand,
     extensionContent: extensionContent ?? (() => ({ remaining: [], unavailable: [], failures: [] })),
   };
 }

@@ -131,6 +131,10 @@ export class ControlLoop implements AsyncDisposable {
     this.#wake(this.#controller.nodeSessionKeys?.(nodeName) ?? [], { weight: 2, trigger: { kind: 'node' } });
   }
 
+  requestsHeld(serviceKey: string): void {
+    this.#wake(this.#controller.heldRequestKeys?.(serviceKey, this.#leadership.view) ?? [], { weight: 0 });
+  }
+
   /** Reconciles one key. Returns false if the queue is empty or the concurrency limit is reached. */
   step(): boolean {
     if (this.#leadership.signal.aborted || this.#queue.working - Math.min(this.#slowKeys, slowKeysMax) >= concurrency)

@@ -3,6 +3,7 @@ import {
   allControllers,
   type Controller,
   type ControllerSettings,
+  type DemandReadings,
   type EventDraft,
   type Resource,
   type View,
@@ -28,6 +29,8 @@ export interface ControllersOptions {
   readonly serverNames?: View['serverNames'];
   readonly podUsage: PodUsages;
   readonly readings: View['metrics'];
+  /** Default: no proxy reports. */
+  readonly proxyDemand?: DemandReadings & { onHeld(listener: (serviceKey: string) => void): Disposable };
   /** Default: no extension API servers. */
   readonly extensionContent?: View['extensionContent'];
   readonly canaries?: Pick<View, 'earlierServers' | 'revisionTraffic'>;
@@ -106,6 +109,11 @@ export function startControllers(options: ControllersOptions): AsyncDisposable {
     listening.use(
       sessions.onChange((nodeName) => {
         for (const loop of loops) loop.nodeSessionChanged(nodeName);
+      }),
+    );
+    listening.use(
+      options.proxyDemand?.onHeld((serviceKey) => {
+        for (const loop of loops) loop.requestsHeld(serviceKey);
       }),
     );
     const offer = (kinds: readonly Kind[]): Promise<void> => offerObjects(leadership, resourcesOf(kinds), loops);

@@ -1,7 +1,7 @@
 import { type Pod, proxySection, type RouteTraffic, type Stored, sumOfRequests } from '@berth/api';
 import type { PodTraffic } from '@berth/controllers';
 import type { World } from '@berth/world';
-import type { NodeReports } from '../sections/node-reports.ts';
+import { DemandDirectory, type DemandReports } from '../ingress/demand-directory.ts';
 import { RevisionTrafficLog } from './revision-traffic.ts';
 
 /** An agent reports every 5 s while its figures change. After this time, they describe only the past. */
@@ -23,11 +23,11 @@ interface TrafficIndex {
 
 /** The recent traffic of all ingress proxies. Every server has it, in memory. */
 export class TrafficDirectory {
-  readonly #reports: Pick<NodeReports, 'all'>;
+  readonly #reports: DemandReports;
   readonly #clock: World['clock'];
   #index: TrafficIndex | undefined;
 
-  constructor(reports: Pick<NodeReports, 'all'>, clock: World['clock']) {
+  constructor(reports: DemandReports, clock: World['clock']) {
     this.#reports = reports;
     this.#clock = clock;
   }
@@ -57,6 +57,10 @@ export class TrafficDirectory {
 
   openRevisionLog(): RevisionTrafficLog {
     return new RevisionTrafficLog(this.#reports, this.#clock);
+  }
+
+  openDemand(): DemandDirectory {
+    return new DemandDirectory(this.#reports);
   }
 
   #current(): TrafficIndex {

@@ -1,9 +1,7 @@
-import type { RouteTraffic } from '@berth/api';
+import { ingressMetrics, type RouteTraffic } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 
-const requestRate = 'berth_ingress_requests_per_second';
-const errorRate = 'berth_ingress_errors_per_second';
-const responseTime = 'berth_ingress_response_seconds';
+const { errorRate, requestRate, responseTime } = ingressMetrics;
 
 /** The custom metrics that come from the ingress proxies. Pods cannot report these names. */
 export const trafficMetricNames: readonly string[] = [requestRate, errorRate, responseTime];
@@ -19,7 +17,8 @@ export function trafficValue(name: string, rows: readonly RouteTraffic[]): numbe
         sum((row) => row.requests),
       )
     );
-  return sum((row) => ((name === errorRate ? row.errors : row.requests) * 1000) / row.windowMs);
+  const admitted = (row: RouteTraffic) => (row.isRefused === true ? 0 : row.requests);
+  return sum((row) => ((name === errorRate ? row.errors : admitted(row)) * 1000) / row.windowMs);
 }
 
 /** The labels by which selectors and `Object` metrics choose rows, for example `ingress="web"`. */

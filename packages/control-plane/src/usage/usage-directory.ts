@@ -1,6 +1,6 @@
 import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
-import type { NodeReports } from '../sections/node-reports.ts';
+import type { DemandReports } from '../ingress/demand-directory.ts';
 import { TrafficDirectory } from './traffic-directory.ts';
 
 /** The latest usage report of one node. */
@@ -35,7 +35,7 @@ export class UsageDirectory implements Disposable {
   readonly #forgetting: Disposable;
 
   /** `reports` has the traffic of the ingress proxies. Default: there is none. */
-  constructor(world: World, reports: Pick<NodeReports, 'all'> = { all: () => new Map() }) {
+  constructor(world: World, reports: DemandReports = { all: () => new Map() }) {
     this.traffic = new TrafficDirectory(reports, world.clock);
     this.#world = world;
     this.#forgetting = world.timers.every(usageLifetimeMs, () => {

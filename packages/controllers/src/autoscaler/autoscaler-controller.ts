@@ -5,9 +5,13 @@ import {
   parseTime,
   resources,
   type Stored,
+  scaledToZeroCondition,
   scalingDecisionText,
+  type WakeableWorkload,
+  wakeFailedReason,
 } from '@berth/api';
-import type { Controller, Now, Plan, View, Write } from '../controller.ts';
+import { findCondition } from '../conditions.ts';
+import type { AnyObject, Controller, Now, Plan, View, Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import { type AutoscalerCondition, evaluationWrites } from './autoscaler-status.ts';
@@ -23,6 +27,8 @@ import {
   withRecommendation,
 } from './scaling-history.ts';
 import { limited, stabilized } from './scaling-limits.ts';
+import { type AwakeReason, needOf, sleepCondition, sleepObstacle } from './sleep-rules.ts';
+import { wakeableOf, wakeablesBehind, wakerOf } from './wakeables.ts';
 
 type Autoscaler = Stored<HorizontalPodAutoscaler>;
 
@@ -50,7 +56,11 @@ const gotScale: AutoscalerCondition = {
 /** Scales workloads according to the metrics of their HorizontalPodAutoscaler. */
 export const autoscalerController: Controller = {
   name: 'horizontal-pod-autoscaler',
-  watches: [{ resource: horizontalPodAutoscalers.resource, keys: (object) => [objectKey(object)] }],
+  watches: [
+    { resource: horizontalPodAutoscalers.resource, keys: (object) => [objectKey(object)] },
+    { resource: resources.deployments.resource, keys: autoscalerOfSleeper },
+  ],
+  heldRequestKeys: (service, view) => wakeablesBehind(view, service).map(({ autoscaler }) => objectKey(autoscaler)),
   reconcile(view, key, now): Plan {
     const autoscaler = view.of(horizontalPodAutoscalers).get(key);
     if (autoscaler === undefined || isDeleting(autoscaler)) return { writes: [] };
@@ -64,6 +74,49 @@ export const autoscalerController: Controller = {
     return { writes: evaluationWrites(autoscaler, { conditions: [unable('FailedUpdateScale', why)] }, now) };
   },
 };
+
+/** A new template wakes a Deployment. */
+function autoscalerOfSleeper(deployment: AnyObject, view: View): readonly string[] {
+  const autoscaler = (deployment as Stored<WakeableWorkload>).spec.replicas === 0 && wakerOf(view, deployment);
+  return autoscaler ? [objectKey(autoscaler)] : [];
+}
+
+/** For a fork, which has no traffic: wakes a workload and reports if that fails, but changes nothing else. */
+export function reconcileWithoutMetrics(view: View, key: string, now: Now): Plan {
+  const autoscaler = view.of(horizontalPodAutoscalers).get(key);
+  const target = autoscaler && scaleTarget(autoscaler, view);
+  const sleep = autoscaler && target?.kind === 'found' && sleepOf(autoscaler, target, view, now);
+  if (!sleep) return { writes: [] };
+  const { need } = sleep;
+  const hasFailed = findCondition(autoscaler.status?.conditions, scaledToZeroCondition)?.reason === wakeFailedReason;
+  if (target.replicas === 0 && need !== undefined) return autoscalerController.reconcile(view, key, now);
+  const conditions = [sleepCondition(target.replicas, need)];
+  const isNews = hasFailed !== (need?.reason === wakeFailedReason);
+  return { writes: isNews ? evaluationWrites(autoscaler, { conditions }, now) : [], requeueAfterMs: syncPeriodMs };
+}
+
+interface Sleep {
+  readonly need: AwakeReason | undefined;
+  obstacle(): AwakeReason | undefined;
+}
+
+/** Undefined unless requests wake the workload. */
+function sleepOf(autoscaler: Autoscaler, target: ScaleTarget, view: View, now: Now): Sleep | undefined {
+  const wakeable = wakeableOf(view, autoscaler);
+  if (wakeable === undefined) return undefined;
+  // The answer is known only while it is asked for regularly.
+  const servers = target.replicas === 0 ? [] : (view.earlierServers?.() ?? []);
+  return {
+    need: needOf(wakeable, () => podsOf(target, autoscaler.metadata.namespace, view), view, now),
+    obstacle: () => sleepObstacle(servers, view, now),
+  };
+}
+
+/** A pod always uses some CPU and memory, so its own metrics cannot keep the last replica. */
+function withoutLastReplica(recommendation: KnownRecommendation): KnownRecommendation {
+  const isOfPods = !['Object', 'External'].includes(recommendation.status.type);
+  return isOfPods && recommendation.replicas === 1 ? { ...recommendation, replicas: 0 } : recommendation;
+}
 
 /** The remaining cooldown after the last scaling operation, or undefined if it has passed. */
 function remainingCooldownMs({ status }: Autoscaler, { wallMs }: Now): number | undefined {
@@ -94,19 +147,33 @@ function evaluate(autoscaler: Autoscaler, view: View, now: Now): readonly Write[
     return rescale({ ...bound, to: maxReplicas, reason: 'Current number of replicas above Spec.MaxReplicas' });
   if (replicas < minReplicas)
     return rescale({ ...bound, to: minReplicas, reason: 'Current number of replicas below Spec.MinReplicas' });
-  return scaleByMetrics(autoscaler, target, history, view, now);
+  const sleep = sleepOf(autoscaler, target, view, now);
+  // Neither the cooldown nor a scaling policy may delay the first replica.
+  if (replicas === 0 && sleep?.need !== undefined) {
+    const { cause, message } = sleep.need;
+    const woken = {
+      history: withRecommendation(history, 1, seconds(now)),
+      conditions: [sleepCondition(1, sleep.need)],
+    };
+    return rescale({ ...bound, ...woken, to: 1, reason: `Woken because ${cause ?? message}` });
+  }
+  return scaleByMetrics(autoscaler, { target, before: history, sleep }, view, now);
 }
 
 /** Evaluates the metrics. The metric that recommends the most replicas decides. */
 function scaleByMetrics(
   autoscaler: Autoscaler,
-  target: ScaleTarget,
-  before: ScalingHistory,
+  {
+    target,
+    before,
+    sleep,
+  }: { readonly target: ScaleTarget; readonly before: ScalingHistory; readonly sleep: Sleep | undefined },
   view: View,
   now: Now,
 ): readonly Write[] {
   const { spec } = autoscaler;
   const { replicas } = target;
+  const sleepConditions = (to: number, why = sleep?.need) => (sleep === undefined ? [] : [sleepCondition(to, why)]);
   const needsPods = spec.metrics?.some(({ external, object }) => (external ?? object)?.target.type !== 'AverageValue');
   if (target.selector.length === 0 && needsPods === true) {
     const conditions = [gotScale, inactive('InvalidSelector', "the HPA target's scale is missing a selector")];
@@ -118,7 +185,10 @@ function scaleByMetrics(
     const why = `the pods of the target are controlled by multiple HPAs: ${autoscaler.metadata.name}, ${conflicting}`;
     return evaluationWrites(
       autoscaler,
-      { conditions: [gotScale, inactive('AmbiguousSelector', why)], currentReplicas: replicas },
+      {
+        conditions: [gotScale, inactive('AmbiguousSelector', why), ...sleepConditions(replicas)],
+        currentReplicas: replicas,
+      },
       now,
     );
   }
@@ -135,7 +205,8 @@ function scaleByMetrics(
   const answers = (spec.metrics ?? []).map((metric) =>
     recommendationOf(metric, autoscaler.metadata.namespace ?? '', withCanaryLoad(scaled, view)),
   );
-  const recommendations = answers.filter((answer) => answer.kind === 'known');
+  const known = answers.filter((answer) => answer.kind === 'known');
+  const recommendations = sleep === undefined ? known : known.map(withoutLastReplica);
   const unknown = answers.filter((answer) => answer.kind === 'unknown');
   const leading = recommendations.toSorted((left, right) => right.replicas - left.replicas)[0];
   const [firstError] = unknown;
@@ -148,6 +219,7 @@ function scaleByMetrics(
         firstError?.reason ?? 'InvalidMetricSourceType',
         `the HPA was unable to compute the replica count: ${counted}`,
       ),
+      ...sleepConditions(replicas),
     ];
     const writes = evaluationWrites(
       autoscaler,
@@ -165,11 +237,13 @@ function scaleByMetrics(
     return isNew ? [...writes, failure] : writes;
   }
   const at = seconds(now);
-  const history = withRecommendation(before, leading.replicas, at);
-  const steady = stabilized(spec, history, replicas, at);
+  const history = withRecommendation(before, Math.max(leading.replicas, sleep?.need === undefined ? 0 : 1), at);
+  const proposed = stabilized(spec, history, replicas, at);
+  const obstacle = proposed.replicas === 0 && replicas > 0 ? sleep?.obstacle() : undefined;
+  const steady = obstacle === undefined ? proposed : { ...proposed, replicas: 1 };
   const allowed = limited(spec, history, { current: replicas, wanted: steady.replicas }, at);
   const measured = leading.status.resource ?? leading.status.containerResource;
-  const isUrgent = allowed.replicas > replicas && measured?.name === 'cpu';
+  const isUrgent = allowed.replicas > replicas && (measured?.name === 'cpu' || (replicas === 0 && sleep !== undefined));
   if (remainingCooldownMs(autoscaler, now) !== undefined && !isUrgent) return [];
   const found = `the HPA was able to successfully calculate a replica count from ${leading.name}`;
   const conditions: readonly AutoscalerCondition[] = [
@@ -181,6 +255,7 @@ function scaleByMetrics(
       reason: allowed.reason,
       message: allowed.message,
     },
+    ...sleepConditions(allowed.replicas, obstacle),
   ];
   if (allowed.replicas === replicas) {
     const findings = { conditions, currentReplicas: replicas, desiredReplicas: replicas, recommendations, history };

@@ -8,7 +8,10 @@ import {
   resources,
   type ScalingDecision,
   type Stored,
+  scaledToZeroCondition,
   scalingDecisionsAnnotation,
+  wakeFailedReason,
+  wakesOnRequest,
 } from '@berth/api';
 import { findCondition, withCondition } from '../conditions.ts';
 import type { Now, Write } from '../controller.ts';
@@ -20,7 +23,7 @@ import { type ScalingHistory, scalingHistoryAnnotation } from './scaling-history
 type Autoscaler = Stored<HorizontalPodAutoscaler>;
 
 export interface AutoscalerCondition {
-  readonly type: 'AbleToScale' | 'ScalingActive' | 'ScalingLimited';
+  readonly type: 'AbleToScale' | 'ScalingActive' | 'ScalingLimited' | typeof scaledToZeroCondition;
   readonly status: 'True' | 'False';
   readonly reason: string;
   readonly message: string;
@@ -46,6 +49,9 @@ export function evaluationWrites(autoscaler: Autoscaler, result: EvaluationResul
   const { recommendations, conditions, decision, history } = result;
   const before = autoscaler.status;
   const { generation } = autoscaler.metadata;
+  const kept: HorizontalPodAutoscalerStatus['conditions'] = (before?.conditions ?? []).filter(
+    ({ type }) => type !== scaledToZeroCondition || wakesOnRequest(autoscaler),
+  );
   const status: HorizontalPodAutoscalerStatus = {
     ...before,
     ...(generation === undefined ? {} : { observedGeneration: generation }),
@@ -54,7 +60,7 @@ export function evaluationWrites(autoscaler: Autoscaler, result: EvaluationResul
     ...(decision === undefined ? {} : { lastScaleTime: decision.at }),
     conditions: conditions.reduce(
       (known, next) => withCondition(known, { ...next, lastTransitionTime: formatTime(now.wallMs) }),
-      before?.conditions ?? [],
+      kept,
     ),
   };
   const { annotations } = autoscaler.metadata;
@@ -84,7 +90,8 @@ export function evaluationWrites(autoscaler: Autoscaler, result: EvaluationResul
 
 function isNewFailure({ status }: Autoscaler, { message, reason, type }: AutoscalerCondition): boolean {
   const before = findCondition(status?.conditions, type);
-  return reason.startsWith('Failed') && (before?.reason !== reason || before.message !== message);
+  const isFailure = reason.startsWith('Failed') || reason === wakeFailedReason;
+  return isFailure && (before?.reason !== reason || before.message !== message);
 }
 
 function warning(about: Autoscaler, { message, reason }: AutoscalerCondition): Write {

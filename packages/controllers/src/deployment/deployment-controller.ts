@@ -56,7 +56,13 @@ import { creationWrite, currentHash, nextRevision, updateWrites } from './replic
 import { cleanupWrites } from './revision-history.ts';
 import type { Sizing } from './rolling-update.ts';
 import { isRollingUpdate } from './rollout-bounds.ts';
-import { dependencyPollMs, rollbackTargetWrites, waitForDependencies } from './rollout-start.ts';
+import {
+  awaitsWake,
+  dependencyPollMs,
+  rollbackTargetWrites,
+  stableStartWrites,
+  waitForDependencies,
+} from './rollout-start.ts';
 import {
   endingWrites,
   nextSteps,
@@ -88,6 +94,7 @@ export function deploymentController(settings: NodeLossSettings): Controller {
       if (deployment === undefined) return { writes: [] };
       const state = readDeploymentState(view, deployment);
       if (isDeleting(deployment)) return withoutRollout(state, { sized: [], cleaned: [] }, view, now);
+      if (awaitsWake(state, view)) return { writes: state.claims, requeueAfterMs: stepPollMs };
       const target = rolloutTargetOf(state);
       const ending = endingWrites(state, target, view, now);
       if (ending.length > 0) return { writes: [...state.claims, ...ending] };
@@ -99,7 +106,7 @@ export function deploymentController(settings: NodeLossSettings): Controller {
         const sized = updateWrites(state, sizesOf(state, target, proportionalSizes(target.state)));
         return withoutRollout(state, { sized, cleaned: deployment.spec.paused ? cleanupWrites(state) : [] }, view, now);
       }
-      const marks = rollbackTargetWrites(state);
+      const marks = [...rollbackTargetWrites(state), ...stableStartWrites(state, view)];
       if (marks.length > 0) return { writes: [...state.claims, ...marks] };
       if (waitForDependencies(state, view) !== undefined) return heldRollout(state, view, now);
       return rollout(state, view, now, settings);

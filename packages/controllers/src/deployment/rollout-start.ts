@@ -1,10 +1,19 @@
-import { monitorSeconds } from '@berth/api';
+import { canarySteps, monitorSeconds } from '@berth/api';
+import { wakerOf } from '../autoscaler/wakeables.ts';
 import type { View, Write } from '../controller.ts';
 import { unmetDependencies } from '../order/pod-dependency.ts';
 import { isProven, rollbackOf } from '../rollout/rollback-annotations.ts';
 import type { Wait } from '../rollout/wait-condition.ts';
-import { provenWrite } from './auto-rollback.ts';
-import { type DeploymentState, guaranteedAvailable, specSize } from './deployment-state.ts';
+import { lastGood, provenWrite } from './auto-rollback.ts';
+import {
+  allSets,
+  type DeploymentState,
+  guaranteedAvailable,
+  specReplicasOf,
+  specSize,
+  total,
+} from './deployment-state.ts';
+import { updateWrites } from './replica-set-writes.ts';
 import { isRollingUpdate, rolloutBounds } from './rollout-bounds.ts';
 
 /** Nothing wakes a Deployment when a workload that it depends on changes. */
@@ -30,4 +39,27 @@ export function rollbackTargetWrites({ current, deployment, old }: DeploymentSta
   const [only, another] = old.filter((set) => specSize(set) > 0);
   const isAvailable = only !== undefined && another === undefined && guaranteedAvailable(only) >= specSize(only);
   return isAvailable ? [provenWrite(only)] : [];
+}
+
+/** Whether the template replaces another one, and has never run or has yet to pass its monitoring. */
+export function hasUntriedRevision({ current, deployment, old }: DeploymentState): boolean {
+  if (old.length === 0 || deployment.spec.paused === true) return false;
+  if (current === undefined) return true;
+  return monitorSeconds(deployment.metadata) !== undefined && !isProven(current) && rollbackOf(current) === undefined;
+}
+
+/** Its autoscaler is about to wake it for a new revision. A status would call the rollout complete meanwhile. */
+export function awaitsWake(state: DeploymentState, view: View): boolean {
+  const { deployment } = state;
+  return specReplicasOf(deployment) === 0 && hasUntriedRevision(state) && wakerOf(view, deployment) !== undefined;
+}
+
+/** A Deployment that is woken with a new revision starts the stable one first, so that no canary step is skipped. */
+export function stableStartWrites(state: DeploymentState, view: View): readonly Write[] {
+  const { deployment } = state;
+  const isWoken = specReplicasOf(deployment) > 0 && total(allSets(state), specSize) === 0;
+  if (!isWoken || canarySteps(deployment.metadata).length === 0 || !hasUntriedRevision(state)) return [];
+  const stable = lastGood(state);
+  if (stable === undefined || wakerOf(view, deployment) === undefined) return [];
+  return updateWrites(state, { current: 0, old: new Map([[stable.metadata.name, specReplicasOf(deployment)]]) });
 }

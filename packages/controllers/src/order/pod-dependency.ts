@@ -13,6 +13,7 @@ import {
   startDependencies,
   waitsForWorkloads,
 } from '@berth/api';
+import { wakerOf } from '../autoscaler/wakeables.ts';
 import { findCondition, withCondition } from '../conditions.ts';
 import type { AnyObject, Controller, Plan, View } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
@@ -39,6 +40,7 @@ export const podDependencyController: Controller = {
         waitsForWorkloads(pod as Pod) ? [objectKey(pod)] : podsWaitingForStart(pod as Stored<Pod>, view),
     },
     ...Object.values(workloadResources).map((resource) => ({ resource, keys: waitingPods })),
+    { resource: resources.horizontalPodAutoscalers.resource, keys: waitingPods },
   ],
   reconcile(view, key): Plan {
     const pod = view.of(pods).get(key);
@@ -182,6 +184,7 @@ function unmetReasons(dependency: StartDependency, namespace: string | undefined
   if ((status.observedGeneration ?? 0) < (metadata.generation ?? 0))
     return [`${displayName} has a change that its controller has not processed yet`];
   const wanted = kind === 'DaemonSet' ? (status.desiredNumberScheduled ?? 0) : (spec?.replicas ?? 1);
+  if (wanted === 0 && wakerOf(view, found) !== undefined) return [`${displayName} sleeps, and is being woken`];
   if (until === 'started') return wanted === 0 ? [] : unstarted();
   const available = (kind === 'DaemonSet' ? status.numberAvailable : status.availableReplicas) ?? 0;
   return available >= Math.min(wanted, Math.max(1, wanted - 1))

@@ -1,5 +1,15 @@
-import { type Pod, resources, type ServicePortReference } from '@berth/api';
+import {
+  type Pod,
+  proxiesWithoutHolding,
+  resources,
+  type ServicePort,
+  type ServicePortReference,
+  type Stored,
+  sleepStateOf,
+} from '@berth/api';
+import { type StoredWakeable, wakeablesBehind } from '../autoscaler/wakeables.ts';
 import type { View } from '../controller.ts';
+import { targetPort } from '../endpoints/service-pods.ts';
 import { serviceNameLabel } from '../endpoints/slice-labels.ts';
 import type { ProxyAccess } from './proxy-access.ts';
 import { type RouteProblem, reachesAllPorts, servicePort } from './route-inputs.ts';
@@ -24,17 +34,61 @@ export function backendProblem(
         .filter(({ conditions }) => conditions?.ready !== false || (conditions.serving && conditions.terminating))
         .map(({ targetRef }) => ({ number, podName: targetRef?.kind === 'Pod' ? targetRef.name : undefined }));
     });
-  if (serving.every(({ number }) => number === undefined))
-    return serving.length > 0 || lacksNamedPort(view, namespace, name, declared.targetPort)
-      ? {
-          reason: 'WrongTargetPort',
-          message: `has the targetPort ${declared.targetPort} for port ${port}, which none of its endpoints has; name a port of the containers`,
-        }
-      : { reason: 'NoEndpoints', message: 'has no ready endpoint; check its selector and the readiness of its pods' };
+  if (serving.every(({ number }) => number === undefined)) {
+    if (serving.length > 0 || lacksNamedPort(view, namespace, name, declared.targetPort)) return missingPort(declared);
+    const wakeables = wakeablesBehind(view, `${namespace}/${name}`);
+    if (wakeables.length > 0) return wakeProblem(view, access, wakeables, declared);
+    return {
+      reason: 'NoEndpoints',
+      message: 'has no ready endpoint; check its selector and the readiness of its pods',
+    };
+  }
   const targets = serving.flatMap(({ number, podName = '' }) => {
     const pod = view.of(resources.pods).get(`${namespace}/${podName}`);
     return pod === undefined || number === undefined ? [] : { pod, number };
   });
+  return targetProblem(access, targets, declared);
+}
+
+function missingPort({ port, targetPort: target }: ServicePort): RouteProblem {
+  const message = `has the targetPort ${target} for port ${port}, which none of its endpoints has; name a port of the containers`;
+  return { reason: 'WrongTargetPort', message };
+}
+
+/** Requests wait for the pods, so the checks apply to those that the workloads will have. */
+function wakeProblem(
+  view: Pick<View, 'of'>,
+  access: ProxyAccess,
+  wakeables: readonly StoredWakeable[],
+  declared: ServicePort,
+): RouteProblem | undefined {
+  const states = wakeables.map(sleepStateOf);
+  const [failure] = states.every((state) => state.kind === 'failed') ? states : [];
+  if (failure !== undefined)
+    return {
+      reason: 'NoEndpoints',
+      message: `has no ready endpoint, and its workload cannot be woken: ${failure.message}`,
+    };
+  if (proxiesWithoutHolding(view.of(resources.nodes).list()).length > 0) {
+    const message =
+      'has no ready endpoint, and a proxy cannot hold its requests; upgrade the agents, and use an HAProxy with Lua';
+    return { reason: 'AgentOutdated', message };
+  }
+  const targets = wakeables.flatMap(({ workload: { metadata, spec } }) => {
+    const labels = spec.template.metadata?.labels ?? {};
+    const podSpec = { containers: [], ...spec.template.spec, nodeName: 'any' };
+    const pod: Stored<Pod> = { apiVersion: 'v1', kind: 'Pod', metadata: { ...metadata, labels }, spec: podSpec };
+    const number = targetPort(pod, declared);
+    return number === undefined ? [] : { pod, number };
+  });
+  return targets.length === 0 ? missingPort(declared) : targetProblem(access, targets, declared);
+}
+
+function targetProblem(
+  access: ProxyAccess,
+  targets: readonly { readonly pod: Pod; readonly number: number }[],
+  declared: ServicePort,
+): RouteProblem | undefined {
   for (const { number, pod } of targets) {
     const problem = access.problemOf(pod, number);
     if (problem !== undefined) return problem;

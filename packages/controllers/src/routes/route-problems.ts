@@ -1,4 +1,4 @@
-import { proxyNodes, resources, type ServicePortReference, servingProxyOf } from '@berth/api';
+import { proxiesWithoutHolding, proxyNodes, resources, type ServicePortReference, servingProxyOf } from '@berth/api';
 import { needsNewAgent, tlsFailure } from '@berth/proxy';
 import type { View } from '../controller.ts';
 import type { ProxyAddresses } from '../proxy/proxy-addresses.ts';
@@ -37,7 +37,8 @@ export class RouteProblems {
     this.#faults = new Map(proxies.flatMap(({ faults = {} }) => Object.entries(faults)));
     this.#hasOldAgent = proxies.some(({ faults }) => faults === undefined);
     this.#isStale = proxies.some(({ stale }) => stale !== undefined);
-    this.identity = `${this.#hasOldAgent} ${this.#isStale} ${this.#access.identity}`;
+    const holds = proxiesWithoutHolding(view.of(resources.nodes).list()).length === 0;
+    this.identity = `${this.#hasOldAgent} ${holds} ${this.#isStale} ${this.#access.identity}`;
   }
 
   /** The certain problems come first. */

@@ -1,4 +1,5 @@
 import { formatTime, type Node, networkSettingsKey, resources, type Stored, servingProxyOf } from '@berth/api';
+import { servicesWokenBy, wakeInputs } from '../autoscaler/wakeables.ts';
 import { type ClaimRecord, claimWrites } from '../claim-record.ts';
 import type { AnyObject, Controller, Now, Plan, View, Write } from '../controller.ts';
 import { servicesOfPod } from '../endpoints/service-pods.ts';
@@ -86,6 +87,11 @@ export function routeStatusController(reachOf: ReachOf): Controller {
         resource,
         keys: (object: AnyObject, view: View) =>
           known === undefined ? [] : changedDependencies(object, view, resource),
+      })),
+      ...wakeInputs.map((resource) => ({
+        resource,
+        keys: (object: AnyObject, view: View) =>
+          known === undefined ? [] : servicesWokenBy(view, object).map(dependencyKeys.service),
       })),
     ],
     reconcile,

@@ -24,6 +24,9 @@ export interface ContainerProberOptions {
 
 /** Until a container first becomes ready, readiness probes start at this interval and back off up to the period. */
 const firstPauseMs = 250;
+/** A request may be waiting for the pod, so the back-off stays at this interval for the first `earlyProbesMs`. */
+const earlyPauseMsMax = 500;
+const earlyProbesMs = 30_000;
 
 /** A timeout does not count if the agent did not run for more than this share of it. */
 const stalledShareMax = 0.1;
@@ -137,7 +140,8 @@ export class ContainerProber implements Disposable {
       this.#eagerMs = undefined;
       return periodMs;
     }
-    const pauseMs = Math.min(this.#eagerMs, periodMs);
+    const isEarly = this.#options.world.clock.wallMs() - this.#options.startedAtMs < earlyProbesMs;
+    const pauseMs = Math.min(this.#eagerMs, isEarly ? earlyPauseMsMax : periodMs, periodMs);
     this.#eagerMs = pauseMs * 2;
     return pauseMs;
   }

@@ -1,6 +1,6 @@
 import { type Endpoints, resources, type Stored } from '@berth/api';
 import { type Core, openCore, placeholderSigner, startCoreLoops } from '@berth/control-plane';
-import { backupControllers, type Controller, defaultTimings } from '@berth/controllers';
+import { backupControllers, type Controller, defaultTimings, reconcileWithoutMetrics } from '@berth/controllers';
 import type { Assumption } from '@berth/scenario';
 import { type MemberAddress, memoryStore, revision } from '@berth/store';
 import { VirtualWorld } from '@berth/world';
@@ -108,7 +108,7 @@ function apiServersOf(
   );
 }
 
-/** An autoscaler whose metrics the fork does not have keeps its status and its replicas. */
+/** An autoscaler whose metrics the fork does not have keeps its status and its replicas, except that it wakes a workload. */
 function withoutUnknownMetrics(controller: Controller, hasUsage: boolean, skip: (what: string) => void): Controller {
   const { horizontalPodAutoscalers } = resources;
   if (controller.watches[0]?.resource !== horizontalPodAutoscalers.resource) return controller;
@@ -119,7 +119,7 @@ function withoutUnknownMetrics(controller: Controller, hasUsage: boolean, skip: 
       if (metrics.every(({ type }) => hasUsage && type.endsWith('Resource')))
         return controller.reconcile(view, key, now);
       skip(`autoscaler ${key}, whose metrics the fork does not have`);
-      return { writes: [] };
+      return reconcileWithoutMetrics(view, key, now);
     },
   };
 }

@@ -3,6 +3,7 @@ import {
   metricTexts,
   readScalingDecisions,
   type Stored,
+  scaledToZeroCondition,
   scalingDecisionsAnnotation,
   scalingDecisionText,
 } from '@berth/api';
@@ -24,8 +25,11 @@ export function AutoscalerSection({ autoscaler, routing }: AutoscalerSectionProp
   const { metadata, spec, status } = autoscaler;
   const decisions = readScalingDecisions(metadata.annotations?.[scalingDecisionsAnnotation]);
   const obstacles = (status?.conditions ?? []).filter(({ reason, status: is, type }) =>
-    type === 'ScalingLimited' ? is === 'True' && reason !== 'TooFewReplicas' : is === 'False',
+    type === 'ScalingLimited'
+      ? is === 'True' && reason !== 'TooFewReplicas'
+      : is === 'False' && type !== scaledToZeroCondition,
   );
+  const sleep = status?.conditions?.find(({ type }) => type === scaledToZeroCondition);
   const chosen = objectRoute('horizontalpodautoscalers.autoscaling', metadata.namespace, metadata.name);
   return (
     <section aria-label="Autoscaler">
@@ -39,6 +43,7 @@ export function AutoscalerSection({ autoscaler, routing }: AutoscalerSectionProp
             keeps {spec.minReplicas ?? 1} to {spec.maxReplicas} replicas. Current and target: {metricTexts(autoscaler)}
           </p>
         </li>
+        {sleep?.message === undefined ? null : <li>Scale to zero: {sleep.message}</li>}
         {obstacles.map(({ message, reason = '', type }) => (
           <li key={type}>
             <ConditionText health="waiting" label={reason} /> {message}

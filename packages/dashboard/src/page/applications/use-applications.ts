@@ -20,22 +20,26 @@ export function useApplications(): Applications {
   const replicasets = useObjects('replicasets');
   const jobs = useObjects('jobs');
   const cronjobs = useObjects('cronjobs');
+  const autoscalers = useObjects('horizontalpodautoscalers');
   return useMemo(
     () => ({
-      applications: applicationsOf({
-        cronjobs: cronjobs.items,
-        daemonsets: daemonsets.items,
-        deployments: deployments.items,
-        jobs: jobs.items,
-        pods: pods.items,
-        replicasets: replicasets.items,
-        statefulsets: statefulsets.items,
-      }),
+      applications: applicationsOf(
+        {
+          cronjobs: cronjobs.items,
+          daemonsets: daemonsets.items,
+          deployments: deployments.items,
+          jobs: jobs.items,
+          pods: pods.items,
+          replicasets: replicasets.items,
+          statefulsets: statefulsets.items,
+        },
+        autoscalers.items,
+      ),
       pods,
       isLoading: [cronjobs, daemonsets, deployments, jobs, pods, replicasets, statefulsets].some(
         ({ state }) => state === 'loading',
       ),
     }),
-    [cronjobs, daemonsets, deployments, jobs, pods, replicasets, statefulsets],
+    [autoscalers, cronjobs, daemonsets, deployments, jobs, pods, replicasets, statefulsets],
   );
 }

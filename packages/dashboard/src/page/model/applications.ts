@@ -1,4 +1,13 @@
-import type { ApiObject, LabelSelector, Pod, PodTemplateSpec, Service, Stored } from '@berth/api';
+import {
+  type ApiObject,
+  type HorizontalPodAutoscaler,
+  type LabelSelector,
+  type Pod,
+  type PodTemplateSpec,
+  type Service,
+  type Stored,
+  wakingAutoscaler,
+} from '@berth/api';
 import type { ObjectOf } from '../cluster/kinds.ts';
 import { byName } from './fleet.ts';
 import { type Condition, type Health, healths, podCondition } from './health.ts';
@@ -34,6 +43,8 @@ export interface Application {
   readonly health: Health;
   /** Undefined for kinds without a desired replica count. */
   readonly wanted: number | undefined;
+  /** It has no replicas until a request wakes it. */
+  readonly isSleeping?: boolean;
   readonly replicas: readonly Replica[];
   readonly images: readonly string[];
   readonly object: Stored<ApiObject>;
@@ -42,7 +53,10 @@ export interface Application {
 export type Workloads = { readonly [K in WorkloadKind]: readonly ObjectOf<K>[] };
 
 /** Groups pods by their top-level owner. A workload or pod whose controller is of another kind is an application too. */
-export function applicationsOf(all: Workloads): readonly Application[] {
+export function applicationsOf(
+  all: Workloads,
+  autoscalers: readonly HorizontalPodAutoscaler[] = [],
+): readonly Application[] {
   const owners = new Map<string, string>();
   for (const kind of ['replicasets', 'jobs'] as const)
     for (const { metadata } of all[kind]) {
@@ -63,7 +77,10 @@ export function applicationsOf(all: Workloads): readonly Application[] {
     for (const object of all[kind]) {
       if (ownerOf(object.metadata) !== undefined) continue;
       const own = (replicas.get(object.metadata.uid) ?? []).toSorted((left, right) => byName(left.name, right.name));
-      applications.push(applicationOf(kind, object, own));
+      const application = applicationOf(kind, object, own);
+      const isSleeping =
+        application.wanted === 0 && wakingAutoscaler(kindNames[kind], object, autoscalers) !== undefined;
+      applications.push(isSleeping ? { ...application, isSleeping, health: 'good' } : application);
     }
   return applications.toSorted(
     (left, right) => byName(left.namespace, right.namespace) || byName(left.name, right.name),
@@ -188,7 +205,12 @@ export function claimNamesOf({ kind, object, replicas }: Application): readonly 
 }
 
 /** `3 of 4 ready`, or `done`. Workloads without a desired replica count show their pod count. */
-export function readyText({ replicas, wanted }: Pick<Application, 'replicas' | 'wanted'>): string {
+export function readyText({
+  isSleeping,
+  replicas,
+  wanted,
+}: Pick<Application, 'isSleeping' | 'replicas' | 'wanted'>): string {
+  if (isSleeping === true) return 'Sleeping';
   const ready = replicas.filter(({ isReady }) => isReady).length;
   if (ready > 0 && replicas.every(({ health }) => health === 'ended')) return 'done';
   if (wanted !== undefined) return `${ready} of ${wanted} ready`;
