@@ -9,6 +9,7 @@ export type { Engine } from './engine/engine.ts';
 export { EngineError } from './engine/engine-error.ts';
 export type { RecordFiles } from './host/record-files.ts';
 export type { NodeIdentity } from './identity/node-identity.ts';
+export { DemandMeter } from './ingress/demand-meter.ts';
 export type { Log } from './logging/log.ts';
 export { agentInstruments } from './metrics/agent-metrics.ts';
 export { AddressPool } from './network/address-pool.ts';

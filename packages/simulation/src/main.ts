@@ -21,6 +21,7 @@ usage: npm run sim -- --cluster [OPTION]
   --short           draw short scenarios, as the tests do
   --operations      add a database and overlapping operations to each scenario
   --canaries        add a Deployment with canary and zone steps, and a release that fails
+  --wakes           add a workload that scales to zero, and requests for it
   --hashes FILE     write the hash of every seed to this file
   --verify FILE     run the seeds of such a file again, in reverse order, and compare their hashes
   --seed N          run one seed twice, and check that both hashes are equal
@@ -76,6 +77,7 @@ async function runCluster(values: ReturnType<typeof parse>['values'], from: numb
     isShort: values.short === true,
     hasOperations: values.operations === true,
     hasCanaries: values.canaries === true,
+    hasWakes: values.wakes === true,
   };
   if (values.hours !== undefined || values.directed === true)
     throw new UsageError('--hours and --directed cannot be used with --cluster');
@@ -115,6 +117,7 @@ function parse() {
         replay: { type: 'string', multiple: true },
         operations: { type: 'boolean' },
         canaries: { type: 'boolean' },
+        wakes: { type: 'boolean' },
         short: { type: 'boolean' },
         trace: { type: 'boolean' },
       },

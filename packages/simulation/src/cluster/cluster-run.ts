@@ -16,6 +16,7 @@ import { settledProblems } from './invariants/settled-state.ts';
 import { appOf, isActive } from './invariants/stored-state.ts';
 import type { Problem, Violation } from './invariants/violation.ts';
 import { VolumeChecks } from './invariants/volume-checks.ts';
+import { startWakeChecks } from './invariants/wake-checks.ts';
 import { Network } from './machine/network.ts';
 import { type Fault, hasDatabase, namespaces, plainSettings, type Scenario } from './scenario/scenario.ts';
 import { User } from './user.ts';
@@ -124,6 +125,7 @@ class ClusterRun {
     await this.#form();
     watching.use(startReachChecks(this.#cluster, (invariant, message) => observer.fail(invariant, message)));
     watching.use(startCanaryChecks(this.#cluster, observer));
+    watching.use(startWakeChecks(this.#cluster, observer));
     const keys = new Set(observer.state.internalKeys);
     await this.#runSteps();
     const { lostPodLifetimeMs } = this.#scenario.settings;

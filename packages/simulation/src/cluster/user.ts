@@ -15,7 +15,7 @@ import { SeededRandom } from '@berth/world';
 import type { Cluster } from './hosts/cluster.ts';
 import type { Observer } from './invariants/observer.ts';
 import { claimKeyOf } from './invariants/placement.ts';
-import { appOf, isActive, isDeleting } from './invariants/stored-state.ts';
+import { appOf, isActive, isDeleting, sleeperReplicas } from './invariants/stored-state.ts';
 import { type Manifest, manifest, manifestsOf, trafficLabel, userFinalizer } from './scenario/manifests.ts';
 import {
   type Change,
@@ -34,6 +34,8 @@ const timeoutMs = 3_000;
 const retryMs = 200;
 /** After this time without a stable revision, the failing release is left out. */
 const firstRolloutMs = 30_000;
+/** After this time, a request no longer waits for its workload to fall asleep. */
+const sleepWaitMs = 40_000;
 const moveWaitMs = 5_000;
 /** The time that the owner of a finalizer takes for its work. */
 const finalizationMs = 1_000;
@@ -98,6 +100,7 @@ export class User {
       else if (change.kind === 'delete')
         await this.#deleteWorkload(change.workload, change.foreground ? 'Foreground' : 'Background');
       else if (change.kind === 'fail-release') await this.#failRelease(change);
+      else if (change.kind === 'request') await this.#sendRequest(change);
       else if (change.kind === 'orphan') await this.#orphan(change.workload);
       else if (change.kind === 'maintain') await this.#maintain(change);
       else if (change.kind === 'operate') await this.#operate(change);
@@ -200,6 +203,19 @@ export class User {
     await this.#applyWorkload({ ...workload, minReadySeconds: 1 });
   }
 
+  async #sendRequest({ afterSleepMs, at, openMs }: Change & { readonly kind: 'request' }): Promise<void> {
+    const { virtual } = this.#cluster.environment;
+    const { fail, faults, state } = this.#observer;
+    if (afterSleepMs !== undefined) {
+      const endMs = virtual.nowMs + sleepWaitMs;
+      while (sleeperReplicas(state) !== 0 && virtual.nowMs < endMs) await virtual.timers.sleep(10);
+      await virtual.timers.sleep(afterSleepMs);
+    }
+    const proxy = this.#cluster.nodes.find(({ host }) => host.name === at)?.proxy;
+    if (proxy?.entry !== undefined && !proxy.take(openMs) && faults.isQuiet([at]))
+      fail(25, `${at} answers 503 for a workload that can be woken`);
+  }
+
   async #deleteWorkload(workload: Workload, propagation: 'Foreground' | 'Background'): Promise<void> {
     for (const { kind, name } of manifestsOf(workload)) {
       const request = { propagation };
@@ -284,6 +300,7 @@ export class User {
 
 function subjectOf(change: Change): string {
   if ('workload' in change) return change.workload.name;
+  if (change.kind === 'request') return `request at ${change.at}`;
   if (change.kind === 'maintain' || change.kind === 'operate') return change.name;
   return 'node' in change ? change.node : `pod ${change.pick}`;
 }

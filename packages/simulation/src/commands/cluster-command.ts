@@ -15,6 +15,7 @@ export interface ClusterOptions {
   readonly isShort: boolean;
   readonly hasOperations: boolean;
   readonly hasCanaries: boolean;
+  readonly hasWakes: boolean;
 }
 
 export interface ClusterSearch extends ClusterOptions {
@@ -41,6 +42,7 @@ function cpuSeconds(): number {
 export async function searchCluster({
   from,
   hasCanaries,
+  hasWakes,
   hasOperations,
   isShort,
   keepsGoing,
@@ -55,18 +57,18 @@ export async function searchCluster({
   if (hashFile !== undefined) await writeFile(hashFile, '');
   while (count < seeds && performance.now() < endMs && (failures === 0 || keepsGoing)) {
     const seed = from + count++;
-    const result = await runScenario(generateScenario(seed, { hasCanaries, hasOperations, isShort }));
+    const result = await runScenario(generateScenario(seed, { hasCanaries, hasOperations, hasWakes, isShort }));
     simulatedMs += result.simulatedMs;
     if (hashFile !== undefined)
       await appendFile(
         hashFile,
-        `${seed} ${isShort ? 'short' : 'full'}${hasOperations ? '+operations' : ''}${hasCanaries ? '+canaries' : ''} ${result.hash}\n`,
+        `${seed} ${isShort ? 'short' : 'full'}${hasOperations ? '+operations' : ''}${hasCanaries ? '+canaries' : ''}${hasWakes ? '+wakes' : ''} ${result.hash}\n`,
       );
     if (result.violation !== undefined) {
       failures++;
       print(`seed ${seed} violates ${describe(result.violation)}`);
       printProgress(
-        `To minimize it: npm run -s sim -- --cluster ${isShort ? '--short ' : ''}${hasOperations ? '--operations ' : ''}${hasCanaries ? '--canaries ' : ''}--shrink ${seed} > scenario.json`,
+        `To minimize it: npm run -s sim -- --cluster ${isShort ? '--short ' : ''}${hasOperations ? '--operations ' : ''}${hasCanaries ? '--canaries ' : ''}${hasWakes ? '--wakes ' : ''}--shrink ${seed} > scenario.json`,
       );
     }
     if (count % progressSeeds === 0) printProgress(summary());
@@ -87,8 +89,10 @@ export async function verifyHashes(file: string): Promise<number> {
   let [count, differences, escapes] = [0, 0, 0];
   const summary = (): string =>
     `${counted(count, 'seed')} repeated, ${counted(differences, 'difference')}, ${counted(escapes, 'escape')} in ${Math.round(cpuSeconds())} CPU seconds`;
-  for (const { hash: expected, hasCanaries, hasOperations, isShort, seed } of entries.toReversed()) {
-    const { hash, violation } = await runScenario(generateScenario(seed, { hasCanaries, hasOperations, isShort }));
+  for (const { hash: expected, hasCanaries, hasOperations, hasWakes, isShort, seed } of entries.toReversed()) {
+    const { hash, violation } = await runScenario(
+      generateScenario(seed, { hasCanaries, hasOperations, hasWakes, isShort }),
+    );
     if (hash !== expected) {
       differences++;
       print(`seed ${seed} has the hash ${hash} instead of ${expected}`);
@@ -108,6 +112,7 @@ interface HashEntry {
   readonly isShort: boolean;
   readonly hasOperations: boolean;
   readonly hasCanaries: boolean;
+  readonly hasWakes: boolean;
   readonly hash: string;
 }
 
@@ -116,8 +121,8 @@ function parseHashes(text: string): HashEntry[] {
     .trimEnd()
     .split('\n')
     .map((line, index) => {
-      const [, seed, length, operations, canaries, hash] =
-        /^(\d+) (short|full)(\+operations)?(\+canaries)? ([0-9a-f]{16})$/.exec(line) ?? [];
+      const [, seed, length, operations, canaries, wakes, hash] =
+        /^(\d+) (short|full)(\+operations)?(\+canaries)?(\+wakes)? ([0-9a-f]{16})$/.exec(line) ?? [];
       if (hash === undefined)
         throw new Error(`line ${index + 1} must have a seed, "short" or "full", and a hash, got "${line}"`);
       return {
@@ -125,6 +130,7 @@ function parseHashes(text: string): HashEntry[] {
         isShort: length === 'short',
         hasOperations: operations !== undefined,
         hasCanaries: canaries !== undefined,
+        hasWakes: wakes !== undefined,
         hash,
       };
     });
@@ -133,9 +139,9 @@ function parseHashes(text: string): HashEntry[] {
 /** Runs a seed twice, and compares the hashes. */
 export async function runClusterSeed(
   seed: number,
-  { hasCanaries, hasOperations, isShort, traces }: ClusterOptions,
+  { hasCanaries, hasOperations, hasWakes, isShort, traces }: ClusterOptions,
 ): Promise<number> {
-  const scenario = generateScenario(seed, { hasCanaries, hasOperations, isShort });
+  const scenario = generateScenario(seed, { hasCanaries, hasOperations, hasWakes, isShort });
   print(formatScenario(scenario));
   const first = await runScenario(scenario, { traces });
   const code = report(`seed ${seed}`, first);

@@ -201,6 +201,31 @@ const canaryBugs: readonly Mutant[] = [
   ]),
 ].map((each) => ({ ...each, needsCanaries: true }));
 
+const sleepRules = 'controllers/src/autoscaler/sleep-rules.ts';
+const wakeBugs: readonly Mutant[] = [
+  mutant('W1', 'a held request waits for the next evaluation of the autoscaler', [
+    'control-plane/src/loops/start-controllers.ts',
+    'loop.requestsHeld(serviceKey)',
+    'void [loop, serviceKey]',
+  ]),
+  mutant('W2', 'the proxies do not learn that a Service can be woken', [
+    'control-plane/src/ingress/proxy-provider.ts',
+    '...(wakes && { wakes }),',
+    '',
+  ]),
+  mutant('W3', 'only held requests keep a workload awake', [
+    sleepRules,
+    'if (demand === undefined) return undefined;',
+    'if (demand === undefined || demand.held === 0) return undefined;',
+  ]),
+  mutant('W4', 'a missing report counts as no traffic', [sleepRules, 'return !isReporting &&', 'return false &&']),
+  mutant('W5', 'a new leader ignores the reports from before its term', [
+    'control-plane/src/ingress/demand-directory.ts',
+    'for (const nodeName of reports.all(proxySection).keys()) this.#read(nodeName);',
+    '',
+  ]),
+].map((each) => ({ ...each, needsWakes: true }));
+
 /** The bugs that the simulation of the whole cluster must find. */
 export const clusterMutants: readonly Mutant[] = [
   ...formerBugs,
@@ -209,4 +234,5 @@ export const clusterMutants: readonly Mutant[] = [
   ...freshMutants,
   ...operationBugs,
   ...canaryBugs,
+  ...wakeBugs,
 ];

@@ -19,6 +19,8 @@ export interface Mutant {
   readonly needsOperations?: true;
   /** Likewise for `--canaries`. */
   readonly needsCanaries?: true;
+  /** Likewise for `--wakes`. */
+  readonly needsWakes?: true;
   readonly patches: readonly Patch[];
 }
 

@@ -5,6 +5,7 @@ import { simulatedRpc } from '../machine/rpc-client.ts';
 import { NodeDisk } from '../volumes/node-disk.ts';
 import { VolumeAgent } from '../volumes/volume-agent.ts';
 import { type ClusterHost, clusterSettings, type Environment, logOf } from './environment.ts';
+import { ModelProxy } from './model-proxy.ts';
 import { NodeEngine } from './node-engine.ts';
 import { MemoryCheckpoint, ModelGenerationFile, ModelNetwork, modelComposer, modelFiles } from './node-model.ts';
 
@@ -30,6 +31,7 @@ export class NodeHost implements ClusterHost {
   readonly host: Host;
   readonly engine: NodeEngine;
   readonly checkpoint: MemoryCheckpoint;
+  readonly proxy: ModelProxy;
   /** The UIDs of the pods that have files on the disk. */
   readonly podDirectories: Set<string> = new Set();
   readonly #disk: NodeDisk | undefined;
@@ -45,6 +47,7 @@ export class NodeHost implements ClusterHost {
     this.host = host;
     this.#environment = environment;
     this.engine = new NodeEngine(environment, host);
+    this.proxy = new ModelProxy(() => environment.virtual.nowMs);
     this.#disk = environment.volumes && new NodeDisk(environment.volumes, host.name, this.engine);
     this.checkpoint = new MemoryCheckpoint((key) => environment.observer.configReceived(host.name, key));
     const keys = { privateKey: '', certificate: '', caCertificate: '' };
@@ -66,6 +69,7 @@ export class NodeHost implements ClusterHost {
 
   losePower(): void {
     this.engine.losePower();
+    this.proxy.losePower();
     this.#disk?.losePower();
     this.checkpoint.entries.clear();
   }
@@ -99,6 +103,7 @@ export class NodeHost implements ClusterHost {
     const reach = new agentParts.NodeReach(scope.nodeName);
     const sections = new agentParts.NodeSections({ reports, world, log });
     for (const section of allSections) sections.subscribe(section, resolved);
+    this.proxy.attach(sections, world);
     const drain = new agentParts.EndpointDrain({ nodeName: scope.nodeName, reports, world });
     const disk = this.#disk;
     const volumes: VolumeAgent | undefined =

@@ -100,6 +100,8 @@ export function isBlocked(expectation: Expectation, workload: Workload): boolean
   return (
     isQuotaUsed ||
     isRolledBack ||
+    // The proxy of a lost node may have requests.
+    (workload.idleSeconds !== undefined && expectation.lostNodes.size > 0) ||
     pods.some((pod) => pod.spec.nodeName === undefined || (waitsForNode && isOnLostNode(expectation, pod)))
   );
 }
@@ -122,6 +124,8 @@ function workloadProblem(expectation: Expectation, workload: Workload): string |
   const updated = pods.filter(({ spec }) => spec.containers[0]?.image === imageOf(workload));
   if (pods.length !== wanted || updated.length !== wanted)
     return `has ${pods.length} pods, ${updated.length} of them with its image, instead of ${wanted}`;
+  const scaled = state.of(resources.horizontalPodAutoscalers).get(key)?.status;
+  if (scaled?.currentReplicas) return `has an autoscaler that reports ${scaled.currentReplicas} replicas`;
   const reported = {
     Deployment: state.of(resources.deployments).get(key)?.status?.readyReplicas,
     StatefulSet: state.of(resources.statefulSets).get(key)?.status?.readyReplicas,

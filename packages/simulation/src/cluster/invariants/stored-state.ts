@@ -2,6 +2,7 @@ import { type ApiObject, isFinalPhase, type Kind, type Pod, parseQuantity, resou
 import type { KindCache } from '@berth/registry';
 import { decodeStored, type ObjectChange, ObjectIndex, objectKey, parseStorageKey } from '@berth/registry';
 import type { Revision, StoreEvent } from '@berth/store';
+import { sleeperName } from '../scenario/scenario.ts';
 
 export type StoredPod = Stored<Pod>;
 
@@ -103,4 +104,10 @@ export function appOf({ metadata }: ApiObject): string {
 
 export function cpuMillisOf({ spec }: StoredPod): number {
   return Number(parseQuantity(spec.containers[0]?.resources?.requests?.['cpu'] ?? '0').nanos / 1_000_000n);
+}
+
+/** Undefined if the run has no workload that scales to zero. */
+export function sleeperReplicas(state: StoredState): number | undefined {
+  const key = `${sleeperName.namespace}/${sleeperName.name}`;
+  return (state.of(resources.deployments).get(key) ?? state.of(resources.statefulSets).get(key))?.spec.replicas;
 }

@@ -25,6 +25,7 @@ export const invariantNames = {
   22: 'an offline start revives no removed pod and keeps addresses',
   23: 'traffic goes to reachable endpoints',
   24: 'a failed revision never exceeds its step or leaves its zone',
+  25: 'a held request leads to a replica',
 } as const;
 
 export type Invariant = keyof typeof invariantNames;

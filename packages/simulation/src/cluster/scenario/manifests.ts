@@ -1,4 +1,4 @@
-import { hostnameLabel, type Kind, resources, zoneLabel } from '@berth/api';
+import { hostnameLabel, ingressMetrics, type Kind, resources, zoneLabel } from '@berth/api';
 import type { Database, Workload } from './scenario.ts';
 
 export interface Manifest {
@@ -61,7 +61,27 @@ export function manifestsOf(workload: Workload): readonly Manifest[] {
       spec: { ...type, selector: { ...labels, [trafficLabel]: 'on' }, ports: [{ port: 80 }] },
     });
   }
+  if (workload.idleSeconds !== undefined) {
+    const defaultBackend = { service: { name, port: { number: 80 } } };
+    add(resources.horizontalPodAutoscalers, { spec: autoscalerSpec(workload) });
+    add(resources.ingresses, { spec: { ingressClassName: 'berth', defaultBackend } });
+  }
   return manifests;
+}
+
+function autoscalerSpec({ idleSeconds, kind, name }: Workload): object {
+  const object = {
+    describedObject: { apiVersion: 'v1', kind: 'Service', name },
+    metric: { name: ingressMetrics.requestRate },
+    target: { type: 'AverageValue', averageValue: '50' },
+  };
+  return {
+    scaleTargetRef: { apiVersion: 'apps/v1', kind, name },
+    minReplicas: 0,
+    maxReplicas: 2,
+    behavior: { scaleDown: { stabilizationWindowSeconds: idleSeconds } },
+    metrics: [{ type: 'Object', object }],
+  };
 }
 
 function stepsOf({ canary }: Workload): object | undefined {

@@ -12,12 +12,14 @@ import {
   type Step,
   zoneOf,
 } from './scenario.ts';
+import { drawWakes } from './wake-generation.ts';
 import { drawChanges } from './workload-generation.ts';
 
 export interface ScenarioOptions {
   readonly isShort?: boolean;
   readonly hasOperations?: boolean;
   readonly hasCanaries?: boolean;
+  readonly hasWakes?: boolean;
 }
 
 /**
@@ -29,7 +31,7 @@ export interface ScenarioOptions {
  */
 export function generateScenario(
   seed: number,
-  { hasCanaries = false, hasOperations = false, isShort = false }: ScenarioOptions = {},
+  { hasCanaries = false, hasOperations = false, hasWakes = false, isShort = false }: ScenarioOptions = {},
 ): Scenario {
   const random = new SeededRandom(seed, 'cluster scenario');
   const isBusy = random.chance(0.4);
@@ -45,6 +47,7 @@ export function generateScenario(
     ...(hasOperations ? drawOperations(seed, settings, durationMs) : []),
     ...(hasOperations ? drawDatabase(seed, settings, durationMs) : []),
     ...(hasCanaries ? drawCanary(seed, durationMs) : []),
+    ...(hasWakes ? drawWakes(seed, settings, durationMs) : []),
   ];
   const offline = new SeededRandom(seed, 'offline start');
   const startsOffline = !isBusy && !isShort && offline.chance(0.4);

@@ -92,6 +92,8 @@ export interface Workload {
   readonly database?: Database;
   /** It is updated zone by zone, with these canary steps unless the text is empty. */
   readonly canary?: string;
+  /** It has an Ingress, and an autoscaler that lets it sleep after this time. */
+  readonly idleSeconds?: number;
 }
 
 /** The pod of a database writes to two claims, and needs both from the same instant. */
@@ -106,6 +108,7 @@ export interface Database {
 /** The tag of the image of a failing release, and the share of its manual step. */
 export const failingRelease = { version: 10, percent: 40 } as const;
 
+export const sleeperName = { namespace: 'open', name: 'sleeper' } as const;
 export const databaseName = { namespace: 'open', name: 'database' } as const;
 export const databaseClaims = ['data-database-0', 'wal-database-0'] as const;
 /** In a fault, the node that has the database's data when the fault begins. */
@@ -136,6 +139,8 @@ export type Change =
    * steps, it never becomes available. After `forMs` the user may abort it, and then applies `workload`.
    */
   | { readonly kind: 'fail-release'; readonly workload: Workload; readonly forMs: number; readonly aborts: boolean }
+  /** A request for the sleeper at the proxy of a node. With `afterSleepMs`, it waits until the workload has no replicas. */
+  | { readonly kind: 'request'; readonly at: string; readonly openMs: number; readonly afterSleepMs?: number }
   | { readonly kind: 'cordon' | 'uncordon'; readonly node: string }
   /** Creates a NodeMaintenance as its requester would, and deletes it after `forMs`. */
   | {
