@@ -93,8 +93,10 @@ test('idle services sleep, are healthy, and stay asleep in a repeated deploy', a
   expect(await inShop('describe', 'ingress', 'web0-ingress')).toMatch(/ingress-status: Served$/m);
 });
 
-test('20 wakes answer their first request, and no policy drops a packet', async () => {
+test('20 wakes answer their first request, change no route status, and lose no packet to a policy', async () => {
   const overheads: number[] = [];
+  const routeVersions = () => inShop('get', 'ingresses', '-o', 'jsonpath={.items[*].metadata.resourceVersion}');
+  const versions = await routeVersions();
   for (const round of [0, 1]) {
     await untilAsleep();
     for (const [at, name] of names.entries()) {
@@ -110,7 +112,7 @@ test('20 wakes answer their first request, and no policy drops a packet', async 
   record({ what: "wake, without the application's start: 19 of 20" }, overheads[18] ?? 0);
   expect(await cluster.berth('network', 'policies', '-n', 'shop')).not.toContain('DENIED BY');
   expect(await inShop('describe', 'hpa', 'web0')).toContain('Woken because Ingress shop/web0-ingress has a request');
-  expect(await inShop('get', 'events', '--field-selector', 'reason=PartlyServed', '-o', 'name')).toBe('');
+  expect(await routeVersions()).toBe(versions);
 }, 600_000);
 
 test('500 POSTs arrive once each, across a reload and a change of the leader', async () => {

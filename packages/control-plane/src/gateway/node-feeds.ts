@@ -27,7 +27,7 @@ export interface NodeFeedsOptions {
 
 /** A barrier that takes longer fails. An agent stops waiting at the same time. */
 export const barrierTimeoutMs = 5_000;
-/** Reports are collected for this long before they go to the other servers. */
+/** After a report has gone to the other servers, further ones are collected for this long. */
 const shareDelayMs = 100;
 
 interface Barrier {
@@ -164,11 +164,16 @@ export class NodeFeeds implements Disposable {
 
   #share(report: serverV1.SharedReport): void {
     this.#unshared.set(`${report.section}/${report.nodeName}`, report);
-    this.#sharing ??= this.#options.world.timers.after(shareDelayMs, () => {
-      const reports = [...this.#unshared.values()];
-      this.#unshared.clear();
-      this.#sharing = undefined;
-      for (const peer of this.#options.feedPeers?.() ?? []) peer.shareReports(reports);
-    });
+    // A held request waits for the leader to learn of it.
+    this.#sharing ??= this.#options.world.timers.after(0, () => this.#sendShared());
+  }
+
+  #sendShared(): void {
+    const reports = [...this.#unshared.values()];
+    this.#unshared.clear();
+    this.#sharing = undefined;
+    if (reports.length === 0) return;
+    this.#sharing = this.#options.world.timers.after(shareDelayMs, () => this.#sendShared());
+    for (const peer of this.#options.feedPeers?.() ?? []) peer.shareReports(reports);
   }
 }

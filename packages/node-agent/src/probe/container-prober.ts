@@ -24,9 +24,11 @@ export interface ContainerProberOptions {
 
 /** Until a container first becomes ready, readiness probes start at this interval and back off up to the period. */
 const firstPauseMs = 250;
-/** A request may be waiting for the pod, so the back-off stays at this interval for the first `earlyProbesMs`. */
-const earlyPauseMsMax = 500;
-const earlyProbesMs = 30_000;
+/**
+ * A request may be waiting for the pod. In the container's first 30 s, further probes therefore run between those, at
+ * a quarter of its age within these bounds. Their failures cause no event. A command costs more than a connection.
+ */
+const earlyProbes = { forMs: 30_000, pauseMsMin: 50, execPauseMsMin: 250, pauseMsMax: 500 };
 
 /** A timeout does not count if the agent did not run for more than this share of it. */
 const stalledShareMax = 0.1;
@@ -57,6 +59,8 @@ export class ContainerProber implements Disposable {
   readonly #timings: ProbeSample[] = [];
   /** The delay before the next readiness probe. Undefined once the container has been ready. */
   #eagerMs: number | undefined;
+  /** When that probe is due, on the monotonic clock. */
+  #dueMs = Number.NEGATIVE_INFINITY;
   #started: boolean;
   #terminating = false;
   #closed = false;
@@ -116,8 +120,10 @@ export class ContainerProber implements Disposable {
       this.#timings.push({ startedMs: beganMs, tookMs: clock.monotonicMs() - beganMs });
       if (this.#timings.length > timingsKept) this.#timings.shift();
     }
+    const isExtra = probe.kind === 'readiness' && beganMs < this.#dueMs;
+    if (!verdict.ok && !isExtra) this.#options.onFailure(probe.kind, verdict.message);
     if (!this.#take(probe, verdict)) return;
-    const pauseMs = this.#pauseMs(probe, verdict);
+    const pauseMs = this.#pauseMs(probe, verdict, beganMs);
     this.#schedule(probe, Math.max(0, beganMs + pauseMs - clock.monotonicMs()));
   }
 
@@ -134,16 +140,22 @@ export class ContainerProber implements Disposable {
    * Readiness is probed early, so that a pod does not wait a full period. Other probes keep theirs, since failures
    * count.
    */
-  #pauseMs({ kind, periodMs }: ProbeSettings, { ok }: HealthResult): number {
+  #pauseMs({ kind, periodMs, probe }: ProbeSettings, { ok }: HealthResult, beganMs: number): number {
     if (kind !== 'readiness' || this.#eagerMs === undefined) return periodMs;
     if (ok) {
       this.#eagerMs = undefined;
+      this.#dueMs = Number.NEGATIVE_INFINITY;
       return periodMs;
     }
-    const isEarly = this.#options.world.clock.wallMs() - this.#options.startedAtMs < earlyProbesMs;
-    const pauseMs = Math.min(this.#eagerMs, isEarly ? earlyPauseMsMax : periodMs, periodMs);
-    this.#eagerMs = pauseMs * 2;
-    return pauseMs;
+    if (beganMs >= this.#dueMs) {
+      const pauseMs = Math.min(this.#eagerMs, periodMs);
+      this.#eagerMs = pauseMs * 2;
+      this.#dueMs = beganMs + pauseMs;
+    }
+    const { execPauseMsMin, forMs, pauseMsMax, pauseMsMin } = earlyProbes;
+    const ageMs = this.#options.world.clock.wallMs() - this.#options.startedAtMs;
+    const earlyMs = Math.min(Math.max(ageMs / 4, probe.exec === undefined ? pauseMsMin : execPauseMsMin), pauseMsMax);
+    return Math.min(this.#dueMs - beganMs, ageMs >= 0 && ageMs < forMs ? Math.ceil(earlyMs) : periodMs);
   }
 
   /** False when this probe has nothing left to do. */
@@ -152,7 +164,6 @@ export class ContainerProber implements Disposable {
     const streak = this.#streaks.get(kind) ?? { ok: undefined, count: 0 };
     const count = streak.ok === verdict.ok ? streak.count + 1 : 1;
     this.#streaks.set(kind, { ok: verdict.ok, count });
-    if (!verdict.ok) this.#options.onFailure(kind, verdict.message);
     if (count < (verdict.ok ? successThreshold : failureThreshold)) return true;
     return verdict.ok ? this.#succeeded(kind) : this.#failed(kind);
   }
