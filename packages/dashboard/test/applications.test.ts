@@ -1,4 +1,11 @@
-import type { Deployment, ReplicaSet, Service, Stored } from '@berth/api';
+import {
+  type Deployment,
+  type HorizontalPodAutoscaler,
+  ingressMetrics,
+  type ReplicaSet,
+  type Service,
+  type Stored,
+} from '@berth/api';
 import { expect, test } from 'vitest';
 import { applicationsOf, readyText, servicesOf, type Workloads } from '../src/page/model/applications.ts';
 import { metadata, pod, template } from './objects.ts';
@@ -61,4 +68,15 @@ test('a completed workload is shown as done, not ready', () => {
   const ready = { pod: pod('a'), name: 'a', label: 'Completed', health: 'ended', isReady: true } as const;
   expect(readyText({ replicas: [ready], wanted: 1 })).toBe('done');
   expect(readyText({ replicas: [{ ...ready, health: 'good' }, ready], wanted: 2 })).toBe('2 of 2 ready');
+});
+
+test('a workload without replicas sleeps if its autoscaler wakes it', () => {
+  const textWith = (minReplicas: number) => {
+    const metrics = [{ type: 'Pods', pods: { metric: { name: ingressMetrics.requestRate } } }];
+    const spec = { scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: 'web' }, minReplicas, metrics };
+    const autoscaler = { metadata: metadata('web'), spec } as unknown as HorizontalPodAutoscaler;
+    const deployments = [{ ...web, spec: { ...web.spec, replicas: 0 } }];
+    return applicationsOf({ ...none, deployments }, [autoscaler]).map((each) => `${each.health} ${readyText(each)}`);
+  };
+  expect([textWith(0), textWith(1)]).toEqual([['good Sleeping'], ['ended 0 of 0 ready']]);
 });

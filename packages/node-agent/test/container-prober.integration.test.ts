@@ -25,6 +25,7 @@ function proberOf(container: Partial<Container>, known: { startup?: boolean; rea
   const world = new FakeWorld();
   const reports: ProbeReport[] = [];
   const checks: number[] = [];
+  const events: number[] = [];
   let healthy: boolean | Promise<HealthResult> = true;
   const beganMs = world.clock.wallMs();
   const prober = new ContainerProber({
@@ -41,13 +42,13 @@ function proberOf(container: Partial<Container>, known: { startup?: boolean; rea
       },
     },
     onReport: (report) => reports.push(report),
-    onFailure: () => undefined,
+    onFailure: () => events.push((world.clock.wallMs() - beganMs) / second),
     onOutcome: () => undefined,
   });
   const set = (value: typeof healthy) => {
     healthy = value;
   };
-  return { world, reports, checks, prober, set };
+  return { world, reports, checks, events, prober, set };
 }
 
 test.each(['readinessProbe', 'livenessProbe'])(
@@ -117,10 +118,22 @@ test('a container that starts quickly becomes ready quickly, regardless of the p
 });
 
 test('until its first success, a readiness probe backs off up to its period', async () => {
-  const { world, checks, set } = proberOf({ readinessProbe: { ...any, periodSeconds: 3 } });
+  const { world, events, set } = proberOf({ readinessProbe: { ...any, periodSeconds: 3 } });
   set(false);
   await world.advance(10 * second);
-  expect(checks).toEqual([0, 0.25, 0.75, 1.75, 3.75, 6.75, 9.75]);
+  expect(events).toEqual([0, 0.25, 0.75, 1.75, 3.75, 6.75, 9.75]);
+});
+
+test.each([
+  [any, 0.05],
+  [{ exec: { command: ['true'] } }, 0.25],
+])('for its first 30 s, a container is also probed in between, without events', async (probe, firstPause) => {
+  const { world, checks, events, set } = proberOf({ readinessProbe: { ...probe, periodSeconds: 3 } });
+  set(false);
+  await world.advance(60 * second);
+  const pauses = checks.filter((at) => at <= 30).map((at, index) => (checks[index + 1] ?? 0) - at);
+  expect([pauses[0], Math.max(...pauses)]).toEqual([firstPause, expect.closeTo(0.5)]);
+  expect(checks.filter((at) => at > 31)).toEqual(events.filter((at) => at > 31));
 });
 
 test('probe settings of 0 select the defaults', () => {

@@ -4,7 +4,7 @@ import { namespaceId } from './filter-context.ts';
 import type { ProxySettings } from './proxy-settings.ts';
 
 /** Further requests of a namespace's routes get 503 at once. */
-export const heldRequestsMax = 1000;
+const heldRequestsMax = 1000;
 /** A worker repeats a notice about held requests at this interval. */
 export const heldNoticeMs = 1000;
 /** After a reload, an old worker reports its open requests at this interval. */

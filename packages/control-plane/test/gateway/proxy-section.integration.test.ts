@@ -1,4 +1,4 @@
-import { proxyNodeLabel, proxySection, type RouteTable, resources } from '@berth/api';
+import { ingressMetrics, proxyNodeLabel, proxySection, type RouteTable, resources } from '@berth/api';
 import { expect, test } from 'vitest';
 import { proxyProvider } from '../../src/ingress/proxy-provider.ts';
 import { type GatewayFixture, openGatewayFixture } from './gateway-fixture.ts';
@@ -62,6 +62,28 @@ test('a change of endpoints travels alone, and terminating pods serve only if no
   ]);
   await putSlice(fixture, [terminating, { ready: false }]);
   expect(await nextEndpoints()).toMatchObject([[{ pod: 'web-0' }]]);
+});
+
+test('a Service that can be woken is marked, and its requests do not go to a terminating pod', async () => {
+  await using fixture = await openGatewayFixture({ sections });
+  const [place, labels] = [{ namespace: 'shop', name: 'web' }, { app: 'web' }];
+  const put = (resource: string, kind: string, spec: object) =>
+    fixture.registry.put({ resource, ...place }, { kind, spec });
+  const scale = (minReplicas: number) =>
+    put(resources.horizontalPodAutoscalers.resource, 'HorizontalPodAutoscaler', {
+      scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: 'web' },
+      minReplicas,
+      metrics: [{ object: { metric: { name: ingressMetrics.requestRate } } }],
+    });
+  await put('services', 'Service', { selector: labels, ports: [{ name: 'http', port: 80 }] });
+  await putSlice(fixture, [{ ready: false, serving: true, terminating: true }]);
+  await scale(0);
+  const agent = await connect(fixture, 'n1', {});
+  const nextEntry = async () => JSON.parse((await agent.next('section')).entries[0]?.json ?? '');
+  await put('deployments.apps', 'Deployment', { template: { metadata: { labels } } });
+  expect(await nextEntry()).toEqual({ kind: 'endpoints', service, endpoints: [], wakes: true });
+  await scale(1);
+  expect(await nextEntry()).toEqual({ kind: 'endpoints', service, endpoints: [expect.anything()] });
 });
 
 test('an entry has what a node needs to choose reachable and near endpoints', async () => {

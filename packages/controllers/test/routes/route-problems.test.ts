@@ -3,6 +3,7 @@ import {
   clusterHealth,
   type GatewayRoute,
   gatewayResources,
+  ingressMetrics,
   ingressStatusAnnotation,
   pemText,
   proxyStatusAnnotation,
@@ -360,5 +361,56 @@ describe('the last good certificate', () => {
       return copies(cluster).length;
     });
     expect(counts).toEqual([1, 0]);
+  });
+});
+
+describe('a backend that sleeps', () => {
+  const autoscalers = resources.horizontalPodAutoscalers.resource;
+  const scaleTargetRef = { apiVersion: 'apps/v1', kind: 'Deployment', name: 'web' };
+  const autoscaler = {
+    scaleTargetRef,
+    minReplicas: 0,
+    metrics: [{ object: { metric: { name: ingressMetrics.requestRate } } }],
+  };
+  const containers = [{ name: 'web', ports: [{ containerPort: 8080 }] }];
+  const template = { metadata: { labels: { app: 'web' } }, spec: { containers } };
+
+  function sleeping(): RouteCluster {
+    const cluster = site();
+    setProxy(cluster, { faults: {}, holds: true });
+    change(cluster, 'pods', 'a/web-1', { metadata: { ...cluster.at('pods', 'a/web-1').metadata, labels: {} } });
+    change(cluster, slices, 'a/web', { endpoints: [] });
+    cluster.add('Deployment', 'a/web', { spec: { replicas: 0, template } });
+    cluster.add('HorizontalPodAutoscaler', 'a/web', { spec: autoscaler });
+    return cluster;
+  }
+
+  test('is served, also while it starts', () => {
+    const cluster = sleeping();
+    expect([stateOf(cluster), healthOf(cluster)]).toEqual(['Served', {}]);
+    cluster.replaceSpec('deployments.apps', 'a/web', { replicas: 1, template });
+    expect([stateOf(cluster), healthOf(cluster)]).toEqual(['Served', {}]);
+  });
+
+  test.each<[string, (cluster: RouteCluster) => void]>([
+    ['check its selector', (cluster) => cluster.replaceSpec(autoscalers, 'a/web', { ...autoscaler, minReplicas: 1 })],
+    ['check its selector', (cluster) => cluster.replaceSpec('deployments.apps', 'a/web', { template: {} })],
+    ['a proxy cannot hold its requests', (cluster) => setProxy(cluster, { faults: {} })],
+    ['blocks the ingress proxy', (cluster) => admit(cluster, { from: fromPods('ingress-nginx') })],
+    ['has the targetPort htp', (cluster) => setPort(cluster, { targetPort: 'htp' })],
+    [
+      'cannot be woken: over quota',
+      (cluster) => {
+        cluster.replaceSpec('deployments.apps', 'a/web', { replicas: 1, template });
+        const conditions = [{ type: 'ScaledToZero', status: 'False', reason: 'WakeFailed', message: 'over quota' }];
+        cluster.editStatus(autoscalers, 'a/web', { conditions });
+        cluster.settle();
+      },
+    ],
+  ])('has the problem "%s"', (message, provoke) => {
+    const cluster = sleeping();
+    provoke(cluster);
+    const problem = expect.stringContaining(message);
+    expect(healthOf(cluster)).toEqual({ Ingress: problem, HTTPRoute: problem });
   });
 });

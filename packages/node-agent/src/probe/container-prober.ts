@@ -26,7 +26,7 @@ export interface ContainerProberOptions {
 const firstPauseMs = 250;
 /**
  * A request may be waiting for the pod. In the container's first 30 s, further probes therefore run between those, at
- * a quarter of its age within these bounds. Their failures cause no event. A command costs more than a connection.
+ * a quarter of its age within these bounds. Their failures are ignored. A command costs more than a connection.
  */
 const earlyProbes = { forMs: 30_000, pauseMsMin: 50, execPauseMsMin: 250, pauseMsMax: 500 };
 
@@ -120,9 +120,8 @@ export class ContainerProber implements Disposable {
       this.#timings.push({ startedMs: beganMs, tookMs: clock.monotonicMs() - beganMs });
       if (this.#timings.length > timingsKept) this.#timings.shift();
     }
-    const isExtra = probe.kind === 'readiness' && beganMs < this.#dueMs;
-    if (!verdict.ok && !isExtra) this.#options.onFailure(probe.kind, verdict.message);
-    if (!this.#take(probe, verdict)) return;
+    const isIgnored = !verdict.ok && probe.kind === 'readiness' && beganMs < this.#dueMs;
+    if (!isIgnored && !this.#take(probe, verdict)) return;
     const pauseMs = this.#pauseMs(probe, verdict, beganMs);
     this.#schedule(probe, Math.max(0, beganMs + pauseMs - clock.monotonicMs()));
   }
@@ -164,6 +163,7 @@ export class ContainerProber implements Disposable {
     const streak = this.#streaks.get(kind) ?? { ok: undefined, count: 0 };
     const count = streak.ok === verdict.ok ? streak.count + 1 : 1;
     this.#streaks.set(kind, { ok: verdict.ok, count });
+    if (!verdict.ok) this.#options.onFailure(kind, verdict.message);
     if (count < (verdict.ok ? successThreshold : failureThreshold)) return true;
     return verdict.ok ? this.#succeeded(kind) : this.#failed(kind);
   }

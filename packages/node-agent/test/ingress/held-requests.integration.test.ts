@@ -5,12 +5,12 @@ import { createServer, type RequestListener } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
 import { promisify } from 'node:util';
-import type { RouteFilter } from '@berth/api';
+import type { ProxyEndpoint, ProxyRoute, RouteFilter } from '@berth/api';
 import { until } from '@berth/testing';
 import { Client, credentials, Server, ServerCredentials, type ServerWritableStream, status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import { heldOf, waking } from './held-lab.ts';
-import { type Echo, type Entries, echoing, filtered, ProxyLab, route, site, target } from './proxy-lab.ts';
+import { type Echo, type Entries, echoing, endpoints, filtered, ProxyLab, route, site, target } from './proxy-lab.ts';
 
 const pod = (lab: ProxyLab, handler: RequestListener = echoing('a')) => lab.listen(createServer(handler));
 /** Any change of a route reloads the proxy. */
@@ -146,6 +146,34 @@ test('of weighted backends, only the share of the sleeping one waits', async () 
   await lab.serve({ ...routes, ...waking('a', [await pod(lab)]) });
   await Promise.all(replies);
   expect([new Set(names), heldOf(lab, 'unused')]).toEqual([new Set(['a', 'b']), 0]);
+});
+
+test.each<[string, Partial<ProxyRoute>, readonly Partial<ProxyEndpoint>[], string]>([
+  [
+    'a near pod before its backup',
+    {},
+    [
+      { zone: 'a', forZones: ['a'] },
+      { zone: 'b', forZones: ['b'] },
+    ],
+    'first',
+  ],
+  ['a canary at 100%', {}, [{ group: 'web' }, { group: 'web', share: 100 }], 'second'],
+  ['the pod of its hash', { affinity: { type: 'hash', key: '$request_uri' } }, [{}], 'first'],
+])('a wake serves %s, without a reload', async (_title, settings, places, expected) => {
+  await using lab = await ProxyLab.open();
+  lab.reach.routesChanged([{ nodeName: 'here', zone: 'a', nodeIp: '', podCidr: '' }]);
+  const routes = site('shop.test', route('a', settings));
+  await lab.serve({ ...routes, ...waking('a') });
+  const worker = await lab.haproxy.worker();
+  const reply = lab.echo('shop.test', '/');
+  await until(() => heldOf(lab) > 0);
+  const entry = endpoints('a', [await pod(lab, echoing('first')), await pod(lab, echoing('second'))]);
+  const placed = places.map((place, at) => ({ ...(entry.endpoints[at] as ProxyEndpoint), ...place }));
+  await lab.serve({ ...routes, 'endpoints-a': { ...entry, endpoints: placed, wakes: true } });
+  await reply;
+  for (const _request of [1, 2, 3]) expect((await lab.echo('shop.test', '/')).name).toBe(expected);
+  expect(await lab.haproxy.worker()).toEqual(worker);
 });
 
 test('gRPC and TLS streams wait too, also across a reload', async () => {

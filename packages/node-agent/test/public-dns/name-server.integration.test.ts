@@ -5,6 +5,7 @@ import { connect, createServer } from 'node:net';
 import type { Worker } from 'node:worker_threads';
 import type { PublicDnsReport } from '@berth/api';
 import { freePorts, until } from '@berth/testing';
+import type { agentV1 } from '@berth/wire';
 import { decode, encode } from 'dns-packet';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { framed, readFramed } from '../../src/dns/dns-framing.ts';
@@ -51,6 +52,23 @@ test('the answers follow the checks of the proxies, and end with the zone', asyn
   await expect.poll(() => report.problem).toContain('proxy of the ready node a1 at 127.0.0.1');
   await server.apply(new Map());
   expect([await lookUp(), report]).toEqual(['ECONNREFUSED', {}]);
+});
+
+test('a site offers itself for a sleeping host only while it can reach the servers that wake it', async () => {
+  let hasContact = true;
+  const asleep = { namespace: 'default', name: 'web', ports: [] } as unknown as agentV1.ServiceEntry;
+  server = loopbackNameServer({
+    port,
+    onReport: () => undefined,
+    hasContact: () => hasContact,
+    services: () => [asleep],
+  });
+  await using _own = createServer((socket) => socket.resume().end()).listen(proxyPort, '127.0.0.1');
+  await using _other = createServer((socket) => socket.resume().end()).listen(proxyPort, '127.0.0.2');
+  await start();
+  await expect.poll(lookUp).toBe('127.0.0.9');
+  hasContact = false;
+  await expect.poll(lookUp).toBe('127.0.0.2');
 });
 
 test('a frozen proxy, whose kernel still accepts connections, is in no answer', async () => {

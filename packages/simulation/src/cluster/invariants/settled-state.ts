@@ -76,7 +76,11 @@ function* allocationProblems(state: StoredState): Messages {
   const used = state
     .of(resources.services)
     .list()
-    .flatMap(({ spec }) => [spec.clusterIP, spec.healthCheckNodePort, ...(spec.ports ?? []).map(({ nodePort }) => nodePort)])
+    .flatMap(({ spec }) => [
+      spec.clusterIP,
+      spec.healthCheckNodePort,
+      ...(spec.ports ?? []).map(({ nodePort }) => nodePort),
+    ])
     .filter((item) => item !== undefined && item !== 'None');
   const keys = [...state.internalKeys].filter((key) => /^\/berth\/allocations\/(?!.*cidr)/i.test(key));
   if (keys.length !== used.length) yield `the allocations are [${keys}], and the Services use [${used}]`;

@@ -1,0 +1,67 @@
+import { ingressMetrics, type Kind, resources } from '@berth/api';
+import { expect, test } from 'vitest';
+import { plan, stateOf, writesAtRest } from './forked-state.ts';
+import { RollingCluster } from './rolling-cluster.ts';
+
+const metadata = { name: 'web' };
+const object = {
+  describedObject: { apiVersion: 'v1', kind: 'Service', name: 'web' },
+  metric: { name: ingressMetrics.requestRate },
+  target: { type: 'AverageValue', averageValue: '50' },
+};
+const scaleTargetRef = { apiVersion: 'apps/v1', kind: 'Deployment', name: 'web' };
+const autoscaler = {
+  ...{ apiVersion: 'autoscaling/v2', kind: 'HorizontalPodAutoscaler', metadata },
+  spec: { scaleTargetRef, minReplicas: 0, maxReplicas: 9, metrics: [{ type: 'Object', object }] },
+};
+
+async function asleep(): Promise<RollingCluster> {
+  const cluster = await RollingCluster.open({ annotations: {}, spec: { replicas: 0 } });
+  await cluster.apply(autoscaler);
+  await cluster.pass(10);
+  return cluster;
+}
+
+const sleepOf = ({ fork }: RollingCluster) =>
+  fork.core.cache
+    .of(resources.horizontalPodAutoscalers)
+    .get('default/web')
+    ?.status?.conditions?.find(({ type }) => type === 'ScaledToZero');
+
+test('a plan leaves a sleeping workload alone, and runs a new revision of it', async () => {
+  await using cluster = await asleep();
+  const state = await stateOf(cluster.fork);
+  expect(await writesAtRest(state)).toEqual([]);
+  const labels = { app: 'web' };
+  const planned = async (container: object) => {
+    const template = { metadata: { labels }, spec: { containers: [{ name: 'web', image: 'v2', ...container }] } };
+    const spec = { replicas: 0, selector: { matchLabels: labels }, template };
+    const objects = [{ apiVersion: 'apps/v1', kind: 'Deployment', metadata, spec }];
+    return plan(state, { namespace: 'default', steps: [{ apply: { objects } }] });
+  };
+  expect(await planned({})).toMatchObject({ verdict: 'passed', runs: [{ workloads: [{ readyAtEnd: 1 }] }] });
+  expect((await planned({ resources: { requests: { cpu: '999' } } })).verdict).toBe('failed');
+});
+
+test('a quota that keeps it from waking is reported', async () => {
+  await using cluster = await asleep();
+  await cluster.apply({ apiVersion: 'v1', kind: 'ResourceQuota', metadata, spec: { hard: { pods: '0' } } });
+  await cluster.release('v2', 30);
+  expect(sleepOf(cluster)).toMatchObject({ reason: 'WakeFailed', message: expect.stringContaining('exceeded quota') });
+});
+
+test('its disruption budget delays no drain, and it wakes on another node', async () => {
+  await using cluster = await asleep();
+  const budget = { minAvailable: 1, selector: { matchLabels: { app: 'web' } } };
+  await cluster.apply({ apiVersion: 'policy/v1', kind: 'PodDisruptionBudget', metadata, spec: budget });
+  const { cache } = cluster.fork.core;
+  const nodeName = cache.of(resources.nodes).list()[0]?.metadata.name;
+  const { apiVersion, kind } = resources.nodeMaintenances as Kind;
+  await cluster.apply({ apiVersion, kind, metadata, spec: { nodeName, action: 'Drain' } });
+  await cluster.pass(10);
+  expect(cache.of(resources.nodeMaintenances).get('web')?.status?.conditions).toContainEqual(
+    expect.objectContaining({ type: 'Drained', status: 'True' }),
+  );
+  await cluster.release('v2', 30);
+  expect(cluster.pods('v2').map(({ spec }) => spec.nodeName === nodeName)).toEqual([false]);
+});
