@@ -23,19 +23,20 @@ const directory = await mkdtemp(join(tmpdir(), 'berth-wake-'));
 const cluster = suiteWithCluster((each) => each.dev('up', '--dcs', '2', '--nodes', '1', '--port', '0'));
 afterAll(() => rm(directory, { recursive: true, force: true }));
 
-/** It finishes its requests when it is stopped. */
+/** It drops its open requests when it is stopped. */
 const application = `
 const bodies = [];
 let startMs;
-const server = require('node:http').createServer(async (request, response) => {
+require('node:http').createServer(async (request, response) => {
   const body = await require('node:stream/consumers').text(request);
   if (body !== '') bodies.push(body);
+  if (request.url === '/slow') await require('node:timers/promises').setTimeout(700);
   response.end(JSON.stringify({ pod: process.env.HOSTNAME, startMs, bodies: request.url === '/bodies' ? bodies : [] }));
 }).on('upgrade', (_request, socket) => {
   socket.write('HTTP/1.1 101 Switching Protocols\\r\\nConnection: Upgrade\\r\\nUpgrade: websocket\\r\\nSec-WebSocket-Accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=\\r\\n\\r\\n');
   socket.on('error', () => {}).pipe(socket);
 }).listen(8080, () => { startMs = performance.now(); });
-process.on('SIGTERM', () => server.close(() => process.exit(0)));
+process.on('SIGTERM', () => process.exit(0));
 `;
 
 async function deploy(changes: Readonly<Record<string, object>> = {}) {
@@ -165,7 +166,9 @@ test('no request fails in 100 races with the scale-down', async () => {
     const before = pods.get(name);
     // The requests span the removal of the endpoint and the pod's stop signal.
     const replies = await Promise.all(
-      [0, 10, 25, 50, 100, 200, 400].map((ms, at) => sleep(ms + (number % 10)).then(() => send(name, at + number))),
+      [0, 10, 25, 50, 100, 200, 400].map((ms, at) =>
+        sleep(ms + (number % 10)).then(() => send(name, at + number, { path: '/slow' })),
+      ),
     );
     for (const { pod, status } of replies) {
       const result = status === 200 ? (pod === before ? 'old pod' : 'new pod') : `status ${status}`;

@@ -37,6 +37,12 @@ export function openNodeIngress(
       onReport: (report) => sections.report(proxySection, report),
     }),
   );
-  stack.use(sections.subscribe(proxySection, (entries) => proxy.apply(Object.fromEntries(entries))));
+  stack.use(
+    sections.subscribe(
+      proxySection,
+      (entries) => proxy.apply(Object.fromEntries(entries)),
+      () => proxy.draining,
+    ),
+  );
   return stack;
 }

@@ -39,6 +39,24 @@ test('a section is confirmed only after it was applied, and a failure is retried
   expect(reports.next()).toEqual({ $case: 'sectionApplied', value: { name: 'test', version: 6 } });
 });
 
+test('a pending effect delays the confirmation of its version and of later ones, but no change', async () => {
+  const { reports, sections, world } = open();
+  const seen: number[] = [];
+  const effects = [world.timers.sleep(1000)];
+  sections.subscribe(
+    section,
+    (_entries, version) => void seen.push(version),
+    () => effects.pop(),
+  );
+  for (const version of [5, 6]) {
+    sections.take(update(version, { a: version }));
+    await world.advance(100);
+  }
+  expect([seen, reports.next()]).toEqual([[5, 6], undefined]);
+  await world.advance(1000);
+  expect(reports.next()).toEqual({ $case: 'sectionApplied', value: { name: 'test', version: 6 } });
+});
+
 test('an update in several parts is applied as a whole', async () => {
   const { sections, world } = open();
   const seen: object[] = [];

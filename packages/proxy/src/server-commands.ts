@@ -57,6 +57,13 @@ export function hasPreviews({ backends }: ProxyPlan, rows: readonly StatRow[]): 
   });
 }
 
+/** The servers, as `BACKEND/SERVER`, after whose removal a backend holds its requests. */
+export function lastServers(plan: ProxyPlan, rows: readonly StatRow[]): ReadonlySet<string> {
+  const isLast = ({ backend, isDisabled }: StatRow) =>
+    !isDisabled && plan.holding.has(backend) && plan.backends.get(backend)?.servers.size === 0;
+  return new Set(unwanted(plan, rows.filter(isLast)).map(({ backend, server }) => `${backend}/${server}`));
+}
+
 /** Deletes the disabled servers that have no requests left. HAProxy refuses while one has idle connections. */
 export function deletionCommands(plan: ProxyPlan, rows: readonly StatRow[]): string[] {
   return unwanted(plan, rows)

@@ -3,6 +3,7 @@ import {
   ConnectionFailures,
   deletionCommands,
   hasPreviews,
+  lastServers,
   type ProxyEntries,
   type ProxyPlan,
   type ProxySettings,
@@ -46,6 +47,9 @@ const livenessIntervalMs = 1000;
 const measureEvery = 5;
 /** Every so many also verify the worker and its network interface. */
 const fullCheckEvery = 30;
+/** The last pod of a workload that scales to zero gets its stop signal after this time, even with open requests. */
+const drainMsMax = 2000;
+const drainPollMs = 100;
 
 interface Running {
   readonly plan: ProxyPlan;
@@ -84,6 +88,7 @@ export class IngressProxy implements AsyncDisposable {
   #needsConnecting = true;
   #reloadedMs = Number.NEGATIVE_INFINITY;
   #reported: string | undefined;
+  readonly #drains = new Set<Promise<void>>();
 
   constructor(options: IngressProxyOptions) {
     this.#options = options;
@@ -120,6 +125,28 @@ export class IngressProxy implements AsyncDisposable {
     this.#offers = proxyOffers(entries);
     await this.#enqueue(() => this.#sync());
     this.#stop.signal.throwIfAborted();
+  }
+
+  /** Resolves when the pods of workloads that fall asleep have finished their requests. Never rejects. */
+  get draining(): Promise<unknown> | undefined {
+    return this.#drains.size === 0 ? undefined : Promise.all(this.#drains);
+  }
+
+  /** A request that arrives just before the scale-down would otherwise race with the stop signal. */
+  #drain(servers: ReadonlySet<string>): void {
+    if (servers.size === 0) return;
+    const { clock, timers } = this.#options.world;
+    const endMs = clock.monotonicMs() + drainMsMax;
+    const isBusy = ({ backend, openRequests, server }: StatRow) =>
+      openRequests > 0 && servers.has(`${backend}/${server}`);
+    const wait = async (): Promise<void> => {
+      while (clock.monotonicMs() < endMs && (await this.#haproxy.stats()).some(isBusy))
+        await timers.sleep(drainPollMs, this.#stop.signal);
+    };
+    const drain: Promise<void> = wait()
+      .catch(() => undefined)
+      .then(() => void this.#drains.delete(drain));
+    this.#drains.add(drain);
   }
 
   /** Reads the proxy's counters and reports the recent traffic. Never rejects. */
@@ -291,6 +318,7 @@ export class IngressProxy implements AsyncDisposable {
     this.#running = { ...running, plan };
     if (commands.length === 0) return hasPreviews(plan, rows);
     const output = await this.#haproxy.execute(commands);
+    this.#drain(lastServers(plan, rows));
     if (serverCommands(plan, await this.#count(this.#running)).length === 0) return hasPreviews(plan, rows);
     this.#options.log.warn({ output: output.trim().slice(0, 500) }, 'haproxy needs a reload to change its endpoints');
     return false;

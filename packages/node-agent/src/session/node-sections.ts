@@ -7,6 +7,9 @@ import type { ReportQueue } from './report-queue.ts';
 /** Makes the node match a section. It must be idempotent. If it throws, it is called again with back-off. */
 export type ApplySection<Entry> = (entries: SectionEntries<Entry>, version: number) => Promise<void> | void;
 
+/** Delays the confirmation of what has been applied, but not the next change. Never rejects. Undefined if nothing waits. */
+export type PendingEffects = () => Promise<unknown> | undefined;
+
 export interface NodeSectionsOptions {
   readonly reports: Pick<ReportQueue, 'sectionApplied' | 'sectionReport'>;
   readonly world: World;
@@ -20,6 +23,9 @@ interface Content {
 
 interface Subscription {
   readonly apply: ApplySection<unknown>;
+  readonly pending: PendingEffects | undefined;
+  /** Defined while a confirmation waits. */
+  confirming?: Promise<unknown> | undefined;
   readonly stop: AbortController;
   content: Content | undefined;
   /** The entries after the parts of an update that is not complete yet. */
@@ -48,10 +54,15 @@ export class NodeSections {
    * it returns. An unchanged entry keeps its identity within a session. If the server does not know the section,
    * `apply` is called once without entries and with version 0.
    */
-  subscribe<Entry>({ name }: Section<Entry, unknown>, apply: ApplySection<Entry>): Disposable {
+  subscribe<Entry>(
+    { name }: Section<Entry, unknown>,
+    apply: ApplySection<Entry>,
+    pending?: PendingEffects,
+  ): Disposable {
     const stop = new AbortController();
     this.#subscriptions.set(name, {
       apply: apply as ApplySection<unknown>,
+      pending,
       stop,
       content: undefined,
       isApplying: false,
@@ -97,8 +108,22 @@ export class NodeSections {
     if (!subscription.isApplying) void this.#apply(name, subscription);
   }
 
+  /** Versions are confirmed in their order. */
+  #confirm(name: string, subscription: Subscription, version: number): void {
+    const waits = [subscription.confirming ?? [], subscription.pending?.() ?? []].flat();
+    if (waits.length === 0) {
+      this.#options.reports.sectionApplied({ name, version });
+      return;
+    }
+    const confirming = Promise.all(waits).then(() => {
+      if (subscription.confirming === confirming) subscription.confirming = undefined;
+      this.#options.reports.sectionApplied({ name, version });
+    });
+    subscription.confirming = confirming;
+  }
+
   async #apply(name: string, subscription: Subscription): Promise<void> {
-    const { log, reports, world } = this.#options;
+    const { log, world } = this.#options;
     const { signal } = subscription.stop;
     subscription.isApplying = true;
     let applied: Content | undefined;
@@ -109,7 +134,7 @@ export class NodeSections {
       const { content } = subscription;
       try {
         await subscription.apply(content.entries, content.version);
-        reports.sectionApplied({ name, version: content.version });
+        this.#confirm(name, subscription, content.version);
         [applied, failures] = [content, 0];
       } catch (error) {
         log.error({ section: name, error: messageOf(error) }, "cannot apply a section of the node's state; retrying");

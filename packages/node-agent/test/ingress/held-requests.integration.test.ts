@@ -1,7 +1,7 @@
 // Requires: haproxy, openssl
 
 import { once } from 'node:events';
-import { createServer, type RequestListener } from 'node:http';
+import { createServer, type RequestListener, type ServerResponse } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { connect as connectTls, createServer as createTlsServer } from 'node:tls';
 import { promisify } from 'node:util';
@@ -92,6 +92,24 @@ test('a request that moves to the next worker passes each filter once', async ()
   const echo = JSON.parse(body) as Echo;
   expect(echo).toMatchObject({ url: '/v1/cart', headers: { 'x-user': 'ann', 'x-forwarded-for': '127.0.0.1' } });
   expect(Object.keys(echo.headers).filter((name) => /berth|authorization/.test(name))).toEqual([]);
+});
+
+test('the removal of the last pod is confirmed after its open request, and delays no other change', async () => {
+  await using lab = await ProxyLab.open();
+  const arrival = Promise.withResolvers<ServerResponse>();
+  const routes = site('shop.test', route('a'));
+  await lab.serve({ ...routes, ...waking('a', [await pod(lab, (_request, response) => arrival.resolve(response))]) });
+  const reply = lab.get('shop.test', '/');
+  const response = await arrival.promise;
+  const beganMs = performance.now();
+  await lab.serve({ ...routes, ...waking('a') });
+  const drainedMs = lab.proxy.draining?.then(() => performance.now());
+  await lab.serve({ ...routes, ...waking('a', [await pod(lab)]) });
+  await lab.echo('shop.test', '/');
+  // The request stays open, so the wait ends at its limit.
+  expect(await drainedMs).toBeGreaterThanOrEqual(beganMs + 2000);
+  response.end();
+  expect([(await reply).status, lab.proxy.draining]).toEqual([200, undefined]);
 });
 
 test('denied requests and ACME challenges wake nothing', async () => {
