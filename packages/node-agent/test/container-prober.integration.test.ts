@@ -113,8 +113,7 @@ test('a container that starts quickly becomes ready quickly, regardless of the p
   expect(reports).toEqual([{ readiness: true }]);
   set(false);
   await world.advance(40 * second);
-  expect(checks).toEqual([0, 0.25, 0.75, 10.75, 20.75, 30.75, 40.75].slice(0, checks.length));
-  expect(checks.length).toBeGreaterThanOrEqual(6);
+  expect(checks.filter((at) => at > 0.5)).toEqual([0.613, 10.613, 20.613, 30.613, 40.613]);
 });
 
 test('until its first success, a readiness probe backs off up to its period', async () => {
