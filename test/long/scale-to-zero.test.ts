@@ -114,7 +114,7 @@ test('20 wakes answer their first request, change no route status, and lose no p
   expect(await cluster.berth('network', 'policies', '-n', 'shop')).not.toContain('DENIED BY');
   expect(await inShop('describe', 'hpa', 'web0')).toContain('Woken because Ingress shop/web0-ingress has a request');
   expect(await routeVersions()).toBe(versions);
-}, 600_000);
+});
 
 test('500 POSTs arrive once each, across a reload and a change of the leader', async () => {
   await untilAsleep();
@@ -131,7 +131,7 @@ test('500 POSTs arrive once each, across a reload and a change of the leader', a
   expect(new Set((await replies).map(({ status }) => status))).toEqual(new Set([200]));
   expect((await send('web0', 0, { path: '/bodies' })).bodies?.toSorted()).toEqual(bodies.toSorted());
   await inShop('delete', 'ingress', 'other');
-}, 300_000);
+});
 
 test('an open WebSocket prevents sleep, also after a reload', async () => {
   const socket = connect(80, addressOf(0)).setEncoding('utf8');
@@ -152,7 +152,7 @@ test('an open WebSocket prevents sleep, also after a reload', async () => {
   await inShop('delete', 'ingress', 'other');
   socket.destroy();
   await untilAsleep();
-}, 600_000);
+});
 
 test('no request fails in 100 races with the scale-down', async () => {
   const [{ path }] = kubectlPrograms();
@@ -189,7 +189,7 @@ test('no request fails in 100 races with the scale-down', async () => {
   await Promise.all([waking, ...races]);
   process.stdout.write(`responses in ${races.length} races: ${JSON.stringify([...counts])}\n`);
   expect([races.length, [...counts.keys()].filter((result) => result.startsWith('status'))]).toEqual([100, []]);
-}, 900_000);
+});
 
 test('a new revision wakes its service, and one that cannot start is a problem', async () => {
   await untilAsleep();
@@ -198,4 +198,4 @@ test('a new revision wakes its service, and one that cannot start is a problem',
   expect(await sleepReason('web3')).toBe('WakeFailed');
   const { code, stdout } = await cluster.attemptBerth(['status']);
   expect([code, stdout]).toEqual([1, expect.stringContaining('its workload cannot be woken')]);
-}, 600_000);
+});

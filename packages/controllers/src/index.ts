@@ -1,6 +1,5 @@
 export { allControllers, backupControllers } from './all-controllers.ts';
 export { reconcileWithoutMetrics } from './autoscaler/autoscaler-controller.ts';
-export { servicesWokenBy, wakeablesBehind, wakeInputs } from './autoscaler/wakeables.ts';
 export { firstBatch, nextBatch, verificationBatch } from './backup/backup-batches.ts';
 export { claimsToBackUp, isInPlace } from './backup/backup-claims.ts';
 export { backupTaskSource } from './backup/backup-node-tasks.ts';
@@ -59,3 +58,4 @@ export { dataSourceOf, localProvisioningError, newLocalVolume } from './volume/l
 export { isProvisionedExternally } from './volume/pending-claim.ts';
 export { boundStatus, volumeStatus, withClaim, withVolume } from './volume/volume-binding.ts';
 export { classOf, findVolume, freeVolumes } from './volume/volume-matching.ts';
+export { servicesWokenBy, wakeablesBehind, wakeInputs } from './wakeables.ts';

@@ -1,5 +1,6 @@
 import { ingressMetrics, type Kind, resources } from '@berth/api';
 import { expect, test } from 'vitest';
+import { ingress, linesOf, pathTo } from './compared-shop.ts';
 import { plan, stateOf, writesAtRest } from './forked-state.ts';
 import { RollingCluster } from './rolling-cluster.ts';
 
@@ -64,4 +65,15 @@ test('its disruption budget delays no drain, and it wakes on another node', asyn
   );
   await cluster.release('v2', 30);
   expect(cluster.pods('v2').map(({ spec }) => spec.nodeName === nodeName)).toEqual([false]);
+});
+
+test('a plan counts the route of a sleeping workload as served, until nothing wakes it', async () => {
+  await using cluster = await asleep();
+  const route = ingress('web', 'shop.test', [pathTo('/', 'web')], { ingressClassName: 'berth' });
+  const planned = async (step: object) => plan(await stateOf(cluster.fork), { namespace: 'default', steps: [step] });
+  expect(await planned({ apply: { objects: [route] } })).toMatchObject({ verdict: 'passed', runs: [{ findings: [] }] });
+  await cluster.apply(route);
+  await cluster.pass(10);
+  const { runs, verdict } = await planned({ delete: 'horizontalpodautoscaler/web' });
+  expect([verdict, runs.flatMap(linesOf)]).toEqual(['failed', [expect.stringContaining('is no longer served')]]);
 });

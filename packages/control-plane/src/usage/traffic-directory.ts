@@ -1,7 +1,7 @@
 import { type Pod, proxySection, type RouteTraffic, type Stored, sumOfRequests } from '@berth/api';
 import type { PodTraffic } from '@berth/controllers';
 import type { World } from '@berth/world';
-import { DemandDirectory, type DemandReports } from '../ingress/demand-directory.ts';
+import { DemandDirectory, type DemandReports } from './demand-directory.ts';
 import { RevisionTrafficLog } from './revision-traffic.ts';
 
 /** An agent reports every 5 s while its figures change. After this time, they describe only the past. */

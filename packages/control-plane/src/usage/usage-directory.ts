@@ -1,6 +1,6 @@
 import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
-import type { DemandReports } from '../ingress/demand-directory.ts';
+import type { DemandReports } from './demand-directory.ts';
 import { TrafficDirectory } from './traffic-directory.ts';
 
 /** The latest usage report of one node. */

@@ -14,6 +14,7 @@ import { findCondition } from '../conditions.ts';
 import type { AnyObject, Controller, Now, Plan, View, Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
+import { wakeableOf, wakeablesBehind, wakerOf } from '../wakeables.ts';
 import { type AutoscalerCondition, evaluationWrites } from './autoscaler-status.ts';
 import { withCanaryLoad } from './canary-load.ts';
 import { type KnownRecommendation, recommendationOf, toleranceOf } from './metric-recommendation.ts';
@@ -28,7 +29,6 @@ import {
 } from './scaling-history.ts';
 import { limited, stabilized } from './scaling-limits.ts';
 import { type AwakeReason, needOf, sleepCondition, sleepObstacle } from './sleep-rules.ts';
-import { wakeableOf, wakeablesBehind, wakerOf } from './wakeables.ts';
 
 type Autoscaler = Stored<HorizontalPodAutoscaler>;
 

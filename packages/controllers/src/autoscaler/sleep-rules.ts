@@ -22,8 +22,8 @@ import { hasUntriedRevision } from '../deployment/rollout-start.ts';
 import { isActive } from '../pod-state.ts';
 import { looksUnhealthy } from '../replica-health.ts';
 import { isUnschedulable, waiting } from '../rollout/wait-condition.ts';
+import type { StoredWakeable } from '../wakeables.ts';
 import type { AutoscalerCondition } from './autoscaler-status.ts';
-import type { StoredWakeable } from './wakeables.ts';
 
 /** Why a workload that can be woken needs a replica. */
 export interface AwakeReason {

@@ -1,9 +1,9 @@
 import { canarySteps, monitorSeconds } from '@berth/api';
-import { wakerOf } from '../autoscaler/wakeables.ts';
 import type { View, Write } from '../controller.ts';
 import { unmetDependencies } from '../order/pod-dependency.ts';
 import { isProven, rollbackOf } from '../rollout/rollback-annotations.ts';
 import type { Wait } from '../rollout/wait-condition.ts';
+import { wakerOf } from '../wakeables.ts';
 import { lastGood, provenWrite } from './auto-rollback.ts';
 import {
   allSets,

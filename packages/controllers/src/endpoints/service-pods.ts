@@ -40,7 +40,7 @@ function isReachable(ip: string): boolean {
   return isIpAddress(ip) && checkEndpointAddress(ip) === undefined;
 }
 
-export function servicesOfPod(pod: AnyObject, view: Pick<View, 'of'>): readonly ObjectKey[] {
+export function servicesOfPod(pod: AnyObject, view: View): readonly ObjectKey[] {
   const { labels = {}, namespace = '' } = pod.metadata;
   const services = view.of(resources.services);
   return selecting(namespace, labels, (key) => services.by('selector', key))

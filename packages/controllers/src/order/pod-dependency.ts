@@ -13,13 +13,13 @@ import {
   startDependencies,
   waitsForWorkloads,
 } from '@berth/api';
-import { wakerOf } from '../autoscaler/wakeables.ts';
 import { findCondition, withCondition } from '../conditions.ts';
 import type { AnyObject, Controller, Plan, View } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import { isReady } from '../pod-state.ts';
 import { looksUnhealthy } from '../replica-health.ts';
+import { wakerOf } from '../wakeables.ts';
 import { findWorkload, workloadOf, workloadResources } from './pod-workload.ts';
 import { isUpgrade, replicasToReplace } from './upgrade-order.ts';
 

@@ -7,10 +7,10 @@ import {
   type Stored,
   sleepStateOf,
 } from '@berth/api';
-import { type StoredWakeable, wakeablesBehind } from '../autoscaler/wakeables.ts';
 import type { View } from '../controller.ts';
 import { targetPort } from '../endpoints/service-pods.ts';
 import { serviceNameLabel } from '../endpoints/slice-labels.ts';
+import { type StoredWakeable, wakeablesBehind } from '../wakeables.ts';
 import type { ProxyAccess } from './proxy-access.ts';
 import { type RouteProblem, reachesAllPorts, servicePort } from './route-inputs.ts';
 

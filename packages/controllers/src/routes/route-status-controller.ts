@@ -1,10 +1,10 @@
 import { formatTime, type Node, networkSettingsKey, resources, type Stored, servingProxyOf } from '@berth/api';
-import { servicesWokenBy, wakeInputs } from '../autoscaler/wakeables.ts';
 import { type ClaimRecord, claimWrites } from '../claim-record.ts';
 import type { AnyObject, Controller, Now, Plan, View, Write } from '../controller.ts';
 import { servicesOfPod } from '../endpoints/service-pods.ts';
 import { serviceNameLabel } from '../endpoints/slice-labels.ts';
 import { objectKey } from '../object-key.ts';
+import { servicesWokenBy, wakeInputs } from '../wakeables.ts';
 import { certificateSecretKeys } from './certificate-copy-controller.ts';
 import { listenerClaimsName } from './certificate-owners.ts';
 import { dateRecheck } from './certificate-problems.ts';

@@ -220,7 +220,7 @@ const wakeBugs: readonly Mutant[] = [
   ]),
   mutant('W4', 'a missing report counts as no traffic', [sleepRules, 'return !isReporting &&', 'return false &&']),
   mutant('W5', 'a new leader ignores the reports from before its term', [
-    'control-plane/src/ingress/demand-directory.ts',
+    'control-plane/src/usage/demand-directory.ts',
     'for (const nodeName of reports.all(proxySection).keys()) this.#read(nodeName);',
     '',
   ]),

@@ -1,8 +1,8 @@
 import { ingressMetrics, proxySection } from '@berth/api';
 import { FakeWorld } from '@berth/testing';
 import { expect, test } from 'vitest';
-import { DemandDirectory } from '../../src/ingress/demand-directory.ts';
 import { NodeReports } from '../../src/sections/node-reports.ts';
+import { DemandDirectory } from '../../src/usage/demand-directory.ts';
 import { trafficValue } from '../../src/usage/traffic-series.ts';
 
 const source = { kind: 'Ingress', namespace: 'shop', name: 'web' };

@@ -2,15 +2,15 @@ import {
   type HorizontalPodAutoscaler,
   resources,
   type Stored,
+  selecting,
   selectsWorkload,
   type Wakeable,
   type WakeableWorkload,
   wakesOnRequest,
   wakingAutoscaler,
 } from '@berth/api';
-import type { AnyObject, ObjectKey, Resource, View } from '../controller.ts';
-import { servicesOfPod } from '../endpoints/service-pods.ts';
-import { keyOf } from '../object-key.ts';
+import type { AnyObject, ObjectKey, Resource, View } from './controller.ts';
+import { keyOf, objectKey } from './object-key.ts';
 
 type Objects = Pick<View, 'of'>;
 
@@ -60,5 +60,6 @@ export function servicesWokenBy(view: Objects, object: AnyObject): readonly Obje
       : wakerOf(view, object) && (object as Stored<WakeableWorkload>);
   if (workload === undefined) return [];
   const labels = workload.spec.template.metadata?.labels ?? {};
-  return servicesOfPod({ ...workload, metadata: { ...workload.metadata, labels } }, view);
+  const select = (key: string) => view.of(services).by('selector', key);
+  return selecting(workload.metadata.namespace ?? '', labels, select).map(objectKey);
 }
