@@ -22,6 +22,7 @@ import {
   failingRelease,
   namespaces,
   type PodChange,
+  sleeperName,
   templateQuota,
   type VolumeOperation,
   type Workload,
@@ -252,7 +253,8 @@ export class User {
   async #disrupt({ app, kind, pick }: Extract<Change, { kind: PodChange }>): Promise<void> {
     const pods = this.#observer.state.pods.filter((pod) => (app === undefined ? isActive(pod) : appOf(pod) === app));
     const pod = pods[pick % pods.length];
-    if (pod === undefined) return;
+    // Without its label, the sleeper's only pod would never get the held requests.
+    if (pod === undefined || (kind === 'unlabel-pod' && appOf(pod) === sleeperName.name)) return;
     const { metadata } = pod;
     const { abandoned, deletedByUser } = this.#observer.objects;
     const isForced = kind === 'force-delete-pod' && claimKeyOf(pod) === undefined;
@@ -300,7 +302,7 @@ export class User {
 
 function subjectOf(change: Change): string {
   if ('workload' in change) return change.workload.name;
-  if (change.kind === 'request') return `request at ${change.at}`;
+  if (change.kind === 'request') return JSON.stringify(change);
   if (change.kind === 'maintain' || change.kind === 'operate') return change.name;
   return 'node' in change ? change.node : `pod ${change.pick}`;
 }

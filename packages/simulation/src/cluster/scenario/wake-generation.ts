@@ -14,10 +14,12 @@ export function drawWakes(seed: number, { nodes }: Settings, durationMs: number)
     idleSeconds: random.pick([0, 0, 5]),
     ...(random.chance(0.5) && { probe: true }),
   };
-  const requests = Array.from({ length: random.between(2, 4) }, (): Step => {
-    const request = { at: random.pick(hostNames('node', nodes)), openMs: random.pick([0, 0, 45_000]) };
-    const timing = random.chance(0.5) && { afterSleepMs: random.pick([0, 20, 3_000]) };
-    return { atMs: random.between(2_000, durationMs), change: { kind: 'request', ...request, ...timing } };
+  const requests = Array.from({ length: random.between(2, 4) }, (_, index): Step => {
+    const at = random.pick(hostNames('node', nodes));
+    const timing = random.chance(0.5)
+      ? { openMs: 0, afterSleepMs: random.pick([0, 20, 3_000]) + index }
+      : { openMs: random.pick([0, 50_000]) };
+    return { atMs: random.between(2_000, durationMs), change: { kind: 'request', at, ...timing } };
   });
   return [{ atMs: 0, change: { kind: 'apply', workload } }, ...requests];
 }
