@@ -216,6 +216,27 @@ const provocations = {
     /^! Critical deployment default\/web: 0 of 2 replicas are ready/,
     (fixture) => fixture.create(deployments, deployment({ replicas: 2 })),
   ],
+  WakeFailed: [
+    /^! Critical deployment default\/web: it sleeps, and the servers cannot write/,
+    async (fixture) => {
+      const object = {
+        describedObject: { kind: 'Service', name: 'web' },
+        metric: { name: 'berth_ingress_requests_per_second' },
+        target: { type: 'AverageValue', averageValue: '50' },
+      };
+      const scaleTargetRef = { apiVersion: 'apps/v1', kind: 'Deployment', name: 'web' };
+      const spec = { scaleTargetRef, minReplicas: 0, maxReplicas: 1, metrics: [{ type: 'Object', object }] };
+      await fixture.create(deployments, deployment({ replicas: 0 }));
+      await fixture.create('/apis/autoscaling/v2/namespaces/default/horizontalpodautoscalers', {
+        metadata: { name: 'web' },
+        spec,
+      });
+      await expect
+        .poll(async () => JSON.stringify(await printed(fixture.client)))
+        .toContain('Sleeping: deployment default/web');
+      fixture.store.elect({ leaderless: 'no quorum' });
+    },
+  ],
   ReplicasNotCreated: [
     /^! Warning deployment default\/web: .*exceeded quota/,
     async (fixture) => {
