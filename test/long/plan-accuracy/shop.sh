@@ -2,7 +2,7 @@
 # The programs of the shop. Each image sets ROLE and VERSION. The web server runs this file again for /cgi-bin/orders.
 trap 'exit 0' TERM
 
-fetch() { wget -q -T 2 -O - "$1"; }
+fetch() { timeout 3 wget -q -O - "$1"; }
 store() { fetch "$STORE_URL/cgi-bin/orders?$STORE_PASSWORD/$1"; }
 serve() { httpd -f -p "${PORT:-$1}" -h /srv & wait $!; }
 
