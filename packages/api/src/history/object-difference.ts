@@ -65,7 +65,9 @@ export function objectDifference(
 type Show = (value: unknown, field: string) => string;
 
 function difference(field: string, before: unknown, after: unknown, show: Show): FieldDifference {
-  const [old, now] = differingLine(before, after);
+  const lines = differingLine(before, after);
+  const [oldText, newText] = lines.map((value) => (value === undefined ? undefined : show(value, field)));
+  const [old, now] = oldText === newText && oldText?.endsWith('…') ? differingEnds(...lines) : lines;
   return {
     field,
     ...(old === undefined ? {} : { before: show(old, field) }),
@@ -80,6 +82,16 @@ function differingLine(before: unknown, after: unknown): readonly [unknown, unkn
   const [old, now] = [before.split('\n'), after.split('\n')];
   const at = old.findIndex((line, index) => line !== now[index]);
   return at < 0 ? ['', now[old.length]] : [old[at], now[at] ?? ''];
+}
+
+/** For long values with the same start, returns their texts from shortly before the first difference. */
+function differingEnds(before: unknown, after: unknown): readonly [string, string] {
+  const textOf = (value: unknown): string => (typeof value === 'string' ? value : JSON.stringify(value));
+  const [old, now] = [textOf(before), textOf(after)];
+  let at = 0;
+  while (at < old.length && old[at] === now[at]) at++;
+  const start = Math.max(0, at - displayedLengthMax / 2);
+  return [`…${old.slice(start)}`, `…${now.slice(start)}`];
 }
 
 /** Calls `differs` for each leaf field that differs. */
