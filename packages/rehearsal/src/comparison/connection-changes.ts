@@ -132,8 +132,16 @@ export function compareConnections(comparison: Comparison, pair: ConnectionPair)
     const earlier = comparison.before.workloads.get(client.id);
     const old = earlier === undefined ? [] : pair.before.usesOf(earlier);
     const uses = pair.after.usesOf(client);
+    const kept = new Set(uses.map(identityOf));
+    const dropped = old.filter((each) => each.obstacle === undefined && !kept.has(identityOf(each)));
+    const known = {
+      client,
+      denied,
+      old: Map.groupBy(old, addressOf),
+      dropped: Map.groupBy(dropped, ({ origin }) => origin),
+    };
     for (const use of uses) {
-      const problem = problemOf(comparison, pair, { client, old, uses, denied }, use);
+      const problem = problemOf(comparison, pair, known, use);
       if (problem !== undefined) comparison.add('connectionsAllowed', problem);
     }
     const cause =
@@ -152,12 +160,15 @@ export function compareConnections(comparison: Comparison, pair: ConnectionPair)
   noteOtherDenials(comparison, pair);
 }
 
-const identityOf = ({ host, origin, port }: Mention): string => `${origin} ${host}:${port}`;
+const addressOf = ({ host, port }: Mention): string => `${host}:${port}`;
+const identityOf = (mention: Mention): string => `${mention.origin} ${addressOf(mention)}`;
 
 interface ClientUses {
   readonly client: Workload;
-  readonly old: readonly Use[];
-  readonly uses: readonly Use[];
+  /** Its earlier uses, by host and port. */
+  readonly old: ReadonlyMap<string, readonly Use[]>;
+  /** Those that worked and that it no longer has, by origin. */
+  readonly dropped: ReadonlyMap<string, readonly Use[]>;
   /** The mentions of all workloads that led nowhere before. One of a shared ConfigMap is no evidence of use. */
   readonly denied: ReadonlySet<string>;
 }
@@ -165,12 +176,12 @@ interface ClientUses {
 function problemOf(
   comparison: Comparison,
   pair: ConnectionPair,
-  { client, denied, old, uses }: ClientUses,
+  { client, denied, dropped, old }: ClientUses,
   use: Use,
 ): Problem | undefined {
   const { host, obstacle, origin, port } = use;
   if (obstacle === undefined) return undefined;
-  const same = old.find((each) => each.host === host && each.port === port);
+  const same = old.get(addressOf(use))?.[0];
   const service = use.service ?? same?.service;
   const target = service === undefined ? undefined : idOf('Service', service.metadata);
   const problem = (severity: Problem['severity'], message: string, name = target): Problem => ({
@@ -187,12 +198,7 @@ function problemOf(
     const isNoted = same.obstacle?.kind === 'policy' && comparison.changes.concerns(client.namespace);
     return isNoted ? problem('existing', `${client.id} cannot reach ${named}: ${cause}`) : undefined;
   }
-  const replaced = old.find(
-    (each) =>
-      each.origin === origin &&
-      each.obstacle === undefined &&
-      !uses.some((now) => identityOf(now) === identityOf(each)),
-  );
+  const replaced = dropped.get(origin)?.[0];
   if (target !== undefined && replaced !== undefined)
     return problem('failure', `${client.id} cannot reach ${named}: ${obstacle.message}`);
   if (target !== undefined)

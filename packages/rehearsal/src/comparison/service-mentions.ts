@@ -109,13 +109,14 @@ export class ServiceMentions {
 
   #inSettings(workload: Workload): readonly Mention[] {
     const { settings } = workload.config;
+    const texts = new Map(settings.map(({ container, name, text }) => [`${container} ${name}`, text]));
     return settings.flatMap((setting) => {
       const { container, isSecret, kind, name } = setting;
       const text = kind === 'variable' ? `${name}=${setting.text}` : setting.text;
       const addresses = this.#addresses.get(text) ?? addressesIn(text);
       this.#addresses.set(text, addresses);
       const portName = kind === 'variable' && /HOST$/.test(name) ? name.replace(/HOST$/, 'PORT') : undefined;
-      const paired = portName && settings.find((each) => each.container === container && each.name === portName)?.text;
+      const paired = portName && texts.get(`${container} ${portName}`);
       const linked = [...text.matchAll(/\b([A-Z][A-Z\d_]{0,62})_SERVICE_HOST\b(?!=)/g)].map(([, service = '']) => ({
         host: service.toLowerCase(),
         port: undefined,

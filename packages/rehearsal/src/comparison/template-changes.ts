@@ -20,11 +20,13 @@ type ContainerProblem = readonly [severity: Problem['severity'], aspect: string,
 const memoryMargin = 1.25;
 /** An agent reports only this many images, the largest first. */
 const reportedImagesMax = 50;
+/** `$A`, `${A}`, `$(A)` or `env.A`, without a default value. */
+const variableReference = /(?:\$[({]?|env\.)(?=(\w+)\b(?!:?-|\s*(?:\|\||\?\?)))/g;
 
 /** What a changed pod template or ConfigMap proves, or strongly suggests, about the containers that will run. */
 export function compareTemplates(comparison: Comparison, usage: ExportHeader['usage']): void {
   const images = new NodeImages(comparison.before);
-  const unseen = new Set<string>();
+  const [unseen, newPaths, lowerLimits] = [new Set<string>(), new Set<string>(), new Set<string>()];
   for (const workload of comparison.after.workloads.values()) {
     const earlier = comparison.before.workloads.get(workload.id);
     if (!comparison.changes.concerns(workload.namespace) || (workload.isIdle && earlier?.isIdle === true)) continue;
@@ -37,6 +39,8 @@ export function compareTemplates(comparison: Comparison, usage: ExportHeader['us
       const old = earlier && containersOf(earlier.template).find(({ name }) => name === container.name);
       const change = { workload, container, earlier, old };
       if (old?.image !== container.image) unseen.add(container.image ?? '');
+      if (hasNewProbePath(change)) newPaths.add(workload.id);
+      if (hasLowerMemoryLimit(change)) lowerLimits.add(workload.id);
       const problems = [
         ...(comparison.changes.deployed.has(workload.id) ? [] : imageProblems(comparison, images, change)),
         ...probeProblems(comparison.before, change),
@@ -57,6 +61,22 @@ export function compareTemplates(comparison: Comparison, usage: ExportHeader['us
   }
   if (unseen.size > 0)
     comparison.notJudged.add(`whether the image ${listed(unseen)} can be pulled, and what it contains`);
+  if (newPaths.size > 0) comparison.notJudged.add(`whether ${listed(newPaths)} responds at the new path of its probe`);
+  if (lowerLimits.size > 0)
+    comparison.notJudged.add(
+      `whether the lower memory limit of ${listed(lowerLimits)} is enough at its start and under load`,
+    );
+}
+
+function hasNewProbePath({ container, old }: ContainerChange): boolean {
+  const pathsOf = ({ livenessProbe, readinessProbe, startupProbe }: Container): readonly string[] =>
+    [livenessProbe, readinessProbe, startupProbe].flatMap((probe) => probe?.httpGet?.path ?? []);
+  return old !== undefined && pathsOf(container).some((path) => !pathsOf(old).includes(path));
+}
+
+function hasLowerMemoryLimit({ container, old }: ContainerChange): boolean {
+  const limitOf = ({ resources }: Container): number => wholeAmount(resources?.limits?.['memory'] ?? '0') || Infinity;
+  return old !== undefined && limitOf(container) < limitOf(old);
 }
 
 /** As Docker lists an image. */
@@ -214,6 +234,8 @@ function settingProblems({ container, earlier, workload }: ContainerChange): rea
     config.settings.filter((each) => each.container === container.name),
   );
   const present = new Map(now.map((setting) => [`${setting.kind} ${setting.name}`, setting]));
+  const texts = now.map(({ text }) => text).join('\0');
+  let referenced: ReadonlySet<string | undefined> | undefined;
   return old.flatMap((setting): readonly ContainerProblem[] => {
     const { kind, name } = setting;
     const kept = present.get(`${kind} ${name}`);
@@ -224,11 +246,8 @@ function settingProblems({ container, earlier, workload }: ContainerChange): rea
     }
     if (kind === 'file' && container.volumeMounts?.some(({ mountPath, subPath }) => subPath && mountPath === name))
       return [['failure', `file${name}`, `mounts ${name} with a subPath that its volume no longer has`]];
-    const reference =
-      kind === 'variable' && /^\w+$/.test(name)
-        ? new RegExp(`(?:\\$[({]?|env\\.)${name}\\b(?!:?-|\\s*(?:\\|\\||\\?\\?))`)
-        : undefined;
-    const isUsed = now.some(({ text }) => (kind === 'file' ? text.includes(name) : reference?.test(text)));
+    referenced ??= new Set(texts.matchAll(variableReference).map(([, variable]) => variable));
+    const isUsed = kind === 'file' ? texts.includes(name) : referenced.has(name);
     return isUsed
       ? [['warning', kind === 'file' ? `file${name}` : name, `loses the ${kind} ${name}, but still refers to it`]]
       : [];
