@@ -232,3 +232,17 @@ export async function exportedRun(
 export function linesOf({ findings }: PlanRun): readonly string[] {
   return findings.map(({ id, message, severity }) => `${severity} ${id} ${message}`);
 }
+
+/** A team that may list the namespaced kinds of its own namespace, except those given. */
+export function teamView(...hidden: readonly string[]): Record<string, readonly string[]> {
+  const all = [
+    ...Object.values(resources),
+    ...['gateways', 'httproutes', 'gatewayclasses'].map((plural) => ({
+      resource: `${plural}.gateway.networking.k8s.io`,
+      namespaced: plural !== 'gatewayclasses',
+    })),
+  ];
+  return Object.fromEntries(
+    all.map(({ namespaced, resource }) => [resource, namespaced && !hidden.includes(resource) ? ['shop'] : []]),
+  );
+}

@@ -184,7 +184,7 @@ test.each<readonly [string, readonly object[], RegExp]>([
   [
     'a claim that an emptyDir replaces',
     change(shop.store, { 'pod/volumes/0': { name: 'data', emptyDir: {} } }),
-    /^warning mount:deployment\/shop\/store:uploads /,
+    /^failure mount:deployment\/shop\/store:uploads /,
   ],
   [
     'a workload that is confined to a zone',

@@ -19,6 +19,7 @@ import {
   service,
   shop,
   shopState,
+  teamView,
 } from './compared-shop.ts';
 import { applyAll, deployment, plan, stateOf } from './forked-state.ts';
 
@@ -210,20 +211,6 @@ test('an ordinary change opens no fork for a zone, and a cluster over the limit 
   expect((await plan(large, { steps: [pinned], strict: true })).verdict).toBe('failed');
 });
 
-/** A team that may list the namespaced kinds of its own namespace, except those given. */
-function teamView(...hidden: readonly string[]): Record<string, readonly string[]> {
-  const all = [
-    ...Object.values(resources),
-    ...['gateways', 'httproutes', 'gatewayclasses'].map((plural) => ({
-      resource: `${plural}.gateway.networking.k8s.io`,
-      namespaced: plural !== 'gatewayclasses',
-    })),
-  ];
-  return Object.fromEntries(
-    all.map(({ namespaced, resource }) => [resource, namespaced && !hidden.includes(resource) ? ['shop'] : []]),
-  );
-}
-
 test.each([[[]], [['secrets']]])(
   "a team's plan without %j judges its own routes, and names nothing else",
   async (hidden) => {
@@ -241,6 +228,25 @@ test.each([[[]], [['secrets']]])(
     expect(JSON.stringify(blocked)).not.toMatch(/bank|vault/);
   },
 );
+
+test('the report shows where two long values differ', async () => {
+  const steps = [apply(edited(shop.site, { 'spec/rules/0/http/paths/1/backend/service/name': 'apy' }))];
+  const { effects } = await exportedRun(state, { steps });
+  expect(effects[0]?.detail).toMatch(/^rules ….*"api".* -> ….*"apy"/);
+});
+
+test('the report names the new probe paths and lower memory limits that it cannot judge', async () => {
+  const notJudged = async (values: Record<string, unknown>) =>
+    (await exportedRun(state, { steps: [apply(edited(shop.web, values))] })).notJudged?.join('\n');
+  const risky = await notJudged({ 'main/readinessProbe/httpGet/path': '/up', 'main/resources/limits/memory': '200Mi' });
+  expect(risky).toContain('whether deployment/shop/web responds at the new path of its probe');
+  expect(risky).toContain('the lower memory limit of deployment/shop/web');
+  const usual = {
+    'main/livenessProbe': { httpGet: { path: '/', port: 'http' } },
+    'main/resources/limits/memory': '1Gi',
+  };
+  expect(await notJudged(usual)).not.toMatch(/probe|memory/);
+});
 
 test('the report says which certificates it has not seen, and quotes no value of a Secret', async () => {
   const { notJudged } = await exportedRun(state, { steps: [apply(shop.leftover)] });

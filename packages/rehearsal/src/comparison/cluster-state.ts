@@ -75,7 +75,7 @@ export class ClusterState implements ObjectView {
     );
     if (state.withheld.has(configMaps.resource, settingsPlace.namespace)) {
       const assumed = { apiVersion: 'v1', kind: 'ConfigMap', metadata: settingsPlace, data: newClusterNetworkSettings };
-      lists.set(configMaps.resource, [assumed as ApiObject as Stored<ApiObject>, ...cache.of(configMaps).list()]);
+      lists.set(configMaps.resource, [...cache.of(configMaps).list(), assumed as ApiObject as Stored<ApiObject>]);
     }
     const indexes = new Map<string, KindCache<ApiObject>>();
     this.withheld = state.withheld;

@@ -3,6 +3,7 @@ import { objectKey } from '@berth/registry';
 import { controllerOf, counted } from '@berth/scenario';
 import { type ClusterState, idOf, type Workload } from './cluster-state.ts';
 import { type Comparison, listed } from './comparison.ts';
+import { compareMounts } from './mount-changes.ts';
 
 const { backups, persistentVolumeClaims: claims, persistentVolumes: volumes } = resources;
 const restorableStates: readonly string[] = ['Stored', 'Verifying', 'Verified'];
@@ -84,35 +85,4 @@ function backupText(state: ClusterState, { metadata }: Stored<PersistentVolumeCl
     .toSorted((a, b) => (b.status?.startedAt ?? '').localeCompare(a.status?.startedAt ?? ''));
   if (newest !== undefined) return `its newest backup is ${objectKey(newest.metadata)} of ${newest.status?.startedAt}`;
   return `no Backup ${state.withheld.has(backups.resource, 'kube-system') ? 'that you may list ' : ''}has a copy of it`;
-}
-
-/** The data stays in its claim, but the application finds an empty directory or other data. */
-function compareMounts(comparison: Comparison, workload: Workload): void {
-  const earlier = comparison.before.workloads.get(workload.id);
-  if (earlier === undefined || earlier.pods.length === 0 || workload.isIdle) return;
-  const [old = [], now = []] = [earlier, workload].map(({ template }) =>
-    podClaims(template).flatMap(({ isEphemeral, name, readOnly, volume }) =>
-      template.spec.containers
-        .flatMap(({ volumeMounts = [] }) => volumeMounts)
-        .filter((mount) => mount.name === volume && !isEphemeral)
-        .map((mount) => ({
-          name,
-          path: mount.mountPath,
-          part: mount.subPath,
-          isReadOnly: readOnly || mount.readOnly === true,
-        })),
-    ),
-  );
-  for (const { isReadOnly, name, part, path } of old) {
-    const kept = now.find((each) => each.name === name && each.path === path && each.part === part);
-    if (kept !== undefined && (isReadOnly || !kept.isReadOnly)) continue;
-    const loss = kept === undefined ? 'no longer finds' : 'can no longer write';
-    const message = `${workload.id} ${loss} the data of the claim ${name} at ${path}`;
-    comparison.add('dataKept', {
-      id: `mount:${workload.id}:${name}`,
-      subject: workload.id,
-      message,
-      severity: 'warning',
-    });
-  }
 }

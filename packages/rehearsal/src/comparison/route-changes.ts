@@ -13,6 +13,7 @@ import {
   type Stored,
 } from '@berth/api';
 import { missingReference, type RequestOutcome } from '@berth/controllers';
+import { objectKey } from '@berth/registry';
 import { nearestNames } from '@berth/scenario';
 import type { ObjectView } from '../model/route-stand-ins.ts';
 import { idOf } from './cluster-state.ts';
@@ -27,7 +28,9 @@ import {
   type ServedRoutes,
   servicesOf,
 } from './served-routes.ts';
+import { withheldParents } from './withheld-gateways.ts';
 
+const notListable = 'which you may not list, so the plan cannot tell whether it exists';
 const sourceId = (source: RouteSource | undefined): string => (source === undefined ? '' : idOf(source.kind, source));
 
 /** Each request that reached a ready pod must still do so, and each new one must. */
@@ -169,7 +172,9 @@ function causeOf(
     .flatMap((resource) => comparison.after.of(resource).get(id.slice(id.indexOf('/') + 1)) ?? [])
     .find(({ kind, metadata }) => idOf(kind, metadata) === id);
   const faults =
-    object !== undefined && !routes.findings.has(id) ? [unservedCause(routes.view, object).text] : routes.faultsOf(id);
+    object !== undefined && !routes.findings.has(id)
+      ? [unservedCause(comparison, routes.view, object).text]
+      : routes.faultsOf(id);
   return faults.length === 0 ? (failure?.message ?? '') : faults.slice(0, 2).join('; ');
 }
 
@@ -188,6 +193,7 @@ function isUnknown({ after: { withheld }, notJudged }: Comparison, cause: string
 
 /** Why the built-in ingress ignores an object. `isForeign`: another controller may serve it. */
 function unservedCause(
+  { after }: Comparison,
   view: ObjectView,
   object: Stored<ApiObject>,
 ): { readonly text: string; readonly isForeign: boolean } {
@@ -195,6 +201,9 @@ function unservedCause(
     const parents = ((object as Stored<GatewayRoute>).spec?.parentRefs ?? []).map(
       ({ kind = 'Gateway', name, namespace = object.metadata.namespace }) => ({ kind, key: `${namespace}/${name}` }),
     );
+    const hidden = withheldParents(after, object as Stored<GatewayRoute>);
+    if (hidden.length > 0)
+      return { text: `it moves to the Gateway ${listed(hidden)}, ${notListable}`, isForeign: true };
     const isForeign = parents.some(
       ({ key, kind }) => kind !== 'Gateway' || view.of(gatewayResources.gateways).get(key),
     );
@@ -212,6 +221,8 @@ function unservedCause(
   if (mode === 'off') return { text: 'the built-in ingress is off', isForeign: true };
   if (name === undefined)
     return { text: 'it names no ingress class, and no class of Berth is the default', isForeign: true };
+  if (!known.includes(name) && after.withheld.has(resources.ingressClasses.resource))
+    return { text: `it moves to the ingress class ${name}, ${notListable}`, isForeign: true };
   return known.includes(name)
     ? { text: `its ingress class ${name} belongs to another controller`, isForeign: true }
     : { text: `its ingress class ${name} does not exist${nearestNames(name, known)}`, isForeign: false };
@@ -234,13 +245,16 @@ function compareObject(
   )
     return;
   if (now === undefined) {
-    const { isForeign, text } = unservedCause(after.view, object);
-    const { withheld } = comparison.after;
-    const isHidden = withheld.has(
-      object.kind === 'Ingress' ? resources.ingressClasses.resource : gatewayResources.gatewayClasses,
-    );
-    const earlier = routeResources.flatMap((each) => comparison.before.of(each).list(object.metadata.namespace));
-    const isOld = old === undefined && earlier.some(({ metadata }) => metadata.uid === object.metadata.uid);
+    const isIngress = object.kind === 'Ingress';
+    if (!isIngress && withheldParents(comparison.after, object as Stored<GatewayRoute>).length > 0) return;
+    const { isForeign, text } = unservedCause(comparison, after.view, object);
+    const isHidden = isIngress && comparison.after.withheld.has(resources.ingressClasses.resource);
+    const earlier = routeResources
+      .map((each) => comparison.before.of(each).get(objectKey(object.metadata)))
+      .find((each) => each?.metadata.uid === object.metadata.uid);
+    // Another controller, or a Gateway that the user may not list, may have served it.
+    const isOld =
+      old === undefined && earlier !== undefined && !unservedCause(comparison, before.view, earlier).isForeign;
     if (isForeign || isHidden) comparison.notJudged.add('routes of other controllers');
     else add(isOld ? 'existing' : 'failure', `${subject} is not served: ${text}`);
     return;

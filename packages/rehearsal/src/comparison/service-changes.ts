@@ -36,8 +36,13 @@ const isSamePort = (left: ServicePort, right: ServicePort): boolean =>
 export const isOfProxy = ({ metadata }: Service): boolean =>
   metadata.namespace === proxyPeer.namespace && metadata.labels?.['app.kubernetes.io/name'] === 'berth-ingress';
 
-/** Each port of a Service that reached a ready pod must still do so. */
-export function compareServices(comparison: Comparison, pair: ConnectionPair, routes: RoutePair): void {
+/** Each port of a Service that reached a ready pod must still do so. `judged` has the backends of further routes. */
+export function compareServices(
+  comparison: Comparison,
+  pair: ConnectionPair,
+  routes: RoutePair,
+  judged: ReadonlySet<string>,
+): void {
   const [usedBefore, usedAfter] = (['before', 'after'] as const).map((side) => {
     const named = pair[side].clients.flatMap((client) =>
       pair[side]
@@ -55,7 +60,7 @@ export function compareServices(comparison: Comparison, pair: ConnectionPair, ro
     const change = {
       ...{ key, old, service, working, subject: idOf('Service', service.metadata) },
       used: usedAfter?.get(key)?.map(({ port }) => port) ?? [],
-      hadUsers: usedBefore?.has(key) === true,
+      hadUsers: usedBefore?.has(key) === true || judged.has(key),
     };
     const problems =
       service.spec.type === 'ExternalName'

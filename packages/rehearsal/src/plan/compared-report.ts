@@ -19,7 +19,9 @@ import { compareRoutes } from '../comparison/route-changes.ts';
 import { compareSafeguards } from '../comparison/safeguard-changes.ts';
 import { type RoutePair, routeResources, ServedRoutes } from '../comparison/served-routes.ts';
 import { compareServices, isOfProxy } from '../comparison/service-changes.ts';
+import { compareSharedSecrets } from '../comparison/shared-secrets.ts';
 import { compareTemplates } from '../comparison/template-changes.ts';
+import { compareWithheldGateways } from '../comparison/withheld-gateways.ts';
 import { compareZones } from '../comparison/zone-changes.ts';
 import type { Fork } from '../fork/fork.ts';
 import type { RecordedWrite } from '../fork/object-writes.ts';
@@ -97,14 +99,18 @@ export async function comparedReport(run: FinishedRun): Promise<ComparedReport> 
   );
   if (has('routesServed')) {
     compareRoutes(comparison, routes);
-    compareServices(comparison, connections, routes);
+    const judged = compareWithheldGateways(comparison, routes, run.original);
+    compareServices(comparison, connections, routes, judged);
   }
   if (
     after.withheld.has(resources.configMaps.resource, 'kube-system') &&
     after.of(resources.networkPolicies).list().length > 0
   )
     comparison.notJudged.add('whether the cluster enforces network policies, which the plan assumes');
-  if (has('connectionsAllowed')) compareConnections(comparison, connections);
+  if (has('connectionsAllowed')) {
+    compareConnections(comparison, connections);
+    compareSharedSecrets(comparison, connections);
+  }
   if (has('dataKept')) compareData(comparison);
   if (has('podsReplaceable')) {
     await compareReplacement(comparison, fork, { baseline: run.baseline, failing, hasFaults: hasFaults(request) });

@@ -1,8 +1,10 @@
 import {
   type ApiObject,
   formatTime,
+  gatewayResources,
   type Kind,
   type Node,
+  networkSettingsKey,
   type Pod,
   resourceAmount,
   resources,
@@ -95,6 +97,7 @@ export function forkStateOf(exported: ClusterExport): ForkState {
   if (!seesAll(resources.nodeMaintenances) || !seesAll(resources.drills))
     for (const node of values.list(nodes).filter(({ spec }) => spec.unschedulable === true))
       values.replace(nodes, withCordonHolders(node, [userCordonHolder]));
+  serveGatewayKinds(values, header);
   reserveCapacity(values, header.reserved ?? {});
   markConfigurationSeen(values);
   for (const operation of [...values.byKey.values()].flatMap(heldAllocations))
@@ -136,6 +139,16 @@ export function forkStateOf(exported: ClusterExport): ForkState {
       pod: decodeStored<Pod>({ value, modRevision: revision(1) }),
     })),
   };
+}
+
+/** The kinds of Gateway API depend on a network setting that a team may not read. The export names those that are served. */
+function serveGatewayKinds(values: Values, { wallMs, withheld }: ExportHeader): void {
+  const { configMaps } = resources;
+  const [namespace = '', name = ''] = networkSettingsKey.split('/');
+  if (withheld[configMaps.resource]?.includes(namespace) !== false || !(gatewayResources.gateways in withheld)) return;
+  const metadata = { namespace, name, uid: `placeholder-${name}`, creationTimestamp: formatTime(wallMs) };
+  const settings = { apiVersion: 'v1', kind: 'ConfigMap', metadata, data: { ingress: 'on' } };
+  values.put(storageKey(configMaps, metadata), Buffer.from(JSON.stringify(settings)));
 }
 
 /** Nodes without limits, with the labels that their pods select and the zones that their endpoints state. */
