@@ -20,13 +20,12 @@ type Verdict = 'FAIL' | 'WARN' | 'PASS';
 
 /** The changes for which the plan does not give FAIL if they are harmful, or PASS if they are harmless. */
 const otherVerdicts: Readonly<Record<string, Verdict>> = {
-  'the password changes in the Secret but not in the store': 'PASS',
+  // The plan warns of the password, but cannot know whether the user has changed it in the store.
+  'the password changes in the Secret but not in the store': 'WARN',
+  // Only running the program shows these. The warnings are those of every restart of a single replica.
   'a release has a bug': 'PASS',
-  // Their only warning is that of every restart of a single replica.
   'the store gets too little memory': 'WARN',
   'a readiness probe gets the wrong path': 'WARN',
-  'the volume of the store is mounted at another path': 'WARN',
-  'a volume of the stack is renamed': 'WARN',
   // Harmless, but a single replica restarts, so its Service has no endpoint for a moment.
   'the worker gets a new release': 'WARN',
   'the store gets more memory': 'WARN',
