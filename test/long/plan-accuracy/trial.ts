@@ -1,7 +1,7 @@
 import { readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Deployment, Job, Pod, StatefulSet } from '@berth/api';
+import { poll } from '@berth/testing';
 import type { ApiClient } from '../../system/support/api-client.ts';
 import type { Cluster } from '../../system/support/cluster.ts';
 import { type CommandResult, run } from '../../system/support/command.ts';
@@ -130,16 +130,21 @@ export class Trial {
   async #lastingFailure(attempt: () => Promise<void>): Promise<string | undefined> {
     const seen = new Set<string>();
     let deadline = performance.now() + patienceMs;
-    for (;;) {
-      const failure = await attempt().catch((error: Error) => error.message);
-      if (failure === undefined) return undefined;
-      const known = seen.size;
-      for (const pod of await this.#list<Pod>('/api/v1', 'pods'))
-        seen.add([pod.metadata.uid, pod.status?.phase, pod.status?.podIP, isActive(pod), isReady(pod)].join());
-      if (seen.size > known) deadline = performance.now() + patienceMs;
-      if (performance.now() > deadline) return failure;
-      await sleep(pollMs);
-    }
+    return poll({
+      what: `${this.#namespace} works, or its pods stay as they are`,
+      withinMs: 300_000,
+      pause: pollMs,
+      attempt: async () => {
+        const failure = await attempt().catch((error: Error) => error.message);
+        if (failure === undefined) return undefined;
+        const known = seen.size;
+        for (const pod of await this.#list<Pod>('/api/v1', 'pods'))
+          seen.add([pod.metadata.uid, pod.status?.phase, pod.status?.podIP, isActive(pod), isReady(pod)].join());
+        if (seen.size > known) deadline = performance.now() + patienceMs;
+        return failure;
+      },
+      condition: (failure) => failure === undefined || performance.now() > deadline,
+    });
   }
 
   async #list<T>(group: string, resource: string): Promise<readonly T[]> {
