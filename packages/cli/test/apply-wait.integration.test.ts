@@ -1,3 +1,4 @@
+import { ingressMetrics } from '@berth/api';
 import { actOnRollout, readRollout } from '@berth/client';
 import { eventually } from '@berth/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
@@ -38,6 +39,27 @@ test.concurrent.each(['Deployment', 'StatefulSet', 'DaemonSet'])(
     expect([good.code, good.lines.at(-1)]).toEqual([0, 'configmap/old pruned']);
   },
 );
+
+test.concurrent('a Deployment that a request wakes is shown as sleeping', async () => {
+  const web = { apiVersion: 'apps/v1', kind: 'Deployment', name: 'web' };
+  const target = { type: 'AverageValue', averageValue: '50' };
+  const object = {
+    describedObject: { kind: 'Service', name: 'web' },
+    metric: { name: ingressMetrics.requestRate },
+    target,
+  };
+  const spec = { scaleTargetRef: web, minReplicas: 0, maxReplicas: 1, metrics: [{ type: 'Object', object }] };
+  const { code, lines } = await cluster.apply(
+    'sleeping',
+    [
+      workload('Deployment', 'web', 'web:1', { spec: { replicas: 0 } }),
+      { apiVersion: 'autoscaling/v2', kind: 'HorizontalPodAutoscaler', metadata: { name: 'web' }, spec },
+    ],
+    waiting,
+  );
+  expect(code).toBe(0);
+  expect(lines).toContainEqual(expect.stringContaining('deployment/web: Sleeping'));
+});
 
 test.concurrent('a canary gives 5 at a manual step, and applying it again keeps the step', async () => {
   const steps = { ...annotations, 'berth.dev/canary': '5%:manual, 50%:manual' };

@@ -90,11 +90,12 @@ test('an action that races with a later revision changes nothing', async () => {
   expect((await rollout('abort')).stderr).toContain('is already rolled out');
 });
 
-test('stack deploy exits with 3 after an abort', async () => {
+test('stack deploy exits with 3 after an abort, also when it is repeated', async () => {
   const deploying = deploy(5, { 'x-berth-canary': '5%:1d' });
   await expect.poll(async () => (await readRollout(client, web)).canary?.state.weight, { timeout: 60_000 }).toBe(5);
   await rollout('abort');
   expect((await deploying).code).toBe(3);
+  expect((await deploy(5, { 'x-berth-canary': '5%:1d' })).code).toBe(3);
 });
 
 test('Compose keys that contradict a canary are reported', async () => {

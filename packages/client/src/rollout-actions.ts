@@ -82,7 +82,7 @@ function refusalOf(
   { canAbort, canary, message, phase, revision }: RolloutStatus,
   action: RolloutAction,
 ): string | undefined {
-  if (phase === 'rolledBack') return `revision ${revision} is already rolled back (${message})`;
+  if (phase === 'rolledBack') return `the rollout is already rolled back (${message})`;
   const undo = '`kubectl rollout undo` returns to the previous one';
   if (phase === 'complete') return `revision ${revision} is already rolled out${action === 'abort' ? `; ${undo}` : ''}`;
   if (action === 'abort') return canAbort ? undefined : `revision ${revision} has no automatic rollback; ${undo}`;

@@ -1,7 +1,16 @@
-import { type ControllerRevision, deepEqual, type Pod, type ReplicaSet, startDependencies } from '@berth/api';
+import {
+  type ControllerRevision,
+  type Deployment,
+  deepEqual,
+  type HorizontalPodAutoscaler,
+  type Pod,
+  type ReplicaSet,
+  startDependencies,
+  wakingAutoscaler,
+} from '@berth/api';
 import { type LiveObject, pathOf, type Target } from '@berth/client';
 import { type LiveService, liveServiceOf, type RolledOutWorkload } from '@berth/compose';
-import type { ApiClient } from '../client/api-client.ts';
+import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';
 import { dependencyOf } from './deployed-services.ts';
 import { type FollowedService, followRollouts, type RolloutContext } from './rollout.ts';
@@ -63,7 +72,7 @@ export async function awaitWorkloads(
   });
   reportOutcome(context.terminal, result, {
     timeoutSeconds,
-    promotion: 'deployment/NAME',
+    promotion: `deployment/NAME -n ${isOneNamespace ? chosen[0]?.target.namespace : 'NAMESPACE'}`,
     status: 'berth status',
     failure: 'a workload is not ready',
   });
@@ -100,10 +109,19 @@ async function readWorkloads(
       kind === 'Deployment' ? ownedBy([present], await listed<ReplicaSet>(`${apps}/replicasets`)) : [];
     const revisions = kind === 'DaemonSet' ? await listed<ControllerRevision>(`${apps}/controllerrevisions`) : [];
     const pods = ownedBy([present, ...replicaSets], await listed<Pod>(`/api/v1/namespaces/${target.namespace}/pods`));
+    const mayBeAsleep = kind === 'Deployment' && (present as Deployment).spec.replicas === 0;
+    const scaling = `/apis/autoscaling/v2/namespaces/${target.namespace}/horizontalpodautoscalers`;
+    const autoscalers = mayBeAsleep ? await listed<HorizontalPodAutoscaler>(scaling).catch(noneIfForbidden) : [];
     // List items omit their kind.
-    live.set(name, liveServiceOf({ ...present, kind } as RolledOutWorkload, pods, { replicaSets, revisions }));
+    const service = liveServiceOf({ ...present, kind } as RolledOutWorkload, pods, { replicaSets, revisions });
+    live.set(name, { ...service, autoscaler: wakingAutoscaler(kind, present, autoscalers) });
   }
   return live;
+}
+
+function noneIfForbidden(error: unknown): readonly never[] {
+  if (error instanceof ApiFailure && error.code === 403) return [];
+  throw error;
 }
 
 /** The last state of a Job that has finished and was then deleted, as `ttlSecondsAfterFinished` does. */

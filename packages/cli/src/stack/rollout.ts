@@ -112,7 +112,7 @@ export async function followRollouts(
           : 'ready';
   const failures = [...all.values()].map(({ service, step, logLines }) => ({
     service: service.name,
-    logTail: step === 'ready' ? [] : logLines,
+    logTail: step === 'ready' || step === 'manual' ? [] : logLines,
   }));
   return { outcome, failures };
 }

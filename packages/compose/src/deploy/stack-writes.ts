@@ -176,7 +176,9 @@ async function applyWorkloads(
     const { name = '' } = workload.metadata;
     const live = plan.live.get(name);
     if (live === undefined || !unchanged.has(name)) return false;
-    const { isCompleted, isRolledBack, phase } = serviceState(live.workload, live.pods);
+    const { isCompleted, isRolledBack, phase, rollbackReason } = serviceState(live.workload, live.pods);
+    // A repeated deploy must not overrule the user who aborted the revision.
+    if (rollbackReason?.startsWith('Aborted') === true) return false;
     return phase === 'failed' || isRolledBack || (isServer && isCompleted && workload.kind === 'Job');
   };
   // The slow part comes first, so that an interruption is unlikely to fall between the writes below.
