@@ -117,6 +117,7 @@ export {
   ingressMetrics,
   scaledToZeroCondition,
   selectsWorkload,
+  sleepingAnnotation,
   sleepStateOf,
   type Wakeable,
   type WakeableWorkload,

@@ -1,4 +1,5 @@
 import { autoscalerController } from './autoscaler/autoscaler-controller.ts';
+import { sleepingWorkloadController } from './autoscaler/sleeping-workload-controller.ts';
 import { backupController } from './backup/backup-controller.ts';
 import { backupScheduleController } from './backup/backup-schedule-controller.ts';
 import { certificateRequestExpiryController, podCertificateExpiryController } from './certificate-request-expiry.ts';
@@ -94,6 +95,7 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     cronJobController,
     disruptionBudgetController,
     autoscalerController,
+    sleepingWorkloadController,
     configRolloutController,
     imagePinningController,
     podDependencyController,

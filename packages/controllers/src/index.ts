@@ -11,6 +11,7 @@ export { withCurrentConfiguration } from './config-rollout.ts';
 export type * from './controller.ts';
 export { everyKind } from './controller.ts';
 export { CountedMap } from './counted-map.ts';
+export { targetPort } from './endpoints/service-pods.ts';
 export { blocksOwnerDeletion, isOwnerGone } from './garbage-collector/assumptions.ts';
 export { reviewBalancer } from './load-balancer/balancer-warnings.ts';
 export { nodesForClients } from './load-balancer/node-addresses.ts';

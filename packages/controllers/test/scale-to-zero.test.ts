@@ -13,6 +13,7 @@ import {
 } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { autoscalerController } from '../src/autoscaler/autoscaler-controller.ts';
+import { sleepingWorkloadController } from '../src/autoscaler/sleeping-workload-controller.ts';
 import { podDependencyController } from '../src/order/pod-dependency.ts';
 import { condition, pod } from './fixtures.ts';
 import { Loops } from './loops.ts';
@@ -34,7 +35,11 @@ class Sleeper extends RunningWorkloads {
   demand: readonly ServiceDemand[] = [];
   isReporting = true;
   earlier: readonly string[] = [];
-  readonly #scaling = new Loops(this.cluster, [autoscalerController, podDependencyController]);
+  readonly #scaling = new Loops(this.cluster, [
+    autoscalerController,
+    sleepingWorkloadController,
+    podDependencyController,
+  ]);
 
   constructor({ kind = 'Deployment' as RolledKind, annotations = {}, spec = {} } = {}) {
     super(kind);
@@ -193,12 +198,41 @@ test('other metrics, and a stopped workload, keep the behavior of Kubernetes', (
   }
 });
 
+describe.each(['Deployment', 'StatefulSet'] as const)('a sleeping %s', (kind) => {
+  const edit = (more: object) => (sleeper: Sleeper) =>
+    sleeper.cluster.edit(autoscalers, key, ({ spec }) => ({ spec: { ...spec, ...more } }));
+  const remove = (sleeper: Sleeper) => sleeper.cluster.delete(autoscalers, key);
+
+  test.each([
+    ['is deleted', remove, 1],
+    ['gets a higher minimum', edit({ minReplicas: 2 }), 2],
+    ['gets another target', edit({ scaleTargetRef: { apiVersion: 'apps/v1', kind, name: 'other' } }), 1],
+  ])('starts when its autoscaler %s', (_name, change, replicas) => {
+    const sleeper = asleep({ kind });
+    change(sleeper);
+    sleeper.pass(20);
+    expect(sleeper.serving('web')).toHaveLength(replicas);
+  });
+
+  test('stays stopped if a user has scaled it to zero since', () => {
+    const sleeper = asleep({ kind });
+    for (const replicas of [1, 0]) {
+      sleeper.cluster.edit(sleeper.resource, key, ({ spec }) => ({ spec: { ...spec, replicas } }));
+      sleeper.pass(3);
+    }
+    remove(sleeper);
+    sleeper.pass(20);
+    expect(sleeper.pods('web')).toEqual([]);
+  });
+});
+
 describe('a workload that cannot be woken is a problem', () => {
   test.each([
     ['crashing', 'a container of its pods fails'],
     ['unready', 'no pod has become ready within the 60 s'],
   ])('and stays awake if its pods are %s', (image, message) => {
     const sleeper = asleep();
+    sleeper.cluster.edit(sleeper.resource, key, ({ spec }) => ({ spec: { ...spec, strategy: { type: 'Recreate' } } }));
     sleeper.release('web', image);
     sleeper.pass(70);
     expect([sleeper.state, sleeper.sleep?.message]).toEqual(['1 WakeFailed', expect.stringContaining(message)]);
@@ -232,7 +266,7 @@ describe('rollouts', () => {
     sleeper.loops.settle();
     expect([sleeper.state, sleeper.rollout.phase]).toEqual(['0 Idle', 'pending']);
     sleeper.pass(35);
-    expect([sleeper.state, sleeper.serving('web'), sleeper.proven()]).toEqual(['1 Rollout', ['v2'], ['v1']]);
+    expect([sleeper.state, sleeper.serving('web'), sleeper.proven()]).toEqual(['1 Rollout', ['v1', 'v2'], ['v1']]);
     sleeper.pass(40);
     expect([sleeper.state, sleeper.proven().toSorted()]).toEqual(['0 Idle', ['v1', 'v2']]);
   });
@@ -248,6 +282,16 @@ describe('rollouts', () => {
       expect(sleeper.serving('web')).toEqual(['v1']);
       sleeper.demand = [];
     }
+  });
+
+  test.each(['crashing', 'unready'])('the last revision serves while a new one is %s', (image) => {
+    const sleeper = asleep();
+    sleeper.release('web', 'v2');
+    sleeper.pass(40);
+    expect(sleeper.state).toBe('0 Idle');
+    sleeper.release('web', image);
+    sleeper.pass(10);
+    sleeper.pass(700, () => expect(sleeper.serving('web')).toEqual(['v2']));
   });
 
   test('a canary starts the stable revision too, and a manual step keeps both awake', () => {

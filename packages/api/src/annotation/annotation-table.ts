@@ -202,6 +202,7 @@ const workloadRules: readonly AnnotationRule[] = [
   ),
   state('autoscaling.alpha.kubernetes.io/conditions', autoscaler, '`status.conditions` in `autoscaling/v1`.'),
   state('autoscaling.alpha.kubernetes.io/current-metrics', autoscaler, '`status.currentMetrics` in `autoscaling/v1`.'),
+  state('berth.dev/sleeping', ['Deployment', 'StatefulSet'], 'Its autoscaler has scaled it to zero.'),
   state('berth.dev/autoscaler-memory', autoscaler, 'Recent recommendations, for stabilization.'),
   state('berth.dev/scaling-decisions', autoscaler, 'The last ten scaling decisions.'),
 ];

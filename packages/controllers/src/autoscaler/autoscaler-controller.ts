@@ -9,6 +9,7 @@ import {
   scalingDecisionText,
   type WakeableWorkload,
   wakeFailedReason,
+  wakesOnRequest,
 } from '@berth/api';
 import { findCondition } from '../conditions.ts';
 import type { AnyObject, Controller, Now, Plan, View, Write } from '../controller.ts';
@@ -29,6 +30,7 @@ import {
 } from './scaling-history.ts';
 import { limited, stabilized } from './scaling-limits.ts';
 import { type AwakeReason, needOf, sleepCondition, sleepObstacle } from './sleep-rules.ts';
+import { withSleepingMark } from './sleeping-workload-controller.ts';
 
 type Autoscaler = Stored<HorizontalPodAutoscaler>;
 
@@ -317,7 +319,12 @@ function rescale({
   const message = `New size: ${to}; reason: ${scalingDecisionText(decision)}`;
   const event = { about: autoscaler, type: 'Normal', reason: 'SuccessfulRescale', message } as const;
   return [
-    { kind: 'update', resource, object: target.resized(to), event },
+    {
+      kind: 'update',
+      resource,
+      object: withSleepingMark(target.resized(to), to === 0 && wakesOnRequest(autoscaler)),
+      event,
+    },
     ...evaluationWrites(autoscaler, findings, now),
   ];
 }

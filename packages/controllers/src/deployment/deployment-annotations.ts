@@ -8,6 +8,7 @@ import {
   type ReplicaSet,
   rolledBackAnnotation,
   type Stored,
+  sleepingAnnotation,
 } from '@berth/api';
 import { type Annotations, revisionAnnotation, revisionIn, revisionOf } from '../deployment-revision.ts';
 
@@ -23,6 +24,7 @@ const notCopied: ReadonlySet<string> = new Set([
   revisionHistoryAnnotation,
   desiredReplicasAnnotation,
   maxReplicasAnnotation,
+  sleepingAnnotation,
   // These describe a single revision, and `kubectl rollout undo` copies them from its ReplicaSet.
   provenAnnotation,
   rolledBackAnnotation,

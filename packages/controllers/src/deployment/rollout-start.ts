@@ -1,10 +1,13 @@
 import { canarySteps, monitorSeconds } from '@berth/api';
 import type { View, Write } from '../controller.ts';
+import { revisionOf } from '../deployment-revision.ts';
 import { unmetDependencies } from '../order/pod-dependency.ts';
+import { isDeleting } from '../ownership.ts';
 import { isProven, rollbackOf } from '../rollout/rollback-annotations.ts';
 import type { Wait } from '../rollout/wait-condition.ts';
 import { wakerOf } from '../wakeables.ts';
 import { lastGood, provenWrite } from './auto-rollback.ts';
+import { highestRevision } from './deployment-annotations.ts';
 import {
   allSets,
   type DeploymentState,
@@ -54,12 +57,18 @@ export function awaitsWake(state: DeploymentState, view: View): boolean {
   return specReplicasOf(deployment) === 0 && hasUntriedRevision(state) && wakerOf(view, deployment) !== undefined;
 }
 
-/** A Deployment that is woken with a new revision starts the stable one first, so that no canary step is skipped. */
+/**
+ * A Deployment that is woken with a new revision starts the stable one first, if that would have kept serving during the
+ * rollout. A failing revision then causes no outage, and no canary step is skipped.
+ */
 export function stableStartWrites(state: DeploymentState, view: View): readonly Write[] {
   const { deployment } = state;
   const isWoken = specReplicasOf(deployment) > 0 && total(allSets(state), specSize) === 0;
-  if (!isWoken || canarySteps(deployment.metadata).length === 0 || !hasUntriedRevision(state)) return [];
-  const stable = lastGood(state);
+  if (!isWoken || !isRollingUpdate(deployment) || !hasUntriedRevision(state)) return [];
+  const keepsServing = rolloutBounds(deployment).maxUnavailable < specReplicasOf(deployment);
+  if (!keepsServing && canarySteps(deployment.metadata).length === 0) return [];
+  const latest = highestRevision(state.old);
+  const stable = lastGood(state) ?? state.old.find((set) => revisionOf(set) === latest && !isDeleting(set));
   if (stable === undefined || wakerOf(view, deployment) === undefined) return [];
   return updateWrites(state, { current: 0, old: new Map([[stable.metadata.name, specReplicasOf(deployment)]]) });
 }

@@ -1,0 +1,57 @@
+import {
+  type HorizontalPodAutoscaler,
+  resources,
+  type Stored,
+  sleepingAnnotation,
+  type WakeableWorkload,
+} from '@berth/api';
+import type { AnyObject, Controller, Plan, ReconcileKey } from '../controller.ts';
+import { keyOf, objectKey } from '../object-key.ts';
+import { isDeleting } from '../ownership.ts';
+import { wakerOf } from '../wakeables.ts';
+
+const { deployments, horizontalPodAutoscalers, statefulSets } = resources;
+const workloadKinds = [deployments, statefulSets];
+
+/** Starts a sleeping workload whose autoscaler was deleted, or no longer wakes it. Nothing else would. */
+export const sleepingWorkloadController: Controller = {
+  name: 'sleeping-workload',
+  watches: [
+    ...workloadKinds.map(({ resource }) => ({
+      resource,
+      keys: (workload: AnyObject) => (isMarked(workload) ? [objectKey(workload)] : []),
+    })),
+    { resource: horizontalPodAutoscalers.resource, keys: targetOf },
+  ],
+  reconcile(view, key): Plan {
+    const writes = workloadKinds.flatMap(({ resource }) => {
+      const workload = view.of(resource).get(key) as Stored<WakeableWorkload> | undefined;
+      if (workload === undefined || !isMarked(workload) || isDeleting(workload)) return [];
+      const unmarked = withSleepingMark(workload, false);
+      if (workload.spec.replicas !== 0) return { kind: 'update', resource, object: unmarked } as const;
+      if (wakerOf(view, workload) !== undefined) return [];
+      const message = 'Scaled to 1 replica, because no autoscaler wakes the sleeping workload any longer';
+      const event = { about: workload, type: 'Normal', reason: 'Woken', message } as const;
+      const object = { ...unmarked, spec: { ...workload.spec, replicas: 1 } };
+      return { kind: 'update', resource, object, event } as const;
+    });
+    return { writes };
+  },
+};
+
+/** The mark tells a workload that an autoscaler has put to sleep from one that a user has stopped. */
+export function withSleepingMark(workload: AnyObject, isAsleep: boolean): AnyObject {
+  if (isMarked(workload) === isAsleep) return workload;
+  const { [sleepingAnnotation]: _mark, ...others } = workload.metadata.annotations ?? {};
+  const annotations = isAsleep ? { ...others, [sleepingAnnotation]: 'true' } : others;
+  return { ...workload, metadata: { ...workload.metadata, annotations } };
+}
+
+function isMarked({ metadata }: AnyObject): boolean {
+  return metadata.annotations?.[sleepingAnnotation] !== undefined;
+}
+
+function targetOf(autoscaler: AnyObject): readonly ReconcileKey[] {
+  const { metadata, spec } = autoscaler as Stored<HorizontalPodAutoscaler>;
+  return spec.minReplicas === 0 ? [keyOf(metadata.namespace, spec.scaleTargetRef.name)] : [];
+}
