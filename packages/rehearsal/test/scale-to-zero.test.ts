@@ -1,4 +1,4 @@
-import { ingressMetrics, type Kind, resources } from '@berth/api';
+import { ingressMetrics, type Kind, resources, zoneLabel } from '@berth/api';
 import { expect, test } from 'vitest';
 import { ingress, linesOf, pathTo } from './compared-shop.ts';
 import { plan, stateOf, writesAtRest } from './forked-state.ts';
@@ -16,8 +16,8 @@ const autoscaler = {
   spec: { scaleTargetRef, minReplicas: 0, maxReplicas: 9, metrics: [{ type: 'Object', object }] },
 };
 
-async function asleep(): Promise<RollingCluster> {
-  const cluster = await RollingCluster.open({ annotations: {}, spec: { replicas: 0 } });
+async function asleep(spec: object = {}): Promise<RollingCluster> {
+  const cluster = await RollingCluster.open({ annotations: {}, spec: { replicas: 0, ...spec } });
   await cluster.apply(autoscaler);
   await cluster.pass(10);
   return cluster;
@@ -76,4 +76,56 @@ test('a plan counts the route of a sleeping workload as served, until nothing wa
   await cluster.pass(10);
   const { runs, verdict } = await planned({ delete: 'horizontalpodautoscaler/web' });
   expect([verdict, runs.flatMap(linesOf)]).toEqual(['failed', [expect.stringContaining('is no longer served')]]);
+});
+
+const labels = { app: 'web' };
+const templateOf = (container: object, spec: object = {}) => ({
+  metadata: { labels },
+  spec: { containers: [{ name: 'web', image: 'v1', ...container }], ...spec },
+});
+const applying = (template: object, annotations: object = {}) => {
+  const spec = { selector: { matchLabels: labels }, replicas: 0, template };
+  const objects = [{ apiVersion: 'apps/v1', kind: 'Deployment', metadata: { ...metadata, annotations }, spec }];
+  return { apply: { objects } };
+};
+async function findingsOf({ fork }: RollingCluster, step: object): Promise<readonly string[]> {
+  return (await plan(await stateOf(fork), { namespace: 'default', steps: [step] })).runs.flatMap(linesOf);
+}
+
+test('a plan judges the ports of a sleeping workload as those of a running one', async () => {
+  const probed = (port: number) => templateOf({ readinessProbe: { httpGet: { path: '/', port } } });
+  await using cluster = await asleep({ template: probed(80) });
+  const spec = { selector: labels, ports: [{ port: 80, targetPort: 81 }] };
+  const service = { apiVersion: 'v1', kind: 'Service', metadata, spec };
+  expect(await findingsOf(cluster, { apply: { objects: [service] } })).toEqual([
+    expect.stringMatching(/^failure .*sends port 80 to port 81, but .* has used only port 80/),
+  ]);
+  expect(await findingsOf(cluster, applying(probed(81)))).toEqual([
+    expect.stringMatching(/^failure .*has used only port 80/),
+  ]);
+});
+
+test('a plan fails if a sleeping workload could not wake without a zone', async () => {
+  const pinned = (image: string) => templateOf({ image }, { nodeSelector: { [zoneLabel]: 'dc-2' } });
+  await using cluster = await asleep({ template: pinned('v1') });
+  expect(await findingsOf(cluster, { lose: { zone: 'dc-2' } })).toEqual([
+    expect.stringMatching(/^failure .*web sleeps, and a request could not wake it/),
+  ]);
+  expect(await findingsOf(cluster, { lose: { zone: 'dc-1' } })).toEqual([]);
+  expect(await findingsOf(cluster, applying(pinned('v2')))).toEqual([]);
+  await using free = await asleep();
+  expect(await findingsOf(free, applying(pinned('v1')))).toEqual([
+    expect.stringMatching(/^failure .*would no longer survive the loss of the zone dc-2/),
+  ]);
+});
+
+test('a plan names the cause of an automatic rollback', async () => {
+  const annotations = { 'berth.dev/auto-rollback': '5s' };
+  await using cluster = await RollingCluster.open({ annotations, spec: { replicas: 1 } });
+  const env = [{ name: 'A', valueFrom: { secretKeyRef: { name: 'nope', key: 'a' } } }];
+  const { apply } = applying(templateOf({ env }), annotations);
+  const objects = apply.objects.map((each) => ({ ...each, spec: { ...each.spec, replicas: 1 } }));
+  expect(await findingsOf(cluster, { apply: { objects } })).toContainEqual(
+    expect.stringMatching(/it is rolled back: .*secret "nope" not found/),
+  );
 });

@@ -136,7 +136,7 @@ export class WorkloadState {
     const bare = id.startsWith('pod/') && counts.waiting === 0 ? ['no controller replaces it'] : [];
     const causes = [...new Set([...hints, ...ofPods, ...bare])].slice(0, 3);
     return causes.length === 0 && counts.unschedulable === 0 && !this.#isRolledOut()
-      ? ['its rollout is not complete']
+      ? [rollbackCause(this.object) ?? 'its rollout is not complete']
       : causes;
   }
 
@@ -159,6 +159,12 @@ export class WorkloadState {
     const { spec, status } = object as Stored<DaemonSet>;
     return spec.updateStrategy?.type === 'OnDelete' || (status?.updatedNumberScheduled ?? 0) >= desired;
   }
+}
+
+function rollbackCause(workload: object | undefined): string | undefined {
+  const { conditions = [] } = (workload as Deployment | undefined)?.status ?? {};
+  const rollback = conditions.find(({ status, type }) => type === 'RolledBack' && status === 'True');
+  return rollback && `it is rolled back: ${rollback.message}`;
 }
 
 function waitingCause(pod: Stored<Pod>): string {

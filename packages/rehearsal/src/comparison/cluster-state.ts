@@ -11,6 +11,9 @@ import {
   resources,
   type Service,
   type Stored,
+  selectsWorkload,
+  type WakeableWorkload,
+  wakesOnRequest,
 } from '@berth/api';
 import type { KindCache } from '@berth/registry';
 import { controllerOf } from '@berth/scenario';
@@ -31,6 +34,8 @@ export interface Workload {
   readonly pods: readonly Stored<Pod>[];
   /** It creates no pod until a user changes it. */
   readonly isIdle: boolean;
+  /** It has no replicas until a request wakes it. The checks judge it as if it ran. */
+  readonly isAsleep: boolean;
   readonly config: PodConfig;
 }
 
@@ -65,6 +70,7 @@ export class ClusterState implements ObjectView {
   readonly withheld: Withheld;
   readonly domain: string;
   #workloads: { readonly byId: Map<string, Workload>; readonly byUid: Map<string, Workload> } | undefined;
+  #sleeping: readonly Workload[] | undefined;
 
   constructor({ core: { cache, settings }, state }: Fork) {
     const lists = new Map(
@@ -94,6 +100,19 @@ export class ClusterState implements ObjectView {
     return this.#workloads.byId;
   }
 
+  get sleeping(): readonly Workload[] {
+    this.#sleeping ??= [...this.workloads.values()].filter(({ isAsleep }) => isAsleep);
+    return this.#sleeping;
+  }
+
+  /** The sleeping workloads whose pods a Service will select. */
+  sleepingBehind(service: Service): readonly Workload[] {
+    return this.sleeping.filter(
+      ({ namespace, object }) =>
+        namespace === service.metadata.namespace && selectsWorkload(service, object as Stored<WakeableWorkload>),
+    );
+  }
+
   workloadOf({ metadata }: Stored<Pod>): Workload | undefined {
     this.#workloads ??= this.#findWorkloads();
     return this.#workloads.byUid.get(metadata.uid);
@@ -104,17 +123,21 @@ export class ClusterState implements ObjectView {
     const { selector = {} } = service?.spec ?? {};
     const selected =
       Object.keys(selector).length === 0 ? [] : this.of(pods).labelled(service?.metadata.namespace ?? '', selector);
-    return [...new Set(selected.flatMap((pod) => this.workloadOf(pod) ?? []))];
+    const sleeping = service === undefined ? [] : this.sleepingBehind(service);
+    return [...new Set([...selected.flatMap((pod) => this.workloadOf(pod) ?? []), ...sleeping])];
   }
 
   #findWorkloads() {
     const byId = new Map<string, Workload>();
     const byUid = new Map<string, Workload & { readonly pods: Stored<Pod>[] }>();
-    const autoscaled = new Set(
+    const autoscaled = new Map(
       this.of(resources.horizontalPodAutoscalers)
         .list()
         .filter(({ spec }) => spec.minReplicas === 0)
-        .map(({ metadata, spec: { scaleTargetRef: target } }) => idOf(target.kind, { ...metadata, name: target.name })),
+        .map((each) => {
+          const { kind, name } = each.spec.scaleTargetRef;
+          return [idOf(kind, { ...each.metadata, name }), { wakes: wakesOnRequest(each) }] as const;
+        }),
     );
     for (const kind of workloadKinds as readonly Kind[])
       for (const object of this.of(kind).list()) {
@@ -129,7 +152,10 @@ export class ClusterState implements ObjectView {
     return { byId, byUid };
   }
 
-  #workloadOf(object: Stored<ApiObject>, autoscaled: ReadonlySet<string>): Workload & { readonly pods: Stored<Pod>[] } {
+  #workloadOf(
+    object: Stored<ApiObject>,
+    autoscaled: ReadonlyMap<string, { readonly wakes: boolean }>,
+  ): Workload & { readonly pods: Stored<Pod>[] } {
     const id = idOf(object.kind, object.metadata);
     const template = templateOf(object);
     const objects = { cache: this, withheld: this.withheld };
@@ -137,12 +163,18 @@ export class ClusterState implements ObjectView {
     return {
       ...{ id, object, template, namespace: object.metadata.namespace ?? '', pods: [] },
       isIdle: isIdle(object) && !autoscaled.has(id),
+      isAsleep: specOf(object).replicas === 0 && autoscaled.get(id)?.wakes === true,
       get config() {
         config ??= podConfig(template, objects);
         return config;
       },
     };
   }
+}
+
+/** Whether its program is known to work with its template. */
+export function hasRun({ isAsleep, pods }: Workload): boolean {
+  return isAsleep || pods.length > 0;
 }
 
 /** As reports name objects: `deployment/shop/web`. */

@@ -1,6 +1,7 @@
-import { type Container, deepEqual, type Probe, resources } from '@berth/api';
+import { type Container, deepEqual, type Pod, type Probe, resources, type Stored } from '@berth/api';
+import { targetPort } from '@berth/controllers';
 import { containersOf } from '../model/pod-config.ts';
-import type { ClusterState, Workload } from './cluster-state.ts';
+import { type ClusterState, hasRun, type Workload } from './cluster-state.ts';
 import { listed, type Problem } from './comparison.ts';
 
 // No program runs in a fork, so the ports on which pods listen are inferred: a program that is unchanged keeps them.
@@ -32,10 +33,15 @@ function usedPorts(state: ClusterState, workload: Workload): readonly number[] {
     .list(workload.namespace)
     .filter(({ endpoints }) => endpoints?.some(({ targetRef }) => names.has(targetRef?.name)))
     .flatMap(({ ports = [] }) => ports.flatMap(({ port }) => port ?? []));
+  const services = workload.isAsleep ? state.of(resources.services).list(workload.namespace) : [];
+  const awaited = services
+    .filter((service) => state.sleepingBehind(service).includes(workload))
+    .flatMap(({ spec }) => spec.ports ?? [])
+    .flatMap((port) => targetPort(workload.template as Stored<Pod>, port) ?? []);
   const probed = containersOf(workload.template)
     .flatMap(probePorts)
     .map(({ port }) => port);
-  return [...declaredPorts(workload), ...targeted, ...probed.filter((port) => typeof port === 'number')];
+  return [...declaredPorts(workload), ...targeted, ...awaited, ...probed.filter((port) => typeof port === 'number')];
 }
 
 /** The port of another host, as in `db:5432`, does not count. */
@@ -54,7 +60,7 @@ export function portDoubt(before: ClusterState, workload: Workload, port: number
     !declared.includes(port) && workload.template.spec.containers.every(({ ports = [] }) => ports.length > 0);
   const byDeclaration = { reason: `${id} declares only port ${listed(declared.map(String))}` };
   const earlier = before.workloads.get(id);
-  if (earlier === undefined || earlier.pods.length === 0)
+  if (earlier === undefined || !hasRun(earlier))
     return declaresOthers ? { ...byDeclaration, severity: 'warning' } : undefined;
   const shape = (text: string): string => text.replaceAll(/\d+/g, '0');
   const moved = earlier.config.settings.find(

@@ -1,7 +1,7 @@
 import { posix } from 'node:path';
 import { type Container, deepEqual, podClaims, resources } from '@berth/api';
 import { containersOf } from '../model/pod-config.ts';
-import type { Workload } from './cluster-state.ts';
+import { hasRun, type Workload } from './cluster-state.ts';
 import type { Comparison } from './comparison.ts';
 
 interface Mount {
@@ -41,7 +41,7 @@ function mountsOf({ template }: Workload): readonly Mount[] {
 /** The data stays in its claim, but the application finds an empty directory or other data. */
 export function compareMounts(comparison: Comparison, workload: Workload): void {
   const earlier = comparison.before.workloads.get(workload.id);
-  if (earlier === undefined || earlier.pods.length === 0 || workload.isIdle) return;
+  if (earlier === undefined || !hasRun(earlier) || workload.isIdle) return;
   if (deepEqual(earlier.template.spec, workload.template.spec)) return;
   const mounts = mountsOf(workload);
   for (const old of mountsOf(earlier)) {

@@ -16,7 +16,7 @@ import { type ClusterState, idOf, specOf, type Workload } from './cluster-state.
 import type { Comparison } from './comparison.ts';
 
 /** Why the next pod of a workload would not start. */
-interface Obstacle {
+export interface Obstacle {
   readonly workload: Workload;
   /** Ends the identifier of the finding, such as `secret/db`. */
   readonly aspect: string;
@@ -228,7 +228,7 @@ function missingObjects(state: ClusterState, workload: Workload, admitted: Pod |
 }
 
 /** Asks the scheduler on empty nodes: a replacement frees what it needs, and other pods come and go. */
-async function unplaceable(
+export async function unplaceable(
   fork: Fork,
   view: ObjectView,
   workloads: readonly Workload[],

@@ -14,9 +14,10 @@ import {
   type Stored,
   verdictTexts,
 } from '@berth/api';
+import { targetPort } from '@berth/controllers';
 import type { ClusterState, Workload } from './cluster-state.ts';
 
-/** The ready endpoints of one workload behind a Service. Policies treat its replicas alike. */
+/** The ready endpoints of one workload behind a Service, or those that it has once it is woken. Policies treat its replicas alike. */
 export interface Backend {
   readonly end: ConnectionEnd;
   readonly workload: Workload | undefined;
@@ -66,7 +67,8 @@ export class ServiceAccess {
   }
 
   /** The clients of a headless Service connect to the pods at any port. */
-  backendsOf(service: Stored<Service>, { name = '', port, protocol = 'TCP' }: ServicePort): readonly Backend[] {
+  backendsOf(service: Stored<Service>, declared: ServicePort): readonly Backend[] {
+    const { name = '', port, protocol = 'TCP' } = declared;
     const { namespace = '', name: serviceName } = service.metadata;
     const key = `${namespace}/${serviceName}:${port}/${protocol}`;
     const known = this.#backends.get(key);
@@ -87,6 +89,11 @@ export class ServiceAccess {
           pod === undefined ? ({ kind: 'address', address: addresses[0] ?? '' } as const) : this.#endOfPod(pod);
         found.set(identity, { end, workload, port: target, protocol });
       }
+    }
+    for (const workload of this.#state.sleepingBehind(service)) {
+      const target = isHeadless(service) ? port : targetPort(workload.template as Stored<Pod>, declared);
+      if (target !== undefined)
+        found.set(`${workload.id} ${target}`, { end: this.endOf(workload), workload, port: target, protocol });
     }
     this.#backends.set(key, [...found.values()]);
     return [...found.values()];

@@ -5,6 +5,7 @@ import type { ClusterState } from './cluster-state.ts';
 import { type Comparison, listed } from './comparison.ts';
 import { placementQuestions } from './pod-replacement.ts';
 import { addressOf, type RoutePair, routeResources, type ServedRoutes, servicesOf } from './served-routes.ts';
+import { confinedSleepers } from './sleeping-workloads.ts';
 
 /** A fork after the loss of a zone. */
 export interface ZoneLoss {
@@ -85,8 +86,8 @@ async function exposuresOf(
       .map((pod) => [pod.metadata.uid, pod]),
   );
   const proxyZones = new Set(proxyNodes(nodes).filter(isNodeReady).map(zoneOfNode));
-  const exposureOf = (zone: string, uids: ReadonlySet<string>): Exposure => {
-    const left = new Map<string, number>();
+  const exposureOf = async (zone: string, uids: ReadonlySet<string>): Promise<Exposure> => {
+    const left = new Map((await confinedSleepers(fork, state, zone)).map((id) => [id, 0]));
     for (const pod of uids.values().flatMap((uid) => [pods.get(uid) ?? []].flat())) {
       const workload = state.workloadOf(pod);
       if (workload !== undefined && !['Job', 'CronJob', 'DaemonSet'].includes(workload.object.kind))
@@ -107,7 +108,9 @@ async function exposuresOf(
           );
     return { left, routes: new Set(lost.map(({ request }) => addressOf(request))) };
   };
-  return new Map(zones.map(([zone], at) => [zone, exposureOf(zone, new Set(stranded[at]))]));
+  const exposures = new Map<string, Exposure>();
+  for (const [at, [zone]] of zones.entries()) exposures.set(zone, await exposureOf(zone, new Set(stranded[at])));
+  return exposures;
 }
 
 /** The existing workloads that would keep fewer pods than before. A new one that would keep none gets a note. */
@@ -118,7 +121,8 @@ function endangered(
   old: ReadonlyMap<string, Exposure>,
 ): readonly string[] {
   return [...left].flatMap(([id, count]) => {
-    const earlier = before.workloads.get(id)?.pods.length ?? 0;
+    const workload = before.workloads.get(id);
+    const earlier = workload?.isAsleep === true ? 1 : (workload?.pods.length ?? 0);
     if (earlier === 0 && count === 0)
       notes.add(`${id} depends on the zone ${zone}: its pods fit on no node of another zone`);
     const hadFatalZone = old.values().some((each) => each.left.get(id) === 0);
@@ -143,7 +147,7 @@ function judgeLoss(
   const fatal = after.report.workloads.filter(({ desired, id, readyAtEnd }) => {
     if (!workloads.includes(id) || readyAtEnd >= desired) return false;
     const old = before.report.workloads.find((each) => each.id === id);
-    if (readyAtEnd === 0) return old?.readyAtEnd !== 0;
+    if (readyAtEnd === 0) return old?.readyAtEnd !== 0 || old.desired === 0;
     return isWorse && old?.openSinceMs === undefined && readyAtEnd < (old?.readyAtEnd ?? desired);
   });
   const lost = after.routes.followed.filter(

@@ -20,6 +20,7 @@ import { compareSafeguards } from '../comparison/safeguard-changes.ts';
 import { type RoutePair, routeResources, ServedRoutes } from '../comparison/served-routes.ts';
 import { compareServices, isOfProxy } from '../comparison/service-changes.ts';
 import { compareSharedSecrets } from '../comparison/shared-secrets.ts';
+import { compareWakes } from '../comparison/sleeping-workloads.ts';
 import { compareTemplates } from '../comparison/template-changes.ts';
 import { compareWithheldGateways } from '../comparison/withheld-gateways.ts';
 import { compareZones } from '../comparison/zone-changes.ts';
@@ -101,6 +102,7 @@ export async function comparedReport(run: FinishedRun): Promise<ComparedReport> 
     compareRoutes(comparison, routes);
     const judged = compareWithheldGateways(comparison, routes, run.original);
     compareServices(comparison, connections, routes, judged);
+    if (hasFaults(request)) await compareWakes(comparison, fork);
   }
   if (
     after.withheld.has(resources.configMaps.resource, 'kube-system') &&
@@ -210,7 +212,7 @@ function isHarmless(
   // The status of a route has no problem with a backend that sleeps.
   const isAsleep = (port: NonNullable<NonNullable<typeof service>['spec']['ports']>[number]): boolean =>
     service !== undefined &&
-    access.backendsOf(service, port).length === 0 &&
+    access.backendsOf(service, port).every(({ workload }) => workload?.isAsleep === true) &&
     routes.after.outcomes.backendProblems({ namespace, name, port: port.port }).length === 0;
   return service?.spec.ports?.some(isAsleep) === true;
 }
