@@ -304,3 +304,12 @@ test('a check may name what the steps create, also when a control run is needed'
   });
   expect(run.findings).toMatchObject([{ id: 'recovered:deployment/new/blog', severity: 'failure' }]);
 });
+
+test.each([{ eachZone: true }, { lose: { zone: 'dc-1' } }])('%j hides no failure of the changes', async (fault) => {
+  const deletion = { delete: 'deployment/web' };
+  const alone = (await plan(state, { steps: [deletion] })).runs[0]?.findings.map(({ id }) => id);
+  expect(alone).toEqual(expect.arrayContaining(['endpointGap:service/shop/web', 'route:shop.test/']));
+  const { runs } = await plan(state, 'lose' in fault ? { steps: [deletion, fault] } : { steps: [deletion], ...fault });
+  for (const { findings } of runs)
+    expect(findings.map(({ id = '' }) => id.split('@')[0])).toEqual(expect.arrayContaining(alone ?? []));
+});

@@ -52,7 +52,14 @@ export function hasChanges({ steps }: Pick<PlanRequest, 'steps'>): boolean {
   return steps.some((step) => step.kind === 'action' && changeKinds.includes(step.action.kind));
 }
 
-function hasFaults({ steps }: PlanRequest): boolean {
+/** The steps before the first fault, if there are both changes and faults, and no change follows a fault. */
+export function changesBeforeFaults({ eachZone, steps }: PlanRequest): PlanRequest['steps'] | undefined {
+  const at = steps.findIndex((step) => hasFaults({ steps: [step] }));
+  const [first, rest] = at < 0 ? [steps, []] : [steps.slice(0, at), steps.slice(at)];
+  return (eachZone || at >= 0) && hasChanges({ steps: first }) && !hasChanges({ steps: rest }) ? first : undefined;
+}
+
+function hasFaults({ steps }: Pick<PlanRequest, 'steps'>): boolean {
   return steps.some(
     (step) => step.kind === 'chaos' || (step.kind === 'action' && !changeKinds.includes(step.action.kind)),
   );
@@ -212,6 +219,7 @@ function isHarmless(
   // The status of a route has no problem with a backend that sleeps.
   const isAsleep = (port: NonNullable<NonNullable<typeof service>['spec']['ports']>[number]): boolean =>
     service !== undefined &&
+    state.sleepingBehind(service).length > 0 &&
     access.backendsOf(service, port).every(({ workload }) => workload?.isAsleep === true) &&
     routes.after.outcomes.backendProblems({ namespace, name, port: port.port }).length === 0;
   return service?.spec.ports?.some(isAsleep) === true;

@@ -25,7 +25,7 @@ import { zonesOf } from '../fork/machines.ts';
 import type { ForkState } from '../state/fork-state.ts';
 import { promoteCanaries } from './canary-promotion.ts';
 import { freeCapacity, missingCapacity } from './capacity.ts';
-import { comparedReport, hasChanges } from './compared-report.ts';
+import { changesBeforeFaults, comparedReport, hasChanges } from './compared-report.ts';
 import { assumed, noteOutsideParts, noteUnusedAssumptions, notSimulated, rolledBack } from './model-limits.ts';
 import { checkUpgrade } from './upgrade-check.ts';
 
@@ -109,6 +109,7 @@ export async function planForks(state: ForkState, request: PlanRequest, host: Pl
   const zones = request.eachZone ? zonesOf(unused) : [undefined];
   if (zones.length === 0) throw new ScenarioError('no node that you may list has a zone, so no zone can be lost');
   const runs: PlanRun[] = [];
+  let ofChanges: readonly Finding[] | undefined;
   for (const zone of zones)
     for (let seed = request.seed; seed < request.seed + request.seeds; seed++) {
       forks.progress = [runs.length, zones.length * request.seeds];
@@ -118,7 +119,9 @@ export async function planForks(state: ForkState, request: PlanRequest, host: Pl
       const steps = zone === undefined ? request.steps : [...request.steps, lossOf(zone)];
       // Further seeds would repeat the same forks for the zones.
       const checks = request.checks.filter(({ kind }) => kind !== 'zonesSurvivable' || seed === request.seed);
-      const run = await runOnce(fork, { ...request, seed, steps, checks }, forks);
+      const faulted = await runOnce(fork, { ...request, seed, steps, checks }, forks);
+      ofChanges ??= await failuresOfChanges(request, forks);
+      const run = withMissing(faulted, ofChanges);
       const findings =
         zone === undefined ? run.findings : await withEarlierLosses(run, { ...request, seed }, zone, forks);
       runs.push({ ...(zone !== undefined && { zone }), ...run, findings: withIdentifiers(findings, zone) });
@@ -130,6 +133,30 @@ export async function planForks(state: ForkState, request: PlanRequest, host: Pl
     ...(request.upgrade ? { upgrade: await checkUpgrade(state) } : {}),
   };
   return withAccepted({ ...result, verdict: verdictOf(result) }, request.accept ?? []);
+}
+
+/** A fault can hide what a change breaks: the pods of a lost node, for example, stay endpoints of last resort. */
+async function failuresOfChanges(request: PlanRequest, forks: PlanForks): Promise<readonly Finding[]> {
+  const steps = changesBeforeFaults(request);
+  if (steps === undefined) return [];
+  forks.host.onRun(...forks.progress);
+  const checks = request.checks.filter(({ kind }) => kind !== 'zonesSurvivable');
+  const { findings } = await runOnce(await forks.start(), { ...request, steps, checks, strict: false }, forks);
+  return findings.filter(({ severity }) => severity === 'failure');
+}
+
+function withMissing(run: PlanRun, failures: readonly Finding[]): PlanRun {
+  const known = new Set(run.findings.filter(({ severity }) => severity === 'failure').map(identityOf));
+  const missing = failures.filter((each) => !known.has(identityOf(each)));
+  if (missing.length === 0) return run;
+  const checks = run.checks.map((each) =>
+    missing.some(({ check }) => check === each.kind) ? { ...each, holds: false } : each,
+  );
+  return { ...run, ...withFindings({ ...run, checks }, [...run.findings, ...missing]) };
+}
+
+function identityOf({ check, id, subject }: Finding): string {
+  return id ?? `${check === 'scheduled' ? 'recovered' : check} ${subject}`;
 }
 
 /** Marks each failure of a lost zone by whether the loss causes it without the changes too. */
@@ -147,8 +174,6 @@ async function withEarlierLosses(
     { ...request, steps: [lossOf(zone)], checks, limits: {} },
     forks,
   );
-  const identityOf = ({ check, id, subject }: Finding): string =>
-    id ?? `${check === 'scheduled' ? 'recovered' : check} ${subject}`;
   const known = new Set(alone.findings.filter(({ severity }) => severity === 'failure').map(identityOf));
   return findings.map((each) =>
     each.severity === 'failure' ? { ...each, alsoWithoutChanges: known.has(identityOf(each)) } : each,
