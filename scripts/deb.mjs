@@ -1,6 +1,6 @@
 // `npm run deb [DIRECTORY]` builds a Debian and Ubuntu package for this architecture. It contains everything that `npm
-// pack` packs, including Node, and the systemd units. `berth server install` or `berth agent install` sets up the
-// service.
+// pack` packs, including Node, the systemd units and the completion scripts. `berth server install` or `berth agent
+// install` sets up the service.
 import { spawnSync } from 'node:child_process';
 import {
   chmodSync,
@@ -16,6 +16,7 @@ import {
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
+import { shells } from '../packages/cli/src/help/shells.ts';
 import { machineDirectories, serviceRoles, unitName, unitText } from '../packages/cli/src/service/service-files.ts';
 
 const root = fileURLToPath(new URL('..', import.meta.url));
@@ -80,6 +81,7 @@ try {
   for (const [name, text] of Object.entries(scripts)) write(`DEBIAN/${name}`, `#!/bin/sh\nset -e\n${text}\n`, 0o755);
   for (const role of serviceRoles)
     write(join(machineDirectories.packagedUnits, unitName(role)), unitText(role, program));
+  for (const { packagedPath, script } of Object.values(shells)) write(packagedPath, `${script}\n`);
   mkdirSync(join(tree, dirname(program)), { recursive: true });
   symlinkSync('../lib/berth/berth', join(tree, program));
   const file = join(target, `berth_${version}_${architecture}.deb`);

@@ -25,6 +25,7 @@ const programs = {
   dockerd: { packages: ['docker'], apt: ['docker.io', 'ca-certificates'], fedora: ['moby-engine'] },
   'dpkg-deb': { packages: ['dpkg'] },
   etcd: { packages: ['etcd'], apt: ['etcd-server'], service: 'etcd.service' },
+  fish: { packages: ['fish'] },
   git: { packages: ['git'] },
   haproxy: { packages: ['haproxy'], service: 'haproxy.service' },
   ip: { packages: ['iproute2'], fedora: ['iproute'] },
@@ -61,6 +62,7 @@ const programs = {
   unbound: { packages: ['unbound'], service: 'unbound.service' },
   wg: { packages: ['wireguard-tools'] },
   'wireguard-go': { packages: null, apt: ['wireguard-go'] },
+  zsh: { packages: ['zsh'] },
 };
 
 // Unlike apt, apt-get does not wait for dpkg's lock, which a new machine often holds for its automatic updates.

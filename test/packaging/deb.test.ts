@@ -73,6 +73,16 @@ test('the berth command runs with the bundled runtime', async () => {
   expect(await run(join(root, 'usr/bin/berth'), ['server', '--help'])).toContain('--advertise-address HOST');
 });
 
+test.each([
+  ['bash', 'bash-completion/completions/berth'],
+  ['zsh', 'zsh/vendor-completions/_berth'],
+  ['fish', 'fish/vendor_completions.d/berth.fish'],
+])('the package installs the completion script for %s', async (shell, path) => {
+  const berth = join(root, 'usr/bin/berth');
+  expect(readFileSync(join(root, 'usr/share', path), 'utf8')).toBe(await run(berth, ['completion', shell]));
+  expect(await run(berth, ['__complete', shell, 'berth agent --token-f', '--token-f'])).toMatch(/^words\n--token-file/);
+});
+
 test('the package contains systemd units that do not start until they are configured', () => {
   for (const role of ['server', 'agent']) {
     const unit = readFileSync(join(root, `lib/systemd/system/berth-${role}.service`), 'utf8');

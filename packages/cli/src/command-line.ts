@@ -28,6 +28,8 @@ import { upgradeCommands } from './commands/upgrade-command.ts';
 import { volumeCommand } from './commands/volume-command.ts';
 import { devDirectory } from './dev/cluster-state.ts';
 import { ownContainerId } from './dev/container/container-caller.ts';
+import { addGroupsAndExamples } from './help/command-groups.ts';
+import { completionCommands } from './help/completion-command.ts';
 import { defaultDevDirectory } from './installation.ts';
 import { runService } from './services.ts';
 import { processTerminal, type Terminal } from './terminal/terminal.ts';
@@ -137,6 +139,8 @@ export async function berthCommand(terminal: Terminal): Promise<Command> {
       wholeNumber,
     )
     .action(async (flags: CleanupFlags) => (await import('./commands/cleanup.ts')).cleanUpAfterAgent(flags));
+  completionCommands(berth, terminal, `${devDirectoryPath}/kubeconfig`);
+  addGroupsAndExamples(berth);
   return berth;
 }
 

@@ -18,6 +18,8 @@ export async function runService([role, ...args]: readonly string[]): Promise<bo
       await (await import('@berth/control-plane')).runServer(args, {
         planner: async (...request) => rehearsal().serverPlanner(...request),
       });
+    if (args.includes('--help') || args.includes('-h'))
+      process.stdout.write(`${(await import('./help/examples.ts')).examplesText(role)}\n`);
   } catch (error) {
     process.stderr.write(`berth: ${messageOf(error)}\n`);
     process.exitCode = 1;

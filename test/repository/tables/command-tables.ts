@@ -1,4 +1,4 @@
-import { berthCommand, processTerminal } from '@berth/cli';
+import { berthCommand, commandGroups, examplesOf, processTerminal } from '@berth/cli';
 import { serverFlags } from '@berth/control-plane';
 import { agentFlags } from '@berth/node-agent';
 import { code, codes, type PageRow, type TableSource } from './page-rows.ts';
@@ -8,7 +8,7 @@ const page = 'docs/cli.md';
 const commonFlagMinCommands = 3;
 
 export const commandTables: readonly TableSource[] = [
-  { page, heading: 'Commands', rows: commandRows },
+  ...Object.entries(commandGroups).map(([heading, names]) => ({ page, heading, rows: () => commandRows(names) })),
   { page, heading: 'Common flags', rows: commonFlagRows },
   {
     page,
@@ -24,6 +24,7 @@ interface CommandHelp {
   /** The command with its arguments, e.g. `berth scale <type> [names...]`. */
   readonly call: string;
   readonly meaning: string;
+  readonly example: string | undefined;
   readonly flags: readonly FlagHelp[];
 }
 
@@ -32,7 +33,7 @@ interface FlagHelp {
   readonly meaning: string;
 }
 
-/** Collects the help of every command that has no subcommands. */
+/** Collects the help of every command that does more than hold subcommands. */
 async function commandHelps(): Promise<readonly CommandHelp[]> {
   const visit = (command: Command, path: string): readonly CommandHelp[] => {
     const help = command.createHelp();
@@ -41,9 +42,11 @@ async function commandHelps(): Promise<readonly CommandHelp[]> {
       .visibleOptions(command)
       .filter(({ long }) => long !== '--help')
       .map((option) => ({ flag: option.flags, meaning: help.optionDescription(option) }));
-    const takes = command.usage().replace(/^\[options\] ?/, '');
-    const itself = { call: `${path} ${takes}`.trim(), meaning: command.description(), flags };
-    return below.length === 0 ? [itself] : below.flatMap((each) => visit(each, `${path} ${each.name()}`));
+    const takes = command.usage().replace(/^\[options\] ?(\[command\] ?)?/, '');
+    const example = examplesOf(path.replace(/^berth ?/, '')).find(({ line }) => line !== path)?.line;
+    const itself = { call: `${path} ${takes}`.trim(), meaning: command.description(), example, flags };
+    const isRunnable = below.length === 0 || (command.parent !== null && flags.length > 0);
+    return [...(isRunnable ? [itself] : []), ...below.flatMap((each) => visit(each, `${path} ${each.name()}`))];
   };
   return visit(await berthCommand(processTerminal()), 'berth');
 }
@@ -72,10 +75,11 @@ function commonFlags(helps: readonly CommandHelp[]): ReadonlyMap<string, FlagHel
   );
 }
 
-async function commandRows(): Promise<readonly PageRow[]> {
+async function commandRows(names: readonly string[]): Promise<readonly PageRow[]> {
   const helps = await commandHelps();
   const common = commonFlags(helps);
-  return helps.map((help) => {
+  const inGroup = helps.filter(({ call }) => names.includes(call.split(' ')[1] ?? ''));
+  return inGroup.map((help) => {
     const {
       own = [],
       common: shared = [],
@@ -86,6 +90,7 @@ async function commandRows(): Promise<readonly PageRow[]> {
       ...(kubectl.length === 0 ? [] : [`as in kubectl: ${shortFlags(kubectl)}`]),
       ...own.map(({ flag, meaning }) => `${code(flag)} ${meaning}`),
       ...(shared.length === 0 ? [] : [shortFlags(shared)]),
+      ...(help.example === undefined ? [] : [`Example: ${code(help.example)}`]),
     ];
     return [code(help.call), lines.join('<br>')];
   });

@@ -85,6 +85,11 @@ export function kubeconfigContext(path: string, contextName?: string): Kubeconfi
   return { name: String(wanted), userName: String(context['user']), cluster, user, access };
 }
 
+export function contextNames(path: string): readonly string[] {
+  const contexts = readFields(path)['contexts'];
+  return Array.isArray(contexts) ? contexts.flatMap((each: Fields) => textOf(each, 'name') ?? []) : [];
+}
+
 function readFields(path: string): Fields {
   let config: unknown;
   try {

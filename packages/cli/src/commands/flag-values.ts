@@ -11,8 +11,10 @@ export function wholeNumber(text: string): number {
   return /^\d{1,9}$/.test(text) ? Number(text) : invalid('a whole number', text);
 }
 
+/** Shell completion reads the property `choices` of the parser. */
 export function oneOf<const T extends readonly string[]>(allowed: T): (text: string) => T[number] {
-  return (text) => (allowed.includes(text) ? text : invalid(`one of ${allowed.join(', ')}`, text));
+  const parse = (text: string) => (allowed.includes(text) ? text : invalid(`one of ${allowed.join(', ')}`, text));
+  return Object.assign(parse, { choices: allowed });
 }
 
 /** A duration of at most ten seconds, in milliseconds. */

@@ -1,0 +1,117 @@
+import { homedir } from 'node:os';
+import { type Pod, resources } from '@berth/api';
+import { ApiFailure, discover, type JsonRequest, pathOf, type ResourceInfo, resolveResource } from '@berth/client';
+import { resourceOf, selectorOf, serviceLabel, stackLabel } from '@berth/compose';
+import { ApiClient } from '../client/api-client.ts';
+import { contextNames, findKubeconfig, loadKubeconfig } from '../client/kubeconfig.ts';
+import { readMembers } from '../client/members.ts';
+
+export interface ClusterSettings {
+  readonly devKubeconfig: string;
+  /** For all requests of one completion together. After this time, nothing is offered. */
+  readonly timeoutMs?: number;
+}
+
+interface Metadata {
+  readonly name: string;
+  readonly labels?: Readonly<Record<string, string>>;
+}
+
+const completionTimeoutMs = 2_000;
+const metadataOnly = 'application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json';
+
+/** Reads names from the kubeconfig, cluster and namespace that the flags of a line select. It connects on first use. */
+export class ClusterNames implements Disposable {
+  readonly #flags: ReadonlyMap<string, string>;
+  readonly #devKubeconfig: string;
+  readonly #signal: AbortSignal;
+  #opened: ApiClient | undefined;
+
+  constructor(flags: ReadonlyMap<string, string>, { devKubeconfig, timeoutMs = completionTimeoutMs }: ClusterSettings) {
+    this.#flags = flags;
+    this.#devKubeconfig = devKubeconfig;
+    this.#signal = AbortSignal.timeout(timeoutMs);
+  }
+
+  contexts(kubeconfigFlag: string | undefined): readonly string[] {
+    return contextNames(this.#kubeconfig(kubeconfigFlag));
+  }
+
+  /** The resource types that can be listed. */
+  async types(): Promise<readonly ResourceInfo[]> {
+    const known = await discover({ json: (request) => this.#json(request) });
+    return known.filter(({ verbs }) => verbs?.includes('list'));
+  }
+
+  async names(type: string): Promise<readonly string[]> {
+    const items = await this.#list(resolveResource(await this.types(), type), this.#namespace);
+    return items.map(({ name }) => name);
+  }
+
+  /** The containers of `POD`, or of the pod template of `TYPE/NAME`. */
+  async containers(target: string): Promise<readonly string[]> {
+    const [name = '', type = 'pods'] = target.split('/').reverse();
+    const path = pathOf(resolveResource(await this.types(), type), this.#namespace, name);
+    const object = await this.#json<Pod & { readonly spec: { readonly template?: Pod } }>({ path });
+    const { containers, initContainers = [] } = (object.spec.template ?? object).spec;
+    return [...containers, ...initContainers].map((container) => container.name);
+  }
+
+  async members(): Promise<readonly string[]> {
+    return (await readMembers(this.#client, this.#signal)).items.map(({ name }) => name);
+  }
+
+  stacks(): Promise<readonly string[]> {
+    return this.#workloadLabels(stackLabel, stackLabel);
+  }
+
+  services(stack: string): Promise<readonly string[]> {
+    return this.#workloadLabels(selectorOf(stack), serviceLabel);
+  }
+
+  [Symbol.dispose](): void {
+    this.#opened?.[Symbol.dispose]();
+  }
+
+  /** Searches where `berth stack ls` does. */
+  async #workloadLabels(selector: string, label: string): Promise<readonly string[]> {
+    const kinds = [resources.deployments, resources.daemonSets, resources.jobs].map(resourceOf);
+    const listIn = (namespace: string | undefined) =>
+      Promise.all(kinds.map((kind) => this.#list(kind, namespace, selector)));
+    const lists = await listIn(this.#flags.get('--namespace')).catch((error: unknown) => {
+      if (!(error instanceof ApiFailure && error.code === 403)) throw error;
+      return listIn(this.#namespace);
+    });
+    return lists.flat().flatMap(({ labels }) => labels?.[label] ?? []);
+  }
+
+  async #list(
+    resource: ResourceInfo,
+    namespace: string | undefined,
+    labelSelector?: string,
+  ): Promise<readonly Metadata[]> {
+    const request = { path: pathOf(resource, namespace), accept: metadataOnly, query: { labelSelector } };
+    const { items } = await this.#json<{ readonly items: readonly { readonly metadata: Metadata }[] }>(request);
+    return items.map(({ metadata }) => metadata);
+  }
+
+  #json<T>(request: JsonRequest): Promise<T> {
+    return this.#client.json<T>({ ...request, signal: this.#signal });
+  }
+
+  get #namespace(): string {
+    return this.#flags.get('--namespace') ?? this.#client.namespace;
+  }
+
+  get #client(): ApiClient {
+    this.#opened ??= new ApiClient(
+      loadKubeconfig(this.#kubeconfig(this.#flags.get('--kubeconfig')), this.#flags.get('--context')),
+    );
+    return this.#opened;
+  }
+
+  /** The shell has not expanded the line yet. */
+  #kubeconfig(flag: string | undefined): string {
+    return findKubeconfig(flag?.replace(/^(?:~|\$HOME)(?=\/)/, homedir), this.#devKubeconfig);
+  }
+}

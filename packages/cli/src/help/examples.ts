@@ -1,0 +1,224 @@
+/**
+ * One to three examples for each command, as shell lines with an optional comment. The reference page shows the first.
+ * A command that only has subcommands shows the first example of the first three that are listed here.
+ */
+export const examples: Readonly<Record<string, readonly string[]>> = {
+  '': [
+    'berth dev up --demo # Start a local cluster with a demo application',
+    'berth stack deploy shop -c compose.yaml # Deploy a Compose file',
+    'berth apply --help # Show the flags and examples of a command',
+  ],
+
+  'dev up': [
+    'berth dev up --demo # Start a cluster with a demo application',
+    'berth dev up --isolated --dcs 3 --nodes 2 # Start three data centers with their own networks',
+    'berth dev up --simulated # Start a cluster that needs neither root nor Docker',
+  ],
+  'dev kill': ['berth dev kill node-1 # Power off one host', 'berth dev kill dc-2 # Power off a data center'],
+  'dev down': ['berth dev down # Remove the cluster', 'berth dev down --keep-data # Stop it, and keep its state'],
+  'dev status': ['berth dev status'],
+  'dev reset': ['berth dev reset'],
+  'dev start': ['berth dev start node-1'],
+  'dev freeze': ['berth dev freeze server-1'],
+  'dev thaw': ['berth dev thaw server-1'],
+  'dev link': [
+    'berth dev link dc-1 dc-2 --latency 40ms --loss 1%',
+    'berth dev link dc-1 dc-3 --cut',
+    'berth dev link dc-1 dc-3 --heal',
+  ],
+  'dev router': ['berth dev router --nat dc-2,dc-3', 'berth dev router --pod-routes off'],
+  status: ['berth status', 'berth status -n shop -o wide # List every problem of one namespace'],
+  dashboard: ['berth dashboard'],
+  kubeconfig: ['berth kubeconfig --server https://10.0.0.1:6443 > berth.kubeconfig # Save it for another machine'],
+
+  apply: [
+    'berth apply -f web.yaml --wait # Apply a file, and wait until its workloads are ready',
+    'berth apply -f manifests/ -R --dry-run # Validate a directory on the server, and save nothing',
+    'berth apply -f manifests/ -n shop --prune --applyset shop # Also delete what the files no longer have',
+  ],
+  diff: [
+    'berth diff -f web.yaml # Show what applying a file would change',
+    'berth diff deployment/web --at -1h # Show what has changed in the last hour',
+  ],
+  delete: ['berth delete deployment/web', 'berth delete pods -l app=web -n shop', 'berth delete -f web.yaml'],
+  scale: ['berth scale deployment/web --replicas 3'],
+  'rollout status': ['berth rollout status deployment/web --timeout 5m'],
+  'rollout promote': ['berth rollout promote deployment/web'],
+  'rollout abort': ['berth rollout abort deployment/web'],
+  'stack deploy': [
+    'berth stack deploy shop -c compose.yaml',
+    'berth stack deploy shop -c compose.yaml -c production.yaml --env-file production.env',
+  ],
+  'stack ps': ['berth stack ps shop'],
+  'stack logs': ['berth stack logs shop web -f'],
+  'stack convert': ['berth stack convert shop -c compose.yaml > shop.yaml'],
+  'stack diff': ['berth stack diff shop -c compose.yaml'],
+  'stack ls': ['berth stack ls'],
+  'stack restart': ['berth stack restart shop web'],
+  'stack scale': ['berth stack scale shop web=3', 'berth stack scale shop --factor 0.5 # Halve every service'],
+  'stack rm': ['berth stack rm shop', 'berth stack rm shop --volumes # Also delete its volumes and their data'],
+  'image load': ['berth image load web:1 -n shop'],
+  'image ls': ['berth image ls --node node-1'],
+
+  get: [
+    'berth get deployments,pods -n shop',
+    'berth get deployment/web -o yaml',
+    'berth get pods --at -10m # List the pods as they were ten minutes ago',
+  ],
+  describe: ['berth describe deployment web -n shop', 'berth describe node/node-1'],
+  logs: [
+    'berth logs deployment/web -f # Follow one pod of a Deployment',
+    'berth logs -l app=web --prefix --since 5m # Print the last five minutes of all matching pods',
+    'berth logs db-0 --previous # Print the logs from before the last restart',
+  ],
+  exec: ['berth exec deployment/web -- ls /', 'berth exec -it db-0 -- sh # Open a shell'],
+  'port-forward': ['berth port-forward service/web 8080:80 # Reach port 80 of a Service at localhost:8080'],
+  cp: ['berth cp ./site web-0:/srv', 'berth cp db-0:/tmp/dump.sql dump.sql'],
+  explain: ['berth explain pod db-0 -n shop'],
+  history: ['berth history deployment/web', 'berth history -A --since -10m # List the changes of the last ten minutes'],
+  why: ['berth why pod/db-0', 'berth why deployment/web --at 02:13'],
+
+  plan: [
+    'berth plan -f web.yaml # Predict the effects of a change',
+    'berth plan --lose each-zone # Predict the loss of each zone in turn',
+    'berth plan --scale deployment/web=20 --add-nodes 2 --like node-1 # Check whether two more nodes are enough',
+  ],
+  fork: ['berth fork --at -1h # Serve a copy of the cluster as it was an hour ago'],
+  'fork advance': ['berth fork advance 10m'],
+  'fork kill': ['berth fork kill node-1'],
+  'fork start': ['berth fork start node-1'],
+  drill: [
+    'berth drill zone-loss.yaml # Run a drill on a fork',
+    'berth drill node-faults.yaml --on cluster # Run it on the real cluster, within the ceiling',
+  ],
+  'drill ceiling': ['berth drill ceiling --nodes 35% --duration 15m', 'berth drill ceiling --off'],
+  'migrate check': [
+    'berth migrate check --from-context old # Check the routes of another cluster',
+    'berth migrate check -f manifests/ -R # Check the routes in a directory',
+  ],
+
+  server: [
+    'berth server --zone dc-1 # Create a cluster, and run its first server in the foreground',
+    'berth server --join https://10.0.0.1:6443 --token-file server.token # Join a cluster',
+    'berth server install --zone dc-1 # Run the server as a system service instead',
+  ],
+  'server install': [
+    'berth server install --zone dc-1 # Create a cluster',
+    'berth server install --zone dc-2 --join https://10.0.0.1:6443 --token-file server.token # Join a cluster',
+  ],
+  agent: [
+    'berth agent --name node-1 --server https://10.0.0.1:6443 --token-file agent.token # Run in the foreground',
+    'berth agent install --server https://10.0.0.1:6443 --token-file agent.token # Run as a system service instead',
+  ],
+  'agent install': ['berth agent install --zone dc-1 --server https://10.0.0.1:6443 --token-file agent.token'],
+  'node add': ['berth node add admin@10.0.0.4 -- --zone dc-2'],
+  'node drain': ['berth node drain node-1', 'berth node drain node-1 --move-volumes # Also move its local volumes'],
+  'node uncordon': ['berth node uncordon node-1'],
+  'node cordon': ['berth node cordon node-1'],
+  'node remove': ['berth node remove node-1 --drain'],
+  'node reboot': ['berth node reboot node-1 node-2 node-3 --slots 2 # Reboot at most two at a time'],
+  'member list': ['berth member list'],
+  'member add': ['berth member add server-4'],
+  'member remove': ['berth member remove server-2'],
+  'member promote': ['berth member promote server-4'],
+  'member demote': ['berth member demote server-4'],
+  'member transfer': ['berth member transfer server-2'],
+  'upgrade plan': ['berth upgrade plan berth.deb'],
+  'upgrade apply': ['berth upgrade apply berth.deb --slots 2'],
+  'upgrade status': ['berth upgrade status --watch'],
+  'upgrade cancel': ['berth upgrade cancel'],
+  'upgrade finalize': ['berth upgrade finalize'],
+  uninstall: ['berth uninstall --keep-data'],
+  cleanup: ['berth cleanup --name node-1 --data-dir /var/lib/berth/agent'],
+
+  'network status': ['berth network status', 'berth network status node-1'],
+  'network can-reach': ['berth network can-reach deployment/web db:5432 -n shop'],
+  'network acme': ['berth network acme letsencrypt --email admin@example.com --accept-terms'],
+  'network policies': ['berth network policies -n shop'],
+  'network rotate-keys': ['berth network rotate-keys node-3'],
+  'network dns': ['berth network dns apps.example.com # Set the zone', 'berth network dns # Check the delegation'],
+  'network set': ['berth network set policies=audit', 'berth network set # Show the settings'],
+  'volume list': ['berth volume list -n shop'],
+  'volume move': ['berth volume move data-db-0 --to node-2 -n shop'],
+  'volume failover': ['berth volume failover data-db-0 --from node-1 -n shop'],
+  'volume adopt': [
+    'berth volume adopt DIRECTORY --node node-1 --claim files -n shop # Take DIRECTORY from `berth volume list`',
+  ],
+  rebalance: ['berth rebalance --plan # List the moves', 'berth rebalance --apply --moves 5 # Move at most five pods'],
+  'health report': ["berth health report orders --about deployment/web --state critical --message 'no orders'"],
+  'support-bundle': [
+    'berth support-bundle --pod-logs shop # Include the pod logs of a namespace',
+    'berth support-bundle --ssh admin@10.0.0.2 # Include the logs of another machine',
+  ],
+
+  'admin add': ['berth admin add jane > jane.kubeconfig'],
+  'admin list': ['berth admin list'],
+  'admin revoke': ['berth admin revoke jane'],
+  'user add': ['berth user add alex --group shop-team > alex.kubeconfig'],
+  'user list': ['berth user list'],
+  'user revoke': ['berth user revoke alex'],
+  'token create': [
+    'berth token create --role agent > agent.token',
+    'berth token create --role server --ttl 1h > server.token',
+  ],
+  'token list': ['berth token list'],
+  'token revoke': ['berth token revoke ID # Take ID from `berth token list`'],
+  'ca rotate': ['berth ca rotate'],
+  'ca status': ['berth ca status'],
+  'ca finish': ['berth ca finish'],
+  'secrets rotate-key': ['berth secrets rotate-key'],
+  'secrets status': ['berth secrets status'],
+
+  'backup target set': ['berth backup target set /mnt/backups --password-file backup.password'],
+  'backup create': ['berth backup create first -n shop', 'berth backup create --verify # Back up the whole cluster'],
+  'backup restore': [
+    'berth backup restore first -n shop # Restore a namespace',
+    'berth backup restore first -n shop --claim data --replace # Replace the data of one claim',
+    'berth backup restore latest --from /mnt/backups --password-file backup.password # Restore the whole cluster',
+  ],
+  'backup target enable': ['berth backup target enable'],
+  'backup schedule': ["berth backup schedule nightly --cron '0 3 * * *' --keep-daily 7 --keep-weekly 4"],
+  'backup list': [
+    'berth backup list -n shop',
+    'berth backup list --from /mnt/backups --password-file backup.password # Read a target without a cluster',
+  ],
+  'backup verify': ['berth backup verify first -n shop'],
+  'backup delete': ['berth backup delete first -n shop'],
+  restore: ['berth restore configmap/settings --at -10m # Return an object to its state of ten minutes ago'],
+  'snapshot save': ['berth snapshot save cluster.snapshot'],
+  'snapshot verify': ['berth snapshot verify cluster.snapshot'],
+  'snapshot restore': ['berth snapshot restore cluster.snapshot --data-dir /var/lib/berth/server'],
+  'snapshot inspect': ['berth snapshot inspect cluster.snapshot'],
+  recover: ['berth recover --data-dir /var/lib/berth/server'],
+
+  completion: [
+    'source <(berth completion bash) # Add this line to ~/.bashrc',
+    'source <(berth completion zsh) # Add this line to ~/.zshrc, after compinit',
+    'berth completion fish | source # Add this line to ~/.config/fish/config.fish',
+  ],
+  version: ['berth version', 'berth version --client # Do not connect to a cluster'],
+};
+
+interface Example {
+  readonly line: string;
+  readonly comment: string | undefined;
+}
+
+/** The examples of the command with this path, such as `stack deploy`. */
+export function examplesOf(path: string): readonly Example[] {
+  const below = Object.entries(examples).flatMap(([key, lines]) =>
+    key.startsWith(`${path} `) ? lines.slice(0, 1) : [],
+  );
+  return (examples[path] ?? below.slice(0, 3)).map((text) => {
+    const [line = '', comment] = text.split(' # ');
+    return { line, comment };
+  });
+}
+
+/** The last section of a command's help. Empty for a hidden command. */
+export function examplesText(path: string): string {
+  const found = examplesOf(path);
+  const blocks = found.map(({ comment, line }) => (comment === undefined ? `  ${line}` : `  # ${comment}\n  ${line}`));
+  const separator = found.some(({ comment }) => comment !== undefined) ? '\n\n' : '\n';
+  return found.length === 0 ? '' : `\nExamples:\n${blocks.join(separator)}`;
+}
