@@ -55,6 +55,7 @@ const programs = {
   protoc: { packages: ['protobuf-compiler'], arch: ['protobuf'], opensuse: ['protobuf-devel'] },
   restic: { packages: ['restic'] },
   rsync: { packages: ['rsync'] },
+  script: { packages: ['util-linux'], apt: ['bsdutils'], fedora: ['/usr/bin/script'] },
   socat: { packages: ['socat'] },
   sqlite3: { packages: ['sqlite3'], fedora: ['sqlite'], arch: ['sqlite'] },
   'systemd-analyze': { packages: ['systemd'] },

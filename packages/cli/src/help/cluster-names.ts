@@ -1,3 +1,4 @@
+import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { type Pod, resources } from '@berth/api';
 import { ApiFailure, discover, type JsonRequest, pathOf, type ResourceInfo, resolveResource } from '@berth/client';
@@ -5,6 +6,7 @@ import { resourceOf, selectorOf, serviceLabel, stackLabel } from '@berth/compose
 import { ApiClient } from '../client/api-client.ts';
 import { contextNames, findKubeconfig, loadKubeconfig } from '../client/kubeconfig.ts';
 import { readMembers } from '../client/members.ts';
+import { sourceKubeconfigs } from '../migrate/source-access.ts';
 
 export interface ClusterSettings {
   readonly devKubeconfig: string;
@@ -33,8 +35,14 @@ export class ClusterNames implements Disposable {
     this.#signal = AbortSignal.timeout(timeoutMs);
   }
 
-  contexts(kubeconfigFlag: string | undefined): readonly string[] {
-    return contextNames(this.#kubeconfig(kubeconfigFlag));
+  contexts(): readonly string[] {
+    return contextNames(this.#kubeconfig);
+  }
+
+  /** The contexts that `berth migrate check` can read. */
+  sourceContexts(): readonly string[] {
+    const paths = sourceKubeconfigs(this.#path('--from-kubeconfig'));
+    return paths.filter((path) => existsSync(path)).flatMap(contextNames);
   }
 
   /** The resource types that can be listed. */
@@ -104,14 +112,16 @@ export class ClusterNames implements Disposable {
   }
 
   get #client(): ApiClient {
-    this.#opened ??= new ApiClient(
-      loadKubeconfig(this.#kubeconfig(this.#flags.get('--kubeconfig')), this.#flags.get('--context')),
-    );
+    this.#opened ??= new ApiClient(loadKubeconfig(this.#kubeconfig, this.#flags.get('--context')));
     return this.#opened;
   }
 
+  get #kubeconfig(): string {
+    return findKubeconfig(this.#path('--kubeconfig'), this.#devKubeconfig);
+  }
+
   /** The shell has not expanded the line yet. */
-  #kubeconfig(flag: string | undefined): string {
-    return findKubeconfig(flag?.replace(/^(?:~|\$HOME)(?=\/)/, homedir), this.#devKubeconfig);
+  #path(flag: string): string | undefined {
+    return this.#flags.get(flag)?.replace(/^(?:~|\$HOME)(?=\/)/, homedir);
   }
 }

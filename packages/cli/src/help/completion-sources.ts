@@ -123,9 +123,8 @@ export function argumentSource(command: Command, index: number): Source | undefi
 
 /** By the name of a flag, or by its command and name. */
 export const flagSources: Readonly<Record<string, Source>> = {
-  '--context': ({ cluster, values }) => cluster.contexts(values.get('--kubeconfig')),
-  '--from-context': ({ cluster, values }) =>
-    cluster.contexts(values.get('--from-kubeconfig') ?? values.get('--kubeconfig')),
+  '--context': ({ cluster }) => cluster.contexts(),
+  '--from-context': ({ cluster }) => cluster.sourceContexts(),
   '--namespace': namespaces,
   '--to-namespace': namespaces,
   '--node': nodes,

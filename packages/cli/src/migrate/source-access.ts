@@ -43,14 +43,19 @@ export async function sourceAccess(
   return { name, access: hasPlugin ? { ...access, ...(await pluginCredentials(context, path)) } : access };
 }
 
-/** The first file that has the context. Berth's own clusters are no source, so their files are not searched. */
+/** The files to search. Berth's own clusters are no source, so their files are not among them. */
+export function sourceKubeconfigs(flag: string | undefined): readonly string[] {
+  if (flag !== undefined) return [flag];
+  const listed = listedKubeconfigs();
+  return listed.length > 0 ? listed : [join(homedir(), '.kube/config')];
+}
+
+/** The first file that has the context. */
 function findContext({ fromContext, fromKubeconfig }: SourceChoice): {
   readonly context: KubeconfigContext;
   readonly path: string;
 } {
-  const listed = listedKubeconfigs();
-  const usual = listed.length > 0 ? listed : [join(homedir(), '.kube/config')];
-  const paths = fromKubeconfig === undefined ? usual : [fromKubeconfig];
+  const paths = sourceKubeconfigs(fromKubeconfig);
   let failure: unknown = new Error(`${paths.join(', ')}: no such kubeconfig; name one with --from-kubeconfig`);
   for (const path of paths.filter((each) => existsSync(each))) {
     try {

@@ -1,0 +1,98 @@
+import { parseServerOptions } from '@berth/control-plane';
+import { parseAgentOptions } from '@berth/node-agent';
+import type { Command } from 'commander';
+import { expect, test } from 'vitest';
+import { berthCommand } from '../src/command-line.ts';
+import { commandGroups, commandPath } from '../src/help/command-groups.ts';
+import { argumentSources, flagSources } from '../src/help/completion-sources.ts';
+import { examples, examplesOf } from '../src/help/examples.ts';
+import { shellWords } from '../src/help/typed-line.ts';
+import { recordingTerminal } from './cluster-fixture.ts';
+
+function visibleTree(command: Command): readonly Command[] {
+  const below = command.createHelp().visibleCommands(command);
+  return [command, ...below.filter((each) => each.name() !== 'help').flatMap(visibleTree)];
+}
+
+function helpOf(command: Command): string {
+  let text = '';
+  command.configureOutput({ writeOut: (part) => (text += part) }).outputHelp();
+  return text;
+}
+
+const berth = await berthCommand(recordingTerminal());
+const commands = new Map(visibleTree(berth).map((command) => [commandPath(command), command]));
+
+test('the help lists every command under the heading of a task, with at most 15 under each', () => {
+  const sections = helpOf(berth).split('\n\n');
+  const listed = sections.flatMap((section) => {
+    const [, heading = ''] = /^(?!Options|Examples)([A-Z].*):\n/.exec(section) ?? [];
+    const names = Array.from(section.matchAll(/^ {2}(?!help )([a-z-]+) /gm), ([, name]) => name);
+    return heading === '' ? [] : [[heading, names] as const];
+  });
+  expect(listed).toEqual(Object.entries(commandGroups));
+  expect(listed.filter(([, names]) => names.length >= 15)).toEqual([]);
+});
+
+test('the help of every command ends with one to three examples of that command', () => {
+  for (const [path, command] of commands) {
+    const [, text = '', again] = helpOf(command).split('\nExamples:\n');
+    const lines = text.split('\n').filter((line) => /^ {2}[^#]/.test(line));
+    expect([1, 2, 3], `add examples of "berth ${path}" to help/examples.ts`).toContain(lines.length);
+    expect(lines.filter((line) => !line.includes(`berth ${path}`))).toEqual([]);
+    expect(again).toBeUndefined();
+  }
+});
+
+/** Parses a shell line as `berth` would, and returns the path of the command that would run. */
+async function parsed(line: string): Promise<string | undefined> {
+  const [, own = ''] = /berth (.*?)(?: [>|] .*|\))?$/.exec(line) ?? [];
+  const root = await berthCommand(recordingTerminal());
+  const args = shellWords(`${own} `).before;
+  const service = (role: string, flags: readonly string[]): string => {
+    if (role === 'server') parseServerOptions(flags, { readFile: () => 'token' });
+    else parseAgentOptions(['--name=node', ...flags, '--token=token']);
+    return role;
+  };
+  const [role = '', second] = args;
+  if (/^(server|agent)$/.test(role) && second !== 'install') return service(role, args.slice(1));
+  let ran: string | undefined;
+  for (const command of visibleTree(root))
+    command
+      .exitOverride()
+      .configureOutput({ writeErr: () => undefined })
+      .action(() => {
+        ran = commandPath(command);
+        if (second === 'install') service(role, command.args);
+        if (ran === 'node add') service('agent', command.args.slice(1));
+      });
+  await root.parseAsync(
+    args.filter((arg) => arg !== '--help'),
+    { from: 'user' },
+  );
+  return ran;
+}
+
+test.each(Object.keys(examples))('the examples of "berth %s" are valid command lines', async (path) => {
+  expect(commands.has(path)).toBe(true);
+  for (const { line } of examplesOf(path)) expect(await parsed(line), line).toMatch(new RegExp(`^${path}`));
+});
+
+test.each([
+  ['berth get pods --outdated', "unknown option '--outdated'"],
+  ['berth get pods -o xml', 'expected one of'],
+  ['berth scale deployment/web', "'--replicas <count>' not specified"],
+  ['berth server install --outdated', "unknown option '--outdated'"],
+  ['berth node add host -- --outdated', "unknown option '--outdated'"],
+])('the example "%s" would be rejected', async (line, message) => {
+  await expect(parsed(line)).rejects.toThrow(message);
+});
+
+test('the tables of completion name only arguments and flags that exist', () => {
+  for (const [path, sources] of Object.entries(argumentSources))
+    expect(commands.get(path)?.registeredArguments.length, path).toBeGreaterThanOrEqual(sources.length);
+  const flags = [...commands].flatMap(([path, { options }]) =>
+    options.flatMap(({ long }) => [long, `${path} ${long}`]),
+  );
+  expect(Object.keys(flagSources).filter((key) => !flags.includes(key))).toEqual([]);
+});
