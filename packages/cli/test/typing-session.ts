@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import { expect, onTestFinished } from 'vitest';
 
-export const launcher = fileURLToPath(new URL('../../../berth', import.meta.url));
+export const launcher: string = fileURLToPath(new URL('../../../berth', import.meta.url));
 
 const oddContext = `odd $(touch ran) \`touch ran\` (touch ran);'"\\ *!x~`;
 const contexts = ['production', 'arn:aws:eks/shop', 'jane@home', oddContext].map((name) => ({ name }));
@@ -31,7 +31,7 @@ export const allCases: readonly (readonly [string, readonly string[]])[] = [
 export async function expectCompletions(
   [program = '', ...args]: readonly string[],
   setup: string,
-  cases = allCases,
+  cases: typeof allCases = allCases,
 ): Promise<void> {
   const home = mkdtempSync(join(tmpdir(), 'berth-completion-'));
   for (const directory of ['bin', 'cloud']) mkdirSync(join(home, directory));
