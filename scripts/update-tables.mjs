@@ -2,6 +2,7 @@
 // them.
 import { readFileSync, writeFileSync } from 'node:fs';
 import { tablesOf } from '../test/repository/markdown.ts';
+import { derivedSchemasFile, derivedSchemasText } from '../test/repository/tables/derived-schemas.ts';
 import { pageTables } from '../test/repository/tables/page-tables.ts';
 import { root } from './setup.mjs';
 
@@ -24,4 +25,5 @@ for (const { heading, page, rows } of pageTables) {
   if (present === undefined) throw new Error(`${page} has no table under ${JSON.stringify(heading)}`);
   writeFileSync(file, withRows(text, heading, await rows(present)));
 }
+writeFileSync(`${root}${derivedSchemasFile}`, derivedSchemasText());
 process.exit(0);

@@ -1,10 +1,16 @@
 import { expect, test } from 'vitest';
 import { tablesOf } from './markdown.ts';
 import { readSource } from './source-tree.ts';
+import { derivedSchemasFile, derivedSchemasText } from './tables/derived-schemas.ts';
 import { pageTables } from './tables/page-tables.ts';
 
 test.each(pageTables)('the table "$heading" in $page matches the code', async ({ heading, page, rows }) => {
   const existing = tablesOf(readSource(page)).find((table) => table.heading === heading);
   if (existing === undefined) throw new Error(`${page} has no table under "${heading}"`);
   expect(existing.rows, 'run `npm run tables` to regenerate it').toEqual(await rows(existing));
+});
+
+test('the schemas of the responses of /berth/v1 match the types of their handlers', () => {
+  const lines = readSource(derivedSchemasFile).split('\n');
+  expect(lines, 'run `npm run tables` to regenerate them').toEqual(derivedSchemasText().split('\n'));
 });

@@ -28,6 +28,8 @@ test('code fences use only known languages and tags', () => {
   machines.push('old-server', 'new-server', 'new-node');
   // Run by test/system/local-cluster/team.ts.
   const users = ['as-administrator', 'as-team-member'];
+  // Run by test/rest-api/curl-page.test.ts.
+  users.push('as-api-client');
   const known = new Set(['', 'text', 'sh', 'ts', 'json', 'yaml', 'ini', 'runnable', 'cluster', ...machines, ...users]);
   const unknown = sourceFiles()
     .filter((file) => file.endsWith('.md'))

@@ -1,6 +1,7 @@
 import { annotationTables } from './annotation-tables.ts';
 import { apiTables } from './api-tables.ts';
 import { commandTables } from './command-tables.ts';
+import { endpointTables } from './endpoint-tables.ts';
 import { errorTables } from './error-tables.ts';
 import { healthTables } from './health-tables.ts';
 import { ingressTables } from './ingress-tables.ts';
@@ -14,6 +15,7 @@ export const pageTables: readonly TableSource[] = [
   ...annotationTables,
   ...apiTables,
   ...commandTables,
+  ...endpointTables,
   ...errorTables,
   ...healthTables,
   ...ingressTables,

@@ -6,7 +6,7 @@ import { parseResourcePath, type ResourcePath } from './resource-path.ts';
 /** The target of a request, derived from its method and URL, for authorization, limits, metrics and logging. */
 export interface RequestTarget {
   readonly attributes: Access;
-  /** A permission on a resource that allows this path too, besides a permission on the path itself. */
+  /** Another permission that allows this path too, besides a permission on the path itself. */
   readonly equivalent?: Access;
   readonly path?: ResourcePath;
   readonly labels: RequestLabels;
@@ -82,7 +82,7 @@ function resourceLabels(path: ResourcePath): Omit<RequestLabels, 'verb'> {
 }
 
 function nonResourceTarget(method: string, path: string): RequestTarget {
-  const equivalent = method === 'GET' ? (explainedPod(path) ?? measuredObjects(path)) : undefined;
+  const equivalent = method === 'GET' ? (explainedPod(path) ?? measuredObjects(path) ?? apiSchemas(path)) : undefined;
   return {
     attributes: { verb: method.toLowerCase(), path },
     ...(equivalent === undefined ? {} : { equivalent }),
@@ -110,6 +110,11 @@ function measuredObjects(path: string): Access | undefined {
   const pod = rest[0] === 'pods' ? rest[1] : undefined;
   const resource = { ...pods, namespace: name, ...(pod === undefined ? {} : { name: pod }) };
   return { verb: pod === undefined ? 'list' : 'get', path, resource };
+}
+
+/** A user who may read the schemas of the Kubernetes API may read those of Berth's own endpoints. */
+function apiSchemas(path: string): Access | undefined {
+  return path === '/berth/v1/openapi.json' ? { verb: 'get', path: '/openapi/v3' } : undefined;
 }
 
 const verbByMethod: Readonly<Record<string, string>> = {

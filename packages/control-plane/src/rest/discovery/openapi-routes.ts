@@ -1,11 +1,18 @@
 import { createHash } from 'node:crypto';
 import { type Kind, openApiDocument, routeNotFound } from '@berth/api';
 import type { KindDirectory } from '@berth/registry';
+import { onDemand } from '@berth/world';
 import type { FastifyInstance, FastifyReply } from 'fastify';
 import type { ExtensionApi, ExtensionApis } from '../../aggregation/extension-apis.ts';
+import type { endpointDocument } from '../../endpoints/openapi-document.ts';
 import { parseAccept } from '../../http/media-type.ts';
 import { openApiV2Document } from './openapi-v2.ts';
 import { openApiV2Message, openApiV2Protobuf } from './openapi-v2-protobuf.ts';
+
+const endpoints = onDemand<{ endpointDocument: typeof endpointDocument }>(
+  import.meta.url,
+  '../../endpoints/openapi-document.ts',
+);
 
 interface Document {
   readonly bytes: Buffer;
@@ -26,7 +33,7 @@ interface Documents {
 /**
  * `/openapi/v3` is an index with one document per group version, which `kubectl` uses to validate, patch and explain.
  * Each URL contains the document's hash, so clients can cache it indefinitely. `/openapi/v2` is a single document for
- * older clients.
+ * older clients. The document of `/berth/v1` is not in the index, whose entries are group versions.
  */
 export function openApiRoutes(app: FastifyInstance, kinds: KindDirectory, extensions?: ExtensionApis): void {
   const documents = kinds.derived(makeDocuments);
@@ -48,6 +55,11 @@ export function openApiRoutes(app: FastifyInstance, kinds: KindDirectory, extens
     const asked = (query as { readonly hash?: string }).hash;
     if (asked === document.hash) void reply.header('cache-control', 'public, immutable, max-age=31536000');
     return json(reply, document.bytes);
+  });
+  let endpointBytes: Buffer | undefined;
+  app.get('/berth/v1/openapi.json', (_request, reply) => {
+    endpointBytes ??= Buffer.from(JSON.stringify(endpoints().endpointDocument()));
+    return json(reply, endpointBytes);
   });
 }
 

@@ -1,0 +1,235 @@
+import { type Endpoint, type EndpointGroup, json } from './endpoint.ts';
+
+const administered = { callers: { kind: 'path' }, stability: 'stable', onlyOn: 'real' } as const;
+const ofServers = { callers: { kind: 'machines', of: ['servers'] }, stability: 'internal', onlyOn: 'real' } as const;
+const tooManyFailures = 'Too many attempts from this address have failed.';
+
+/** Administrators and users are managed in the same way. */
+function certificateUserEndpoints(path: string, type: 'Admin' | 'User', noun: string, one: string): Endpoint[] {
+  return [
+    {
+      ...administered,
+      id: `create${type}`,
+      method: 'POST',
+      path,
+      summary: `Issues the certificate of ${one} ([details](../proto/join-protocol.md#administrators-over-the-api)).`,
+      request: json(`${type}Request`),
+      status: 201,
+      response: json('IssuedCertificate'),
+    },
+    {
+      ...administered,
+      id: `list${type}s`,
+      method: 'GET',
+      path,
+      summary: `Lists the ${noun}s with the states of their certificates.`,
+      response: json('UserList'),
+    },
+    {
+      ...administered,
+      id: `revoke${type}`,
+      method: 'DELETE',
+      path: `${path}/{name}`,
+      summary: `Revokes ${one}.`,
+      parameters: { name: { description: `The name of the ${noun}.` } },
+      response: json('Status'),
+      failures: { 404: `The ${noun} is unknown.` },
+    },
+  ];
+}
+
+export const userEndpoints: EndpointGroup = {
+  title: 'Users and sessions',
+  endpoints: [
+    ...certificateUserEndpoints('/admins', 'Admin', 'administrator', 'an administrator'),
+    ...certificateUserEndpoints('/users', 'User', 'user', 'a user'),
+    {
+      id: 'createSessionLink',
+      method: 'POST',
+      path: '/session/links',
+      summary: 'Creates a one-time code for `/dashboard/#enter=CODE`.',
+      callers: { kind: 'users' },
+      stability: 'stable',
+      status: 201,
+      response: json('SessionLink'),
+      failures: { 429: 'The user has created too many codes.' },
+    },
+    {
+      id: 'createSession',
+      method: 'POST',
+      path: '/session',
+      summary: 'Signs in to the [dashboard](dashboard.md) with a code or a token, and sets the session cookie.',
+      callers: { kind: 'anyone' },
+      stability: 'stable',
+      request: json('SessionRequest'),
+      status: 201,
+      response: json('Session'),
+      failures: {
+        401: 'The code or the token is not valid.',
+        403: "The request does not come from the dashboard's page.",
+        429: tooManyFailures,
+      },
+    },
+    {
+      id: 'getSession',
+      method: 'GET',
+      path: '/session',
+      summary: 'Returns the current user.',
+      callers: { kind: 'users' },
+      stability: 'stable',
+      response: json('Session'),
+    },
+    {
+      id: 'deleteSession',
+      method: 'DELETE',
+      path: '/session',
+      summary: 'Signs out: ends the session that the cookie names.',
+      callers: { kind: 'anyone' },
+      stability: 'stable',
+      status: 204,
+    },
+  ],
+};
+
+export const joinEndpoints: EndpointGroup = {
+  title: 'Joining',
+  endpoints: [
+    {
+      ...administered,
+      id: 'createJoinToken',
+      method: 'POST',
+      path: '/tokens',
+      summary: 'Creates a [join token](../proto/join-protocol.md#tokens-over-the-api).',
+      request: json('JoinTokenRequest'),
+      status: 201,
+      response: json('CreatedJoinToken'),
+      failures: { 429: 'There are too many join tokens.' },
+    },
+    {
+      ...administered,
+      id: 'listJoinTokens',
+      method: 'GET',
+      path: '/tokens',
+      summary: 'Lists the join tokens, without their secrets.',
+      response: json('JoinTokenList'),
+    },
+    {
+      ...administered,
+      id: 'revokeJoinToken',
+      method: 'DELETE',
+      path: '/tokens/{id}',
+      summary: 'Revokes a join token.',
+      parameters: { id: { description: 'The ID of the token.' } },
+      response: json('Status'),
+      failures: { 404: 'The token is unknown.' },
+    },
+    {
+      id: 'join',
+      method: 'POST',
+      path: '/join',
+      summary: 'Issues a certificate for a join token ([join protocol](../proto/join-protocol.md)).',
+      callers: { kind: 'anyone' },
+      stability: 'internal',
+      onlyOn: 'real',
+      request: json(),
+      response: json(),
+      failures: { 401: 'The token is not valid.', 429: tooManyFailures },
+    },
+    {
+      id: 'renewCertificate',
+      method: 'POST',
+      path: '/certificates/renew',
+      summary: "Issues a new certificate for a node's current one ([join protocol](../proto/join-protocol.md)).",
+      callers: { kind: 'machines', of: ['nodes'] },
+      stability: 'internal',
+      onlyOn: 'real',
+      request: json(),
+      response: json(),
+    },
+  ],
+};
+
+export const keyEndpoints: EndpointGroup = {
+  title: 'CA and encryption keys',
+  endpoints: [
+    {
+      id: 'getCaCertificate',
+      method: 'GET',
+      path: '/ca',
+      summary: 'Returns the CA certificate.',
+      callers: { kind: 'anyone' },
+      stability: 'stable',
+      onlyOn: 'real',
+      response: json('CaCertificate'),
+    },
+    {
+      ...administered,
+      id: 'getCaRotation',
+      method: 'GET',
+      path: '/authority',
+      summary: 'Returns the state of the [CA rotation](certificates.md).',
+      response: json('CaRotation'),
+    },
+    {
+      ...administered,
+      id: 'beginCaRotation',
+      method: 'POST',
+      path: '/authority/begin',
+      summary: 'Starts a CA rotation.',
+      response: json('Status'),
+      failures: { 409: 'A rotation is already in progress.' },
+    },
+    {
+      ...administered,
+      id: 'endCaRotation',
+      method: 'POST',
+      path: '/authority/end',
+      summary: 'Finishes a CA rotation.',
+      parameters: {
+        abandon: {
+          description: '`true` forces this step, although clients that use the old CA lose access.',
+          schema: { type: 'boolean' },
+        },
+      },
+      response: json('Status'),
+      failures: { 409: 'Clients still use the old CA, or no rotation has reached its last step.' },
+    },
+    {
+      ...ofServers,
+      id: 'getNextCa',
+      method: 'GET',
+      path: '/authority/next',
+      summary: 'Returns the new CA with its key.',
+      response: json(),
+      failures: { 404: 'This server has no new CA.' },
+    },
+    {
+      ...administered,
+      id: 'getSecretKeys',
+      method: 'GET',
+      path: '/secret-keys',
+      summary: 'Counts the Secrets by encryption key.',
+      response: json('SecretKeys'),
+      failures: { 404: 'The first key has not been created yet.' },
+    },
+    {
+      ...administered,
+      id: 'rotateSecretKey',
+      method: 'POST',
+      path: '/secret-keys/rotate',
+      summary: 'Creates a new encryption key.',
+      response: json('Status'),
+      failures: { 409: 'A rotation is already in progress.' },
+    },
+    {
+      ...ofServers,
+      id: 'getSecretKey',
+      method: 'GET',
+      path: '/secret-keys/{id}',
+      summary: 'Returns an encryption key.',
+      parameters: { id: { description: 'The ID of the key.' } },
+      response: json(),
+      failures: { 404: 'This server does not have the key.' },
+    },
+  ],
+};
