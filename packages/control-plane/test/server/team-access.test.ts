@@ -247,6 +247,7 @@ describe('a team with the role admin in its namespace', () => {
         "GET /berth/v1/network/certificates 200",
         "GET /berth/v1/network/policies 200",
         "GET /berth/v1/node-tasks/x 401",
+        "GET /berth/v1/openapi.json 200",
         "GET /berth/v1/search 400",
         "GET /berth/v1/session 200",
         "GET /berth/v1/streams/x 401",
