@@ -100,7 +100,10 @@ export function replicaHealth(pod: Stored<Pod>, limits: ReplicaLimits, view: Vie
     return failingAfter(limits.monitorMs - ageMs, signal, `${name}: ${[reason, message].filter(Boolean).join(': ')}`);
   }
   const crashed = statuses.find(
-    (each) => each.restartCount > restartsMax && !isSettledBefore(each, limits.restartsSinceMs ?? 0),
+    (each) =>
+      each.restartCount > restartsMax &&
+      !isSettledBefore(each, limits.restartsSinceMs ?? 0) &&
+      !wasKilledBefore(each, now.wallMs - seenMs),
   );
   if (crashed !== undefined) return failing('Crash', `${name}: ${restartSummary(crashed)}`);
   if (availableInMs(pod, limits.minReadySeconds, now) === 0) return { kind: 'healthy' };
@@ -136,6 +139,12 @@ function watchedMs({ spec }: Stored<Pod>, view: View, now: Now): number {
 function isSettledBefore({ state }: ContainerStatus, timeMs: number): boolean {
   const since = state?.terminated?.exitCode === 0 ? state.terminated.finishedAt : state?.running?.startedAt;
   return (parseTime(since ?? '') ?? timeMs) < timeMs;
+}
+
+/** Its last run ended as it does when a node loses power, before the node's present session began. */
+function wasKilledBefore({ lastState, state }: ContainerStatus, timeMs: number): boolean {
+  const { exitCode = 0, finishedAt = '', reason } = state?.terminated ?? lastState?.terminated ?? {};
+  return [137, 255].includes(exitCode) && reason !== 'OOMKilled' && (parseTime(finishedAt) ?? timeMs) < timeMs;
 }
 
 function statusesOf(status: Pod['status']): readonly ContainerStatus[] {

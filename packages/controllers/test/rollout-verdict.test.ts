@@ -233,3 +233,24 @@ test('a single StatefulSet replica is rolled back when the annotation and the ba
   running.pass(10);
   expect([running.pods('web').map(imageOf), rolledBack(running)]).toEqual([['crashing'], undefined]);
 });
+
+test.each([
+  ['before its node has connected again', true, undefined],
+  ['on a connected node', false, 'Crash'],
+])('a canary that was killed twice %s', (_name, isNodeFailure, reason) => {
+  const running = new RunningWorkloads('Deployment');
+  const { cluster } = running;
+  cluster.connect('n1');
+  running.create('web', { annotations: { 'berth.dev/canary': '5%:manual' } });
+  running.release('web', 'v2');
+  running.pass(60);
+  const finishedAt = formatTime(cluster.now.wallMs);
+  running.wait(5);
+  if (isNodeFailure) cluster.connect('n1');
+  const state = { running: { startedAt: formatTime(cluster.now.wallMs) } };
+  const killed = { name: 'c', restartCount: 2, state, lastState: { terminated: { exitCode: 137, finishedAt } } };
+  const canary = running.pods('web').find((pod) => imageOf(pod) === 'v2');
+  cluster.editStatus('pods', `default/${canary?.metadata.name}`, { containerStatuses: [killed] });
+  running.pass(10);
+  expect(rolledBack(running)?.reason).toBe(reason);
+});
