@@ -40,8 +40,11 @@ test.concurrent.each(['Deployment', 'StatefulSet', 'DaemonSet'])(
   },
 );
 
-test.concurrent('a Deployment that a request wakes is shown as sleeping', async () => {
-  const web = { apiVersion: 'apps/v1', kind: 'Deployment', name: 'web' };
+test.concurrent.each([
+  ['Deployment', 'deployment/web: Sleeping'],
+  ['StatefulSet', 'statefulset/web: Sleeping; a new revision is not tried'],
+])('a %s that a request wakes is shown as sleeping', async (kind, line) => {
+  const web = { apiVersion: 'apps/v1', kind, name: 'web' };
   const target = { type: 'AverageValue', averageValue: '50' };
   const object = {
     describedObject: { kind: 'Service', name: 'web' },
@@ -50,15 +53,15 @@ test.concurrent('a Deployment that a request wakes is shown as sleeping', async 
   };
   const spec = { scaleTargetRef: web, minReplicas: 0, maxReplicas: 1, metrics: [{ type: 'Object', object }] };
   const { code, lines } = await cluster.apply(
-    'sleeping',
+    `sleeping-${kind.toLowerCase()}`,
     [
-      workload('Deployment', 'web', 'web:1', { spec: { replicas: 0 } }),
+      workload(kind, 'web', 'web:1', { spec: { replicas: 0 } }),
       { apiVersion: 'autoscaling/v2', kind: 'HorizontalPodAutoscaler', metadata: { name: 'web' }, spec },
     ],
     waiting,
   );
   expect(code).toBe(0);
-  expect(lines).toContainEqual(expect.stringContaining('deployment/web: Sleeping'));
+  expect(lines).toContainEqual(expect.stringContaining(line));
 });
 
 test.concurrent('a canary gives 5 at a manual step, and applying it again keeps the step', async () => {

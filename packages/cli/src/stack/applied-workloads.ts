@@ -109,7 +109,7 @@ async function readWorkloads(
       kind === 'Deployment' ? ownedBy([present], await listed<ReplicaSet>(`${apps}/replicasets`)) : [];
     const revisions = kind === 'DaemonSet' ? await listed<ControllerRevision>(`${apps}/controllerrevisions`) : [];
     const pods = ownedBy([present, ...replicaSets], await listed<Pod>(`/api/v1/namespaces/${target.namespace}/pods`));
-    const mayBeAsleep = kind === 'Deployment' && (present as Deployment).spec.replicas === 0;
+    const mayBeAsleep = (present as Deployment).spec.replicas === 0;
     const scaling = `/apis/autoscaling/v2/namespaces/${target.namespace}/horizontalpodautoscalers`;
     const autoscalers = mayBeAsleep ? await listed<HorizontalPodAutoscaler>(scaling).catch(noneIfForbidden) : [];
     // List items omit their kind.

@@ -57,11 +57,11 @@ export function serviceState(
   const sleep =
     autoscaler &&
     wakesOnRequest(autoscaler) &&
-    workload.kind === 'Deployment' &&
+    (workload.kind === 'Deployment' || workload.kind === 'StatefulSet') &&
     sleepStateOf({ autoscaler, workload });
   if (count.isReady && sleep && sleep.kind === 'failed') return { ...common, phase: 'failed', note: sleep.message };
   if (count.isReady && sleep && sleep.kind === 'sleeping')
-    return { ...common, phase: 'ready', note: common.isRolledBack ? 'Sleeping, rolled back' : 'Sleeping' };
+    return { ...common, phase: 'ready', note: sleepingNote(workload, common) };
   if (count.isReady) return { ...common, phase: 'ready', note: isDone ? 'done' : count.note };
   if (problem === undefined) return { ...common, phase: 'progressing', note: count.note, ...unreadyOf(activePods) };
   const { isPermanent, note, ...failingContainer } = problem;
@@ -71,6 +71,12 @@ export function serviceState(
     note: `${count.note}: ${note}`,
     ...failingContainer,
   };
+}
+
+/** Only a Deployment is woken for a new revision. */
+function sleepingNote({ kind }: RolledOutWorkload, { isRolledBack }: Pick<ServiceState, 'isRolledBack'>): string {
+  if (isRolledBack) return 'Sleeping, rolled back';
+  return kind === 'StatefulSet' ? 'Sleeping; a new revision is not tried before the next request' : 'Sleeping';
 }
 
 /** Whether all containers of a Deployment have completed successfully. */
