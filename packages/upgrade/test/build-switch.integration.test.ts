@@ -138,3 +138,14 @@ test('a package with another digest is not stored, and another file is not a pac
   expect(existsSync(path)).toBe(false);
   await expect(describePackage(launcher)).rejects.toThrow('is not a package');
 });
+
+test('after an upgrade, the launcher passes SIGPWR on and waits for the service', async () => {
+  start();
+  const stopped = join(home, 'stopped');
+  const onPower = `process.once('SIGPWR', async () => { (await import('node:fs')).writeFileSync(${JSON.stringify(stopped)}, ''); process.exit(0); });`;
+  await offer('1.1.0+good', onPower + service);
+  expect(await resultOf('1.1.0+good')).toBe('1.1.0+good done');
+  const launcherProcess = child;
+  await stop('SIGPWR');
+  expect([launcherProcess?.exitCode, existsSync(stopped)]).toEqual([0, true]);
+});
