@@ -122,6 +122,13 @@ test('GPUs are requested as extended resources', () => {
   });
 });
 
+test('the capabilities of NVIDIA GPUs reach the container', () => {
+  const devices = '[{count: 1, capabilities: [video, gpu, compute]}]';
+  expect(containerOf(`deploy: {resources: {reservations: {devices: ${devices}}}}`)?.env).toEqual([
+    { name: 'NVIDIA_DRIVER_CAPABILITIES', value: 'compute,video' },
+  ]);
+});
+
 test('commands keep their dollar signs', () => {
   expect(containerOf('command: ["echo", "$$(date) $$$$"]')?.args).toEqual(['echo', '$$(date) $$$']);
 });

@@ -20,7 +20,7 @@ import {
 } from './object-parts.ts';
 import { placementOf } from './placement.ts';
 import { containerPorts } from './ports.ts';
-import { resourcesOf } from './resources.ts';
+import { resourcesOf, withGpuCapabilities } from './resources.ts';
 import { accountNames, podSecurityOf, securityOf } from './security.ts';
 import type { StackStorage } from './stack-storage.ts';
 import { VolumeSet } from './volume-set.ts';
@@ -56,7 +56,7 @@ export function podTemplate({ main, members }: PodGroup, context: PodContext): P
     const { fields } = service;
     const ownMounts = mountsOf(service, storage, volumes);
     const mounts = [...ownMounts.mounts, ...contentMounts(service, conversion, volumes)];
-    const env = environmentOf(service, conversion);
+    const env = withGpuCapabilities(fields, environmentOf(service, conversion));
     const ports = containerPorts(service, conversion);
     const name = objectName(service.name);
     const image = imageName(service, conversion);

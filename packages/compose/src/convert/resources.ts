@@ -1,4 +1,4 @@
-import type { ResourceRequirements } from '@berth/api';
+import type { EnvVar, ResourceRequirements } from '@berth/api';
 import type { Fields } from '../document/fields.ts';
 
 /**
@@ -33,13 +33,44 @@ export function resourcesOf(fields: Fields): ResourceRequirements | undefined {
 /** The extended resource name of GPUs, by driver. */
 const gpuResources: Readonly<Record<string, string>> = { nvidia: 'nvidia.com/gpu', amd: 'amd.com/gpu' };
 
+/** What the NVIDIA container toolkit can add to a container besides the GPU itself. */
+const nvidiaCapabilities = ['compat32', 'compute', 'display', 'graphics', 'utility', 'video'];
+const capabilitiesVariable = 'NVIDIA_DRIVER_CAPABILITIES';
+
+function isNvidia(device: Fields): boolean {
+  return (device.text('driver') ?? 'nvidia') === 'nvidia';
+}
+
+function isKnownCapability(device: Fields, name: string): boolean {
+  return name === 'gpu' || (isNvidia(device) && (name === 'nvidia' || nvidiaCapabilities.includes(name)));
+}
+
+function warnOfCapabilities(device: Fields): void {
+  const all = device.texts('capabilities');
+  const unknown = all.filter(({ text }) => !isKnownCapability(device, text));
+  if (unknown.length === all.length) return;
+  const expected = ['gpu', ...(isNvidia(device) ? nvidiaCapabilities : [])].join(', ');
+  for (const { at, text } of unknown)
+    device.problems.warn(at, `ignored: the capability ${JSON.stringify(text)}; expected ${expected}`);
+}
+
+/** Passes the capabilities of NVIDIA GPUs on in the variable that Docker sets for them, unless the service sets it. */
+export function withGpuCapabilities(fields: Fields, env: readonly EnvVar[]): readonly EnvVar[] {
+  const devices = fields.fields('deploy')?.fields('resources')?.fields('reservations')?.items('devices') ?? [];
+  const given = devices.filter(isNvidia).flatMap((device) => device.texts('capabilities').map(({ text }) => text));
+  const wanted = nvidiaCapabilities.filter((name) => given.includes(name));
+  if (wanted.length === 0 || env.some(({ name }) => name === capabilitiesVariable)) return env;
+  return [...env, { name: capabilitiesVariable, value: wanted.join(',') }];
+}
+
 function gpusOf(devices: readonly Fields[]): Readonly<Record<string, string>> {
   const found: Record<string, string> = {};
   for (const device of devices) {
     const resource = gpuResources[device.text('driver') ?? 'nvidia'];
     const count = device.whole('count');
+    if (resource !== undefined) warnOfCapabilities(device);
     if (resource === undefined) device.error('driver', `expected ${Object.keys(gpuResources).join(' or ')}`);
-    else if (!device.texts('capabilities').some(({ text }) => text === 'gpu'))
+    else if (!device.texts('capabilities').some(({ text }) => isKnownCapability(device, text)))
       device.error('capabilities', 'not supported: devices other than GPUs; use `[gpu]`');
     else if (count !== undefined) found[resource] = String(count);
     else if (!device.has('count')) device.error('count', 'specify how many GPUs the container needs');

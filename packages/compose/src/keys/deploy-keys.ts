@@ -33,7 +33,7 @@ export const deployKeys: KeyTable = {
     reservations: supported('', {
       cpus: supported('CPU request'),
       devices: supported('GPUs: `nvidia.com/gpu` or `amd.com/gpu`, by `driver`', {
-        capabilities: supported('`[gpu]`'),
+        capabilities: supported('`gpu`; for NVIDIA, others such as `video` become `NVIDIA_DRIVER_CAPABILITIES`'),
         count: supported('required, because nodes have different numbers of GPUs'),
         device_ids: unsupported('device IDs; the scheduler chooses the devices'),
         driver: supported('`nvidia` (default) or `amd`'),
