@@ -307,6 +307,7 @@ export {
   type ImageInspection,
   type ImageNode,
   type InspectedImage,
+  imageContent,
   imageDeclarations,
   imageNamespace,
   imageNodeOf,
@@ -315,6 +316,7 @@ export {
   namespaceImage,
   nodeImages,
   ownerTagPrefix,
+  runsOn,
 } from './core/v1/namespace-images.ts';
 export type { Node, NodeSpec } from './core/v1/node.ts';
 export { node } from './core/v1/node.ts';

@@ -2,6 +2,7 @@ import { chmod, mkdir, mkdtemp, readFile, rm, symlink, writeFile } from 'node:fs
 import { tmpdir } from 'node:os';
 import { delimiter, join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
+import type { ImageNode } from '@berth/api';
 import { realWorld } from '@berth/world';
 import { extract } from 'tar-stream';
 import { afterEach, beforeEach, expect, test, vi } from 'vitest';
@@ -18,8 +19,9 @@ const digest = `sha256:${'d'.repeat(64)}`;
 const dockerScript = `#!/bin/sh
 cd "$(dirname "$0")"
 case $1 in
-  build) echo "$TOKEN" > token; if [ "$BUILDX_NO_DEFAULT_ATTESTATIONS" = 1 ]; then echo 0123456789abcdef > id; else echo $$ > id; fi ;;
-  image) echo "{\\"Id\\": \\"sha256:$(cat id)\\", \\"Size\\": 7, \\"RepoDigests\\": [\\"web@sha256:other\\"]}" ;;
+  version) echo amd64 ;;
+  build) echo "$@" > arguments; echo "$TOKEN" > token; if [ "$BUILDX_NO_DEFAULT_ATTESTATIONS" = 1 ]; then echo 0123456789abcdef > id; else echo $$ > id; fi ;;
+  image) echo "{\\"Id\\": \\"sha256:$(cat id)\\", \\"Size\\": 7, \\"Architecture\\": \\"amd64\\", \\"RepoDigests\\": [\\"web@sha256:other\\"]}" ;;
   push) echo "1: digest: ${digest} size: 1" ;;
   save) printf archive; [ "$3" != broken:1 ] || { echo no space >&2; exit 1; } ;;
 esac
@@ -39,10 +41,24 @@ afterEach(async () => {
   await rm(directory, { recursive: true });
 });
 
-async function built(image: string, push: boolean): Promise<string | undefined> {
-  const plan = { image, args: [], context: '.', dockerfile: undefined, environment: { TOKEN: 'from-file' } };
-  return (await buildImages({ namespace: 'team', terminal } as unknown as StackContext, [plan], { push })).get(image)
-    ?.reference;
+const nodeOf = (name: string, architecture = 'amd64') => ({
+  name,
+  address: '',
+  ready: name !== 'away',
+  schedulable: false,
+  architecture,
+});
+
+async function built(
+  image: string,
+  push: boolean,
+  nodes: readonly ImageNode[] = [],
+  args: readonly string[] = [],
+): Promise<string | undefined> {
+  const plan = { image, args, context: '.', dockerfile: undefined, environment: { TOKEN: 'from-file' } };
+  return (await buildImages({ namespace: 'team', terminal } as unknown as StackContext, [plan], { push, nodes })).get(
+    image,
+  )?.reference;
 }
 
 test('an unchanged build has the same name in the namespace every time, and gets its secrets', async () => {
@@ -56,22 +72,45 @@ test('a pushed image is named by the digest of that push, whatever the engine ca
   expect(await built('registry.example/library/web:1', true)).toBe(`registry.example/library/web@${digest}`);
 });
 
-async function sent(name: string): Promise<readonly string[]> {
+test.each([
+  { nodes: ['amd64'], args: [], wanted: 'build -- .', warnings: [] },
+  { nodes: ['arm64', 'arm64'], args: [], wanted: 'build --platform=linux/arm64 -- .', warnings: [] },
+  { nodes: ['arm64'], args: ['--platform=linux/arm'], wanted: 'build --platform=linux/arm -- .', warnings: [] },
+  {
+    nodes: ['arm64', 'amd64'],
+    args: [],
+    wanted: 'build -- .',
+    warnings: [expect.stringContaining('set `platform: linux/amd64`')],
+  },
+])('an amd64 machine runs "$wanted" for the nodes $nodes', async ({ args, nodes, wanted, warnings }) => {
+  vi.stubEnv('DOCKER_DEFAULT_PLATFORM', '');
+  await built(
+    'web',
+    false,
+    nodes.map((architecture) => nodeOf('node', architecture)),
+    args,
+  );
+  expect((await readFile(join(directory, 'arguments'), 'utf8')).trim()).toBe(wanted);
+  expect(terminal.take().err).toEqual(warnings);
+});
+
+async function sent(
+  name: string,
+  nodes = ['same', 'other-store', 'older', 'new', 'away'].map((node) => nodeOf(node)),
+): Promise<readonly string[]> {
   const received: string[] = [];
-  const ids: Readonly<Record<string, string>> = { same: 'sha256:first', older: 'sha256:before' };
-  const nodes = ['same', 'older', 'new', 'away'].map((node) => ({
-    name: node,
-    address: '',
-    ready: node !== 'away',
-    schedulable: false,
-  }));
+  const image = await localImage(name);
+  const ids: Readonly<Record<string, { readonly id: string; readonly contentId?: string }>> = {
+    same: { id: 'sha256:first' },
+    'other-store': { id: 'sha256:manifest', contentId: image.contentId },
+    older: { id: 'sha256:before', contentId: 'before' },
+  };
   const target: NodeImages = {
     nodes: async () => nodes,
-    list: async (node) => (ids[node] === undefined ? [] : [{ name, id: ids[node], sizeBytes: 7 }]),
+    list: async (node) => (ids[node] === undefined ? [] : [{ name, ...ids[node], sizeBytes: 7 }]),
     load: async (node, _name, archive) => void received.push(`${node} ${await buffer(archive)}`),
   };
-  const image = await localImage(name);
-  await sendImages({ terminal, world: realWorld }, target, [{ ...outgoingImage(name, image), id: image.id }], nodes);
+  await sendImages({ terminal, world: realWorld }, target, [{ ...outgoingImage(name, image), ids: image }], nodes);
   return received.sort();
 }
 
@@ -80,6 +119,14 @@ test('an image is sent to the nodes that lack it, cordoned or not, and nodes tha
   const { err, out } = terminal.take();
   expect(out).toContainEqual(expect.stringMatching(/^✓ web:1 to new 0\.0 MB/));
   expect(err).toEqual([expect.stringContaining('no images were sent to away')]);
+});
+
+test('an image is not sent to nodes of another architecture, and is refused if no node can run it', async () => {
+  expect(await sent('web:1', [nodeOf('pi', 'arm64'), nodeOf('pc')])).toEqual(['pc archive']);
+  expect(terminal.take().err).toEqual(['Warning: web:1 is for amd64, so it is not sent to pi (arm64)']);
+  await expect(sent('web:1', [nodeOf('pi', 'arm64')])).rejects.toThrow(
+    'web:1 is for amd64, which pi (arm64) cannot run: build or pull it with --platform linux/arm64',
+  );
 });
 
 test('an archive that docker save does not finish is an error', async () => {

@@ -1,4 +1,4 @@
-import { type ImageNode, imageNamespace, type ListedImage, namespaceImage } from '@berth/api';
+import { type ImageNode, imageNamespace, type ListedImage, namespaceImage, runsOn } from '@berth/api';
 import { inParallel } from '@berth/client';
 import { repositoryOf } from '@berth/compose';
 import type { World } from '@berth/world';
@@ -7,7 +7,7 @@ import { type ListFlags, printJson } from '../terminal/list-output.ts';
 import { cellText } from '../terminal/plain-text.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { megabytes, outgoingImage, sendImages } from './image-transfer.ts';
+import { architectureError, megabytes, outgoingImage, sendImages } from './image-transfer.ts';
 import { docker, localImage, shortId } from './local-images.ts';
 import { clusterImages, isForbidden, NamespaceImages, type NodeImages } from './node-images.ts';
 
@@ -37,12 +37,16 @@ export async function loadImages(context: ImageContext, names: readonly string[]
     const local = await localImage(given);
     const scope = await scopeOf(context.client, { ...flags, namespace: flags.namespace ?? imageNamespace(given) });
     if (!scope.nodes.some(({ ready }) => ready)) throw new Error('no node is ready: see `berth status`');
+    const { architecture } = local;
+    const others = scope.nodes.filter((node) => !runsOn(architecture, node.architecture));
+    const count = scope.nodes.filter((node) => node.ready && !others.includes(node)).length;
+    if (others.length > 0 && (count === 0 || flags.node !== undefined))
+      throw new Error(architectureError({ name: given, architecture }, others));
     const tagged = repositoryOf(given) === given ? `${given}:latest` : given;
     const name = scope.namespace === undefined ? tagged : namespaceImage(scope.namespace, given);
     // Nodes that share this engine need only the tag.
     if (name !== tagged) await docker('tag', '--', given, name);
-    await sendImages(context, scope.images, [{ ...outgoingImage(name, local), id: local.id }], scope.nodes);
-    const count = scope.nodes.filter(({ ready }) => ready).length;
+    await sendImages(context, scope.images, [{ ...outgoingImage(name, local), ids: local }], scope.nodes);
     const users = scope.namespace === undefined ? 'all namespaces' : `the namespace ${scope.namespace}`;
     context.terminal.line(`${name} is on ${count} ${count === 1 ? 'node' : 'nodes'}, for pods of ${users}`);
     if (scope.namespace === undefined && name.endsWith(':latest'))

@@ -1,5 +1,5 @@
 import { pipeline, type Readable, Transform } from 'node:stream';
-import type { ImageNode } from '@berth/api';
+import { type ImageNode, type ListedImage, runsOn } from '@berth/api';
 import { inParallel } from '@berth/client';
 import type { World } from '@berth/world';
 import { terminalSteps } from '../terminal/steps.ts';
@@ -14,14 +14,16 @@ const transfersAtOnce = 3;
 export interface OutgoingImage {
   readonly name: string;
   /** Absent if the name is content-addressed, so that a node with the name has the image. */
-  readonly id?: string;
+  readonly ids?: Pick<LocalImage, 'id' | 'contentId'>;
+  /** Absent if every node can use it. */
+  readonly architecture?: string | undefined;
   readonly sizeBytes: number;
   readonly content: ArchiveContent;
   open(): Readable;
 }
 
-export function outgoingImage(name: string, { sizeBytes }: LocalImage): OutgoingImage {
-  return { name, sizeBytes, content: 'image', open: () => savedImage(name) };
+export function outgoingImage(name: string, { architecture, sizeBytes }: LocalImage): OutgoingImage {
+  return { name, architecture, sizeBytes, content: 'image', open: () => savedImage(name) };
 }
 
 interface Output {
@@ -30,7 +32,8 @@ interface Output {
 }
 
 /**
- * Sends images to the ready nodes that lack them, through the servers and the connections that the agents keep. Warns of nodes that are not ready.
+ * Sends images to the ready nodes that lack them, through the servers and the connections that the agents keep. Warns of nodes that are not ready
+ * or have another architecture. Sends nothing if no ready node can run one of the images.
  */
 export async function sendImages(
   { terminal, world }: Output,
@@ -40,10 +43,19 @@ export async function sendImages(
 ): Promise<void> {
   const steps = terminalSteps(terminal, world.clock);
   const { ready = [], away = [] } = Object.groupBy(nodes, (node) => (node.ready ? 'ready' : 'away'));
-  await inParallel(ready, transfersAtOnce, async ({ name: node }) => {
+  for (const image of images) {
+    const others = ready.filter(({ architecture }) => !runsOn(image.architecture, architecture));
+    if (others.length === 0) continue;
+    if (others.length === ready.length) throw new Error(architectureError(image, others));
+    terminal.error(
+      `Warning: ${image.name} is for ${image.architecture}, so it is not sent to ${withArchitectures(others)}`,
+    );
+  }
+  await inParallel(ready, transfersAtOnce, async ({ architecture, name: node }) => {
     const present = await target.list(node);
     for (const image of images) {
-      if (present?.some(({ id, name }) => name === image.name && id === (image.id ?? id)) === true) continue;
+      if (!runsOn(image.architecture, architecture) || present?.some((listed) => isSame(listed, image)) === true)
+        continue;
       await steps.run(`${image.name} to ${node}`, (progress) => send(target, node, image, progress));
     }
   });
@@ -51,6 +63,26 @@ export async function sendImages(
     const names = away.map(({ name }) => name).join(', ');
     terminal.error(`Warning: no images were sent to ${names} (not ready); run this command again when that changes`);
   }
+}
+
+/** An image has one ID in Docker's older image store and others in the containerd store. */
+function isSame(listed: ListedImage, { ids, name }: OutgoingImage): boolean {
+  return listed.name === name && (ids === undefined || listed.id === ids.id || listed.contentId === ids.contentId);
+}
+
+export function architectureError(
+  { architecture, name }: Pick<OutgoingImage, 'architecture' | 'name'>,
+  nodes: readonly ImageNode[],
+): string {
+  return `${name} is for ${architecture}, which ${withArchitectures(nodes)} cannot run: build or pull it with --platform linux/${nodes[0]?.architecture}`;
+}
+
+const nodesNamedMax = 5;
+
+/** Such as `node-1 (arm64), node-2 (arm64) and 7 more`. */
+function withArchitectures(nodes: readonly ImageNode[]): string {
+  const named = nodes.slice(0, nodesNamedMax).map(({ architecture, name }) => `${name} (${architecture})`);
+  return named.join(', ') + (nodes.length > named.length ? ` and ${nodes.length - named.length} more` : '');
 }
 
 async function send(

@@ -1,17 +1,23 @@
 import { spawn } from 'node:child_process';
+import { createHash } from 'node:crypto';
 import { PassThrough, type Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
-import { type ImageConfiguration, type InspectedImage, imageDeclarations } from '@berth/api';
+import { type ImageConfiguration, type InspectedImage, imageContent, imageDeclarations } from '@berth/api';
 import { run } from '../machine/machine-command.ts';
 
 /** An image in the Docker Engine of this machine. */
 export interface LocalImage extends InspectedImage {
   readonly sizeBytes: number;
+  readonly architecture: string | undefined;
+  /** As `ListedImage.contentId`. */
+  readonly contentId: string;
 }
 
 interface Inspection {
   readonly Id: string;
   readonly Size: number;
+  readonly Architecture?: string;
+  readonly RootFS?: { readonly Layers?: readonly string[] | null };
   readonly RepoDigests?: readonly string[] | null;
   readonly Config?: ImageConfiguration;
 }
@@ -24,7 +30,15 @@ export async function docker(...args: readonly string[]): Promise<string> {
 export async function localImage(name: string): Promise<LocalImage> {
   const found = JSON.parse(await docker('image', 'inspect', '--format', '{{json .}}', '--', name)) as Inspection;
   const digests = (found.RepoDigests ?? []).map((each) => each.slice(each.indexOf('@') + 1));
-  return { id: found.Id, sizeBytes: found.Size, digests, ...imageDeclarations(found.Config) };
+  const contentId = createHash('sha256').update(imageContent(found)).digest('hex');
+  return {
+    id: found.Id,
+    contentId,
+    architecture: found.Architecture,
+    sizeBytes: found.Size,
+    digests,
+    ...imageDeclarations(found.Config),
+  };
 }
 
 /**

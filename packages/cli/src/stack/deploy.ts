@@ -88,10 +88,17 @@ async function prepare(context: StackContext, read: ReadStack, options: DeployOp
   const send = async (images: readonly OutgoingImage[]): Promise<void> => {
     if (images.length > 0) await sendImages(context, target, images, await target.nodes());
   };
-  const built = await buildImages(context, read.builds, options);
-  if (!push) await send([...built.values()].map(({ image, reference }) => outgoingImage(reference, image)));
   const nodes = (await knownNodes(context)) ?? [];
-  const plan = await planLocally(context, read, { nodes, built, registryAuth, pullTimeoutMs: timeoutSeconds * 1_000 });
+  const built = await buildImages(context, read.builds, { push, nodes });
+  if (!push) await send([...built.values()].map(({ image, reference }) => outgoingImage(reference, image)));
+  // A build may take minutes.
+  const current = built.size === 0 ? nodes : ((await knownNodes(context)) ?? []);
+  const plan = await planLocally(context, read, {
+    nodes: current,
+    built,
+    registryAuth,
+    pullTimeoutMs: timeoutSeconds * 1_000,
+  });
   await send((plan?.copies ?? []).map(outgoingCopy));
   return plan;
 }

@@ -1,5 +1,5 @@
 import { spawn } from 'node:child_process';
-import { namespaceImage } from '@berth/api';
+import { type ImageNode, namespaceImage } from '@berth/api';
 import { type BuildPlan, repositoryOf } from '@berth/compose';
 import { docker, type LocalImage, localImage, shortId } from '../image/local-images.ts';
 import type { StackContext } from './stack-context.ts';
@@ -18,12 +18,12 @@ export interface BuiltImage {
 export async function buildImages(
   { namespace, terminal }: StackContext,
   plans: readonly BuildPlan[],
-  { push }: { readonly push: boolean },
+  { nodes, push }: { readonly push: boolean; readonly nodes: readonly ImageNode[] },
 ): Promise<ReadonlyMap<string, BuiltImage>> {
   const built = new Map<string, BuiltImage>();
   for (const plan of plans) {
     terminal.line(`building ${plan.image}`);
-    await build(plan);
+    await build({ ...plan, args: [...plan.args, ...(await platformArguments(plan, nodes, terminal))] });
     const image = await localImage(plan.image);
     const reference = push
       ? await pushed(plan.image)
@@ -32,6 +32,25 @@ export async function buildImages(
     built.set(plan.image, { reference, image });
   }
   return built;
+}
+
+/** Without a platform in the file or the environment, an image is built for the nodes instead of for this machine. */
+async function platformArguments(
+  { args, image }: BuildPlan,
+  nodes: readonly ImageNode[],
+  terminal: StackContext['terminal'],
+): Promise<readonly string[]> {
+  if (args.some((option) => option.startsWith('--platform=')) || process.env['DOCKER_DEFAULT_PLATFORM']) return [];
+  const architectures = [...new Set(nodes.flatMap(({ architecture }) => architecture ?? []))].sort();
+  const [first] = architectures;
+  if (first === undefined) return [];
+  const own = await docker('version', '--format', '{{.Server.Arch}}');
+  const chosen = architectures.includes(own) ? own : first;
+  if (architectures.length > 1)
+    terminal.error(
+      `Warning: the nodes are ${architectures.join(' and ')}, and ${image} is built only for ${chosen}; set \`platform: linux/${chosen}\` to keep its pods on those nodes`,
+    );
+  return chosen === own ? [] : [`--platform=linux/${chosen}`];
 }
 
 async function build({ args, context, dockerfile, environment }: BuildPlan): Promise<void> {

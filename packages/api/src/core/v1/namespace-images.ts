@@ -40,21 +40,37 @@ export interface ImageNode {
   readonly address: string;
   readonly ready: boolean;
   readonly schedulable: boolean;
+  /** Such as `amd64`. Servers of the first release do not send it. */
+  readonly architecture?: string;
 }
 
 export function imageNodeOf({ metadata, spec, status }: Node): ImageNode {
+  const architecture = status?.nodeInfo?.architecture;
   return {
     name: metadata.name ?? '',
     address: status?.addresses?.find(({ type }) => type === 'InternalIP')?.address ?? '',
     ready: status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True') === true,
     schedulable: spec?.unschedulable !== true,
+    ...(architecture ? { architecture } : {}),
   };
+}
+
+/** The 32-bit architectures whose programs a 64-bit CPU can run. */
+const narrower: Readonly<Record<string, string>> = { amd64: '386', arm64: 'arm' };
+/** Some tools write the kernel's names into an image. */
+const kernelNames: Readonly<Record<string, string>> = { x86_64: 'amd64', aarch64: 'arm64' };
+
+/** Whether a node can run an image without emulation. True if either architecture is unknown. */
+export function runsOn(image: string | undefined, node: string | undefined): boolean {
+  return !image || !node || image === node || image === narrower[node] || kernelNames[image] === node;
 }
 
 /** One name of an image on a node. */
 export interface ListedImage {
   readonly name: string;
   readonly id: string;
+  /** The SHA-256 of its `imageContent`, in hexadecimal. Unlike the ID, it is the same in both image stores of Docker. */
+  readonly contentId?: string;
   readonly sizeBytes: number;
 }
 
@@ -120,4 +136,34 @@ export function imageDeclarations(
     retries: check.Retries ?? 0,
   };
   return { ...declared, healthcheck };
+}
+
+/** The fields that engines of all versions report alike, except that some omit empty ones. */
+const contentFields = [
+  'Cmd',
+  'Entrypoint',
+  'Env',
+  'ExposedPorts',
+  'Healthcheck',
+  'Labels',
+  'OnBuild',
+  'Shell',
+  'StopSignal',
+  'User',
+  'Volumes',
+  'WorkingDir',
+];
+
+/** Everything that determines how the containers of an image behave, from the output of `docker image inspect`. */
+export function imageContent(image: {
+  readonly Architecture?: string;
+  readonly RootFS?: { readonly Layers?: readonly string[] | null | undefined };
+  readonly Config?: object | null;
+}): string {
+  const config = new Map<string, unknown>(Object.entries(image.Config ?? {}));
+  // Docker writes the keys of a map in sorted order.
+  const values = contentFields.map((field) =>
+    JSON.stringify(config.get(field) ?? null).replace(/^(?:""|\[]|{})$/, 'null'),
+  );
+  return JSON.stringify([image.Architecture, image.RootFS?.Layers ?? [], values]);
 }
