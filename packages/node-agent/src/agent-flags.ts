@@ -69,9 +69,9 @@ export const agentFlags: FlagTable = {
     help: 'resource that is not allocatable to pods, such as cpu=500m; can be repeated',
   },
   device: {
-    value: 'RESOURCE=PATH[,PATH]',
+    value: 'RESOURCE=DEVICE',
     multiple: true,
-    help: 'device for pods, such as example.com/modem=/dev/ttyUSB0; can be repeated',
+    help: 'device for pods, as paths or a CDI name, such as example.com/modem=/dev/ttyUSB0 or amd.com/gpu=cdi:amd.com/gpu=0; can be repeated',
   },
   'max-pods': { value: 'N', help: 'maximum number of pods (default: 110)' },
   'spare-sandboxes': {
@@ -248,15 +248,19 @@ function parseReserved(texts: readonly string[]): ResourceList {
 }
 
 function parseDevice(text: string): NamedDevice {
-  const [resource, files] = pair('--device', text);
-  const paths = files.split(',');
-  if (
-    !resource.includes('/') ||
-    checkQualifiedName(resource) !== undefined ||
-    !paths.every((path) => /^\/./.test(path))
-  )
-    throw new UsageError(`--device must look like example.com/NAME=/dev/FILE[,/dev/FILE], got ${JSON.stringify(text)}`);
-  return { resource, paths };
+  const [resource, value] = pair('--device', text);
+  const paths = value.split(',');
+  const cdiName = /^cdi:([a-z][\w.-]*\/[a-z][\w.-]*=[a-z\d][\w.:-]*)$/i.exec(value)?.[1];
+  const isDevice = cdiName !== undefined || paths.every((path) => /^\/./.test(path));
+  if (!resource.includes('/') || checkQualifiedName(resource) !== undefined || !isDevice)
+    throw new UsageError(
+      `--device must look like example.com/NAME=/dev/FILE[,/dev/FILE] or example.com/NAME=cdi:VENDOR/CLASS=NAME, got ${JSON.stringify(text)}`,
+    );
+  if (cdiName?.endsWith('=all') === true)
+    throw new UsageError(
+      `--device must name one device, but "all" in ${JSON.stringify(text)} stands for all of them: repeat the flag for each device`,
+    );
+  return cdiName === undefined ? { resource, paths } : { resource, cdiName };
 }
 
 function parseEvictionMemory(flags: Flags): Pick<AgentOptions, 'evictionMemoryBytes'> {

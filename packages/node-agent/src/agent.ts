@@ -48,6 +48,8 @@ export interface Agent extends AsyncDisposable {
   readonly clusterId: string;
   /** The port of the metrics listener; undefined if it is disabled. */
   readonly metricsPort: number | undefined;
+  /** Resolves with a description when the engine has changed in a way that only a new agent can follow. */
+  readonly outdated: Promise<string>;
   /** The reasons why the agent is not ready, one sentence each; empty when it is ready. */
   notReady(): readonly string[];
   /** Stops the node's pods, because the host shuts down. Dispose of the agent afterwards. */
@@ -78,7 +80,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const { nodeName, clusterId } = identityRef.current;
   const scope = { clusterId, nodeName };
   const facts = await prepareNode(options, plainHost, scope, identityRef.current);
-  const sandboxImage = await ensureSandboxImage(plainHost.engine, plainHost.engineInfo.architecture);
+  const sandboxImage = await ensureSandboxImage(plainHost.engine, plainHost.engineFacts.fixed.architecture);
   const instruments = agentInstruments();
   const engine = await openPooledEngine({
     options,
@@ -150,7 +152,8 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     ...(session.connected ? [] : [session.rejection ?? 'no server can be reached']),
   ];
   const allowance = new ImageAllowance(host.engine, (namespace) => work.imageCleaner.makeRoom(namespace));
-  const images = { engine: host.engine, allowance, provide: work.images.provide.bind(work.images) };
+  const { architecture } = host.engineFacts.fixed;
+  const images = { engine: host.engine, architecture, allowance, provide: work.images.provide.bind(work.images) };
   const kubelet = nodeEndpoints({ options, work, metrics, identity: () => identityRef.current, world });
   const containersOf = (uid: string) => work.containers.ofPod(uid);
   // Users take this state as the confirmation of a policy, so a boot must not return to a weaker one.
@@ -230,6 +233,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     nodeName,
     clusterId,
     metricsPort: metricsServer?.port,
+    outdated: host.engineFacts.outdated,
     notReady,
     shutDownNode: () => shutDownNode(options, linked),
     [Symbol.asyncDispose]: dispose,

@@ -1,9 +1,10 @@
-import { parseCidr } from '@berth/api';
+import { imageNamespace, parseCidr } from '@berth/api';
 import { messageOf, realWorld } from '@berth/world';
 import { HostPodCgroups } from './cgroup/pod-cgroups.ts';
 import { LogDirectory } from './container-logs/log-directory.ts';
 import { LogRecords } from './container-logs/log-records.ts';
 import { DockerEngine } from './engine/docker-engine.ts';
+import { EngineError } from './engine/engine-error.ts';
 import { HostCommands } from './host/host-commands.ts';
 import { processesOfPods } from './host/pod-processes.ts';
 import { IdentityFiles } from './identity/node-identity.ts';
@@ -33,6 +34,7 @@ import { removeOverlay } from './overlay/overlay-removal.ts';
 import { label, type NodeScope, scopeLabels, spareRole } from './pod-model/container-identity.ts';
 import { deleteAddresses, listPoolAddresses, removePoolRules } from './pool/pool-kernel.ts';
 import { claimsDirectory } from './sandbox/sandbox-claims.ts';
+import { sandboxRepository } from './sandbox/sandbox-image.ts';
 import { listNames, removeFile } from './volume/files/agent-files.ts';
 import { removeTree } from './volume/files/remove-tree.ts';
 import { MountTool } from './volume/mount-tool.ts';
@@ -112,6 +114,23 @@ export async function cleanup({ nodeName, dataDir, machinePid }: CleanupOptions)
   if (failures.length > 0)
     throw new AggregateError(failures, `node ${nodeName} could not be removed completely: ${failures.join('; ')}`);
   await removeFile(`${dataDir}/node.json`);
+}
+
+/**
+ * Removes the sandbox image, and the names of the images that were loaded for namespaces. It does nothing while the
+ * engine has containers of a node, because several nodes may share it.
+ */
+export async function removeOwnImages(socketPath: string): Promise<void> {
+  const engine = new DockerEngine({ socketPath, world: realWorld });
+  if ((await engine.list({})).some(({ labels }) => labels[label.node] !== undefined)) return;
+  const isOwn = (name: string) => imageNamespace(name) !== undefined || name.startsWith(`${sandboxRepository}:`);
+  for (const name of (await engine.listImages()).flatMap(({ names }) => names)) {
+    if (name.includes('@') || !isOwn(name)) continue;
+    await engine.removeImageName(name).catch((error: unknown) => {
+      // A container of another program uses the image.
+      if (!(error instanceof EngineError) || error.code !== 'conflict') throw error;
+    });
+  }
 }
 
 async function removeContainers(socketPath: string, labels: Readonly<Record<string, string>>): Promise<void> {

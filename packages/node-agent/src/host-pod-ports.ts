@@ -6,8 +6,10 @@ import { ContainerProcesses } from './cgroup/container-processes.ts';
 import { HostPodCgroups } from './cgroup/pod-cgroups.ts';
 import { StartLimiter } from './concurrency/start-limiter.ts';
 import { ContainerSpecBuilder } from './container/container-spec-builder.ts';
+import { OpenFilesLimit } from './container/open-files-limit.ts';
 import { handOver } from './container/volume-seeds.ts';
 import { DeviceAllocator, type DeviceHolder } from './device/device-allocator.ts';
+import { belongsToContainer } from './host/process-owner.ts';
 import type { NodeIdentity } from './identity/node-identity.ts';
 import { ownerOfPod } from './image/image-ownership.ts';
 import type { EngineImageProvider } from './image/image-provider.ts';
@@ -21,6 +23,7 @@ import type { OfflineStart } from './offline/offline-start.ts';
 import type { Host } from './open-host.ts';
 import type { NodeScope } from './pod-model/container-identity.ts';
 import type { ContainerTable } from './pod-model/container-table.ts';
+import { isMember } from './pod-model/observed-container.ts';
 import type { EventSink, PodPorts } from './pod-model/pod-ports.ts';
 import type { ConfigStore } from './pod-spec/config-store.ts';
 import type { HealthChecker } from './probe/health-check.ts';
@@ -30,6 +33,7 @@ import type { HostPodFiles } from './volume/pod-files.ts';
 
 /** More concurrent starts per core only slow each other down. */
 const startsPerCore = 2;
+const oomGroupsEveryMs = 60_000;
 
 /** What is known about the node before its components are created. */
 export interface NodeContext {
@@ -74,21 +78,25 @@ function devicesOfOthers({ containers, podOf }: PodComponents, uid: string): rea
 /** The implementations of the pod workers' ports on a real host. */
 export function hostPodPorts(context: NodeContext, components: PodComponents): PodPorts {
   const { host, identity, scope, facts, sandboxImage, metrics, world, log } = context;
-  const { engine, directories, mounts, engineInfo, devices } = host;
+  const { engine, directories, mounts, engineFacts, devices } = host;
+  const inventory = () => devices.current;
   const { containers, config, network, files, events, checker } = components;
   const { name: nodeName, addresses: hostIps, allocatable } = facts;
+  const openFiles = new OpenFilesLimit({ containers, timers: world.timers });
   return {
     engine,
     containers,
     scope,
     restoreSandboxImage: async () => {
-      await ensureSandboxImage(engine, engineInfo.architecture);
+      await ensureSandboxImage(engine, engineFacts.fixed.architecture);
     },
     files,
     network: network.pods,
     processes: new ContainerProcesses(host.commands),
-    groups: new HostPodCgroups(host.commands, engineInfo),
-    devices: new DeviceAllocator({ inventory: devices, given: (uid) => devicesOfOthers(components, uid) }),
+    groups: new HostPodCgroups(host.commands, engineFacts.fixed),
+    unenforced: engineFacts.fixed.unenforced,
+    openFilesMax: (sandboxId, signal) => openFiles.of(sandboxId, signal),
+    devices: new DeviceAllocator({ inventory, given: (uid) => devicesOfOthers(components, uid) }),
     served: components.served,
     previous: context.offline,
     images: components.images,
@@ -105,14 +113,13 @@ export function hostPodPorts(context: NodeContext, components: PodComponents): P
       access: components.storage.access,
       imageVolumes: components.storage.imageVolumes,
       config,
-      cgroups: engineInfo,
-      inventory: devices,
+      engineFacts,
+      inventory,
       profiles: {
         seccompDirectory: directories.own(join(context.options.kubeletDir, 'seccomp')),
-        features: engineInfo.securityFeatures,
+        features: engineFacts.fixed.securityFeatures,
       },
       podPidsMax: context.options.podPidsMax ?? defaultPodPidsMax(host.pidsMax),
-      nodeMemoryBytes: engineInfo.memoryBytes,
       clusterDomain: () => identity.settings.clusterDomain,
       services: () => network.cluster.current?.services ?? [],
       facts: () => ({ nodeName, hostIps, allocatable }),
@@ -124,4 +131,18 @@ export function hostPodPorts(context: NodeContext, components: PodComponents): P
     world,
     log,
   };
+}
+
+/** systemd resets `memory.oom.group` whenever it writes the settings of a container's scope again. */
+export function keepOomGroups({ host, world }: NodeContext, containers: ContainerTable): Disposable | undefined {
+  if (host.engineFacts.fixed.cgroupDriver !== 'systemd') return undefined;
+  const processes = new ContainerProcesses(host.commands);
+  const setAll = async (): Promise<void> => {
+    for (const { id } of containers.existing().filter(isMember)) {
+      const state = containers.get(id)?.state;
+      if (state?.kind === 'running' && (await belongsToContainer(state.pid, id)))
+        await processes.enableOomGroupKill(state.pid);
+    }
+  };
+  return world.timers.every(oomGroupsEveryMs, () => void setAll());
 }

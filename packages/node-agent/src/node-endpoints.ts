@@ -34,8 +34,8 @@ export interface NodeEndpointsOptions {
 export function nodeEndpoints(parts: NodeEndpointsOptions): KubeletEndpoints {
   const { metrics, options, work, world } = parts;
   const { config, containers, host, usage } = work;
-  const { commands, engineInfo } = host;
-  const engineDirectory = engineInfo.rootDirectory;
+  const { commands, engineFacts } = host;
+  const engineDirectory = engineFacts.fixed.rootDirectory;
   const reader = new NodeStatsReader({
     containers: () => containers.existing(),
     groups: usage.groups,
@@ -47,7 +47,7 @@ export function nodeEndpoints(parts: NodeEndpointsOptions): KubeletEndpoints {
     const pods = new Map(podsOf(work).map((pod) => [pod.metadata.uid, pod]));
     return await statsSummary({
       nodeName: options.name,
-      memoryBytes: engineInfo.memoryBytes,
+      memoryBytes: engineFacts.fixed.memoryBytes,
       stats: await reader.read(),
       usage: usage.meter.measured,
       podOf: (uid) => pods.get(uid),
@@ -67,7 +67,7 @@ export function nodeEndpoints(parts: NodeEndpointsOptions): KubeletEndpoints {
   };
   return new Map([
     ['/metrics', ofMetrics(async () => `${await metrics.registry.metrics()}${await kubeletMetrics(parts, storage)}`)],
-    ['/metrics/cadvisor', ofMetrics(async () => cadvisorMetrics(await reader.read(), engineInfo))],
+    ['/metrics/cadvisor', ofMetrics(async () => cadvisorMetrics(await reader.read(), engineFacts.fixed))],
     ['/metrics/resource', ofMetrics(async () => resourceMetrics(await reader.read()))],
     ['/metrics/probes', ofMetrics(() => metrics.probesOfPods.registry.metrics())],
     ['/stats/summary', { subresources: ['stats'], type: jsonType, render: summary }],
@@ -155,7 +155,7 @@ function kubeletConfiguration({ options, work }: NodeEndpointsOptions): object {
     clusterDNS: address === '' ? [] : [address],
     maxPods: podsMax,
     systemReserved: reserved,
-    cgroupDriver: work.host.engineInfo.cgroupDriver,
+    cgroupDriver: work.host.engineFacts.fixed.cgroupDriver,
     imageGCHighThresholdPercent: imageCleaning.highPercent,
     imageGCLowThresholdPercent: imageCleaning.lowPercent,
     podLogsDir: containerLogDir && `${containerLogDir}/pods`,

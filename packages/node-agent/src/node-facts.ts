@@ -11,19 +11,14 @@ import { ownBuild } from '@berth/upgrade';
 import type { AgentOptions } from './agent-options.ts';
 import { deviceCapacity } from './device/device-inventory.ts';
 import { diskSpace, nodeSystemInfo } from './node/host-facts.ts';
-import { nodeAllocatable, nodeCapacity } from './node/node-resources.ts';
-import type { NodeFacts } from './node/node-status.ts';
+import { nodeAllocatable, nodeCapacity, type ResourceList } from './node/node-resources.ts';
+import type { ChangingFacts, NodeFacts } from './node/node-status.ts';
 import type { Host } from './open-host.ts';
 
-/** Collects the static properties of the Node. */
+/** Collects the properties of the Node at the agent's start. */
 export async function describeNode(options: AgentOptions, host: Host, nodeIp: string): Promise<NodeFacts> {
-  const { engineInfo, commands, directories } = host;
-  const { cpus, memoryBytes, architecture } = engineInfo;
-  const { totalBytes: diskBytes } = await diskSpace(directories.own(options.dataDir));
-  const capacity = {
-    ...nodeCapacity({ cpus, memoryBytes, diskBytes }, options.podsMax),
-    ...deviceCapacity(host.devices),
-  };
+  const { cpus, memoryBytes, architecture } = host.engineFacts.fixed;
+  const { totalBytes: diskBytes } = await diskSpace(host.directories.own(options.dataDir));
   return {
     name: options.name,
     labels: {
@@ -47,9 +42,23 @@ export async function describeNode(options: AgentOptions, host: Host, nodeIp: st
     providerId: options.providerId,
     taints: options.taints,
     addresses: [nodeIp],
+    ...(await changingFacts(options, host, nodeCapacity({ cpus, memoryBytes, diskBytes }, options.podsMax))),
+  };
+}
+
+/** Reads the engine's facts and the devices again. Rejects if the engine does not respond. */
+export async function refreshFacts(options: AgentOptions, host: Host, facts: NodeFacts): Promise<ChangingFacts> {
+  await host.devices.refresh(await host.engineFacts.refresh());
+  return await changingFacts(options, host, facts.capacity);
+}
+
+async function changingFacts(options: AgentOptions, host: Host, fixedCapacity: ResourceList): Promise<ChangingFacts> {
+  const engine = host.engineFacts.current;
+  const capacity = { ...fixedCapacity, ...deviceCapacity(host.devices.current) };
+  return {
     capacity,
     allocatable: nodeAllocatable(capacity, options.reserved),
-    runtimes: engineInfo.runtimes,
-    system: await nodeSystemInfo(engineInfo, commands.filePrefix),
+    runtimes: engine.runtimes,
+    system: await nodeSystemInfo(engine, host.commands.filePrefix),
   };
 }

@@ -14,15 +14,16 @@ type SandboxContext = Pick<NodeContext, 'options' | 'host' | 'scope' | 'sandboxI
 /** The engine for the node's pods. Even without spare sandboxes, it serves the pods that got one earlier. */
 export async function openPooledEngine(context: SandboxContext): Promise<PooledEngine> {
   const { options, host, scope, sandboxImage: image, metrics, world, log } = context;
-  const { commands, directories, engineInfo } = host;
+  const { commands, directories, engineFacts } = host;
   const size = options.spareSandboxes ?? spareSandboxesDefault;
   const obstacle = size === 0 ? undefined : await launcherObstacle(context);
   if (obstacle !== undefined) log.info({ reason: obstacle }, 'this node keeps no spare sandboxes');
   const builds = new BuildDirectory(options.dataDir);
   return new PooledEngine({
-    ...{ socketPath: options.engineSocket, filePrefix: commands.filePrefix, architecture: engineInfo.architecture },
+    ...host.engineOptions,
+    architecture: engineFacts.fixed.architecture,
     ...{ commands, directories, scope, image, world, log },
-    cgroupParent: parentCgroupName(engineInfo),
+    cgroupParent: parentCgroupName(engineFacts.fixed),
     claims: await SandboxClaims.open(options.dataDir),
     size: obstacle === undefined ? size : 0,
     // The previous build may not know spare sandboxes, and would restart their pods after an automatic rollback.
@@ -33,7 +34,7 @@ export async function openPooledEngine(context: SandboxContext): Promise<PooledE
 
 /** Why containers on this node cannot run a launcher from the data directory. */
 async function launcherObstacle({ host, options }: SandboxContext): Promise<string | undefined> {
-  if (host.engineInfo.securityFeatures.includes('selinux')) return 'the container engine uses SELinux';
+  if (host.engineFacts.fixed.securityFeatures.includes('selinux')) return 'the container engine uses SELinux';
   const path = host.directories.own(join(options.dataDir, 'exec-check'));
   try {
     await writeInPlace(path, new Uint8Array(), 0o755);

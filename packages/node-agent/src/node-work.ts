@@ -5,7 +5,7 @@ import { CgroupUsage } from './cgroup/usage-source.ts';
 import { openContainerLogs } from './container-logs/open-container-logs.ts';
 import { hostResolver } from './dns/host-resolver.ts';
 import { killOrphans } from './host/orphan-processes.ts';
-import { hostPodPorts, type NodeContext } from './host-pod-ports.ts';
+import { hostPodPorts, keepOomGroups, type NodeContext } from './host-pod-ports.ts';
 import { ImageCleaner } from './image/image-cleaner.ts';
 import { EngineImageProvider } from './image/image-provider.ts';
 import { ImageUse } from './image/image-use.ts';
@@ -137,7 +137,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   const files = createPodFiles(context, network, config, { storage, tokens, certificates });
   const images = new EngineImageProvider({
     engine: host.engine,
-    defaultRegistry: host.engineInfo.defaultRegistry,
+    defaultRegistry: host.engineFacts.fixed.defaultRegistry,
     config,
     events: new EventReports(reports),
     world,
@@ -174,12 +174,12 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     use: imageUse,
     usedNow: () => imagesOf(containers.existing()),
     wanted: () => podManager.pods().flatMap(imageReferences),
-    disk: () => diskSpace(host.directories.own(host.imageDirectory)),
+    disk: () => diskSpace(host.directories.own(host.engineFacts.fixed.imageDirectory)),
     world,
     log,
     onRemoved: () => context.metrics.imagesRemoved.inc(),
   });
-  const diskContext = { ...host, engineDirectory: host.engineInfo.rootDirectory };
+  const diskContext = { ...host, engineDirectory: host.engineFacts.fixed.rootDirectory };
   const diskGuard = new DiskGuard({
     pods: () => podManager.reported(),
     measure: (pod) => diskUse(diskContext, pod, containers.ofPod(pod.metadata.uid ?? '')),
@@ -212,6 +212,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     onUsage: (usage) => reports.usage(activity.addTo(usage)),
   });
   stack.use(imageCleaner);
+  stack.use(keepOomGroups(context, containers));
   // Disposed of in reverse order and in one tick, so that none of them calls another that has already stopped.
   const synchronous = stack.use(new DisposableStack());
   for (const component of [storage, certificates, tokens, runtime, watch, diskGuard, meter, suspension]) {

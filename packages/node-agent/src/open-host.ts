@@ -1,13 +1,17 @@
 import { chmod, mkdir, statfs } from 'node:fs/promises';
+import { join } from 'node:path';
 import type { World } from '@berth/world';
 import type { AgentOptions } from './agent-options.ts';
-import { type DeviceInventory, deviceInventory } from './device/device-inventory.ts';
-import { DockerEngine, hindrancesFor } from './engine/docker-engine.ts';
-import type { Engine, EngineInfo } from './engine/engine.ts';
+import { cdiRefusal, NodeDevices } from './device/device-inventory.ts';
+import { DockerEngine, type DockerEngineOptions } from './engine/docker-engine.ts';
+import { hindrancesFor } from './engine/docker-info.ts';
+import type { Engine } from './engine/engine.ts';
 import { messageOf } from './engine/engine-error.ts';
+import { PulledImages } from './engine/pulled-images.ts';
 import { HostCommands } from './host/host-commands.ts';
 import type { Log } from './logging/log.ts';
 import { NftTool } from './network/nft-tool.ts';
+import { EngineFacts, type EngineReading } from './node/engine-facts.ts';
 import { hostPidsMax, imageDirectoryOf } from './node/host-facts.ts';
 import { MountTool } from './volume/mount-tool.ts';
 import { PodDirectories } from './volume/pod-directories.ts';
@@ -15,14 +19,14 @@ import { PodDirectories } from './volume/pod-directories.ts';
 /** The host resources that the agent uses. */
 export interface Host {
   readonly engine: Engine;
-  readonly engineInfo: EngineInfo;
+  /** For further clients of the same engine. */
+  readonly engineOptions: DockerEngineOptions;
+  readonly engineFacts: EngineFacts;
   readonly commands: HostCommands;
   readonly directories: PodDirectories;
   readonly mounts: MountTool;
   readonly nft: NftTool;
-  readonly devices: DeviceInventory;
-  /** Where the engine keeps images. */
-  readonly imageDirectory: string;
+  readonly devices: NodeDevices;
   /** The kernel's limit for processes and threads. */
   readonly pidsMax: number;
 }
@@ -43,37 +47,48 @@ export async function openHost(options: AgentOptions, world: World, log: Log, si
   for (const path of [directories.onDisk, directories.persistent])
     await mkdir(directories.own(path), { recursive: true, mode: 0o700 });
   await ensureRuntimeDirectory(directories, mounts, runtimeDir);
-  const engine = new DockerEngine({ socketPath: engineSocket, filePrefix: commands.filePrefix, world });
-  const engineInfo = await waitForEngine(engine, world, log, signal);
-  const hindrances = hindrancesFor(engineInfo, { dataDir, isInEngine: options.machinePid !== undefined });
+  const { filePrefix } = commands;
+  const connection = { socketPath: engineSocket, filePrefix, world };
+  const engineFacts = await waitForEngine(new DockerEngine(connection), filePrefix, { world, log, signal });
+  const hindrances = hindrancesFor(engineFacts.fixed, { dataDir, isInEngine: options.machinePid !== undefined });
   if (hindrances.length > 0)
     throw new Error(`the container engine at ${engineSocket} cannot run pods: ${hindrances.join('; ')}`);
-  const nft = new NftTool(commands, directories.own(runtimeDir));
-  const devices = await deviceInventory({
+  const refusal = cdiRefusal(options.devices, engineFacts.current);
+  if (refusal !== undefined) throw new Error(`${refusal.detail}: ${refusal.remedy}`);
+  const pulled = await PulledImages.open(join(dataDir, 'pulled-images'), log);
+  const engineOptions = { ...connection, rootDirectory: engineFacts.fixed.rootDirectory, pulled };
+  const devices = new NodeDevices({
     named: options.devices,
-    engine: engineInfo,
-    filePrefix: commands.filePrefix,
-    onMissing: ({ resource }, path) =>
-      log.warn({ resource, path }, 'a path given with --device does not exist; the device is not advertised'),
+    filePrefix,
+    onMissing: (resource, device) =>
+      log.warn({ resource, device }, 'a device given with --device does not exist and is not advertised'),
   });
-  const imageDirectory = await imageDirectoryOf(engineInfo, commands.filePrefix);
+  await devices.refresh(engineFacts.current);
   return {
-    engine,
-    engineInfo,
+    engine: new DockerEngine(engineOptions),
+    engineOptions,
+    engineFacts,
     commands,
     directories,
     mounts,
-    nft,
+    nft: new NftTool(commands, directories.own(runtimeDir)),
     devices,
-    imageDirectory,
     pidsMax: await hostPidsMax(),
   };
 }
 
-async function waitForEngine(engine: Engine, world: World, log: Log, signal: AbortSignal): Promise<EngineInfo> {
+async function waitForEngine(
+  engine: Engine,
+  filePrefix: string,
+  { log, signal, world }: { readonly world: World; readonly log: Log; readonly signal: AbortSignal },
+): Promise<EngineFacts> {
+  const read = async (): Promise<EngineReading> => {
+    const info = await engine.info();
+    return { ...info, imageDirectory: await imageDirectoryOf(info, filePrefix) };
+  };
   for (let logged = false; ; logged = true) {
     try {
-      return await engine.info();
+      return new EngineFacts(await read(), read);
     } catch (error) {
       if (!logged) log.warn({ error: messageOf(error) }, 'waiting for the container engine');
       await world.timers.sleep(pollIntervalMs, signal);

@@ -190,3 +190,12 @@ test('--node-ip takes an IPv6 address in any notation', () => {
   const options = parseAgentOptions([...least, '--node-ip', '192.0.2.7,2001:DB8:0::07']);
   expect(options).toMatchObject({ nodeIp: '192.0.2.7', nodeIpv6: '2001:db8::7' });
 });
+
+test('--device takes the CDI name of one device', () => {
+  const devicesOf = (device: string) =>
+    parseAgentOptions(['--name', 'n1', '--device', `amd.com/gpu=${device}`]).devices;
+  expect(devicesOf('cdi:amd.com/gpu=0')).toEqual([{ resource: 'amd.com/gpu', cdiName: 'amd.com/gpu=0' }]);
+  expect(() => devicesOf('cdi:amd.com/gpu=all')).toThrow('--device must name one device');
+  for (const device of ['cdi:amd.com/gpu', 'cdi:gpu=0', 'cdi:amd.com/gpu=0,1', 'amd.com/gpu=0'])
+    expect(() => devicesOf(device)).toThrow('example.com/NAME=cdi:VENDOR/CLASS=NAME');
+});

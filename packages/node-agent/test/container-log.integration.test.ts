@@ -58,7 +58,8 @@ const docker = new Docker({ socketPath: '/nowhere' });
 docker.getContainer = (id) => {
   const container = new Docker.Container(docker.modem, id);
   const LogConfig = { Type: format === jsonLog ? 'json-file' : 'local', Config: {} };
-  const inspected = { Id: id, LogPath: path, HostConfig: { LogConfig } } as Docker.ContainerInspectInfo;
+  const State = { StartedAt: '2026-01-01T00:00:00Z' };
+  const inspected = { Id: id, LogPath: path, State, HostConfig: { LogConfig } } as Docker.ContainerInspectInfo;
   return Object.assign(container, { inspect: async () => inspected });
 };
 

@@ -6,8 +6,9 @@ import { join } from 'node:path';
 import { realWorld } from '@berth/world';
 import { afterEach, expect, test, vi } from 'vitest';
 import { commonVersion } from '../src/engine/docker-connection.ts';
-import { DockerEngine, incompatibilitiesOf } from '../src/engine/docker-engine.ts';
+import { DockerEngine } from '../src/engine/docker-engine.ts';
 import { drainProgress } from '../src/engine/docker-images.ts';
+import { incompatibilitiesOf } from '../src/engine/docker-info.ts';
 import { imageDirectoryOf } from '../src/node/host-facts.ts';
 
 /** A fake engine socket. Requests for which the handler returns undefined get no response. */

@@ -66,7 +66,9 @@ test('an image that can be pulled again is removed before an older one that cann
   const listImages = engine.listImages.bind(engine);
   engine.listImages = async () =>
     (await listImages()).map((each) =>
-      each.names[0] === 'middle' ? { ...each, names: ['middle', 'middle@sha256:1'] } : each,
+      each.names[0] === 'middle'
+        ? { ...each, names: ['middle', 'middle@sha256:1'] }
+        : { ...each, names: [...each.names, 'own@sha256:2'], isLocal: true },
     );
   await world.advance(5 * minute);
   await cleaner.scan();

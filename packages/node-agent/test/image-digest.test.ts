@@ -33,3 +33,12 @@ test('imageID is the registry digest, and pinning a digest restarts a container 
   expect(await status(`web@${one}`)).toMatchObject({ restartCount: 0, state: { running: {} } });
   expect(await status(`web@${two}`)).toMatchObject({ restartCount: 1 });
 });
+
+test('in the containerd store, pinning the ID that a container runs does not restart it', async () => {
+  await using node = new FakeNode();
+  await node.run(aPod());
+  const [{ imageID } = {}] = node.status('web-1').containerStatuses ?? [];
+  node.podManager.assign(aPod({ containers: [{ name: 'web', image: `web@${imageID}` }] }));
+  await node.world.advance(10);
+  expect(node.status('web-1').containerStatuses).toMatchObject([{ restartCount: 0, state: { running: {} } }]);
+});

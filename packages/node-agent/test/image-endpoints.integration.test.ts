@@ -47,6 +47,7 @@ beforeEach(async () => {
       ...known,
       images: {
         engine,
+        architecture: 'amd64',
         allowance: new ImageAllowance(engine, async () => undefined),
         provide: provider.provide.bind(provider),
       },
@@ -211,4 +212,17 @@ test.each([
   ['{"name": "a", "pull": "missing"}', 'manifest unknown'],
 ])('the inspection %s is rejected', async (body, message) => {
   expect(await pages.ask('/images/team/inspect?uid=u1', body)).toEqual([400, expect.stringContaining(message)]);
+});
+
+test('a node refuses an image for another architecture', async () => {
+  const imageFor = (architecture: string) => ({
+    ...savedImage('x'),
+    'config.json': JSON.stringify({ architecture, rootfs: { diff_ids: [digestOf('x')] } }),
+  });
+  expect(await load(imageFor('arm64'))).toEqual([
+    400,
+    'the image is for "arm64", but the node is amd64: build it with --platform linux/amd64',
+  ]);
+  expect(await listed('/images')).toEqual([]);
+  for (const architecture of ['amd64', '386']) expect(await load(imageFor(architecture))).toEqual([200, 'loaded']);
 });

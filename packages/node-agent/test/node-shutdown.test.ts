@@ -93,3 +93,16 @@ test('a pod without a controller is stopped, and runs again after the boot', asy
   await node.world.advance(20_000);
   expect([node.podManager.isRunning('bare'), condition(node, 'bare', 'Ready')?.status]).toEqual([true, 'True']);
 });
+
+test('a container that has restarted before is reported as terminated after the shutdown', async () => {
+  await using node = new FakeNode({ images });
+  const pod = await node.run(podOf('web', 0, 'web', 'ReplicaSet'));
+  node.engine.end(node.idOf(pod, 'web'), 1);
+  await node.world.advance(100);
+  node.podManager.shutDown('web', 'stop');
+  await node.world.advance(5_000);
+  expect(node.status('web')).toMatchObject({
+    phase: 'Failed',
+    containerStatuses: [{ restartCount: 1, state: { terminated: { exitCode: 143 } } }],
+  });
+});

@@ -16,6 +16,7 @@ const types = [
   'FileSystemUnresponsive',
   'VolumesUnavailable',
   'OrphanedVolumes',
+  'CgroupControllersMissing',
 ];
 
 test('a healthy node reports every problem condition as False, which clears earlier reports', () => {

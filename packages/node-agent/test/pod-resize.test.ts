@@ -115,3 +115,53 @@ test('a restarted agent knows the allocated resources of a pod', async () => {
   await assign({ ...podOf(sized('2'), 2), status });
   expect((await node.engine.inspect(node.idOf(pod, 'web'))).limits).toMatchObject({ cpuShares: 1024 });
 });
+
+/** Like Docker without cgroup controllers, the engine accepts all limits and keeps none. */
+function dropLimits(): void {
+  const none = { cpuShares: 0, cpuQuotaMicros: 0, memoryBytes: 0 };
+  const [create, resize] = [node.engine.create.bind(node.engine), node.engine.resize.bind(node.engine)];
+  node.engine.create = (spec) => create({ ...spec, resources: { ...spec.resources, ...none } });
+  // The delay lets the test end even if the agent repeats the update at once.
+  node.engine.resize = (id) => node.world.timers.sleep(100).then(() => resize(id, none));
+}
+
+const resizes = () => node.engine.calls.filter((call) => call.startsWith('resize')).length;
+
+test('an update without effect is reported, and repeated with growing delays', async () => {
+  dropLimits();
+  await node.run(aPod());
+  await node.world.advance(100_000);
+  // At once, and after 10, 30 and 70 s.
+  expect(resizes()).toBe(4);
+  expect(resizing(node.status('web-1'))).toEqual([
+    ['PodResizeInProgress', 'Error', expect.stringContaining('did not apply the requests and limits')],
+  ]);
+});
+
+test('a pod whose limits the node cannot enforce runs and says so, without updates or restarts', async () => {
+  dropLimits();
+  await node.boot({ unenforced: ['cpu-requests', 'cpu-limits', 'memory-limits'] });
+  const resizePolicy = [{ resourceName: 'memory', restartPolicy: 'RestartContainer' }];
+  const resources = { requests: { memory: '1Gi' }, limits: { memory: '1Gi' } };
+  await assign(aPod({ containers: [{ name: 'web', image: 'web', resizePolicy, resources }] }));
+  await assign(aPod({}, { name: 'plain', uid: 'u2' }));
+  await node.world.advance(60_000);
+  const message =
+    'memory limits are not enforced, because the container engine cannot use the cgroup controller memory';
+  const condition = (name: string) => node.status(name).conditions?.find(({ type }) => type.endsWith('NotEnforced'));
+  expect(condition('web-1')).toMatchObject({ status: 'True', message });
+  expect(condition('plain')).toBeUndefined();
+  expect(node.events.filter(({ type }) => type === 'Warning')).toMatchObject([
+    { reason: 'LimitsNotEnforced', message },
+  ]);
+  const [status] = node.status('web-1').containerStatuses ?? [];
+  expect([status?.restartCount, status?.resources, resizes()]).toEqual([0, { requests: resources.requests }, 0]);
+});
+
+test('the group OOM kill is enabled again after a resize', async () => {
+  const enableOomGroupKill = async () => void node.engine.calls.push('group OOM kill');
+  await node.boot({ processes: { shareNetwork: async () => true, enableOomGroupKill } });
+  await assign(podOf(sized('1')));
+  await assign(podOf(sized('1', '2Gi'), 2));
+  expect(node.engine.calls.slice(-2)).toEqual(['resize web/0', 'group OOM kill']);
+});

@@ -11,6 +11,7 @@ import { ConfigStore } from '../src/pod-spec/config-store.ts';
 import { directAccess } from '../src/volume/files/volume-operations.ts';
 import type { MountTool } from '../src/volume/mount-tool.ts';
 import { PodDirectories } from '../src/volume/pod-directories.ts';
+import { factsOf } from './support/fake-facts.ts';
 import { aPod, scope } from './support/fake-node.ts';
 
 const features = ['apparmor', 'seccomp'];
@@ -20,8 +21,9 @@ let composer: ContainerSpecBuilder;
 
 beforeAll(async () => {
   root = await mkdtemp(join(tmpdir(), 'pod-to-engine-'));
+  const engine = new FakeEngine({ world: new FakeWorld(), images: { web: {} } });
   composer = new ContainerSpecBuilder({
-    engine: new FakeEngine({ world: new FakeWorld(), images: { web: {} } }),
+    engine,
     scope,
     sandboxImage: 'sandbox',
     directories: new PodDirectories({ root, dataDir: '/disk', runtimeDir: '/memory' }),
@@ -29,9 +31,8 @@ beforeAll(async () => {
     mounts: {} as MountTool,
     access: directAccess(),
     config: new ConfigStore(),
-    nodeMemoryBytes: 2 ** 34,
-    cgroups: { cgroupDriver: 'cgroupfs' },
-    inventory: new Map(),
+    engineFacts: await factsOf(engine),
+    inventory: () => new Map(),
     profiles: { seccompDirectory: root, features },
     podPidsMax: 6000,
     imageVolumes: { prepare: async () => undefined },
@@ -267,4 +268,16 @@ test.each(['root', '0', '00', 'toor'])('the user name %s does not get around run
   await expect(bodyOf({ securityContext: { runAsNonRoot: true } }, {}, withSettings({ user }))).rejects.toThrow(
     'container has runAsNonRoot',
   );
+});
+
+test.each([
+  ['the default', 2 ** 30, '{}', { Soft: 1_048_576, Hard: 1_048_576 }],
+  ["the engine's lower hard limit", 524_288, '{}', { Soft: 524_288, Hard: 524_288 }],
+  ['its own setting', 524_288, '{"ulimits": {"nofile": {"soft": 10, "hard": 20}}}', { Soft: 10, Hard: 20 }],
+])('the limit of open files of a container is %s', async (_what, openFilesMax, settings, limit) => {
+  const spec = { name: 'web', image: 'web' };
+  const pod = aPod({ containers: [spec] }, { annotations: { 'engine.berth.dev/web': settings } });
+  const place = { attempt: 0, sandboxId: 's', podIp: '', runtime: '', devices: '', backoffSeconds: 0, openFilesMax };
+  const body = dockerContainerBody(await composer.container(pod, { spec, role: 'container', sidecar: false }, place));
+  expect(body.HostConfig?.Ulimits).toEqual([{ Name: 'nofile', ...limit }]);
 });

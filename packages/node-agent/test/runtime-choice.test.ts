@@ -3,9 +3,10 @@ import { expect, test } from 'vitest';
 import { chosenRuntime } from '../src/container/runtime-choice.ts';
 import { FakeEngine } from '../src/engine/fake-engine.ts';
 import { ConfigStore } from '../src/pod-spec/config-store.ts';
+import { factsOf } from './support/fake-facts.ts';
 import { aPod } from './support/fake-node.ts';
 
-const engine = new FakeEngine({ world: new FakeWorld() });
+const engine = await factsOf(new FakeEngine({ world: new FakeWorld() }));
 const config = new ConfigStore();
 for (const handler of ['fake', 'runsc'])
   config.put('RuntimeClass', {

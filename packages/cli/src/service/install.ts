@@ -206,7 +206,7 @@ function agentService(given: readonly string[], world: World, isRunning: boolean
       checkOverlay,
       checkIngressProxy,
       ...(nodeIpv6 === undefined ? [] : [() => checkIpv6(nodeIpv6)]),
-      () => checkEngine(engineSocket),
+      () => checkEngine(engineSocket, options.devices),
       ...(isRunning ? [] : [() => checkPorts([{ host, port: Number(port), flag: '--metrics-listen' }])]),
       () => checkFirewall([], '10.244.0.0/16'),
       () => checkDisk(dataDir, { clock: world.clock, leastBytes: 10 * gibibyte, syncs: false }),

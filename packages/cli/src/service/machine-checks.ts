@@ -11,7 +11,13 @@ import {
 } from 'node:fs';
 import { createServer } from 'node:net';
 import { delimiter, dirname, join } from 'node:path';
-import { inspectEngine } from '@berth/node-agent';
+import {
+  type AgentOptions,
+  cdiRefusal,
+  inspectEngine,
+  missingControllersRemedy,
+  missingControllersText,
+} from '@berth/node-agent';
 import { type Clock, messageOf } from '@berth/world';
 import { iptablesFailure } from '../machine/iptables-support.ts';
 import { run } from '../machine/machine-command.ts';
@@ -85,17 +91,30 @@ function isOnPath(program: string): boolean {
 
 const oldestEngine = [20, 10] as const;
 
-export async function checkEngine(socketPath: string): Promise<CheckResult> {
+export async function checkEngine(
+  socketPath: string,
+  devices: AgentOptions['devices'],
+): Promise<CheckResult | readonly CheckResult[]> {
   const title = 'container engine';
   try {
-    const { hindrances, version } = await inspectEngine(socketPath);
+    const engine = await inspectEngine(socketPath);
+    const { hindrances, unenforced, version } = engine;
     if (hindrances.length > 0) return { title, state: 'failed', detail: hindrances.join('; ') };
     const [major = 0, minor = 0] = version.split('.').map(Number);
     const isOld = major < oldestEngine[0] || (major === oldestEngine[0] && minor < oldestEngine[1]);
     const detail = `Docker Engine ${version}`;
-    return isOld
-      ? { title, state: 'failed', detail, remedy: `install ${oldestEngine.join('.')} or newer` }
-      : { title, state: 'passed', detail };
+    if (isOld) return { title, state: 'failed', detail, remedy: `install ${oldestEngine.join('.')} or newer` };
+    const results: CheckResult[] = [{ title, state: 'passed', detail }];
+    if (unenforced.length > 0)
+      results.push({
+        title: 'cgroups',
+        state: 'warning',
+        detail: missingControllersText(unenforced),
+        remedy: missingControllersRemedy,
+      });
+    const refusal = cdiRefusal(devices, engine);
+    if (refusal !== undefined) results.push({ title: 'devices', state: 'failed', ...refusal });
+    return results;
   } catch (error) {
     const remedy = isOnPath('dockerd')
       ? 'systemctl enable --now docker'

@@ -1,4 +1,4 @@
-import { access, readlink } from 'node:fs/promises';
+import { access, readlink, writeFile } from 'node:fs/promises';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { ProcessView } from '../pod-model/pod-ports.ts';
 
@@ -27,8 +27,12 @@ export class ContainerProcesses implements ProcessView {
       () => false,
     );
     if (!(await this.#isUnified)) return;
-    const script = `group=$(sed -n 's/^0:://p' /proc/${pid}/cgroup) && echo 1 > "/sys/fs/cgroup$group/memory.oom.group"`;
-    // The process may have exited already.
-    await this.#commands.runOnHost('sh', ['-c', script]).catch(() => undefined);
+    try {
+      const group = /^0::(.*)$/m.exec(await this.#commands.readCgroupFile(`/proc/${pid}/cgroup`))?.[1];
+      if (group === undefined) return;
+      await writeFile(`${this.#commands.filePrefix}/sys/fs/cgroup${group}/memory.oom.group`, '1', { flag: 'r+' });
+    } catch {
+      // The process has exited, or the kernel has no memory controller.
+    }
   }
 }

@@ -1,15 +1,16 @@
 import { readFile, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import type { ContainerLimits } from '../engine/container-spec.ts';
-import type { EngineInfo } from '../engine/engine.ts';
+import type { CgroupFeature, EngineInfo } from '../engine/engine.ts';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { PodCgroups } from '../pod-model/pod-ports.ts';
 import { type CgroupController, type CgroupDirectory, cgroupDirectory, cgroupMounts } from './cgroups.ts';
 import { cgroupMemoryBytes } from './usage-source.ts';
 
 const periodMicros = 100_000;
+const defaultWeight = 100;
 
-export type EngineCgroups = Pick<EngineInfo, 'cgroupDriver' | 'cgroupParent'>;
+type EngineCgroups = Pick<EngineInfo, 'cgroupDriver' | 'cgroupParent' | 'unenforced'>;
 
 /** The cgroup that contains all pods. Their requests compare within it, and together they have the weight of one cgroup. */
 export function parentCgroupName({ cgroupDriver, cgroupParent }: EngineCgroups): string {
@@ -33,24 +34,44 @@ export class HostPodCgroups implements PodCgroups {
     this.#engine = engine;
   }
 
+  /** `pid` is the pod's sandbox. Skips what the engine cannot enforce. */
   async limit(pid: number, limits: ContainerLimits): Promise<void> {
-    const [cpu, memory] = await Promise.all([this.#groupOfPod(pid, 'cpu'), this.#groupOfPod(pid, 'memory')]);
+    const { cgroupDriver, unenforced } = this.#engine;
     const { cpuQuotaMicros: quota, cpuShares: shares, memoryBytes: bytes } = limits;
-    if (bytes > 0) {
+    const groupFor = (feature: CgroupFeature, counted: CgroupController) =>
+      unenforced.includes(feature) ? undefined : this.#groupOfPod(pid, counted);
+    const [requests, cpu, memory] = await Promise.all([
+      groupFor('cpu-requests', 'cpu'),
+      groupFor('cpu-limits', 'cpu'),
+      groupFor('memory-limits', 'memory'),
+    ]);
+    if (memory !== undefined && bytes > 0) {
       const used = await cgroupMemoryBytes(this.#commands.filePrefix, memory);
       if (used >= bytes) throw new Error(`attempting to set pod memory limit (${bytes}) below current usage (${used})`);
     }
-    if (cpu.version === 1) {
-      await this.#write(cpu, 'cpu.shares', shares);
+    const weight = requests?.version === 2 ? await this.#weightOf(shares, pid) : linearWeight(shares);
+    if (requests?.version === 1) await this.#write(requests, 'cpu.shares', shares);
+    if (requests?.version === 2) await this.#write(requests, 'cpu.weight', weight);
+    if (cpu?.version === 1) {
       await this.#write(cpu, 'cpu.cfs_period_us', periodMicros);
       await this.#write(cpu, 'cpu.cfs_quota_us', quota === 0 ? -1 : quota);
-    } else {
-      await this.#write(cpu, 'cpu.weight', weightOf(shares));
-      await this.#write(cpu, 'cpu.max', `${quota === 0 ? 'max' : quota} ${periodMicros}`);
     }
-    if (memory.version === 1) await this.#write(memory, 'memory.limit_in_bytes', bytes === 0 ? -1 : bytes);
-    else await this.#write(memory, 'memory.max', bytes === 0 ? 'max' : bytes);
-    if (this.#engine.cgroupDriver === 'systemd') await this.#updateSystemd(basename(cpu.path), limits);
+    if (cpu?.version === 2) await this.#write(cpu, 'cpu.max', `${quota === 0 ? 'max' : quota} ${periodMicros}`);
+    if (memory?.version === 1) await this.#write(memory, 'memory.limit_in_bytes', bytes === 0 ? -1 : bytes);
+    if (memory?.version === 2) await this.#write(memory, 'memory.max', bytes === 0 ? 'max' : bytes);
+    const group = requests ?? cpu ?? memory;
+    if (cgroupDriver === 'systemd' && group !== undefined)
+      await this.#updateSystemd(basename(group.path), limits, weight);
+  }
+
+  /**
+   * The pod competes with the containers of other pods, so it needs the conversion of their runtime. The sandbox shows
+   * which one that is: only the newer one turns its 1,024 shares into the default weight.
+   */
+  async #weightOf(shares: number, sandboxPid: number): Promise<number> {
+    const { path } = await this.#directory(sandboxPid, 'cpu');
+    const ofSandbox = Number(await readFile(join(this.#commands.filePrefix, path, 'cpu.weight'), 'utf8'));
+    return ofSandbox === defaultWeight ? quadraticWeight(shares) : linearWeight(shares);
   }
 
   async memoryInUse(pid: number): Promise<number | undefined> {
@@ -62,7 +83,11 @@ export class HostPodCgroups implements PodCgroups {
   async remove(uid: string): Promise<void> {
     const name = podCgroupName(uid, this.#engine);
     if (this.#engine.cgroupDriver !== 'systemd') await this.#removeIfEmpty(name);
-    else await this.#commands.runOnHost('systemctl', ['stop', name]).catch(() => undefined);
+    else {
+      // systemd keeps the files of `set-property` after the slice has stopped.
+      const script = 'systemctl stop "$0"; rm -rf "/run/systemd/system.control/$0.d"';
+      await this.#commands.runOnHost('sh', ['-c', script, name]).catch(() => undefined);
+    }
   }
 
   /** Other nodes on this machine may still use the parent. So a slice stays, because stopping it would stop their pods. */
@@ -76,9 +101,9 @@ export class HostPodCgroups implements PodCgroups {
   }
 
   /** Without this, systemd would restore its own values on the next daemon reload. */
-  async #updateSystemd(slice: string, { cpuQuotaMicros, cpuShares, memoryBytes }: ContainerLimits): Promise<void> {
+  async #updateSystemd(slice: string, { cpuQuotaMicros, memoryBytes }: ContainerLimits, weight: number): Promise<void> {
     const settings = [
-      `CPUWeight=${weightOf(cpuShares)}`,
+      `CPUWeight=${weight}`,
       `CPUQuota=${cpuQuotaMicros === 0 ? '' : `${(cpuQuotaMicros * 100) / periodMicros}%`}`,
       `MemoryMax=${memoryBytes === 0 ? 'infinity' : memoryBytes}`,
     ];
@@ -108,7 +133,13 @@ export class HostPodCgroups implements PodCgroups {
   }
 }
 
-/** Converts v1 CPU shares to a v2 weight, as container engines do. */
-function weightOf(shares: number): number {
+/** Converts v1 CPU shares to a v2 weight, as older runtimes do. */
+function linearWeight(shares: number): number {
   return 1 + Math.floor(((shares - 2) * 9999) / 262_142);
+}
+
+/** The conversion of newer runtimes, which maps the smallest, default and largest shares to those weights. */
+function quadraticWeight(shares: number): number {
+  const bits = Math.log2(shares);
+  return Math.ceil(10 ** (((bits - 1) * (bits + 126)) / 612));
 }

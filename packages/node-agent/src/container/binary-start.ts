@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import type { BindMount, ContainerSpec } from '../engine/container-spec.ts';
 import type { Engine } from '../engine/engine.ts';
 import { containerCommand } from '../sandbox/container-command.ts';
+import type { Architecture } from '../sandbox/sandbox-program.ts';
 import { startProgram } from '../sandbox/start-program.ts';
 import { writeInPlace } from '../volume/files/agent-files.ts';
 import type { PodDirectories } from '../volume/pod-directories.ts';
@@ -17,6 +18,12 @@ interface OriginalCommand {
   readonly searchPath: string | undefined;
 }
 
+interface StartingNode {
+  readonly engine: Engine;
+  readonly architecture: Architecture;
+  readonly directories: PodDirectories;
+}
+
 interface BinaryStart {
   readonly start: Pick<ContainerSpec, 'entrypoint' | 'arguments'>;
   readonly mounts: readonly BindMount[];
@@ -27,7 +34,7 @@ interface BinaryStart {
  * stored on tmpfs. The launcher is stored on disk, because some hosts mount tmpfs with `noexec`.
  */
 export async function binaryStart(
-  { engine, directories }: { readonly engine: Engine; readonly directories: PodDirectories },
+  { architecture, directories, engine }: StartingNode,
   uid: string,
   container: string,
   variables: ReadonlyMap<string, Buffer>,
@@ -36,7 +43,6 @@ export async function binaryStart(
   const command = containerCommand(wanted, wanted.searchPath, await engine.inspectImage(wanted.image));
   if (command === undefined) return { start: {}, mounts: [] };
   const { name, arguments: rest, candidates } = command;
-  const { architecture } = await engine.info();
   const program = await fileOf(
     directories,
     join(directories.podOnDisk(uid), 'start'),

@@ -1,6 +1,6 @@
 import { type Container, type EngineSettings, engineSettingsOf, type Pod } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
-import { type EngineCgroups, parentCgroupName, podCgroupName } from '../cgroup/pod-cgroups.ts';
+import { parentCgroupName, podCgroupName } from '../cgroup/pod-cgroups.ts';
 import { containerDevices } from '../device/device-allocator.ts';
 import type { Device, DeviceInventory } from '../device/device-inventory.ts';
 import type { BindMount, ContainerSpec, DeviceMapping, NamespaceChoice } from '../engine/container-spec.ts';
@@ -8,6 +8,7 @@ import type { Engine } from '../engine/engine.ts';
 import { messageOf } from '../engine/engine-error.ts';
 import { ownerOfPod } from '../image/image-ownership.ts';
 import { formatHostPorts, hostPortsOf } from '../network/host-ports.ts';
+import type { EngineFacts } from '../node/engine-facts.ts';
 import { configHash } from '../pod-model/config-hash.ts';
 import {
   containerName,
@@ -23,7 +24,7 @@ import { podGraceMs } from '../pod-plan/teardown-plan.ts';
 import type { ConfigView } from '../pod-spec/config-store.ts';
 import type { DownwardApiValues } from '../pod-spec/downward-value.ts';
 import { binaryVariables, environmentOf } from '../pod-spec/environment.ts';
-import { containerPidsMax, podCgroupLimits, resourceSettings } from '../pod-spec/resource-settings.ts';
+import { containerPidsMax, defaultUlimits, podCgroupLimits, resourceSettings } from '../pod-spec/resource-settings.ts';
 import { serviceEnvironment } from '../pod-spec/service-environment.ts';
 import { expandVariables } from '../pod-spec/variable-expansion.ts';
 import { hostNetworkArguments } from '../sandbox/sandbox-program.ts';
@@ -52,9 +53,8 @@ export interface ContainerSpecBuilderOptions extends VolumeTools {
   /** The ID of an image to use in place of the container's reference, whose tag may have moved. */
   readonly keptImage?: (pod: Pod, container: Container) => Promise<string | undefined>;
   readonly config: ConfigView;
-  readonly nodeMemoryBytes: number;
-  readonly cgroups: EngineCgroups;
-  readonly inventory: DeviceInventory;
+  readonly engineFacts: EngineFacts;
+  readonly inventory: () => DeviceInventory;
   readonly imageVolumes: Pick<ImageVolumes, 'prepare'>;
   readonly profiles: NodeProfiles;
   /** The PID limit per pod. 0 means no limit. */
@@ -74,12 +74,12 @@ export class ContainerSpecBuilder implements ContainerComposer {
   }
 
   async sandbox(pod: Pod, attempt: number, given: Pick<SandboxIdentity, 'devices' | 'podIp'>): Promise<ContainerSpec> {
-    const { scope, sandboxImage, clusterDomain, config, engine, hasSpare, profiles } = this.#options;
+    const { scope, sandboxImage, clusterDomain, config, engine, engineFacts, hasSpare, profiles } = this.#options;
     const hostPorts = formatHostPorts(hostPortsOf(pod));
-    const runtime = await chosenRuntime(pod, config, engine);
+    const runtime = await chosenRuntime(pod, config, engineFacts);
     const identity: SandboxIdentity = { ...podOf(pod), role: 'sandbox', attempt, ...given, hostPorts, runtime };
     const { hostNetwork, hostPID, hostIPC } = pod.spec;
-    const plain = plainSandbox(sandboxImage, parentCgroupName(this.#options.cgroups));
+    const plain = plainSandbox(sandboxImage, parentCgroupName(engineFacts.fixed));
     const mayUseSpare = hasSpare?.() === true && runtime === '' && (await fitsSpareSandbox(pod, engine, profiles));
     return {
       ...plain,
@@ -105,13 +105,14 @@ export class ContainerSpecBuilder implements ContainerComposer {
 
   /** Containers that share pod-level resources get a cgroup of their own below the parent of all pods. */
   #group(pod: Pod): Pick<ContainerSpec, 'cgroupParent'> {
-    const { cgroups } = this.#options;
+    const cgroups = this.#options.engineFacts.fixed;
     if (podCgroupLimits(pod) === undefined) return { cgroupParent: parentCgroupName(cgroups) };
     return { cgroupParent: podCgroupName(pod.metadata.uid ?? '', cgroups) };
   }
 
   async container(pod: Pod, container: SpecifiedContainer, place: ContainerPlacement): Promise<ContainerSpec> {
-    const { engine, scope, directories, access, config, nodeMemoryBytes, facts, inventory, services } = this.#options;
+    const { engine, scope, directories, access, config, facts, inventory, services } = this.#options;
+    const { architecture, memoryBytes: nodeMemoryBytes } = this.#options.engineFacts.fixed;
     const { spec } = container;
     const image = (await this.#options.keptImage?.(pod, spec)) ?? spec.image ?? '';
     const { attempt, sandboxId, podIp, runtime, targetId } = place;
@@ -121,7 +122,8 @@ export class ContainerSpecBuilder implements ContainerComposer {
     const identity = memberIdentity(pod, container, place);
     const stopSignal = spec.lifecycle?.stopSignal;
     const settings = engineSettings(pod, spec.name);
-    const { devices = [], fill = [], init, seeds = {}, ulimits } = settings;
+    const { devices = [], fill = [], init, seeds = {} } = settings;
+    const ulimits = { ...defaultUlimits(place.openFilesMax), ...settings.ulimits };
     checkDeviceVolumes(pod, spec, devices);
     for (const { name, reference } of imageVolumesOf(pod, spec))
       await this.#options.imageVolumes.prepare(pod.metadata.uid ?? '', name, reference);
@@ -134,7 +136,13 @@ export class ContainerSpecBuilder implements ContainerComposer {
     const binary = binaryVariables(pod, spec, config, environment);
     if (binary.size > 0) {
       const wanted = { image, ...start, searchPath: environment.get('PATH') };
-      const replaced = await binaryStart({ engine, directories }, pod.metadata.uid ?? '', spec.name, binary, wanted);
+      const replaced = await binaryStart(
+        { architecture, directories, engine },
+        pod.metadata.uid ?? '',
+        spec.name,
+        binary,
+        wanted,
+      );
       allMounts.push(...replaced.mounts);
       Object.assign(start, replaced.start);
     }
@@ -156,12 +164,12 @@ export class ContainerSpecBuilder implements ContainerComposer {
       mounts: allMounts.filter((mount) => !isDevice(mount)).map((mount) => this.#labelled(pod, spec, mount)),
       ...deviceSettings(
         [...allMounts.filter(isDevice).map(deviceMapping), ...(await blockDevices(this.#options, pod, spec))],
-        containerDevices(pod, spec, place.devices, inventory),
+        containerDevices(pod, spec, place.devices, inventory()),
       ),
       ...this.#group(pod),
       ...(runtime === '' ? {} : { runtime }),
       ...(init === undefined ? {} : { init }),
-      ...(ulimits === undefined ? {} : { ulimits }),
+      ...(Object.keys(ulimits).length === 0 ? {} : { ulimits }),
       security: {
         ...securitySettings(pod, spec, imageUser, settings),
         ...(await securityProfiles(pod, spec, this.#options.profiles)),
@@ -185,11 +193,13 @@ function deviceMapping({ readOnly, source, target }: BindMount): DeviceMapping {
 function deviceSettings(
   named: readonly DeviceMapping[],
   given: readonly Device[],
-): Pick<ContainerSpec, 'devices' | 'gpus'> {
+): Pick<ContainerSpec, 'cdiDevices' | 'devices' | 'gpus'> {
   const files = given.flatMap((device) => (device.kind === 'files' ? device.paths : []));
   const devices = [...named, ...[...new Set(files)].map((path) => ({ source: path, target: path }))];
   const gpus = given.flatMap((device) => (device.kind === 'gpu' ? [device] : []));
+  const cdiDevices = given.flatMap((device) => (device.kind === 'cdi' ? [device.name] : []));
   return {
+    ...(cdiDevices.length === 0 ? {} : { cdiDevices: [...new Set(cdiDevices)] }),
     ...(devices.length === 0 ? {} : { devices }),
     ...(gpus[0] === undefined ? {} : { gpus: { driver: gpus[0].driver, ids: gpus.map(({ id }) => id) } }),
   };

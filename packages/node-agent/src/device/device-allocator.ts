@@ -1,6 +1,6 @@
 import { type Container, type Pod, podAmounts, wholeAmount } from '@berth/api';
 import { type DeviceReservation, type PodDevices, PodStepError } from '../pod-model/pod-ports.ts';
-import type { Device, DeviceInventory } from './device-inventory.ts';
+import { type Device, type DeviceInventory, deviceId } from './device-inventory.ts';
 
 /** The annotation in which the scheduler records the devices that it chose. */
 const annotation = 'berth.dev/devices';
@@ -18,7 +18,7 @@ export interface DeviceHolder {
 }
 
 export interface DeviceAllocatorOptions {
-  readonly inventory: DeviceInventory;
+  readonly inventory: () => DeviceInventory;
   /** The sandboxes of other pods. */
   readonly given: (exceptUid: string) => readonly DeviceHolder[];
 }
@@ -36,14 +36,15 @@ export class DeviceAllocator implements PodDevices {
 
   reserve(pod: Pod): DeviceReservation {
     const { uid = '' } = pod.metadata;
-    const chosen = this.#choose(pod, uid);
-    const devices = Object.keys(chosen).length === 0 ? '' : JSON.stringify(chosen);
+    const inventory = this.#options.inventory();
+    const chosen = this.#choose(pod, uid, inventory);
+    const devices = Object.keys(chosen).length === 0 ? '' : allocationText(chosen, inventory);
     if (devices !== '') this.#reserved.set(uid, { devices, pod });
     return { devices, [Symbol.dispose]: () => this.#reserved.delete(uid) };
   }
 
-  #choose(pod: Pod, uid: string): Numbers {
-    const { given, inventory } = this.#options;
+  #choose(pod: Pod, uid: string, inventory: DeviceInventory): Numbers {
+    const { given } = this.#options;
     const wanted = podAmounts(pod.spec, 'requests');
     const annotated = parsedNumbers(pod.metadata.annotations?.[annotation]);
     const chosen: Record<string, readonly number[]> = {};
@@ -53,7 +54,7 @@ export class DeviceAllocator implements PodDevices {
       if (count === 0) continue;
       const others = [...given(uid), ...[...this.#reserved].flatMap(([other, each]) => (other === uid ? [] : [each]))];
       const heldBy = (holders: readonly DeviceHolder[]) =>
-        new Set(holders.flatMap((holder) => parsedNumbers(holder.devices)[resource] ?? []));
+        new Set(holders.flatMap((holder) => currentNumbers(holder.devices, inventory)[resource] ?? []));
       const taken = heldBy(others);
       const free = devices.flatMap((_, number) => (taken.has(number) ? [] : [number]));
       // The annotation is followed only where that takes nothing from another pod.
@@ -89,18 +90,51 @@ export function containerDevices(
   const { containers, initContainers = [] } = pod.spec;
   const together = [...initContainers.filter(({ restartPolicy }) => restartPolicy === 'Always'), ...containers];
   const at = together.findIndex(({ name }) => name === container.name);
-  return Object.entries(parsedNumbers(devices)).flatMap(([resource, numbers]) => {
+  return Object.entries(currentNumbers(devices, inventory)).flatMap(([resource, numbers]) => {
     const before = together.slice(0, Math.max(0, at)).reduce((sum, each) => sum + countOf(each, resource), 0);
     return Array.from({ length: countOf(container, resource) }, (_, index) => {
       const number = numbers[(before + index) % numbers.length] ?? 0;
-      return inventory.get(resource)?.[number];
-    }).filter((device) => device !== undefined);
+      const device = inventory.get(resource)?.[number];
+      if (device !== undefined) return device;
+      throw new PodStepError(
+        'CreateContainerError',
+        `the node no longer has the ${resource} device that the pod was given`,
+      );
+    });
   });
 }
 
 function countOf({ resources }: Container, resource: string): number {
   const amounts = { ...resources?.limits, ...resources?.requests };
   return wholeAmount(amounts[resource] ?? '0') + (amounts[resource + shareSuffix] === undefined ? 0 : 1);
+}
+
+/** Agents of the first release read only the numbers, and skip `ids`. */
+function allocationText(chosen: Numbers, inventory: DeviceInventory): string {
+  const ids = Object.entries(chosen).map(([resource, numbers]) => {
+    const all = (inventory.get(resource) ?? []).map(deviceId);
+    return [resource, numbers.map((number) => all[number])];
+  });
+  return JSON.stringify({ ...chosen, ids: Object.fromEntries(ids) });
+}
+
+/** The indexes that the devices of an allocation have now; -1 for a device that is gone. */
+function currentNumbers(allocation: string, inventory: DeviceInventory): Numbers {
+  const recorded = Object.entries(parsedNumbers(allocation));
+  if (recorded.length === 0) return {};
+  const { ids } = JSON.parse(allocation) as { readonly ids?: Readonly<Record<string, readonly string[]>> };
+  const current = recorded.map(([resource, numbers]) => {
+    const all = (inventory.get(resource) ?? []).map(deviceId);
+    // A device that is configured several times has several indexes, so the recorded one is preferred.
+    return [
+      resource,
+      numbers.map((number, at) => {
+        const id = ids?.[resource]?.[at];
+        return id === undefined || all[number] === id ? number : all.indexOf(id);
+      }),
+    ];
+  });
+  return Object.fromEntries(current) as Numbers;
 }
 
 /** Ignores invalid input. */

@@ -41,6 +41,8 @@ export interface ContainerSpec {
   readonly devices?: readonly DeviceMapping[];
   /** The IDs of GPUs that an engine runtime exposes to the container. */
   readonly gpus?: { readonly driver: string; readonly ids: readonly string[] };
+  /** Devices by their names in the Container Device Interface, e.g. `amd.com/gpu=0`. */
+  readonly cdiDevices?: readonly string[];
   readonly log:
     | { readonly kind: 'none' }
     | { readonly kind: 'file'; readonly maxBytes: number; readonly maxFiles: number };

@@ -29,20 +29,26 @@ export function connectDocker(socketPath: string, limitMs?: number): DockerConne
 }
 
 /** Negotiates the API version. Call it after every reconnection, because the engine may have been upgraded. */
-export async function negotiateVersion({ queries, work, streams }: DockerConnection): Promise<void> {
+export async function negotiateVersion({ queries, work, streams }: DockerConnection): Promise<string> {
   const setVersion = (version: string | undefined) => {
     for (const { modem } of [queries, work, streams]) Object.assign(modem, { version });
   };
   // Without a version in the path, the engine uses its default.
   setVersion(undefined);
   const { ApiVersion: newest, MinAPIVersion: oldest } = await queries.version();
-  setVersion(`v${commonVersion(newest, oldest)}`);
+  const version = commonVersion(newest, oldest);
+  setVersion(`v${version}`);
+  return version;
 }
 
 /** The newest version that both sides support, or the engine's oldest if it has dropped ours. */
 export function commonVersion(newest: string, oldest: string = newest): string {
   if (minorOf(newest) <= minorOf(newestVersion)) return newest;
   return minorOf(oldest) > minorOf(newestVersion) ? oldest : newestVersion;
+}
+
+export function isAtLeast(version: string, least: string): boolean {
+  return minorOf(version) >= minorOf(least);
 }
 
 function minorOf(version: string): number {

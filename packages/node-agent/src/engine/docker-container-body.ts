@@ -28,6 +28,7 @@ export function dockerContainerBody(spec: ContainerSpec): Docker.ContainerCreate
 function hostConfig(spec: ContainerSpec): Docker.HostConfig {
   const { security, resources } = spec;
   const { appArmor, seccomp } = security;
+  const requests = deviceRequests(spec);
   return {
     NetworkMode: namespaceMode(spec.network),
     IpcMode: spec.ipc.kind === 'shareable' ? 'shareable' : namespaceMode(spec.ipc),
@@ -56,9 +57,7 @@ function hostConfig(spec: ContainerSpec): Docker.HostConfig {
       ? {}
       : { Ulimits: Object.entries(spec.ulimits).map(([Name, { hard, soft }]) => ({ Name, Soft: soft, Hard: hard })) }),
     ...(spec.devices === undefined ? {} : { Devices: spec.devices.map(deviceBody) }),
-    ...(spec.gpus === undefined
-      ? {}
-      : { DeviceRequests: [{ Driver: spec.gpus.driver, DeviceIDs: [...spec.gpus.ids], Capabilities: [['gpu']] }] }),
+    ...(requests.length === 0 ? {} : { DeviceRequests: requests }),
     RestartPolicy: { Name: 'no' },
     LogConfig:
       spec.log.kind === 'none'
@@ -82,6 +81,13 @@ export function dockerLimits({ cpuQuotaMicros, cpuShares, memoryBytes }: Contain
 
 function namespaceMode(choice: NamespaceChoice): string {
   return choice.kind === 'host' ? 'host' : `container:${choice.containerId}`;
+}
+
+function deviceRequests({ cdiDevices, gpus }: ContainerSpec): Docker.DeviceRequest[] {
+  return [
+    ...(gpus === undefined ? [] : [{ Driver: gpus.driver, DeviceIDs: [...gpus.ids], Capabilities: [['gpu']] }]),
+    ...(cdiDevices === undefined ? [] : [{ Driver: 'cdi', DeviceIDs: [...cdiDevices] }]),
+  ];
 }
 
 function deviceBody({ permissions = 'rwm', source, target }: DeviceMapping): Docker.DeviceMapping {

@@ -1,5 +1,4 @@
 import { Readable } from 'node:stream';
-import { imageDeclarations } from '@berth/api';
 import { realWorld, type World } from '@berth/world';
 import type { ContainerRecord } from './container-record.ts';
 import type { ContainerLimits, ContainerSpec } from './container-spec.ts';
@@ -8,7 +7,14 @@ import { dockerContainerBody, dockerLimits } from './docker-container-body.ts';
 import { engineErrorOf } from './docker-error.ts';
 import { runDockerExec } from './docker-exec.ts';
 import { DockerImageFiles, directoryArchive } from './docker-image-files.ts';
-import { importDockerImage, listDockerImages, loadDockerImages, pullDockerImage } from './docker-images.ts';
+import {
+  imageRecordOf,
+  importDockerImage,
+  listDockerImages,
+  loadDockerImages,
+  pullDockerImage,
+} from './docker-images.ts';
+import { engineInfoOf } from './docker-info.ts';
 import { type DockerLogContext, dockerLogFile, dockerLogs } from './docker-logs.ts';
 import { attachDocker, openDockerExec } from './docker-process.ts';
 import { containerRecord } from './docker-record.ts';
@@ -32,6 +38,7 @@ import type {
 import { EngineError, isNotFound } from './engine-error.ts';
 import { ImageDigests } from './image-digest.ts';
 import type { EngineLogFile } from './log-format.ts';
+import type { PulledImages } from './pulled-images.ts';
 
 export interface DockerEngineOptions {
   /** Path of the engine's socket, e.g. `/var/run/docker.sock`. */
@@ -40,6 +47,10 @@ export interface DockerEngineOptions {
   readonly filePrefix?: string;
   /** The request timeout. Defaults to one minute for queries and five minutes for slow operations. */
   readonly requestTimeoutMs?: number;
+  /** The engine's data root, from the agent's `EngineFacts`. If absent, the engine is asked for it each time. */
+  readonly rootDirectory?: string;
+  /** If absent, no image of the containerd image store counts as coming from a registry. */
+  readonly pulled?: PulledImages;
   /** Lets several instances share one connection. */
   readonly connection?: DockerConnection;
   readonly world: World;
@@ -52,44 +63,23 @@ export class DockerEngine implements Engine {
   readonly #filePrefix: string;
   readonly #imageFiles: DockerImageFiles;
   readonly #digests = new ImageDigests(this);
-  /** From the last call of `info`. */
-  #rootDirectory: string | undefined;
+  readonly #rootDirectory: string | undefined;
+  readonly #pulled: PulledImages | undefined;
 
   constructor(options: DockerEngineOptions) {
     this.#docker = options.connection ?? connectDocker(options.socketPath, options.requestTimeoutMs);
     this.#world = options.world;
     this.#filePrefix = options.filePrefix ?? '';
+    this.#rootDirectory = options.rootDirectory;
+    this.#pulled = options.pulled;
     this.#imageFiles = new DockerImageFiles(this.#docker, options.world);
   }
 
-  async info(): Promise<EngineInfo> {
-    const info = await this.#call('reading the engine info', async () => {
-      await negotiateVersion(this.#docker);
-      return this.#docker.queries.info();
+  info(): Promise<EngineInfo> {
+    return this.#call('reading the engine info', async () => {
+      const apiVersion = await negotiateVersion(this.#docker);
+      return engineInfoOf(await this.#docker.queries.info(), apiVersion);
     });
-    this.#rootDirectory = info.DockerRootDir;
-    return {
-      name: 'docker',
-      version: info.ServerVersion,
-      engineId: info.ID,
-      architecture: info.Architecture === 'aarch64' ? 'arm64' : 'amd64',
-      operatingSystem: info.OperatingSystem,
-      kernelVersion: info.KernelVersion,
-      cpus: info.NCPU,
-      memoryBytes: info.MemTotal,
-      rootDirectory: info.DockerRootDir,
-      hasSystemContainerdStore: hasSystemContainerdStore(info),
-      defaultRegistry: registryHost(info.IndexServerAddress ?? ''),
-      cgroupDriver: info.CgroupDriver ?? 'cgroupfs',
-      cgroupParent: /^berth\.dev\/cgroup-parent=(.+)$/m.exec((info.Labels ?? []).join('\n'))?.[1],
-      runtimes: Object.keys(info.Runtimes ?? {}),
-      securityFeatures: securityFeaturesOf(info.SecurityOptions ?? []),
-      hindrances: [
-        ...incompatibilitiesOf(info.SecurityOptions ?? []),
-        ...(info.DockerRootDir?.startsWith('/var/snap/') ? [snapIncompatibility] : []),
-        ...(info.OperatingSystem?.startsWith('Docker Desktop') ? [desktopIncompatibility] : []),
-      ],
-    };
   }
 
   async list(labels: Readonly<Record<string, string>>): Promise<readonly ContainerRecord[]> {
@@ -231,16 +221,7 @@ export class DockerEngine implements Engine {
       const image = await this.#call(`inspecting image ${reference}`, () =>
         this.#docker.queries.getImage(reference).inspect(),
       );
-      return {
-        id: image.Id,
-        names: [...(image.RepoTags ?? []), ...(image.RepoDigests ?? [])],
-        sizeBytes: image.Size,
-        user: image.Config?.User ?? '',
-        entrypoint: [image.Config?.Entrypoint ?? []].flat(),
-        arguments: image.Config?.Cmd ?? [],
-        environment: image.Config?.Env ?? [],
-        ...imageDeclarations(image.Config),
-      };
+      return imageRecordOf(image, this.#pulled);
     } catch (error) {
       if (isNotFound(error)) return undefined;
       throw error;
@@ -253,10 +234,11 @@ export class DockerEngine implements Engine {
     watcher?: PullWatcher,
   ): Promise<void> {
     await pullDockerImage(this.#docker.streams, reference, credentials, watcher);
+    await this.#pulled?.add((await this.inspectImage(reference))?.id);
   }
 
   listImages(): Promise<readonly ImageRecord[]> {
-    return this.#call('listing images', () => listDockerImages(this.#docker.queries));
+    return this.#call('listing images', () => listDockerImages(this.#docker.queries, this.#pulled));
   }
 
   async removeImage(imageId: string): Promise<'removed' | 'in-use' | 'missing'> {
@@ -271,15 +253,17 @@ export class DockerEngine implements Engine {
     // Removing an image with several tags by ID needs `force`, which would also remove an image that is in use.
     const names = image.names.filter((name) => !name.includes('<none>'));
     try {
-      for (const name of [...names, imageId])
-        await this.#call(`removing image ${name}`, () => this.#docker.work.getImage(name).remove()).catch(
-          ignoreNotFound,
-        );
+      for (const name of [...names, imageId]) await this.removeImageName(name);
       return 'removed';
     } catch (error) {
       if (error instanceof EngineError && error.code === 'conflict') return 'in-use';
       throw error;
     }
+  }
+
+  /** The image goes with its last name. Rejects with `conflict` if a container then still uses it. */
+  async removeImageName(name: string): Promise<void> {
+    await this.#call(`removing image ${name}`, () => this.#docker.work.getImage(name).remove()).catch(ignoreNotFound);
   }
 
   imageFiles(
@@ -342,58 +326,10 @@ function ignoreNotFound(error: unknown): void {
 }
 
 /** Inspects the engine at a socket without starting an agent. Rejects if the engine does not respond. */
-export async function inspectEngine(socketPath: string): Promise<Pick<EngineInfo, 'version' | 'hindrances'>> {
+export async function inspectEngine(socketPath: string): Promise<EngineInfo> {
   return await new DockerEngine({ socketPath, world: realWorld }).info();
-}
-
-/** Engine configurations that cannot run pods. The agent and the engine must share the host's user ID space. */
-export function incompatibilitiesOf(securityOptions: readonly string[]): readonly string[] {
-  const names = securityFeaturesOf(securityOptions);
-  return [
-    ...(names.includes('userns')
-      ? ['it uses user namespace remapping: remove "userns-remap" from its daemon.json']
-      : []),
-    ...(names.includes('rootless') ? ['it runs in rootless mode: install Docker Engine system-wide'] : []),
-  ];
-}
-
-const snapIncompatibility =
-  "it is the Docker snap, which cannot access pod files under /var/lib: install Docker Engine from your distribution's or Docker's packages";
-
-const desktopIncompatibility =
-  'it is Docker Desktop, whose containers run in a virtual machine: install Docker Engine on Linux itself';
-
-/** The hindrances that affect an agent. `isInEngine` means that the agent runs in a container of the engine. */
-export function hindrancesFor(
-  { hindrances }: Pick<EngineInfo, 'hindrances'>,
-  { dataDir, isInEngine }: { readonly dataDir: string; readonly isInEngine: boolean },
-): readonly string[] {
-  // The snap does see some other directories, such as /home.
-  return hindrances
-    .filter((text) => text !== snapIncompatibility || dataDir.startsWith('/var/lib/'))
-    .filter((text) => text !== desktopIncompatibility || !isInEngine);
-}
-
-interface StoreInfo {
-  readonly DriverStatus?: readonly (readonly string[])[];
-  readonly Containerd?: { readonly Address?: string };
-}
-
-/** A containerd that Docker starts itself has its socket below `docker`, and its files below Docker's root. */
-function hasSystemContainerdStore({ Containerd, DriverStatus }: StoreInfo): boolean {
-  const usesSnapshotter = DriverStatus?.some(([, value]) => value?.startsWith('io.containerd.snapshotter')) === true;
-  return usesSnapshotter && Containerd?.Address?.includes('/docker/') !== true;
-}
-
-function securityFeaturesOf(securityOptions: readonly string[]): readonly string[] {
-  return securityOptions.flatMap((option) => /(?:^|,)name=([^,]+)/.exec(option)?.[1] ?? []);
 }
 
 function labelFilter(labels: Readonly<Record<string, string>>): string[] {
   return Object.entries(labels).map(([key, value]) => `${key}=${value}`);
-}
-
-/** `host[:port]` of a registry's address, which may be a URL. */
-function registryHost(address: string): string {
-  return address.replace(/^https?:\/\//, '').split('/')[0] ?? '';
 }

@@ -1,9 +1,12 @@
+import { createHash } from 'node:crypto';
 import type { Readable } from 'node:stream';
+import { imageContent, imageDeclarations } from '@berth/api';
 import type Docker from 'dockerode';
 import { engineErrorOf } from './docker-error.ts';
 import type { ImageContent, ImageRecord, PullWatcher, RegistryCredentials } from './engine.ts';
 import { EngineError } from './engine-error.ts';
 import { jsonLines } from './json-lines.ts';
+import type { PulledImages } from './pulled-images.ts';
 
 /** Pulls an image. Rejects with the registry's error message. */
 export async function pullDockerImage(
@@ -51,14 +54,43 @@ export async function loadDockerImages(docker: Docker, archive: Readable): Promi
   await drainProgress((await docker.loadImage(archive)) as Readable);
 }
 
-export async function listDockerImages(docker: Docker): Promise<readonly ImageRecord[]> {
+export async function listDockerImages(
+  docker: Docker,
+  pulled: PulledImages | undefined,
+): Promise<readonly ImageRecord[]> {
   const images = await docker.listImages();
   return images.map((image) => ({
     id: image.Id,
     names: [...(image.RepoTags ?? []), ...(image.RepoDigests ?? [])].filter((name) => !name.includes('<none>')),
+    ...originOf(image, pulled),
     sizeBytes: image.Size,
     user: '',
   }));
+}
+
+/** Converts the response of `GET /images/NAME/json`. */
+export function imageRecordOf(image: Docker.ImageInspectInfo, pulled: PulledImages | undefined): ImageRecord {
+  return {
+    id: image.Id,
+    names: [...(image.RepoTags ?? []), ...(image.RepoDigests ?? [])],
+    ...originOf(image, pulled),
+    contentId: createHash('sha256').update(imageContent(image)).digest('hex'),
+    sizeBytes: image.Size,
+    user: image.Config?.User ?? '',
+    entrypoint: [image.Config?.Entrypoint ?? []].flat(),
+    arguments: image.Config?.Cmd ?? [],
+    environment: image.Config?.Env ?? [],
+    ...imageDeclarations(image.Config),
+  };
+}
+
+/** The containerd image store lists the ID of every image as its digest. The older store lists only digests of registries. */
+function originOf(
+  { Id, RepoDigests }: Pick<Docker.ImageInfo, 'Id' | 'RepoDigests'>,
+  pulled: PulledImages | undefined,
+): Pick<ImageRecord, 'isLocal'> {
+  const isOwnDigest = (RepoDigests ?? []).some((name) => name.endsWith(`@${Id}`));
+  return isOwnDigest && pulled?.has(Id) !== true ? { isLocal: true } : {};
 }
 
 interface ProgressLine {
@@ -67,6 +99,7 @@ interface ProgressLine {
   readonly errorDetail?: { readonly message?: string };
   /** The same message. Newer engines omit it. */
   readonly error?: string;
+  readonly stream?: string;
 }
 
 /** These calls send their status code before the work is done, so errors arrive as lines of the response. */
@@ -74,12 +107,14 @@ export async function drainProgress(progress: AsyncIterable<Uint8Array>, onProgr
   // The containerd image store repeats the last line of every layer while nothing happens.
   const lastLines = new Map<string | undefined, string>();
   for await (const line of jsonLines(progress)) {
-    const { errorDetail, error, id } = (line ?? {}) as ProgressLine;
+    const { errorDetail, error, id, stream } = (line ?? {}) as ProgressLine;
     const text = JSON.stringify(line);
     if (lastLines.get(id) !== text) onProgress?.();
     lastLines.set(id, text);
     if (errorDetail !== undefined || error !== undefined)
       throw new EngineError('registry', errorDetail?.message ?? error ?? 'the engine gave no reason');
+    // The containerd image store reports this failure of a load as ordinary output.
+    if (stream?.startsWith('Error unpacking image') === true) throw new EngineError('registry', stream.trim());
   }
 }
 

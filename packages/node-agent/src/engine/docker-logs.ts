@@ -1,8 +1,10 @@
+import { access } from 'node:fs/promises';
 import type { World } from '@berth/world';
 import type Docker from 'dockerode';
 import { engineErrorOf } from './docker-error.ts';
+import { hasRun } from './docker-record.ts';
 import type { LogChunk, LogRequest } from './engine.ts';
-import { isNotFound } from './engine-error.ts';
+import { EngineError, isNotFound } from './engine-error.ts';
 import { jsonLog } from './json-log.ts';
 import { LogFiles } from './log-files.ts';
 import type { EngineLogFile } from './log-format.ts';
@@ -66,14 +68,28 @@ export async function* dockerLogs(
   }
 }
 
-/** Docker reports `LogPath` only for the `json-file` driver, which earlier versions of the agent used. */
+/** Docker reports `LogPath` only for the `json-file` driver, which earlier versions of the agent used. Rejects if a container that has run has no file. */
 export async function dockerLogFile(
   { docker, filePrefix, rootDirectory }: DockerLogContext,
   containerId: string,
 ): Promise<EngineLogFile> {
-  const { HostConfig, Id, LogPath } = await docker.getContainer(containerId).inspect();
-  if (HostConfig.LogConfig?.Type !== 'local') return { path: filePrefix + LogPath, format: jsonLog };
-  return { path: `${filePrefix}${await rootDirectory()}/containers/${Id}/local-logs/container.log`, format: recordLog };
+  const inspected = await docker.getContainer(containerId).inspect();
+  const isLocal = inspected.HostConfig.LogConfig?.Type === 'local';
+  const onHost = isLocal
+    ? `${await rootDirectory()}/containers/${inspected.Id}/local-logs/container.log`
+    : inspected.LogPath;
+  const path = filePrefix + onHost;
+  // During a rotation, only the second file exists.
+  if (hasRun(inspected) && (await isMissing(path)) && (await isMissing(`${path}.1`)))
+    throw new EngineError('failed', `the log file ${onHost} of the container engine does not exist`);
+  return { path, format: isLocal ? recordLog : jsonLog };
+}
+
+function isMissing(path: string): Promise<boolean> {
+  return access(path).then(
+    () => false,
+    (error: NodeJS.ErrnoException) => error.code === 'ENOENT',
+  );
 }
 
 /** Resolves when the container no longer runs; by then Docker has written all of its output. */

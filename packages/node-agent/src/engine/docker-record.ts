@@ -18,6 +18,10 @@ export function containerRecord(inspected: Docker.ContainerInspectInfo): Contain
   };
 }
 
+export function hasRun({ State }: Docker.ContainerInspectInfo): boolean {
+  return timeMs(State.StartedAt) !== undefined;
+}
+
 function limitsOf({ CpuQuota, CpuShares, Memory }: Docker.HostConfig): ContainerLimits {
   return { cpuShares: CpuShares ?? 0, cpuQuotaMicros: Math.max(0, CpuQuota ?? 0), memoryBytes: Memory ?? 0 };
 }

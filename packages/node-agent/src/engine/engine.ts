@@ -105,6 +105,9 @@ export interface EngineEvent {
   readonly atMs: number;
 }
 
+/** What the engine enforces through the kernel's cgroup controllers. */
+export type CgroupFeature = 'cpu-requests' | 'cpu-limits' | 'memory-limits' | 'process-limits';
+
 export interface EngineInfo {
   /** e.g. `docker`. */
   readonly name: string;
@@ -126,6 +129,12 @@ export interface EngineInfo {
   readonly cgroupDriver: string;
   /** The parent cgroup for pods that the engine's label `berth.dev/cgroup-parent` names. */
   readonly cgroupParent?: string | undefined;
+  /** The engine drops these settings of a container without an error, because the kernel lacks their controller. */
+  readonly unenforced: readonly CgroupFeature[];
+  /** Whether the engine accepts devices by their names in the Container Device Interface. */
+  readonly hasCdi: boolean;
+  /** Those names. Undefined if the engine is too old to list them. */
+  readonly cdiDevices?: readonly string[] | undefined;
   /** The names of the configured runtimes, e.g. `runc`. */
   readonly runtimes: readonly string[];
   /** The enabled security features, such as `seccomp`, `apparmor` and `selinux`. */
@@ -197,6 +206,10 @@ export interface ImageRecord {
   readonly id: string;
   /** Tags and digests, e.g. `web:1`, `web@sha256:…`. */
   readonly names: readonly string[];
+  /** The engine has computed the digests among its names itself, and no registry is known to have them. */
+  readonly isLocal?: true;
+  /** As `ListedImage.contentId`; only known from `inspectImage`. */
+  readonly contentId?: string;
   readonly sizeBytes: number;
   /** `uid[:gid]`, a user's name, or empty. Only known from `inspectImage`. */
   readonly user: string;

@@ -150,6 +150,8 @@ export class FakeEngine implements Engine {
       runtimes: ['fake'],
       hasSystemContainerdStore: false,
       securityFeatures: [],
+      unenforced: [],
+      hasCdi: false,
       hindrances: [],
     };
   }

@@ -1,8 +1,13 @@
 import type { ContainerRecord } from './container-record.ts';
-import type { Engine } from './engine.ts';
+import type { Engine, ImageRecord } from './engine.ts';
 
 /** More than a node has containers. */
 const containersKeptMax = 4_096;
+
+/** The names of an image by which a registry serves it, as `REPOSITORY@DIGEST`. */
+export function registryNames({ isLocal, names }: Pick<ImageRecord, 'isLocal' | 'names'>): readonly string[] {
+  return isLocal === true ? [] : names.filter((name) => name.includes('@'));
+}
 
 /**
  * `REPOSITORY@DIGEST` of the image that a container was created from, by the names that the engine has for that image. Undefined for an image that
@@ -32,7 +37,7 @@ export class ImageDigests {
     const { id, image, imageId } = record;
     if (!this.#known.has(id)) {
       await this.#engine.inspectImage(imageId).then(
-        (found) => this.#known.set(id, registryDigest(image, found?.names ?? [])),
+        (found) => this.#known.set(id, registryDigest(image, registryNames(found ?? { names: [] }))),
         () => undefined,
       );
       const [oldest = ''] = this.#known.keys();

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { posix } from 'node:path';
 import { Readable, type Transform } from 'node:stream';
 import { createGunzip, createZstdDecompress } from 'node:zlib';
+import { runsOn } from '@berth/api';
 import { extract, type Pack, pack } from 'tar-stream';
 
 /** An archive that is not what `docker save` writes for one image. */
@@ -13,6 +14,12 @@ const archiveBytesMax = 20 * 1024 * 1024 * 1024;
 const entriesMax = 2_000;
 /** Manifests and configurations are kept in memory. */
 const documentBytesMax = 16 * 1024 * 1024;
+
+/** The name that an image gets, and the architecture of the node. */
+interface Destination {
+  readonly name: string;
+  readonly architecture: string;
+}
 
 interface Blob {
   /** Its name in the archive that the engine gets. */
@@ -27,9 +34,9 @@ interface Blob {
  * `index.json` or `repositories` reaches the engine, and the manifest is generated at the end, once everything has been checked. The result fails with an
  * `ArchiveError` otherwise.
  */
-export function confinedArchive(upload: AsyncIterable<Buffer>, name: string): Readable {
+export function confinedArchive(upload: AsyncIterable<Buffer>, destination: Destination): Readable {
   const output = pack();
-  rewrite(upload, output, name).then(
+  rewrite(upload, output, destination).then(
     () => output.finalize(),
     (error: Error) => output.destroy(error),
   );
@@ -46,7 +53,11 @@ export async function* bounded(upload: AsyncIterable<Buffer>): AsyncGenerator<Bu
   }
 }
 
-async function rewrite(upload: AsyncIterable<Buffer>, output: Pack, name: string): Promise<void> {
+async function rewrite(
+  upload: AsyncIterable<Buffer>,
+  output: Pack,
+  { architecture, name }: Destination,
+): Promise<void> {
   const entries = extract();
   const source = Readable.from(bounded(upload)).on('error', (error) => entries.destroy(error));
   source.pipe(entries);
@@ -79,13 +90,19 @@ async function rewrite(upload: AsyncIterable<Buffer>, output: Pack, name: string
     if (blob === undefined) throw new ArchiveError(`the archive has no file ${JSON.stringify(path)}`);
     return blob;
   };
-  output.entry({ name: 'manifest.json' }, JSON.stringify([{ ...checkedImage(blobAt), RepoTags: [name] }]));
+  output.entry(
+    { name: 'manifest.json' },
+    JSON.stringify([{ ...checkedImage(blobAt, architecture), RepoTags: [name] }]),
+  );
 }
 
 /**
  * The engine skips layers whose digests it knows. Without this check an archive could claim another tenant's layers.
  */
-function checkedImage(blobAt: (path: unknown) => Blob): {
+function checkedImage(
+  blobAt: (path: unknown) => Blob,
+  nodeArchitecture: string,
+): {
   readonly Config: string;
   readonly Layers: readonly string[];
 } {
@@ -100,7 +117,14 @@ function checkedImage(blobAt: (path: unknown) => Blob): {
   const listed = images[0]?.Layers;
   const layers = (Array.isArray(listed) ? listed : []).map(blobAt);
   const digests = layers.map(({ digest }) => digest);
-  const { rootfs } = (parsed(config) ?? {}) as { readonly rootfs?: { readonly diff_ids?: unknown } | null };
+  const { architecture, rootfs } = (parsed(config) ?? {}) as {
+    readonly architecture?: unknown;
+    readonly rootfs?: { readonly diff_ids?: unknown } | null;
+  };
+  if (typeof architecture === 'string' && !runsOn(architecture, nodeArchitecture))
+    throw new ArchiveError(
+      `the image is for ${JSON.stringify(architecture.slice(0, 32))}, but the node is ${nodeArchitecture}: build it with --platform linux/${nodeArchitecture}`,
+    );
   if (JSON.stringify(rootfs?.diff_ids ?? []) !== JSON.stringify(digests) || listsLayersTwice(config, rootfs?.diff_ids))
     throw new ArchiveError('the layers of the archive do not match the digests in the configuration of its image');
   return { Config: config.path, Layers: layers.map(({ path }) => path) };

@@ -2,6 +2,7 @@ import { imageNamespace } from '@berth/api';
 import type { World } from '@berth/world';
 import type { Engine } from '../engine/engine.ts';
 import { EngineError, messageOf } from '../engine/engine-error.ts';
+import { registryNames } from '../engine/image-digest.ts';
 import type { Log } from '../logging/log.ts';
 import type { DiskSpace } from '../node/host-facts.ts';
 import { imageBytes, imagesOfNamespace, namespaceImageBytesKept } from './image-allowance.ts';
@@ -91,10 +92,10 @@ export class ImageCleaner implements AsyncDisposable {
       log.warn({ percent, lowPercent }, 'disk usage is above the threshold, and no more images can be removed');
   }
 
-  /** An image without a digest did not come from a registry and cannot be pulled again, so those are removed last. */
+  /** An image that did not come from a registry cannot be pulled again, so those are removed last. */
   async #removalOrder(imageIds: readonly string[]): Promise<readonly string[]> {
     const images = await this.#options.engine.listImages();
-    const pulled = new Set(images.filter(({ names }) => names.some((name) => name.includes('@'))).map(({ id }) => id));
+    const pulled = new Set(images.filter((image) => registryNames(image).length > 0).map(({ id }) => id));
     return imageIds.toSorted((a, b) => Number(pulled.has(b)) - Number(pulled.has(a)));
   }
 

@@ -15,6 +15,7 @@ import { findImageFor, type ImageOwner, markOwner, mayUse } from './image-owners
 
 export interface ImageEndpointsOptions {
   readonly engine: Pick<Engine, 'importImage' | 'inspectImage' | 'listImages' | 'loadImages' | 'tagImage'>;
+  readonly architecture: string;
   readonly allowance: ImageAllowance;
   /** Finds a shared image as a pod with these pull secrets would, and pulls it if the request says so. */
   readonly provide: (
@@ -83,7 +84,8 @@ async function handleClusterImages({ engine }: ImageEndpointsOptions, { method, 
     return [200, 'loaded'];
   }
   if (method !== 'GET') return [405, 'method not allowed: use GET to list images and POST to load them'];
-  if (name === '') return [200, listOf(await engine.listImages(), (each) => !/@|^berth\.local\/[^/]*$/.test(each))];
+  if (name === '')
+    return [200, await listOf(engine, await engine.listImages(), (each) => !/@|^berth\.local\/[^/]*$/.test(each))];
   return (await engine.inspectImage(name)) === undefined ? [204, ''] : [200, name];
 }
 
@@ -97,7 +99,7 @@ async function handleNamespaceImages(
   switch (`${call.method} ${action}`) {
     case 'GET ': {
       const own = (await options.engine.listImages()).filter((image) => mayUse(image, owner));
-      return [200, listOf(own, (name) => isNamespaceImage(namespace, name))];
+      return [200, await listOf(options.engine, own, (name) => isNamespaceImage(namespace, name))];
     }
     case 'POST load':
       await options.allowance.load(namespace, call.upload, (upload) => load(options, { ...call, upload }, owner));
@@ -115,25 +117,35 @@ async function handleNamespaceImages(
   }
 }
 
-function listOf(
+async function listOf(
+  engine: ImageEndpointsOptions['engine'],
   images: readonly ImageRecord[],
   isListed: (name: string) => boolean,
-): { readonly items: readonly ListedImage[] } {
-  return {
-    items: images.flatMap(({ id, names, sizeBytes }) =>
-      names.filter(isListed).map((name) => ({ name, id, sizeBytes })),
-    ),
-  };
+): Promise<{ readonly items: readonly ListedImage[] }> {
+  const items: ListedImage[] = [];
+  for (const { id, names, sizeBytes } of images) {
+    const listed = names.filter(isListed);
+    if (listed.length === 0) continue;
+    // A damaged image must not fail the whole list.
+    const { contentId } = (await engine.inspectImage(id).catch(() => undefined)) ?? {};
+    items.push(...listed.map((name) => ({ name, id, sizeBytes, ...(contentId && { contentId }) })));
+  }
+  return { items };
 }
 
-async function load({ engine }: ImageEndpointsOptions, { query, upload }: Call, owner: ImageOwner): Promise<void> {
+async function load(
+  { architecture, engine }: ImageEndpointsOptions,
+  { query, upload }: Call,
+  owner: ImageOwner,
+): Promise<void> {
   const name = query.get('name') ?? '';
   const content = query.get('content') ?? 'image';
   if (!isNamespaceImage(owner.namespace, name))
     throw new BadRequest(`name: must be berth.local/${owner.namespace}/NAME:TAG, got ${JSON.stringify(name)}`);
   if (content !== 'image' && content !== 'files')
     throw new BadRequest(`content: must be image or files, got ${JSON.stringify(content)}`);
-  const archive = content === 'image' ? confinedArchive(upload, name) : Readable.from(bounded(upload));
+  const archive =
+    content === 'image' ? confinedArchive(upload, { architecture, name }) : Readable.from(bounded(upload));
   archive.on('error', () => undefined);
   try {
     await (content === 'image' ? engine.loadImages(archive) : engine.importImage(archive, name, filesImage));

@@ -41,9 +41,16 @@ const healthyConditions = {
     message: 'no directory of a persistent volume is known to be missing',
   },
   OrphanedVolumes: { reason: 'NoOrphanedVolumes', message: 'no directory without a PersistentVolume is known' },
+  CgroupControllersMissing: {
+    reason: 'HasCgroupControllers',
+    message: 'the container engine supports requests and limits',
+  },
 } as const;
 
 export type NodeProblems = { readonly [Type in keyof typeof healthyConditions]?: NodeProblem | undefined };
+
+/** The facts that follow the engine and the devices. */
+export type ChangingFacts = Pick<NodeFacts, 'capacity' | 'allocatable' | 'system' | 'runtimes'>;
 
 /** The parts of the node status that change at run time. */
 export interface NodeHealth {
@@ -51,6 +58,8 @@ export interface NodeHealth {
   readonly isShuttingDown?: boolean;
   readonly problems: NodeProblems;
   readonly images: readonly ImageRecord[];
+  /** These replace the facts from the agent's start. */
+  readonly facts?: ChangingFacts | undefined;
   /** Absent while the agent does not listen there. */
   readonly kubeletPort?: number;
   /** Only while an interface has it, because statuses and public DNS send clients there. */
@@ -74,7 +83,8 @@ export function describedNode(facts: NodeFacts, health: NodeHealth): Node {
   };
 }
 
-export function nodeStatus(facts: NodeFacts, health: NodeHealth): NodeStatus {
+export function nodeStatus(atStart: NodeFacts, health: NodeHealth): NodeStatus {
+  const facts = { ...atStart, ...health.facts };
   return {
     capacity: facts.capacity,
     allocatable: facts.allocatable,

@@ -1,10 +1,11 @@
 import type { World } from '@berth/world';
-import type { Engine } from '../engine/engine.ts';
-import type { NodeHealth, NodeProblem, NodeProblems } from './node-status.ts';
+import type { CgroupFeature, Engine } from '../engine/engine.ts';
+import { missingControllersRemedy, missingControllersText } from './missing-controllers.ts';
+import type { ChangingFacts, NodeHealth, NodeProblem, NodeProblems } from './node-status.ts';
 
-/** As often as the kubelet. Images are listed less often, because that costs the engine more. */
+/** As often as the kubelet. The engine is asked less often, because that costs more. */
 const checkEveryMs = 10_000;
-const listImagesEveryMs = 60_000;
+const askEngineEveryMs = 60_000;
 /** The kubelet's threshold. */
 const memoryBytesMin = 100 * 2 ** 20;
 export const evictionMemoryBytesDefault: number = memoryBytesMin;
@@ -34,6 +35,9 @@ export interface NodeWatchOptions {
   /** Volumes whose file system has recently been unresponsive. */
   readonly unresponsiveVolumes: () => readonly string[];
   readonly ipv6Address?: () => Promise<NodeHealth['ipv6Address']>;
+  /** Called every minute, and whenever the engine responds again. */
+  readonly readFacts?: () => Promise<ChangingFacts>;
+  readonly unenforced?: readonly CgroupFeature[];
   /** Only called when something has changed. */
   readonly onChange: (health: NodeHealth) => void;
 }
@@ -48,7 +52,7 @@ export class NodeWatch implements Disposable {
   constructor(options: NodeWatchOptions) {
     this.#options = options;
     this.#timers.use(options.world.timers.every(checkEveryMs, () => void this.#check()));
-    this.#timers.use(options.world.timers.every(listImagesEveryMs, () => void this.#listImages()));
+    this.#timers.use(options.world.timers.every(askEngineEveryMs, () => void this.#askEngine()));
   }
 
   [Symbol.dispose](): void {
@@ -82,7 +86,15 @@ export class NodeWatch implements Disposable {
   }
 
   async refresh(): Promise<void> {
-    await Promise.all([this.#check(), this.#listImages()]);
+    await Promise.all([this.#check(), this.#askEngine()]);
+  }
+
+  async #askEngine(): Promise<void> {
+    await Promise.all([this.#readFacts(), this.#listImages()]);
+  }
+
+  async #readFacts(): Promise<void> {
+    this.#change({ facts: await this.#options.readFacts?.().catch(() => this.#health.facts) });
   }
 
   async #listImages(): Promise<void> {
@@ -99,6 +111,7 @@ export class NodeWatch implements Disposable {
       DiskPressure: pressure,
       PIDPressure: (await pidsFreeShare()) < pidsFreeShareMin ? pidPressure : undefined,
       FileSystemUnresponsive: unresponsiveProblem([...unresponsive, ...unresponsiveVolumes()]),
+      CgroupControllersMissing: controllerProblem(this.#options.unenforced ?? []),
       ...(await volumeProblems()),
     };
     this.#change({ problems, ipv6Address });
@@ -123,6 +136,11 @@ const pidPressure: NodeProblem = {
   message:
     'the node has too few process ids available. Stop the pod that uses them, or lower --pod-max-pids of the agent',
 };
+
+function controllerProblem(unenforced: readonly CgroupFeature[]): NodeProblem | undefined {
+  if (unenforced.length === 0) return undefined;
+  return { reason: 'LimitsNotEnforced', message: `${missingControllersText(unenforced)}. ${missingControllersRemedy}` };
+}
 
 function unresponsiveProblem(paths: readonly string[]): NodeProblem | undefined {
   if (paths.length === 0) return undefined;

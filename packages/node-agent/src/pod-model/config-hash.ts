@@ -15,9 +15,10 @@ export function configHash({ name, image }: Pick<Container, 'name' | 'image'>): 
 
 /** Whether a container can stay. Adding the digest that it runs already to its image reference changes nothing. */
 export function matchesSpec(
-  { identity, image, imageDigest }: ObservedMember,
+  { identity, image, imageDigest, imageId }: ObservedMember,
   spec: Pick<Container, 'name' | 'image'>,
 ): boolean {
-  const [, digest] = imageDigest?.split('@') ?? [];
-  return identity.hash === configHash(spec) || (digest !== undefined && spec.image === `${image}@${digest}`);
+  // In the containerd image store, the ID is the digest, also if this node has no record of the pull.
+  const [, digest = imageId] = imageDigest?.split('@') ?? [];
+  return identity.hash === configHash(spec) || spec.image === `${image}@${digest}`;
 }

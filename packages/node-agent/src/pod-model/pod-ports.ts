@@ -2,7 +2,7 @@ import type { Container, LifecycleHandler, Pod } from '@berth/api';
 import type { World } from '@berth/world';
 import type { StartLimiter } from '../concurrency/start-limiter.ts';
 import type { ContainerLimits, ContainerSpec } from '../engine/container-spec.ts';
-import type { Engine } from '../engine/engine.ts';
+import type { CgroupFeature, Engine } from '../engine/engine.ts';
 import type { Log } from '../logging/log.ts';
 import type { NodeScope, SandboxIdentity } from './container-identity.ts';
 import type { ContainerTable } from './container-table.ts';
@@ -19,6 +19,10 @@ export interface PodPorts {
   readonly network: PodNetwork;
   readonly processes: ProcessView;
   readonly groups: PodCgroups;
+  /** What the engine cannot enforce. Absent where it enforces everything. */
+  readonly unenforced?: readonly CgroupFeature[];
+  /** The engine's hard limit of open files, for a container of this sandbox. */
+  readonly openFilesMax?: (sandboxId: string, signal: AbortSignal) => Promise<number | undefined>;
   readonly devices: PodDevices;
   readonly served: ServedAddresses;
   readonly images: ImageProvider;
@@ -104,7 +108,7 @@ export interface PodDevices {
 }
 
 export interface DeviceReservation extends Disposable {
-  /** A JSON object, resource to list of numbers; empty for a pod without devices. */
+  /** A JSON object with a list of numbers for each resource, and their `ids`; empty for a pod without devices. */
   readonly devices: string;
 }
 
@@ -160,6 +164,8 @@ export interface ContainerPlacement {
   readonly runtime: string;
   readonly devices: string;
   readonly backoffSeconds: number;
+  /** The engine's hard limit of open files. If it is unknown, the engine's defaults apply. */
+  readonly openFilesMax?: number | undefined;
   /** The ID of the container whose PID namespace it joins. */
   readonly targetId?: string;
 }

@@ -1,4 +1,5 @@
 import type { ContainerLimits } from '../engine/container-spec.ts';
+import type { CgroupFeature } from '../engine/engine.ts';
 import type { ResizeRejection } from './resize-admission.ts';
 
 /**
@@ -22,6 +23,8 @@ export interface PodWorkerStateView {
   readonly podCgroupLimits: { readonly sandboxId: string; readonly limits: ContainerLimits } | undefined;
   /** Why the pod may still be suspended after a capture of its volumes. */
   readonly resumeFailure?: string | undefined;
+  /** What the node's engine cannot enforce. */
+  readonly unenforced?: readonly CgroupFeature[] | undefined;
   /** Why the last in-place resize failed. */
   readonly resizeFailure: Failure | undefined;
   /** Why the requested resize was not admitted. */

@@ -1,21 +1,40 @@
-import type { Container, Pod } from '@berth/api';
+import { backoffDelay, type Container, type Pod } from '@berth/api';
 import type { ContainerLimits } from '../engine/container-spec.ts';
 import type { RunningMember } from '../pod-model/observed-container.ts';
 import { liveSandbox, type PodSituation } from '../pod-model/pod-situation.ts';
-import { containerLimits, podCgroupLimits } from '../pod-spec/resource-settings.ts';
+import type { Failure } from '../pod-model/pod-worker-state-view.ts';
+import { containerLimits, enforceable, podCgroupLimits } from '../pod-spec/resource-settings.ts';
 import type { PlanDraft } from './pod-action.ts';
 import type { PodProgress, TrackedContainer } from './pod-progress.ts';
 
 const retryMs = 10_000;
+const retryMsMax = 300_000;
+
+/** The reason of a resize that the engine accepted and did not apply. */
+export const resizeIgnored = 'ResizeIgnored';
+
+/** The limits of a running container and those that it should have, without what the engine cannot enforce. */
+function limitsOf(
+  { workerState: { unenforced = [] } }: PodSituation,
+  pod: Pod,
+  spec: Container,
+  member: RunningMember,
+): { readonly limits: ContainerLimits; readonly wanted: ContainerLimits } {
+  return {
+    limits: enforceable(member.limits, unenforced),
+    wanted: enforceable(containerLimits(pod, spec), unenforced),
+  };
+}
 
 /** Whether the engine limits a running container as its specification says. */
-export function hasSize(pod: Pod, spec: Container, { limits }: RunningMember): boolean {
-  return sameLimits(limits, containerLimits(pod, spec));
+export function hasSize(situation: PodSituation, pod: Pod, spec: Container, member: RunningMember): boolean {
+  const { limits, wanted } = limitsOf(situation, pod, spec, member);
+  return sameLimits(limits, wanted);
 }
 
 /** Whether the container's `resizePolicy` requires a restart for the pending resize. */
-export function restartsForSize(pod: Pod, spec: Container, { limits }: RunningMember): boolean {
-  const wanted = containerLimits(pod, spec);
+export function restartsForSize(situation: PodSituation, pod: Pod, spec: Container, member: RunningMember): boolean {
+  const { limits, wanted } = limitsOf(situation, pod, spec, member);
   const changed = {
     cpu: limits.cpuShares !== wanted.cpuShares || limits.cpuQuotaMicros !== wanted.cpuQuotaMicros,
     memory: limits.memoryBytes !== wanted.memoryBytes,
@@ -30,7 +49,10 @@ export function restartsForSize(pod: Pod, spec: Container, { limits }: RunningMe
 export function isSized(situation: PodSituation, pod: Pod, { due }: PodProgress): boolean {
   const wanted = podCgroupLimits(pod);
   const known = situation.workerState.podCgroupLimits?.limits;
-  return unsized(pod, due).length === 0 && (wanted === undefined || known === undefined || sameLimits(known, wanted));
+  return (
+    unsized(situation, pod, due).length === 0 &&
+    (wanted === undefined || known === undefined || sameLimits(known, wanted))
+  );
 }
 
 /**
@@ -41,13 +63,13 @@ export function planResize(draft: PlanDraft, situation: PodSituation, pod: Pod, 
   const { workerState, nowMs } = situation;
   const sandbox = liveSandbox(situation);
   if (sandbox === undefined) return;
-  const waiting = unsized(pod, due);
+  const waiting = unsized(situation, pod, due);
   const whole = podCgroupLimits(pod);
   const known = workerState.podCgroupLimits?.sandboxId === sandbox.id ? workerState.podCgroupLimits.limits : undefined;
   const next = whole === undefined || waiting.length === 0 ? whole : widest(known, whole);
   const isWide = next === undefined || (known !== undefined && sameLimits(known, next));
   if (isWide && waiting.length === 0) return;
-  const retryAtMs = workerState.resizeFailure === undefined ? nowMs : workerState.resizeFailure.atMs + retryMs;
+  const retryAtMs = workerState.resizeFailure === undefined ? nowMs : retryTimeMs(workerState.resizeFailure);
   if (nowMs < retryAtMs) draft.wakeAt(retryAtMs);
   else if (!isWide) draft.add({ kind: 'limit-pod', containerId: sandbox.id, limits: next });
   else
@@ -56,23 +78,29 @@ export function planResize(draft: PlanDraft, situation: PodSituation, pod: Pod, 
         kind: 'resize-container',
         containerId: member.id,
         container,
-        limits: containerLimits(pod, container.spec),
+        limits: limitsOf(situation, pod, container.spec, member).wanted,
       });
 }
 
+/** An error may end at any moment, as when memory is freed. An engine that ignores an update will probably do so again. */
+function retryTimeMs({ atMs, count, reason }: Failure): number {
+  return atMs + (reason === resizeIgnored ? backoffDelay(count - 1, retryMs, retryMsMax) : retryMs);
+}
+
 function unsized(
+  situation: PodSituation,
   pod: Pod,
   due: readonly TrackedContainer[],
 ): readonly { readonly container: TrackedContainer; readonly member: RunningMember }[] {
   return due.flatMap((container) => {
     const { progress, spec } = container;
-    if (progress.kind !== 'running' || hasSize(pod, spec, progress.member)) return [];
-    if (restartsForSize(pod, spec, progress.member)) return [];
+    if (progress.kind !== 'running' || hasSize(situation, pod, spec, progress.member)) return [];
+    if (restartsForSize(situation, pod, spec, progress.member)) return [];
     return [{ container, member: progress.member }];
   });
 }
 
-function sameLimits(one: ContainerLimits, other: ContainerLimits): boolean {
+export function sameLimits(one: ContainerLimits, other: ContainerLimits): boolean {
   return (
     one.cpuShares === other.cpuShares &&
     one.cpuQuotaMicros === other.cpuQuotaMicros &&

@@ -210,7 +210,7 @@ function planRunning(
     planStopOf(draft, situation, pod, member, { graceMs, reason });
     return;
   }
-  if (restartsForSize(pod, spec, member)) {
+  if (restartsForSize(situation, pod, spec, member)) {
     const reason = `Container ${spec.name} resize requires restart`;
     planStopOf(draft, situation, pod, member, { graceMs, reason });
     return;

@@ -1,5 +1,14 @@
-import { type Container, cpuMillis, type Pod, qosClass, type ResourceRequirements, wholeAmount } from '@berth/api';
-import type { ContainerLimits, ContainerResources } from '../engine/container-spec.ts';
+import {
+  type Container,
+  cpuMillis,
+  type Pod,
+  podAmounts,
+  qosClass,
+  type ResourceRequirements,
+  wholeAmount,
+} from '@berth/api';
+import type { ContainerLimits, ContainerResources, ContainerSpec } from '../engine/container-spec.ts';
+import type { CgroupFeature } from '../engine/engine.ts';
 
 /** Kernel limits. A container without a request gets the minimum weight, and a tiny limit gets the minimum quota. */
 const sharesMin = 2;
@@ -9,6 +18,8 @@ const quotaMicrosMin = 1000;
 const periodMicros = 100_000;
 /** Docker rejects lower limits. */
 const memoryBytesMin = 6 * 2 ** 20;
+/** The soft and hard limit of open files. Engines differ: newer ones give a soft limit of 1,024. */
+const openFilesDefault = 1_048_576;
 
 /** The cgroup settings of a container, mapped as the kubelet does. */
 export function resourceSettings(pod: Pod, container: Container, nodeMemoryBytes: number): ContainerResources {
@@ -24,6 +35,33 @@ export function containerLimits(pod: Pod, { resources }: Container): ContainerLi
 export function podCgroupLimits({ spec: { resources } }: Pod): ContainerLimits | undefined {
   const isSet = Object.keys({ ...resources?.limits, ...resources?.requests }).length > 0;
   return isSet ? limitsOf(resources ?? {}) : undefined;
+}
+
+/** The limits as an engine keeps them that drops some. */
+export function enforceable(limits: ContainerLimits, unenforced: readonly CgroupFeature[]): ContainerLimits {
+  return {
+    cpuShares: unenforced.includes('cpu-requests') ? 0 : limits.cpuShares,
+    cpuQuotaMicros: unenforced.includes('cpu-limits') ? 0 : limits.cpuQuotaMicros,
+    memoryBytes: unenforced.includes('memory-limits') ? 0 : limits.memoryBytes,
+  };
+}
+
+/** The features that the pod or one of its containers asks for, among those given. */
+export function featuresUsedBy({ spec }: Pod, features: readonly CgroupFeature[]): readonly CgroupFeature[] {
+  const isSet = (part: 'limits' | 'requests', name: string) => (podAmounts(spec, part).get(name)?.nanos ?? 0n) > 0n;
+  return features.filter(
+    (feature) =>
+      (feature === 'cpu-requests' && isSet('requests', 'cpu')) ||
+      (feature === 'cpu-limits' && isSet('limits', 'cpu')) ||
+      (feature === 'memory-limits' && isSet('limits', 'memory')),
+  );
+}
+
+/** Never above the engine's hard limit, because the container could then fail to start. */
+export function defaultUlimits(openFilesMax: number | undefined): NonNullable<ContainerSpec['ulimits']> {
+  if (openFilesMax === undefined) return {};
+  const limit = Math.min(openFilesDefault, openFilesMax);
+  return { nofile: { soft: limit, hard: limit } };
 }
 
 /**

@@ -20,6 +20,7 @@ export class PodWorkerState implements PodWorkerStateView {
   lastServedMs: number | undefined;
   podCgroupLimits: PodWorkerStateView['podCgroupLimits'];
   resumeFailure: string | undefined;
+  unenforced: PodWorkerStateView['unenforced'];
   resizeFailure: Failure | undefined;
   resizeRejection: PodWorkerStateView['resizeRejection'];
   readonly attachedSandboxes: Set<string> = new Set();

@@ -60,6 +60,7 @@ export class PodWorker implements Disposable {
   constructor(options: PodWorkerOptions) {
     this.#options = options;
     this.#sizing = new PodSizing(options.admitResize);
+    this.#workerState.unenforced = options.ports.unenforced;
   }
 
   [Symbol.dispose](): void {

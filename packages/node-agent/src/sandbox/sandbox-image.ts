@@ -4,11 +4,12 @@ import type { Engine } from '../engine/engine.ts';
 import { type Architecture, sandboxProgram } from './sandbox-program.ts';
 
 const programPath = 'sandbox';
+export const sandboxRepository = 'berth.dev/sandbox';
 
 /** The tag is the hash of the program, so that a changed program gets a new image. */
 function sandboxImageReference(architecture: Architecture): string {
   const hash = createHash('sha256').update(sandboxProgram(architecture)).digest('hex');
-  return `berth.dev/sandbox:${hash.slice(0, 16)}`;
+  return `${sandboxRepository}:${hash.slice(0, 16)}`;
 }
 
 /** Builds the sandbox image from the embedded program if the engine lacks it. Returns its reference. */

@@ -5,6 +5,7 @@ import {
   formatTime,
   isFinalPhase,
   type Pod,
+  type ResourceRequirements,
 } from '@berth/api';
 import { type ExitedMember, isExitedMember, type ObservedMember } from '../pod-model/observed-container.ts';
 import { currentMember, isBeingDeleted, type PodSituation } from '../pod-model/pod-situation.ts';
@@ -15,7 +16,7 @@ import {
   type RunState,
 } from '../pod-model/pod-worker-state-view.ts';
 import { isReady } from '../pod-plan/container-progress.ts';
-import type { TrackedContainer } from '../pod-plan/pod-progress.ts';
+import type { PodOutcome, TrackedContainer } from '../pod-plan/pod-progress.ts';
 import { hasSize } from '../pod-plan/resize-plan.ts';
 import { freshFailureMs } from '../pod-plan/run-plan.ts';
 
@@ -27,17 +28,23 @@ export function containerStatus(
   pod: Pod,
   container: TrackedContainer,
   previous: ContainerStatus | undefined,
+  outcome: PodOutcome,
 ): ContainerStatus {
   const { spec, progress } = container;
-  if (progress.kind === 'absent' && container.isPassed) return completedWithoutRecord(pod, container, previous);
+  if (progress.kind === 'absent' && container.isPassed)
+    return completedWithoutRecord(situation, pod, container, previous);
   const isOver = isEnding(pod) || (container.role === 'init' && !container.sidecar);
   if (progress.kind === 'absent' && previous?.state?.terminated !== undefined && isOver) return previous;
   const known = situation.workerState.containers.get(spec.name) ?? freshContainer;
   const newest = currentMember(situation, spec.name);
-  const state = currentState(situation, pod, container, known);
+  // A pod that has ended restarts nothing, whatever its restart policy says.
+  const state =
+    progress.kind === 'waiting' && outcome.kind !== 'open'
+      ? { terminated: terminatedState(progress.member, situation.workerState.runs) }
+      : currentState(situation, pod, container, known);
   const ended = lastEnded(situation, newest, state, previous);
   return {
-    ...resourceStatus(pod, container, previous),
+    ...resourceStatus(situation, pod, container, previous),
     name: spec.name,
     state,
     lastState: ended === undefined ? {} : { terminated: ended },
@@ -57,6 +64,7 @@ export function containerStatus(
 
 /** The completion may never have been reported, or an agent of an earlier release may have overwritten it. */
 function completedWithoutRecord(
+  situation: PodSituation,
   pod: Pod,
   container: TrackedContainer,
   previous: ContainerStatus | undefined,
@@ -66,7 +74,7 @@ function completedWithoutRecord(
   const ends = [previous?.state?.terminated, previous?.lastState?.terminated];
   const failure = ends.find((ended) => ended !== undefined && ended.exitCode !== 0);
   return {
-    ...resourceStatus(pod, container, previous),
+    ...resourceStatus(situation, pod, container, previous),
     name,
     state: { terminated: ends.find((ended) => ended?.exitCode === 0) ?? { exitCode: 0, reason: 'Completed' } },
     lastState: failure === undefined ? {} : { terminated: failure },
@@ -81,17 +89,29 @@ function completedWithoutRecord(
 
 /** The container's allocated resources, and those that the engine currently enforces. */
 function resourceStatus(
+  situation: PodSituation,
   pod: Pod,
   { progress, role, spec }: TrackedContainer,
   previous: ContainerStatus | undefined,
 ): Pick<ContainerStatus, 'allocatedResources' | 'resources'> {
   if (role === 'debug') return {};
   const { resources = {} } = spec;
-  const isInForce = progress.kind !== 'running' || hasSize(pod, spec, progress.member);
+  const isInForce = progress.kind !== 'running' || hasSize(situation, pod, spec, progress.member);
   return {
     ...(resources.requests === undefined ? {} : { allocatedResources: resources.requests }),
-    resources: isInForce ? resources : (previous?.resources ?? resources),
+    resources: enforcedResources(situation, isInForce ? resources : (previous?.resources ?? resources)),
   };
+}
+
+/** Leaves out the limits that the engine drops. */
+export function enforcedResources(
+  { workerState: { unenforced = [] } }: PodSituation,
+  resources: ResourceRequirements,
+): ResourceRequirements {
+  if (unenforced.length === 0 || resources.limits === undefined) return resources;
+  const { limits, ...rest } = resources;
+  const kept = Object.entries(limits).filter(([name]) => !unenforced.some((feature) => feature === `${name}-limits`));
+  return kept.length === 0 ? rest : { ...rest, limits: Object.fromEntries(kept) };
 }
 
 /** Its containers will not run again, so their reported state stays valid after they are removed from the engine. */

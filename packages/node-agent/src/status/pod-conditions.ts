@@ -7,9 +7,12 @@ import {
   resumeFailedCondition,
   volumesUnmountedCondition,
 } from '@berth/api';
+import type { CgroupFeature } from '../engine/engine.ts';
+import { missingControllersText } from '../node/missing-controllers.ts';
 import type { PodWorkerStateView } from '../pod-model/pod-worker-state-view.ts';
 import type { PodProgress } from '../pod-plan/pod-progress.ts';
 import { evicted, terminated } from '../pod-plan/teardown-plan.ts';
+import { featuresUsedBy } from '../pod-spec/resource-settings.ts';
 import type { PodPhase } from './pod-phase.ts';
 
 interface Verdict {
@@ -30,7 +33,10 @@ export interface ConditionFacts {
   readonly wallMs: number;
   /** Whether the pod and its containers have their allocated resources. */
   readonly isSized: boolean;
-  readonly workerState: Pick<PodWorkerStateView, 'files' | 'resizeFailure' | 'resizeRejection' | 'resumeFailure'>;
+  readonly workerState: Pick<
+    PodWorkerStateView,
+    'files' | 'resizeFailure' | 'resizeRejection' | 'resumeFailure' | 'unenforced'
+  >;
 }
 
 /**
@@ -48,6 +54,7 @@ export function podConditions(facts: ConditionFacts): readonly PodCondition[] {
     ...evictionVerdicts(facts),
     ...unmountVerdicts(facts),
     ...resumeVerdicts(facts),
+    ...enforcementVerdicts(facts),
   ];
   const { generation } = facts.pod.metadata;
   const observed = generation === undefined ? {} : { observedGeneration: generation };
@@ -89,6 +96,20 @@ function unmountVerdicts({ workerState, previous }: ConditionFacts): readonly Ve
 function resumeVerdicts({ workerState: { resumeFailure }, previous }: ConditionFacts): readonly Verdict[] {
   const type = resumeFailedCondition;
   if (resumeFailure !== undefined) return [{ type, status: 'True', reason: 'Retrying', message: resumeFailure }];
+  return previous.some((known) => known.type === type) ? [{ type, status: 'False' }] : [];
+}
+
+/** Undefined if the node enforces all requests and limits of the pod. */
+export function unenforcedMessage(pod: Pod, unenforced: readonly CgroupFeature[] = []): string | undefined {
+  const used = featuresUsedBy(pod, unenforced);
+  return used.length === 0 ? undefined : missingControllersText(used);
+}
+
+/** Turns false instead of disappearing, because servers keep conditions that they do not know. */
+function enforcementVerdicts({ pod, previous, workerState }: ConditionFacts): readonly Verdict[] {
+  const type = 'berth.dev/LimitsNotEnforced';
+  const message = unenforcedMessage(pod, workerState.unenforced);
+  if (message !== undefined) return [{ type, status: 'True', reason: 'CgroupControllersMissing', message }];
   return previous.some((known) => known.type === type) ? [{ type, status: 'False' }] : [];
 }
 

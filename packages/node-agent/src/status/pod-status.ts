@@ -2,7 +2,7 @@ import { type ContainerStatus, formatTime, type Pod, type PodStatus, qosClass } 
 import { isBeingDeleted, liveSandbox, type PodSituation, type SpecifiedContainer } from '../pod-model/pod-situation.ts';
 import { type PodProgress, podProgress } from '../pod-plan/pod-progress.ts';
 import { isSized } from '../pod-plan/resize-plan.ts';
-import { containerStatus } from './container-status.ts';
+import { containerStatus, enforcedResources } from './container-status.ts';
 import { podConditions } from './pod-conditions.ts';
 import { podPhase } from './pod-phase.ts';
 
@@ -23,7 +23,7 @@ export function podStatus(situation: PodSituation, pod: Pod, previous: PodStatus
         ...(previous.ephemeralContainerStatuses ?? []),
       ];
       const before = reported.find(({ name }) => name === container.spec.name);
-      return [container.spec.name, containerStatus(situation, pod, container, before)];
+      return [container.spec.name, containerStatus(situation, pod, container, before, progress.outcome)];
     }),
   );
   const initStatuses = statusesOf(progress, statuses, 'init');
@@ -41,7 +41,7 @@ export function podStatus(situation: PodSituation, pod: Pod, previous: PodStatus
   return {
     ...(generation === undefined ? {} : { observedGeneration: generation }),
     phase,
-    ...podResourceStatus(pod, isInForce, previous),
+    ...podResourceStatus(situation, pod, isInForce, previous),
     conditions: podConditions({
       isSized: isInForce,
       workerState: situation.workerState,
@@ -68,6 +68,7 @@ export function podStatus(situation: PodSituation, pod: Pod, previous: PodStatus
 
 /** The status of pod-level resources. */
 function podResourceStatus(
+  situation: PodSituation,
   { spec: { resources } }: Pod,
   isInForce: boolean,
   previous: PodStatus,
@@ -75,7 +76,7 @@ function podResourceStatus(
   if (resources === undefined) return {};
   return {
     ...(resources.requests === undefined ? {} : { allocatedResources: resources.requests }),
-    resources: isInForce ? resources : (previous.resources ?? resources),
+    resources: enforcedResources(situation, isInForce ? resources : (previous.resources ?? resources)),
   };
 }
 

@@ -174,12 +174,15 @@ test.each(['docker', 'containerd', 'agent/volumes'])('a full disk at %s is repor
   const parts = {
     engine,
     directories,
-    engineInfo: { rootDirectory: '/docker' },
-    imageDirectory: '/containerd',
+    engineFacts: { fixed: { rootDirectory: '/docker', imageDirectory: '/containerd' } },
     pidsMax: 2 ** 22,
   };
   const storage = { disk: { problems: async () => ({}) }, access: { unresponsivePaths: () => [] } };
-  using watch = openNodeWatch({ options, world: realWorld, host: parts as never }, storage as never, () => undefined);
+  using watch = openNodeWatch(
+    { options, world: realWorld, host: parts as never, facts: {} as never },
+    storage as never,
+    () => undefined,
+  );
   await watch.refresh();
   expect(watch.health.problems.DiskPressure?.message).toContain(`/${full} (`);
 });

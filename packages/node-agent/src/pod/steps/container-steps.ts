@@ -41,6 +41,7 @@ export async function createContainer(context: StepContext, step: Step<'create-c
       runtime,
       devices,
       backoffSeconds,
+      openFilesMax: await ports.openFilesMax?.(sandboxId, context.ending),
       ...(target === undefined ? {} : { targetId: target.id }),
     };
     const spec = await ports.composer.container(pod, container, placement);

@@ -1,5 +1,8 @@
 import { isUnreachable } from '../../engine/engine-error.ts';
+import { PodStepError } from '../../pod-model/pod-ports.ts';
 import type { PodAction } from '../../pod-plan/pod-action.ts';
+import { resizeIgnored, sameLimits } from '../../pod-plan/resize-plan.ts';
+import { enforceable } from '../../pod-spec/resource-settings.ts';
 import { emitContainerEvent, emitPodEvent, failureOf, type StepContext } from './step-context.ts';
 
 type Step<K extends PodAction['kind']> = Extract<PodAction, { kind: K }>;
@@ -29,14 +32,30 @@ export async function resizeContainer(context: StepContext, step: Step<'resize-c
   try {
     if (limits.memoryBytes > 0) await checkMemoryLimit(context, step, running.state.pid);
     await ports.engine.resize(containerId, limits);
+    // With Docker's systemd driver, the update resets this setting.
+    await ports.processes.enableOomGroupKill(running.state.pid);
+    await ports.containers.refresh(containerId);
+    checkApplied(context, step);
     workerState.resizeFailure = undefined;
   } catch (error) {
     if (isUnreachable(error)) throw error;
     const failure = failureOf(context, error, 'ResizeError');
     workerState.resizeFailed(failure);
     emitContainerEvent(context, container, { type: 'Warning', reason: failure.reason, message: failure.message });
+    await ports.containers.refresh(containerId);
   }
-  await ports.containers.refresh(containerId);
+}
+
+/** Docker accepts an update whose values it drops. */
+function checkApplied({ ports }: StepContext, { container, containerId, limits }: Step<'resize-container'>): void {
+  const updated = ports.containers.get(containerId);
+  if (updated?.state.kind !== 'running' || sameLimits(enforceable(updated.limits, ports.unenforced ?? []), limits))
+    return;
+  const name = JSON.stringify(container.spec.name);
+  throw new PodStepError(
+    resizeIgnored,
+    `the container engine did not apply the requests and limits of container ${name}; see the warnings of "docker info" on the node`,
+  );
 }
 
 /** A memory limit below the current usage would get the container OOM-killed. */

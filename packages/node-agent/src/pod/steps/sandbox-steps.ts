@@ -1,6 +1,7 @@
 import { EngineError, isNotFound, isUnreachable } from '../../engine/engine-error.ts';
 import { isSandbox } from '../../pod-model/observed-container.ts';
 import type { PodAction } from '../../pod-plan/pod-action.ts';
+import { unenforcedMessage } from '../../status/pod-conditions.ts';
 import { emitPodEvent, failureOf, knownPod, type StepContext } from './step-context.ts';
 
 type Step<K extends PodAction['kind']> = Extract<PodAction, { kind: K }>;
@@ -12,6 +13,9 @@ export async function createSandbox(context: StepContext, { attempt }: Step<'cre
     const message = 'Pod sandbox changed, it will be killed and re-created.';
     emitPodEvent(context, { type: 'Normal', reason: 'SandboxChanged', message });
   }
+  const unenforced = unenforcedMessage(pod, ports.unenforced);
+  if (unenforced !== undefined)
+    emitPodEvent(context, { type: 'Warning', reason: 'LimitsNotEnforced', message: unenforced });
   try {
     using reservation = pod.spec.hostNetwork === true ? undefined : await ports.network.reserve(uid);
     using reserved = ports.devices.reserve(pod);
