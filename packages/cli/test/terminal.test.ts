@@ -72,6 +72,12 @@ test('a status line is cut to the terminal width, because a wrapped line cannot 
   expect(text()).toBe('01234567…');
 });
 
+test('a terminal that reports the size 0 shows a whole status line', () => {
+  const output = Object.assign(new PassThrough(), { isTTY: true, columns: 0, rows: 0 });
+  streamTerminal({ output, errors: output, env: { NO_COLOR: '1' } }).status('removing pods');
+  expect(String(output.read())).toBe('removing pods');
+});
+
 test('colours are used only on a terminal and without NO_COLOR', () => {
   expect(screen({ isTTY: true }).terminal.style('red', 'x')).toBe('\u001b[31mx\u001b[39m');
   expect(screen({ isTTY: true, env: { NO_COLOR: '1' } }).terminal.style('red', 'x')).toBe('x');

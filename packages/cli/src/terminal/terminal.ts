@@ -55,8 +55,9 @@ export function streamTerminal({ output, errors, env }: TerminalStreams): Termin
     status(text) {
       if (!isInteractive) return;
       clearStatus();
+      // The terminal that apt gives a package script has the size 0 if apt itself has none.
+      const [columns, rows] = [output.columns || 80, output.rows || 24];
       // Truncate, because lines that wrap or scroll away cannot be erased.
-      const { columns = 80, rows = 24 } = output;
       const lines = plainText(text).split('\n');
       const shown = lines.length < rows ? lines : [...lines.slice(0, rows - 2), `and ${lines.length - rows + 2} more`];
       const plain = shown.map((line) => (line.length < columns ? line : `${line.slice(0, columns - 2)}…`)).join('\n');
