@@ -44,9 +44,20 @@ const settings = `$DPKG_ROOT${machineDirectories.settings}`;
 /** A marker file written on removal, so that the next installation enables exactly the units that were enabled. */
 const wasEnabled = `${settings}/$unit.was-enabled`;
 const units = serviceRoles.map(unitName).join(' ');
+/**
+ * dpkg removes the program before it purges, and tells `prerm` nothing of a purge. So every removal from a machine with
+ * a service keeps the program here, until the next installation or the purge.
+ */
+const keptHome = `${home}-removed`;
+const kept = `$DPKG_ROOT${keptHome}`;
+const hasService = (role) =>
+  `{ [ -e "${settings}/${role}.env" ] || [ -e "$DPKG_ROOT${machineDirectories.units}/${unitName(role)}.d/data-dir.conf" ]; }`;
+const hasAnyService = `{ ${serviceRoles.map(hasService).join(' || ')}; }`;
+const uninstall = `${keptHome}/berth uninstall`;
 /** Containers keep running while an agent is replaced. Servers are upgraded one machine at a time. */
 const scripts = {
-  postinst: `${whereSystemdRuns}
+  postinst: `rm -rf "${kept}"
+${whereSystemdRuns}
 systemctl daemon-reload
 [ "$1" = configure ] || exit 0
 [ -z "$2" ] || systemctl try-restart ${units}
@@ -61,10 +72,31 @@ done`,
 for unit in ${units}; do
   if [ -d "${settings}" ] && systemctl is-enabled --quiet "$unit"; then touch "${wasEnabled}"; fi
 done
-systemctl disable --now ${units}`,
+systemctl disable --now ${units}
+${hasAnyService} || exit 0
+rm -rf "${kept}"
+cp -al "$DPKG_ROOT${home}" "${kept}" 2>/dev/null || { rm -rf "${kept}"; cp -a "$DPKG_ROOT${home}" "${kept}"; } || rm -rf "${kept}"
+${hasService('agent')} || exit 0
+echo "berth: the pods of this node, the ingress proxy and the network rules keep running without an agent."
+echo "berth: to remove them and keep the data, run: apt purge berth"`,
   // Data is kept, because external volumes may be mounted below it. Run "berth uninstall" before removing the package
-  // to delete it.
-  postrm: `rm -rf ${home}/node_modules\n[ "$1" != purge ] || rm -rf ${machineDirectories.settings}\n${whereSystemdRuns}\nsystemctl daemon-reload`,
+  // to delete it. A failed cleanup does not fail the purge, because Docker may have been removed for good.
+  postrm: `rm -rf "$DPKG_ROOT${home}/node_modules"
+if [ "$1" = purge ]; then
+  if [ ! -d "$DPKG_ROOT/run/systemd/system" ] || ! ${hasAnyService}; then
+    rm -rf "${kept}"
+  elif [ ! -x "${kept}/berth" ]; then
+    echo "berth: pods and network rules may remain. To remove them, install the package again and run: berth uninstall" >&2
+  elif "${kept}/berth" uninstall --keep-data; then
+    rm -rf "${kept}"
+    echo "berth: the data directories were kept (by default in /var/lib/berth)."
+  else
+    echo "berth: pods and network rules may remain. Remove the cause, then run: ${uninstall} --keep-data && rm -r ${keptHome}" >&2
+  fi
+  rm -rf "${settings}"
+fi
+${whereSystemdRuns}
+systemctl daemon-reload`,
 };
 
 const tree = mkdtempSync(join(tmpdir(), 'berth-deb-'));

@@ -67,6 +67,57 @@ test('a service that was enabled when the package was removed runs again after t
   expect(await install()).not.toContain('enable');
 });
 
+/** A machine with an agent, whose `systemctl` only prints its arguments, and whose `berth` also exits with `code`. */
+async function machineWithAgent(code: number) {
+  const machine = mkdtempSync(join(directory, 'machine-'));
+  const files = {
+    'run/systemd/system/unit': '',
+    'etc/berth/agent.env': '',
+    'bin/systemctl': '#!/bin/sh\necho "systemctl $*"\n',
+    'usr/lib/berth/berth': `#!/bin/sh\necho "berth $*"\nexit ${code}\n`,
+  };
+  for (const [path, text] of Object.entries(files)) {
+    mkdirSync(dirname(join(machine, path)), { recursive: true });
+    writeFileSync(join(machine, path), text, { mode: 0o755 });
+  }
+  await run('dpkg-deb', ['--control', file, join(machine, 'control')]);
+  const env = { DPKG_ROOT: machine, PATH: `${machine}/bin:${process.env['PATH']}` };
+  const script = (line: string) => run('sh', ['-c', `${machine}/control/${line} 2>&1`], { env });
+  async function remove(): Promise<string> {
+    const output = await script('prerm remove');
+    rmSync(join(machine, 'usr/lib/berth'), { recursive: true });
+    return output + (await script('postrm remove'));
+  }
+  return { script, remove, left: () => ['etc', 'usr/lib'].flatMap((path) => readdirSync(join(machine, path))) };
+}
+
+test('a removal says what keeps running, and a purge uninstalls it and keeps the data', async () => {
+  const { left, remove, script } = await machineWithAgent(0);
+  const output = await remove();
+  expect(output).toMatch(/the pods of this node.* keep running[\s\S]*apt purge berth/);
+  expect(output).not.toContain('berth uninstall');
+  expect(await script('postrm purge')).toContain('berth uninstall --keep-data\n');
+  expect(left()).toEqual([]);
+});
+
+test('a purge whose cleanup fails keeps the program, and names the command that finishes it', async () => {
+  const { left, remove, script } = await machineWithAgent(1);
+  await remove();
+  expect(await script('postrm purge')).toContain('then run: /usr/lib/berth-removed/berth uninstall --keep-data');
+  expect(left()).toEqual(['berth-removed']);
+  await script('postinst configure');
+  expect(left()).toEqual([]);
+});
+
+test('an upgrade of the package only restarts the services', async () => {
+  const { script } = await machineWithAgent(0);
+  let output = '';
+  for (const line of ['prerm upgrade 9', 'postrm upgrade 9', 'postinst configure 0.1.0']) output += await script(line);
+  expect(output.replaceAll('systemctl daemon-reload\n', '')).toBe(
+    'systemctl try-restart berth-server.service berth-agent.service\n',
+  );
+});
+
 test('the berth command runs with the bundled runtime', async () => {
   expect(readdirSync(join(root, 'usr/bin'))).toEqual(['berth']);
   expect(await run(join(root, 'usr/bin/berth'), ['--version'])).toMatch(/^\d+\.\d+\.\d+\n$/);

@@ -40,6 +40,7 @@ export class TestMachine implements AsyncDisposable {
     const { directory, settings, units } = this;
     return {
       parentDirectories: [],
+      agentDataDir: join(directory, 'agent'),
       files: new ServiceFiles({ units, packagedUnits: join(directory, 'packaged'), settings }),
       manager: new ServiceManager(join(directory, hasSystemd ? 'units' : 'nowhere')),
       program: berthProgram,

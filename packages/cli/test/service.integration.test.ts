@@ -1,9 +1,11 @@
-import { existsSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
 import { join } from 'node:path';
+import { lockDataDirectory } from '@berth/node-agent';
 import { freePorts } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
+import { recordedEngine } from '../../node-agent/test/support/recorded-engine.ts';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { type InstallFlags, install } from '../src/service/install.ts';
@@ -125,4 +127,43 @@ test('a firewall that blocks required ports is reported with the command that op
   expect(await checkFirewall([6443])).toMatchObject({
     remedy: 'firewall-cmd --permanent --add-port=6443/tcp && firewall-cmd --reload',
   });
+});
+
+test('the preflight checks name missing cgroup controllers, and refuse a CDI device on an engine without CDI', async () => {
+  await using machine = new TestMachine();
+  const checks = async (recording: Parameters<typeof recordedEngine>[0]) => {
+    await using docker = await recordedEngine(recording);
+    const flags = ['--engine-socket', docker.socketPath, '--device', 'amd.com/gpu=cdi:amd.com/gpu=0'];
+    return (await installed(machine, 'agent', flags, { check: true })).out.match(/^. (?:cgroups|devices) .*/gm);
+  };
+  expect(await checks('docker-26.1-containerd')).toBeNull();
+  expect(await checks('docker-26.1-no-controllers')).toEqual([
+    expect.stringMatching(/^! cgroups .* cgroup controllers cpu, memory and pids$/),
+  ]);
+  expect(await checks('docker-20.10')).toEqual([
+    expect.stringMatching(/^✗ devices .* needs CDI, which Docker Engine 20/),
+  ]);
+});
+
+test('without the settings directory, uninstall finds the leftovers of services, but spares a running agent', async () => {
+  await using machine = new TestMachine();
+  const view = machine.view();
+  const terminal = recordingTerminal();
+  const [server, agent] = [join(machine.directory, 'server%1'), join(machine.directory, 'node')];
+  for (const directory of [server, agent]) mkdirSync(directory);
+  view.files.writeMountDependency('agent', agent);
+  view.files.writeShutdownOrder();
+  {
+    using _running = await lockDataDirectory(agent);
+    await expect(uninstall(view, terminal, realWorld, { yes: true })).rejects.toThrow('another agent is running');
+  }
+  view.files.writeMountDependency('server', server);
+  expect(await uninstall(view, terminal, realWorld, { yes: true })).toBe(0);
+  expect([readdirSync(machine.units), existsSync(server), existsSync(agent)]).toEqual([[], false, false]);
+
+  mkdirSync(view.agentDataDir);
+  const engineSocket = join(machine.directory, 'no.sock');
+  const record = { nodeName: 'n1', clusterId: 'c', runtimeDir: join(machine.directory, 'run'), engineSocket };
+  writeFileSync(join(view.agentDataDir, 'node.json'), JSON.stringify(record));
+  await expect(uninstall(view, terminal, realWorld, { keepData: true })).rejects.toThrow('node n1 was not cleaned up');
 });

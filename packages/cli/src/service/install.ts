@@ -40,6 +40,8 @@ export interface ServiceMachine {
   readonly isRoot: boolean;
   /** These contain the services' directories, and are removed with the services if they are empty. */
   readonly parentDirectories: readonly string[];
+  /** The default data directory of an agent. */
+  readonly agentDataDir: string;
 }
 
 export function thisMachine(program: string): ServiceMachine {
@@ -49,6 +51,7 @@ export function thisMachine(program: string): ServiceMachine {
     program,
     isRoot: process.geteuid?.() === 0,
     parentDirectories: ['/var/lib/berth', '/run/berth'],
+    agentDataDir: '/var/lib/berth/agent',
   };
 }
 

@@ -155,6 +155,13 @@ export class ServiceFiles {
     writeFileSync(path, `[Unit]\nRequiresMountsFor=${mountsOf(role, dataDir).replaceAll('%', '%%')}\n`);
   }
 
+  /** The data directory that the drop-in names. It outlasts the flags file when a package of the first release is purged. */
+  recordedDataDir(role: ServiceRole): string | undefined {
+    const path = this.#dropInPath(role);
+    const mounts = existsSync(path) ? /^RequiresMountsFor=(\/.+)$/m.exec(readFileSync(path, 'utf8'))?.[1] : undefined;
+    return mounts === undefined ? undefined : dirname(mounts.replaceAll('%%', '%'));
+  }
+
   /** Keeps systemd from stopping Docker's containers at shutdown before the agent has stopped them in order. */
   writeShutdownOrder(): void {
     const path = this.#shutdownOrderPath();

@@ -1,7 +1,7 @@
 import { existsSync, rmSync } from 'node:fs';
 import { markerFileOf, parseServerOptions } from '@berth/control-plane';
-import { cleanup, parseAgentOptions } from '@berth/node-agent';
-import type { World } from '@berth/world';
+import { cleanup, lockDataDirectory, parseAgentOptions, readNodeRecord, removeOwnImages } from '@berth/node-agent';
+import { messageOf, type World } from '@berth/world';
 import { removeEmptyDirectory } from '../machine/empty-directory.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import { terminalSteps } from '../terminal/steps.ts';
@@ -17,14 +17,17 @@ export interface UninstallFlags {
 
 interface Installed {
   readonly role: ServiceRole;
-  readonly name: string;
+  /** Undefined if only leftovers were found, and they do not have the name. */
+  readonly name: string | undefined;
   readonly dataDir: string;
 }
 
 /** The cleanup that remains to be done in the cluster for each role. */
-const remainingCleanup: Readonly<Record<ServiceRole, (name: string) => string>> = {
-  server: (name) => `${name} is still a cluster member; on another server, run: berth member remove ${name}`,
-  agent: (name) => `${name} is still registered as a node; on a server, run: berth node remove ${name}`,
+const remainingCleanup: Readonly<Record<ServiceRole, (name: string | undefined) => string>> = {
+  server: (name) =>
+    `${name ?? 'this server'} is still a cluster member; on another server, run: berth member remove ${name ?? 'NAME'}`,
+  agent: (name) =>
+    `${name ?? 'this machine'} is still registered as a node; on a server, run: berth node remove ${name ?? 'NAME'}`,
 };
 
 /**
@@ -32,15 +35,14 @@ const remainingCleanup: Readonly<Record<ServiceRole, (name: string) => string>> 
  * deleting data.
  */
 export async function uninstall(
-  { files, isRoot, manager, parentDirectories }: ServiceMachine,
+  machine: ServiceMachine,
   terminal: Terminal,
   world: World,
   { keepData = false, yes = false }: UninstallFlags,
 ): Promise<number> {
-  const installed = serviceRoles.flatMap((role): readonly Installed[] => {
-    const flags = files.flags(role);
-    return flags === undefined ? [] : [{ role, ...identityOf(role, flags) }];
-  });
+  const { files, isRoot, manager, parentDirectories } = machine;
+  const found = await Promise.all(serviceRoles.map((role) => findInstalled(machine, role)));
+  const installed = found.filter((service) => service !== undefined);
   if (installed.length === 0) {
     terminal.error('No Berth service is installed on this machine.');
     return 1;
@@ -60,8 +62,7 @@ export async function uninstall(
   const steps = terminalSteps(terminal, world.clock);
   for (const { dataDir, name, role } of installed) {
     await steps.run(`${unitName(role)} stops`, () => manager.stop(role));
-    if (role === 'agent')
-      await steps.run('removing pods, networks and mounts', () => cleanup({ nodeName: name, dataDir }));
+    if (role === 'agent') await removeNode(steps, terminal, { name, dataDir });
     files.remove(role);
     if (keepData) continue;
     rmSync(dataDir, { recursive: true, force: true });
@@ -72,6 +73,36 @@ export async function uninstall(
   for (const { name, role } of installed)
     terminal.line(`Unless you have already removed it, ${remainingCleanup[role](name)}`);
   return 0;
+}
+
+/** Without the flags file, a service is found by its drop-in, and an agent also by the record in its data directory. */
+async function findInstalled(
+  { agentDataDir, files, isRoot }: ServiceMachine,
+  role: ServiceRole,
+): Promise<Installed | undefined> {
+  const flags = files.flags(role);
+  if (flags !== undefined) return { role, ...identityOf(role, flags) };
+  const recorded = files.recordedDataDir(role);
+  const dataDir = recorded ?? agentDataDir;
+  // Only root can read the data directory.
+  const node = role === 'agent' && isRoot ? await readNodeRecord(dataDir) : undefined;
+  return recorded === undefined && node === undefined ? undefined : { role, name: node?.nodeName, dataDir };
+}
+
+async function removeNode(
+  steps: ReturnType<typeof terminalSteps>,
+  terminal: Terminal,
+  { dataDir, name }: Pick<Installed, 'name' | 'dataDir'>,
+): Promise<void> {
+  if (!existsSync(dataDir)) return;
+  // An agent that was started without the service may still run.
+  using _lock = await lockDataDirectory(dataDir);
+  const node = await readNodeRecord(dataDir);
+  if (node === undefined) return;
+  await steps.run('removing pods, networks and mounts', () => cleanup({ nodeName: name ?? node.nodeName, dataDir }));
+  await removeOwnImages(node.engineSocket).catch((error: unknown) =>
+    terminal.error(`Warning: images of Berth remain in the container engine: ${messageOf(error)}`),
+  );
 }
 
 function identityOf(role: ServiceRole, flags: readonly string[]): Pick<Installed, 'name' | 'dataDir'> {
