@@ -6,6 +6,7 @@ export * as consensusV1 from './generated/berth/consensus/v1/consensus.ts';
 export * as serverV1 from './generated/berth/server/v1/server.ts';
 export * as registrationV1 from './generated/kubelet/pluginregistration/v1/registration.ts';
 export {
+  connectingMsMax,
   grpcNetwork,
   type RpcClientClass,
   type RpcNetwork,

@@ -25,6 +25,12 @@ export interface RpcNetwork {
   createServer(options: ChannelOptions): RpcServer;
 }
 
+/**
+ * A long-lived client that has not connected for this long must be replaced. gRPC sets no timeout for a TCP connection
+ * attempt, and the kernel doubles the pause between its SYNs up to a minute, so a healed partition would stay unnoticed.
+ */
+export const connectingMsMax = 6_000;
+
 /** How long a client's connection is idle before TCP checks that the peer still knows it. */
 export const tcpKeepAliveMs = 5_000;
 

@@ -1,4 +1,4 @@
-import { consensusV1, type RpcNetwork } from '@berth/wire';
+import { connectingMsMax, consensusV1, type RpcNetwork } from '@berth/wire';
 import type { World } from '@berth/world';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import { peerChannelOptions } from './channel-options.ts';
@@ -41,6 +41,8 @@ export class OutgoingLink {
   readonly #options: OutgoingLinkOptions;
   #client: consensusV1.ConsensusServiceClient | undefined;
   #clientGeneration = 0;
+  /** How long this client has waited in vain for a welcome. */
+  #unansweredMs = 0;
   #stream: Stream | undefined;
   #open = false;
   #queuedBytes = 0;
@@ -120,19 +122,22 @@ export class OutgoingLink {
     stream.on('error', (error) => this.#lost(stream, error.message));
     stream.on('end', () => this.#lost(stream, 'the peer closed the connection'));
     stream.write({ $case: 'hello', value: this.#options.hello() });
-    this.#handshakeTimer = world.timers.after(welcomeMs, () =>
-      this.#lost(stream, `no answer from ${address} in ${welcomeMs} ms`),
-    );
+    this.#handshakeTimer = world.timers.after(welcomeMs, () => {
+      this.#unansweredMs += welcomeMs;
+      this.#lost(stream, `no answer from ${address} in ${welcomeMs} ms`);
+    });
   }
 
   /**
-   * One client for the life of the link, since a closed one goes on trying to connect for a while; a new one only when the certificate was
-   * replaced.
+   * The client is kept, since a closed one goes on trying to connect for a while. It is replaced only with the
+   * certificate, or when it has had no answer for `connectingMsMax`.
    */
   #presentClient(): consensusV1.ConsensusServiceClient {
     const { address, credentials, rpc, serverName, reconnectMsMax } = this.#options;
-    if (this.#client !== undefined && this.#clientGeneration === credentials.generation) return this.#client;
+    const isCurrent = this.#clientGeneration === credentials.generation && this.#unansweredMs < connectingMsMax;
+    if (this.#client !== undefined && isCurrent) return this.#client;
     this.#client?.close();
+    this.#unansweredMs = 0;
     this.#clientGeneration = credentials.generation;
     const options = {
       ...peerChannelOptions(serverName),
@@ -161,6 +166,7 @@ export class OutgoingLink {
     }
     this.#handshakeTimer?.[Symbol.dispose]();
     this.#open = true;
+    this.#unansweredMs = 0;
     this.#queuedBytes = 0;
     this.#reconnectMs = reconnectMsMin;
     this.#reportedDown = undefined;

@@ -122,7 +122,7 @@ export class ServerHost implements ClusterHost {
         clusterDomain: clusterSettings.clusterDomain,
         authorities: () => caBundle,
         removal: () => undefined,
-        clients: new ServerClients(credentials.createInsecure(), rpc),
+        clients: new ServerClients(credentials.createInsecure(), rpc, world.clock),
         listener: listenerOf(self.gatewayAddress, rpc),
       },
       new AsyncDisposableStack(),
