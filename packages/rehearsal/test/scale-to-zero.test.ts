@@ -129,3 +129,14 @@ test('a plan names the cause of an automatic rollback', async () => {
     expect.stringMatching(/it is rolled back: .*secret "nope" not found/),
   );
 });
+
+test('a plan applies the minimum and maximum of an autoscaler whose metric it does not have', async () => {
+  await using cluster = await RollingCluster.open({ annotations: {}, spec: { replicas: 2 } });
+  const state = await stateOf(cluster.fork);
+  const planned = (minReplicas: number, maxReplicas: number) => {
+    const objects = [{ ...autoscaler, spec: { ...autoscaler.spec, minReplicas, maxReplicas } }];
+    return plan(state, { namespace: 'default', steps: [{ apply: { objects } }] });
+  };
+  expect(await planned(3, 9)).toMatchObject({ runs: [{ workloads: [{ readyAtEnd: 3 }] }] });
+  expect(await planned(1, 1)).toMatchObject({ runs: [{ workloads: [{ readyAtEnd: 1 }] }] });
+});

@@ -83,12 +83,20 @@ function autoscalerOfSleeper(deployment: AnyObject, view: View): readonly string
   return autoscaler ? [objectKey(autoscaler)] : [];
 }
 
-/** For a fork, which has no traffic: wakes a workload and reports if that fails, but changes nothing else. */
+/**
+ * For a fork, which has no traffic: keeps a workload between its minimum and maximum, wakes it and reports if that
+ * fails, but changes nothing else.
+ */
 export function reconcileWithoutMetrics(view: View, key: string, now: Now): Plan {
   const autoscaler = view.of(horizontalPodAutoscalers).get(key);
-  const target = autoscaler && scaleTarget(autoscaler, view);
-  const sleep = autoscaler && target?.kind === 'found' && sleepOf(autoscaler, target, view, now);
-  if (!sleep) return { writes: [] };
+  if (autoscaler === undefined) return { writes: [] };
+  const target = scaleTarget(autoscaler, view);
+  if (target.kind !== 'found') return { writes: [], requeueAfterMs: syncPeriodMs };
+  const { maxReplicas, minReplicas = 1 } = autoscaler.spec;
+  if (target.replicas > maxReplicas || (target.replicas > 0 && target.replicas < minReplicas))
+    return autoscalerController.reconcile(view, key, now);
+  const sleep = sleepOf(autoscaler, target, view, now);
+  if (sleep === undefined) return { writes: [] };
   const { need } = sleep;
   const hasFailed = findCondition(autoscaler.status?.conditions, scaledToZeroCondition)?.reason === wakeFailedReason;
   if (target.replicas === 0 && need !== undefined) return autoscalerController.reconcile(view, key, now);

@@ -108,7 +108,7 @@ function apiServersOf(
   );
 }
 
-/** An autoscaler whose metrics the fork does not have keeps its status and its replicas, except that it wakes a workload. */
+/** An autoscaler whose metrics the fork does not have only enforces its minimum and maximum, and wakes a workload. */
 function withoutUnknownMetrics(controller: Controller, hasUsage: boolean, skip: (what: string) => void): Controller {
   const { horizontalPodAutoscalers } = resources;
   if (controller.watches[0]?.resource !== horizontalPodAutoscalers.resource) return controller;
