@@ -123,6 +123,8 @@ export interface Scenario {
   readonly checks: readonly Check[];
   readonly limits: Limits;
   readonly assume: readonly Assumption[];
+  /** Set by `berth drill`, never read from a file: on a fork, problems that occur without the steps count too. */
+  readonly isDrill?: boolean;
 }
 
 /** The checks of a scenario that names none. */

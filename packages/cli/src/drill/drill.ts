@@ -108,7 +108,7 @@ async function drillCluster(
 
 async function predict(terminal: Terminal, client: ApiClient, scenario: Scenario): Promise<Report> {
   const { namespace } = client;
-  const request = { ...scenario, namespace, eachZone: false, seeds: 1, strict: false, upgrade: false };
+  const request = { ...scenario, namespace, eachZone: false, seeds: 1, strict: false, upgrade: false, isDrill: true };
   using cleanup = new DisposableStack();
   terminal.status('predicting the result on a fork');
   const source = await clusterSource(client, {}, cleanup, secretNamespacesOf(request));

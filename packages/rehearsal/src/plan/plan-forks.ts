@@ -221,7 +221,7 @@ async function runOnce(fork: Fork, request: PlanRequest, forks: PlanForks): Prom
     ...{ fork, request, original, writes: driver.objects.writes, before: control?.state ?? original },
     report: withFindings(
       caused,
-      caused.findings.filter(({ subject }) => !unplaced.has(subject)),
+      (request.isDrill === true ? measured : caused).findings.filter(({ subject }) => !unplaced.has(subject)),
     ),
     baseline: () => forks.baseline(),
     lose: (zone, moment) => forks.lose(zone, moment),
