@@ -34,11 +34,20 @@ export async function status(client: ApiClient, terminal: Terminal, options: Sta
   const health = await readHealth(client, options);
   if (options.output === 'json') terminal.line(JSON.stringify(health, undefined, 2));
   else {
+    expectChecks(health, options.allNamespaces === true ? undefined : (options.namespace ?? client.namespace));
     const limit = options.output === 'wide' ? Number.POSITIVE_INFINITY : listedMax;
     printSummary(terminal, health, limit);
     printProblems(terminal, health, limit);
   }
   return health.state === 'Healthy' ? 0 : 1;
+}
+
+/** A user who may see nothing, for example in a misspelled namespace, must not be told that there is no problem. */
+function expectChecks({ controlPlane, hidden, problems }: HealthResponse, namespace: string | undefined): void {
+  const isAllHidden = healthKinds.every(({ resource }) => hidden.includes(resource));
+  if (!isAllHidden || controlPlane.servers.length > 0 || problems.length > 0) return;
+  const scope = namespace === undefined ? 'all namespaces' : `the namespace ${namespace}`;
+  throw new Error(`nothing was checked, because you may not list objects in ${scope}; pass your namespace with -n`);
 }
 
 async function readHealth(client: ApiClient, { allNamespaces, namespace }: StatusOptions): Promise<HealthResponse> {
