@@ -21,8 +21,8 @@ export interface SimulatedCluster extends AsyncDisposable {
   fork(): Promise<AsyncDisposable & { readonly kubeconfig: string }>;
 }
 
-/** `berth dev up --simulated` with the demo, in a temporary directory and on a free port. */
-export async function startSimulatedCluster(): Promise<SimulatedCluster> {
+/** `berth dev up --simulated` in a temporary directory and on a free port. The demo uses the namespace `shop`. */
+export async function startSimulatedCluster({ hasDemo = true }: { hasDemo?: boolean } = {}): Promise<SimulatedCluster> {
   await using parts = new AsyncDisposableStack();
   const { path: directory } = parts.use(await temporaryDirectory('fork'));
   const kubeconfig = join(directory, 'dev/kubeconfig');
@@ -34,7 +34,8 @@ export async function startSimulatedCluster(): Promise<SimulatedCluster> {
       );
     });
   const berth = run.bind(undefined, berthProgram);
-  const up = await berth('dev', 'up', '--simulated', '--demo', '--dcs', '3', '--nodes', '2', '--port', '0');
+  const demo = hasDemo ? ['--demo'] : [];
+  const up = await berth('dev', 'up', '--simulated', ...demo, '--dcs', '3', '--nodes', '2', '--port', '0');
   if (up.code !== 0) throw new Error(up.stderr);
   parts.defer(async () => void (await berth('dev', 'down')));
   const fork: SimulatedCluster['fork'] = async () => {

@@ -1,0 +1,8 @@
+# It covers the namespace's objects and volumes, and uses the cluster's default backup target.
+apiVersion: berth.dev/v1
+kind: BackupSchedule
+metadata: { name: nightly }
+spec:
+  schedule: "0 3 * * *"
+  keep: { daily: 7, weekly: 4 }
+  verify: true
