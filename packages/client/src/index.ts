@@ -10,7 +10,14 @@ export {
   targetName,
 } from './apply-set.ts';
 export { cordon, evict, isUnmanaged, podsToMove } from './eviction.ts';
-export { ApiFailure, type FailureCause, found, type JsonClient, type JsonRequest } from './json-client.ts';
+export {
+  ApiFailure,
+  type FailureCause,
+  found,
+  type JsonClient,
+  type JsonRequest,
+  noneIfForbidden,
+} from './json-client.ts';
 export { type Manifest, type ManifestObject, parseManifests, placeText } from './manifests.ts';
 export { snapshotsOnlyOn, volumesOnlyOn } from './node-data.ts';
 export {

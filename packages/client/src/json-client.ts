@@ -44,3 +44,9 @@ export async function found<T>(client: JsonClient, path: string): Promise<T | un
     throw error;
   }
 }
+
+/** Handles the failure of a list that the user need not be allowed to read. Rethrows any other failure. */
+export function noneIfForbidden(error: unknown): readonly never[] {
+  if (error instanceof ApiFailure && error.code === 403) return [];
+  throw error;
+}

@@ -1,6 +1,6 @@
 import { type HorizontalPodAutoscaler, wakingAutoscaler } from '@berth/api';
-import type { ResourceInfo } from '@berth/client';
-import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+import { noneIfForbidden, type ResourceInfo } from '@berth/client';
+import type { ApiClient } from '../client/api-client.ts';
 import type { ObjectTable } from './object-table.ts';
 
 /** Shows `Sleeping` in place of `0/0` for the workloads that a request wakes. The server's table does not know them. */
@@ -13,14 +13,11 @@ export async function withSleepingRows(
   const column = table.columnDefinitions?.findIndex(({ name }) => name === 'Ready') ?? -1;
   if (group !== 'apps' || !table.rows.some(({ cells }) => cells[column] === '0/0')) return table;
   const path = `/apis/autoscaling/v2${namespace === undefined ? '' : `/namespaces/${namespace}`}/horizontalpodautoscalers`;
-  const { items } = await client
+  const autoscalers = await client
     .json<{ readonly items: readonly HorizontalPodAutoscaler[] }>({ path })
-    .catch((error: unknown) => {
-      if (error instanceof ApiFailure && error.code === 403) return { items: [] };
-      throw error;
-    });
+    .then(({ items }) => items, noneIfForbidden);
   const rows = table.rows.map((row) =>
-    row.cells[column] === '0/0' && wakingAutoscaler(kind, row.object, items) !== undefined
+    row.cells[column] === '0/0' && wakingAutoscaler(kind, row.object, autoscalers) !== undefined
       ? { ...row, cells: row.cells.with(column, 'Sleeping') }
       : row,
   );

@@ -1,5 +1,5 @@
 import { type ComparedObject, kindOf, managingOwner, specOf, type VolumeSnapshot } from '@berth/api';
-import { discover, pathOf, type ResourceInfo, type Target } from '@berth/client';
+import { discover, noneIfForbidden, pathOf, type ResourceInfo, type Target } from '@berth/client';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 
 export interface PastObject {
@@ -117,7 +117,6 @@ async function removedDefinitions(client: ApiClient, past: ApiClient): Promise<r
       .map((name) => `${name}: its CustomResourceDefinition was deleted; restore that first, then repeat this command`);
   } catch (error) {
     // A user of one namespace may not list definitions.
-    if (error instanceof ApiFailure && error.code === 403) return [];
-    throw error;
+    return noneIfForbidden(error);
   }
 }

@@ -8,9 +8,9 @@ import {
   startDependencies,
   wakingAutoscaler,
 } from '@berth/api';
-import { type LiveObject, pathOf, type Target } from '@berth/client';
+import { type LiveObject, noneIfForbidden, pathOf, type Target } from '@berth/client';
 import { type LiveService, liveServiceOf, type RolledOutWorkload } from '@berth/compose';
-import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+import type { ApiClient } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';
 import { dependencyOf } from './deployed-services.ts';
 import { type FollowedService, followRollouts, type RolloutContext } from './rollout.ts';
@@ -117,11 +117,6 @@ async function readWorkloads(
     live.set(name, { ...service, autoscaler: wakingAutoscaler(kind, present, autoscalers) });
   }
   return live;
-}
-
-function noneIfForbidden(error: unknown): readonly never[] {
-  if (error instanceof ApiFailure && error.code === 403) return [];
-  throw error;
 }
 
 /** The last state of a Job that has finished and was then deleted, as `ttlSecondsAfterFinished` does. */

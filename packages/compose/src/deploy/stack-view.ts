@@ -11,7 +11,7 @@ import {
   type ReplicaSet,
   resources,
 } from '@berth/api';
-import { ApiFailure, pathOf } from '@berth/client';
+import { noneIfForbidden, pathOf } from '@berth/client';
 import { serviceLabel } from '../convert/object-parts.ts';
 import type { Workload } from '../convert/workloads.ts';
 import type { DeployContext } from './deploy-context.ts';
@@ -41,10 +41,7 @@ export async function liveServices(
     listOf<ReplicaSet>(context, resources.replicaSets),
     listOf<ControllerRevision>(context, resources.controllerRevisions),
     listOf<Pod>(context, resources.pods),
-    listOf<HorizontalPodAutoscaler>(context, resources.horizontalPodAutoscalers).catch((error: unknown) => {
-      if (error instanceof ApiFailure && error.code === 403) return [];
-      throw error;
-    }),
+    listOf<HorizontalPodAutoscaler>(context, resources.horizontalPodAutoscalers).catch(noneIfForbidden),
   ]);
   // List items omit their kind.
   const workloads: readonly Workload[] = [
