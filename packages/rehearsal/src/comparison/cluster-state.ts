@@ -13,7 +13,7 @@ import {
   type Stored,
   selectsWorkload,
   type WakeableWorkload,
-  wakesOnRequest,
+  wakingAutoscaler,
 } from '@berth/api';
 import type { KindCache } from '@berth/registry';
 import { controllerOf } from '@berth/scenario';
@@ -130,14 +130,11 @@ export class ClusterState implements ObjectView {
   #findWorkloads() {
     const byId = new Map<string, Workload>();
     const byUid = new Map<string, Workload & { readonly pods: Stored<Pod>[] }>();
-    const autoscaled = new Map(
+    const autoscaled = new Set(
       this.of(resources.horizontalPodAutoscalers)
         .list()
         .filter(({ spec }) => spec.minReplicas === 0)
-        .map((each) => {
-          const { kind, name } = each.spec.scaleTargetRef;
-          return [idOf(kind, { ...each.metadata, name }), { wakes: wakesOnRequest(each) }] as const;
-        }),
+        .map(({ metadata, spec: { scaleTargetRef: target } }) => idOf(target.kind, { ...metadata, name: target.name })),
     );
     for (const kind of workloadKinds as readonly Kind[])
       for (const object of this.of(kind).list()) {
@@ -152,10 +149,7 @@ export class ClusterState implements ObjectView {
     return { byId, byUid };
   }
 
-  #workloadOf(
-    object: Stored<ApiObject>,
-    autoscaled: ReadonlyMap<string, { readonly wakes: boolean }>,
-  ): Workload & { readonly pods: Stored<Pod>[] } {
+  #workloadOf(object: Stored<ApiObject>, autoscaled: ReadonlySet<string>): Workload & { readonly pods: Stored<Pod>[] } {
     const id = idOf(object.kind, object.metadata);
     const template = templateOf(object);
     const objects = { cache: this, withheld: this.withheld };
@@ -163,7 +157,13 @@ export class ClusterState implements ObjectView {
     return {
       ...{ id, object, template, namespace: object.metadata.namespace ?? '', pods: [] },
       isIdle: isIdle(object) && !autoscaled.has(id),
-      isAsleep: specOf(object).replicas === 0 && autoscaled.get(id)?.wakes === true,
+      isAsleep:
+        specOf(object).replicas === 0 &&
+        wakingAutoscaler(
+          object.kind,
+          object,
+          this.of(resources.horizontalPodAutoscalers).list(object.metadata.namespace),
+        ) !== undefined,
       get config() {
         config ??= podConfig(template, objects);
         return config;
