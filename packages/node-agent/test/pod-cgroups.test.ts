@@ -42,7 +42,7 @@ test('a pod gets its memory limit without the CPU controller', async () => {
   expect(read('memory.max')).toBe(String(2 ** 30));
 });
 
-test('the OOM killer is told to kill the whole container', async () => {
+test('the OOM killer is set to kill the whole container', async () => {
   const { commands, read } = hostWith({ 'sandbox/memory.oom.group': '0' });
   await new ContainerProcesses(commands).enableOomGroupKill(1);
   expect(read('sandbox/memory.oom.group')).toBe('1');

@@ -42,7 +42,7 @@ export async function status(client: ApiClient, terminal: Terminal, options: Sta
   return health.state === 'Healthy' ? 0 : 1;
 }
 
-/** A user who may see nothing, for example in a misspelled namespace, must not be told that there is no problem. */
+/** A user who may see nothing, for example in a misspelled namespace, must not get a report without problems. */
 function expectChecks({ controlPlane, hidden, problems }: HealthResponse, namespace: string | undefined): void {
   const isAllHidden = healthKinds.every(({ resource }) => hidden.includes(resource));
   if (!isAllHidden || controlPlane.servers.length > 0 || problems.length > 0) return;
