@@ -10,7 +10,7 @@ import { until } from '../system/support/waiting.ts';
 
 /** Includes the blocks in numbered lists. */
 const pageOf = (name: string) =>
-  blocksOf(readFileSync(`${root}docs/${name}.md`, 'utf8').replaceAll(/^ {3}(?! )/gm, ''));
+  blocksOf(readFileSync(`${root}docs/operations/${name}.md`, 'utf8').replaceAll(/^ {3}(?! )/gm, ''));
 const [backups, restoring] = [pageOf('backup-restore'), pageOf('restoring')];
 const image = 'berth.test/sqlite:1';
 

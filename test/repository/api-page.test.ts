@@ -3,12 +3,12 @@ import { expect, test } from 'vitest';
 import { tablesOf } from './markdown.ts';
 import { readSource } from './source-tree.ts';
 
-const page = readSource('docs/api.md');
-const tables = tablesOf(readSource('docs/kubernetes-differences.md'));
+const page = readSource('docs/reference/api.md');
+const tables = tablesOf(readSource('docs/reference/kubernetes-differences.md'));
 
 function rowsUnder(heading: string): readonly (readonly string[])[] {
   const table = tables.find((each) => each.heading === heading);
-  if (table === undefined) throw new Error(`docs/kubernetes-differences.md has no table under "${heading}"`);
+  if (table === undefined) throw new Error(`docs/reference/kubernetes-differences.md has no table under "${heading}"`);
   return table.rows;
 }
 

@@ -2,7 +2,7 @@ import { expect, test } from 'vitest';
 import { codeOf, tablesOf } from './markdown.ts';
 import { readSource } from './source-tree.ts';
 
-const tables = tablesOf(readSource('docs/berth-in-compose.md'));
+const tables = tablesOf(readSource('docs/reference/berth-in-compose.md'));
 const file = readSource('docker-compose.yml');
 
 test('the page lists the variables of docker-compose.yml with their defaults', () => {

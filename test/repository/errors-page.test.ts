@@ -3,11 +3,11 @@ import { expect, test } from 'vitest';
 import { codeOf, type PageTable, tablesOf } from './markdown.ts';
 import { readSource } from './source-tree.ts';
 
-const tables = tablesOf(readSource('docs/errors.md'));
+const tables = tablesOf(readSource('docs/reference/errors.md'));
 
 function tableUnder(heading: string): PageTable {
   const table = tables.find((each) => each.heading === heading);
-  if (table === undefined) throw new Error(`docs/errors.md has no table under "${heading}"`);
+  if (table === undefined) throw new Error(`docs/reference/errors.md has no table under "${heading}"`);
   return table;
 }
 

@@ -4,14 +4,14 @@ import { codeOf, tablesOf } from './markdown.ts';
 import { readSource } from './source-tree.ts';
 import { metricsOf } from './tables/metric-tables.ts';
 
-// Another test compares docs/metrics.md with what a real server and agent export. Dashboards and alerts may use only
+// Another test compares docs/reference/metrics.md with what a real server and agent export. Dashboards and alerts may use only
 // the metrics on that page.
 
 /** Labels that Prometheus adds to every series, and the bucket label of histograms. */
 const scrapeLabels = ['job', 'instance', 'node', 'zone', 'le'];
 
 const labelsOf = new Map<string, readonly string[]>(
-  tablesOf(readSource('docs/metrics.md'))
+  tablesOf(readSource('docs/reference/metrics.md'))
     .filter(({ columns }) => columns[0] === 'metric')
     .flatMap(({ rows }) => rows.flatMap(metricsOf))
     .flatMap(({ isHistogram, labels, name }) =>
@@ -74,7 +74,9 @@ test('dashboards and alerts use only existing metrics and labels', () => {
 });
 
 test('the monitoring page has a remedy for every alert', () => {
-  const [listed] = tablesOf(readSource('docs/monitoring.md')).filter(({ columns }) => columns[0] === 'alert');
+  const [listed] = tablesOf(readSource('docs/operations/monitoring.md')).filter(
+    ({ columns }) => columns[0] === 'alert',
+  );
   const names = alerts.groups.flatMap(({ rules }) => rules).map(({ alert }) => alert);
   expect(listed?.rows.map(([name = '']) => codeOf(name))).toEqual(names);
 });

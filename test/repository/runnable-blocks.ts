@@ -30,7 +30,7 @@ export const clusterBlocks: ReadonlyMap<string, readonly RunnableBlock[]> = Map.
  * Pages that run on one cluster, in this order, to save its startup time. `npm run up` leaves a running cluster as it
  * is. The tutorial comes first, because it checks that the cluster is healthy.
  */
-const pagesSharingACluster: readonly string[] = ['docs/tutorial.md', 'docs/time-travel.md'];
+const pagesSharingACluster: readonly string[] = ['docs/start/tutorial.md', 'docs/operations/time-travel.md'];
 
 export interface ClusterScript {
   readonly pages: string;

@@ -13,11 +13,11 @@ import { realCluster } from './served-clusters.ts';
 
 const separator = '--- next block ---';
 
-test('the commands of docs/api-with-curl.md print what the page shows', async () => {
+test('the commands of docs/applications/api-with-curl.md print what the page shows', async () => {
   await using cluster = await realCluster();
   await using home = await temporaryDirectory('curl');
   await symlink(kubectlPath(presentReleases().at(-1) ?? '') ?? 'no supported kubectl', join(home.path, 'kubectl'));
-  const blocks = blocksOf(readSource('docs/api-with-curl.md'));
+  const blocks = blocksOf(readSource('docs/applications/api-with-curl.md'));
   const script = blocks.map(({ language, text }) => `${language === 'sh' ? text : ''}\necho '${separator}'`).join('\n');
   const env = {
     PATH: home.path + delimiter + process.env['PATH'],

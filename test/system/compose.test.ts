@@ -37,7 +37,7 @@ const kubeconfig = join(directory, 'kubeconfig');
 const kubectl = new Kubectl({ program, kubeconfig, cacheDir: join(directory, 'kubectl-cache') });
 let before: readonly string[] = [];
 
-/** Removes the cluster with the commands from docs/berth-in-compose.md. */
+/** Removes the cluster with the commands from docs/reference/berth-in-compose.md. */
 async function takeDown(): Promise<void> {
   await compose('stop');
   await compose('run', '--rm', 'cleanup');

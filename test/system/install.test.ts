@@ -9,8 +9,8 @@ import { root } from './support/command.ts';
 import { keepLogText } from './support/kept-logs.ts';
 import { until } from './support/waiting.ts';
 
-/** The code blocks of docs/install.md whose info string names the machines to run them on, in page order. */
-const blocks = blocksOf(readFileSync(`${root}docs/install.md`, 'utf8')).filter(({ words }) =>
+/** The code blocks of docs/start/install.md whose info string names the machines to run them on, in page order. */
+const blocks = blocksOf(readFileSync(`${root}docs/start/install.md`, 'utf8')).filter(({ words }) =>
   words.some((word) => word.startsWith('machine-')),
 );
 

@@ -5,7 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { berthProgram } from '../src/installation.ts';
 import { type CiCluster, configMap, openCiCluster, workload } from './ci-cluster.ts';
 
-const guide = readFileSync(new URL('../../../docs/deploy-from-ci.md', import.meta.url), 'utf8');
+const guide = readFileSync(new URL('../../../docs/applications/deploy-from-ci.md', import.meta.url), 'utf8');
 const job = /```sh\n(set -e.*?)```/s.exec(guide)?.[1] ?? 'false';
 let clusters: readonly CiCluster[];
 let directory: string;

@@ -38,7 +38,7 @@ function composeExample(path: string): Example {
 function pageExamples(path: string): readonly Example[] {
   const blocks = readFileSync(join(root, path), 'utf8').matchAll(/^```yaml\n(.*?)^```/gms);
   return [...blocks].flatMap(([, text = ''], index): readonly Example[] => {
-    const namespace = `${basename(path, '.md').toLowerCase()}-${index}`;
+    const namespace = `${basename(dirname(path)).replace('.', 'top')}-${basename(path, '.md').toLowerCase()}-${index}`;
     if (/^services:/m.test(text)) return [stackExample(namespace, convert(text, { variables }))];
     if (!/^apiVersion:/m.test(text) || notObjects.test(text)) return [];
     return [[namespace, parseManifests(path, text).map(({ object }) => object)]];
@@ -52,7 +52,7 @@ test('a fork of a settled cluster with all examples of the repository writes not
   const examples: readonly Example[] = [
     ['monitoring', monitoring.manifests.map(({ object }) => object)],
     ...find('docker-compose.yml', 'packages/compose/test/files/*.{yaml,json}').map(composeExample),
-    ...find('README.md', 'docs/*.md').flatMap(pageExamples),
+    ...find('README.md', 'docs/{start,applications,operations,reference}/*.md').flatMap(pageExamples),
   ];
   expect(examples.length).toBeGreaterThan(50);
   const { openSimulatedCluster } = await loadForks();

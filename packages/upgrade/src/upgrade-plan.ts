@@ -27,7 +27,7 @@ export interface UpgradePlan {
 }
 
 const backupAgeMsMax = 24 * 3_600_000;
-const manualSteps = 'upgrade it manually (docs/upgrade.md)';
+const manualSteps = 'upgrade it manually (docs/operations/upgrade.md)';
 
 export function planUpgrade(input: PlanInput): UpgradePlan {
   const { machines, slots, target } = input;

@@ -4,7 +4,7 @@ import { code, type PageRow, type TableSource } from './page-rows.ts';
 type AnnotationRule = (typeof annotationTable)[string][number];
 
 export const annotationTables: readonly TableSource[] = Object.entries(annotationTable).map(([heading, rules]) => ({
-  page: 'docs/annotations.md',
+  page: 'docs/reference/annotations.md',
   heading,
   rows: ({ columns }) => rules.map((rule) => rowOf(rule, columns)),
 }));

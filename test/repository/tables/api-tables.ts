@@ -1,7 +1,7 @@
 import { kinds } from '@berth/api';
 import { code, type PageRow, type TableSource } from './page-rows.ts';
 
-const page = 'docs/api.md';
+const page = 'docs/reference/api.md';
 
 export const apiTables: readonly TableSource[] = [
   { page, heading: 'Kinds', rows: kindRows },

@@ -3,7 +3,7 @@ import { serverFlags } from '@berth/control-plane';
 import { agentFlags } from '@berth/node-agent';
 import { code, codes, type PageRow, type TableSource } from './page-rows.ts';
 
-const page = 'docs/cli.md';
+const page = 'docs/reference/cli.md';
 /** A flag that this many commands share, with the same description, is documented once for all of them. */
 const commonFlagMinCommands = 3;
 

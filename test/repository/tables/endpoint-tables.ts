@@ -6,7 +6,7 @@ import {
 } from '../../../packages/control-plane/src/endpoints/endpoint-table.ts';
 import { code, type PageRow, type TableSource } from './page-rows.ts';
 
-const page = 'docs/berth-endpoints.md';
+const page = 'docs/reference/berth-endpoints.md';
 
 export const endpointTables: readonly TableSource[] = [
   ...endpointGroups.map((group) => ({ page, heading: group.title, rows: () => group.endpoints.map(endpointRow) })),

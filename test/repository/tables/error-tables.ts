@@ -2,7 +2,7 @@ import { statusReasons } from '@berth/api';
 import { storeErrors } from '@berth/store';
 import { code, preservedCells, type TableSource } from './page-rows.ts';
 
-const page = 'docs/errors.md';
+const page = 'docs/reference/errors.md';
 const ifYes = (holds: boolean): string => (holds ? 'yes' : '');
 
 export const errorTables: readonly TableSource[] = [

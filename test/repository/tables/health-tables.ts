@@ -3,7 +3,7 @@ import { code, type TableSource } from './page-rows.ts';
 
 export const healthTables: readonly TableSource[] = [
   {
-    page: 'docs/health.md',
+    page: 'docs/reference/health.md',
     heading: 'Problems',
     rows: () =>
       Object.entries(problemCodes).map(([name, { action, meaning, severity }]) => [

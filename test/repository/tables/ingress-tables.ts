@@ -30,4 +30,4 @@ export const ingressTables: readonly TableSource[] = Object.entries({
   Tuning: () => otherRows('tuning'),
   'Policies of other Gateway API controllers': () =>
     Object.entries(securityPolicyFields).map(([resource, fields]) => [code(resource), codes(fields) || 'any']),
-}).map(([heading, rows]) => ({ page: 'docs/ingress-annotations.md', heading, rows }));
+}).map(([heading, rows]) => ({ page: 'docs/reference/ingress-annotations.md', heading, rows }));

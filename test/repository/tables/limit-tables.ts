@@ -3,7 +3,7 @@ import { linksOf, tablesOf } from '../markdown.ts';
 import { readSource } from '../source-tree.ts';
 import type { PageRow, TableSource } from './page-rows.ts';
 
-const page = 'docs/limits.md';
+const page = 'docs/reference/limits.md';
 
 /** The second cell of every row is a number that links to its constant: `[3 MiB](../packages/…/file.ts#bodyBytes)`. */
 export const limitTables: readonly TableSource[] = tablesOf(readSource(page)).map(({ heading }) => ({

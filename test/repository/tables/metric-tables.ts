@@ -15,7 +15,7 @@ const processMetrics = /^(?:process|nodejs)_/;
 /** The last metric to appear: a server registers it when it becomes the leader. */
 const leaderMetric = 'berth_scheduler_binding_seconds';
 
-const page = 'docs/metrics.md';
+const page = 'docs/reference/metrics.md';
 
 export const metricTables: readonly TableSource[] = [
   { page, heading: 'Server metrics', rows: async (existing) => metricRows(existing, await scrapeLeader()) },

@@ -10,7 +10,7 @@ import {
 } from '@berth/compose';
 import { codes, type PageRow, type TableSource } from './page-rows.ts';
 
-const page = 'docs/stacks.md';
+const page = 'docs/reference/stacks.md';
 
 export const stackTables: readonly TableSource[] = [
   { page, heading: 'Service keys with differences', rows: () => rowsWithSupport('served', keyRows(serviceKeys)) },

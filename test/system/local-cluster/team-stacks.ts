@@ -49,7 +49,7 @@ export function teamStacks(cluster: Cluster): void {
     await writeFile(join(directory, 'kubeconfig'), await cluster.berth('user', 'add', 'dev'));
     commands =
       /^## Commands\n[^#]*?```sh\n([^`]+)\n```/m
-        .exec(await readFile(join(root, 'docs/stacks.md'), 'utf8'))?.[1]
+        .exec(await readFile(join(root, 'docs/reference/stacks.md'), 'utf8'))?.[1]
         ?.split('\n') ?? [];
   });
   afterAll(async () => {

@@ -20,7 +20,7 @@ export function team(cluster: Cluster): void {
   });
   const asJane = environment(join(cwd, 'jane.kubeconfig'));
   const runBlock = (word: string, env: Readonly<Record<string, string>>): Promise<string> => {
-    const blocks = blocksOf(readSource('docs/multi-tenancy.md')).filter(({ words }) => words.includes(word));
+    const blocks = blocksOf(readSource('docs/operations/multi-tenancy.md')).filter(({ words }) => words.includes(word));
     const script = blocks.map(({ text }) => text.replaceAll('registry.example/web:1', image)).join('\n');
     return run('sh', ['-euxc', script], { cwd, env, timeoutMs: 300_000 });
   };

@@ -370,7 +370,7 @@ const clusterRules: readonly AnnotationRule[] = [
 ];
 
 /**
- * Every annotation that has an effect, by section of `docs/annotations.md`. Admission and that page are generated from
+ * Every annotation that has an effect, by section of `docs/reference/annotations.md`. Admission and that page are generated from
  * it, and `test/repository/annotations.test.ts` fails when the sources read any other.
  */
 export const annotationTable: Readonly<Record<string, readonly AnnotationRule[]>> = {

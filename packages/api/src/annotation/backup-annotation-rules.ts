@@ -38,7 +38,7 @@ function state(key: string, kinds: readonly string[], effect: string): Annotatio
 export const backupRules: readonly AnnotationRule[] = [
   hook(
     preBackupPrefix,
-    'Runs in the container [before a backup](backup-restore.md#consistent-databases) copies the volumes of the pod.',
+    'Runs in the container [before a backup](../operations/backup-restore.md#consistent-databases) copies the volumes of the pod.',
   ),
   hook(postBackupPrefix, 'Runs in the container after the local copy, also if the backup fails or is interrupted.'),
   {

@@ -14,7 +14,7 @@ export const removeAfterRule: AnnotationRule = {
   kinds: ['Node'],
   schema: { description: 'a duration from `1m` to `365d`', validate: removeAfterError },
   effect:
-    "The node is [removed](adding-nodes.md#nodes-that-come-and-go) once it has been lost this long. While its agent is connected, it follows the agent's `--remove-after`.",
+    "The node is [removed](../operations/adding-nodes.md#nodes-that-come-and-go) once it has been lost this long. While its agent is connected, it follows the agent's `--remove-after`.",
   onInvalid: 'refuse',
   setBy: 'writer',
 };

@@ -12,7 +12,7 @@ export const serviceRules: readonly AnnotationRule[] = [
     'berth.dev/allow-auth-from',
     ['Service'],
     'namespaces, separated by commas, or `*`',
-    'Routes in these namespaces may use it as their [authentication server](multi-tenancy.md#authentication-servers).',
+    'Routes in these namespaces may use it as their [authentication server](../operations/multi-tenancy.md#authentication-servers).',
   ),
   {
     ...rule(
@@ -28,7 +28,7 @@ export const serviceRules: readonly AnnotationRule[] = [
       'berth.dev/needs-port-grant',
       [...balancers, 'ListenerSet'],
       'any text',
-      'Its author lacked the [grant for ports 80 and 443](multi-tenancy.md#ports-80-and-443), and cannot remove this annotation.',
+      'Its author lacked the [grant for ports 80 and 443](../operations/multi-tenancy.md#ports-80-and-443), and cannot remove this annotation.',
     ),
     setBy: 'controller',
   },

@@ -11,7 +11,7 @@ export async function askUpgrade<T>(client: ApiClient, path = '', body?: object)
   } catch (error) {
     if (!(error instanceof ApiFailure && error.code === 404) || error.message.startsWith('nodes "')) throw error;
     throw new Error(
-      `${client.server} is simulated, or runs a release that reports no versions and cannot be upgraded by command: follow the manual steps in docs/upgrade.md`,
+      `${client.server} is simulated, or runs a release that reports no versions and cannot be upgraded by command: follow the manual steps in docs/operations/upgrade.md`,
       { cause: error },
     );
   }

@@ -111,7 +111,8 @@ export const upgradeEndpoints: EndpointGroup = {
       id: 'getUpgrade',
       method: 'GET',
       path: '/upgrade',
-      summary: 'Returns the version of each machine, and the progress of the [upgrade](upgrade.md) and of reboots.',
+      summary:
+        'Returns the version of each machine, and the progress of the [upgrade](../operations/upgrade.md) and of reboots.',
       response: json('UpgradeStatus'),
     },
     {

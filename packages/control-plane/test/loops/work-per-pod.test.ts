@@ -4,7 +4,7 @@ import { LoopCluster, node, webDeployment } from './loop-cluster.ts';
 
 const pods = 100;
 
-// These counts do not depend on the machine. If one rises, pods have become more expensive: see docs/performance.md.
+// These counts do not depend on the machine. If one rises, pods have become more expensive: see docs/reference/performance.md.
 test('the transactions, parsed objects and reconciliations for creating a pod are bounded, also beside many Services', async () => {
   await using cluster = new LoopCluster();
   cluster.start();

@@ -17,7 +17,7 @@ const steps: readonly Step[] = readFileSync(new URL('request-forms.jsonl', impor
   .split('\n')
   .map((line) => JSON.parse(line));
 
-/** Berth's code where it differs on purpose, by a part of the request. `docs/kubernetes-differences.md` lists them. */
+/** Berth's code where it differs on purpose, by a part of the request. `docs/reference/kubernetes-differences.md` lists them. */
 const differences: readonly (readonly [request: RegExp, code: number])[] = [
   [/\?(limit=|timeout=[x5]|timeoutSeconds=x) /, 200],
   [/accept=application%2F\* /, 200],

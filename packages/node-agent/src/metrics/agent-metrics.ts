@@ -33,7 +33,7 @@ export interface AgentMetrics extends AgentInstruments {
   readonly registry: Registry;
 }
 
-/** The agent's metrics; names and meanings are listed in `docs/metrics.md`. */
+/** The agent's metrics; names and meanings are listed in `docs/reference/metrics.md`. */
 export function agentMetrics(gauges: AgentGauges, instruments: AgentInstruments = agentInstruments()): AgentMetrics {
   const registry = new Registry();
   const registers = [registry];

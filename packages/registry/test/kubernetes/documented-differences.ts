@@ -9,7 +9,7 @@ interface Documented {
 
 const any = /./;
 
-/** Each entry belongs to a row of `docs/kubernetes-differences.md`. */
+/** Each entry belongs to a row of `docs/reference/kubernetes-differences.md`. */
 const documented: readonly Documented[] = [
   // Fields that are rejected.
   { what: /rejects|fields/, berth: /not served by Berth|only namespaced sysctls/ },
