@@ -30,7 +30,10 @@ export interface Server extends AsyncDisposable {
   readonly kubeconfigPath: string;
   /** Port of the plain-text metrics listener, if there is one. */
   readonly metricsPort: number | undefined;
-  /** Resolves once there is a leader and this server has read all objects; rejects when the server is closed before. */
+  /**
+   * Resolves once there is a leader, and this server has read all objects and accepts its kubeconfig. Rejects when the
+   * server is closed before.
+   */
   ready(): Promise<void>;
 }
 
@@ -81,7 +84,7 @@ export async function startServer(options: ServerOptions, environment: ServerEnv
     url,
     kubeconfigPath: kubeconfig.path,
     metricsPort: metrics,
-    ready: () => untilReady(context.world, state.readiness, closing.signal),
+    ready: () => untilReady(context.world, state.readiness, kubeconfig, closing.signal),
     async [Symbol.asyncDispose]() {
       closing.abort(new Error(`server ${options.name} is closed`));
       await running.disposeAsync();
@@ -131,6 +134,16 @@ function ownRecord({ options, world }: ServerContext): ServerRecord {
 
 const readinessPollMs = 20;
 
-async function untilReady(world: World, readiness: ServerReadiness, signal: AbortSignal): Promise<void> {
+/** After this time the server is ready without its kubeconfig, so that a store that refuses writes can be repaired. */
+const keyRegistrationMs = 10_000;
+
+async function untilReady(
+  world: World,
+  readiness: ServerReadiness,
+  kubeconfig: AdminKubeconfig,
+  signal: AbortSignal,
+): Promise<void> {
   while (!readiness.ready().every(({ ok }) => ok)) await world.timers.sleep(readinessPollMs, signal);
+  for (let waitedMs = 0; waitedMs < keyRegistrationMs && !kubeconfig.isAccepted(); waitedMs += readinessPollMs)
+    await world.timers.sleep(readinessPollMs, signal);
 }

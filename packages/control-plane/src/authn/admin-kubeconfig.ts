@@ -27,6 +27,8 @@ export interface AdminKubeconfig extends AsyncDisposable {
   readonly path: string;
   /** Resolves when the file matches the currently trusted CAs. */
   follow(): Promise<void>;
+  /** Whether this server accepts the file. A new key is rejected until it is registered. */
+  isAccepted(): boolean;
 }
 
 const checkIntervalMs = 3_600_000;
@@ -119,6 +121,14 @@ class ManagedKubeconfig implements AdminKubeconfig {
   follow(): Promise<void> {
     this.#check();
     return this.#working;
+  }
+
+  isAccepted(): boolean {
+    const present = this.#present;
+    if (present?.identity === undefined) return false;
+    return (
+      this.#options.identityCache.validity(present.identity, certifiedKeyHash(present.certificate)).kind === 'valid'
+    );
   }
 
   #check(): void {

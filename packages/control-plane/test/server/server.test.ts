@@ -1,4 +1,8 @@
+import { writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
 import type { Pod } from '@berth/api';
+import { memoryStore, prefixRange, type Store } from '@berth/store';
+import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
 import { joinCluster } from '../../src/join/join-client.ts';
 import type { Server } from '../../src/server.ts';
@@ -192,4 +196,47 @@ test('a stopping server redirects its agents and frees its ports, and keeps its 
   await second.ready();
   expect((await client.get('/api/v1/namespaces')).status).toBe(200);
   expect(second.kubeconfigPath).toBe(first.kubeconfigPath);
+});
+
+test('a server that has replaced its kubeconfig is ready only when it accepts the new one', async () => {
+  await using own = await temporaryDirectory();
+  const ownPorts = await freePorts(3);
+  const [apiAddress, gatewayAddress, peerAddress] = ownPorts.map((port) => `127.0.0.1:${port}`) as [
+    string,
+    string,
+    string,
+  ];
+  await using store = memoryStore(realWorld, {
+    member: { memberId: '1', name: 's8', apiAddress, gatewayAddress, peerAddress },
+  });
+  const write = store.txn.bind(store);
+  const start = (txn: Store['txn']) => {
+    // The store outlasts each server.
+    Object.assign(store, { txn, [Symbol.asyncDispose]: async () => undefined });
+    const openStore = async () => ({
+      store,
+      memberId: '1',
+      addMember: async () => undefined,
+      abdicate: async () => {},
+    });
+    return startTestServer({ name: 's8', dataDir: own.path, ports: ownPorts, openStore });
+  };
+  const key = '/berth/names/admin/berth-admin@s8';
+  {
+    await using first = await start(write);
+    await first.ready();
+    await expect
+      .poll(async () => (await store.range({ ...prefixRange(key), consistency: { kind: 'linearizable' } })).kvs)
+      .toHaveLength(1);
+  }
+  await writeFile(join(own.path, 'admin.kubeconfig'), '');
+  let refusals = 0;
+  await using second = await start((request, ...rest) =>
+    request.success.some((operation) => 'key' in operation && operation.key === key) && ++refusals <= 2
+      ? Promise.reject(new Error('the store is busy'))
+      : write(request, ...rest),
+  );
+  await second.ready();
+  const { status } = await (await ApiClient.admin(second)).get('/api/v1/namespaces');
+  expect([status, refusals]).toEqual([200, 3]);
 });
