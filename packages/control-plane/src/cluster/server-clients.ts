@@ -1,6 +1,6 @@
-import { channelOptions, connectingMsMax, grpcNetwork, type RpcNetwork, serverV1 } from '@berth/wire';
+import { ConnectionAttempts, channelOptions, grpcNetwork, type RpcNetwork, serverV1 } from '@berth/wire';
 import { type Clock, realWorld } from '@berth/world';
-import { type ChannelCredentials, connectivityState } from '@grpc/grpc-js';
+import type { ChannelCredentials } from '@grpc/grpc-js';
 
 /** A lost server must be detected, and reconnected, within about a second. */
 const serverChannel = channelOptions({
@@ -19,12 +19,10 @@ export class ServerClients implements Disposable {
   readonly #credentials: ChannelCredentials;
   readonly #rpc: RpcNetwork;
   readonly #clients = new Map<string, serverV1.ServerServiceClient>();
-  readonly #clock: Clock;
-  /** For each client that had no connection at its last use, when that was first seen. */
-  readonly #connectingSinceMs = new WeakMap<serverV1.ServerServiceClient, number>();
+  readonly #attempts: ConnectionAttempts;
 
   constructor(credentials: ChannelCredentials, rpc: RpcNetwork = grpcNetwork, clock: Clock = realWorld.clock) {
-    this.#clock = clock;
+    this.#attempts = new ConnectionAttempts(clock);
     this.#rpc = rpc;
     this.#credentials = credentials;
   }
@@ -32,24 +30,12 @@ export class ServerClients implements Disposable {
   /** `gatewayAddress`: `host:port`. */
   to(gatewayAddress: string): serverV1.ServerServiceClient {
     let client = this.#clients.get(gatewayAddress);
-    if (client === undefined || this.#hasStalled(client)) {
+    if (client === undefined || this.#attempts.hasStalled(client)) {
       client?.close();
       client = this.#rpc.connect(serverV1.ServerServiceClient, gatewayAddress, () => this.#credentials, serverChannel);
       this.#clients.set(gatewayAddress, client);
     }
     return client;
-  }
-
-  #hasStalled(client: serverV1.ServerServiceClient): boolean {
-    const state = client.getChannel().getConnectivityState(false);
-    if (state === connectivityState.READY || state === connectivityState.IDLE) {
-      this.#connectingSinceMs.delete(client);
-      return false;
-    }
-    const nowMs = this.#clock.monotonicMs();
-    const sinceMs = this.#connectingSinceMs.get(client) ?? nowMs;
-    this.#connectingSinceMs.set(client, sinceMs);
-    return nowMs - sinceMs >= connectingMsMax;
   }
 
   /**

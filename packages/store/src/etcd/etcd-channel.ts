@@ -1,3 +1,4 @@
+import { ConnectionAttempts } from '@berth/wire';
 import * as etcdV3 from '@berth/wire/etcd';
 import type { World } from '@berth/world';
 import { type ClientDuplexStream, Metadata } from '@grpc/grpc-js';
@@ -12,7 +13,9 @@ import {
 } from './etcd-endpoints.ts';
 import { isLeaderless, storeErrorOf } from './etcd-errors.ts';
 
+/** The clients of one member, which share a connection. */
 interface Clients {
+  readonly endpoint: string;
   readonly kv: etcdV3.KVClient;
   readonly watch: etcdV3.WatchClient;
   readonly lease: etcdV3.LeaseClient;
@@ -27,22 +30,28 @@ export type FreeSpace = () => Promise<boolean>;
 /** Typed calls to an etcd cluster, with failover to the next member. Failures are thrown as `StoreError`. */
 export class EtcdChannel {
   readonly #world: World;
-  readonly #clients: readonly Clients[];
+  readonly #clients: Clients[];
+  readonly #connect: (endpoint: string) => Clients;
+  readonly #attempts: ConnectionAttempts;
   readonly #timeoutMs: number;
   readonly #freeSpace: FreeSpace;
   /** The member on which each stream was opened. */
   readonly #origin = new WeakMap<object, number>();
   #current = 0;
+  #isClosed = false;
 
   constructor(world: World, options: EtcdEndpoints, freeSpace: FreeSpace) {
     const secure = etcdCredentials(options.tls);
     this.#world = world;
     this.#freeSpace = freeSpace;
-    this.#clients = options.endpoints.map((endpoint) => ({
-      kv: new etcdV3.KVClient(endpoint, secure, etcdChannelOptions),
-      watch: new etcdV3.WatchClient(endpoint, secure, etcdChannelOptions),
-      lease: new etcdV3.LeaseClient(endpoint, secure, etcdChannelOptions),
-    }));
+    this.#attempts = new ConnectionAttempts(world.clock);
+    this.#connect = (endpoint) => {
+      const kv = new etcdV3.KVClient(endpoint, secure, etcdChannelOptions);
+      const shared = { channelOverride: kv.getChannel() };
+      const watch = new etcdV3.WatchClient(endpoint, secure, shared);
+      return { endpoint, kv, watch, lease: new etcdV3.LeaseClient(endpoint, secure, shared) };
+    };
+    this.#clients = options.endpoints.map(this.#connect);
     this.#timeoutMs = options.requestTimeoutMs ?? defaultRequestTimeoutMs;
   }
 
@@ -88,14 +97,16 @@ export class EtcdChannel {
   }
 
   close(): void {
-    for (const { kv, watch, lease } of this.#clients) {
-      kv.close();
-      watch.close();
-      lease.close();
-    }
+    this.#isClosed = true;
+    for (const { kv } of this.#clients) kv.close();
   }
 
   get #present(): Clients {
+    const { kv, endpoint } = this.#clients[this.#current] as Clients;
+    if (!this.#isClosed && this.#attempts.hasStalled(kv)) {
+      kv.close();
+      this.#clients[this.#current] = this.#connect(endpoint);
+    }
     return this.#clients[this.#current] as Clients;
   }
 

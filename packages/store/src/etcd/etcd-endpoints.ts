@@ -21,6 +21,8 @@ export const etcdChannelOptions: ReturnType<typeof channelOptions> = channelOpti
   'grpc.keepalive_timeout_ms': 3_000,
   'grpc.initial_reconnect_backoff_ms': 100,
   'grpc.max_reconnect_backoff_ms': 1_000,
+  // A new client must not share the connection attempt of the one that it replaces.
+  'grpc.use_local_subchannel_pool': 1,
 });
 
 export function etcdCredentials(tls: EtcdEndpoints['tls']): ChannelCredentials {

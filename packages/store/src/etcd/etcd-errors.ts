@@ -16,7 +16,8 @@ const byText: readonly (readonly [pattern: RegExp, code: StoreErrorCode])[] = [
 ];
 
 /** A request that surely never left this process. */
-const neverSent = /ECONNREFUSED|ENOTFOUND|No connection established|Name resolution failed|not connected/;
+const neverSent =
+  /ECONNREFUSED|ENOTFOUND|No connection established|Name resolution failed|not connected|closed before call started/;
 
 /** A read can always be retried. A write without a response may have been applied. */
 export function storeErrorOf(error: unknown, what: 'read' | 'write'): StoreError {
