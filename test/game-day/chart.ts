@@ -1,0 +1,151 @@
+import { quantile } from '../bench/scheduler/measure.ts';
+import { eventNames, hasFailed } from './figures.ts';
+import type { EventRecord, GameDayRecord, RequestRecord } from './record.ts';
+
+const [width, left, right] = [1000, 56, 980];
+const [laneHeight, panelHeight, panelGap] = [20, 120, 42];
+const bucketMs = 2_000;
+const colors = { good: '#1a7f5a', bad: '#cf222e', first: '#0b62c4', second: '#b36b00', grey: '#59636e' };
+
+interface Series {
+  readonly name: string;
+  readonly color: string;
+  /** An undefined value interrupts the line. */
+  readonly points: readonly (readonly [atMs: number, value: number | undefined])[];
+}
+
+interface Panel {
+  readonly title: string;
+  readonly series: readonly Series[];
+  readonly isLogarithmic?: true;
+}
+
+type Scale = (atMs: number) => number;
+
+/** Draws requests, latency and replicas over time as SVG, with the events above them. */
+export function chartOf(record: GameDayRecord): string {
+  const endMs = [...record.requests, ...record.events].reduce((latest, each) => Math.max(latest, each.endMs), bucketMs);
+  const x: Scale = (atMs) => Math.round((left + ((right - left) * atMs) / endMs) * 10) / 10;
+  const lanes = lanesOf(record.events, x);
+  const top = 44 + (Math.max(0, ...lanes) + 1) * laneHeight + 28;
+  const panels = panelsOf(record, endMs);
+  const bottom = top + panels.length * (panelHeight + panelGap) - panelGap;
+  const users = record.samples.reduce((most, sample) => Math.max(most, sample.users), 0).toLocaleString('en-US');
+  const title = `A shop in three data centers, with up to ${users} users${record.seed === undefined ? '' : ` (seed ${record.seed})`}`;
+  const minutes = Array.from({ length: Math.floor(endMs / 60_000) + 1 }, (_, minute) => minute);
+  return [
+    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${bottom + 30}" font-family="sans-serif" font-size="12" fill="#1f2328">`,
+    `<title>${title}</title><rect width="100%" height="100%" fill="#fff"/>`,
+    `<text x="${left}" y="24" font-size="16" font-weight="bold">${title}</text>`,
+    ...record.events.map((event, index) => drawEvent(event, x, 44 + (lanes[index] ?? 0) * laneHeight, bottom)),
+    ...panels.map((panel, index) => drawPanel(panel, x, top + index * (panelHeight + panelGap))),
+    ...minutes.map(
+      (minute) =>
+        `<text x="${x(minute * 60_000)}" y="${bottom + 18}" text-anchor="middle" fill="${colors.grey}">${minute} min</text>`,
+    ),
+    '</svg>\n',
+  ].join('\n');
+}
+
+function panelsOf({ requests, samples }: GameDayRecord, endMs: number): readonly Panel[] {
+  const buckets = Map.groupBy(requests, (request) => Math.floor(request.endMs / bucketMs));
+  const over = (value: (bucket: readonly RequestRecord[]) => number | undefined): Series['points'] =>
+    Array.from({ length: Math.floor(endMs / bucketMs) }, (_, index) => [
+      (index + 0.5) * bucketMs,
+      value(buckets.get(index) ?? []),
+    ]);
+  const rate = (isFailure: boolean) =>
+    over((bucket) => (bucket.filter((each) => hasFailed(each) === isFailure).length * 1000) / bucketMs);
+  const latency = (share: number) =>
+    over((bucket) => {
+      const times = bucket.filter((each) => !hasFailed(each)).map((each) => each.endMs - each.startMs);
+      return times.length === 0
+        ? undefined
+        : quantile(
+            times.sort((a, b) => a - b),
+            share,
+          );
+    });
+  return [
+    {
+      title: 'Requests per second',
+      series: [
+        { name: 'successful', color: colors.good, points: rate(false) },
+        { name: 'failed', color: colors.bad, points: rate(true) },
+      ],
+    },
+    {
+      title: 'Latency of successful requests in ms',
+      isLogarithmic: true,
+      series: [
+        { name: 'median', color: colors.first, points: latency(0.5) },
+        { name: '99th percentile', color: colors.second, points: latency(0.99) },
+      ],
+    },
+    {
+      title: 'Replicas of the web service',
+      series: [{ name: 'ready', color: colors.first, points: samples.map(({ atMs, replicas }) => [atMs, replicas]) }],
+    },
+  ];
+}
+
+/** The row of each event, so that no two labels or bars touch. */
+function lanesOf(events: readonly EventRecord[], x: Scale): readonly number[] {
+  const ends: number[] = [];
+  return events.map((event) => {
+    const startX = labelX(event, x);
+    const free = ends.findIndex((end) => end <= startX);
+    const lane = free === -1 ? ends.length : free;
+    ends[lane] = Math.max(x(event.endMs), startX + labelWidth(event));
+    return lane;
+  });
+}
+
+const labelWidth = ({ kind }: EventRecord): number => eventNames[kind].length * 6.8 + 4;
+const labelX = (event: EventRecord, x: Scale): number => Math.min(x(event.startMs), width - labelWidth(event));
+
+/** Shades the event. Of a fault, the time without power or links is darker than the repair. */
+function drawEvent(event: EventRecord, x: Scale, y: number, bottom: number): string {
+  const color = event.fault !== undefined || event.kind === 'bad-canary' ? colors.bad : colors.grey;
+  const shade = (untilMs: number, opacity: number) =>
+    `<rect x="${x(event.startMs)}" y="${y}" width="${(x(untilMs) - x(event.startMs)).toFixed(1)}" height="${bottom - y}" fill="${color}" opacity="${opacity}"/>`;
+  return [
+    shade(event.endMs, 0.07),
+    event.fault === undefined ? '' : shade(event.fault.repairMs, 0.07),
+    `<path d="M${x(event.startMs)} ${y}H${x(event.endMs)}" stroke="${color}" stroke-width="2"/>`,
+    `<text x="${labelX(event, x) + 2}" y="${y + 14}">${eventNames[event.kind]}</text>`,
+  ].join('');
+}
+
+function drawPanel({ title, series, isLogarithmic }: Panel, x: Scale, top: number): string {
+  const most = Math.max(2, ...series.flatMap(({ points }) => points.map(([, value]) => value ?? 0)));
+  const ticks = isLogarithmic
+    ? Array.from({ length: Math.ceil(Math.log10(most)) + 1 }, (_, power) => 10 ** power)
+    : linearTicks(most);
+  const height = (value: number) => (isLogarithmic ? Math.log10(Math.max(1, value)) : value);
+  const y = (value: number) => (top + panelHeight * (1 - height(value) / height(ticks.at(-1) ?? most))).toFixed(1);
+  const pathOf = ({ points }: Series) =>
+    points
+      .map(([atMs, value], index) =>
+        value === undefined ? '' : `${points[index - 1]?.[1] === undefined ? 'M' : 'L'}${x(atMs)} ${y(value)}`,
+      )
+      .join('');
+  const legend = series.map(
+    ({ name, color }) => `<tspan dx="16" fill="${color}" font-weight="normal">― ${name}</tspan>`,
+  );
+  return [
+    `<text x="${left}" y="${top - 10}" font-weight="bold">${title}${legend.join('')}</text>`,
+    ...ticks.map(
+      (tick) =>
+        `<path d="M${left} ${y(tick)}H${right}" stroke="#d1d9e0"/><text x="${left - 6}" y="${y(tick)}" dy="4" text-anchor="end" fill="${colors.grey}">${tick.toLocaleString('en-US')}</text>`,
+    ),
+    ...series.map((each) => `<path d="${pathOf(each)}" fill="none" stroke="${each.color}" stroke-width="1.5"/>`),
+  ].join('\n');
+}
+
+/** At most five round values from 0 to at least `most`. */
+function linearTicks(most: number): readonly number[] {
+  const unit = 10 ** Math.max(0, Math.floor(Math.log10(most / 4)));
+  const step = ([1, 2, 5].find((factor) => factor * unit * 4 >= most) ?? 10) * unit;
+  return Array.from({ length: Math.ceil(most / step) + 1 }, (_, index) => index * step);
+}

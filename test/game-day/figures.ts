@@ -1,0 +1,81 @@
+import type { EventKind, EventRecord, GameDayRecord, RequestRecord } from './record.ts';
+
+export const eventNames: Readonly<Record<EventKind, string>> = {
+  peak: 'peak',
+  'good-canary': 'good canary',
+  'bad-canary': 'bad canary',
+  backup: 'backup during a drain',
+  'power-failure': 'power failure',
+  partition: 'partition',
+  upgrade: 'upgrade of Berth',
+};
+
+export function hasFailed({ status }: RequestRecord): boolean {
+  return status < 200 || status >= 300;
+}
+
+export function overlaps(request: RequestRecord, { startMs, endMs }: EventRecord): boolean {
+  return request.endMs >= startMs && request.startMs <= endMs;
+}
+
+/**
+ * The event that a failed request counts for; undefined between events. Of overlapping events, the bad canary takes only
+ * its own status 500, and a fault takes all other failures.
+ */
+function causeOf(request: RequestRecord, events: readonly EventRecord[]): EventRecord | undefined {
+  const during = events.filter((event) => overlaps(request, event));
+  return (
+    during.find(({ kind }) => kind === 'bad-canary' && request.status === 500) ??
+    during.findLast(({ fault }) => fault !== undefined) ??
+    during.findLast(({ kind }) => kind !== 'bad-canary')
+  );
+}
+
+/** The failed requests of each event, in the order of their ends. */
+export function failuresByEvent({ requests, events }: GameDayRecord): Map<EventRecord | undefined, RequestRecord[]> {
+  const failures = requests.filter(hasFailed).sort((a, b) => a.endMs - b.endMs);
+  return Map.groupBy(failures, (request) => causeOf(request, events));
+}
+
+/**
+ * The time from a fault until the last of some requests that failed before the repair. Undefined if none of them
+ * succeeded between then and the repair.
+ */
+export function recoveryMs(event: EventRecord, requests: readonly RequestRecord[]): number | undefined {
+  const repairMs = event.fault?.repairMs ?? event.endMs;
+  const during = requests.filter(({ endMs }) => endMs >= event.startMs && endMs <= repairMs);
+  const lastMs = during.filter(hasFailed).reduce((latest, { endMs }) => Math.max(latest, endMs), event.startMs);
+  return during.some((request) => request.startMs >= lastMs && !hasFailed(request))
+    ? lastMs - event.startMs
+    : undefined;
+}
+
+/** The time until DNS named other sites, and no longer the failed one. Undefined if that was not before the repair. */
+export function dnsRemovalMs({ samples }: GameDayRecord, { startMs, fault }: EventRecord): number | undefined {
+  if (fault === undefined) return undefined;
+  const during = samples.filter(({ atMs }) => atMs >= startMs && atMs <= fault.repairMs);
+  const last = during.findLastIndex(({ sitesInDns }) => sitesInDns.includes(fault.site));
+  const removed = during.slice(last + 1).find(({ sitesInDns }) => sitesInDns.length > 0);
+  return removed === undefined ? undefined : removed.atMs - startMs;
+}
+
+/** Requests keep failing while failures are at most this far apart. */
+const failureGapMs = 2_000;
+
+/** The longest time for which `berth status` said healthy while requests kept failing. */
+export function falselyHealthyMs({ requests, statuses }: GameDayRecord): number {
+  const failuresMs = requests
+    .filter(hasFailed)
+    .map(({ endMs }) => endMs)
+    .sort((a, b) => a - b);
+  let longestMs = 0;
+  let run: { readonly startMs: number; readonly endMs: number } | undefined;
+  for (const atMs of failuresMs) {
+    if (statuses.findLast((status) => status.atMs <= atMs)?.isHealthy !== true) run = undefined;
+    else {
+      run = { startMs: run !== undefined && atMs - run.endMs <= failureGapMs ? run.startMs : atMs, endMs: atMs };
+      longestMs = Math.max(longestMs, run.endMs - run.startMs);
+    }
+  }
+  return longestMs;
+}

@@ -1,0 +1,68 @@
+// What a game day observed. All times are milliseconds since the start of the load.
+
+export interface RequestRecord {
+  readonly startMs: number;
+  readonly endMs: number;
+  readonly kind: 'read' | 'order';
+  /** The data center whose address the user got from DNS; undefined if DNS gave no address. */
+  readonly site: string | undefined;
+  /** The HTTP status, or 0 without a response. Each attempt is a record of its own. */
+  readonly status: number;
+  /** Why there was no response. */
+  readonly error?: string;
+  /** For a response with an error: the pod that sent it, and the start of its body. */
+  readonly detail?: string;
+}
+
+/** The state of the cluster, about once per second. */
+export interface Sample {
+  readonly atMs: number;
+  readonly users: number;
+  /** Ready web pods; undefined if no server answered. */
+  readonly replicas: number | undefined;
+  /** The data centers whose addresses any name server gave. */
+  readonly sitesInDns: readonly string[];
+}
+
+/** One run of `berth status` for the shop's namespace. */
+export interface StatusSample {
+  readonly atMs: number;
+  readonly isHealthy: boolean;
+  /** The problems or the error that it printed. */
+  readonly problems?: string;
+}
+
+export type EventKind = 'peak' | 'good-canary' | 'bad-canary' | 'backup' | 'power-failure' | 'partition' | 'upgrade';
+
+export interface EventRecord {
+  readonly kind: EventKind;
+  readonly startMs: number;
+  /** When the event was over, including the repair of a fault. */
+  readonly endMs: number;
+  /** For a power failure or a partition: the data center, and when its power or its links returned. */
+  readonly fault?: { readonly site: string; readonly repairMs: number };
+  /** For the bad canary: the largest part of the traffic that it was given, from 0 to 1. */
+  readonly share?: number;
+  /** Why the event did not end as planned. */
+  readonly failure?: string;
+}
+
+export interface OrderComparison {
+  readonly acknowledged: number;
+  readonly stored: number;
+  /** The keys of acknowledged orders that the database lacks, or has under another number. */
+  readonly lost: readonly string[];
+  /** The keys that the database has more than once, or that were acknowledged with two numbers. */
+  readonly duplicated: readonly string[];
+}
+
+export interface GameDayRecord {
+  readonly seed: number | undefined;
+  /** The start of the load in ISO 8601, to find a moment in the logs. */
+  readonly startedAt?: string;
+  readonly requests: readonly RequestRecord[];
+  readonly samples: readonly Sample[];
+  readonly statuses: readonly StatusSample[];
+  readonly events: readonly EventRecord[];
+  readonly orders: OrderComparison;
+}

@@ -1,0 +1,96 @@
+import { expect, test } from 'vitest';
+import type { EventRecord, GameDayRecord, RequestRecord } from './record.ts';
+import { reportOf } from './report.ts';
+
+const sites = ['dc-1', 'dc-2'];
+const upgrade: EventRecord = { kind: 'upgrade', startMs: 10_000, endMs: 30_000 };
+const canary: EventRecord = { kind: 'bad-canary', startMs: 20_000, endMs: 40_000, share: 0.25 };
+const fault = { site: 'dc-1', repairMs: 80_000 };
+const power: EventRecord = { kind: 'power-failure', startMs: 50_000, endMs: 90_000, fault };
+const times = Array.from({ length: 100 }, (_, second) => second);
+
+type StatusAt = (second: number, site: string, kind: RequestRecord['kind']) => number;
+
+/** One read and one order at each site in each second. */
+function recordOf(events: readonly EventRecord[], statusAt: StatusAt = () => 200): GameDayRecord {
+  const requestsAt = (second: number, site: string) =>
+    (['read', 'order'] as const).map((kind) => {
+      const startMs = second * 1000;
+      return { startMs, endMs: startMs + 100, kind, site, status: statusAt(second, site, kind) };
+    });
+  return {
+    seed: undefined,
+    events,
+    requests: times.flatMap((second) => sites.flatMap((site) => requestsAt(second, site))),
+    samples: times.map((second) => ({
+      atMs: second * 1000,
+      users: 2000,
+      replicas: 3,
+      sitesInDns: second < 62 || second > 85 ? sites : ['dc-2'],
+    })),
+    statuses: times.map((second) => ({ atMs: second * 1000, isHealthy: second < 57 || second > 85 })),
+    orders: { acknowledged: 150, stored: 151, lost: [], duplicated: [] },
+  };
+}
+
+const rowOf = (record: GameDayRecord, name: string) =>
+  reportOf(record)
+    .table.split('\n')
+    .find((line) => line.startsWith(`| ${name}`))
+    ?.split(/ *\| */)
+    .slice(2, -1);
+
+test('a power failure has recovery times for reads, orders and DNS', () => {
+  const record = recordOf([power], (second, site, kind) =>
+    second >= 50 && second <= (site === 'dc-1' ? 82 : { read: 52, order: 70 }[kind]) ? 0 : 200,
+  );
+  expect(rowOf(record, 'power failure of dc-1')).toEqual([
+    '164',
+    '90',
+    'recovery at the other sites: reads 2.1 s, orders 20.1 s; site out of DNS 12.0 s; 4 failed after the repair',
+  ]);
+  expect(rowOf(record, '`berth status`')?.[2]).toBe('healthy for at most 6.0 s while requests kept failing');
+  expect(reportOf(record).holds).toBe(true);
+});
+
+test('reads that fail until the repair have no recovery time', () => {
+  const record = recordOf([{ ...power, kind: 'partition' }], (second, site) =>
+    site === 'dc-1' && second >= 50 && second < 80 ? 503 : 200,
+  );
+  expect(rowOf(record, 'partition')?.[2]).toContain('reads 0.0 s, orders 0.0 s; reads inside not before the repair');
+});
+
+test('a bad canary accounts only for its own errors', () => {
+  const failing = (status: number) =>
+    recordOf([upgrade, canary], (second, site, kind) =>
+      second >= 22 && second <= 26 && site === 'dc-1' && kind === 'read' ? status : 200,
+    );
+  expect(rowOf(failing(500), 'bad canary')?.slice(1)).toEqual([
+    '5',
+    'failed 25.0 % of the requests for 4.0 s, with a share of 25.0 %',
+  ]);
+  expect(rowOf(failing(503), 'upgrade')?.[1]).toBe('5');
+  expect([reportOf(failing(500)).holds, reportOf(failing(503)).holds]).toEqual([true, false]);
+});
+
+const good = recordOf([upgrade]);
+test.each<[string, GameDayRecord]>([
+  ['a failure between events', recordOf([upgrade], (second) => (second === 5 ? 0 : 200))],
+  ['a lost order', { ...good, orders: { ...good.orders, lost: ['a'] } }],
+  ['a duplicated order', { ...good, orders: { ...good.orders, duplicated: ['a'] } }],
+  ['no order', { ...good, orders: { ...good.orders, acknowledged: 0 } }],
+  ['no request', { ...good, requests: [] }],
+  ['an unfinished event', recordOf([{ ...upgrade, failure: 'timeout' }])],
+])('a run with %s does not hold', (_, record) => {
+  expect([reportOf(good).holds, reportOf(record).holds]).toEqual([true, false]);
+});
+
+test('the picture names overlapping events in separate rows', () => {
+  const { svg } = reportOf(recordOf([upgrade, canary, power]));
+  const rows = ['upgrade of Berth', 'bad canary', 'power failure'].map(
+    (name) => new RegExp(`y="(\\d+)">${name}<`).exec(svg)?.[1],
+  );
+  expect(rows).toEqual(['58', '78', '58']);
+  expect(svg).toContain('up to 2,000 users');
+  expect(svg).not.toMatch(/NaN|undefined|Infinity/);
+});

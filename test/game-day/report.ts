@@ -1,0 +1,98 @@
+import { chartOf } from './chart.ts';
+import {
+  dnsRemovalMs,
+  eventNames,
+  failuresByEvent,
+  falselyHealthyMs,
+  hasFailed,
+  overlaps,
+  recoveryMs,
+} from './figures.ts';
+import type { EventRecord, GameDayRecord, RequestRecord } from './record.ts';
+
+export interface Report {
+  /** Markdown. */
+  readonly table: string;
+  readonly svg: string;
+  /** Every event ended as planned, no order is wrong, and only faults and the bad canary failed requests. */
+  readonly holds: boolean;
+}
+
+type Row = readonly string[];
+
+const count = (value: number): string => value.toLocaleString('en-US');
+const seconds = (ms: number | undefined): string =>
+  ms === undefined ? 'not before the repair' : `${(ms / 1000).toFixed(1)} s`;
+const percent = (part: number): string => `${(part * 100).toFixed(1)} %`;
+
+export function reportOf(record: GameDayRecord): Report {
+  const { events, orders, requests } = record;
+  const failures = failuresByEvent(record);
+  const between = requests.filter((request) => !events.some((event) => overlaps(request, event)));
+  const rows: readonly Row[] = [
+    ['event', 'requests', 'failed', 'result'],
+    ...events.map((event) => eventRow(record, event, failures.get(event) ?? [])),
+    ['no event', count(between.length), count(failures.get(undefined)?.length ?? 0), ''],
+    [
+      'orders',
+      count(orders.acknowledged),
+      count(orders.lost.length + orders.duplicated.length),
+      `${orders.lost.length} lost, ${orders.duplicated.length} duplicated; the database has ${count(orders.stored)}`,
+    ],
+    ['`berth status`', '', '', `healthy for at most ${seconds(falselyHealthyMs(record))} while requests kept failing`],
+  ];
+  const mayFail = (event: EventRecord | undefined) => event?.fault !== undefined || event?.kind === 'bad-canary';
+  const holds =
+    orders.acknowledged > 0 &&
+    orders.lost.length + orders.duplicated.length === 0 &&
+    failures.keys().every(mayFail) &&
+    events.every((event) => event.failure === undefined && requests.some((request) => overlaps(request, event)));
+  return { table: markdownTable(rows), svg: chartOf(record), holds };
+}
+
+function eventRow(record: GameDayRecord, event: EventRecord, failures: readonly RequestRecord[]): Row {
+  const name = eventNames[event.kind] + (event.fault === undefined ? '' : ` of ${event.fault.site}`);
+  const result =
+    event.failure === undefined ? resultOf(record, event, failures) : `DID NOT END AS PLANNED: ${event.failure}`;
+  return [
+    name,
+    count(record.requests.filter((request) => overlaps(request, event)).length),
+    count(failures.length),
+    result,
+  ];
+}
+
+function resultOf(record: GameDayRecord, event: EventRecord, failures: readonly RequestRecord[]): string {
+  const { fault, kind, share } = event;
+  const [firstMs, lastMs] = [failures[0]?.endMs, failures.at(-1)?.endMs];
+  if (fault !== undefined) {
+    // The failures of an overlapping bad canary say nothing about the recovery from the fault.
+    const own = new Set(failures);
+    const requests = record.requests.filter((request) => own.has(request) || !hasFailed(request));
+    const after = (type: RequestRecord['kind'], place: 'inside' | 'outside') =>
+      seconds(
+        recoveryMs(
+          event,
+          requests.filter((each) => each.kind === type && (each.site === fault.site) === (place === 'inside')),
+        ),
+      );
+    const last =
+      kind === 'partition'
+        ? `reads inside ${after('read', 'inside')}`
+        : `site out of DNS ${seconds(dnsRemovalMs(record, event))}`;
+    const late = failures.filter(({ startMs }) => startMs > fault.repairMs).length;
+    return `recovery at the other sites: reads ${after('read', 'outside')}, orders ${after('order', 'outside')}; ${last}; ${count(late)} failed after the repair`;
+  }
+  if (firstMs === undefined || lastMs === undefined) return `took ${seconds(event.endMs - event.startMs)}`;
+  const during = record.requests.filter(({ endMs }) => endMs >= firstMs && endMs <= lastMs).length;
+  const given = share === undefined ? '' : `, with a share of ${percent(share)}`;
+  return `failed ${percent(failures.length / during)} of the requests for ${seconds(lastMs - firstMs)}${given}`;
+}
+
+function markdownTable(rows: readonly Row[]): string {
+  const cells = rows.map((row) => row.map((cell) => cell.replaceAll(/\s+/g, ' ').replaceAll('|', '\\|')));
+  const widths = [0, 1, 2].map((column) => Math.max(...cells.map((row) => row[column]?.length ?? 0)));
+  const line = (row: Row) => `| ${row.map((cell, column) => cell.padEnd(widths[column] ?? 0)).join(' | ')} |`;
+  const [header = [], ...body] = cells;
+  return [header, [...widths, 3].map((width) => '-'.repeat(width)), ...body].map(line).join('\n');
+}
