@@ -1,6 +1,10 @@
-import { blindMutants } from './blind-mutants.ts';
-import { freshMutants } from './fresh-mutants.ts';
+import { agentMutants } from './agent-mutants.ts';
+import { controlPlaneMutants } from './control-plane-mutants.ts';
+import { controllerMutants } from './controller-mutants.ts';
+import { datastoreMutants } from './datastore-mutants.ts';
 import type { Mutant } from './mutant.ts';
+import { registryMutants } from './registry-mutants.ts';
+import { schedulerMutants } from './scheduler-mutants.ts';
 
 type Replacement = readonly [file: string, find: string, replace: string];
 
@@ -10,93 +14,8 @@ function mutant(id: string, bug: string, ...replacements: readonly Replacement[]
 }
 
 const gateway = 'control-plane/src/gateway';
-const lifecycle = 'controllers/src/node-lifecycle';
 
-/** Bugs that released versions had. Each mutant takes the fix out again. */
-const formerBugs: readonly Mutant[] = [
-  mutant('C1', 'a server that is cut off from the other servers keeps its agents', [
-    'control-plane/src/composition/gateway-core.ts',
-    'impairment: () => contact.impairment,',
-    '',
-  ]),
-  mutant('C2', 'tolerations keep running during an outage of all nodes', [
-    `${lifecycle}/node-lifecycle-controller.ts`,
-    'heldMs || outageDelayMs(view, now, settings.newLeaderGraceMs) || evictionDelayMs(name, toleratedMs, view, now)',
-    'outageDelayMs(view, now, settings.newLeaderGraceMs)',
-  ]),
-  mutant(
-    'C3',
-    'running pods leave their Services when their nodes lose the servers',
-    ['controllers/src/endpoints/service-pods.ts', 'pods.some(isReady) ? isReady : wasReadyWhenDisconnected', 'isReady'],
-    [`${lifecycle}/pod-marking.ts`, 'isCommonOutage ? outageDelayMs(view, now, outageRecoveryMs) : 0', '0'],
-  ),
-  mutant('C4', 'a changed retention policy misses the claims that have no pod', [
-    'controllers/src/stateful-set/stateful-claims.ts',
-    'if (ordinal === undefined || isDeleting(claim)) return [];',
-    'if (ordinal === undefined || isDeleting(claim) || useOf(ordinal).pod === undefined) return [];',
-  ]),
-  mutant('C5', 'a Recreate rollout waits for the pods of a lost node', [
-    'controllers/src/deployment/recreation.ts',
-    "presences.every(({ kind }) => kind === 'lost')",
-    'presences.length === 0',
-  ]),
-  mutant('C6', 'a ReplicaSet over its quota retries without a back-off', [
-    'controllers/src/replica-set/replica-set-status.ts',
-    'if (findCondition(conditions, failureCondition)?.reason === reason) return conditions;',
-    '',
-  ]),
-];
-
-/** Bugs that were written together with the simulation. */
-const plantedBugs: readonly Mutant[] = [
-  mutant('P1', 'an agent does not report its pods again in a new session', [
-    'node-agent/src/session/report-queue.ts',
-    'for (const uid of this.#pods.keys()) this.#waiting.add(uid);',
-    '',
-  ]),
-  mutant('P3', 'the gateway does not send a changed Secret', [
-    `${gateway}/node-assignment.ts`,
-    'if (object === config.sent) return [];',
-    'if (object === config.sent || (object !== undefined && config.sent !== undefined)) return [];',
-  ]),
-  mutant('P4', 'the gateway does not tell an agent to drop a Secret that its pods no longer use', [
-    `${gateway}/node-assignment.ts`,
-    'if (config.sent === undefined) return messages;',
-    'return messages;',
-  ]),
-  mutant('P5', 'the leader keeps the sessions of a server that it has lost', [
-    'control-plane/src/cluster/server-service.ts',
-    'directory.lose(serverName);',
-    '',
-  ]),
-  mutant('P6', 'a follower does not report its existing sessions to a new leader', [
-    'control-plane/src/cluster/session-reporter.ts',
-    'this.#send(true, gateway.sessions());',
-    'this.#send(true, []);',
-  ]),
-  mutant('P8', 'the log acknowledges entries without a sync', [
-    'store/src/consensus/log-database.ts',
-    'write({ sync: true })',
-    'write({ sync: false })',
-  ]),
-  mutant('P10', 'a deleted Service keeps its addresses allocated', [
-    'registry/src/transaction/allocation-pool.ts',
-    "return { kind: 'delete', from: this.#prefix + item };",
-    "return { kind: 'delete', from: item };",
-  ]),
-  mutant('P11', 'a node keeps the endpoints of nodes that it cannot reach', [
-    'node-agent/src/network/endpoint-choice.ts',
-    'if (reach.unreachableNodes.has(nodeName)) return false;',
-    '',
-  ]),
-  mutant('P12', 'an unreachable node is never probed again', [
-    'node-agent/src/overlay/reach-tracker.ts',
-    'if (isDue && !probed.has(name))',
-    'if (false)',
-  ]),
-];
-
-/** Bugs that released versions had in overlapping operations. */
+/** Bugs in overlapping operations. */
 const operationBugs: readonly Mutant[] = [
   mutant('O1', "a maintenance takes the cordon of another one for the user's, so the node stays cordoned", [
     'controllers/src/maintenance/node-cordon.ts',
@@ -131,7 +50,7 @@ const operationBugs: readonly Mutant[] = [
   mutant(
     'O6',
     'backups and standby copies share no lock, and a post hook that meets a pause is dropped',
-    // As before the fix, a backup relies on its hooks alone, and the pause of a standby copy includes a transfer.
+    // A backup relies on its hooks alone, and the pause of a standby copy includes a transfer.
     ['api/src/core/v1/backup-annotations.ts', 'backupPauseSecondsDefault = 5', 'backupPauseSecondsDefault = 0'],
     [
       'node-agent/src/suspension/pod-suspension.ts',
@@ -228,10 +147,12 @@ const wakeBugs: readonly Mutant[] = [
 
 /** The bugs that the simulation of the whole cluster must find. */
 export const clusterMutants: readonly Mutant[] = [
-  ...formerBugs,
-  ...plantedBugs,
-  ...blindMutants,
-  ...freshMutants,
+  ...datastoreMutants,
+  ...registryMutants,
+  ...schedulerMutants,
+  ...controllerMutants,
+  ...controlPlaneMutants,
+  ...agentMutants,
   ...operationBugs,
   ...canaryBugs,
   ...wakeBugs,
