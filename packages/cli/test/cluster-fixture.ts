@@ -54,6 +54,7 @@ export interface ClusterFixture extends AsyncDisposable {
   readonly store: MemoryStore;
   readonly client: ApiClient;
   readonly kubeconfig: string;
+  readonly gatewayAddress: string;
   readonly dataDir: string;
   /** Writes a file into the fixture's directory and returns its path. */
   file(name: string, content: string): Promise<string>;
@@ -105,6 +106,7 @@ export async function openCluster({
     client,
     dataDir,
     kubeconfig: server.kubeconfigPath,
+    gatewayAddress: address(gateway),
     async file(name, content) {
       await writeFile(join(directory, name), content);
       return join(directory, name);

@@ -1,5 +1,6 @@
 import { writeFile } from 'node:fs/promises';
 import { type HealthResponse, type ProblemCode, problemCodes } from '@berth/api';
+import { joinCluster } from '@berth/control-plane';
 import { StoreError } from '@berth/store';
 import { realWorld, type World } from '@berth/world';
 import { expect, test } from 'vitest';
@@ -11,6 +12,7 @@ import { patchSettings } from '../src/commands/network-settings.ts';
 import { status } from '../src/commands/status.ts';
 import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
 import { EmbeddedServers } from './embedded-servers.ts';
+import { ObservingNode } from './isolation/observing-node.ts';
 
 /** A cluster of one server whose clock, disk, heap and store report what the test sets. */
 interface Fixture extends ClusterFixture {
@@ -540,8 +542,47 @@ test('berth status reports the problems of other servers', async () => {
   for (const [code, line] of Object.entries(onSeveralServers)) await expectProblem(client, code, line);
 });
 
+test('berth status reports a route whose ready pods fail requests, until those pods are gone', async () => {
+  await using fixture = await openFixture();
+  const { client, create, gatewayAddress, server } = fixture;
+  const { token } = await client.json<{ token: string }>({
+    method: 'POST',
+    path: '/berth/v1/tokens',
+    body: { role: 'agent' },
+  });
+  using node = new ObservingNode(gatewayAddress, await joinCluster({ url: server.url, token, name: 'n1' }));
+  await expect.poll(() => client.json({ path: '/api/v1/nodes/n1' })).toBeDefined();
+  await create(`${core}/pods`, boundPod);
+  await fixture.setStatus(`${core}/pods/web`, { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] });
+  const counts = { failing: [100, 5], few: [4, 4], rare: [1_000, 9] } as const;
+  for (const name of Object.keys(counts)) {
+    const spec = {
+      rules: [{ host: `${name}.test` }],
+      defaultBackend: { service: { name: 'web', port: { number: 80 } } },
+    };
+    await create('/apis/networking.k8s.io/v1/namespaces/default/ingresses', { metadata: { name }, spec });
+  }
+  const row = { kind: 'Ingress', namespace: 'default', serviceNamespace: 'default', service: 'web', pod: 'web' };
+  const rest = { revision: '', responseMs: 0, windowMs: 30_000 };
+  node.reportTraffic(
+    Object.entries(counts).map(([route, [requests, errors]]) => ({ ...row, ...rest, route, requests, errors })),
+  );
+  await expectProblem(
+    client,
+    'RequestsFailing',
+    /^! Warning ingress default\/failing: ready pods of Service web failed 5 of 100 requests/,
+  );
+  const failing = async (namespace: string) =>
+    (await client.json<HealthResponse>({ path: '/berth/v1/health', query: { namespace } })).problems
+      .filter(({ code }) => code === 'RequestsFailing')
+      .map(({ subject }) => subject.name);
+  expect([await failing('default'), await failing('other')]).toEqual([['failing'], []]);
+  await client.json({ method: 'DELETE', path: `${core}/pods/web` });
+  await expect.poll(() => failing('default')).toEqual([]);
+});
+
 test('every problem of the health model is provoked by a test', () => {
-  const provoked = [...Object.keys(provocations), ...Object.keys(onSeveralServers)];
+  const provoked = [...Object.keys(provocations), ...Object.keys(onSeveralServers), 'RequestsFailing'];
   expect(provoked.toSorted()).toEqual(Object.keys(problemCodes).toSorted());
 });
 

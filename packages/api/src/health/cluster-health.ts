@@ -1,5 +1,6 @@
 import { type HealthReport, healthReportExpiryMs } from '../berth/v1/health-report.ts';
 import type { Pod } from '../core/v1/pod.ts';
+import type { RouteTraffic } from '../ingress/proxy-section.ts';
 import type { Kind } from '../kind/kind.ts';
 import * as resources from '../resources.ts';
 import { volumeFaultOf } from '../storage/v1/volume-faults.ts';
@@ -15,7 +16,7 @@ import {
   subjectText,
   worstState,
 } from './health-problem.ts';
-import { networkHealthKinds, networkProblems } from './network-health.ts';
+import { networkHealthKinds, networkProblems, trafficProblems } from './network-health.ts';
 import { isNodeReady, nodeProblems, zoneOfNode } from './node-health.ts';
 import { inspectStandbys, type StandbyHealth } from './standby-health.ts';
 import { inspectWorkloads, type WorkloadReplicas } from './workload-health.ts';
@@ -97,8 +98,13 @@ export interface ZoneHealth {
   readonly state: HealthState;
 }
 
-/** Evaluates the health model over the objects that `list` returns. */
-export function clusterHealth(list: ListObjects, controlPlane: ControlPlaneHealth, nowMs: number): ClusterHealth {
+/** Evaluates the health model over the objects that `list` returns, and the recent traffic of the ingress proxies. */
+export function clusterHealth(
+  list: ListObjects,
+  controlPlane: ControlPlaneHealth,
+  nowMs: number,
+  traffic: readonly RouteTraffic[] = [],
+): ClusterHealth {
   const outage = controlPlane.problems.find(({ code }) => code === 'NoLeader' || code === 'WritesFailing');
   const inspected = inspectWorkloads(list, nowMs, outage);
   const { problems: staleStandbys, standbys } = inspectStandbys(list, nowMs);
@@ -108,6 +114,7 @@ export function clusterHealth(list: ListObjects, controlPlane: ControlPlaneHealt
     ...nodeProblems(list(resources.nodes)),
     ...inspected.problems,
     ...networkProblems(list),
+    ...trafficProblems(list, traffic),
     ...lostClaims(list),
     ...unavailableVolumes(list),
     ...backupProblems(list, nowMs),

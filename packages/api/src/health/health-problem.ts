@@ -70,6 +70,7 @@ export type ProblemCode =
   | 'PodStuckTerminating'
   | 'RouteNotServed'
   | 'RouteDegraded'
+  | 'RequestsFailing'
   | 'LoadBalancerCondition'
   | 'PublicDnsDegraded'
   | 'PolicyOverLimit'
@@ -212,6 +213,10 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   RouteDegraded: warning(
     'An Entrance, Ingress, Gateway or route has a problem with a host, a certificate, a backend or a proxy.',
     'Remove the cause in the message. "berth describe {object}" lists all causes.',
+  ),
+  RequestsFailing: warning(
+    'Ready pods failed at least 1 % and at least 5 of the requests of an Ingress or route in the last 30 seconds.',
+    "Read the logs of the Service's pods, and check the services that they depend on.",
   ),
   PublicDnsDegraded: warning(
     'The public DNS zone has no name server, or one of them cannot answer.',

@@ -1,6 +1,7 @@
 import type { Entrance } from '../berth/v1/entrance.ts';
 import type { Service } from '../core/v1/service.ts';
 import { type Gateway, type GatewayRoute, gatewayGroup } from '../gateway/gateway-objects.ts';
+import type { RouteTraffic } from '../ingress/proxy-section.ts';
 import { ingressStatusOf, isProblemCondition } from '../ingress/route-status.ts';
 import type { ApiObject } from '../kind/api-object.ts';
 import type { Kind } from '../kind/kind.ts';
@@ -8,7 +9,9 @@ import type { Condition } from '../meta/v1/condition.ts';
 import { gatewayOfService } from '../network/balancer-owner.ts';
 import { policyExcesses } from '../network-policy/policy-budget.ts';
 import * as resources from '../resources.ts';
+import { sumOfRequests } from '../rollout/step-traffic.ts';
 import { type HealthProblem, healthProblem, type ListObjects, type ProblemSubject } from './health-problem.ts';
+import { isPodReady } from './pod-health.ts';
 
 /** These kinds have no entry in `resources`. The result has only what is needed to list their objects. */
 function gatewayKind<T extends ApiObject>(kind: string): Kind<T> {
@@ -58,6 +61,36 @@ export function networkProblems(list: ListObjects): readonly HealthProblem[] {
       healthProblem('PolicyOverLimit', subjectOf(policy), `the policy allows nothing: ${excess}`),
     ),
   ];
+}
+
+const failedRequestsMin = 5;
+const failedShareMin = 0.01;
+
+/**
+ * The routes whose requests fail although the pods are ready. Other pods have their own problems, and a pod that was
+ * replaced no longer counts. `list` also decides which traffic a user sees.
+ */
+export function trafficProblems(list: ListObjects, traffic: readonly RouteTraffic[]): readonly HealthProblem[] {
+  if (!traffic.some(({ errors }) => errors > 0)) return [];
+  const keyOf = ({ metadata }: ApiObject) => `${metadata.namespace}/${metadata.name}`;
+  const ready = new Set(
+    list(resources.pods)
+      .filter((pod) => isPodReady(pod) && pod.metadata.deletionTimestamp === undefined)
+      .map(keyOf),
+  );
+  const byRoute = Map.groupBy(
+    traffic.filter(({ pod, serviceNamespace }) => ready.has(`${serviceNamespace}/${pod}`)),
+    ({ kind, namespace, route }) => `${kind} ${namespace}/${route}`,
+  );
+  return [...list(resources.ingresses), ...routeKinds.flatMap((kind) => list(kind))].flatMap((route) => {
+    const byService = Map.groupBy(byRoute.get(`${route.kind} ${keyOf(route)}`) ?? [], ({ service }) => service);
+    const messages = [...byService].flatMap(([service, rows]) => {
+      const { errors, requests } = sumOfRequests(rows);
+      if (errors < failedRequestsMin || errors < requests * failedShareMin) return [];
+      return `ready pods of Service ${service} failed ${Math.round(errors)} of ${Math.round(requests)} requests in the last 30 s`;
+    });
+    return messages.length === 0 ? [] : healthProblem('RequestsFailing', subjectOf(route), summaryOf(messages));
+  });
 }
 
 function subjectOf({ kind, metadata: { name = '', namespace = '' } }: ApiObject): ProblemSubject {

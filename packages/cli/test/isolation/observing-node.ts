@@ -6,6 +6,7 @@ import {
   policySection,
   proxySection,
   publicDnsSection,
+  type RouteTraffic,
 } from '@berth/api';
 import { realWorld } from '@berth/world';
 import {
@@ -24,6 +25,7 @@ export class ObservingNode implements Disposable {
   readonly #agent: ScriptedAgent;
   readonly #following: Disposable;
   #isContinued = false;
+  #traffic: readonly RouteTraffic[] = [];
 
   constructor(address: string, identity: AgentIdentity) {
     this.#agent = new ScriptedAgent(address, 'n1', identity);
@@ -47,6 +49,11 @@ export class ObservingNode implements Disposable {
     this.#agent.send({ $case: 'sectionReport', value: { name: publicDnsSection.name, json: JSON.stringify(report) } });
   }
 
+  reportTraffic(traffic: readonly RouteTraffic[]): void {
+    this.#traffic = traffic;
+    this.#reportProxy();
+  }
+
   #follow(): void {
     for (const message of this.#agent.received.splice(0)) if (message.$case === 'section') this.#apply(message.value);
   }
@@ -67,11 +74,14 @@ export class ObservingNode implements Disposable {
     this.#isContinued = hasMoreParts;
     if (hasMoreParts) return;
     this.#agent.send({ $case: 'sectionApplied', value: { name, version } });
-    if (name !== proxySection.name) return;
+    if (name === proxySection.name) this.#reportProxy();
+  }
+
+  #reportProxy(): void {
     const all = [...this.proxy.values()];
     const ports = all.flatMap((entry) => (entry.kind === 'binding' ? entry.port : []));
     const challenges = all.flatMap((entry) => (entry.kind === 'challenge' ? entry.token : []));
-    const json = JSON.stringify({ status: { state: 'ready', ports, challenges, faults: {} }, traffic: [] });
-    this.#agent.send({ $case: 'sectionReport', value: { name, json } });
+    const json = JSON.stringify({ status: { state: 'ready', ports, challenges, faults: {} }, traffic: this.#traffic });
+    this.#agent.send({ $case: 'sectionReport', value: { name: proxySection.name, json } });
   }
 }

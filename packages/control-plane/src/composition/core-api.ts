@@ -98,7 +98,16 @@ function coreRoutes(app: FastifyInstance, server: HandlerDependencies, core: Cor
   const { monitor, schedulers, tokens, usage } = ports;
   const { clock, timers } = world;
   serverRoutes(app, { store, self });
-  clusterHealthRoutes(app, { cache, authorize, monitor, clock, clusterId: store.clusterId, serverName: self.name });
+  const traffic = () => usage.traffic.rows();
+  clusterHealthRoutes(app, {
+    cache,
+    authorize,
+    monitor,
+    traffic,
+    clock,
+    clusterId: store.clusterId,
+    serverName: self.name,
+  });
   usageRoutes(app, { cache, directory: usage, clock });
   usageHistoryRoutes(app, { queries: new HistoryQueries(ports.usageHistory, cache), authorize, kinds: registry.kinds });
   customMetricsRoutes(app, {

@@ -1,4 +1,4 @@
-import { clusterHealth } from '@berth/api';
+import { clusterHealth, type RouteTraffic } from '@berth/api';
 import { certificateMetrics } from '../acme/certificate-secrets.ts';
 import type { ServerClients } from '../cluster/server-clients.ts';
 import { ControlPlaneMonitor } from '../health/control-plane-monitor.ts';
@@ -20,6 +20,7 @@ export function openHealth(
   { certificate, metrics, options, resources, trust, world }: ServerContext,
   { admissionFailures, cache, faults, readiness, self, store }: ServerState,
   clients: ServerClients,
+  traffic: () => readonly RouteTraffic[],
   starting: AsyncDisposableStack,
 ): ControlPlaneMonitor {
   const monitor = new ControlPlaneMonitor({
@@ -37,7 +38,8 @@ export function openHealth(
     certificateCheck(() => ({ server: certificate.current.certificate, ca: trust.issuer.certificate }), world.clock),
     ...(faults === undefined ? [] : [storeCheck(faults)]),
   );
-  const check = async () => clusterHealth((kind) => cache.of(kind).list(), await monitor.check(), world.clock.wallMs());
+  const check = async () =>
+    clusterHealth((kind) => cache.of(kind).list(), await monitor.check(), world.clock.wallMs(), traffic());
   starting.use(healthMetrics(metrics, check));
   certificateMetrics(metrics, cache);
   return monitor;

@@ -21,6 +21,7 @@ import type { OpenStream } from '../http/stream-port.ts';
 import type { OpenTunnel } from '../http/tunnel-port.ts';
 import { writeNetworkFacts } from '../overlay/network-facts-writer.ts';
 import { publicDnsProblems } from '../public-dns/name-server-reports.ts';
+import type { TrafficDirectory } from '../usage/traffic-directory.ts';
 import type { UsageDirectory } from '../usage/usage-directory.ts';
 import type { HistoryRecovery } from '../usage-history/history-recovery.ts';
 import type { UsageHistory } from '../usage-history/usage-history.ts';
@@ -57,7 +58,9 @@ export async function openNodes(
   const { cache, events, identities, readiness, registry, self, store, tokens, nodeStreams } = state;
   const { identityCache } = identities;
   const clients = starting.use(new ServerClients(grpcChannelCredentials(certificate, identityCache)));
-  const monitor = openHealth(context, state, clients, starting);
+  // The metrics can be scraped before the gateway exists.
+  let traffic: TrafficDirectory | undefined;
+  const monitor = openHealth(context, state, clients, () => traffic?.rows() ?? [], starting);
   // The listener accepts calls before the history exists.
   let recovery: HistoryRecovery | undefined;
   const { gateway, directory, usage, clocks, otherGateways } = await openGatewayCore(
@@ -90,6 +93,7 @@ export async function openNodes(
   );
   const recording = openUsageHistory(context, state, { clients, gateway, otherGateways, usage }, starting);
   ({ recovery } = recording);
+  ({ traffic } = usage);
   monitor.add(clockCheck(clocks));
   monitor.addForCluster(() => publicDnsProblems({ cache, reports: gateway.feeds.reports }));
   const isConnected = (nodeName: string) => gateway.hasSession(nodeName);

@@ -6,6 +6,7 @@ import {
   healthKinds,
   type Kind,
   type ListObjects,
+  type RouteTraffic,
 } from '@berth/api';
 import { type ObjectCache, type Query, queryText, type Requester } from '@berth/registry';
 import type { Clock } from '@berth/world';
@@ -17,6 +18,7 @@ import type { ControlPlaneMonitor } from './control-plane-monitor.ts';
 export interface ClusterHealthRoutesOptions {
   readonly cache: Pick<ObjectCache, 'of' | 'revision'>;
   readonly monitor: Pick<ControlPlaneMonitor, 'check'>;
+  readonly traffic: () => readonly RouteTraffic[];
   readonly authorize: Authorize;
   readonly clock: Pick<Clock, 'wallMs'>;
   readonly clusterId: string;
@@ -35,7 +37,8 @@ export function clusterHealthRoutes(app: FastifyInstance, options: ClusterHealth
       monitor.check(),
       authorize(requester, { verb: 'get', path: '/berth/v1/servers' }),
     ]);
-    const health = clusterHealth(list, seesServers ? controlPlane : withoutDetails(controlPlane), clock.wallMs());
+    const visible = seesServers ? controlPlane : withoutDetails(controlPlane);
+    const health = clusterHealth(list, visible, clock.wallMs(), options.traffic());
     return { clusterId, servedBy: serverName, revision: cache.revision, hidden, ...health };
   });
 }
