@@ -153,7 +153,9 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   ];
   const allowance = new ImageAllowance(host.engine, (namespace) => work.imageCleaner.makeRoom(namespace));
   const { architecture } = host.engineFacts.fixed;
-  const images = { engine: host.engine, architecture, allowance, provide: work.images.provide.bind(work.images) };
+  const onLoaded = (namespace: string | undefined) => work.podManager.imageLoaded(namespace);
+  const provide = work.images.provide.bind(work.images);
+  const images = { engine: host.engine, architecture, allowance, onLoaded, provide };
   const kubelet = nodeEndpoints({ options, work, metrics, identity: () => identityRef.current, world });
   const containersOf = (uid: string) => work.containers.ofPod(uid);
   // Users take this state as the confirmation of a policy, so a boot must not return to a weaker one.

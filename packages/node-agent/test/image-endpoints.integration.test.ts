@@ -37,7 +37,9 @@ let engine: ImageStore;
 let config: ConfigStore;
 let provider: EngineImageProvider;
 let pages: Pages;
+let loadedFor: (string | undefined)[];
 beforeEach(async () => {
+  loadedFor = [];
   engine = new ImageStore();
   config = new ConfigStore();
   const events = { emit: () => undefined };
@@ -49,6 +51,7 @@ beforeEach(async () => {
         engine,
         architecture: 'amd64',
         allowance: new ImageAllowance(engine, async () => undefined),
+        onLoaded: (namespace) => loadedFor.push(namespace),
         provide: provider.provide.bind(provider),
       },
     }),
@@ -67,6 +70,7 @@ test('an administrator sends a node an image under any name', async () => {
   expect(await pages.ask('/images', await archiveOf(savedImage('x', 'web:1')))).toEqual([200, 'loaded']);
   expect(await pages.ask('/images?name=web:1')).toEqual([200, 'web:1']);
   expect(await listed('/images')).toEqual(['web:1']);
+  expect(loadedFor).toEqual([undefined]);
 });
 
 test("a namespace's images have a total size limit, which does not affect other namespaces", async () => {
@@ -80,6 +84,7 @@ test("a namespace's images have a total size limit, which does not affect other 
   expect(await pages.ask(`/images/team/load?name=${own}&content=files`, 'files')).toEqual(rejected);
   const archive = await archiveOf(savedImage('d'));
   expect(await pages.ask('/images/other/load?name=berth.local/other/web:1', archive)).toEqual([200, 'loaded']);
+  expect(loadedFor).toEqual(['team', 'team', 'team', 'other']);
 });
 
 test('the client gets the error of the engine for a rejected image', async () => {

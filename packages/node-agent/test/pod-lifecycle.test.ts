@@ -302,3 +302,21 @@ test('a running pod follows changes of its readiness gate', async () => {
     expect(conditionsOf(node)['Ready']).toBe(status);
   }
 });
+
+test('a pod that waits for an image starts as soon as one is loaded for its namespace', async () => {
+  await using node = new FakeNode();
+  let isLoaded = false;
+  const ensure = async () => {
+    if (!isLoaded) throw new PodStepError('ErrImageNeverPull', 'not loaded');
+  };
+  await node.boot({ images: { ensure } });
+  node.podManager.assign(aPod());
+  await node.world.advance(100 * second);
+  isLoaded = true;
+  const phaseAfterLoad = async (namespace: string) => {
+    node.podManager.imageLoaded(namespace);
+    await node.world.advance(10);
+    return node.status('web-1').phase;
+  };
+  expect([await phaseAfterLoad('other'), await phaseAfterLoad('default')]).toEqual(['Pending', 'Running']);
+});

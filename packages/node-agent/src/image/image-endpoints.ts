@@ -17,6 +17,8 @@ export interface ImageEndpointsOptions {
   readonly engine: Pick<Engine, 'importImage' | 'inspectImage' | 'listImages' | 'loadImages' | 'tagImage'>;
   readonly architecture: string;
   readonly allowance: ImageAllowance;
+  /** The namespace is undefined for the images of an administrator. */
+  readonly onLoaded: (namespace: string | undefined) => void;
   /** Finds a shared image as a pod with these pull secrets would, and pulls it if the request says so. */
   readonly provide: (
     request: ImageInspection,
@@ -77,10 +79,14 @@ interface Call {
   readonly signal: AbortSignal;
 }
 
-async function handleClusterImages({ engine }: ImageEndpointsOptions, { method, query, upload }: Call): Promise<Reply> {
+async function handleClusterImages(
+  { engine, onLoaded }: ImageEndpointsOptions,
+  { method, query, upload }: Call,
+): Promise<Reply> {
   const name = query.get('name') ?? '';
   if (method === 'POST') {
     await engine.loadImages(Readable.from(upload));
+    onLoaded(undefined);
     return [200, 'loaded'];
   }
   if (method !== 'GET') return [405, 'method not allowed: use GET to list images and POST to load them'];
@@ -103,6 +109,7 @@ async function handleNamespaceImages(
     }
     case 'POST load':
       await options.allowance.load(namespace, call.upload, (upload) => load(options, { ...call, upload }, owner));
+      options.onLoaded(namespace);
       return [200, 'loaded'];
     case 'POST inspect': {
       const request = await inspectionOf(call.upload);

@@ -108,6 +108,13 @@ export class PodManager implements Disposable {
     for (const worker of this.#workers.values()) worker.retry();
   }
 
+  /** Retries the pods that wait for an image, after one was loaded for this namespace or, without one, for all. */
+  imageLoaded(namespace: string | undefined): void {
+    for (const worker of this.#workers.values()) {
+      if (namespace === undefined || worker.pod?.metadata.namespace === namespace) worker.retryImages();
+    }
+  }
+
   /** Wakes terminating pods, which may be waiting for a new network table to be applied. */
   networkChanged(): void {
     for (const worker of this.#workers.values()) {

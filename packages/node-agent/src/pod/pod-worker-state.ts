@@ -84,6 +84,13 @@ export class PodWorkerState implements PodWorkerStateView {
     this.changeContainer(name, { failure: counted(this.container(name).failure, failure) });
   }
 
+  /** Ends the back-off of the containers that wait for an image. */
+  clearImageFailures(): void {
+    for (const [name, { image }] of this.containers) {
+      if (image.kind === 'failed') this.changeContainer(name, { image: { kind: 'unknown' } });
+    }
+  }
+
   /** Clears recorded failures, so that the steps are retried at once. */
   clearFailures(): void {
     if ('failure' in this.files) this.files = { kind: 'pending' };

@@ -144,6 +144,12 @@ export class PodWorker implements Disposable {
     this.wake();
   }
 
+  /** Looks for missing images again at once. */
+  retryImages(): void {
+    this.#workerState.clearImageFailures();
+    this.wake();
+  }
+
   /** Records a probe result. `unhealthy` requests a restart. */
   probed(containerId: string, verdict: { startup?: boolean; readiness?: boolean; unhealthy?: string }): void {
     this.#workerState.changeRun(containerId, verdict);
