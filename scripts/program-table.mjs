@@ -39,6 +39,8 @@ const programs = {
     arch: ['kubectl'],
     opensuse: ['kubernetes-client'],
   },
+  // The users of the game day also need a DNS client.
+  locust: { packages: null, apt: ['python3-locust', 'python3-dnspython'] },
   'mkfs.ext4': { packages: ['e2fsprogs'] },
   'mkfs.xfs': { packages: ['xfsprogs'] },
   named: { packages: ['bind'], apt: ['bind9'], service: 'named.service' },

@@ -1,2 +1,3 @@
 export function requirementsOf(file: string): readonly string[];
+export function ensureRequirements(files: readonly string[]): Promise<void>;
 export function hasRandomCases(file: string): boolean;

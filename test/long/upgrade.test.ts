@@ -1,17 +1,15 @@
 import { spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { existsSync, mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { afterAll, expect, test } from 'vitest';
-import { buildFile, sourceBuild } from '../../packages/upgrade/src/build.ts';
-import type { UpgradeStatus } from '../../packages/upgrade/src/upgrade-state.ts';
 import { suiteWithCluster } from '../system/support/cluster-suite.ts';
-import { root, run } from '../system/support/command.ts';
 import { containerRuns } from '../system/support/docker.ts';
 import { spreadOver, webDeployment } from '../system/support/manifests.ts';
 import { copyTestImages } from '../system/support/test-image.ts';
+import { makePackage, untilUpgradeEnds, upgradeStatus } from '../system/support/upgrade.ts';
 import { until } from '../system/support/waiting.ts';
 
 const nodes = [1, 2, 3, 4, 5, 6].map((number) => `node-${number}`);
@@ -30,35 +28,17 @@ const cluster = suiteWithCluster(async (each) => {
 afterAll(() => rmSync(home, { recursive: true, force: true }));
 
 /** A package that runs this checkout under another version, with a reboot command that only creates a file. */
-async function makePackage(version: string, failingNode = 'none'): Promise<string> {
-  const directory = join(home, version, 'package');
-  mkdirSync(dirname(join(directory, buildFile)), { recursive: true });
-  writeFileSync(join(directory, buildFile), JSON.stringify({ ...sourceBuild(), version }));
+function packageOf(version: string, failingNode = 'none'): Promise<string> {
   writeFileSync(join(home, 'reboot'), `#!/bin/sh\ntouch ${rebootRequest}\n`, { mode: 0o755 });
-  const launcher = `#!/bin/sh
-case "$* " in *'--name ${failingNode} '*) exit 1 ;; *--help*) exit 0 ;; esac
-[ "$1" != agent ] || set -- "$@" --reboot-command ${home}/reboot
-exec ${root}berth "$@"
-`;
-  writeFileSync(join(directory, 'berth'), launcher, { mode: 0o755 });
-  await run('tar', ['-czf', `${directory}.tgz`, '-C', dirname(directory), 'package']);
-  return `${directory}.tgz`;
+  const prelude = `case "$* " in *'--name ${failingNode} '*) exit 1 ;; *--help*) exit 0 ;; esac
+[ "$1" != agent ] || set -- "$@" --reboot-command ${home}/reboot`;
+  return makePackage(home, version, prelude);
 }
 
-const status = async (): Promise<UpgradeStatus> =>
-  JSON.parse(await cluster.kubectl.run('get', '--raw', '/berth/v1/upgrade'));
+const status = () => upgradeStatus(cluster);
 
 async function versions(): Promise<Readonly<Record<string, string | undefined>>> {
   return Object.fromEntries((await status()).machines.map(({ name, version }) => [name, version]));
-}
-
-async function untilUpgradeEnds(): Promise<void> {
-  await until({
-    what: 'the upgrade has ended',
-    withinMs,
-    poll: () => new Promise((resolve) => setTimeout(resolve, 2_000)).then(status),
-    condition: ({ upgrade }) => upgrade?.phase !== 'running' && upgrade?.active.length === 0,
-  });
 }
 
 /** Sends requests to the Service from a node until the function is called, which returns the counts. */
@@ -102,21 +82,21 @@ async function withoutDisruption(work: () => Promise<void>): Promise<void> {
 }
 
 test('six nodes are upgraded with two slots under load: no request fails and no container restarts', async () => {
-  const file = await makePackage('0.1.1+good');
+  const file = await packageOf('0.1.1+good');
   await withoutDisruption(async () => {
     const output = await cluster.berth('upgrade', 'apply', file, '--slots', '2', '--detach');
     expect(output).toContain('wave 4: node/node-1, node/node-2\nwave 5: node/node-3\n');
-    await untilUpgradeEnds();
+    await untilUpgradeEnds(cluster);
   });
   expect((await status()).upgrade).toMatchObject({ phase: 'completed', failures: {} });
   expect(Object.values(await versions())).toEqual(Array(9).fill('0.1.1+good'));
 });
 
 test('with a build that fails on the third node, that node returns to the old one and the rest are untouched', async () => {
-  const file = await makePackage('0.1.2+bad', 'node-3');
+  const file = await packageOf('0.1.2+bad', 'node-3');
   await withoutDisruption(async () => {
     await cluster.berth('upgrade', 'apply', file, '--detach');
-    await untilUpgradeEnds();
+    await untilUpgradeEnds(cluster);
   });
   expect(await cluster.berth('upgrade', 'status')).toMatch(
     /node-3 .*failed: the new build exited with status 1; returned to 0\.1\.1\+good/,

@@ -50,6 +50,7 @@ spec:
   scaleTargetRef: { apiVersion: apps/v1, kind: Deployment, name: web }
   minReplicas: 3
   maxReplicas: 9
+  behavior: { scaleDown: { stabilizationWindowSeconds: 30 } }
   metrics:
     - type: Object
       object:

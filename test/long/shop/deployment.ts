@@ -53,6 +53,12 @@ export class Shop implements Disposable {
     );
   }
 
+  /** The administrator's optional step: these nodes answer for the zone of the shop's hosts. */
+  async servePublicDns(nodes: readonly string[]): Promise<void> {
+    await this.#cluster.kubectl.run('label', 'node', ...nodes, 'berth.dev/public-dns=true');
+    await this.#cluster.berth('network', 'dns', 'example.com');
+  }
+
   /** Needs the images of `buildShopImages`. Returns when the database accepts commits. */
   async deploy(): Promise<void> {
     for (const image of shopImages) await this.berth('image', 'load', image);

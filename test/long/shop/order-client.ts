@@ -26,7 +26,19 @@ interface RequestOptions {
   readonly timeoutMs?: number;
 }
 
-export const hasSucceeded = ({ status }: Reply): boolean => status === 200 || status === 201;
+export const hasSucceeded = ({ status }: Pick<Reply, 'status'>): boolean => status === 200 || status === 201;
+
+type Order = readonly [key: string, id: number];
+type Differences = Record<'lost' | 'duplicated', readonly string[]>;
+
+/** The keys of acknowledged orders that the database lacks or has under another ID, and those that it has twice. */
+export function compareOrders(acknowledged: readonly Order[], stored: readonly Order[]): Differences {
+  const rows = Map.groupBy(stored, ([key]) => key);
+  return {
+    lost: acknowledged.filter(([key, id]) => rows.get(key)?.[0]?.[1] !== id).map(([key]) => key),
+    duplicated: [...rows].filter(([, own]) => own.length > 1).map(([key]) => key),
+  };
+}
 
 /** Calls the shop over HTTPS at the addresses of nodes, and records every reply and every acknowledged order. */
 export class OrderClient implements Disposable {
@@ -88,13 +100,8 @@ export class OrderClient implements Disposable {
     };
   }
 
-  /** The keys of acknowledged orders that the database lacks or has under another ID, and those that it has twice. */
-  compare(stored: readonly (readonly [key: string, id: number])[]): Record<'lost' | 'duplicated', readonly string[]> {
-    const rows = Map.groupBy(stored, ([key]) => key);
-    return {
-      lost: [...this.acknowledged].filter(([key, id]) => rows.get(key)?.[0]?.[1] !== id).map(([key]) => key),
-      duplicated: [...rows].filter(([, own]) => own.length > 1).map(([key]) => key),
-    };
+  compare(stored: readonly Order[]): Differences {
+    return compareOrders([...this.acknowledged], stored);
   }
 
   [Symbol.dispose](): void {

@@ -1,0 +1,155 @@
+import { cpSync, existsSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { temporaryDirectory } from '@berth/testing';
+import { messageOf } from '@berth/world';
+import { Shop } from '../long/shop/deployment.ts';
+import { buildShopImages, removeShopImages } from '../long/shop/images.ts';
+import { compareOrders, hasSucceeded } from '../long/shop/order-client.ts';
+import { ApiClient, adminCredentials, serverUrls } from '../system/support/api-client.ts';
+import { Cluster } from '../system/support/cluster.ts';
+import { makePackage } from '../system/support/upgrade.ts';
+import { until } from '../system/support/waiting.ts';
+import { preparations, restore, type Scene, upgradeVersion } from './events.ts';
+import { Load, usualUsers } from './load.ts';
+import { addressesAt, Observer } from './observer.ts';
+import type { EventRecord, GameDayRecord } from './record.ts';
+import { connect, type Site, startSites } from './sites.ts';
+import type { Stage } from './timeline.ts';
+
+export interface GameDayOptions {
+  readonly timeline: readonly Stage[];
+  /** Receives the logs. */
+  readonly directory: string;
+  /** Ends the game day with an error, after the cluster has been removed. */
+  readonly signal: AbortSignal;
+  log(line: string): void;
+}
+
+/** A cluster that takes no command after an abort, so that an event in progress cannot start a host again. */
+class AbortableCluster extends Cluster {
+  readonly #signal: AbortSignal;
+
+  constructor(signal: AbortSignal) {
+    super();
+    this.#signal = signal;
+  }
+
+  override async berth(...args: readonly string[]): Promise<string> {
+    this.#signal.throwIfAborted();
+    return await super.berth(...args);
+  }
+}
+
+/** Starts a cluster with the shop, plays the timeline under load, and removes everything again. */
+export async function runGameDay(options: GameDayOptions): Promise<Omit<GameDayRecord, 'seed'>> {
+  const { directory, signal, log } = options;
+  const ending = new AbortController();
+  const cluster = new AbortableCluster(AbortSignal.any([signal, ending.signal]));
+  await using stack = new AsyncDisposableStack();
+  const shop = stack.use(new Shop(cluster));
+  const packages = stack.use(await temporaryDirectory('game-day'));
+  stack.defer(removeShopImages);
+  stack.defer(async () => {
+    ending.abort();
+    log('removing the cluster');
+    try {
+      const logs = join(cluster.directory, 'logs');
+      if (existsSync(logs)) cpSync(logs, join(directory, 'logs'), { recursive: true });
+    } finally {
+      await new Cluster().down();
+    }
+  });
+  const aborted = new Promise<never>((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
+  const sites = await Promise.race([setUp(cluster, shop, log), aborted]);
+  const upgradePackage = await makePackage(packages.path, upgradeVersion);
+  const [credentials, urls] = [await adminCredentials(cluster), await serverUrls(cluster)];
+  const servers = urls.map((url) => stack.use(new ApiClient(url, credentials)));
+
+  const load = stack.use(new Load(sites, shop.certificate, directory));
+  const observer = stack.use(new Observer({ sites, servers, shop, load }));
+  const events: EventRecord[] = [];
+  const scene = { cluster, sites, shop, load, observer, upgradePackage, events, log };
+  await Promise.race([play(options.timeline, scene, events), load.crash(), aborted]);
+  await observer[Symbol.asyncDispose]();
+  await load.stop();
+
+  await saveShopLogs(shop, directory);
+  const stored = await shop.storedOrders(`${(await shop.primary()).metadata.name}`);
+  const { requests, acknowledged, startedAtMs } = load;
+  const orders = { acknowledged: acknowledged.length, stored: stored.length, ...compareOrders(acknowledged, stored) };
+  const startedAt = new Date(startedAtMs).toISOString();
+  return { startedAt, requests, samples: observer.samples, statuses: observer.statuses, events, orders };
+}
+
+async function setUp(cluster: Cluster, shop: Shop, log: Scene['log']): Promise<readonly Site[]> {
+  await cluster.down();
+  log('building the images, and starting three data centers');
+  const [sites] = await Promise.all([startSites(cluster), buildShopImages()]);
+  log('deploying the shop');
+  await shop.prepareCluster();
+  await shop.servePublicDns(sites.map(({ node }) => node));
+  await shop.deploy();
+  // Only now, because the emulated links would slow down the transfer of the images.
+  await connect(cluster);
+  await until({
+    what: 'each name server answers with its own site',
+    withinMs: 60_000,
+    poll: () => Promise.all(sites.map(addressesAt)),
+    condition: (answers) => answers.join() === sites.map(({ address }) => address).join(),
+  });
+  return sites;
+}
+
+/** It stops after a stage from which the shop does not recover, because later events would only repeat that failure. */
+async function play(timeline: readonly Stage[], scene: Scene, events: EventRecord[]): Promise<void> {
+  const { load, log } = scene;
+  await until({
+    what: `${usualUsers} users are active`,
+    withinMs: 60_000,
+    poll: () => load.users,
+    condition: (users) => users >= usualUsers,
+  });
+  await restore(scene);
+  for (const stage of timeline) {
+    const prepared = [];
+    for (const event of stage) prepared.push({ ...event, run: await preparations[event.kind](scene) });
+    const ended = await Promise.all(
+      prepared.map(async ({ kind, delayMs, run }): Promise<EventRecord> => {
+        await sleep(delayMs);
+        log(`${kind} starts, with ${load.users} users`);
+        const [startMs, facts] = [load.nowMs(), {}];
+        const failure = await failureOf(run((noted) => Object.assign(facts, noted)));
+        return { kind, startMs, endMs: load.nowMs(), ...facts, ...failure };
+      }),
+    );
+    // All events of a stage last until the shop has recovered from them.
+    const unrestored = await failureOf(restore(scene));
+    for (const event of ended.map((each) => ({ ...unrestored, ...each, endMs: load.nowMs() }))) {
+      events.push(event);
+      const own = load.recent(event.endMs - event.startMs);
+      const failed = own.filter((request) => !hasSucceeded(request)).length;
+      log(`${event.kind} has ended: ${failed} of ${own.length} requests failed`);
+      if (event.failure !== undefined) log(`${event.kind} did not go as planned: ${event.failure}`);
+    }
+    if (unrestored.failure !== undefined) return;
+  }
+}
+
+function failureOf(work: Promise<void>): Promise<Pick<EventRecord, 'failure'>> {
+  return work.then(
+    () => ({}),
+    (error: unknown) => ({ failure: messageOf(error) }),
+  );
+}
+
+async function saveShopLogs({ kubectl }: Shop, directory: string): Promise<void> {
+  const commands = {
+    'pods.log': ['logs', '--selector', 'app', '--prefix', '--timestamps', '--tail=-1'],
+    'events.json': ['get', 'events', '--output', 'json'],
+  };
+  for (const [file, args] of Object.entries(commands)) {
+    const { stdout, stderr } = await kubectl.attempt(args);
+    writeFileSync(join(directory, file), stdout + stderr);
+  }
+}

@@ -1,0 +1,84 @@
+import { join } from 'node:path';
+import { writeFileAtomicallySync } from '@berth/world';
+import { shopHost } from '../long/shop/deployment.ts';
+import { RunningCommand } from '../system/support/command.ts';
+import { lines } from '../system/support/object-watch.ts';
+import type { RequestRecord } from './record.ts';
+import type { Site } from './sites.ts';
+
+export const usualUsers = 300;
+export const peakUsers = 2_000;
+
+/** A line of locustfile.py. Its times count from 1970. */
+type Line =
+  | { readonly users: number }
+  | (Omit<RequestRecord, 'site'> & { readonly address: string | null; readonly order?: readonly [string, number] });
+
+/** Locust with the users of locustfile.py, and what they have seen so far. */
+export class Load implements AsyncDisposable {
+  /** In the order of their ends. */
+  readonly requests: RequestRecord[] = [];
+  /** The key and the ID of every acknowledgement. */
+  readonly acknowledged: (readonly [key: string, id: number])[] = [];
+  readonly startedAtMs: number = Date.now();
+  users = 0;
+  readonly #usersFile: string;
+  readonly #locust: RunningCommand;
+
+  constructor(sites: readonly Site[], certificate: string, directory: string) {
+    this.#usersFile = join(directory, 'users');
+    this.setUsers(usualUsers);
+    const settings = {
+      ...{ host: shopHost, certificate, nameServers: sites.map(({ address }) => address) },
+      ...{ usersFile: this.#usersFile, usersPerSecond: 60, parent: process.pid },
+    };
+    const locust = [
+      ...['--locustfile', join(import.meta.dirname, 'locustfile.py'), '--headless', '--only-summary'],
+      ...['--stop-timeout', '30', '--logfile', join(directory, 'locust.log')],
+    ];
+    const env = { GAME_DAY: JSON.stringify(settings), PYTHONDONTWRITEBYTECODE: '1' };
+    this.#locust = new RunningCommand('locust', locust, { env });
+    this.#locust.onOutput(lines((line) => line.startsWith('{') && this.#take(JSON.parse(line) as Line, sites)));
+  }
+
+  /** The clock of the record. */
+  nowMs(): number {
+    return Date.now() - this.startedAtMs;
+  }
+
+  setUsers(count: number): void {
+    writeFileAtomicallySync(this.#usersFile, String(count), { mode: 0o644 });
+  }
+
+  /** The requests that have ended in the last `spanMs`. */
+  recent(spanMs: number): readonly RequestRecord[] {
+    const sinceMs = this.nowMs() - spanMs;
+    return this.requests.slice(this.requests.findLastIndex(({ endMs }) => endMs < sinceMs) + 1);
+  }
+
+  /** Rejects when Locust exits, which it must not do before `stop`. */
+  async crash(): Promise<never> {
+    throw new Error(`Locust exited with code ${await this.#locust.ended()}\n${this.#locust.stderr}`);
+  }
+
+  /** Lets the users finish their requests. It throws if one of them had an exception, which no record shows. */
+  async stop(): Promise<void> {
+    this.setUsers(0);
+    if ((await this.#locust.ended()) !== 0) await this.crash();
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#locust[Symbol.asyncDispose]();
+  }
+
+  #take(line: Line, sites: readonly Site[]): void {
+    if ('users' in line) {
+      this.users = line.users;
+      return;
+    }
+    const { address, order, startMs, endMs, ...rest } = line;
+    const site = sites.find((each) => each.address === address)?.name;
+    this.requests.push({ ...rest, site, startMs: startMs - this.startedAtMs, endMs: endMs - this.startedAtMs });
+    if (order !== undefined) this.acknowledged.push(order);
+  }
+}

@@ -1,0 +1,89 @@
+import { Resolver } from 'node:dns/promises';
+import { setTimeout as sleep } from 'node:timers/promises';
+import type { Pod } from '@berth/api';
+import { type Shop, shopHost } from '../long/shop/deployment.ts';
+import type { ApiClient } from '../system/support/api-client.ts';
+import type { Load } from './load.ts';
+import type { Sample, StatusSample } from './record.ts';
+import type { Site } from './sites.ts';
+
+interface Subjects {
+  readonly sites: readonly Site[];
+  /** A client for each server. */
+  readonly servers: readonly ApiClient[];
+  readonly shop: Shop;
+  readonly load: Load;
+}
+
+const timeoutMs = 900;
+
+/** Samples the cluster until it is disposed. */
+export class Observer implements AsyncDisposable {
+  readonly samples: Sample[] = [];
+  readonly statuses: StatusSample[] = [];
+  /** The ready web pods of the last sample. */
+  webPods: readonly Pod[] = [];
+  readonly #subjects: Subjects;
+  readonly #loops: Promise<unknown>;
+  #isRunning = true;
+
+  constructor(subjects: Subjects) {
+    this.#subjects = subjects;
+    this.#loops = Promise.all([this.#repeat(1_000, () => this.#sample()), this.#repeat(2_000, () => this.#status())]);
+  }
+
+  /** Lists objects at the first server that answers, or returns undefined. A server without a quorum does not. */
+  list<T>(path: string): Promise<readonly T[] | undefined> {
+    const lists = this.#subjects.servers.map(async (server) => {
+      const { code, body } = await server.send({ path, timeoutMs });
+      if (code !== 200) throw new Error(`${path}: status ${code}`);
+      return (body as { readonly items: readonly T[] }).items;
+    });
+    return Promise.any(lists).catch(() => undefined);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    this.#isRunning = false;
+    await this.#loops;
+  }
+
+  async #repeat(intervalMs: number, step: () => Promise<void>): Promise<void> {
+    while (this.#isRunning) await Promise.all([step(), sleep(intervalMs)]);
+  }
+
+  async #sample(): Promise<void> {
+    const { sites, load } = this.#subjects;
+    const [atMs, users] = [load.nowMs(), load.users];
+    const [pods, ...answers] = await Promise.all([
+      this.list<Pod>('/api/v1/namespaces/shop/pods?labelSelector=app%3Dweb'),
+      ...sites.map(addressesAt),
+    ]);
+    const ready = pods?.filter(isServing);
+    this.webPods = ready ?? [];
+    const sitesInDns = sites.filter(({ address }) => answers.flat().includes(address)).map(({ name }) => name);
+    this.samples.push({ atMs, users, replicas: ready?.length, sitesInDns });
+  }
+
+  async #status(): Promise<void> {
+    const { shop, load } = this.#subjects;
+    const { code, stdout, stderr } = await shop.attemptBerth('status', '-n', 'shop');
+    const problems = `${stdout.match(/^! .*/gm)?.join('\n') ?? ''}${stderr}`;
+    this.statuses.push({ atMs: load.nowMs(), isHealthy: code === 0, ...(problems !== '' && { problems }) });
+  }
+}
+
+/** The shop's addresses according to the name server of a site. */
+export function addressesAt({ address }: Site): Promise<readonly string[]> {
+  const resolver = new Resolver({ timeout: timeoutMs, tries: 1 });
+  resolver.setServers([address]);
+  const timer = setTimeout(() => resolver.cancel(), timeoutMs);
+  return resolver
+    .resolve4(shopHost)
+    .catch(() => [])
+    .finally(() => clearTimeout(timer));
+}
+
+function isServing({ metadata, status }: Pod): boolean {
+  const isReady = status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True');
+  return isReady === true && metadata.deletionTimestamp === undefined;
+}
