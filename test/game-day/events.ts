@@ -125,10 +125,12 @@ async function powerFailure(scene: Scene): Promise<Run> {
   return async (note) => {
     log(`power failure: ${site.name}, with the database's primary and the leader ${site.server}`);
     await cluster.dev('kill', site.name);
+    const lossMs = load.nowMs();
+    const hasLeftDns = (): boolean => observer.samples.at(-1)?.sitesInDns.includes(site.name) === false;
     try {
       await waitFor(
         'the site has left DNS, and all requests succeed',
-        () => observer.samples.at(-1)?.sitesInDns.includes(site.name) === false && worksFully(load.recent(8_000)),
+        () => load.nowMs() - lossMs > 8_000 && hasLeftDns() && worksFully(load.recent(8_000)),
       );
     } finally {
       note({ fault: { site: site.name, repairMs: load.nowMs() } });

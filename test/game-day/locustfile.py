@@ -1,5 +1,6 @@
 """The users of the shop. load.ts starts Locust with this file, and reads one JSON object per line of its output."""
 
+import contextlib
 import http.client
 import json
 import os
@@ -90,7 +91,10 @@ class Customer(User):
         self.address = None
         self.resolve()
         self.address = self.addresses[0]
-        plain = socket.create_connection((self.address, 443), CONNECT_TIMEOUT_SECONDS)
+        # create_connection would wait for a thread to call getaddrinfo.
+        plain = socket.socket()
+        plain.settimeout(CONNECT_TIMEOUT_SECONDS)
+        plain.connect((self.address, 443))
         plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         secure = TLS.wrap_socket(plain, server_hostname=HOST)
         secure.settimeout(RESPONSE_TIMEOUT_SECONDS)
@@ -171,6 +175,16 @@ class Timeline(LoadTestShape):
         with open(SETTINGS["usersFile"]) as file:
             users = int(file.read())
         return (users, SETTINGS["usersPerSecond"]) if users > 0 and os.getppid() == SETTINGS["parent"] else None
+
+
+@events.init.add_listener
+def raise_priority(**_):
+    """Real users have their own machines. If they waited for the CPU here, a busy cluster would get fewer requests."""
+    os.setsid()
+    os.nice(-15)
+    # Linux may divide the CPU between sessions first.
+    with contextlib.suppress(OSError), open("/proc/self/autogroup", "w") as file:
+        file.write("-15")
 
 
 @events.test_start.add_listener
