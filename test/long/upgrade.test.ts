@@ -4,7 +4,9 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
+import { parseCidr } from '@berth/api';
 import { afterAll, expect, test } from 'vitest';
+import { gatewayOf } from '../../packages/node-agent/src/network/address-pool.ts';
 import { suiteWithCluster } from '../system/support/cluster-suite.ts';
 import { containerRuns } from '../system/support/docker.ts';
 import { spreadOver, webDeployment } from '../system/support/manifests.ts';
@@ -41,10 +43,14 @@ async function versions(): Promise<Readonly<Record<string, string | undefined>>>
   return Object.fromEntries((await status()).machines.map(({ name, version }) => [name, version]));
 }
 
-/** Sends requests to the Service from a node until the function is called, which returns the counts. */
+/** Resolves the Service and sends it requests from a node until the function is called, which returns the counts. */
 async function startLoad(): Promise<() => Promise<{ readonly sent: number; readonly failures: readonly string[] }>> {
   const ip = (await cluster.kubectl.run('get', 'service', 'web', '-o', 'jsonpath={.spec.clusterIP}')).trim();
+  const podCidr = await cluster.kubectl.run('get', 'node', 'node-1', '-o', 'jsonpath={.spec.podCIDR}');
   const program = `let sent = 0, isDone = false; const failures = [];
+    const resolver = new (require('node:dns').Resolver)();
+    resolver.setServers(['${gatewayOf(parseCidr(podCidr))}']);
+    setInterval(() => resolver.resolve4('web.default.svc.cluster.local', (error) => error && failures.push(error.message)), 200).unref();
     process.stdin.resume().on('end', () => { isDone = true; });
     const next = () => isDone ? console.log(JSON.stringify({ sent, failures })) :
       require('node:http').get('http://${ip}/', { agent: false, signal: AbortSignal.timeout(10000) }, (response) => {

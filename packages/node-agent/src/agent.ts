@@ -52,6 +52,8 @@ export interface Agent extends AsyncDisposable {
   readonly outdated: Promise<string>;
   /** The reasons why the agent is not ready, one sentence each; empty when it is ready. */
   notReady(): readonly string[];
+  /** Keeps the node's DNS available for the next agent. Dispose of this one afterwards. */
+  prepareRestart(): Promise<void>;
   /** Stops the node's pods, because the host shuts down. Dispose of the agent afterwards. */
   shutDownNode(): Promise<void>;
 }
@@ -179,7 +181,9 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     await openVolumeCopies({ ...linked, session, volumeTasks, servers: () => servers.list.current }),
   );
   const identity = () => identityRef.current;
-  stack.use(openNodeUpgrades(options, { sections: work.sections, servers, identity, notReady, world, log }));
+  const prepareRestart = () => work.network.prepareRestart();
+  const { sections } = work;
+  stack.use(openNodeUpgrades(options, { sections, servers, identity, notReady, prepareRestart, world, log }));
   stack.use(openMemoryGuard(options, linked));
   const beforeCopy = (directory: string) => offline?.saved.beforeCopy(directory);
   const machine = stack.use(openHostLink({ ...linked, checkpoint, addresses: servers, beforeCopy, endpoints, sender }));
@@ -237,6 +241,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     metricsPort: metricsServer?.port,
     outdated: host.engineFacts.outdated,
     notReady,
+    prepareRestart,
     shutDownNode: () => shutDownNode(options, linked),
     [Symbol.asyncDispose]: dispose,
   };

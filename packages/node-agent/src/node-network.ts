@@ -3,11 +3,10 @@ import { type AgentNetworkStatus, type Cidr, overlaySection, parseCidr, poolAddr
 import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
 import { ClusterZone } from './dns/cluster-zone.ts';
-import { DnsForwarder } from './dns/dns-forwarder.ts';
-import { DnsResponder } from './dns/dns-responder.ts';
 import { DnsServer } from './dns/dns-server.ts';
-import { hostNameServers } from './dns/host-resolver.ts';
-import { clusterNameServers, configuredServers, dnsPort, parseNameServer } from './dns/upstream-servers.ts';
+import { nodeResponder } from './dns/node-responder.ts';
+import { hasTemporaryDnsServer, startTemporaryDnsServer, stopTemporaryDnsServer } from './dns/temporary-server.ts';
+import { clusterNameServers, dnsPort } from './dns/upstream-servers.ts';
 import { messageOf } from './engine/engine-error.ts';
 import type { NodeIdentity } from './identity/node-identity.ts';
 import { Ipv6Ingress } from './ipv6/ipv6-ingress.ts';
@@ -71,6 +70,7 @@ export class NodeNetwork implements AsyncDisposable {
   readonly #stop = new AbortController();
   readonly #checkTimer: Disposable;
   readonly #podCidr = Promise.withResolvers<Cidr>();
+  readonly #firstTable = Promise.withResolvers<void>();
   #checks = 0;
   #isChecking = false;
   #zone: ClusterZone;
@@ -136,7 +136,10 @@ export class NodeNetwork implements AsyncDisposable {
         this.#updateHealthChecks();
         onApplied(table);
       },
-      onTable: (checked) => this.ipv6.update(checked),
+      onTable: (checked) => {
+        this.ipv6.update(checked);
+        this.#firstTable.resolve();
+      },
       onSharing: () => this.pods.applyHostPorts(),
     });
     this.#overlay = new Overlay({
@@ -161,6 +164,7 @@ export class NodeNetwork implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop.abort();
+    this.#firstTable.resolve();
     this.#checkTimer[Symbol.dispose]();
     this.cluster[Symbol.dispose]();
     this.#subscriptions.dispose();
@@ -208,6 +212,17 @@ export class NodeNetwork implements AsyncDisposable {
     return { address: this.pods.gateway, clusterDomain: this.#options.identity.settings.clusterDomain };
   }
 
+  /** Lets another process answer the pods' DNS queries until the next agent does. A failure is only logged. */
+  async prepareRestart(): Promise<void> {
+    const { host, identity, nodeIp, runtimeDir, log } = this.#options;
+    const table = this.cluster.current;
+    if (this.#dns === undefined || table === undefined) return;
+    await startTemporaryDnsServer(runtimeDir, {
+      ...{ address: this.pods.gateway, port: dnsPort, nodeIp, table, reach: this.#reach.current },
+      ...{ clusterDomain: identity.settings.clusterDomain, filePrefix: host.commands.filePrefix },
+    }).catch((error: unknown) => log.warn({ error: messageOf(error) }, 'pods have no DNS while the agent restarts'));
+  }
+
   /** Sets up the network once the Node has a pod CIDR. Later changes are ignored. */
   nodeChanged(node: Node): void {
     const range = rangeOf(node);
@@ -245,18 +260,19 @@ export class NodeNetwork implements AsyncDisposable {
   }
 
   async #openDns(): Promise<void> {
-    const { host, world, log } = this.#options;
-    const ofHost = hostNameServers(host.commands.filePrefix, world.clock);
-    const forwarder = new DnsForwarder(world, async (name) => {
-      const servers = configuredServers(this.cluster.current?.dns, name) ?? (await ofHost());
-      // A query must not come back to an agent, which would forward it again.
-      return servers.filter((server) => {
-        const { host: ip, port } = parseNameServer(server);
-        return port !== dnsPort || (ip !== this.pods.gateway && !this.#nameServers.has(ip));
-      });
+    const { host, runtimeDir, world, log } = this.#options;
+    // Without a table, this agent would deny the names that the temporary server still knows.
+    if (hasTemporaryDnsServer(runtimeDir)) await this.#firstTable.promise;
+    if (this.#stop.signal.aborted) return;
+    const responder = nodeResponder({
+      filePrefix: host.commands.filePrefix,
+      world,
+      zone: () => this.#currentZone(),
+      settings: () => this.cluster.current?.dns,
+      isAgent: (ip) => ip === this.pods.gateway || this.#nameServers.has(ip),
     });
-    const responder = new DnsResponder({ zone: () => this.#currentZone(), forwarder, world });
     this.#dns = await DnsServer.open({ address: this.pods.gateway, port: dnsPort, responder, world, log });
+    stopTemporaryDnsServer(runtimeDir);
   }
 
   #reachChanged(before: Reach, after: Reach): void {

@@ -22,19 +22,25 @@ export interface NodeUpgradeOptions {
   readonly log: Log;
   identity(): NodeIdentity;
   notReady(): readonly string[];
+  prepareRestart(): Promise<void>;
 }
 
 /** Reports the agent's build, and runs the upgrade and reboot tasks that the servers send. */
 export function openNodeUpgrades(
   options: AgentOptions,
-  { identity, log, notReady, sections, servers, world }: NodeUpgradeOptions,
+  { identity, log, notReady, prepareRestart, sections, servers, world }: NodeUpgradeOptions,
 ): Disposable {
   const stack = new DisposableStack();
   const directory = new BuildDirectory(options.dataDir);
   const own = ownProcess();
   const tasks = new MachineTasks({
     ...{ role: 'agent', build: ownBuild(), directory, notReady, world },
-    process: { ...own, isInContainer: own.isInContainer || options.machinePid !== undefined },
+    process: {
+      ...own,
+      isInContainer: own.isInContainer || options.machinePid !== undefined,
+      // An agent that was stopped meanwhile must stay stopped.
+      restart: () => void prepareRestart().then(() => stack.disposed || own.restart()),
+    },
     reboot: hostReboot(options.reboot ?? {}),
     download(digest, signal) {
       const { caCertificate: ca, certificate: cert, privateKey: key } = identity();

@@ -28,7 +28,10 @@ async function runUntilStopped(options: AgentOptions): Promise<void> {
   process.stdout.write(`berth agent ${agent.nodeName} is running in cluster ${agent.clusterId}\n`);
   scheduleCompileCacheFlush();
   let isStopping = false;
-  void agent.outdated.then((change) => isStopping || restart(change));
+  void agent.outdated.then(async (change) => {
+    if (!isStopping) await agent.prepareRestart();
+    if (!isStopping) restart(change);
+  });
   const received = await new Promise<NodeJS.Signals>((resolve) => {
     for (const signal of ['SIGTERM', 'SIGINT', 'SIGPWR'] as const) process.once(signal, () => resolve(signal));
   });

@@ -20,10 +20,13 @@ export interface DnsServerOptions {
   readonly log: Log;
 }
 
-/** The node's name server, over UDP and TCP at one address and port. */
+/**
+ * The node's name server, over UDP and TCP at one address and port. The agent and its temporary server share that port,
+ * so that one can open it before the other closes it.
+ */
 export class DnsServer implements AsyncDisposable {
   readonly #options: DnsServerOptions;
-  readonly #udp: UdpSocket = createSocket('udp4');
+  readonly #udp: UdpSocket = createSocket({ type: 'udp4', reusePort: true });
   readonly #tcp: Server;
   readonly #connections = new Set<Socket>();
   readonly #slots = new SharedSlots({ shared: connectionsMax, guaranteed: connectionsPerClient });
@@ -33,7 +36,7 @@ export class DnsServer implements AsyncDisposable {
     this.#tcp = createServer((socket) => this.#serve(socket));
   }
 
-  /** Rejects if the address does not exist or is in use. */
+  /** Rejects if the address does not exist, or another program uses it. */
   static async open(options: DnsServerOptions): Promise<DnsServer> {
     const server = new DnsServer(options);
     try {
@@ -80,7 +83,7 @@ export class DnsServer implements AsyncDisposable {
     });
     await new Promise<void>((resolve, reject) => {
       this.#tcp.once('error', reject);
-      this.#tcp.listen(this.port, address, () => resolve());
+      this.#tcp.listen({ port: this.port, host: address, reusePort: true }, () => resolve());
     });
   }
 

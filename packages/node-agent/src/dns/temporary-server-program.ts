@@ -1,0 +1,32 @@
+// Answers the pods' DNS queries while the agent restarts. temporary-server.ts starts it.
+import { once } from 'node:events';
+import { existsSync } from 'node:fs';
+import { realWorld as world } from '@berth/world';
+import { processLog } from '../logging/process-log.ts';
+import { ClusterZone } from './cluster-zone.ts';
+import { DnsServer } from './dns-server.ts';
+import { nodeResponder } from './node-responder.ts';
+import type { DnsState } from './temporary-server.ts';
+import { clusterNameServers } from './upstream-servers.ts';
+
+/** The server stops after this time even without a new agent, because agents of `e44af5d` cannot share its port. */
+const lifetimeMs = 30_000;
+const checkIntervalMs = 100;
+
+const marker = process.argv[2] ?? '';
+const [{ address, port, clusterDomain, nodeIp, table, reach, filePrefix }] = (await once(process, 'message')) as [
+  DnsState,
+];
+const zone = new ClusterZone(clusterDomain, table, nodeIp, reach);
+const nameServers = clusterNameServers(table);
+const responder = nodeResponder({
+  filePrefix,
+  world,
+  zone: () => zone,
+  settings: () => table.dns,
+  isAgent: (ip) => ip === address || nameServers.has(ip),
+});
+await DnsServer.open({ address, port, responder, world, log: processLog({ level: 'silent', nodeName: '' }) });
+world.timers.after(lifetimeMs, () => process.exit());
+world.timers.every(checkIntervalMs, () => existsSync(marker) || process.exit());
+process.send?.('listening');
