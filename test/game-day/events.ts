@@ -174,7 +174,15 @@ export const upgradeVersion = '0.1.1+game-day';
 /** Returns the shop to its usual state after a stage, as its operator would. */
 export async function restore({ cluster, sites, shop, load, observer }: Scene): Promise<void> {
   await shop.untilReplicated();
-  await waitFor('berth status reports no problem', async () => (await cluster.attemptBerth(['status'])).code === 0);
+  // Each call of the command takes a noticeable part of the CPU, so the observer's calls are used.
+  const sinceMs = load.nowMs();
+  await until({
+    what: 'berth status reports no problem',
+    withinMs,
+    poll: () => observer.statuses.at(-1),
+    condition: (status) => status?.isHealthy === true && status.atMs > sinceMs,
+  });
+  await waitFor('all servers and nodes are ready', async () => (await cluster.attemptBerth(['status'])).code === 0);
   await waitFor(`each site has a web pod, and there are ${minReplicas}`, async () => {
     const nodes = observer.webPods.map(({ spec }) => spec.nodeName);
     if (nodes.length !== minReplicas) return false;
