@@ -6,7 +6,7 @@ import { lines } from '../system/support/object-watch.ts';
 import type { RequestRecord } from './record.ts';
 import type { Site } from './sites.ts';
 
-export const usualUsers = 300;
+export const usualUsers = 500;
 export const peakUsers = 2_000;
 
 /** A line of locustfile.py. Its times count from 1970. */
@@ -30,7 +30,7 @@ export class Load implements AsyncDisposable {
     this.setUsers(usualUsers);
     const settings = {
       ...{ host: shopHost, certificate, nameServers: sites.map(({ address }) => address) },
-      ...{ usersFile: this.#usersFile, usersPerSecond: 60, parent: process.pid },
+      ...{ usersFile: this.#usersFile, parent: process.pid },
     };
     const locust = [
       ...['--locustfile', join(import.meta.dirname, 'locustfile.py'), '--headless', '--only-summary'],

@@ -21,6 +21,7 @@ SETTINGS = json.loads(os.environ["GAME_DAY"])
 HOST, NAME_SERVERS = SETTINGS["host"], SETTINGS["nameServers"]
 TLS = ssl.create_default_context(cadata=SETTINGS["certificate"])
 DNS_TIMEOUT_SECONDS, CONNECT_TIMEOUT_SECONDS, RESPONSE_TIMEOUT_SECONDS = 1, 2, 5
+ARRIVALS_PER_SECOND, DEPARTURES_PER_SECOND = 40, 500
 ORDER_PROBABILITY = 0.1
 # After about this many requests, a user closes the connection, and so follows changes in DNS.
 VISIT_REQUESTS = 20
@@ -96,8 +97,8 @@ class Customer(User):
         plain.settimeout(CONNECT_TIMEOUT_SECONDS)
         plain.connect((self.address, 443))
         plain.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
+        plain.settimeout(RESPONSE_TIMEOUT_SECONDS)
         secure = TLS.wrap_socket(plain, server_hostname=HOST)
-        secure.settimeout(RESPONSE_TIMEOUT_SECONDS)
         self.connection = http.client.HTTPConnection(HOST)
         # Without this, http.client could open a connection through the machine's resolver.
         self.connection.auto_open = False
@@ -139,7 +140,7 @@ class Customer(User):
 
 
 class Visitor(Customer):
-    wait_time = between(2, 8)
+    wait_time = between(5, 15)
 
     @task
     def browse_or_order(self):
@@ -171,10 +172,17 @@ class Resident(Customer):
 class Timeline(LoadTestShape):
     """Follows the number of users in a file. The load ends when that is 0, or when the game day has gone."""
 
+    target = rate = 0
+
     def tick(self):
         with open(SETTINGS["usersFile"]) as file:
             users = int(file.read())
-        return (users, SETTINGS["usersPerSecond"]) if users > 0 and os.getppid() == SETTINGS["parent"] else None
+        if users == 0 or os.getppid() != SETTINGS["parent"]:
+            return None
+        if users != self.target:
+            self.rate = ARRIVALS_PER_SECOND if users > self.target else DEPARTURES_PER_SECOND
+        self.target = users
+        return users, self.rate
 
 
 @events.init.add_listener
