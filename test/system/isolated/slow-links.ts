@@ -1,4 +1,7 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { cgroupTree } from '../../../packages/cli/src/dev/isolated/cgroup-tree.ts';
+import { wanPids } from '../../../packages/cli/src/dev/isolated/wan.ts';
+import { footprintOf } from '../../../packages/cli/src/dev/machine-footprint.ts';
 import { ApiClient, adminCredentials, serverUrls } from '../support/api-client.ts';
 import type { Cluster } from '../support/cluster.ts';
 import { distinctResponses } from '../support/http-get.ts';
@@ -51,6 +54,13 @@ export function slowLinks(cluster: Cluster): void {
     expect(Math.min(...times), 'the latency is in effect').toBeGreaterThanOrEqual(2 * oneWayMs);
     times.sort((a, b) => a - b);
     record({ what: 'write over links of 40 ms and 1 % loss (median)' }, times[5] ?? Number.NaN);
+  });
+
+  test('the processes that delay packets have the CPU weight of a host', () => {
+    const { controlGroup, runDirectory } = footprintOf(cluster.plan);
+    const pids = wanPids(runDirectory);
+    expect(pids).toHaveLength(2);
+    expect(cgroupTree(controlGroup).processes('wan')).toEqual(expect.arrayContaining([...pids]));
   });
 
   test('a Deployment starts in all data centers, is updated and is scaled', async () => {

@@ -20,7 +20,7 @@ import {
   routePods,
 } from './fabric.ts';
 import { bootHost, childrenOf, type HostDirectories, hasOwnVarLib, initPid, killHost } from './isolated-host.ts';
-import { startWan, stopWan } from './wan.ts';
+import { startWan, stopWan, wanPids } from './wan.ts';
 
 const bootsAtATime = 3;
 
@@ -31,6 +31,7 @@ interface FabricState {
   readonly router?: RouterSettings;
 }
 
+const wanGroup = 'wan';
 const defaultRouter: RouterSettings = { routesPods: true, natDataCenters: [] };
 
 /** Each host has its own namespaces, Docker Engine and disk. Data centers are bridges connected by a router. */
@@ -52,7 +53,11 @@ export function isolatedFleet(plan: ClusterPlan, directory: DevDirectory, world:
     const links = state.links.filter((link) => link.latencyMs > 0);
     if (links.length === 0) return stopWan(plan, runRoot, world);
     const sites = [...networksOf(plan, state)].map(([dataCenter, networks]) => ({ dataCenter, networks }));
-    return startWan(plan, runRoot, directory.logOf('wan'), { sites, links }, world);
+    await startWan(plan, runRoot, directory.logOf('wan'), { sites, links }, world);
+    // With less CPU weight than a host, the links would stall whenever the hosts are busy.
+    cgroups.make(wanGroup);
+    for (const file of cgroups.procsFiles(wanGroup))
+      for (const pid of wanPids(runRoot)) writeFileSync(file, String(pid));
   };
   const killProcesses = async (host: HostPlan): Promise<void> => {
     await killHost(plan, host, directoriesOf(host));
@@ -112,11 +117,8 @@ export function isolatedFleet(plan: ClusterPlan, directory: DevDirectory, world:
     async remove(options) {
       await stopWan(plan, runRoot, world);
       for (const host of plan.hosts) await killProcesses(host);
-      await untilEmpty(
-        cgroups,
-        plan.hosts.map((host) => host.name),
-        world,
-      );
+      for (const pid of cgroups.processes(wanGroup)) killQuietly(pid);
+      await untilEmpty(cgroups, [...plan.hosts.map((host) => host.name), wanGroup], world);
       cgroups.remove();
       await removeFabric(plan);
       rmSync(runRoot, { recursive: true, force: true });

@@ -84,6 +84,12 @@ export async function startWan(
   }
 }
 
+/** The PIDs of the processes that carry the delayed packets. */
+export function wanPids(runDirectory: string): readonly number[] {
+  const running = runningWan(runDirectory);
+  return running === undefined ? [] : [running.emulator.pid, running.carrier.pid];
+}
+
 export async function stopWan(plan: ClusterPlan, runDirectory: string, world: World): Promise<void> {
   const processes = startedWan(runDirectory);
   if (processes === undefined) return;
