@@ -29,11 +29,15 @@ async def query(pool, statement, *values):
     """Runs one statement as a transaction, and returns its rows after the commit."""
     try:
         async with pool.acquire(timeout=TIMEOUT_SECONDS) as connection:
-            return [dict(row) for row in await connection.fetch(statement, *values, timeout=TIMEOUT_SECONDS)]
+            try:
+                return [dict(row) for row in await connection.fetch(statement, *values, timeout=TIMEOUT_SECONDS)]
+            except DATABASE_ERRORS:
+                # The other connections lead to the same member, which may be lost or no longer the primary. A request
+                # that only waited too long for the pool must not close them: new ones would make the wait even longer.
+                await pool.expire_connections()
+                raise
     except DATABASE_ERRORS as error:
         logging.warning("query failed: %r", error)
-        # The other connections lead to the same member, which may be lost or no longer the primary.
-        await pool.expire_connections()
         raise web.HTTPServiceUnavailable(text="the database is unavailable; try again\n", headers={"Retry-After": "1"})
 
 
@@ -86,7 +90,7 @@ async def application(role):
     # The user and the password come from PGUSER and PGPASSWORD. Connections are opened when they are needed.
     for name in "primary", "nearest":
         host = os.environ[f"DB_{name.upper()}"]
-        app[name] = await asyncpg.create_pool(host=host, min_size=0, max_size=5, timeout=TIMEOUT_SECONDS)
+        app[name] = await asyncpg.create_pool(host=host, ssl=False, min_size=0, max_size=5, timeout=TIMEOUT_SECONDS)
     return app
 
 
