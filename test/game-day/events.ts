@@ -1,3 +1,4 @@
+import { setTimeout as sleep } from 'node:timers/promises';
 import { canaryStateOf, type ReplicaSet } from '@berth/api';
 import type { Shop } from '../long/shop/deployment.ts';
 import { hasSucceeded } from '../long/shop/order-client.ts';
@@ -40,7 +41,8 @@ const minReplicas = 3;
 const withinMs = 180_000;
 
 function waitFor(what: string, poll: () => boolean | Promise<boolean>, limitMs = withinMs): Promise<unknown> {
-  return until({ what, withinMs: limitMs, poll, condition: Boolean });
+  // The pause keeps the polls from taking CPU time from the cluster.
+  return until({ what, withinMs: limitMs, poll: () => sleep(500).then(poll), condition: Boolean });
 }
 
 function peak({ load, observer, log }: Scene): Run {

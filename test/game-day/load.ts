@@ -6,7 +6,7 @@ import { lines } from '../system/support/object-watch.ts';
 import type { RequestRecord } from './record.ts';
 import type { Site } from './sites.ts';
 
-export const usualUsers = 500;
+export const usualUsers = 600;
 export const peakUsers = 2_000;
 
 /** A line of locustfile.py. Its times count from 1970. */

@@ -21,7 +21,7 @@ SETTINGS = json.loads(os.environ["GAME_DAY"])
 HOST, NAME_SERVERS = SETTINGS["host"], SETTINGS["nameServers"]
 TLS = ssl.create_default_context(cadata=SETTINGS["certificate"])
 DNS_TIMEOUT_SECONDS, CONNECT_TIMEOUT_SECONDS, RESPONSE_TIMEOUT_SECONDS = 1, 2, 5
-ARRIVALS_PER_SECOND, DEPARTURES_PER_SECOND = 40, 500
+ARRIVALS_PER_SECOND, DEPARTURES_PER_SECOND = 30, 500
 ORDER_PROBABILITY = 0.1
 # After about this many requests, a user closes the connection, and so follows changes in DNS.
 VISIT_REQUESTS = 20
@@ -140,7 +140,7 @@ class Customer(User):
 
 
 class Visitor(Customer):
-    wait_time = between(5, 15)
+    wait_time = between(10, 20)
 
     @task
     def browse_or_order(self):

@@ -26,20 +26,21 @@ export class Observer implements AsyncDisposable {
   readonly #subjects: Subjects;
   readonly #loops: Promise<unknown>;
   #isRunning = true;
+  #serverIndex = 0;
 
   constructor(subjects: Subjects) {
     this.#subjects = subjects;
-    this.#loops = Promise.all([this.#repeat(1_000, () => this.#sample()), this.#repeat(2_000, () => this.#status())]);
+    this.#loops = Promise.all([this.#repeat(1_000, () => this.#sample()), this.#repeat(3_000, () => this.#status())]);
   }
 
-  /** Lists objects at the first server that answers, or returns undefined. A server without a quorum does not. */
-  list<T>(path: string): Promise<readonly T[] | undefined> {
-    const lists = this.#subjects.servers.map(async (server) => {
-      const { code, body } = await server.send({ path, timeoutMs });
-      if (code !== 200) throw new Error(`${path}: status ${code}`);
-      return (body as { readonly items: readonly T[] }).items;
-    });
-    return Promise.any(lists).catch(() => undefined);
+  /** Returns undefined if the server fails, and then asks the next one from now on. */
+  async list<T>(path: string): Promise<readonly T[] | undefined> {
+    const { servers } = this.#subjects;
+    const index = this.#serverIndex;
+    const response = await servers[index]?.send({ path, timeoutMs }).catch(() => undefined);
+    if (response?.code === 200) return (response.body as { readonly items: readonly T[] }).items;
+    this.#serverIndex = (index + 1) % servers.length;
+    return undefined;
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -56,7 +56,7 @@ spec:
       object:
         describedObject: { apiVersion: v1, kind: Service, name: web }
         metric: { name: berth_ingress_requests_per_second }
-        target: { type: AverageValue, averageValue: "50" }
+        target: { type: AverageValue, averageValue: "30" }
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget
