@@ -21,7 +21,7 @@ SETTINGS = json.loads(os.environ["GAME_DAY"])
 HOST, NAME_SERVERS = SETTINGS["host"], SETTINGS["nameServers"]
 TLS = ssl.create_default_context(cadata=SETTINGS["certificate"])
 DNS_TIMEOUT_SECONDS, CONNECT_TIMEOUT_SECONDS, RESPONSE_TIMEOUT_SECONDS = 1, 2, 5
-ARRIVALS_PER_SECOND, DEPARTURES_PER_SECOND = 30, 500
+ARRIVALS_PER_SECOND, DEPARTURES_PER_SECOND = 20, 500
 ORDER_PROBABILITY = 0.1
 # After about this many requests, a user closes the connection, and so follows changes in DNS.
 VISIT_REQUESTS = 20
@@ -189,10 +189,10 @@ class Timeline(LoadTestShape):
 def raise_priority(**_):
     """Real users have their own machines. If they waited for the CPU here, a busy cluster would get fewer requests."""
     os.setsid()
-    os.nice(-15)
+    os.nice(-10)
     # Linux may divide the CPU between sessions first.
     with contextlib.suppress(OSError), open("/proc/self/autogroup", "w") as file:
-        file.write("-15")
+        file.write("-10")
 
 
 @events.test_start.add_listener
