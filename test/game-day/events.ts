@@ -39,6 +39,8 @@ export const preparations: Readonly<Record<EventKind, (scene: Scene) => Promise<
 
 const minReplicas = 3;
 const withinMs = 180_000;
+/** A fault lasts until no request has failed for this long. It exceeds the users' timeout, so no request can hang. */
+const calmMs = 12_000;
 
 function waitFor(what: string, poll: () => boolean | Promise<boolean>, limitMs = withinMs): Promise<unknown> {
   // The pause keeps the polls from taking CPU time from the cluster.
@@ -132,7 +134,7 @@ async function powerFailure(scene: Scene): Promise<Run> {
     try {
       await waitFor(
         'the site has left DNS, and all requests succeed',
-        () => load.nowMs() - lossMs > 8_000 && hasLeftDns() && worksFully(load.recent(8_000)),
+        () => load.nowMs() - lossMs > calmMs && hasLeftDns() && worksFully(load.recent(calmMs)),
       );
     } finally {
       note({ fault: { site: site.name, repairMs: load.nowMs() } });
@@ -153,7 +155,7 @@ async function partition(scene: Scene): Promise<Run> {
     try {
       await waitFor(
         'the partition has lasted 40 s, and all requests to the other sites succeed',
-        () => load.nowMs() - cutMs > 40_000 && worksFully(load.recent(8_000).filter((each) => each.site !== site.name)),
+        () => load.nowMs() - cutMs > 40_000 && worksFully(load.recent(calmMs).filter((each) => each.site !== site.name)),
       );
     } finally {
       note({ fault: { site: site.name, repairMs: load.nowMs() } });

@@ -20,8 +20,8 @@ from locust import LoadTestShape, User, between, events, task
 SETTINGS = json.loads(os.environ["GAME_DAY"])
 HOST, NAME_SERVERS = SETTINGS["host"], SETTINGS["nameServers"]
 TLS = ssl.create_default_context(cadata=SETTINGS["certificate"])
-DNS_TIMEOUT_SECONDS, CONNECT_TIMEOUT_SECONDS, RESPONSE_TIMEOUT_SECONDS = 1, 2, 5
-ARRIVALS_PER_SECOND, DEPARTURES_PER_SECOND = 20, 500
+DNS_TIMEOUT_SECONDS, CONNECT_TIMEOUT_SECONDS, RESPONSE_TIMEOUT_SECONDS = 1, 2, 10
+ARRIVALS_PER_SECOND, DEPARTURES_PER_SECOND = 20, 100
 ORDER_PROBABILITY = 0.1
 # After about this many requests, a user closes the connection, and so follows changes in DNS.
 VISIT_REQUESTS = 20

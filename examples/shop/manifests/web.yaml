@@ -31,7 +31,7 @@ spec:
             - { name: PGPASSWORD, valueFrom: { secretKeyRef: { name: db, key: shop } } }
           ports: [{ name: http, containerPort: 8080 }]
           readinessProbe: { httpGet: { path: /healthz, port: http }, periodSeconds: 2, timeoutSeconds: 2 }
-          resources: { requests: { cpu: 50m, memory: 64Mi }, limits: { memory: 256Mi } }
+          resources: { requests: { cpu: 100m, memory: 64Mi }, limits: { memory: 256Mi } }
           securityContext:
             { allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: { drop: [ALL] } }
 ---

@@ -11,7 +11,7 @@ import asyncpg
 from aiohttp import web
 
 # A connection to a machine that has lost power never closes, so every wait has a limit.
-TIMEOUT_SECONDS = 2
+TIMEOUT_SECONDS = 4
 DATABASE_ERRORS = (
     OSError, asyncio.TimeoutError, asyncpg.PostgresError, asyncpg.InterfaceError, asyncpg.InternalClientError,
 )

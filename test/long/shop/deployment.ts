@@ -61,7 +61,7 @@ export class Shop implements Disposable {
 
   /** Needs the images of `buildShopImages`. Returns when the database accepts commits. */
   async deploy(): Promise<void> {
-    for (const image of shopImages) await this.berth('image', 'load', image);
+    await this.berth('image', 'load', ...shopImages);
     const passwords = ['postgres', 'replicator', 'patroni', 'shop'].map(
       (key) => `--from-literal=${key}=${newPassword()}`,
     );

@@ -26,6 +26,9 @@ apt-get install -y -qq --download-only --no-install-recommends -o Debug::NoLocki
   -o Dir::Cache::archives="$PWD/archives" -o Dir::Cache::pkgcache= base-files coreutils dash libc-bin "$@"
 for package in archives/*.deb; do dpkg-deb --extract "$package" root; done
 rm -rf root/usr/share/doc root/usr/share/man root/usr/share/locale root/usr/share/i18n
+# Only PostgreSQL's optional JIT compiler needs these, and they are a third of its image.
+rm -f root/usr/lib/*/libLLVM* root/usr/lib/*/libz3* root/usr/lib/postgresql/*/lib/llvmjit*
+rm -rf root/usr/lib/postgresql/*/lib/bitcode
 echo root:x:0:0::/root:/bin/sh >root/etc/passwd
 chroot root python3 -m compileall -qq /usr/lib
 tar -C root -c . | docker import -c 'ENV PATH=/usr/bin:/bin' - "$0"
