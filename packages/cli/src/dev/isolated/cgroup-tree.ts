@@ -76,14 +76,17 @@ function unifiedTree(root: string, tree: string): CgroupTree {
 }
 
 /**
- * Gives each host the CPU weight of a server or agent, against the host's pods and against the rest of the machine. By
- * default, all hosts together would get only the weight of one ordinary thread.
+ * Gives each host the CPU weight of a server or agent against the rest of the machine. By default, all hosts together
+ * would get only the weight of one ordinary thread. A host's pods weigh as much as `sys`, because that also holds the
+ * engine and the backup programs, which must not starve them.
  */
 function weigh(path: string, host: string): void {
+  mkdirSync(join(path, host, 'pods'), { recursive: true });
   const hosts = readdirSync(path, { withFileTypes: true }).filter((entry) => entry.isDirectory());
   for (const [group, count] of [
     [path, hosts.length],
     [join(path, host, 'sys'), 1],
+    [join(path, host, 'pods'), 1],
   ] as const) {
     const weight = Math.min(cpuWeightMax, raisedPriority.cpuWeight * count);
     writeIfThere(join(group, 'cpu.weight'), String(weight));
