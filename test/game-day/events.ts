@@ -155,7 +155,8 @@ async function partition(scene: Scene): Promise<Run> {
     try {
       await waitFor(
         'the partition has lasted 40 s, and all requests to the other sites succeed',
-        () => load.nowMs() - cutMs > 40_000 && worksFully(load.recent(calmMs).filter((each) => each.site !== site.name)),
+        () =>
+          load.nowMs() - cutMs > 40_000 && worksFully(load.recent(calmMs).filter((each) => each.site !== site.name)),
       );
     } finally {
       note({ fault: { site: site.name, repairMs: load.nowMs() } });
