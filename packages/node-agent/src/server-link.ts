@@ -20,7 +20,7 @@ export interface LinkedMachine {
   readonly checkpoint: CheckpointStore;
   readonly assignment: Omit<NodeAssignmentOptions, 'podManager' | 'config' | 'checkpoint' | 'log' | 'onSynced'>;
   health(): NodeHealth;
-  /** Called when a session begins, before its first network table. */
+  /** Called when a session begins, before its first network table, and when its server loses or regains contact. */
   readonly onSession?: () => void;
   /** Kills a container of a pod on this node. A machine without it takes no part in drills. */
   readonly killContainer?: (containerId: string) => Promise<void>;
@@ -138,6 +138,8 @@ export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
       assignment.begin();
       awaitsFullState = true;
     },
+    // A session outlasts a partition if its server is on the same side. The leader then treats the node as lost too.
+    onImpairment: () => machine.onSession?.(),
     onMessage: dispatch,
   });
   stack.use(

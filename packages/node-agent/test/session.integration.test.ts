@@ -23,6 +23,7 @@ async function clientFor(ca: TestCa, joinedAt: readonly ScriptedServer[], world 
   const servers = await KnownServers.open(files, identity.servers, silentLog);
   let unreachable = 0;
   const removals: string[] = [];
+  const impairments: string[] = [];
   const client: SessionClient = new SessionClient({
     identity: () => identity,
     servers,
@@ -37,11 +38,12 @@ async function clientFor(ca: TestCa, joinedAt: readonly ScriptedServer[], world 
     onUnreachable: () => {
       unreachable += 1;
     },
+    onImpairment: () => impairments.push(client.healthyAddress === undefined ? 'impaired' : 'recovered'),
     onCaBundle: () => undefined,
     onRemoved: (reason) => removals.push(reason),
     onDuplicate: () => removals.push('duplicate'),
   });
-  return { client, heard, welcomes, removals, reports, servers, unreachable: () => unreachable };
+  return { client, impairments, heard, welcomes, removals, reports, servers, unreachable: () => unreachable };
 }
 
 const connectMs = 1000;
@@ -192,7 +194,7 @@ test('an agent stays with a server that recovers before another one has answered
   await using other = await ScriptedServer.open(ca, 's2');
   server.cluster = [server, other];
   const inOrder: World = { ...realWorld, random: { ...realWorld.random, integer: () => 0 } };
-  const { client, heard, welcomes } = await clientFor(ca, [server, other], withoutTimeouts(inOrder));
+  const { client, heard, impairments, welcomes } = await clientFor(ca, [server, other], withoutTimeouts(inOrder));
   await using _client = client;
   await server.until('it has a session', () => server.heartbeats > 0);
   const welcoming = Promise.withResolvers<void>();
@@ -206,6 +208,7 @@ test('an agent stays with a server that recovers before another one has answered
   const { heartbeats } = server;
   await server.until('the session goes on', () => server.heartbeats > heartbeats + 3);
   expect(welcomes).toEqual(['s1']);
+  expect(impairments).toEqual(['impaired', 'recovered']);
 });
 
 test('a server with a non-server certificate is rejected', async () => {

@@ -63,6 +63,8 @@ export interface SessionHandlers {
   /** Called when a session begins. The messages from here to `synced` are the full state. */
   readonly onWelcome: (welcome: agentV1.Welcome) => void;
   readonly onMessage: (payload: ServerPayload, session: ServerSession) => void;
+  /** Called when the session's server becomes impaired, and when it recovers. */
+  readonly onImpairment?: () => void;
   /** Called when every known server has failed. */
   readonly onUnreachable: () => void;
   /** Called with the new CA bundle in PEM. Its first CA signs node certificates. */
@@ -337,8 +339,10 @@ export class SessionClient implements AsyncDisposable {
       log.info({ address, reason: payload.value.reason }, 'the server is closing the session');
       current.state = 'leaving';
       this.#changed();
-    } else if (payload.$case === 'impairment') this.#impaired(current, payload.value.reason);
-    else handlers.onMessage(payload, current.session);
+    } else if (payload.$case === 'impairment') {
+      this.#impaired(current, payload.value.reason);
+      handlers.onImpairment?.();
+    } else handlers.onMessage(payload, current.session);
   }
 
   /** An empty `reason` means that the server has recovered. */
