@@ -49,7 +49,11 @@ export class Observer implements AsyncDisposable {
   }
 
   async #repeat(intervalMs: number, step: () => Promise<void>): Promise<void> {
-    while (this.#isRunning) await Promise.all([step(), sleep(intervalMs)]);
+    while (this.#isRunning) {
+      const interval = sleep(intervalMs);
+      await step();
+      await interval;
+    }
   }
 
   async #sample(): Promise<void> {
