@@ -50,6 +50,8 @@ test('a server is installed, prints the next steps, lets another server join, an
     `RequiresMountsFor=${machine.directory}/server-1/store`,
   );
   expect(readFileSync(join(machine.units, 'berth-server.service'), 'utf8')).toContain('Nice=-7\nCPUWeight=500\n');
+  // In system.slice, the service would share one normal weight with all other services against the pods.
+  expect(readFileSync(join(machine.units, 'berth-server.service'), 'utf8')).toContain('\nSlice=-.slice\n');
   const url = /berth server install --join (\S+) --token-file/.exec(out)?.[1] ?? '';
   expect(url).toBe(`https://${flags[4]?.split('=')[1]}`);
 

@@ -2,10 +2,19 @@ import { readdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { getPriority, setPriority } from 'node:os';
 import { runProcess } from './child-process.ts';
 
-/** The priority of servers, agents and the ingress proxy. The kernel gives this nice value about the same weight. */
-export const raisedPriority = { nice: -7, cpuWeight: 500 } as const;
-/** The weight of a cgroup that nobody has configured. */
-const normalCpuWeight = 100;
+/** A weight counts only among the units of one slice. */
+interface CpuShare {
+  readonly cpuWeight: number;
+  readonly slice: string;
+}
+
+/**
+ * The priority of servers, agents and the ingress proxy. The kernel gives this nice value about the same weight. The
+ * root slice is the one that contains the cgroup of all pods.
+ */
+export const raisedPriority = { nice: -7, cpuWeight: 500, slice: '-.slice' } as const;
+/** The share of a service that nobody has configured. */
+const normalShare: CpuShare = { cpuWeight: 100, slice: 'system.slice' };
 
 /**
  * Raises the priority of all threads of a process, so that a busy machine does not delay heartbeats. It requires root
@@ -32,7 +41,7 @@ export async function raiseDaemonPriority(name: string, pid: number): Promise<vo
   const service = serviceOf(pid);
   if (service === undefined) return;
   const pids = [pid, ...children].map(String);
-  const request = scopeRequest(`${name}-${pid}.scope`, pids, raisedPriority.cpuWeight, service, ['Before']);
+  const request = scopeRequest(`${name}-${pid}.scope`, pids, raisedPriority, service, ['Before']);
   await runProcess('busctl', request, { timeoutMs: 10_000 });
 }
 
@@ -46,7 +55,7 @@ export function normalPriority(): readonly string[] {
   const lowered = ['setsid', 'nice', '-n', String(-nice)];
   const service = serviceOf(process.pid);
   if (service === undefined) return lowered;
-  const request = scopeRequest('berth-task-$$.scope', ['$$'], normalCpuWeight, service, ['Before', 'BindsTo']);
+  const request = scopeRequest('berth-task-$$.scope', ['$$'], normalShare, service, ['Before', 'BindsTo']);
   // Unlike systemd-run, this leaves the arguments unexpanded, and runs the program even if systemd does not respond.
   const script = `if busctl ${request.map((word) => `"${word}"`).join(' ')} >/dev/null 2>&1; then
   for _ in 1 2 3 4 5 6 7 8 9 10; do grep -q berth-task- /proc/$$/cgroup && break; sleep 0.05; done
@@ -69,19 +78,20 @@ function serviceOf(pid: number): string | undefined {
 function scopeRequest(
   scope: string,
   pids: readonly string[],
-  cpuWeight: number,
+  { cpuWeight, slice }: CpuShare,
   service: string,
   dependencies: readonly ('Before' | 'BindsTo')[],
 ): readonly string[] {
   const properties = [
     ['PIDs', 'au', String(pids.length), ...pids],
     ['CPUWeight', 't', String(cpuWeight)],
+    ['Slice', 's', slice],
     ['CollectMode', 's', 'inactive-or-failed'],
     ...dependencies.map((dependency) => [dependency, 'as', '1', service]),
   ];
   const manager = ['org.freedesktop.systemd1', '/org/freedesktop/systemd1', 'org.freedesktop.systemd1.Manager'];
   const call = ['StartTransientUnit', 'ssa(sv)a(sa(sv))', scope, 'fail', String(properties.length)];
-  return ['--timeout=5', 'call', ...manager, ...call, ...properties.flat(), '0'];
+  return ['--timeout=5', '--', 'call', ...manager, ...call, ...properties.flat(), '0'];
 }
 
 function read(path: string): string {

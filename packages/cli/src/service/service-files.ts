@@ -82,6 +82,8 @@ export function unitText(role: ServiceRole, program: string, settings: string = 
     '# A busy machine must not delay heartbeats. The nice value counts only within the cgroup of the service.',
     `Nice=${raisedPriority.nice}`,
     `CPUWeight=${raisedPriority.cpuWeight}`,
+    '# The weight counts only within a slice, and the cgroup of all pods is in the root slice.',
+    `Slice=${raisedPriority.slice}`,
     '',
     '[Install]',
     'WantedBy=multi-user.target',
