@@ -8,12 +8,7 @@ const modules =
   'wireguard veth bridge vxlan sctp crc32c_generic nf_tables nft_chain_nat nft_nat nft_masq nft_ct nft_numgen nft_fib_ipv4 nft_reject_ipv4';
 
 /** Runs each line from the serial port as a base64-encoded script, and prints its exit code and output. */
-const init = `#!/bin/sh
-export PATH=/usr/bin:/bin
-busybox mount -t proc proc /proc; busybox mount -t sysfs sysfs /sys; busybox mount -t devtmpfs dev /dev
-busybox ln -s /proc/self/fd/0 /dev/stdin; busybox ln -s busybox /bin/cat
-for module in $(cat /modules); do busybox insmod $module; done
-busybox stty raw -echo
+export const serialShell: string = `busybox stty raw -echo
 echo '@@,0,,'
 while read -r line; do
   echo "$line" | busybox base64 -d >/tmp/script
@@ -21,6 +16,13 @@ while read -r line; do
   echo "@@,$?,$(busybox base64 -w0 /tmp/out),$(busybox base64 -w0 /tmp/err)"
 done
 `;
+
+const init = `#!/bin/sh
+export PATH=/usr/bin:/bin
+busybox mount -t proc proc /proc; busybox mount -t sysfs sysfs /sys; busybox mount -t devtmpfs dev /dev
+busybox ln -s /proc/self/fd/0 /dev/stdin; busybox ln -s busybox /bin/cat
+for module in $(cat /modules); do busybox insmod $module; done
+${serialShell}`;
 
 /** Unpacks Debian's cloud kernel, and builds an initramfs with its modules and this machine's network programs. */
 const build = `set -e
@@ -54,12 +56,25 @@ export async function bootVirtualMachine(): Promise<VirtualMachine> {
   await using stack = new AsyncDisposableStack();
   const directory: TemporaryDirectory = stack.use(await temporaryDirectory('qemu'));
   await run('sh', ['-c', `cd "${directory.path}"\n${build}`], { env: { INIT: init }, timeoutMs: 500_000 });
-  const machine = '-accel tcg -m 512 -nic none -display none -monitor none -serial stdio -no-reboot'.split(' ');
   const boot = ['-kernel', 'vmlinuz', '-initrd', 'initramfs', '-append', 'console=ttyS0 quiet loglevel=1 panic=-1'];
-  const qemu = spawn('qemu-system-x86_64', [...machine, ...boot], {
-    cwd: directory.path,
-    stdio: ['pipe', 'pipe', 'inherit'],
-  });
+  return await emulate(stack.move(), { directory: directory.path, args: ['-m', '512', '-nic', 'none', ...boot] });
+}
+
+export interface Emulation {
+  /** The working directory of QEMU. */
+  readonly directory: string;
+  readonly args: readonly string[];
+  /** A command that runs QEMU, such as `ip netns exec NAME`. */
+  readonly launcher?: readonly string[];
+}
+
+/** Starts QEMU and waits for `serialShell` in the guest. `resources` are released after the machine has stopped. */
+export async function emulate(resources: AsyncDisposable, emulation: Emulation): Promise<VirtualMachine> {
+  await using stack = new AsyncDisposableStack();
+  stack.use(resources);
+  const machine = 'qemu-system-x86_64 -accel tcg -display none -monitor none -serial stdio -no-reboot'.split(' ');
+  const [program = '', ...args] = [...(emulation.launcher ?? []), ...machine, ...emulation.args];
+  const qemu = spawn(program, args, { cwd: emulation.directory, stdio: ['pipe', 'pipe', 'inherit'] });
   stack.defer(() => void qemu.kill('SIGKILL'));
   const lines = createInterface({ input: qemu.stdout })[Symbol.asyncIterator]();
   const nextResult = async (): Promise<string> => {

@@ -53,18 +53,25 @@ export async function ensureTestImages(): Promise<void> {
   if (present.code === 0) return;
   const directory = mkdtempSync(join(tmpdir(), 'berth-test-image-'));
   try {
-    fill(join(directory, 'root'));
-    await run('tar', ['--create', '--file', join(directory, 'image.tar'), '--directory', join(directory, 'root'), '.']);
-    for (const name of [image, newerImage]) {
-      const changes = [`ENV VERSION=${name.split(':')[1]}`, 'ENV PATH=/bin', 'CMD ["/bin/web"]'].flatMap((line) => [
-        '--change',
-        line,
-      ]);
-      await run('docker', ['import', ...changes, join(directory, 'image.tar'), name]);
-    }
+    const archive = await writeTestImageFiles(directory);
+    for (const name of [image, newerImage]) await run('docker', importArguments(archive, name));
   } finally {
     rmSync(directory, { recursive: true, force: true });
   }
+}
+
+/** Writes the files of the images to `image.tar` in the directory, and returns that path. */
+export async function writeTestImageFiles(directory: string): Promise<string> {
+  const archive = join(directory, 'image.tar');
+  fill(join(directory, 'root'));
+  await run('tar', ['--create', '--file', archive, '--directory', join(directory, 'root'), '.']);
+  return archive;
+}
+
+/** The arguments of `docker` that create one of the images from those files. */
+export function importArguments(archive: string, name: string): readonly string[] {
+  const changes = [`ENV VERSION=${name.split(':')[1]}`, 'ENV PATH=/bin', 'CMD ["/bin/web"]'];
+  return ['import', ...changes.flatMap((line) => ['--change', line]), archive, name];
 }
 
 /** Loads the images into the engines of isolated hosts. */
