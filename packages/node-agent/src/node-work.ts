@@ -5,6 +5,7 @@ import { CgroupUsage } from './cgroup/usage-source.ts';
 import { openContainerLogs } from './container-logs/open-container-logs.ts';
 import { hostResolver } from './dns/host-resolver.ts';
 import { killOrphans } from './host/orphan-processes.ts';
+import { KernelOomLog } from './cgroup/kernel-oom-log.ts';
 import { hostPodPorts, keepOomGroups, type NodeContext } from './host-pod-ports.ts';
 import { ImageCleaner } from './image/image-cleaner.ts';
 import { EngineImageProvider } from './image/image-provider.ts';
@@ -96,7 +97,8 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   const logs = await openContainerLogs({ ...options, host, onGap: () => context.metrics.logGaps.inc(), world, log });
   stack.use(logs);
   const onLost = (containerIds: readonly string[]) => void killOrphans(containerIds, log);
-  const containers = stack.use(await ContainerTable.open({ engine: host.engine, world, scope, log, onLost }));
+  const oomKills = stack.use(new KernelOomLog());
+  const containers = stack.use(await ContainerTable.open({ engine: host.engine, world, scope, log, onLost, oomKills }));
 
   // Do not await between here and `subscribe`: the callbacks may run only once all components exist.
   const onDue = (uid: string): void => podManager.filesDue(uid);

@@ -11,6 +11,7 @@ import { type ObservedContainer, observe, vanished } from './observed-container.
 const relistMs = 60_000;
 /** A start event arrives at most this long after the container's recorded start time. */
 const ownStartMs = 200;
+const killedExitCode = 137;
 const reconnectMsMin = 50;
 const reconnectMsMax = 2000;
 
@@ -21,6 +22,8 @@ export interface ContainerTableOptions {
   readonly log: Log;
   /** Called for containers that the engine reports as not running, but whose processes may have survived. */
   readonly onLost?: (containerIds: readonly string[]) => void;
+  /** The containers that were killed for lack of memory, even if the engine has missed it. */
+  readonly oomKills?: { has(containerId: string): boolean };
 }
 
 export interface ContainerTableListener {
@@ -155,11 +158,16 @@ export class ContainerTable implements AsyncDisposable {
     const known = this.#byId.get(container.id);
     if (known !== undefined) this.#noteUnstarted(known, container.state);
     const isStopped = known?.isStopped === true && container.state.kind === 'exited';
-    this.#byId.set(container.id, { ...container, isStopped });
+    this.#byId.set(container.id, { ...container, state: this.#withOomKill(container), isStopped });
     const siblings = this.#byUid.get(uid) ?? new Set();
     this.#byUid.set(uid, siblings.add(container.id));
     if (known === undefined) this.#forgetReplaced(container);
     if (known === undefined || known.removed || runOf(known.state) !== runOf(container.state)) this.#emitChange(uid);
+  }
+
+  #withOomKill({ id, state }: ObservedContainer): ContainerRunState {
+    const isKilled = state.kind === 'exited' && state.exitCode === killedExitCode && !state.oomKilled;
+    return isKilled && this.#options.oomKills?.has(id) ? { ...state, oomKilled: true } : state;
   }
 
   /**

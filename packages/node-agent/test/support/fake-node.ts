@@ -29,6 +29,7 @@ export class FakeNode implements AsyncDisposable {
   /** The addresses that are service endpoints. */
   readonly served: Set<string> = new Set();
   confirmedRevision: number = Number.POSITIVE_INFINITY;
+  oomKills: { has(containerId: string): boolean } = new Set();
   restarts = 0;
   /** The memory usage of every container. */
   memoryBytes = 0;
@@ -61,6 +62,7 @@ export class FakeNode implements AsyncDisposable {
       world,
       scope,
       log: silentLog,
+      oomKills: this.oomKills,
       onLost: (containerIds) => this.lost.push(...containerIds),
     });
     const podManager = new PodManager({
