@@ -1,11 +1,11 @@
 import { cpus, loadavg } from 'node:os';
 import { join } from 'node:path';
 import { isFinalPhase, type Pod, policySection } from '@berth/api';
+import { KernelOomLog } from './cgroup/kernel-oom-log.ts';
 import { CgroupUsage } from './cgroup/usage-source.ts';
 import { openContainerLogs } from './container-logs/open-container-logs.ts';
 import { hostResolver } from './dns/host-resolver.ts';
 import { killOrphans } from './host/orphan-processes.ts';
-import { KernelOomLog } from './cgroup/kernel-oom-log.ts';
 import { hostPodPorts, keepOomGroups, type NodeContext } from './host-pod-ports.ts';
 import { ImageCleaner } from './image/image-cleaner.ts';
 import { EngineImageProvider } from './image/image-provider.ts';

@@ -70,7 +70,7 @@ beforeAll(async () => {
   const flags = ['--data-dir', dataDir, '--advertise-address', lanAddress, '--node-loss-after', '10m'];
   resources.use(new RunningCommand(program, [...prefix, `${root}berth`, 'server', ...flags]));
   const poll = () => onLan([`${root}berth`, 'token', 'create', '--role', 'agent']);
-  const token = await until({ what: 'the server responds', withinMs: 120_000, poll, condition: Boolean });
+  const token = await until<string>({ what: 'the server responds', withinMs: 120_000, poll, condition: Boolean });
   // `berth agent install` would load the whole command, and give up on so slow a node.
   await machine.shell(`${shellCommand('docker', ...importArguments('/srv/image.tar', image))}
     mkdir -p /etc/berth

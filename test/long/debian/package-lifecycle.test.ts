@@ -135,7 +135,9 @@ async function withoutDisruption(work: () => Promise<void>): Promise<void> {
   expect(await load.ended()).toBe(0);
   const results = load.stdout.trim().split('\n');
   const failures = results.filter((line) => !line.startsWith('200 '));
-  process.stdout.write(`${failures.length} of ${results.length} requests failed\n${failures.map((line) => `${line}\n`).join('')}`);
+  process.stdout.write(
+    `${failures.length} of ${results.length} requests failed\n${failures.map((line) => `${line}\n`).join('')}`,
+  );
   expect.soft(failures).toEqual([]);
   for (const [index, node] of nodes.entries())
     expect((await containersOf(node)).split('\n')).toEqual(expect.arrayContaining(before[index]?.split('\n') ?? ['']));
