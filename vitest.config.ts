@@ -107,7 +107,7 @@ const config: ViteUserConfig = defineConfig({
         ...clusterSettings,
         ...project('long', 6),
         testTimeout: 1_200_000,
-        hookTimeout: 600_000,
+        hookTimeout: 1_800_000,
         expect: { poll: { timeout: 120_000 } },
       },
     ].map((test) => ({ test })),

@@ -137,8 +137,7 @@ async function powerFailure(scene: Scene): Promise<Run> {
         () => load.nowMs() - lossMs > calmMs && hasLeftDns() && worksFully(load.recent(calmMs)),
       );
     } finally {
-      note({ fault: { site: site.name, repairMs: load.nowMs() } });
-      await cluster.dev('start', site.name);
+      await repair(scene, site, note, () => cluster.dev('start', site.name));
     }
   };
 }
@@ -159,10 +158,16 @@ async function partition(scene: Scene): Promise<Run> {
           load.nowMs() - cutMs > 40_000 && worksFully(load.recent(calmMs).filter((each) => each.site !== site.name)),
       );
     } finally {
-      note({ fault: { site: site.name, repairMs: load.nowMs() } });
-      await connect(cluster, site);
+      await repair(scene, site, note, () => connect(cluster, site));
     }
   };
+}
+
+async function repair({ load }: Scene, site: Site, note: Parameters<Run>[0], work: () => Promise<unknown>) {
+  const fault = { site: site.name, repairMs: load.nowMs() };
+  note({ fault });
+  await work();
+  note({ fault: { ...fault, repairedMs: load.nowMs() } });
 }
 
 function upgrade({ cluster, upgradePackage }: Scene): Run {

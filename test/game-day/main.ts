@@ -41,6 +41,18 @@ function kindsOf(text: string | undefined): readonly EventKind[] | undefined {
   });
 }
 
+function readRecord(path: string): GameDayRecord {
+  const text = readFileSync(path, 'utf8');
+  try {
+    const record = JSON.parse(text) as GameDayRecord;
+    const lists = [record.requests, record.samples, record.statuses, record.events, record.orders.lost];
+    if (lists.every(Array.isArray)) return record;
+  } catch {
+    // The error below covers this case too.
+  }
+  throw new Error(`--report names ${path}, which has other content; expected the record.json of a game day`);
+}
+
 /** Prints the table, saves the picture, and returns the exit code. */
 function report(record: GameDayRecord, directory: string): number {
   const { table, svg, holds } = reportOf(record);
@@ -58,8 +70,7 @@ async function main(args: readonly string[]): Promise<number> {
     process.stdout.write(usage);
     return 0;
   }
-  if (values.report !== undefined)
-    return report(JSON.parse(readFileSync(values.report, 'utf8')) as GameDayRecord, dirname(resolve(values.report)));
+  if (values.report !== undefined) return report(readRecord(values.report), dirname(resolve(values.report)));
 
   const seed = seedOf(values.seed);
   const timeline = timelineOf(seed, kindsOf(values.only));

@@ -39,8 +39,8 @@ export interface EventRecord {
   readonly startMs: number;
   /** When the event was over, including the repair of a fault. */
   readonly endMs: number;
-  /** For a power failure or a partition: the data center, and when its power or its links returned. */
-  readonly fault?: { readonly site: string; readonly repairMs: number };
+  /** For a power failure or a partition: the data center, and when its repair began and ended. */
+  readonly fault?: { readonly site: string; readonly repairMs: number; readonly repairedMs?: number };
   /** For the bad canary: the largest part of the traffic that it was given, from 0 to 1. */
   readonly share?: number;
   /** Why the event did not end as planned. */
@@ -52,7 +52,7 @@ export interface OrderComparison {
   readonly stored: number;
   /** The keys of acknowledged orders that the database lacks, or has under another number. */
   readonly lost: readonly string[];
-  /** The keys that the database has more than once, or that were acknowledged with two numbers. */
+  /** The keys that the database has more than once. */
   readonly duplicated: readonly string[];
 }
 

@@ -47,7 +47,7 @@ test('a power failure has recovery times for reads, orders and DNS', () => {
   expect(rowOf(record, 'power failure of dc-1')).toEqual([
     '164',
     '90',
-    'recovery at the other sites: reads 2.1 s, orders 20.1 s; site out of DNS 12.0 s; 4 failed after the repair',
+    'recovery at the other sites: reads 2.1 s, orders 20.1 s; site out of DNS 12.0 s; 4 failed after the repair, for 2.1 s',
   ]);
   expect(rowOf(record, '`berth status`')?.[2]).toBe('healthy for at most 6.0 s while requests kept failing');
   expect(reportOf(record).holds).toBe(true);
@@ -71,6 +71,19 @@ test('a bad canary accounts only for its own errors', () => {
   ]);
   expect(rowOf(failing(503), 'upgrade')?.[1]).toBe('5');
   expect([reportOf(failing(500)).holds, reportOf(failing(503)).holds]).toEqual([true, false]);
+});
+
+test('a fault hides no failure of an overlapping event, and accounts for none long after its repair', () => {
+  const failingAt = (at: number) =>
+    recordOf(
+      [
+        { ...power, endMs: 99_000 },
+        { kind: 'peak', startMs: 55_000, endMs: 99_000 },
+      ],
+      (second) => (second === at ? 503 : 200),
+    );
+  expect(rowOf(failingAt(95), 'peak')?.[2]).toBe('took 44.0 s; 4 more failed, which count for another event');
+  expect([reportOf(failingAt(95)).holds, reportOf(failingAt(96)).holds]).toEqual([true, false]);
 });
 
 const good = recordOf([upgrade]);

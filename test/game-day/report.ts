@@ -14,7 +14,7 @@ export interface Report {
   /** Markdown. */
   readonly table: string;
   readonly svg: string;
-  /** Every event ended as planned, no order is wrong, and only faults and the bad canary failed requests. */
+  /** Every event ended as planned, no order is wrong, and only the bad canary and recent faults failed requests. */
   readonly holds: boolean;
 }
 
@@ -41,25 +41,31 @@ export function reportOf(record: GameDayRecord): Report {
     ],
     ['`berth status`', '', '', `healthy for at most ${seconds(falselyHealthyMs(record))} while requests kept failing`],
   ];
-  const mayFail = (event: EventRecord | undefined) => event?.fault !== undefined || event?.kind === 'bad-canary';
   const holds =
     orders.acknowledged > 0 &&
     orders.lost.length + orders.duplicated.length === 0 &&
-    failures.keys().every(mayFail) &&
+    failures.entries().every(([event, own]) => own.every((request) => mayFail(request, event))) &&
     events.every((event) => event.failure === undefined && requests.some((request) => overlaps(request, event)));
   return { table: markdownTable(rows), svg: chartOf(record), holds };
+}
+
+/** A fault accounts for the failures of requests that start at most this long after its repair has ended. */
+const recoveryMsMax = 15_000;
+
+function mayFail({ startMs }: RequestRecord, event: EventRecord | undefined): boolean {
+  const fault = event?.fault;
+  if (fault === undefined) return event?.kind === 'bad-canary';
+  return startMs <= (fault.repairedMs ?? fault.repairMs) + recoveryMsMax;
 }
 
 function eventRow(record: GameDayRecord, event: EventRecord, failures: readonly RequestRecord[]): Row {
   const name = eventNames[event.kind] + (event.fault === undefined ? '' : ` of ${event.fault.site}`);
   const result =
     event.failure === undefined ? resultOf(record, event, failures) : `DID NOT END AS PLANNED: ${event.failure}`;
-  return [
-    name,
-    count(record.requests.filter((request) => overlaps(request, event)).length),
-    count(failures.length),
-    result,
-  ];
+  const during = record.requests.filter((request) => overlaps(request, event));
+  const others = during.filter(hasFailed).length - failures.length;
+  const overlap = others === 0 ? '' : `; ${count(others)} more failed, which count for another event`;
+  return [name, count(during.length), count(failures.length), result + overlap];
 }
 
 function resultOf(record: GameDayRecord, event: EventRecord, failures: readonly RequestRecord[]): string {
@@ -80,8 +86,10 @@ function resultOf(record: GameDayRecord, event: EventRecord, failures: readonly 
       kind === 'partition'
         ? `reads inside ${after('read', 'inside')}`
         : `site out of DNS ${seconds(dnsRemovalMs(record, event))}`;
-    const late = failures.filter(({ startMs }) => startMs > fault.repairMs).length;
-    return `recovery at the other sites: reads ${after('read', 'outside')}, orders ${after('order', 'outside')}; ${last}; ${count(late)} failed after the repair`;
+    const repairedMs = fault.repairedMs ?? fault.repairMs;
+    const late = failures.filter(({ startMs }) => startMs > repairedMs);
+    const until = late.length === 0 ? '' : `, for ${seconds((lastMs ?? repairedMs) - repairedMs)}`;
+    return `recovery at the other sites: reads ${after('read', 'outside')}, orders ${after('order', 'outside')}; ${last}; ${count(late.length)} failed after the repair${until}`;
   }
   if (firstMs === undefined || lastMs === undefined) return `took ${seconds(event.endMs - event.startMs)}`;
   const during = record.requests.filter(({ endMs }) => endMs >= firstMs && endMs <= lastMs).length;

@@ -1,7 +1,6 @@
 // Requires: root, busybox, dpkg-deb, ip, kubectl, mkfs.ext4, mmdebstrap, qemu-system-x86_64
 
 import { join } from 'node:path';
-import { setTimeout as sleep } from 'node:timers/promises';
 import type { Container, Pod, PodSpec } from '@berth/api';
 import { temporaryDirectory } from '@berth/testing';
 import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest';
@@ -27,10 +26,7 @@ function onLan(command: readonly string[], input = ''): Promise<string> {
 }
 
 function untilPod(name: string, what: string, condition: (pod: Pod) => boolean): Promise<Pod> {
-  const poll = async (): Promise<Pod> => {
-    await sleep(2_000);
-    return JSON.parse(await onLan(['kubectl', 'get', 'pod', name, '-o', 'json']));
-  };
+  const poll = async (): Promise<Pod> => JSON.parse(await onLan(['kubectl', 'get', 'pod', name, '-o', 'json']));
   return until({ what: `pod ${name} ${what}`, withinMs: 900_000, poll, condition });
 }
 
@@ -48,9 +44,10 @@ function commandPod(name: string, limits: Container['resources'], spec: Partial<
   return singlePod(name, container, { restartPolicy: 'Never', automountServiceAccountToken: false, ...spec });
 }
 
+/** A word of the shell for the root directory of the pod's container. */
+const rootOf = (name: string): string => `"/proc/$(head -1 '${scopeOf(name)}/cgroup.procs')/root"`;
 /** A shell command that starts `command` in the pod. */
-const startIn = (name: string, command: string): string =>
-  `echo '${command}' >"/proc/$(head -1 '${scopeOf(name)}/cgroup.procs')/root/tmp/commands"`;
+const startIn = (name: string, command: string): string => `echo '${command}' >${rootOf(name)}/tmp/commands`;
 const allocate = (mebibytes: number): string => `dd if=/dev/zero of=/dev/null bs=${mebibytes}M count=1`;
 const spin = 'while [ ! -e /tmp/stop ]; do :; done';
 
@@ -85,7 +82,7 @@ beforeAll(async () => {
     const id = statusOf(pod)?.containerID?.replace('docker://', '');
     scopes.set(name, (await machine.shell(`find /sys/fs/cgroup -name docker-${id}.scope`)).trim());
   }
-}, 3_600_000);
+});
 afterAll(() => resources.disposeAsync());
 beforeEach(() =>
   onTestFailed(async () => void process.stderr.write(await machine.shell('journalctl -u berth-agent -o cat -n 40'))),
@@ -101,7 +98,7 @@ async function cpuUse(cgroups: readonly string[]): Promise<readonly number[]> {
 
 /** Keeps a process busy in each of the pods until the result is disposed. */
 async function busy(...names: readonly string[]): Promise<AsyncDisposable> {
-  const stopFiles = names.map((name) => `"/proc/$(head -1 '${scopeOf(name)}/cgroup.procs')/root/tmp/stop"`).join(' ');
+  const stopFiles = names.map((name) => `${rootOf(name)}/tmp/stop`).join(' ');
   await machine.shell([`rm -f ${stopFiles}`, ...names.map((name) => startIn(name, spin))].join('\n'));
   return { [Symbol.asyncDispose]: async () => void (await machine.shell(`touch ${stopFiles}`)) };
 }

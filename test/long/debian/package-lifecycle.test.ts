@@ -47,7 +47,7 @@ beforeAll(async () => {
   third = await boot('third', '10.99.0.13', {
     'etc/docker/daemon.json': '{"features":{"containerd-snapshotter":true}}',
   });
-}, 3_600_000);
+});
 afterAll(() => resources.disposeAsync());
 beforeEach(() =>
   onTestFailed(async () => {
