@@ -137,7 +137,7 @@ export class PublicNameServer implements AsyncDisposable {
       offersOf(service).every((offer) => reachableEndpoints(offer, reach).length === 0),
     );
     const lostServices = new Set(lost.map(({ name, namespace }) => `${namespace}/${name}`));
-    return { hasContact, reach, lostServices, liveProxies: this.#checks.live };
+    return { ownNode: this.#options.nodeName, hasContact, reach, lostServices, liveProxies: this.#checks.live };
   }
 
   #socketProblem({ errors }: ListenerState): string | undefined {

@@ -3,6 +3,7 @@ import { chooseEndpoints, type Reach } from '../network/endpoint-choice.ts';
 
 /** What a name server knows by itself. */
 export interface SiteConditions {
+  readonly ownNode: string;
   /** The agent has a session with a server that reaches the leader, so the zone is complete. */
   readonly hasContact: boolean;
   readonly reach: Reach;
@@ -20,10 +21,13 @@ export interface ProxyWish {
   readonly avoidsOwnSite?: boolean;
 }
 
-/** The addresses of the live proxies in the preferred site, else in the nearest one. If none is alive, those of all. */
+/**
+ * The addresses of the live proxies in the preferred site, else in the nearest one. If none is alive, those of all other
+ * nodes: their checks may have failed in the network, but that of the own proxy has not.
+ */
 export function chooseAddresses(
   proxies: readonly PublicProxy[],
-  { hasContact, liveProxies, reach }: SiteConditions,
+  { hasContact, liveProxies, ownNode, reach }: SiteConditions,
   { avoidsOwnSite = false, family, site }: ProxyWish,
 ): readonly string[] {
   const isRemote = (proxy: PublicProxy): boolean => proxy.site !== reach.zone || reach.unreachableNodes.has(proxy.node);
@@ -31,7 +35,8 @@ export function chooseAddresses(
   const live = usable.filter(({ node }) => liveProxies.has(node));
   // A proxy that has lost its servers may have outdated routes.
   const current = hasContact ? preferring(live, ({ isReady }) => isReady) : live;
-  const endpoints = (live.length > 0 ? current : usable).flatMap(({ addresses, site: zone }) =>
+  const others = preferring(usable, ({ node }) => node !== ownNode);
+  const endpoints = (live.length > 0 ? current : others).flatMap(({ addresses, site: zone }) =>
     addresses.filter((ip) => familyOf(ip) === family).map((ip) => ({ ip, zone, forZones: [zone] })),
   );
   const chosen =

@@ -18,6 +18,7 @@ const proxies = [
 ];
 const reach = { ...unknownReach, zone: 'a', zoneRoundTripsMs: new Map(Object.entries({ b: 100, c: 20 })) };
 const healthy: SiteConditions = {
+  ownNode: 'a1',
   hasContact: true,
   reach,
   liveProxies: new Set(proxies.map(({ node }) => node)),
@@ -88,6 +89,13 @@ test.each([
   ['b.sites', 'a1 c1', 'A', '192.0.2.1'],
 ])('%s with the live proxies "%s" has %s %s', (label, live, type, expected) => {
   expect(lookUp(`${label}.apps.test`, type, { liveProxies: new Set(live.split(' ')) })).toBe(expected);
+});
+
+test('without a live proxy, a name server offers its own only if there is no other', () => {
+  const dead = { ownNode: 'c1', liveProxies: new Set<string>() };
+  expect(lookUp('shop.apps.test', 'A', dead)).toBe('192.0.2.1 192.0.2.9 192.0.2.2');
+  index.apply(exampleZone({ proxies: proxies.slice(-1) }));
+  expect(lookUp('shop.apps.test', 'A', dead)).toBe('192.0.2.3');
 });
 
 test('a site that is cut off answers only what it knows, and offers itself only with an endpoint', () => {

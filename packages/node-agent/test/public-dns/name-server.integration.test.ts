@@ -90,9 +90,9 @@ test('a port in use is reported and taken when it is free, and a thread that die
     await start();
     await expect.poll(() => report.problem).toContain(`port ${port} at 127.0.0.1: another program uses the port`);
   }
-  await expect.poll(lookUp).toBe('127.0.0.9,127.0.0.2');
+  await expect.poll(lookUp).toBe('127.0.0.2');
   await ((await started)[0] as Worker).terminate();
-  await expect.poll(lookUp).toBe('127.0.0.9,127.0.0.2');
+  await expect.poll(lookUp).toBe('127.0.0.2');
 });
 
 test('a source over its limits is sent to TCP, and leaves connections for other sources', async () => {
@@ -114,7 +114,7 @@ test('a source over its limits is sent to TCP, and leaves connections for other 
     const first = await readFramed(socket)
       .next()
       .catch(() => undefined);
-    return first?.done === false && decode(Buffer.from(first.value)).answers?.length === 2;
+    return first?.done === false && decode(Buffer.from(first.value)).answers?.length === 1;
   };
   const results = await Promise.all(Array.from({ length: 140 }, () => isAnswered('127.0.0.1')));
   expect(results.filter(Boolean)).toHaveLength(128);
