@@ -1,6 +1,6 @@
 import { Resolver } from 'node:dns/promises';
 import { setTimeout as sleep } from 'node:timers/promises';
-import type { Pod } from '@berth/api';
+import { isPodReady, type Pod } from '@berth/api';
 import { type Shop, shopHost } from '../long/shop/deployment.ts';
 import type { ApiClient } from '../system/support/api-client.ts';
 import type { Load } from './load.ts';
@@ -88,7 +88,6 @@ export function addressesAt({ address }: Site): Promise<readonly string[]> {
     .finally(() => clearTimeout(timer));
 }
 
-function isServing({ metadata, status }: Pod): boolean {
-  const isReady = status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True');
-  return isReady === true && metadata.deletionTimestamp === undefined;
+function isServing(pod: Pod): boolean {
+  return isPodReady(pod) && pod.metadata.deletionTimestamp === undefined;
 }
