@@ -19,6 +19,7 @@ const programs = [
   'bash',
   'nft',
   'ip',
+  'ss',
   'conntrack',
   'iptables',
   'nsenter',

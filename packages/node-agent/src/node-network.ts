@@ -11,6 +11,7 @@ import { messageOf } from './engine/engine-error.ts';
 import type { NodeIdentity } from './identity/node-identity.ts';
 import { Ipv6Ingress } from './ipv6/ipv6-ingress.ts';
 import type { Log } from './logging/log.ts';
+import { ApiConnections } from './network/api-connections.ts';
 import { ClusterNetwork, type ClusterNetworkOptions } from './network/cluster-network.ts';
 import { changesChoice, type Reach } from './network/endpoint-choice.ts';
 import { HealthCheckPorts } from './network/health-check-ports.ts';
@@ -21,7 +22,7 @@ import { offersOf } from './network/service-targets.ts';
 import type { Host } from './open-host.ts';
 import { Overlay } from './overlay/overlay.ts';
 import type { NodeScope } from './pod-model/container-identity.ts';
-import type { ObservedContainer } from './pod-model/observed-container.ts';
+import { isSandbox, type ObservedContainer } from './pod-model/observed-container.ts';
 import type { EventSink, PreviousRuns } from './pod-model/pod-ports.ts';
 import { PolicyEnforcer } from './policy/policy-enforcer.ts';
 import { PoolAddresses } from './pool/pool-addresses.ts';
@@ -121,6 +122,12 @@ export class NodeNetwork implements AsyncDisposable {
       containers,
       events,
     });
+    const apiConnections = new ApiConnections({
+      commands,
+      apiAddresses: options.apiAddresses,
+      pidAt: (ip) => sandboxPidAt(containers(), ip),
+      log,
+    });
     this.cluster = new ClusterNetwork({
       commands,
       nft,
@@ -135,6 +142,7 @@ export class NodeNetwork implements AsyncDisposable {
       onApplied: (table) => {
         this.#updateHealthChecks();
         onApplied(table);
+        void apiConnections.update(table.services);
       },
       onTable: (checked) => {
         this.ipv6.update(checked);
@@ -323,6 +331,12 @@ export class NodeNetwork implements AsyncDisposable {
     await this.pods.verifyAll();
     await this.cluster.verifyAll();
   }
+}
+
+function sandboxPidAt(containers: readonly ObservedContainer[], ip: string): number | undefined {
+  for (const { identity, state } of containers.filter(isSandbox))
+    if (identity.podIp === ip && state.kind === 'running') return state.pid;
+  return undefined;
 }
 
 function rangeOf({ spec }: Node): Cidr | undefined {

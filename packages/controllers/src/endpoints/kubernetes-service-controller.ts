@@ -53,7 +53,7 @@ export function kubernetesServiceController(settings: Pick<ControllerSettings, '
 interface PortGroup {
   readonly port: number;
   readonly ips: readonly string[];
-  /** They stay listed, because nodes end the connections to a removed endpoint, and the server may only be slow. */
+  /** They stay listed as not ready, like the pods of any other Service. */
   readonly unready: readonly string[];
 }
 

@@ -8,25 +8,56 @@ export interface ApiAddresses {
   onChange(listener: () => void): Disposable;
 }
 
+/** Where the rules send the clients of one address of the `kubernetes` Service. */
+export interface ApiTarget {
+  readonly clusterIp: string;
+  readonly servicePort: number;
+  readonly ip: string;
+  readonly port: number;
+}
+
+const keyOf = ({ ip, port }: agentV1.Endpoint): string => `${ip}:${port}`;
+const isApiService = ({ namespace, name }: agentV1.ServiceEntry): boolean =>
+  namespace === 'default' && name === 'kubernetes';
+
 /** Sends the clients of the `kubernetes` Service to the addresses at which the agent itself reaches the servers. */
 export function withReachableApi(
   services: readonly agentV1.ServiceEntry[],
   addresses: ApiAddresses | undefined,
 ): readonly agentV1.ServiceEntry[] {
   if (addresses === undefined) return services;
-  const keyOf = ({ ip, port }: agentV1.Endpoint) => `${ip}:${port}`;
-  const translated = (endpoint: agentV1.Endpoint): agentV1.Endpoint => {
-    const to = addresses.translations[keyOf(endpoint)];
-    // Pods must not reach the host's loopback.
-    if (to === undefined || !isIpv4(to.ip) || to.ip.startsWith('127.')) return endpoint;
-    return { ...endpoint, ip: to.ip, port: splitAddress(to.address).port };
-  };
   return services.map((service) => {
-    if (service.namespace !== 'default' || service.name !== 'kubernetes') return service;
+    if (!isApiService(service)) return service;
     const ports = service.ports.map((port) => {
       const found = port.endpoints.filter((endpoint) => !addresses.isMissing(keyOf(endpoint)));
-      return { ...port, endpoints: (found.length > 0 ? found : port.endpoints).map(translated) };
+      const endpoints = found.length > 0 ? found : port.endpoints;
+      return { ...port, endpoints: endpoints.map((endpoint) => translated(endpoint, addresses)) };
     });
     return { ...service, ports };
   });
+}
+
+/** The servers that are ready and that this node reaches, by advertised address. */
+export function readyApiTargets(
+  services: readonly agentV1.ServiceEntry[],
+  addresses: ApiAddresses | undefined,
+): ReadonlyMap<string, ApiTarget> {
+  const { clusterIp = '', ports = [] } = services.find(isApiService) ?? {};
+  return new Map(
+    ports.flatMap(({ port: servicePort, endpoints }) =>
+      endpoints
+        .filter((endpoint) => endpoint.ready && addresses?.isMissing(keyOf(endpoint)) !== true)
+        .map((endpoint): [string, ApiTarget] => {
+          const { ip, port } = translated(endpoint, addresses);
+          return [keyOf(endpoint), { clusterIp, servicePort, ip, port }];
+        }),
+    ),
+  );
+}
+
+function translated(endpoint: agentV1.Endpoint, addresses: ApiAddresses | undefined): agentV1.Endpoint {
+  const to = addresses?.translations[keyOf(endpoint)];
+  // Pods must not reach the host's loopback.
+  if (to === undefined || !isIpv4(to.ip) || to.ip.startsWith('127.')) return endpoint;
+  return { ...endpoint, ip: to.ip, port: splitAddress(to.address).port };
 }
