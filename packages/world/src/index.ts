@@ -13,6 +13,7 @@ export { lowerPriority, normalPriority, raiseDaemonPriority, raisedPriority, rai
 export type { Random } from './random.ts';
 export { realWorld, timerMsMax } from './real-world.ts';
 export { hashText, SeededRandom } from './seeded-random.ts';
+export { onSharedTick } from './shared-tick.ts';
 export { responseTimeout, StallDetector } from './stall-detector.ts';
 export type { Timers } from './timers.ts';
 export { timersOver, VirtualWorld, type VirtualWorldOptions } from './virtual-world.ts';
