@@ -227,7 +227,7 @@ async function steppedProxy() {
     const before = one.questions;
     await until(() => tick().then(() => one.questions > before), 5);
   };
-  return { one, port, stall, tick };
+  return { one, port, stall, tick, check: () => check() };
 }
 
 /** Sends a request on an open connection. Returns the end of the response, or `closed`. */
@@ -238,6 +238,19 @@ function askOn({ client, closed }: Awaited<ReturnType<typeof enter>>): Promise<s
     new Promise<string>((done) => client.once('data', (data) => done(String(data).slice(-3)))),
   ]);
 }
+
+test('without clients the probes pause, and the next client still avoids a server that has become unready', async () => {
+  const { check, one, port } = await steppedProxy();
+  const before = one.questions;
+  for (let round = 0; round < 40; round++) {
+    check();
+    // A direct request takes longer than the probes.
+    await ask(one.port);
+  }
+  expect(one.questions - before).toBeLessThan(20);
+  one.ready = false;
+  expect(await ask(port)).toBe('two');
+});
 
 test('a server that takes ten seconds to answer a probe keeps its clients, while new ones go elsewhere', async () => {
   const { one, port, stall, tick } = await steppedProxy();

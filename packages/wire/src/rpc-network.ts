@@ -74,5 +74,5 @@ class KeepAliveCredentials extends ChannelCredentials {
 
 export const grpcNetwork: RpcNetwork = {
   connect: (Client, address, credentials, options) => new Client(address, withTcpKeepAlive(credentials()), options),
-  createServer: (options) => new Server(options),
+  createServer: (options) => new Server({ 'grpc.enable_channelz': 0, ...options }),
 };

@@ -1,3 +1,4 @@
+import { onSharedTick } from './shared-tick.ts';
 import type { Timers } from './timers.ts';
 import type { World } from './world.ts';
 
@@ -28,7 +29,7 @@ export class StallDetector implements Disposable {
     this.#clock = clock;
     this.#tickedMs = clock.monotonicMs();
     this.#sinceMonotonicMs = Math.max(this.#tickedMs, notBeforeMs);
-    this.#ticking = timers.every(tickMs, () => this.#tick());
+    this.#ticking = onSharedTick(timers, tickMs, () => this.#tick());
   }
 
   /** Since when this process has run without a stall of more than a second. */

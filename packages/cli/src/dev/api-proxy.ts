@@ -1,5 +1,5 @@
 import { createServer, type Server, type Socket } from 'node:net';
-import type { World } from '@berth/world';
+import { onSharedTick, type World } from '@berth/world';
 import { ProxiedConnection } from './proxied-connection.ts';
 import { ServerMonitor } from './server-monitor.ts';
 
@@ -17,6 +17,8 @@ export interface ApiProxyOptions {
 }
 
 const defaultProbeIntervalMs = 500;
+/** Probing pauses after this many rounds in which there was no client and every server was ready. */
+const idleRoundsMax = 10;
 
 /**
  * A local TCP proxy to a healthy server. TLS stays end to end. A connection goes to the first server that passes
@@ -40,11 +42,17 @@ class ApiProxy {
   readonly #probing: Disposable;
   readonly #proxy: Server;
   readonly #connections = new Set<ProxiedConnection>();
+  /** After a pause, clients wait until the probes have ended, or for at most two rounds. */
+  readonly #waiting = new Set<Socket>();
+  readonly #timers: World['timers'];
+  #waitedRounds = 0;
+  #idleRounds = 0;
 
   constructor({ ca, probeIntervalMs = defaultProbeIntervalMs, servers, world }: ApiProxyOptions) {
+    this.#timers = world.timers;
     this.#monitors = servers.map((server) => new ServerMonitor(server, ca));
-    this.#probing = world.timers.every(probeIntervalMs, () => this.#check(probeIntervalMs));
-    this.#proxy = createServer({ noDelay: true }, (client) => this.#accept(client, world));
+    this.#probing = onSharedTick(world.timers, probeIntervalMs, () => this.#check(probeIntervalMs));
+    this.#proxy = createServer({ noDelay: true }, (client) => this.#accept(client));
     this.#check(0);
   }
 
@@ -67,20 +75,40 @@ class ApiProxy {
     for (const monitor of this.#monitors) monitor[Symbol.dispose]();
     const closed = new Promise((resolve) => this.#proxy.close(resolve));
     for (const connection of this.#connections) connection.close();
+    for (const client of this.#waiting) client.destroy();
     await closed;
   }
 
   #check(elapsedMs: number): void {
-    for (const monitor of this.#monitors) monitor.check(elapsedMs);
+    if (this.#idleRounds > idleRoundsMax) return;
+    if (++this.#waitedRounds > 1) this.#admitWaiting();
+    const isIdle = this.#connections.size === 0 && this.#monitors.every(({ isReady }) => isReady);
+    this.#idleRounds = isIdle ? this.#idleRounds + 1 : 0;
+    for (const monitor of this.#monitors) void monitor.check(elapsedMs);
     const candidates = this.#candidates();
     if (candidates[0]?.isReady !== true) return;
     for (const connection of this.#connections) connection.reconsider(candidates);
   }
 
-  #accept(client: Socket, { timers }: World): void {
-    const connection = new ProxiedConnection(client, this.#candidates(), timers);
-    this.#connections.add(connection);
-    client.once('close', () => this.#connections.delete(connection));
+  #accept(client: Socket): void {
+    const wasPaused = this.#idleRounds > idleRoundsMax;
+    const mustWait = wasPaused || this.#waiting.size > 0;
+    this.#idleRounds = 0;
+    this.#waiting.add(client.on('error', () => client.destroy()));
+    if (!mustWait) this.#admitWaiting();
+    if (!wasPaused) return;
+    this.#waitedRounds = 0;
+    void Promise.all(this.#monitors.map((monitor) => monitor.check(0))).then(() => this.#admitWaiting());
+  }
+
+  #admitWaiting(): void {
+    for (const client of this.#waiting) {
+      if (client.destroyed) continue;
+      const connection = new ProxiedConnection(client, this.#candidates(), this.#timers);
+      this.#connections.add(connection);
+      client.once('close', () => this.#connections.delete(connection));
+    }
+    this.#waiting.clear();
   }
 
   /** The servers in the order in which a new connection tries them. */

@@ -1,5 +1,5 @@
 import { readFileSync } from 'node:fs';
-import { type World, writeFileAtomicallySync } from '@berth/world';
+import { onSharedTick, type World, writeFileAtomicallySync } from '@berth/world';
 import { loadKubeconfig } from '../client/kubeconfig.ts';
 import { localKubeconfig } from './local-kubeconfig.ts';
 
@@ -20,7 +20,7 @@ const pollIntervalMs = 500;
 /** Keeps the local cluster's kubeconfig in sync with the server's admin kubeconfig. */
 export function followKubeconfig({ from, name, onChange, server, to, world }: KubeconfigCopyOptions): Disposable {
   let known = readFileSync(from, 'utf8');
-  return world.timers.every(pollIntervalMs, () => {
+  return onSharedTick(world.timers, pollIntervalMs, () => {
     const text = textOf(from);
     if (text === undefined || text === known) return;
     writeFileAtomicallySync(to, localKubeconfig(text, { name, server }));

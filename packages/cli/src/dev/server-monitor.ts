@@ -59,8 +59,11 @@ export class ServerMonitor implements Disposable {
     this.#unreachableMs = undefined;
   }
 
-  /** Starts the next probe, unless the last one is unanswered. `elapsedMs` is the nominal time since the last call. */
-  check(elapsedMs: number): void {
+  /**
+   * Starts the next probe, unless the last one is unanswered, and resolves when the new one has ended. `elapsedMs` is
+   * the nominal time since the last call.
+   */
+  async check(elapsedMs: number): Promise<void> {
     this.#silentMs += elapsedMs;
     if (this.#unreachableMs !== undefined) this.#unreachableMs += elapsedMs;
     const isInDoubt = this.#waitedMs !== undefined || this.#unreachableMs !== undefined || !this.#probe.isReady;
@@ -70,10 +73,9 @@ export class ServerMonitor implements Disposable {
       return;
     }
     this.#waitedMs = 0;
-    void this.#probe.ask().then((hasResponded) => {
-      this.#waitedMs = undefined;
-      if (hasResponded) this.noteActivity();
-    });
+    const hasResponded = await this.#probe.ask();
+    this.#waitedMs = undefined;
+    if (hasResponded) this.noteActivity();
   }
 
   [Symbol.dispose](): void {

@@ -1,7 +1,7 @@
 import { type Backup, resources, type Stored } from '@berth/api';
 import { type TargetResult, type TargetTask, targetQueueOf, targetTasks, withTargetResult } from '@berth/controllers';
 import { objectKey } from '@berth/registry';
-import { messageOf } from '@berth/world';
+import { messageOf, onSharedTick } from '@berth/world';
 import type { BackupDependencies, ObjectWriter } from './backup-context.ts';
 import { reasonLengthMax } from './backup-storage.ts';
 
@@ -34,7 +34,7 @@ export class TargetTaskRunner implements AsyncDisposable {
 
   constructor(options: TargetTaskOptions) {
     this.#options = options;
-    this.#sources.use(options.world.timers.every(tickMs, () => this.#follow()));
+    this.#sources.use(onSharedTick(options.world.timers, tickMs, () => this.#follow()));
     this.#sources.use(
       options.cache.onChange(({ resource }) => {
         if (resource === resources.backups.resource) this.#follow();

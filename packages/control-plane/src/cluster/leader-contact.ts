@@ -1,5 +1,5 @@
 import type { Leadership, Store } from '@berth/store';
-import type { World } from '@berth/world';
+import { onSharedTick, type World } from '@berth/world';
 
 export interface LeaderContactOptions {
   readonly store: Pick<Store, 'onLeadership'>;
@@ -37,7 +37,7 @@ export class LeaderContact implements Disposable {
       this.#leadership = leadership;
       if (leadership.kind !== 'leaderless') this.#leaderlessTicks = 0;
     });
-    this.#ticking = world.timers.every(tickMs, () => this.#tick());
+    this.#ticking = onSharedTick(world.timers, tickMs, () => this.#tick());
   }
 
   /** Why agents should use another server; undefined while this one is healthy. */

@@ -1,5 +1,5 @@
 import { clockResetCause, type Store } from '@berth/store';
-import type { World } from '@berth/world';
+import { onSharedTick, type World } from '@berth/world';
 import type { Logger } from 'pino';
 import { Gauge, type Registry } from 'prom-client';
 import { clockSkewMsMax, offsetText } from '../gateway/clock-skew.ts';
@@ -28,6 +28,9 @@ export interface ClockOffset {
 }
 
 const measureEveryMs = 2_000;
+/** While all clocks agree, only every so many rounds are measured. A server whose own clock jumps measures at once. */
+const roundsWhileAgreed = 5;
+const jumpMs = 1_000;
 /** An offset is accurate to half the round trip, so slower responses are ignored. */
 const roundTripMsMax = 2_000;
 /** Smaller differences resolve themselves quickly. */
@@ -39,6 +42,9 @@ export class ServerClocks implements AsyncDisposable {
   readonly #timer: Disposable;
   #offsets: readonly ClockOffset[] = [];
   #round: Promise<void> | undefined;
+  #roundsToSkip = 0;
+  /** The wall clock minus the monotonic clock, in the last round. */
+  #epochMs = 0;
 
   constructor(options: ServerClocksOptions) {
     this.#options = options;
@@ -52,7 +58,8 @@ export class ServerClocks implements AsyncDisposable {
         for (const { name, offsetMs } of this.#offsets) gauge.set({ peer: name }, offsetMs / 1_000);
       },
     });
-    this.#timer = options.world.timers.every(measureEveryMs, () => {
+    this.#timer = onSharedTick(options.world.timers, measureEveryMs, () => {
+      if (!this.#isDue()) return;
       this.#round ??= this.#measure().finally(() => {
         this.#round = undefined;
       });
@@ -78,6 +85,14 @@ export class ServerClocks implements AsyncDisposable {
     await this.#round;
   }
 
+  #isDue(): boolean {
+    const { clock } = this.#options.world;
+    const beforeMs = this.#epochMs;
+    this.#epochMs = clock.wallMs() - clock.monotonicMs();
+    if (Math.abs(this.#epochMs - beforeMs) > jumpMs) this.#roundsToSkip = 0;
+    return this.#roundsToSkip-- <= 0;
+  }
+
   async #measure(): Promise<void> {
     const { log } = this.#options;
     const peers = this.#options.peers();
@@ -89,6 +104,8 @@ export class ServerClocks implements AsyncDisposable {
         { peer: name },
         `the clock of server ${name} is ${offsetText(offsetMs)} this one: check the time service of both`,
       );
+    const agree = skewed.length === 0 && this.#offsets.length === peers.length;
+    this.#roundsToSkip = agree ? roundsWhileAgreed - 1 : 0;
     const isConfirmed = skewed.length === 0 && 2 * (this.#offsets.length + 1) > peers.length + 1;
     if (isConfirmed)
       await this.#resetHistoryTime().catch((error: unknown) =>

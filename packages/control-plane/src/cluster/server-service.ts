@@ -1,6 +1,6 @@
 import type { Store } from '@berth/store';
 import { agentV1, type serverV1 } from '@berth/wire';
-import type { World } from '@berth/world';
+import { onSharedTick, type World } from '@berth/world';
 import {
   type handleUnaryCall,
   type ServerDuplexStream,
@@ -43,7 +43,7 @@ export class ServerService implements Disposable {
       this.#isLeader = leadership.kind === 'leader';
       if (!this.#isLeader) this.#closeReports();
     });
-    this.#ticking = options.world.timers.every(tickMs, () => {
+    this.#ticking = onSharedTick(options.world.timers, tickMs, () => {
       for (const report of [...this.#reports.values()]) if (++report.silentTicks > silentTicksMax) report.end();
     });
   }

@@ -1,5 +1,5 @@
 import { agentV1, type serverV1 } from '@berth/wire';
-import type { World } from '@berth/world';
+import { onSharedTick, type World } from '@berth/world';
 import { Metadata } from '@grpc/grpc-js';
 import type { ServerClients } from './server-clients.ts';
 
@@ -25,7 +25,7 @@ export class UsageSharing implements Disposable {
 
   constructor(options: UsageSharingOptions) {
     this.#options = options;
-    this.#sharing = options.world.timers.every(shareEveryMs, () => this.#share());
+    this.#sharing = onSharedTick(options.world.timers, shareEveryMs, () => this.#share());
   }
 
   [Symbol.dispose](): void {

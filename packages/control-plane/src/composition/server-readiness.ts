@@ -1,11 +1,11 @@
 import type { ObjectCache } from '@berth/registry';
 import type { Store } from '@berth/store';
-import type { World } from '@berth/world';
+import { onSharedTick, type World } from '@berth/world';
 import type { HealthCheck, Readiness } from '../http/readiness.ts';
 
 /** If no timer has run for this long, the event loop is stuck and the process needs a restart. */
 const stuckAfterMs = 10_000;
-const beatMs = 500;
+const beatMs = 1_000;
 
 export interface ServerReadiness extends Readiness, Disposable {
   /**
@@ -26,7 +26,7 @@ export interface ServerReadinessOptions {
 /** The non-blocking checks behind `/livez` and `/readyz`. */
 export function serverReadiness({ store, cache, isRevoked, world }: ServerReadinessOptions): ServerReadiness {
   let lastBeatMs = world.clock.monotonicMs();
-  const beat = world.timers.every(beatMs, () => {
+  const beat = onSharedTick(world.timers, beatMs, () => {
     lastBeatMs = world.clock.monotonicMs();
   });
   const removal = (): string | undefined => {

@@ -3,6 +3,7 @@ import { backoffDelay } from '@berth/api';
 import type { ObjectChange, Registry } from '@berth/registry';
 import type { Store } from '@berth/store';
 import type { agentV1, serverV1 } from '@berth/wire';
+import { onSharedTick } from '@berth/world';
 import { status } from '@grpc/grpc-js';
 import type { Registry as MetricsRegistry } from 'prom-client';
 import type { TunnelRequest } from '../http/tunnel-port.ts';
@@ -100,7 +101,7 @@ export class AgentGateway implements AsyncDisposable {
       pendingReports: () => writer.pending,
     });
     this.#following = cache.onChange((change) => this.#dispatch(change));
-    this.#ticker = world.timers.every(silenceTickMs, () => {
+    this.#ticker = onSharedTick(world.timers, silenceTickMs, () => {
       this.#checkTimeouts();
       this.reportImpairment();
       const removal = options.removal?.();

@@ -1,5 +1,5 @@
 import type { serverV1 } from '@berth/wire';
-import type { World } from '@berth/world';
+import { onSharedTick, type World } from '@berth/world';
 import { status } from '@grpc/grpc-js';
 import type { Logger } from 'pino';
 import type { AgentSession } from './agent-session.ts';
@@ -42,7 +42,7 @@ export class DuplicateAgents implements Disposable {
 
   constructor(options: DuplicateAgentsOptions) {
     this.#options = options;
-    this.#sweeping = options.world.timers.every(sweepEveryMs, () => void this.#sweep());
+    this.#sweeping = onSharedTick(options.world.timers, sweepEveryMs, () => void this.#sweep());
   }
 
   /** Answers a `RivalSource`. A rejected process sets the condition of its node. */

@@ -1,7 +1,7 @@
 import { sectionReportBytesMax } from '@berth/api';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
 import type { agentV1, sectionV1, serverV1 } from '@berth/wire';
-import type { World } from '@berth/world';
+import { onSharedTick, type World } from '@berth/world';
 import type { Logger } from 'pino';
 import { NodeReports, reportRefreshMs } from '../sections/node-reports.ts';
 import { SectionFeed } from '../sections/section-feed.ts';
@@ -66,7 +66,7 @@ export class NodeFeeds implements Disposable {
     });
     const isReporting = (nodeName: string, section: string): boolean =>
       sessions.get(nodeName)?.feeds.hasSection(section) === true;
-    this.#refreshing = world.timers.every(reportRefreshMs, () => {
+    this.#refreshing = onSharedTick(world.timers, reportRefreshMs, () => {
       for (const report of this.reports.refresh(isReporting)) this.#share(report);
     });
   }

@@ -1,6 +1,6 @@
 import { checkedProxyStatus, type Node, proxySection, proxyStatusAnnotation, resources, type Stored } from '@berth/api';
 import type { ObjectCache, Registry, WriteContext } from '@berth/registry';
-import type { World } from '@berth/world';
+import { onSharedTick, type World } from '@berth/world';
 import type { Logger } from 'pino';
 import { groups } from '../pki/identity.ts';
 import type { NodeReports } from '../sections/node-reports.ts';
@@ -52,7 +52,7 @@ export function startProxyStatusWriter(options: ProxyStatusWriterOptions): Dispo
   const stack = new DisposableStack();
   stack.use(reports.onChange(proxySection, (name) => void write(name)));
   stack.use(
-    world.timers.every(resyncMs, () => {
+    onSharedTick(world.timers, resyncMs, () => {
       for (const name of reports.all(proxySection).keys()) void write(name);
     }),
   );

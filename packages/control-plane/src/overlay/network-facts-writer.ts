@@ -1,6 +1,6 @@
 import { checkedNetworkFacts, networkFactsAnnotation, overlaySection, resources } from '@berth/api';
 import type { ObjectCache, Registry } from '@berth/registry';
-import type { World } from '@berth/world';
+import { onSharedTick, type World } from '@berth/world';
 import type { Logger } from 'pino';
 import { groups } from '../pki/identity.ts';
 import type { NodeReports } from '../sections/node-reports.ts';
@@ -47,6 +47,6 @@ export function writeNetworkFacts(options: NetworkFactsWriterOptions): Disposabl
   };
   const stack = new DisposableStack();
   stack.use(reports.onChange(overlaySection, write));
-  stack.use(world.timers.every(checkIntervalMs, () => reports.all(overlaySection).keys().forEach(write)));
+  stack.use(onSharedTick(world.timers, checkIntervalMs, () => reports.all(overlaySection).keys().forEach(write)));
   return stack;
 }

@@ -10,7 +10,7 @@ import {
 } from '@berth/api';
 import type { MetricReadings, MetricSubject } from '@berth/controllers';
 import type { KindDirectory, Requester } from '@berth/registry';
-import { messageOf, type World } from '@berth/world';
+import { messageOf, onSharedTick, type World } from '@berth/world';
 import type { ExtensionApi, ExtensionApis } from '../aggregation/extension-apis.ts';
 import { documentOf } from '../aggregation/extension-server.ts';
 
@@ -65,7 +65,7 @@ export class AdapterMetrics implements MetricReadings, Disposable {
 
   constructor(options: AdapterMetricsOptions) {
     this.#options = options;
-    this.#asking = options.world.timers.every(pollIntervalMs, () => this.#poll());
+    this.#asking = onSharedTick(options.world.timers, pollIntervalMs, () => this.#poll());
   }
 
   [Symbol.dispose](): void {

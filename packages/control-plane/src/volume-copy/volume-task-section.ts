@@ -16,7 +16,7 @@ import {
 import { cloneTaskSources } from '@berth/controllers';
 import type { ObjectCache, Registry } from '@berth/registry';
 import type { Store } from '@berth/store';
-import type { World } from '@berth/world';
+import { onSharedTick, type World } from '@berth/world';
 import type { Logger } from 'pino';
 import { resticTaskSources } from '../backup/restic-task-sources.ts';
 import { groups } from '../pki/identity.ts';
@@ -118,7 +118,7 @@ export function recordVolumeTasks(options: VolumeTaskWriterOptions, reports: Nod
     }),
   );
   stack.use(reports.onChange(nodeTasksSection, recordAll));
-  stack.use(world.timers.every(retryMs, () => recordAll()));
+  stack.use(onSharedTick(world.timers, retryMs, () => recordAll()));
   return stack;
 }
 

@@ -53,3 +53,19 @@ test('a history timestamp in the future is reset once the servers agree on the t
   await world.advance(2_000);
   expect(await write()).toBe(0);
 });
+
+test("a jump of another server's clock is noticed within 10 s, and one of its own within 2 s", async () => {
+  const offsets = { s2: 0, s3: 0 };
+  const { clocks, world } = leader(offsets);
+  await world.advance(2_000);
+  offsets.s2 = 90_000;
+  await world.advance(10_000);
+  expect(clocks.skewedServers()).toEqual([{ name: 's2', offsetMs: 90_000 }]);
+  offsets.s2 = 0;
+  await world.advance(2_000);
+  expect(clocks.skewedServers()).toEqual([]);
+  world.wallErrorMs += 60_000;
+  Object.assign(offsets, { s2: -60_000, s3: -60_000 });
+  await world.advance(2_000);
+  expect(clocks.majorityOffset()).toEqual({ name: 's2', offsetMs: -60_000 });
+});

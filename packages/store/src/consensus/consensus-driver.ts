@@ -13,7 +13,7 @@ import {
   step,
 } from '@berth/raft';
 import { grpcNetwork, type RpcNetwork } from '@berth/wire';
-import type { World } from '@berth/world';
+import { onSharedTick, type World } from '@berth/world';
 import { type Disk, realDisk } from '../host/disk.ts';
 import type { AdminRequest } from '../link/admin.ts';
 import type { CoreIdentity, CoreOptions, FromCore, StateFound, ToCore } from '../link/core-messages.ts';
@@ -172,6 +172,7 @@ export class ConsensusDriver {
 
   /** The single entry point for events. Each event is processed completely before the next one. */
   dispatch(event: Event): void {
+    this.#ticker?.before(event);
     if (this.#dead) return;
     this.#events.push(event);
     if (this.#stepping) return;
@@ -223,16 +224,17 @@ export class ConsensusDriver {
     this.#transport.follow(configuration);
     this.#writer.deleteObsolete();
     const { tickMs } = this.#options.timings;
-    this.#ticker = new Ticker(
-      this.#world,
-      tickMs,
-      (elapsedTicks) => this.dispatch({ kind: 'tick', elapsedTicks }),
-      (lagMs) => this.#health.note(lagMs),
-    );
+    const { heartbeatTicks, electionTicks } = this.#state.options;
+    this.#ticker = new Ticker({
+      ...{ world: this.#world, tickMs, heartbeatTicks, electionTicks },
+      role: () => this.#state.role.kind,
+      tick: (elapsedTicks) => this.dispatch({ kind: 'tick', elapsedTicks }),
+      late: (lagMs) => this.#health.note(lagMs),
+    });
     this.#disk = new DiskSpace(this.#world, this.#opened.directory, this.#options.diskReserveBytes, (low) =>
       this.dispatch({ kind: 'disk-space', low }),
     );
-    this.#running.push(this.#world.timers.every(periodicTasksMs, () => this.#runPeriodicTasks()));
+    this.#running.push(onSharedTick(this.#world.timers, periodicTasksMs, () => this.#runPeriodicTasks()));
     this.#campaignIfSingleVoter();
   }
 

@@ -1,5 +1,5 @@
 import { inspect, type RaftState } from '@berth/raft';
-import type { World } from '@berth/world';
+import { onSharedTick, type World } from '@berth/world';
 import type { DataDirectory } from './data-directory.ts';
 
 const checkEveryMs = 1_000;
@@ -40,7 +40,7 @@ export class DiskSpace {
         this.#checking = false;
       }
     };
-    this.#timer = world.timers.every(checkEveryMs, () => void check());
+    this.#timer = onSharedTick(world.timers, checkEveryMs, () => void check());
     void check();
   }
 

@@ -1,4 +1,4 @@
-import type { World } from '@berth/world';
+import { onSharedTick, type World } from '@berth/world';
 import type { Retention } from '../retention.ts';
 import { type Revision, revision } from '../revision.ts';
 import type { Command } from '../state/command.ts';
@@ -32,7 +32,7 @@ export class LeaderMaintenance {
 
   constructor(port: LeaderMaintenancePort) {
     this.#port = port;
-    this.#timer = port.world.timers.every(port.everyMs, () => void this.#round());
+    this.#timer = onSharedTick(port.world.timers, port.everyMs, () => void this.#round());
   }
 
   close(): void {

@@ -54,7 +54,9 @@ const transient: ReadonlySet<ProposalRejection> = new Set(['no-leader', 'not-lea
 export class Proposer {
   readonly #port: ProposerPort;
   readonly #pending = new Map<number, Pending>();
-  readonly #timers: Disposable[];
+  readonly #following: Disposable;
+  /** Runs only while proposals are pending. */
+  #resending: Disposable | undefined;
   #session = 0;
   #opening: Promise<void> | undefined;
   #opened: { readonly nonce: string; readonly resolve: (session: number) => void } | undefined;
@@ -70,10 +72,7 @@ export class Proposer {
   constructor(port: ProposerPort) {
     this.#port = port;
     this.#leaderlessSinceMs = port.world.clock.monotonicMs();
-    this.#timers = [
-      port.view.onRole(() => this.#roleChanged()),
-      port.world.timers.every(port.electionMs / 2, () => this.#tryAgain()),
-    ];
+    this.#following = port.view.onRole(() => this.#roleChanged());
   }
 
   get pending(): number {
@@ -130,7 +129,8 @@ export class Proposer {
 
   close(): void {
     this.#closed = true;
-    for (const timer of this.#timers) timer[Symbol.dispose]();
+    this.#following[Symbol.dispose]();
+    this.#resending?.[Symbol.dispose]();
     for (const pending of [...this.#pending.values()]) this.#fail(pending, 'closed', 'the store is shutting down');
   }
 
@@ -141,6 +141,7 @@ export class Proposer {
       const none = { attempts: 0, rejections: 0, lastRejection: undefined, sentInRound: 0 };
       const pending: Pending = { sequence, payload, resolve, reject, deadline, ...none };
       this.#pending.set(sequence, pending);
+      this.#resending ??= this.#port.world.timers.every(this.#port.electionMs / 2, () => this.#tryAgain());
       this.#send(pending);
       this.#giveUpWithoutLeader();
     });
@@ -215,6 +216,10 @@ export class Proposer {
    * the leader nothing can be lost, so only rejected proposals are sent again.
    */
   #tryAgain(): void {
+    if (this.#pending.size === 0) {
+      this.#resending?.[Symbol.dispose]();
+      this.#resending = undefined;
+    }
     this.#giveUpWithoutLeader();
     this.#round += 1;
     const isLeader = this.#port.view.role.role === 'leader';

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import type { World } from '@berth/world';
+import { onSharedTick, type World } from '@berth/world';
 import type { Disk } from '../host/disk.ts';
 import { checkTable } from '../leveldb/table-check.ts';
 
@@ -39,7 +39,7 @@ export class Scrubber {
     this.#directories = directories;
     this.#found = found;
     this.#disk = disk;
-    this.#timer = world.timers.every(pauseMs, () => void this.#next());
+    this.#timer = onSharedTick(world.timers, pauseMs, () => void this.#next());
   }
 
   get report(): ScrubReport {

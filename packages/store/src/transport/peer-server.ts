@@ -15,7 +15,7 @@ export interface PeerServerHandlers {
   checkHello(hello: consensusV1.PeerHello, name: string): consensusV1.PeerRefusal | undefined;
   welcome(hello: consensusV1.PeerHello): consensusV1.PeerHello;
   messages(hello: consensusV1.PeerHello, messages: consensusV1.PeerMessages): void;
-  /** A stream of this peer ended. */
+  /** The newest stream of this peer ended. */
   gone(hello: consensusV1.PeerHello): void;
   administer(request: consensusV1.AdministerRequest): Promise<consensusV1.AdministerResponse>;
 }
@@ -89,9 +89,11 @@ export class PeerServer {
     const handshakeTimer = this.#world.timers.after(helloMs, () => stream.end());
     const over = (): void => {
       handshakeTimer[Symbol.dispose]();
+      const newest = [...this.#streams].findLast(([, other]) => other?.member === hello?.member)?.[0];
       if (!this.#streams.delete(stream)) return;
       stream.end();
-      if (hello !== undefined) this.#handlers.gone(hello);
+      // After a partition, an old stream can end when the peer has connected again.
+      if (hello !== undefined && stream === newest) this.#handlers.gone(hello);
     };
     stream.on('data', ({ frame }: consensusV1.PeerFrame) => {
       if (hello === undefined) {

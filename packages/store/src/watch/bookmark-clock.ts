@@ -1,4 +1,4 @@
-import type { Timers } from '@berth/world';
+import { onSharedTick, type Timers } from '@berth/world';
 import type { Watcher } from './watcher.ts';
 
 interface Beat {
@@ -24,7 +24,7 @@ export class BookmarkClock {
       return;
     }
     const watchers = new Set([watcher]);
-    const timer = this.#timers.every(intervalMs, () => {
+    const timer = onSharedTick(this.#timers, intervalMs, () => {
       for (const each of watchers) this.#bookmark(each);
     });
     this.#beats.set(intervalMs, { watchers, timer });
