@@ -2,16 +2,16 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { canaryStateOf, type ReplicaSet } from '@berth/api';
 import type { Shop } from '../long/shop/deployment.ts';
 import { hasSucceeded } from '../long/shop/order-client.ts';
-import type { Cluster } from '../system/support/cluster.ts';
 import { untilUpgradeEnds } from '../system/support/upgrade.ts';
-import { until } from '../system/support/waiting.ts';
+import { seconds, until } from '../system/support/waiting.ts';
+import type { GameDayCluster } from './cluster.ts';
 import { type Load, peakUsers, usualUsers } from './load.ts';
 import type { Observer } from './observer.ts';
 import type { EventKind, EventRecord, RequestRecord } from './record.ts';
 import { connect, cutOff, type Site } from './sites.ts';
 
 export interface Scene {
-  readonly cluster: Cluster;
+  readonly cluster: GameDayCluster;
   readonly sites: readonly Site[];
   readonly shop: Shop;
   readonly load: Load;
@@ -128,7 +128,7 @@ async function powerFailure(scene: Scene): Promise<Run> {
   await waitFor(`${site.server} is the leader`, async () => (await cluster.leader()) === site.server);
   return async (note) => {
     log(`power failure: ${site.name}, with the database's primary and the leader ${site.server}`);
-    await cluster.dev('kill', site.name);
+    await cluster.changeHardware('kill', site.name);
     const lossMs = load.nowMs();
     const hasLeftDns = (): boolean => observer.samples.at(-1)?.sitesInDns.includes(site.name) === false;
     try {
@@ -137,7 +137,7 @@ async function powerFailure(scene: Scene): Promise<Run> {
         () => load.nowMs() - lossMs > calmMs && hasLeftDns() && worksFully(load.recent(calmMs)),
       );
     } finally {
-      await repair(scene, site, note, () => cluster.dev('start', site.name));
+      await repair(scene, site, note, () => cluster.changeHardware('start', site.name));
     }
   };
 }
@@ -163,11 +163,13 @@ async function partition(scene: Scene): Promise<Run> {
   };
 }
 
-async function repair({ load }: Scene, site: Site, note: Parameters<Run>[0], work: () => Promise<unknown>) {
+async function repair({ load, log }: Scene, site: Site, note: Parameters<Run>[0], work: () => Promise<unknown>) {
   const fault = { site: site.name, repairMs: load.nowMs() };
   note({ fault });
   await work();
-  note({ fault: { ...fault, repairedMs: load.nowMs() } });
+  const repairedMs = load.nowMs();
+  note({ fault: { ...fault, repairedMs } });
+  log(`the repair of ${site.name} took ${seconds(repairedMs - fault.repairMs)}`);
 }
 
 function upgrade({ cluster, upgradePackage }: Scene): Run {

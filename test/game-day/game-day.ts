@@ -7,9 +7,9 @@ import { Shop } from '../long/shop/deployment.ts';
 import { buildShopImages, removeShopImages } from '../long/shop/images.ts';
 import { compareOrders, hasSucceeded } from '../long/shop/order-client.ts';
 import { ApiClient, adminCredentials, serverUrls } from '../system/support/api-client.ts';
-import { Cluster } from '../system/support/cluster.ts';
 import { makePackage } from '../system/support/upgrade.ts';
 import { until } from '../system/support/waiting.ts';
+import { GameDayCluster } from './cluster.ts';
 import { preparations, restore, type Scene, upgradeVersion } from './events.ts';
 import { Load, usualUsers } from './load.ts';
 import { addressesAt, Observer } from './observer.ts';
@@ -26,26 +26,11 @@ export interface GameDayOptions {
   log(line: string): void;
 }
 
-/** A cluster that takes no command after an abort, so that an event in progress cannot start a host again. */
-class AbortableCluster extends Cluster {
-  readonly #signal: AbortSignal;
-
-  constructor(signal: AbortSignal) {
-    super();
-    this.#signal = signal;
-  }
-
-  override async berth(...args: readonly string[]): Promise<string> {
-    this.#signal.throwIfAborted();
-    return await super.berth(...args);
-  }
-}
-
 /** Starts a cluster with the shop, plays the timeline under load, and removes everything again. */
 export async function runGameDay(options: GameDayOptions): Promise<Omit<GameDayRecord, 'seed'>> {
   const { directory, signal, log } = options;
   const ending = new AbortController();
-  const cluster = new AbortableCluster(AbortSignal.any([signal, ending.signal]));
+  const cluster = new GameDayCluster(AbortSignal.any([signal, ending.signal]));
   await using stack = new AsyncDisposableStack();
   const shop = stack.use(new Shop(cluster));
   const packages = stack.use(await temporaryDirectory('game-day'));
@@ -57,7 +42,7 @@ export async function runGameDay(options: GameDayOptions): Promise<Omit<GameDayR
       const logs = join(cluster.directory, 'logs');
       if (existsSync(logs)) cpSync(logs, join(directory, 'logs'), { recursive: true });
     } finally {
-      await new Cluster().down();
+      await cluster.remove();
     }
   });
   const aborted = new Promise<never>((_, reject) => signal.addEventListener('abort', () => reject(signal.reason)));
@@ -82,7 +67,7 @@ export async function runGameDay(options: GameDayOptions): Promise<Omit<GameDayR
   return { startedAt, requests, samples: observer.samples, statuses: observer.statuses, events, orders };
 }
 
-async function setUp(cluster: Cluster, shop: Shop, log: Scene['log']): Promise<readonly Site[]> {
+async function setUp(cluster: GameDayCluster, shop: Shop, log: Scene['log']): Promise<readonly Site[]> {
   await cluster.down();
   log('building the images, and starting three data centers');
   const [sites] = await Promise.all([startSites(cluster), buildShopImages()]);

@@ -1,5 +1,5 @@
 import { zoneName } from '../../packages/cli/src/dev/cluster-plan.ts';
-import type { Cluster } from '../system/support/cluster.ts';
+import type { GameDayCluster } from './cluster.ts';
 
 /** A data center with one server and one node. */
 export interface Site {
@@ -17,7 +17,7 @@ const links = [
   ['dc-1', 'dc-3', '30ms'],
 ] as const;
 
-export async function startSites(cluster: Cluster): Promise<readonly Site[]> {
+export async function startSites(cluster: GameDayCluster): Promise<readonly Site[]> {
   await cluster.dev('up', '--isolated', '--dcs', '3', '--nodes', '1', '--port', '0');
   const { hosts } = cluster.plan;
   return hosts
@@ -29,12 +29,14 @@ export async function startSites(cluster: Cluster): Promise<readonly Site[]> {
 }
 
 /** Gives the links of a site, or all links, their latency. This also ends a partition. */
-export async function connect(cluster: Cluster, site?: Site): Promise<void> {
-  for (const [from, to, latency] of linksOf(site)) await cluster.dev('link', from, to, '--latency', latency);
+export async function connect(cluster: GameDayCluster, site?: Site): Promise<void> {
+  await Promise.all(
+    linksOf(site).map(([from, to, latency]) => cluster.changeHardware('link', from, to, '--latency', latency)),
+  );
 }
 
-export async function cutOff(cluster: Cluster, site: Site): Promise<void> {
-  for (const [from, to] of linksOf(site)) await cluster.dev('link', from, to, '--cut');
+export async function cutOff(cluster: GameDayCluster, site: Site): Promise<void> {
+  await Promise.all(linksOf(site).map(([from, to]) => cluster.changeHardware('link', from, to, '--cut')));
 }
 
 function linksOf(site: Site | undefined) {
