@@ -1,6 +1,7 @@
 """The shop. `shop.py web` serves products and orders, and `shop.py reports` serves the sales report."""
 
 import asyncio
+import contextlib
 import logging
 import os
 import re
@@ -12,6 +13,9 @@ from aiohttp import web
 
 # A connection to a machine that has lost power never closes, so every wait has a limit.
 TIMEOUT_SECONDS = 4
+CONNECTIONS = 5
+# About as many requests as the connections serve within the timeout. Further ones are refused at once.
+WAITING_MAX = {"primary": 100, "nearest": 1000}
 DATABASE_ERRORS = (
     OSError, asyncio.TimeoutError, asyncpg.PostgresError, asyncpg.InterfaceError, asyncpg.InternalClientError,
 )
@@ -25,28 +29,54 @@ PLACE_ORDER = """
 SALES = "SELECT name, count(key) AS orders FROM products p LEFT JOIN orders ON product = p.id GROUP BY name ORDER BY name"
 
 
-async def query(pool, statement, *values):
-    """Runs one statement as a transaction, and returns its rows after the commit."""
-    try:
-        async with pool.acquire(timeout=TIMEOUT_SECONDS) as connection:
-            try:
-                return [dict(row) for row in await connection.fetch(statement, *values, timeout=TIMEOUT_SECONDS)]
-            except DATABASE_ERRORS:
-                # The other connections lead to the same member, which may be lost or no longer the primary. A request
-                # that only waited too long for the pool must not close them: new ones would make the wait even longer.
-                await pool.expire_connections()
-                raise
-    except DATABASE_ERRORS as error:
-        logging.warning("query failed: %r", error)
-        raise web.HTTPServiceUnavailable(text="the database is unavailable; try again\n", headers={"Retry-After": "1"})
+class Database:
+    """A connection pool with a limited queue."""
+
+    def __init__(self, pool, waiting_max):
+        self.pool, self.free = pool, asyncio.Semaphore(CONNECTIONS)
+        self.waiting, self.waiting_max = 0, waiting_max
+
+    async def query(self, statement, *values):
+        """Runs one statement as a transaction, and returns its rows after the commit."""
+        try:
+            async with self.connection() as connection:
+                try:
+                    return [dict(row) for row in await connection.fetch(statement, *values, timeout=TIMEOUT_SECONDS)]
+                except DATABASE_ERRORS:
+                    # The other connections lead to the same member, which may be lost or no longer the primary. A
+                    # request that only waited too long must not close them: new ones would make the wait even longer.
+                    await self.pool.expire_connections()
+                    raise
+        except (asyncio.QueueFull, *DATABASE_ERRORS) as error:
+            logging.warning("query failed: %r", error)
+            text = "the database is unavailable; try again\n"
+            raise web.HTTPServiceUnavailable(text=text, headers={"Retry-After": "1"})
+
+    @contextlib.asynccontextmanager
+    async def connection(self):
+        # Waiting and connecting have separate timeouts. With a common one, a request from a long queue would have no
+        # time left to connect, and the pool would stay empty.
+        if self.waiting >= self.waiting_max:
+            raise asyncio.QueueFull
+        self.waiting += 1
+        try:
+            async with asyncio.timeout(TIMEOUT_SECONDS):
+                await self.free.acquire()
+        finally:
+            self.waiting -= 1
+        try:
+            async with self.pool.acquire(timeout=TIMEOUT_SECONDS) as connection:
+                yield connection
+        finally:
+            self.free.release()
 
 
 async def products(request):
-    return web.json_response(await query(request.app["nearest"], "SELECT name, cents FROM products ORDER BY name"))
+    return web.json_response(await request.app["nearest"].query("SELECT name, cents FROM products ORDER BY name"))
 
 
 async def sales(request):
-    return web.json_response(await query(request.app["nearest"], SALES))
+    return web.json_response(await request.app["nearest"].query(SALES))
 
 
 async def place_order(request):
@@ -54,7 +84,7 @@ async def place_order(request):
     for name, value in ("the header Idempotency-Key", key), ("the parameter product", product):
         if not re.fullmatch(r"[\w-]{1,64}", value, re.ASCII):
             raise web.HTTPBadRequest(text=f"{name} is {value!r}; expected 1 to 64 letters, digits, - or _\n")
-    rows = await query(request.app["primary"], PLACE_ORDER, key, product)
+    rows = await request.app["primary"].query(PLACE_ORDER, key, product)
     if not rows:
         raise web.HTTPNotFound(text=f"there is no product {product}\n")
     if rows[0]["product"] != product:
@@ -88,9 +118,10 @@ async def application(role):
     app.add_routes([web.get("/healthz", health), *routes[role]])
     app.on_response_prepare.append(identify)
     # The user and the password come from PGUSER and PGPASSWORD. Connections are opened when they are needed.
-    for name in "primary", "nearest":
+    for name, waiting_max in WAITING_MAX.items():
         host = os.environ[f"DB_{name.upper()}"]
-        app[name] = await asyncpg.create_pool(host=host, ssl=False, min_size=0, max_size=5, timeout=TIMEOUT_SECONDS)
+        pool = await asyncpg.create_pool(host=host, ssl=False, min_size=0, max_size=CONNECTIONS)
+        app[name] = Database(pool, waiting_max)
     return app
 
 
