@@ -1,4 +1,5 @@
-import type { EventKind, EventRecord, GameDayRecord, RequestRecord } from './record.ts';
+import { compareOrders, type Order } from '../long/shop/order-client.ts';
+import type { EventKind, EventRecord, GameDayRecord, OrderComparison, RequestRecord } from './record.ts';
 
 export const eventNames: Readonly<Record<EventKind, string>> = {
   peak: 'peak',
@@ -57,6 +58,20 @@ export function dnsRemovalMs({ samples }: GameDayRecord, { startMs, fault }: Eve
   const last = during.findLastIndex(({ sitesInDns }) => sitesInDns.includes(fault.site));
   const removed = during.slice(last + 1).find(({ sitesInDns }) => sitesInDns.length > 0);
   return removed === undefined ? undefined : removed.atMs - startMs;
+}
+
+export function comparisonOf(
+  { sent, acknowledged }: { readonly sent: ReadonlySet<string>; readonly acknowledged: readonly Order[] },
+  stored: readonly Order[],
+): OrderComparison {
+  const keys = new Set(acknowledged.map(([key]) => key));
+  const others = stored.map(([key]) => key).filter((key) => !keys.has(key));
+  return {
+    ...{ acknowledged: keys.size, repeated: acknowledged.length - keys.size, stored: stored.length },
+    ...compareOrders(acknowledged, stored),
+    unacknowledged: others.filter((key) => sent.has(key)),
+    unsent: others.filter((key) => !sent.has(key)),
+  };
 }
 
 /** Requests keep failing while failures are at most this far apart. */

@@ -5,12 +5,13 @@ import { temporaryDirectory } from '@berth/testing';
 import { messageOf } from '@berth/world';
 import { Shop } from '../long/shop/deployment.ts';
 import { buildShopImages, removeShopImages } from '../long/shop/images.ts';
-import { compareOrders, hasSucceeded } from '../long/shop/order-client.ts';
+import { hasSucceeded } from '../long/shop/order-client.ts';
 import { ApiClient, adminCredentials, serverUrls } from '../system/support/api-client.ts';
 import { makePackage } from '../system/support/upgrade.ts';
 import { until } from '../system/support/waiting.ts';
 import { GameDayCluster } from './cluster.ts';
 import { preparations, restore, type Scene, upgradeVersion } from './events.ts';
+import { comparisonOf } from './figures.ts';
 import { Load, usualUsers } from './load.ts';
 import { addressesAt, Observer } from './observer.ts';
 import type { EventRecord, GameDayRecord } from './record.ts';
@@ -61,8 +62,8 @@ export async function runGameDay(options: GameDayOptions): Promise<Omit<GameDayR
 
   await saveShopLogs(shop, directory);
   const stored = await shop.storedOrders(`${(await shop.primary()).metadata.name}`);
-  const { requests, acknowledged, startedAtMs } = load;
-  const orders = { acknowledged: acknowledged.length, stored: stored.length, ...compareOrders(acknowledged, stored) };
+  const { requests, startedAtMs } = load;
+  const orders = comparisonOf(load, stored);
   const startedAt = new Date(startedAtMs).toISOString();
   return { startedAt, requests, samples: observer.samples, statuses: observer.statuses, events, orders };
 }

@@ -12,12 +12,15 @@ export const peakUsers = 2_000;
 /** A line of locustfile.py. Its times count from 1970. */
 type Line =
   | { readonly users: number }
+  | { readonly key: string }
   | (Omit<RequestRecord, 'site'> & { readonly address: string | null; readonly order?: readonly [string, number] });
 
 /** Locust with the users of locustfile.py, and what they have seen so far. */
 export class Load implements AsyncDisposable {
   /** In the order of their ends. */
   readonly requests: RequestRecord[] = [];
+  /** The keys of all orders that users have started. */
+  readonly sent: Set<string> = new Set();
   /** The key and the ID of every acknowledgement. */
   readonly acknowledged: (readonly [key: string, id: number])[] = [];
   readonly startedAtMs: number = Date.now();
@@ -74,6 +77,10 @@ export class Load implements AsyncDisposable {
   #take(line: Line, sites: readonly Site[]): void {
     if ('users' in line) {
       this.users = line.users;
+      return;
+    }
+    if ('key' in line) {
+      this.sent.add(line.key);
       return;
     }
     const { address, order, startMs, endMs, ...rest } = line;

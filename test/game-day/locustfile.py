@@ -23,6 +23,9 @@ TLS = ssl.create_default_context(cadata=SETTINGS["certificate"])
 DNS_TIMEOUT_SECONDS, CONNECT_TIMEOUT_SECONDS, RESPONSE_TIMEOUT_SECONDS = 1, 2, 10
 ARRIVALS_PER_SECOND, DEPARTURES_PER_SECOND = 20, 100
 ORDER_PROBABILITY = 0.1
+# This share of the orders repeats an acknowledged key of any user, and must get the same number again.
+REPETITION_PROBABILITY = 0.05
+acknowledged_keys = []
 # After about this many requests, a user closes the connection, and so follows changes in DNS.
 VISIT_REQUESTS = 20
 
@@ -126,6 +129,7 @@ class Customer(User):
             self.addresses = self.addresses[1:] + self.addresses[:1]
             return False
         if response.status == 201:
+            acknowledged_keys.append(self.key)
             record["order"], self.key = [self.key, json.loads(body)["id"]], None
         elif response.status != 200:
             record["detail"] = f"{response.getheader('Shop-Pod', 'the proxy')}: {body[:80].decode(errors='replace')}"
@@ -145,7 +149,9 @@ class Visitor(Customer):
     @task
     def browse_or_order(self):
         if not self.key and random.random() < ORDER_PROBABILITY:
-            self.key = uuid.uuid4().hex
+            is_repetition = acknowledged_keys and random.random() < REPETITION_PROBABILITY
+            self.key = random.choice(acknowledged_keys) if is_repetition else uuid.uuid4().hex
+            report(key=self.key)
         self.request()
 
 

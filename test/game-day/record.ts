@@ -48,12 +48,19 @@ export interface EventRecord {
 }
 
 export interface OrderComparison {
+  /** The number of different keys. */
   readonly acknowledged: number;
+  /** The number of acknowledgements of a key that had been acknowledged before. */
+  readonly repeated: number;
   readonly stored: number;
   /** The keys of acknowledged orders that the database lacks, or has under another number. */
   readonly lost: readonly string[];
-  /** The keys that the database has more than once. */
+  /** The keys that were acknowledged with several numbers, or that the database has more than once. */
   readonly duplicated: readonly string[];
+  /** The stored keys that a user sent, but got no acknowledgement for. A failure can follow the commit. */
+  readonly unacknowledged: readonly string[];
+  /** The stored keys that no user sent. */
+  readonly unsent: readonly string[];
 }
 
 export interface GameDayRecord {

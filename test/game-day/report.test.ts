@@ -1,4 +1,6 @@
 import { expect, test } from 'vitest';
+import type { Order } from '../long/shop/order-client.ts';
+import { comparisonOf } from './figures.ts';
 import type { EventRecord, GameDayRecord, RequestRecord } from './record.ts';
 import { reportOf } from './report.ts';
 
@@ -10,6 +12,12 @@ const power: EventRecord = { kind: 'power-failure', startMs: 50_000, endMs: 90_0
 const times = Array.from({ length: 100 }, (_, second) => second);
 
 type StatusAt = (second: number, site: string, kind: RequestRecord['kind']) => number;
+
+/** In both lists, `a1` is the key `a` with the number 1. The users have sent `a` and `b`. */
+function ordersOf(acknowledged: string, stored: string) {
+  const parse = (text: string) => (text.match(/\w\d/g) ?? []).map((word): Order => [word.charAt(0), Number(word[1])]);
+  return comparisonOf({ sent: new Set('ab'), acknowledged: parse(acknowledged) }, parse(stored));
+}
 
 /** One read and one order at each site in each second. */
 function recordOf(events: readonly EventRecord[], statusAt: StatusAt = () => 200): GameDayRecord {
@@ -29,7 +37,7 @@ function recordOf(events: readonly EventRecord[], statusAt: StatusAt = () => 200
       sitesInDns: second < 62 || second > 85 ? sites : ['dc-2'],
     })),
     statuses: times.map((second) => ({ atMs: second * 1000, isHealthy: second < 57 || second > 85 })),
-    orders: { acknowledged: 150, stored: 151, lost: [], duplicated: [] },
+    orders: ordersOf('a1', 'a1'),
   };
 }
 
@@ -89,13 +97,22 @@ test('a fault hides no failure of an overlapping event, and accounts for none lo
 const good = recordOf([upgrade]);
 test.each<[string, GameDayRecord]>([
   ['a failure between events', recordOf([upgrade], (second) => (second === 5 ? 0 : 200))],
-  ['a lost order', { ...good, orders: { ...good.orders, lost: ['a'] } }],
-  ['a duplicated order', { ...good, orders: { ...good.orders, duplicated: ['a'] } }],
-  ['no order', { ...good, orders: { ...good.orders, acknowledged: 0 } }],
+  ['no order', { ...good, orders: ordersOf('', '') }],
   ['no request', { ...good, requests: [] }],
   ['an unfinished event', recordOf([{ ...upgrade, failure: 'timeout' }])],
 ])('a run with %s does not hold', (_, record) => {
   expect([reportOf(good).holds, reportOf(record).holds]).toEqual([true, false]);
+});
+
+test.each([
+  ['a1 a1', 'a1 b2', true, '0 lost, 0 duplicated (1 repetitions); the database has 2: 1 never acknowledged, 0 never'],
+  ['a1 b2', 'a1', false, '1 lost, 0 duplicated'],
+  ['a1 a2', 'a2', false, '1 lost, 1 duplicated'],
+  ['a1', 'a2 a1', false, '0 lost, 1 duplicated'],
+  ['a1', 'a1 c2', false, '0 never acknowledged, 1 never sent'],
+])('the acknowledged orders %s are compared with the stored orders %s', (acknowledged, stored, holds, result) => {
+  const record = { ...good, orders: ordersOf(acknowledged, stored) };
+  expect([reportOf(record).holds, rowOf(record, 'orders')?.[2]]).toEqual([holds, expect.stringContaining(result)]);
 });
 
 test('the picture names overlapping events in separate rows', () => {

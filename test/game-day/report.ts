@@ -8,7 +8,7 @@ import {
   overlaps,
   recoveryMs,
 } from './figures.ts';
-import type { EventRecord, GameDayRecord, RequestRecord } from './record.ts';
+import type { EventRecord, GameDayRecord, OrderComparison, RequestRecord } from './record.ts';
 
 export interface Report {
   /** Markdown. */
@@ -33,17 +33,12 @@ export function reportOf(record: GameDayRecord): Report {
     ['event', 'requests', 'failed', 'result'],
     ...events.map((event) => eventRow(record, event, failures.get(event) ?? [])),
     ['no event', count(between.length), count(failures.get(undefined)?.length ?? 0), ''],
-    [
-      'orders',
-      count(orders.acknowledged),
-      count(orders.lost.length + orders.duplicated.length),
-      `${orders.lost.length} lost, ${orders.duplicated.length} duplicated; the database has ${count(orders.stored)}`,
-    ],
+    ordersRow(orders),
     ['`berth status`', '', '', `healthy for at most ${seconds(falselyHealthyMs(record))} while requests kept failing`],
   ];
   const holds =
     orders.acknowledged > 0 &&
-    orders.lost.length + orders.duplicated.length === 0 &&
+    wrongOrders(orders) === 0 &&
     failures.entries().every(([event, own]) => own.every((request) => mayFail(request, event))) &&
     events.every((event) => event.failure === undefined && requests.some((request) => overlaps(request, event)));
   return { table: markdownTable(rows), svg: chartOf(record), holds };
@@ -56,6 +51,19 @@ function mayFail({ startMs }: RequestRecord, event: EventRecord | undefined): bo
   const fault = event?.fault;
   if (fault === undefined) return event?.kind === 'bad-canary';
   return startMs <= (fault.repairedMs ?? fault.repairMs) + recoveryMsMax;
+}
+
+function wrongOrders({ lost, duplicated, unsent }: OrderComparison): number {
+  return new Set([...lost, ...duplicated, ...unsent]).size;
+}
+
+function ordersRow(orders: OrderComparison): Row {
+  const { acknowledged, repeated, stored, lost, duplicated, unacknowledged, unsent } = orders;
+  const result = [
+    `${lost.length} lost, ${duplicated.length} duplicated (${count(repeated)} repetitions)`,
+    `the database has ${count(stored)}: ${unacknowledged.length} never acknowledged, ${unsent.length} never sent`,
+  ];
+  return ['orders', count(acknowledged), count(wrongOrders(orders)), result.join('; ')];
 }
 
 function eventRow(record: GameDayRecord, event: EventRecord, failures: readonly RequestRecord[]): Row {

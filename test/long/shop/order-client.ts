@@ -28,15 +28,20 @@ interface RequestOptions {
 
 export const hasSucceeded = ({ status }: Pick<Reply, 'status'>): boolean => status === 200 || status === 201;
 
-type Order = readonly [key: string, id: number];
+export type Order = readonly [key: string, id: number];
 type Differences = Record<'lost' | 'duplicated', readonly string[]>;
 
-/** The keys of acknowledged orders that the database lacks or has under another ID, and those that it has twice. */
+/**
+ * An acknowledged key is lost if the database lacks it, or has it under another ID. A key is duplicated if it has
+ * several IDs, in acknowledgements or in the database.
+ */
 export function compareOrders(acknowledged: readonly Order[], stored: readonly Order[]): Differences {
-  const rows = Map.groupBy(stored, ([key]) => key);
+  const storedIds = new Map(stored);
+  const repeated = (orders: readonly Order[]) =>
+    [...Map.groupBy(orders, ([key]) => key)].filter(([, own]) => new Set(own.map(([, id]) => id)).size > 1);
   return {
-    lost: acknowledged.filter(([key, id]) => rows.get(key)?.[0]?.[1] !== id).map(([key]) => key),
-    duplicated: [...rows].filter(([, own]) => own.length > 1).map(([key]) => key),
+    lost: [...new Set(acknowledged.filter(([key, id]) => storedIds.get(key) !== id).map(([key]) => key))],
+    duplicated: [...new Set([...repeated(acknowledged), ...repeated(stored)].map(([key]) => key))],
   };
 }
 
