@@ -18,7 +18,7 @@ export interface Scene {
   readonly observer: Observer;
   /** The package of the build to which Berth is upgraded. */
   readonly upgradePackage: string;
-  /** The events that have ended. */
+  /** The events that have started. */
   readonly events: readonly EventRecord[];
   log(line: string): void;
 }

@@ -1,4 +1,4 @@
-import { cpSync, existsSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync } from 'node:fs';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { temporaryDirectory } from '@berth/testing';
@@ -15,6 +15,7 @@ import { comparisonOf } from './figures.ts';
 import { Load, usualUsers } from './load.ts';
 import { addressesAt, Observer } from './observer.ts';
 import type { EventRecord, GameDayRecord } from './record.ts';
+import { ShopLogs } from './shop-logs.ts';
 import { connect, type Site, startSites } from './sites.ts';
 import type { Stage } from './timeline.ts';
 
@@ -22,13 +23,15 @@ export interface GameDayOptions {
   readonly timeline: readonly Stage[];
   /** Receives the logs. */
   readonly directory: string;
-  /** Ends the game day with an error, after the cluster has been removed. */
+  /** Aborts the game day. */
   readonly signal: AbortSignal;
+  /** Called once before the cluster is removed, also after an abort, unless the load has not started. */
+  save(record: Omit<GameDayRecord, 'seed'>): void;
   log(line: string): void;
 }
 
 /** Starts a cluster with the shop, plays the timeline under load, and removes everything again. */
-export async function runGameDay(options: GameDayOptions): Promise<Omit<GameDayRecord, 'seed'>> {
+export async function runGameDay(options: GameDayOptions): Promise<void> {
   const { directory, signal, log } = options;
   const ending = new AbortController();
   const cluster = new GameDayCluster(AbortSignal.any([signal, ending.signal]));
@@ -56,16 +59,24 @@ export async function runGameDay(options: GameDayOptions): Promise<Omit<GameDayR
   const observer = stack.use(new Observer({ sites, servers, shop, load }));
   const events: EventRecord[] = [];
   const scene = { cluster, sites, shop, load, observer, upgradePackage, events, log };
-  await Promise.race([play(options.timeline, scene, events), load.crash(), aborted]);
-  await observer[Symbol.asyncDispose]();
-  await load.stop();
-
-  await saveShopLogs(shop, directory);
-  const stored = await shop.storedOrders(`${(await shop.primary()).metadata.name}`);
-  const { requests, startedAtMs } = load;
-  const orders = comparisonOf(load, stored);
-  const startedAt = new Date(startedAtMs).toISOString();
-  return { startedAt, requests, samples: observer.samples, statuses: observer.statuses, events, orders };
+  const logs = new ShopLogs(shop.kubectl, directory);
+  const playAndCompare = async (): Promise<Pick<GameDayRecord, 'orders'>> => {
+    await Promise.race([play(options.timeline, scene, events, logs), load.crash()]);
+    await observer[Symbol.asyncDispose]();
+    await load.stop();
+    return { orders: comparisonOf(load, await shop.storedOrders(`${(await shop.primary()).metadata.name}`)) };
+  };
+  const outcome = await Promise.race([playAndCompare(), aborted]).catch((error: unknown) => ({
+    abortReason: messageOf(error),
+  }));
+  ending.abort();
+  options.save({
+    startedAt: new Date(load.startedAtMs).toISOString(),
+    ...{ requests: [...load.requests], samples: [...observer.samples], statuses: [...observer.statuses] },
+    events: events.map((event) => ({ ...event, endMs: Math.min(event.endMs, load.nowMs()) })),
+    ...outcome,
+  });
+  await logs.save();
 }
 
 async function setUp(cluster: GameDayCluster, shop: Shop, log: Scene['log']): Promise<readonly Site[]> {
@@ -87,8 +98,11 @@ async function setUp(cluster: GameDayCluster, shop: Shop, log: Scene['log']): Pr
   return sites;
 }
 
-/** It stops after a stage from which the shop does not recover, because later events would only repeat that failure. */
-async function play(timeline: readonly Stage[], scene: Scene, events: EventRecord[]): Promise<void> {
+/**
+ * It stops after a stage from which the shop does not recover, because later events would only repeat that failure.
+ * `events` also has the events in progress, which end at infinity.
+ */
+async function play(timeline: readonly Stage[], scene: Scene, events: EventRecord[], logs: ShopLogs): Promise<void> {
   const { load, log } = scene;
   await until({
     what: `${usualUsers} users are active`,
@@ -101,23 +115,24 @@ async function play(timeline: readonly Stage[], scene: Scene, events: EventRecor
     const prepared = [];
     for (const event of stage) prepared.push({ ...event, run: await preparations[event.kind](scene) });
     const ended = await Promise.all(
-      prepared.map(async ({ kind, delayMs, run }): Promise<EventRecord> => {
+      prepared.map(async ({ kind, delayMs, run }) => {
         await sleep(delayMs);
         log(`${kind} starts, with ${load.users} users`);
-        const [startMs, facts] = [load.nowMs(), {}];
-        const failure = await failureOf(run((noted) => Object.assign(facts, noted)));
-        return { kind, startMs, endMs: load.nowMs(), ...facts, ...failure };
+        const event: EventRecord = { kind, startMs: load.nowMs(), endMs: Infinity, failure: 'the run was aborted' };
+        events.push(event);
+        return { event, ...(await failureOf(run((noted) => Object.assign(event, noted)))) };
       }),
     );
     // All events of a stage last until the shop has recovered from them.
     const unrestored = await failureOf(restore(scene));
-    for (const event of ended.map((each) => ({ ...unrestored, ...each, endMs: load.nowMs() }))) {
-      events.push(event);
+    for (const { event, failure = unrestored.failure } of ended) {
+      Object.assign(event, { endMs: load.nowMs(), failure });
       const own = load.recent(event.endMs - event.startMs);
       const failed = own.filter((request) => !hasSucceeded(request)).length;
       log(`${event.kind} has ended: ${failed} of ${own.length} requests failed`);
       if (event.failure !== undefined) log(`${event.kind} did not go as planned: ${event.failure}`);
     }
+    await logs.save();
     if (unrestored.failure !== undefined) return;
   }
 }
@@ -127,15 +142,4 @@ function failureOf(work: Promise<void>): Promise<Pick<EventRecord, 'failure'>> {
     () => ({}),
     (error: unknown) => ({ failure: messageOf(error) }),
   );
-}
-
-async function saveShopLogs({ kubectl }: Shop, directory: string): Promise<void> {
-  const commands = {
-    'pods.log': ['logs', '--selector', 'app', '--prefix', '--timestamps', '--tail=-1'],
-    'events.json': ['get', 'events', '--output', 'json'],
-  };
-  for (const [file, args] of Object.entries(commands)) {
-    const { stdout, stderr } = await kubectl.attempt(args);
-    writeFileSync(join(directory, file), stdout + stderr);
-  }
 }

@@ -1,6 +1,6 @@
 // Requires: root, docker, dockerd, kubectl, ip, nft, iptables, conntrack, haproxy, wg, wireguard-go, socat, rsync, restic, openssl, dpkg-deb, locust
 
-import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { parseArgs } from 'node:util';
 import { messageOf } from '@berth/world';
@@ -8,7 +8,7 @@ import { ensureRequirements } from '../../scripts/test-requirements.mjs';
 import { root } from '../system/support/command.ts';
 import { runGameDay } from './game-day.ts';
 import type { EventKind, GameDayRecord } from './record.ts';
-import { reportOf } from './report.ts';
+import { type Report, reportOf } from './report.ts';
 import { eventKinds, timelineOf } from './timeline.ts';
 
 const usage = `npm run game-day [-- --seed N] [--only EVENT,...] [--out DIR] [--report FILE]
@@ -41,22 +41,19 @@ function kindsOf(text: string | undefined): readonly EventKind[] | undefined {
   });
 }
 
-function readRecord(path: string): GameDayRecord {
+function reportOfFile(path: string): Report {
   const text = readFileSync(path, 'utf8');
   try {
-    const record = JSON.parse(text) as GameDayRecord;
-    const lists = [record.requests, record.samples, record.statuses, record.events, record.orders.lost];
-    if (lists.every(Array.isArray)) return record;
-  } catch {
-    // The error below covers this case too.
+    return reportOf(JSON.parse(text) as GameDayRecord);
+  } catch (cause) {
+    throw new Error(`${path} has other content (${messageOf(cause)}); expected the record.json of a game day`, { cause });
   }
-  throw new Error(`--report names ${path}, which has other content; expected the record.json of a game day`);
 }
 
-/** Prints the table, saves the picture, and returns the exit code. */
-function report(record: GameDayRecord, directory: string): number {
-  const { table, svg, holds } = reportOf(record);
-  const picture = join(directory, 'game-day.svg');
+/** Prints the table of a saved record, saves its picture, and returns the exit code. */
+function report(path: string): number {
+  const { table, svg, holds } = reportOfFile(path);
+  const picture = resolve(dirname(path), 'game-day.svg');
   writeFileSync(picture, svg);
   process.stdout.write(`\nThe picture is ${picture}\n\n${table}\n`);
   return holds ? 0 : 1;
@@ -70,7 +67,7 @@ async function main(args: readonly string[]): Promise<number> {
     process.stdout.write(usage);
     return 0;
   }
-  if (values.report !== undefined) return report(readRecord(values.report), dirname(resolve(values.report)));
+  if (values.report !== undefined) return report(values.report);
 
   const seed = seedOf(values.seed);
   const timeline = timelineOf(seed, kindsOf(values.only));
@@ -81,10 +78,17 @@ async function main(args: readonly string[]): Promise<number> {
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP'])
     process.on(name, () => interruption.abort(new Error(`interrupted by ${name}`)));
   log(`timeline: ${timeline.map((stage) => stage.map(({ kind }) => kind).join(' with ')).join('; ')}`);
-  const record = { seed, ...(await runGameDay({ timeline, directory, signal: interruption.signal, log })) };
-  writeFileSync(join(directory, 'record.json'), JSON.stringify(record));
+  const path = join(directory, 'record.json');
+  // A run that fails before its load starts must not leave the results of an earlier one.
+  for (const file of [path, join(directory, 'game-day.svg')]) rmSync(file, { force: true });
+  let hasFailed = false;
+  const save = (record: Omit<GameDayRecord, 'seed'>) => writeFileSync(path, JSON.stringify({ seed, ...record }));
+  await runGameDay({ timeline, directory, signal: interruption.signal, save, log }).catch((error: unknown) => {
+    process.stderr.write(`game day: ${messageOf(error)}\n`);
+    hasFailed = true;
+  });
   log('done');
-  return report(record, directory);
+  return existsSync(path) && report(path) === 0 && !hasFailed ? 0 : 1;
 }
 
 const code = await main(process.argv.slice(2)).catch((error: unknown) => {

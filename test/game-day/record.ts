@@ -47,20 +47,21 @@ export interface EventRecord {
   readonly failure?: string;
 }
 
+/** An older record lacks the optional fields. */
 export interface OrderComparison {
   /** The number of different keys. */
   readonly acknowledged: number;
   /** The number of acknowledgements of a key that had been acknowledged before. */
-  readonly repeated: number;
+  readonly repeated?: number;
   readonly stored: number;
   /** The keys of acknowledged orders that the database lacks, or has under another number. */
   readonly lost: readonly string[];
   /** The keys that were acknowledged with several numbers, or that the database has more than once. */
   readonly duplicated: readonly string[];
   /** The stored keys that a user sent, but got no acknowledgement for. A failure can follow the commit. */
-  readonly unacknowledged: readonly string[];
+  readonly unacknowledged?: readonly string[];
   /** The stored keys that no user sent. */
-  readonly unsent: readonly string[];
+  readonly unsent?: readonly string[];
 }
 
 export interface GameDayRecord {
@@ -71,5 +72,8 @@ export interface GameDayRecord {
   readonly samples: readonly Sample[];
   readonly statuses: readonly StatusSample[];
   readonly events: readonly EventRecord[];
-  readonly orders: OrderComparison;
+  /** Absent if the run was aborted. */
+  readonly orders?: OrderComparison;
+  /** Why the run ended before the orders were compared. */
+  readonly abortReason?: string;
 }

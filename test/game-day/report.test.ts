@@ -115,6 +115,13 @@ test.each([
   expect([reportOf(record).holds, rowOf(record, 'orders')?.[2]]).toEqual([holds, expect.stringContaining(result)]);
 });
 
+test('an aborted run has a table and a picture, and does not hold', () => {
+  const { orders: _, ...partial } = good;
+  const { table, svg, holds } = reportOf({ ...partial, abortReason: 'interrupted by SIGINT' });
+  expect(table).toMatch(/upgrade of Berth.*orders: not compared.*interrupted by SIGINT/s);
+  expect([svg.includes('upgrade of Berth'), holds]).toEqual([true, false]);
+});
+
 test('the picture names overlapping events in separate rows', () => {
   const { svg } = reportOf(recordOf([upgrade, canary, power]));
   const rows = ['upgrade of Berth', 'bad canary', 'power failure'].map(

@@ -26,22 +26,24 @@ const seconds = (ms: number | undefined): string =>
 const percent = (part: number): string => `${(part * 100).toFixed(1)} %`;
 
 export function reportOf(record: GameDayRecord): Report {
-  const { events, orders, requests } = record;
+  const { abortReason, events, orders, requests } = record;
   const failures = failuresByEvent(record);
   const between = requests.filter((request) => !events.some((event) => overlaps(request, event)));
   const rows: readonly Row[] = [
     ['event', 'requests', 'failed', 'result'],
     ...events.map((event) => eventRow(record, event, failures.get(event) ?? [])),
     ['no event', count(between.length), count(failures.get(undefined)?.length ?? 0), ''],
-    ordersRow(orders),
+    orders === undefined ? ['orders', '', '', 'not compared'] : ordersRow(orders),
     ['`berth status`', '', '', `healthy for at most ${seconds(falselyHealthyMs(record))} while requests kept failing`],
   ];
   const holds =
+    orders !== undefined &&
     orders.acknowledged > 0 &&
     wrongOrders(orders) === 0 &&
     failures.entries().every(([event, own]) => own.every((request) => mayFail(request, event))) &&
     events.every((event) => event.failure === undefined && requests.some((request) => overlaps(request, event)));
-  return { table: markdownTable(rows), svg: chartOf(record), holds };
+  const abort = abortReason === undefined ? '' : `\n\nThe run was aborted (orders: not compared): ${abortReason}`;
+  return { table: markdownTable(rows) + abort, svg: chartOf(record), holds };
 }
 
 /** A fault accounts for the failures of requests that start at most this long after its repair has ended. */
@@ -53,17 +55,17 @@ function mayFail({ startMs }: RequestRecord, event: EventRecord | undefined): bo
   return startMs <= (fault.repairedMs ?? fault.repairMs) + recoveryMsMax;
 }
 
-function wrongOrders({ lost, duplicated, unsent }: OrderComparison): number {
+function wrongOrders({ lost, duplicated, unsent = [] }: OrderComparison): number {
   return new Set([...lost, ...duplicated, ...unsent]).size;
 }
 
 function ordersRow(orders: OrderComparison): Row {
   const { acknowledged, repeated, stored, lost, duplicated, unacknowledged, unsent } = orders;
-  const result = [
-    `${lost.length} lost, ${duplicated.length} duplicated (${count(repeated)} repetitions)`,
-    `the database has ${count(stored)}: ${unacknowledged.length} never acknowledged, ${unsent.length} never sent`,
-  ];
-  return ['orders', count(acknowledged), count(wrongOrders(orders)), result.join('; ')];
+  const repetitions = repeated === undefined ? '' : ` (${count(repeated)} repetitions)`;
+  const others =
+    unacknowledged && unsent ? `: ${unacknowledged.length} never acknowledged, ${unsent.length} never sent` : '';
+  const result = `${lost.length} lost, ${duplicated.length} duplicated${repetitions}; the database has ${count(stored)}${others}`;
+  return ['orders', count(acknowledged), count(wrongOrders(orders)), result];
 }
 
 function eventRow(record: GameDayRecord, event: EventRecord, failures: readonly RequestRecord[]): Row {
