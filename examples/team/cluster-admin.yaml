@@ -19,7 +19,8 @@ spec:
     configmaps: "200"
     secrets: "200"
 ---
-# The quota rejects containers without requests, so they get these.
+# The quota rejects containers without requests, so they get these. A container that requests more memory than the
+# default limit is rejected, unless it sets its own limit.
 apiVersion: v1
 kind: LimitRange
 metadata: { name: defaults, namespace: payments }

@@ -4,6 +4,7 @@ import type { EventRecord, GameDayRecord, RequestRecord } from './record.ts';
 
 const [width, left, right] = [1000, 56, 980];
 const [laneHeight, panelHeight, panelGap] = [20, 120, 42];
+const shadeOpacity = 0.08;
 const bucketMs = 2_000;
 const colors = { good: '#1a7f5a', bad: '#cf222e', first: '#0b62c4', second: '#b36b00', grey: '#59636e' };
 
@@ -34,7 +35,7 @@ export function chartOf(record: GameDayRecord): string {
   const title = `A shop in three data centers, with up to ${users} users${record.seed === undefined ? '' : ` (seed ${record.seed})`}`;
   const minutes = Array.from({ length: Math.floor(endMs / 60_000) + 1 }, (_, minute) => minute);
   return [
-    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${bottom + 30}" font-family="sans-serif" font-size="12" fill="#1f2328">`,
+    `<svg xmlns="http://www.w3.org/2000/svg" viewBox="0 0 ${width} ${bottom + 56}" font-family="sans-serif" font-size="12" fill="#1f2328">`,
     `<title>${title}</title><rect width="100%" height="100%" fill="#fff"/>`,
     `<text x="${left}" y="24" font-size="16" font-weight="bold">${title}</text>`,
     ...record.events.map((event, index) => drawEvent(event, x, 44 + (lanes[index] ?? 0) * laneHeight, bottom)),
@@ -43,6 +44,7 @@ export function chartOf(record: GameDayRecord): string {
       (minute) =>
         `<text x="${x(minute * 60_000)}" y="${bottom + 18}" text-anchor="middle" fill="${colors.grey}">${minute} min</text>`,
     ),
+    drawLegend(bottom + 44),
     '</svg>\n',
   ].join('\n');
 }
@@ -89,13 +91,12 @@ function panelsOf({ requests, samples }: GameDayRecord, endMs: number): readonly
   ];
 }
 
-/** The row of each event, so that no two labels or bars touch. */
+/** The row of each event, so that no two labels or bars touch, and no band covers the label of an earlier event. */
 function lanesOf(events: readonly EventRecord[], x: Scale): readonly number[] {
   const ends: number[] = [];
   return events.map((event) => {
     const startX = labelX(event, x);
-    const free = ends.findIndex((end) => end <= startX);
-    const lane = free === -1 ? ends.length : free;
+    const lane = ends.findLastIndex((end) => end > startX) + 1;
     ends[lane] = Math.max(x(event.endMs), startX + labelWidth(event));
     return lane;
   });
@@ -104,16 +105,32 @@ function lanesOf(events: readonly EventRecord[], x: Scale): readonly number[] {
 const labelWidth = ({ kind }: EventRecord): number => eventNames[kind].length * 6.8 + 4;
 const labelX = (event: EventRecord, x: Scale): number => Math.min(x(event.startMs), width - labelWidth(event));
 
+function drawLegend(y: number): string {
+  const entries = [
+    ['planned event', colors.grey, shadeOpacity],
+    ['bad canary', colors.second, shadeOpacity],
+    ['no power or links', colors.bad, 2 * shadeOpacity],
+    ['repair and recovery', colors.bad, shadeOpacity],
+  ] as const;
+  return entries
+    .map(
+      ([name, color, opacity], index) =>
+        `<rect x="${left + 150 * index}" y="${y - 11}" width="14" height="14" fill="${color}" fill-opacity="${opacity}" stroke="#d1d9e0"/><text x="${left + 150 * index + 19}" y="${y}">${name}</text>`,
+    )
+    .join('');
+}
+
 /** Shades the event. Of a fault, the time without power or links is darker than the repair. */
 function drawEvent(event: EventRecord, x: Scale, y: number, bottom: number): string {
-  const color = event.fault !== undefined || event.kind === 'bad-canary' ? colors.bad : colors.grey;
-  const shade = (untilMs: number, opacity: number) =>
-    `<rect x="${x(event.startMs)}" y="${y}" width="${(x(untilMs) - x(event.startMs)).toFixed(1)}" height="${bottom - y}" fill="${color}" opacity="${opacity}"/>`;
+  const color = event.kind === 'bad-canary' ? colors.second : event.fault === undefined ? colors.grey : colors.bad;
+  const shade = (untilMs: number) =>
+    `<rect x="${x(event.startMs)}" y="${y}" width="${(x(untilMs) - x(event.startMs)).toFixed(1)}" height="${bottom - y}" fill="${color}" opacity="${shadeOpacity}"/>`;
   return [
-    shade(event.endMs, 0.07),
-    event.fault === undefined ? '' : shade(event.fault.repairMs, 0.07),
+    shade(event.endMs),
+    event.fault === undefined ? '' : shade(event.fault.repairMs),
+    `<path d="M${x(event.startMs)} ${y}V${bottom}" stroke="${color}" opacity="0.5"/>`,
     `<path d="M${x(event.startMs)} ${y}H${x(event.endMs)}" stroke="${color}" stroke-width="2"/>`,
-    `<text x="${labelX(event, x) + 2}" y="${y + 14}">${eventNames[event.kind]}</text>`,
+    `<text x="${labelX(event, x) + 3}" y="${y + 14}">${eventNames[event.kind]}</text>`,
   ].join('');
 }
 

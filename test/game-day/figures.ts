@@ -77,20 +77,26 @@ export function comparisonOf(
 /** Requests keep failing while failures are at most this far apart. */
 const failureGapMs = 2_000;
 
-/** The longest time for which `berth status` said healthy while requests kept failing. */
+/**
+ * The longest time for which `berth status` said healthy while requests kept failing. A request fails from its start to
+ * its end, and a result of the command holds until the next one.
+ */
 export function falselyHealthyMs({ requests, statuses }: GameDayRecord): number {
-  const failuresMs = requests
-    .filter(hasFailed)
-    .map(({ endMs }) => endMs)
-    .sort((a, b) => a - b);
-  let longestMs = 0;
-  let run: { readonly startMs: number; readonly endMs: number } | undefined;
-  for (const atMs of failuresMs) {
-    if (statuses.findLast((status) => status.atMs <= atMs)?.isHealthy !== true) run = undefined;
-    else {
-      run = { startMs: run !== undefined && atMs - run.endMs <= failureGapMs ? run.startMs : atMs, endMs: atMs };
-      longestMs = Math.max(longestMs, run.endMs - run.startMs);
-    }
+  const outages: { startMs: number; endMs: number }[] = [];
+  for (const { startMs, endMs } of requests.filter(hasFailed).sort((a, b) => a.startMs - b.startMs)) {
+    const last = outages.at(-1);
+    if (last !== undefined && startMs - last.endMs <= failureGapMs) last.endMs = Math.max(last.endMs, endMs);
+    else outages.push({ startMs, endMs });
   }
-  return longestMs;
+  const changes = statuses.filter(({ isHealthy }, index) => isHealthy !== statuses[index - 1]?.isHealthy);
+  const overlapsMs = changes.flatMap(({ atMs, isHealthy }, index) => {
+    const untilMs = changes[index + 1]?.atMs ?? Infinity;
+    return isHealthy ? outages.map(({ startMs, endMs }) => Math.min(endMs, untilMs) - Math.max(startMs, atMs)) : [];
+  });
+  return Math.max(0, ...overlapsMs);
+}
+
+/** The longest time between two results of `berth status`. */
+export function statusGapMs({ statuses }: GameDayRecord): number {
+  return Math.max(0, ...statuses.map(({ atMs }, index) => atMs - (statuses[index - 1]?.atMs ?? atMs)));
 }

@@ -46,7 +46,9 @@ function reportOfFile(path: string): Report {
   try {
     return reportOf(JSON.parse(text) as GameDayRecord);
   } catch (cause) {
-    throw new Error(`${path} has other content (${messageOf(cause)}); expected the record.json of a game day`, { cause });
+    throw new Error(`${path} has other content; expected the record.json of a game day`, {
+      cause,
+    });
   }
 }
 
@@ -93,7 +95,7 @@ async function main(args: readonly string[]): Promise<number> {
 
 const code = await main(process.argv.slice(2)).catch((error: unknown) => {
   process.stderr.write(`game day: ${messageOf(error)}\n`);
-  return 1;
+  return 2;
 });
 // The waits of an interrupted event would keep the process alive.
 process.exit(code);

@@ -57,7 +57,9 @@ test('a power failure has recovery times for reads, orders and DNS', () => {
     '90',
     'recovery at the other sites: reads 2.1 s, orders 20.1 s; site out of DNS 12.0 s; 4 failed after the repair, for 2.1 s',
   ]);
-  expect(rowOf(record, '`berth status`')?.[2]).toBe('healthy for at most 6.0 s while requests kept failing');
+  expect(rowOf(record, '`berth status`')?.[2]).toBe(
+    'healthy for at most 7.0 s while requests kept failing; results at most 1.0 s apart',
+  );
   expect(reportOf(record).holds).toBe(true);
 });
 

@@ -7,6 +7,7 @@ import {
   hasFailed,
   overlaps,
   recoveryMs,
+  statusGapMs,
 } from './figures.ts';
 import type { EventRecord, GameDayRecord, OrderComparison, RequestRecord } from './record.ts';
 
@@ -34,7 +35,12 @@ export function reportOf(record: GameDayRecord): Report {
     ...events.map((event) => eventRow(record, event, failures.get(event) ?? [])),
     ['no event', count(between.length), count(failures.get(undefined)?.length ?? 0), ''],
     orders === undefined ? ['orders', '', '', 'not compared'] : ordersRow(orders),
-    ['`berth status`', '', '', `healthy for at most ${seconds(falselyHealthyMs(record))} while requests kept failing`],
+    [
+      '`berth status`',
+      '',
+      '',
+      `healthy for at most ${seconds(falselyHealthyMs(record))} while requests kept failing; results at most ${seconds(statusGapMs(record))} apart`,
+    ],
   ];
   const holds =
     orders !== undefined &&
