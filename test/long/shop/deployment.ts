@@ -76,6 +76,20 @@ export class Shop implements Disposable {
     await this.untilReplicated();
   }
 
+  /** The administrator's steps that replace the namespace with a backup. */
+  async restore(backup: string): Promise<void> {
+    await this.#cluster.kubectl.run('delete', 'namespace', 'shop');
+    await this.#cluster.kubectl.run('apply', '-f', join(shopDirectory, 'cluster-admin.yaml'));
+    await this.berth('image', 'load', ...shopImages);
+    await this.#cluster.berth('backup', 'restore', backup, '-n', 'shop', '--yes');
+    await this.#untilMembers(
+      'the database has a running primary and two other members',
+      (members) => members.length === 3 && members.some(({ role, state }) => role === 'Leader' && state === 'running'),
+    );
+    const reinit = ['patronictl', 'reinit', 'db', 'db-0', 'db-1', 'db-2', '--force', '--wait'];
+    await this.kubectl.run('exec', 'db-0', '--', ...reinit);
+  }
+
   attemptBerth(...args: readonly string[]): Promise<CommandResult> {
     return attempt(join(root, 'berth'), args, this.#commandOptions());
   }
@@ -86,8 +100,18 @@ export class Shop implements Disposable {
 
   /** Waits until the database has a primary, a synchronous replica and another replica, and returns them. */
   untilReplicated(): Promise<readonly Member[]> {
+    return this.#untilMembers(
+      'the database has three running members, one of them a synchronous replica',
+      (members) =>
+        members.filter(({ state }) => state === 'running').length === 3 &&
+        members.some(({ role }) => role === 'Sync Standby'),
+    );
+  }
+
+  #untilMembers(what: string, condition: (members: readonly Member[]) => boolean): Promise<readonly Member[]> {
     return until({
-      what: 'the database has three running members, one of them a synchronous replica',
+      what,
+      condition,
       withinMs: 180_000,
       poll: async () => {
         const { metadata } = await this.primary();
@@ -95,9 +119,6 @@ export class Shop implements Disposable {
         const rows = JSON.parse(list) as readonly Record<'Member' | 'Role' | 'State', string>[];
         return rows.map((row) => ({ name: row.Member, role: row.Role, state: row.State }));
       },
-      condition: (members) =>
-        members.filter(({ state }) => state === 'running').length === 3 &&
-        members.some(({ role }) => role === 'Sync Standby'),
     });
   }
 

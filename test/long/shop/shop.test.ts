@@ -9,7 +9,7 @@ import { suiteWithCluster } from '../../system/support/cluster-suite.ts';
 import { seconds } from '../../system/support/waiting.ts';
 import { reportsHost, Shop } from './deployment.ts';
 import { buildShopImages, removeShopImages, shopDirectory } from './images.ts';
-import { hasSucceeded, OrderClient, type Reply } from './order-client.ts';
+import { compareOrders, hasSucceeded, type Order, OrderClient, type Reply } from './order-client.ts';
 
 const cluster = suiteWithCluster(async (each) => {
   await buildShopImages();
@@ -183,4 +183,30 @@ test('a primary that is cut off acknowledges no order, and follows the new one a
     .poll(async () => client.compare(await shop.storedOrders(`${before.metadata.name}`)))
     .toEqual({ lost: [], duplicated: [] });
   report(`${client.acknowledged.size} orders acknowledged`);
+});
+
+test('a restored backup has every order that was acknowledged before it, on all members', async () => {
+  let before: readonly Order[] = [];
+  await repliesDuring(async () => {
+    await untilOrdersAt(addresses());
+    before = [...client.acknowledged];
+    await shop.berth('backup', 'create', 'last', '-n', 'shop');
+    await untilOrdersAt(addresses());
+  });
+  const [primary, late] = [await shop.primary(), [...client.acknowledged].at(-1)?.[0]];
+  const restoreMs = performance.now();
+  await shop.restore('last');
+  const members = await shop.untilReplicated();
+  const leader = `${members.find(({ role }) => role === 'Leader')?.name}`;
+  const restored = await shop.storedOrders(leader);
+  expect(compareOrders(before, restored)).toEqual({ lost: [], duplicated: [] });
+  expect(restored.map(([key]) => key)).not.toContain(late);
+  report(`restore: ${seconds(performance.now() - restoreMs)}, primary ${primary.metadata.name} and then ${leader}`);
+  report(`${before.length} orders acknowledged before the backup, ${restored.length} restored`);
+
+  // A replica whose volume was captured after the primary's must not keep its additional orders.
+  await repliesDuring(() => untilOrdersAt(addresses()));
+  const ordersOf = async (member: string) => new Map(await shop.storedOrders(member));
+  for (const { name } of members) await expect.poll(() => ordersOf(name)).toEqual(await ordersOf(leader));
+  await expect.poll(() => shop.attemptBerth('status', '-n', 'shop'), { interval: 2000 }).toMatchObject({ code: 0 });
 });
