@@ -66,7 +66,7 @@ async function apply(node: typeof n1, choice: PathChoice): Promise<void> {
     choiceOf: (peer) => (peer === relay.name ? direct : choice),
     publicEndpointOf: () => undefined,
   });
-  await node.kernel.apply(plan, { nowMs: 0, endpoints: {}, inspects: true });
+  await node.kernel.apply(plan, { nowMs: 0, endpoints: {}, inspects: new Set(['devices']) });
   expect(node.kernel.devices).toMatchObject({ wireGuard: 'kernel', problems: [] });
 }
 

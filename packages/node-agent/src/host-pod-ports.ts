@@ -1,6 +1,6 @@
 import { availableParallelism } from 'node:os';
 import { join } from 'node:path';
-import type { World } from '@berth/world';
+import { onSharedTick, type World } from '@berth/world';
 import type { AgentOptions } from './agent-options.ts';
 import { ContainerProcesses } from './cgroup/container-processes.ts';
 import { HostPodCgroups } from './cgroup/pod-cgroups.ts';
@@ -144,5 +144,5 @@ export function keepOomGroups({ host, world }: NodeContext, containers: Containe
         await processes.enableOomGroupKill(state.pid);
     }
   };
-  return world.timers.every(oomGroupsEveryMs, () => void setAll());
+  return onSharedTick(world.timers, oomGroupsEveryMs, () => void setAll());
 }

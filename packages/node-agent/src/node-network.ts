@@ -17,6 +17,8 @@ import { changesChoice, type Reach } from './network/endpoint-choice.ts';
 import { HealthCheckPorts } from './network/health-check-ports.ts';
 import { hostAddresses } from './network/host-addresses.ts';
 import { HostPodNetwork } from './network/host-pod-network.ts';
+import { type NetworkChanges, NetworkChecks } from './network/network-checks.ts';
+import type { KernelTables } from './network/nft-tool.ts';
 import { NodeReach, type ReachSource } from './network/node-reach.ts';
 import { offersOf } from './network/service-targets.ts';
 import type { Host } from './open-host.ts';
@@ -30,10 +32,6 @@ import type { NodeSections } from './session/node-sections.ts';
 
 const retryMs = 1000;
 const loggedNodesMax = 10;
-/** How often to verify our rules and routes, which other programs may remove. */
-const checkIntervalMs = 5000;
-/** Every so many checks also verify the bridge, the forwarding rules and the host's addresses. */
-const fullCheckEvery = 12;
 
 export interface NodeNetworkOptions extends Required<Pick<ClusterNetworkOptions, 'reservedAddresses'>> {
   readonly apiAddresses?: ClusterNetworkOptions['apiAddresses'];
@@ -69,11 +67,9 @@ export class NodeNetwork implements AsyncDisposable {
   readonly #pool: PoolAddresses;
   readonly #subscriptions = new DisposableStack();
   readonly #stop = new AbortController();
-  readonly #checkTimer: Disposable;
+  readonly #checks: NetworkChecks;
   readonly #podCidr = Promise.withResolvers<Cidr>();
   readonly #firstTable = Promise.withResolvers<void>();
-  #checks = 0;
-  #isChecking = false;
   #zone: ClusterZone;
   #zoneVersion = -1;
   /** The addresses at which agents serve DNS, from the same network table as the zone. */
@@ -167,13 +163,17 @@ export class NodeNetwork implements AsyncDisposable {
         this.#pool.configure(entries);
       }),
     );
-    this.#checkTimer = world.timers.every(checkIntervalMs, () => this.#check());
+    this.#checks = new NetworkChecks({
+      ...{ commands, nft, world, log },
+      verify: (tables, changes) => this.#verify(tables, changes),
+      verifyAll: (changes) => this.#verifyAll(changes),
+    });
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop.abort();
     this.#firstTable.resolve();
-    this.#checkTimer[Symbol.dispose]();
+    this.#checks[Symbol.dispose]();
     this.cluster[Symbol.dispose]();
     this.#subscriptions.dispose();
     await this.#opening;
@@ -304,32 +304,20 @@ export class NodeNetwork implements AsyncDisposable {
     return this.#zone;
   }
 
-  #check(): void {
-    if (this.#isChecking) return;
-    this.#isChecking = true;
-    this.#checks += 1;
+  async #verify(tables: KernelTables, changes: NetworkChanges): Promise<void> {
     this.#updateHealthChecks();
-    this.#verify(this.#checks % fullCheckEvery === 0)
-      .catch((error: unknown) => {
-        this.#options.log.error({ error: messageOf(error) }, "cannot verify the node's network");
-      })
-      .finally(() => {
-        this.#isChecking = false;
-      });
+    this.policies.verify(tables);
+    this.#overlay.verify(tables, changes);
+    this.#pool.verify(tables, changes);
+    this.ipv6.verify(changes);
+    await this.pods.verify(tables, changes);
+    await this.cluster.verify(tables, changes);
   }
 
-  async #verify(whole: boolean): Promise<void> {
-    const tables = await this.#options.host.nft.tables();
-    await this.policies.verify(tables);
-    this.#overlay.verify(tables);
-    this.#pool.verify(tables);
-    this.ipv6.verify();
-    await this.pods.verify(tables);
-    await this.cluster.verify(tables);
-    if (!whole) return;
-    this.#overlay.verifyAll();
-    await this.pods.verifyAll();
-    await this.cluster.verifyAll();
+  async #verifyAll(changes: NetworkChanges): Promise<void> {
+    this.#overlay.verifyAll(changes);
+    await this.pods.verifyAll(changes);
+    await this.cluster.verifyAll(changes);
   }
 }
 

@@ -3,7 +3,7 @@ import { uptime } from 'node:os';
 import { join } from 'node:path';
 import { nodeTasksSection, type SnapshotTask, unreachable, type VolumeTask, volumeTasksSection } from '@berth/api';
 import type { ChannelEnd } from '@berth/wire';
-import type { World } from '@berth/world';
+import { onSharedTick, type World } from '@berth/world';
 import { TaskRunner, type TaskRunnerOptions } from './concurrency/task-runner.ts';
 import { containerProcesses, killProcess } from './host/container-processes.ts';
 import type { KnownServer, NodeIdentity } from './identity/node-identity.ts';
@@ -88,7 +88,7 @@ export async function openVolumeCopies(options: VolumeCopiesOptions): Promise<Vo
   const stack = new DisposableStack();
   stack.defer(() => closing.abort());
   stack.use(runner);
-  stack.use(timers.every(fenceTickMs, () => fence.tick()));
+  stack.use(onSharedTick(timers, fenceTickMs, () => fence.tick()));
   stack.use(
     sections.subscribe(nodeTasksSection, (tasks, version) => {
       // A server of an earlier release knows no tasks, but the leader may still count on the fences.

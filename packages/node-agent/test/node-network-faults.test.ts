@@ -120,6 +120,6 @@ test('a host port whose pod was deleted while it was being opened is closed by t
   machine.hostPorts = '';
   network.containersChanged();
   await world.advance(0);
-  await network.verify(new Set([nodeTableName(scope)]));
+  await network.verify(new Set([nodeTableName(scope)]), new Set());
   expect(machine.isPortOpen).toBe(false);
 });

@@ -1,6 +1,6 @@
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { HostCommands } from '../host/host-commands.ts';
+import { readKernelFile } from '../host/kernel-files.ts';
 import { type CgroupDirectory, type CgroupMount, cgroupDirectory, cgroupMounts } from './cgroups.ts';
 
 /** Cumulative CPU time and current memory usage. */
@@ -71,7 +71,7 @@ export class CgroupUsage implements UsageSource {
 
   async machine(): Promise<UsageReading | undefined> {
     try {
-      const [stat, memory] = await Promise.all([readFile('/proc/stat', 'utf8'), readFile('/proc/meminfo', 'utf8')]);
+      const [stat, memory] = await Promise.all([readKernelFile('/proc/stat'), readKernelFile('/proc/meminfo')]);
       return hostReading(stat, memory);
     } catch {
       return undefined;
@@ -105,7 +105,7 @@ export class CgroupUsage implements UsageSource {
   }
 
   #read(directory: string, file: string): Promise<string> {
-    return readFile(join(this.#commands.filePrefix, directory, file), 'utf8');
+    return readKernelFile(join(this.#commands.filePrefix, directory, file));
   }
 }
 
@@ -113,7 +113,7 @@ export class CgroupUsage implements UsageSource {
 export async function cgroupMemoryBytes(filePrefix: string, { version, path }: CgroupDirectory): Promise<number> {
   const [usage = '', stat = ''] = await Promise.all(
     [version === 1 ? 'memory.usage_in_bytes' : 'memory.current', 'memory.stat'].map((file) =>
-      readFile(join(filePrefix, path, file), 'utf8'),
+      readKernelFile(join(filePrefix, path, file)),
     ),
   );
   const inactive = lineValue(stat, version === 1 ? 'total_inactive_file' : 'inactive_file');

@@ -81,6 +81,12 @@ export class HostCommands {
     }
   }
 
+  /** Starts a program that prints until it is killed. The kernel kills it when this process ends, even by SIGKILL. */
+  startMonitor(program: string, args: readonly string[]): ChildProcess {
+    const command = ['--pdeathsig', 'KILL', '--', program, ...args];
+    return spawn('setpriv', command, { env: environment, stdio: ['ignore', 'pipe', 'pipe'] });
+  }
+
   /** Runs one of our source files in the network namespace of process `pid`, with an IPC channel. */
   startInNetwork(pid: number, sourceFile: string): ChildProcess {
     const args = ['--target', String(pid), '--net', '--', process.execPath, sourceFile];

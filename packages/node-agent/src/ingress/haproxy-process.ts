@@ -15,6 +15,7 @@ import {
 } from '@berth/proxy';
 import { messageOf, raiseDaemonPriority, type World } from '@berth/world';
 import { CommandError, type HostCommands } from '../host/host-commands.ts';
+import { readKernelFile } from '../host/kernel-files.ts';
 import type { Log } from '../logging/log.ts';
 
 export interface HaproxyOptions {
@@ -51,6 +52,7 @@ export class HaproxyProcess {
   readonly #options: HaproxyOptions;
   readonly #pidFile: string;
   #raisedPid: number | undefined;
+  #foundPid: number | undefined;
 
   constructor(options: HaproxyOptions) {
     this.#options = options;
@@ -61,6 +63,18 @@ export class HaproxyProcess {
 
   /** Undefined if it does not run. */
   async masterPid(): Promise<number | undefined> {
+    this.#foundPid = await this.#findMaster();
+    return this.#foundPid;
+  }
+
+  /** Whether the master still runs. While it does, this costs one read, so that it can be called every second. */
+  async isRunning(): Promise<boolean> {
+    const pid = this.#foundPid;
+    const stat = pid === undefined ? '' : await readKernelFile(`/proc/${pid}/stat`).catch(() => '');
+    return /^\d+ \(haproxy\) [^ZX]/.test(stat) || (await this.masterPid()) !== undefined;
+  }
+
+  async #findMaster(): Promise<number | undefined> {
     const pid = Number.parseInt(await readFile(this.#pidFile, 'utf8').catch(() => ''), 10);
     // The number may belong to another process by now. The prefix of the directory differs between agent containers.
     const own = this.#pidFile.replace(/^\/proc\/\d+\/root/, '');

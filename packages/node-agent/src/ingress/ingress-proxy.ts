@@ -15,7 +15,7 @@ import {
   serverCommands,
   TrafficCounter,
 } from '@berth/proxy';
-import { messageOf, type World } from '@berth/world';
+import { messageOf, onSharedTick, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
 import { changesChoice } from '../network/endpoint-choice.ts';
 import type { ReachSource } from '../network/node-reach.ts';
@@ -101,7 +101,7 @@ export class IngressProxy implements AsyncDisposable {
       const notice = parseNotice(line);
       if (notice !== undefined && this.#demand.take(notice) && this.#status !== undefined) this.#report();
     });
-    this.#timer = options.world.timers.every(livenessIntervalMs, () => void this.#check());
+    this.#timer = onSharedTick(options.world.timers, livenessIntervalMs, () => void this.#check());
     this.#subscription = options.reach.subscribe((before, after) => {
       if (this.#offers.values().some((offer) => changesChoice(offer, before, after))) this.#schedule();
     });
@@ -180,7 +180,7 @@ export class IngressProxy implements AsyncDisposable {
     this.#checks += 1;
     if (this.#checks % measureEvery === 0) await this.measure();
     else if (this.#demand.isHolding) this.#report();
-    if (this.#checks % fullCheckEvery === 0 || (await this.#haproxy.masterPid()) === undefined) {
+    if (this.#checks % fullCheckEvery === 0 || !(await this.#haproxy.isRunning())) {
       this.#needsConnecting = true;
       this.#schedule();
     }

@@ -2,7 +2,7 @@ import { type Cidr, proxyAddressOf } from '@berth/api';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { Ipv6Ingress } from '../ipv6/ipv6-ingress.ts';
 import { gatewayOf } from '../network/address-pool.ts';
-import { attachedVeths } from '../network/bridge-veths.ts';
+import { isAttached } from '../network/bridge-veths.ts';
 import { hostMtu } from '../network/host-mtu.ts';
 import { bridgeName, vethName } from '../network/interface-names.ts';
 import { connectNamespace } from '../network/pod-interface.ts';
@@ -48,7 +48,7 @@ export function bridgedNetwork({ commands, scope, podCidr, podAddresses, ipv6 }:
     async connect(pid) {
       // The veth pair of a dead proxy may linger, but a new agent finds that of the running one.
       const isSameProcess = (connectedPid ?? pid) === pid;
-      if (!isSameProcess || !(await attachedVeths(commands, bridge)).has(vethName(sandboxId))) {
+      if (!isSameProcess || !(await isAttached(commands, bridge, vethName(sandboxId)))) {
         if (podAddresses().includes(podIp))
           throw new Error(`a pod of an earlier release has the proxy's address ${podIp}: delete that pod`);
         await connectNamespace(commands, { sandboxId, pid, podIp, gateway, bridge, mtu: await hostMtu(), sysctls: {} });

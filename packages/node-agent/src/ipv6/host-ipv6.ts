@@ -2,6 +2,7 @@ import { existsSync } from 'node:fs';
 import { readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { ipNumberText } from '@berth/api';
 import { writeFileAtomically } from '@berth/world';
+import { readKernelFile } from '../host/kernel-files.ts';
 
 const settings = '/proc/sys/net/ipv6/conf';
 
@@ -13,7 +14,7 @@ export interface Ipv6Problem {
 
 /** Why clients cannot reach this machine at the canonical address; undefined if an interface has it. */
 export async function ipv6Problem(address: string): Promise<Ipv6Problem | undefined> {
-  const listed = (await readFile('/proc/self/net/if_inet6', 'utf8').catch(() => '')).match(/^[0-9a-f]{32}/gm) ?? [];
+  const listed = (await readKernelFile('/proc/self/net/if_inet6').catch(() => '')).match(/^[0-9a-f]{32}/gm) ?? [];
   if (listed.some((hex) => ipNumberText({ bits: 128, value: BigInt(`0x${hex}`) }) === address)) return undefined;
   const start = `--node-ip has the address ${address}, but`;
   if (listed.length > 0)

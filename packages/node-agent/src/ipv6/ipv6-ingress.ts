@@ -8,6 +8,7 @@ import { joinFirewalld, leaveFirewalld } from '../network/firewalld.ts';
 import { allowIpv6Forwarding, withdrawIpv6Forwarding } from '../network/forward-rules.ts';
 import { nodeTableName } from '../network/interface-names.ts';
 import { listeningPorts } from '../network/listening-ports.ts';
+import type { NetworkChanges } from '../network/network-checks.ts';
 import type { CheckedTable } from '../network/network-table-check.ts';
 import type { NftTool } from '../network/nft-tool.ts';
 import { ReconcileLoop } from '../network/reconcile-loop.ts';
@@ -40,6 +41,8 @@ export class Ipv6Ingress implements AsyncDisposable {
   #ports: readonly ProxyPort[] | undefined;
   #applied: Ruleset | undefined;
   #isInFirewalld = false;
+  /** Whether another program may have removed the table or the exceptions in ip6tables. */
+  #isInDoubt = true;
 
   constructor(options: Ipv6IngressOptions) {
     this.#options = options;
@@ -71,14 +74,15 @@ export class Ipv6Ingress implements AsyncDisposable {
   }
 
   /** Restores what other programs have removed. */
-  verify(): void {
+  verify(changes: NetworkChanges): void {
+    this.#isInDoubt ||= changes.has('tables') || changes.has('firewall');
     if (this.isEnabled) this.#loop.request();
   }
 
   /** Call when firewalld may have started. */
   restoreFirewall(): void {
     this.#isInFirewalld = false;
-    this.verify();
+    this.verify(new Set(['firewall']));
   }
 
   /** Connects the proxy's process, unless it is connected. Never rejects. */
@@ -109,19 +113,26 @@ export class Ipv6Ingress implements AsyncDisposable {
       ports: await this.#freePorts(address, wanted),
       isRouter: owner === 'host',
     });
-    if (!isDeepStrictEqual(ruleset, this.#applied) || !(await nft.hasChain(table, 'forward', 'ip6')))
-      await nft.apply(rulesetReplacement(table, ruleset, 'ip6'));
-    this.#applied = ruleset;
-    // Only now, because the table keeps the host from routing for others.
-    if (owner === 'none') await forwarding.enable();
-    if (!this.#isInFirewalld) await joinFirewalld(commands, link.device);
-    this.#isInFirewalld = true;
-    await allowIpv6Forwarding(commands, link.device);
+    const isInDoubt = this.#isInDoubt || owner === 'none';
+    this.#isInDoubt = false;
+    try {
+      if (!isDeepStrictEqual(ruleset, this.#applied) || (isInDoubt && !(await nft.hasChain(table, 'forward', 'ip6'))))
+        await nft.apply(rulesetReplacement(table, ruleset, 'ip6'));
+      this.#applied = ruleset;
+      // Only now, because the table keeps the host from routing for others.
+      if (owner === 'none') await forwarding.enable();
+      if (!this.#isInFirewalld) await joinFirewalld(commands, link.device);
+      this.#isInFirewalld = true;
+      if (isInDoubt) await allowIpv6Forwarding(commands, link.device);
+    } catch (error) {
+      this.#isInDoubt = true;
+      throw error;
+    }
   }
 
   /** As with IPv4, a process of the host keeps its port. */
   async #freePorts(address: string, wanted: readonly ProxyPort[]): Promise<readonly ProxyPort[]> {
-    const [isListening, problem] = await Promise.all([listeningPorts(), ipv6Problem(address)]);
+    const [isListening, problem] = await Promise.all([listeningPorts(new Set(['tcp'])), ipv6Problem(address)]);
     const taken = wanted.filter(({ port }) => isListening('tcp', address, port));
     this.#report('host', [
       ...(problem === undefined ? [] : [`${problem.detail}: ${problem.remedy}`]),

@@ -1,4 +1,5 @@
 import type { HostCommands } from '../host/host-commands.ts';
+import { readKernelFile } from '../host/kernel-files.ts';
 
 interface Link {
   readonly ifname: string;
@@ -17,6 +18,12 @@ async function linksOf(commands: HostCommands, ...which: readonly string[]): Pro
 export async function attachedVeths(commands: HostCommands, bridge: string): Promise<Set<string>> {
   const links = await linksOf(commands, 'master', bridge);
   return new Set(links.filter(({ flags }) => flags.includes('LOWER_UP')).map(({ ifname }) => ifname));
+}
+
+/** Whether one veth pair is among the `attachedVeths`. If it is, sysfs usually tells so without a child process. */
+export async function isAttached(commands: HostCommands, bridge: string, veth: string): Promise<boolean> {
+  const carrier = await readKernelFile(`/sys/class/net/${bridge}/lower_${veth}/carrier`).catch(() => '');
+  return carrier.trim() === '1' || (await attachedVeths(commands, bridge)).has(veth);
 }
 
 /** The `ip -batch` lines that attach the host end of a veth pair to the bridge. */

@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util';
 import { type Cidr, formatCidr, parseCidr } from '@berth/api';
 import { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
@@ -12,6 +13,7 @@ import { changesChoice } from './endpoint-choice.ts';
 import { type HostAddresses, hostAddresses } from './host-addresses.ts';
 import { serviceTableName } from './interface-names.ts';
 import { listeningPorts } from './listening-ports.ts';
+import type { NetworkChanges } from './network-checks.ts';
 import { NetworkOwnership } from './network-ownership.ts';
 import { type CheckedTable, checkedNetworkTable } from './network-table-check.ts';
 import type { KernelTables, NftTool } from './nft-tool.ts';
@@ -60,6 +62,9 @@ interface AppliedNetwork {
   readonly ruleset: Ruleset;
   readonly udpPorts: readonly UdpPort[];
   readonly routes: readonly Route[];
+  /** The devices of these routes. */
+  readonly devices: readonly (string | undefined)[];
+  readonly servers: readonly { readonly ip: string; readonly port: number }[];
 }
 
 /**
@@ -87,6 +92,7 @@ export class ClusterNetwork implements Disposable {
   #conflicts: ReadonlySet<string> = new Set();
   /** The ports of this machine that the current rules depend on. */
   #checkedPorts: CheckedPort[] = [];
+  #areRoutesInDoubt = false;
   #dirty = false;
   #working: Promise<void> | undefined;
   #handOver: Disposable | undefined;
@@ -158,20 +164,27 @@ export class ClusterNetwork implements Disposable {
    * Restores rules and routes that other programs removed, and yields ports on which host processes have started to
    * listen. `tables` lists the kernel's current tables.
    */
-  async verify(tables: KernelTables): Promise<void> {
+  async verify(tables: KernelTables, changes: NetworkChanges): Promise<void> {
+    this.#areRoutesInDoubt ||= changes.has('routing');
     const applied = this.#applied;
     if (!this.#ownership.isOwner || applied === undefined) return;
     if (!tables.has(this.#table)) return this.#renew();
-    if ((await areRoutesMissing(this.#options.commands, applied.routes)) || (await this.#haveListenersChanged()))
-      this.#apply();
+    const lacksRoutes = this.#areRoutesInDoubt && (await areRoutesMissing(this.#options.commands, applied.routes));
+    this.#areRoutesInDoubt = false;
+    if (lacksRoutes || (await this.#haveListenersChanged())) this.#apply();
   }
 
   /** Like `verify`, but also picks up changes of the host's and the servers' addresses. */
-  async verifyAll(): Promise<void> {
-    if (!this.#ownership.isOwner || this.#applied === undefined) return;
-    const isOurs = await this.#options.nft.hasChain(this.#table, dropInvalidChain);
-    if (isOurs) this.#apply();
-    else this.#renew();
+  async verifyAll(changes: NetworkChanges): Promise<void> {
+    const { nft, reservedAddresses } = this.#options;
+    const applied = this.#applied;
+    if (!this.#ownership.isOwner) return;
+    // A replacement that is under way may have read the addresses before they changed.
+    if (applied === undefined) return this.#apply();
+    if (changes.has('tables') && !(await nft.hasChain(this.#table, dropInvalidChain))) return this.#renew();
+    if (changes.has('routing') || !isDeepStrictEqual(reservedAddresses?.() ?? [], applied.servers))
+      return this.#apply();
+    await openLoopback(applied.devices);
   }
 
   #renew(): void {
@@ -278,9 +291,10 @@ export class ClusterNetwork implements Disposable {
     const remote = table.routes.filter((route) => !localNodes.includes(route));
     const routes = neededRoutes(remote, addresses);
     await applyRoutes(commands, podCidr, routes);
-    await openLoopback(routes.map(({ nodeIp }) => addresses.interfaceOf(nodeIp)));
+    const devices = routes.map(({ nodeIp }) => addresses.interfaceOf(nodeIp));
+    await openLoopback(devices);
     const udpPorts = servedUdpPorts(table.services, localNodes, poolAddresses);
-    this.#applied = { ruleset, udpPorts, routes };
+    this.#applied = { ruleset, udpPorts, routes, devices, servers };
     this.#ownership.notifyApplied(table.version);
     this.#confirm(table);
     await dropFlows(commands, staleFlows(this.#conntrackServices, table.services));
@@ -314,7 +328,7 @@ export class ClusterNetwork implements Disposable {
   /** Whether a host process has started or stopped listening on a port that a Service requests. */
   async #haveListenersChanged(): Promise<boolean> {
     if (this.#checkedPorts.length === 0) return false;
-    const isListening = await listeningPorts();
+    const isListening = await listeningPorts(new Set(this.#checkedPorts.map(({ protocol }) => protocol)));
     return this.#checkedPorts.some(({ protocol, ip, port, listens }) => isListening(protocol, ip, port) !== listens);
   }
 

@@ -15,9 +15,10 @@ import { allowForwarding, isForwardingLost } from './forward-rules.ts';
 import { hostMtu } from './host-mtu.ts';
 import { hostPortsOf, parseHostPorts, takenHostPort } from './host-ports.ts';
 import { bridgeName, vethName } from './interface-names.ts';
+import type { NetworkChanges } from './network-checks.ts';
 import { markUnmanagedInNetworkd } from './networkd.ts';
 import type { KernelTables, NftTool } from './nft-tool.ts';
-import { ensureBridge } from './node-bridge.ts';
+import { ensureBridge, setBridgeSysctls } from './node-bridge.ts';
 import { NodeTable } from './node-table.ts';
 import { createPodInterface } from './pod-interface.ts';
 
@@ -158,25 +159,26 @@ export class HostPodNetwork implements PodNetwork {
   }
 
   /** Restores rules that other programs removed. `tables` lists the kernel's current tables. */
-  async verify(tables: KernelTables): Promise<void> {
+  async verify(tables: KernelTables, changes: NetworkChanges): Promise<void> {
     if (this.#range === undefined) return;
     await this.#nodeTable.verify(tables);
-    if (await isForwardingLost(this.#options.commands, this.#bridge)) {
+    if (changes.has('firewall') && (await isForwardingLost(this.#options.commands, this.#bridge))) {
       await this.#openFirewalls();
       this.#options.onFirewallReset?.();
     }
   }
 
   /** Like `verify`, but for the bridge, its veths and the firewall exceptions. */
-  async verifyAll(): Promise<void> {
+  async verifyAll(changes: NetworkChanges): Promise<void> {
     if (this.#range === undefined) return;
     const { commands, log } = this.#options;
     await this.#configureNetworkd();
-    await ensureBridge(commands, this.#bridge, this.#range);
-    const lost = this.#attached.size === 0 ? [] : await reattachVeths(commands, this.#bridge, this.#attached);
+    await (changes.has('routing') ? ensureBridge(commands, this.#bridge, this.#range) : setBridgeSysctls(this.#bridge));
+    const mayBeDetached = this.#attached.size > 0 && (changes.has('veths') || changes.has('routing'));
+    const lost = mayBeDetached ? await reattachVeths(commands, this.#bridge, this.#attached) : [];
     if (lost.length > 0)
       log.warn({ wires: lost }, 'reattached pod veths that another program had removed from the bridge');
-    await this.#openFirewalls();
+    if (changes.has('firewall')) await this.#openFirewalls();
   }
 
   async #configureNetworkd(): Promise<void> {

@@ -1,6 +1,7 @@
 import { readFile } from 'node:fs/promises';
 import { ipNumberText } from '@berth/api';
 import type { PortPredicate } from './address-owners.ts';
+import type { Protocol } from './service-targets.ts';
 
 const tables = [
   { file: 'tcp', protocol: 'tcp', listenState: '0A' },
@@ -9,16 +10,21 @@ const tables = [
   { file: 'udp6', protocol: 'udp', listenState: '07' },
 ] as const;
 
-/** The listening sockets of this network namespace, from `/proc/net/tcp` and related files (proc(5)). */
-export async function listeningPorts(): Promise<PortPredicate> {
+/**
+ * The listening sockets of this network namespace, from `/proc/net/tcp` and related files (proc(5)). These list every
+ * connection too, so they are read asynchronously, and only for the given protocols.
+ */
+export async function listeningPorts(protocols?: ReadonlySet<Protocol>): Promise<PortPredicate> {
+  const read = async (protocol: Protocol, file: string) =>
+    protocols?.has(protocol) === false ? '' : await readFile(`/proc/self/net/${file}`, 'utf8').catch(() => '');
   const texts = await Promise.all(
     // A kernel without IPv6 has two of them only.
     tables.map(async (table) => ({
       ...table,
-      text: await readFile(`/proc/self/net/${table.file}`, 'utf8').catch(() => ''),
+      text: await read(table.protocol, table.file),
     })),
   );
-  return portPredicateOf(texts, await readFile('/proc/self/net/sctp/eps', 'utf8').catch(() => ''));
+  return portPredicateOf(texts, await read('sctp', 'sctp/eps'));
 }
 
 interface SocketTable {

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import type { HostCommands } from '../host/host-commands.ts';
 import { type TableFamily, tableRemoval } from './ruleset.ts';
 
-/** The names of the kernel's IPv4 nftables tables. */
+/** The kernel's nftables tables: `NAME` for those of the family `ip`, and `FAMILY NAME` for the others. */
 export type KernelTables = ReadonlySet<string>;
 
 /** Applies nftables commands. They go through a file: nft cannot open the kind of pipe that Node gives its children. */
@@ -32,8 +32,8 @@ export class NftTool {
   }
 
   async tables(): Promise<KernelTables> {
-    const listing = await this.#commands.run('nft', ['list', 'tables', 'ip']);
-    return new Set(listing.split('\n').map((line) => line.replace(/^table ip /, '')));
+    const listing = await this.#commands.run('nft', ['list', 'tables']);
+    return new Set(listing.split('\n').map((line) => line.replace(/^table (?:ip )?/, '')));
   }
 
   hasChain(table: string, chain: string, family: TableFamily | 'ip6' = 'ip'): Promise<boolean> {

@@ -9,8 +9,10 @@ import { gatewayOf } from './address-pool.ts';
  */
 export async function ensureBridge(commands: HostCommands, bridge: string, range: Cidr): Promise<void> {
   const address = gatewayOf(range);
+  // The commands below cause events even if they change nothing, and events cause the next call.
+  if (await isConfigured(commands, bridge, range).catch(() => false)) return await setBridgeSysctls(bridge);
   await createBridge(commands, bridge, address);
-  await setSysctls(bridge);
+  await setBridgeSysctls(bridge);
   await commands.run(
     'ip',
     ['-batch', '-'],
@@ -19,6 +21,24 @@ export async function ensureBridge(commands: HostCommands, bridge: string, range
       `address replace ${address}/${range.prefix} dev ${bridge}`,
       '',
     ].join('\n'),
+  );
+}
+
+interface ListedBridge {
+  readonly address: string;
+  readonly flags: readonly string[];
+  readonly addr_info: readonly { readonly local?: string; readonly prefixlen?: number }[];
+}
+
+/** Rejects if the bridge does not exist. */
+async function isConfigured(commands: HostCommands, bridge: string, range: Cidr): Promise<boolean> {
+  const gateway = gatewayOf(range);
+  const listed = JSON.parse(await commands.run('ip', ['-json', 'address', 'show', 'dev', bridge])) as ListedBridge[];
+  return listed.some(
+    ({ addr_info, address, flags }) =>
+      address === macOf(gateway) &&
+      flags.includes('UP') &&
+      addr_info.some(({ local, prefixlen }) => local === gateway && prefixlen === range.prefix),
   );
 }
 
@@ -46,7 +66,8 @@ export function macOf(address: string): string {
   return `02:be:${bytes.join(':')}`;
 }
 
-async function setSysctls(bridge: string): Promise<void> {
+/** Runs no program. */
+export async function setBridgeSysctls(bridge: string): Promise<void> {
   const settings = {
     'net/ipv4/ip_forward': '1',
     // Clients on this machine reach node ports at 127.0.0.1; packets from pods to that address are dropped, see node-table.ts.

@@ -2,13 +2,14 @@ import { readFile, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { NodeSystemInfo } from '@berth/api';
 import type { EngineInfo } from '../engine/engine.ts';
+import { readKernelFile } from '../host/kernel-files.ts';
 
 /** The Kubernetes version that this agent reports as its kubelet version. */
 export const nodeVersion = 'v1.33.0+berth';
 
 /** The Node's `status.nodeInfo`. */
 export async function nodeSystemInfo(engine: EngineInfo, filePrefix: string): Promise<NodeSystemInfo> {
-  const machineId = await firstLine(join(filePrefix, '/etc/machine-id'));
+  const machineId = await firstLine(join(filePrefix, '/etc/machine-id'), (path) => readFile(path, 'utf8'));
   return {
     machineID: machineId,
     systemUUID: (await firstLine('/sys/class/dmi/id/product_uuid')) || machineId,
@@ -45,7 +46,7 @@ export async function diskSpace(path: string): Promise<DiskSpace> {
 
 /** `MemAvailable` in bytes. Undefined if the kernel does not report it. */
 export async function memoryAvailableBytes(): Promise<number | undefined> {
-  const text = await readFile('/proc/meminfo', 'utf8').catch(() => '');
+  const text = await readKernelFile('/proc/meminfo').catch(() => '');
   const kib = /^MemAvailable:\s+(\d+) kB$/m.exec(text)?.[1];
   return kib === undefined ? undefined : Number(kib) * 1024;
 }
@@ -77,7 +78,7 @@ export async function imageDirectoryOf(
   return /^\s*root\s*=\s*["']([^"']+)["']/m.exec(topLevel)?.[1] ?? '/var/lib/containerd';
 }
 
-async function firstLine(path: string): Promise<string> {
-  const text = await readFile(path, 'utf8').catch(() => '');
+async function firstLine(path: string, read = readKernelFile): Promise<string> {
+  const text = await read(path).catch(() => '');
   return text.split('\n')[0]?.trim() ?? '';
 }

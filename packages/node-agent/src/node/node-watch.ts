@@ -1,4 +1,4 @@
-import type { World } from '@berth/world';
+import { onSharedTick, type World } from '@berth/world';
 import type { CgroupFeature, Engine } from '../engine/engine.ts';
 import { missingControllersRemedy, missingControllersText } from './missing-controllers.ts';
 import type { ChangingFacts, NodeHealth, NodeProblem, NodeProblems } from './node-status.ts';
@@ -51,8 +51,8 @@ export class NodeWatch implements Disposable {
 
   constructor(options: NodeWatchOptions) {
     this.#options = options;
-    this.#timers.use(options.world.timers.every(checkEveryMs, () => void this.#check()));
-    this.#timers.use(options.world.timers.every(askEngineEveryMs, () => void this.#askEngine()));
+    this.#timers.use(onSharedTick(options.world.timers, checkEveryMs, () => void this.#check()));
+    this.#timers.use(onSharedTick(options.world.timers, askEngineEveryMs, () => void this.#askEngine()));
   }
 
   [Symbol.dispose](): void {

@@ -9,7 +9,7 @@ import {
   publicDnsSection,
 } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
-import type { World } from '@berth/world';
+import { onSharedTick, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';
 import { isMember, type ObservedContainer } from '../pod-model/observed-container.ts';
@@ -64,7 +64,7 @@ export class SavedState implements StatusGate, AsyncDisposable {
     this.#pods = new Map(found?.pods);
     this.#age = { contactMs: found?.contactMs ?? 0, offlineMs: found?.offlineMs ?? 0 };
     this.#writer = new GenerationWriter({ ...options, found, current: () => this.generation });
-    this.#ticking = options.world.timers.every(offlineSaveIntervalMs, () => this.#tick());
+    this.#ticking = onSharedTick(options.world.timers, offlineSaveIntervalMs, () => this.#tick());
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

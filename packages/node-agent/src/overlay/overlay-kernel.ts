@@ -15,12 +15,15 @@ export interface OverlayKernelOptions {
   readonly names: OverlayNames;
 }
 
+/** The routes and rules, the peers of WireGuard, or the devices together with both. */
+export type Inspection = 'routing' | 'peers' | 'devices';
+
 export interface ApplyOptions {
   readonly nowMs: number;
   /** The last working endpoints, by `TUNNEL/PEER`. */
   readonly endpoints: Readonly<Record<string, string>>;
-  /** Read the devices and their peers, even if the plan for them is unchanged. */
-  readonly inspects: boolean;
+  /** What to read from the kernel, even if the plan is unchanged. */
+  readonly inspects: ReadonlySet<Inspection>;
 }
 
 const noDevices: TunnelDevices = { present: new Set(), reset: new Set(), wireGuard: undefined, problems: [] };
@@ -32,6 +35,8 @@ export class OverlayKernel {
   #devices = noDevices;
   #ruleset: Ruleset | undefined;
   #tunnelPlan: unknown;
+  /** Undefined if the last `apply` has failed. */
+  #applied: KernelPlan | undefined;
   #vxlanEntries: VxlanEntries = new Map();
 
   constructor(options: OverlayKernelOptions) {
@@ -53,6 +58,27 @@ export class OverlayKernel {
 
   /** A device that cannot be set up is reported in `devices`, and the other paths still work. */
   async apply(plan: KernelPlan, options: ApplyOptions): Promise<void> {
+    const isUnchanged = this.#ruleset !== undefined && isDeepStrictEqual(plan, this.#applied);
+    this.#applied = undefined;
+    if (!isUnchanged || !(await this.#keep(plan, options))) await this.#change(plan, options);
+    this.#applied = plan;
+  }
+
+  /** The work for an unchanged plan, which runs at most `wg`. Resolves with false if that is not enough. */
+  async #keep(plan: KernelPlan, options: ApplyOptions): Promise<boolean> {
+    const { inspects } = options;
+    if (inspects.has('routing') || inspects.has('devices')) return false;
+    if (!inspects.has('peers')) return true;
+    if (this.#devices.problems.length > 0) return false;
+    try {
+      for (const device of plan.wireGuard) await this.#syncWireGuard(device, options);
+      return true;
+    } catch {
+      return false;
+    }
+  }
+
+  async #change(plan: KernelPlan, options: ApplyOptions): Promise<void> {
     const { commands, nft, names } = this.#options;
     const before = this.#ruleset;
     this.#ruleset = undefined;
@@ -69,7 +95,8 @@ export class OverlayKernel {
     // A device takes its routes with it when it disappears or goes down.
     const hasRoutes = (tunnel: Tunnel) => listing.routes.some(({ dev }) => dev === names.devices[tunnel]);
     const isIntact = [...this.#devices.present].every(hasRoutes);
-    if (isIntact && !options.inspects && isDeepStrictEqual(tunnelPlan, this.#tunnelPlan)) {
+    const inspects = options.inspects.has('devices') || options.inspects.has('peers');
+    if (isIntact && !inspects && isDeepStrictEqual(tunnelPlan, this.#tunnelPlan)) {
       await runBatch(commands, routingChange(names, listing, plan, this.#devices.present));
       return;
     }

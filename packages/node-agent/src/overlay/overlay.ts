@@ -17,13 +17,14 @@ import { FirewallOpenings } from '../network/firewall-openings.ts';
 import { type HostAddresses, hostAddresses } from '../network/host-addresses.ts';
 import { hostMtu } from '../network/host-mtu.ts';
 import { bridgeName } from '../network/interface-names.ts';
+import type { NetworkChanges } from '../network/network-checks.ts';
 import type { KernelTables, NftTool } from '../network/nft-tool.ts';
 import { ReconcileLoop } from '../network/reconcile-loop.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';
 import { assignRelaySlots, deviceMtu, kernelPlan, linkOfPath } from './kernel-plan.ts';
 import { reportedKeys, rotatedKeys } from './key-rotation.ts';
 import { LearnedEndpoints } from './learned-endpoints.ts';
-import { OverlayKernel } from './overlay-kernel.ts';
+import { type Inspection, OverlayKernel } from './overlay-kernel.ts';
 import { type OverlayNames, overlayNames } from './overlay-names.ts';
 import { overlayOpenings } from './overlay-removal.ts';
 import { newKeyPair, newOverlayState, type OverlayState, OverlayStateFile } from './overlay-state.ts';
@@ -57,7 +58,7 @@ export interface OverlayOptions {
 }
 
 /** What a pass must do besides applying the chosen paths. */
-type Work = 'machine' | 'devices' | 'keys';
+type Work = 'machine' | 'keys' | Inspection;
 
 interface Machine {
   readonly addresses: HostAddresses;
@@ -150,20 +151,24 @@ export class Overlay implements AsyncDisposable {
   }
 
   /** Restores what other programs have removed, and tries other endpoints. Call every few seconds. */
-  verify(tables: KernelTables): void {
+  verify(tables: KernelTables, changes: NetworkChanges): void {
     const topology = this.#topology;
     if (topology === undefined) return;
     if (!tables.has(this.#names.nftTable)) this.#kernel.forgetRuleset();
     const isSilent = ({ name, paths }: Topology['self']) =>
       paths.some((path) => path !== 'plain' && path !== 'vxlan' && !this.#isUp(name, path));
-    if (topology.peers.length > fastPeersMax || topology.peers.some(isSilent)) this.#due.add('devices');
+    if (changes.has('routing')) this.#due.add('routing');
+    if (topology.peers.length > fastPeersMax || topology.peers.some(isSilent)) this.#due.add('peers');
     if (this.#keyTimer === undefined) this.#due.add('keys');
     this.#loop.request();
   }
 
   /** Like `verify`, but also picks up changes of the machine. */
-  verifyAll(): void {
-    this.#request('machine', 'devices');
+  verifyAll(changes: NetworkChanges): void {
+    const hasTunnels = this.#topology !== undefined;
+    if (changes.has('routing') || (hasTunnels && this.#machine?.hasWg === false)) this.#request('machine', 'devices');
+    // Changes of WireGuard's settings cause no events.
+    else if (hasTunnels) this.#request('peers');
   }
 
   restoreFirewall(): void {
@@ -204,7 +209,7 @@ export class Overlay implements AsyncDisposable {
       if (due.has('machine')) this.#updateTopology(settings, machine);
       if (due.has('keys')) await this.#rotateKeys(settings);
       if (this.#topology === undefined) await this.#remove();
-      else await this.#apply(this.#topology, machine, due.has('devices'));
+      else await this.#apply(this.#topology, machine, due);
       await this.#file.save(this.#state);
       this.#report(machine);
     } catch (error) {
@@ -288,7 +293,7 @@ export class Overlay implements AsyncDisposable {
     this.#isRemoved = true;
   }
 
-  async #apply(topology: Topology, { addresses, underlayMtu }: Machine, inspects: boolean): Promise<void> {
+  async #apply(topology: Topology, { addresses, underlayMtu }: Machine, due: ReadonlySet<Work>): Promise<void> {
     const { scope, nodeIp, clusterCidr, world } = this.#options;
     const { peers, self } = topology;
     this.#isRemoved = false;
@@ -318,6 +323,7 @@ export class Overlay implements AsyncDisposable {
       choiceOf: (name) => choices.get(name),
       publicEndpointOf: (name) => this.#endpoints.publicEndpointOf(name),
     });
+    const inspects = new Set((['routing', 'peers', 'devices'] as const).filter((each) => due.has(each)));
     await this.#kernel.apply(plan, { nowMs: world.clock.monotonicMs(), endpoints, inspects });
     // Only now can a probe or a reply take the path that it names.
     await this.#prober.listen(self.gateway);

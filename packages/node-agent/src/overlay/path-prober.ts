@@ -1,5 +1,5 @@
 import type { RemoteInfo, Socket } from 'node:dgram';
-import type { World } from '@berth/world';
+import { onSharedTick, type World } from '@berth/world';
 import type { MeasuredReach } from '../network/endpoint-choice.ts';
 import { bindUdp } from '../network/udp-socket.ts';
 import { MachineProbes } from './machine-probes.ts';
@@ -89,7 +89,7 @@ export class PathProber implements Disposable {
       if (this.#sockets.has(link)) continue;
       this.#sockets.set(link, await bindUdp(gateway, probePort(link), (text, from) => this.#receive(text, from)));
     }
-    this.#timer ??= this.#options.world.timers.every(tickMs, () => this.#probe());
+    this.#timer ??= onSharedTick(this.#options.world.timers, tickMs, () => this.#probe());
   }
 
   /** Stops probing and forgets the peers. `listen` starts again. */

@@ -1,5 +1,5 @@
 import { nextBackoffDelay } from '@berth/api';
-import type { World } from '@berth/world';
+import { onSharedTick, type World } from '@berth/world';
 import type { ContainerRunState } from '../engine/container-record.ts';
 import type { Engine, EngineEvent } from '../engine/engine.ts';
 import { isNotFound, isUnreachable, messageOf } from '../engine/engine-error.ts';
@@ -212,7 +212,7 @@ export class ContainerTable implements AsyncDisposable {
           event: (event: EngineEvent) => this.#follow(this.#onEvent(event)),
         };
         const watching = engine.watch(scopeLabels(scope), watcher, signal);
-        using _relist = world.timers.every(relistMs, () => this.#follow(this.relist()));
+        using _relist = onSharedTick(world.timers, relistMs, () => this.#follow(this.relist()));
         await watching;
       } catch (error) {
         if (pauseMs === reconnectMsMin)

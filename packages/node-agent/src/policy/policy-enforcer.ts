@@ -149,8 +149,8 @@ export class PolicyEnforcer implements AsyncDisposable {
   }
 
   /** Restores tables that another program removed. */
-  async verify(tables: KernelTables): Promise<void> {
-    if (this.#working === undefined && (await this.#tables.areLost(tables))) this.#schedule();
+  verify(tables: KernelTables): void {
+    if (this.#working === undefined && this.#tables.areLost(tables)) this.#schedule();
   }
 
   counters(): Promise<PolicyCounters> {

@@ -69,11 +69,9 @@ export class PolicyTables {
   }
 
   /** Whether another program has deleted a table. If so, the next `apply` replaces both. */
-  async areLost(ipTables: KernelTables): Promise<boolean> {
+  areLost(tables: KernelTables): boolean {
     if (typeof this.#kernel === 'string') return false;
-    const hasFrameFilter = async () =>
-      (await this.#commands.run('nft', ['list', 'tables', 'bridge'])).includes(this.#name);
-    if (ipTables.has(this.#name) && (!this.#hasBridgeFamily || (await hasFrameFilter()))) return false;
+    if (tables.has(this.#name) && (!this.#hasBridgeFamily || tables.has(`bridge ${this.#name}`))) return false;
     this.#kernel = 'unknown';
     return true;
   }

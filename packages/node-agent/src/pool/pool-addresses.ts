@@ -7,12 +7,13 @@ import {
   type PoolAddress,
   type SectionEntries,
 } from '@berth/api';
-import type { World } from '@berth/world';
+import { onSharedTick, type World } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { Log } from '../logging/log.ts';
 import { FirewallOpenings } from '../network/firewall-openings.ts';
 import { hostAddresses } from '../network/host-addresses.ts';
 import { bridgeName } from '../network/interface-names.ts';
+import type { NetworkChanges } from '../network/network-checks.ts';
 import type { KernelTables, NftTool } from '../network/nft-tool.ts';
 import { ReconcileLoop } from '../network/reconcile-loop.ts';
 import { type Ruleset, rulesetChange, rulesetReplacement } from '../network/ruleset.ts';
@@ -110,11 +111,12 @@ export class PoolAddresses implements AsyncDisposable {
   }
 
   /** Restores what other programs have removed, and picks up changes of the machine. Call every few seconds. */
-  verify(tables: KernelTables): void {
+  verify(tables: KernelTables, changes: NetworkChanges): void {
     if (this.#entries.size === 0) return;
     if (!tables.has(poolTableName(this.#options.scope))) this.#ruleset = 'unknown';
-    const hasPermanent = [...this.#added.values()].some(({ isPermanent }) => isPermanent);
-    if (this.#ruleset === 'unknown' || this.#problems.length > 0 || hasPermanent) this.configure(this.#entries);
+    // The other addresses are renewed every second.
+    const mayLackAddress = changes.has('routing') && [...this.#added.values()].some(({ isPermanent }) => isPermanent);
+    if (this.#ruleset === 'unknown' || this.#problems.length > 0 || mayLackAddress) this.configure(this.#entries);
   }
 
   restoreFirewall(): void {
@@ -234,7 +236,7 @@ export class PoolAddresses implements AsyncDisposable {
       for (const claim of decodeClaims(text)) this.#election.received(from.address, claim);
       this.#flush();
     });
-    this.#timer ??= world.timers.every(heartbeatMs, () => {
+    this.#timer ??= onSharedTick(world.timers, heartbeatMs, () => {
       this.#election.tick(world.clock.wallMs());
       this.#flush();
       this.#ticks += 1;

@@ -17,7 +17,10 @@ export interface HttpTarget extends Omit<HTTPGetAction, 'port' | 'host'> {
  */
 export async function checkHttp(target: HttpTarget, timeoutMs: number): Promise<HealthResult> {
   let url = urlOf(target);
-  const signal = AbortSignal.timeout(Math.min(timeoutMs, timerMsMax));
+  const limit = new AbortController();
+  const { signal } = limit;
+  // The timer of `AbortSignal.timeout` would wake the process after every probe.
+  using _timer = setTimeout(() => limit.abort(), Math.min(timeoutMs, timerMsMax));
   const headers = headersOf(target);
   try {
     for (let step = 0; step <= redirectsMax; step += 1) {

@@ -2,7 +2,7 @@ import { isIPv6 } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import type { PublicDnsEntry, PublicDnsReport, PublicZone, SectionEntries } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
-import { messageOf, type World } from '@berth/world';
+import { messageOf, onSharedTick, type World } from '@berth/world';
 import { Counter, Gauge } from 'prom-client';
 import type { Log } from '../logging/log.ts';
 import { type Reach, reachableEndpoints } from '../network/endpoint-choice.ts';
@@ -97,7 +97,7 @@ export class PublicNameServer implements AsyncDisposable {
     const { timers } = this.#options.world;
     // Before the first check, the answers would contain the sites that are down.
     await this.#check();
-    using _checking = timers.every(checkIntervalMs, () => void this.#check());
+    using _checking = onSharedTick(timers, checkIntervalMs, () => void this.#check());
     while (!signal.aborted)
       await this.#serve(signal).catch(async (error: unknown) => {
         if (!signal.aborted)

@@ -1,8 +1,8 @@
-import { readFile } from 'node:fs/promises';
 import type { Pod } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import type { Clock } from '@berth/world';
 import { interfaceStats } from '../cgroup/cgroup-stats.ts';
+import { readKernelFile } from '../host/kernel-files.ts';
 import type { Log } from '../logging/log.ts';
 import { isSandbox, type ObservedContainer } from '../pod-model/observed-container.ts';
 import type { StorageStats } from './storage-stats.ts';
@@ -116,7 +116,7 @@ export class ActivityMeter {
   }
 
   async #readCounters(processes: ReadonlyMap<string, string>): Promise<void> {
-    const { clock, readDevices = (process) => readFile(`/proc/${process}/net/dev`, 'utf8') } = this.#options;
+    const { clock, readDevices = (process) => readKernelFile(`/proc/${process}/net/dev`) } = this.#options;
     const counters = new Map<string, readonly Counters[]>();
     for (const [key, process] of processes) {
       const interfaces = interfaceStats(await readDevices(process).catch(() => ''));

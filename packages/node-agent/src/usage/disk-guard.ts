@@ -1,11 +1,12 @@
 import { isFinalPhase, type Pod, type PodStatus } from '@berth/api';
-import type { World } from '@berth/world';
+import { onSharedTick, type World } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';
 import { type DiskUse, diskExcess, hasContainerLimit, hasVolumeLimit } from './disk-limits.ts';
 
 /** As often as the kubelet. */
 const scanIntervalMs = 10_000;
+const tickMs = 1_000;
 /** Measuring causes disk I/O, so it is limited to a tenth of the time. */
 const restPerWork = 9;
 
@@ -20,25 +21,27 @@ export interface DiskGuardOptions {
 /** Evicts pods that exceed their ephemeral storage limits. */
 export class DiskGuard implements Disposable {
   readonly #options: DiskGuardOptions;
-  #timer: Disposable | undefined;
+  readonly #timer: Disposable;
+  /** The time until the next scan. It is infinite during a scan. */
+  #pauseMs = scanIntervalMs;
   #isClosed = false;
 
   constructor(options: DiskGuardOptions) {
     this.#options = options;
-    this.#scheduleScan(scanIntervalMs);
+    this.#timer = onSharedTick(options.world.timers, tickMs, () => {
+      this.#pauseMs -= tickMs;
+      if (this.#pauseMs <= 0) void this.#scan();
+    });
   }
 
   [Symbol.dispose](): void {
     this.#isClosed = true;
-    this.#timer?.[Symbol.dispose]();
-  }
-
-  #scheduleScan(pauseMs: number): void {
-    this.#timer = this.#options.world.timers.after(pauseMs, () => void this.#scan());
+    this.#timer[Symbol.dispose]();
   }
 
   async #scan(): Promise<void> {
     const { evict, log, measure, pods, world } = this.#options;
+    this.#pauseMs = Number.POSITIVE_INFINITY;
     const beganMs = world.clock.monotonicMs();
     for (const { pod, status } of pods()) {
       const isOver = isFinalPhase(status.phase);
@@ -50,7 +53,6 @@ export class DiskGuard implements Disposable {
         log.warn({ error: messageOf(error), pod: pod.metadata.name }, 'cannot measure the disk usage of a pod');
       }
     }
-    if (!this.#isClosed)
-      this.#scheduleScan(Math.max(scanIntervalMs, (world.clock.monotonicMs() - beganMs) * restPerWork));
+    this.#pauseMs = Math.max(scanIntervalMs, (world.clock.monotonicMs() - beganMs) * restPerWork);
   }
 }

@@ -1,5 +1,5 @@
 import { formatBytes, isFinalPhase, type Pod, type PodStatus, podAmounts, qosClass } from '@berth/api';
-import { messageOf, type World } from '@berth/world';
+import { messageOf, onSharedTick, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
 
 const checkEveryMs = 1_000;
@@ -38,26 +38,30 @@ interface Candidate {
 export class MemoryGuard implements Disposable {
   readonly #options: MemoryGuardOptions;
   readonly #closing = new AbortController();
+  readonly #timer: Disposable;
   #lowSinceMs: number | undefined;
+  #isChecking = false;
 
   constructor(options: MemoryGuardOptions) {
     this.#options = options;
-    void this.#run();
+    this.#timer = onSharedTick(options.world.timers, checkEveryMs, () => void this.#tick());
   }
 
   [Symbol.dispose](): void {
+    this.#timer[Symbol.dispose]();
     this.#closing.abort();
   }
 
-  async #run(): Promise<void> {
-    const { signal } = this.#closing;
-    while (!signal.aborted) {
-      try {
-        await this.#options.world.timers.sleep(checkEveryMs, signal);
-        await this.#check();
-      } catch (error) {
-        if (!signal.aborted) this.#options.log.warn({ error: messageOf(error) }, 'cannot check for memory pressure');
-      }
+  async #tick(): Promise<void> {
+    if (this.#isChecking) return;
+    this.#isChecking = true;
+    try {
+      await this.#check();
+    } catch (error) {
+      if (!this.#closing.signal.aborted)
+        this.#options.log.warn({ error: messageOf(error) }, 'cannot check for memory pressure');
+    } finally {
+      this.#isChecking = false;
     }
   }
 

@@ -1,5 +1,5 @@
 import type { agentV1 } from '@berth/wire';
-import type { World } from '@berth/world';
+import { onSharedTick, type World } from '@berth/world';
 import type { UsageReading, UsageSource } from '../cgroup/usage-source.ts';
 import type { Log } from '../logging/log.ts';
 import { isMember, isRunningMember, type ObservedContainer } from '../pod-model/observed-container.ts';
@@ -47,7 +47,7 @@ export class UsageMeter implements Disposable {
       void this.scan();
       void this.#read();
     };
-    this.#timer = options.world.timers.every(usageEveryMs, scan);
+    this.#timer = onSharedTick(options.world.timers, usageEveryMs, scan);
     scan();
   }
 

@@ -77,7 +77,7 @@ serveCalls({
     ipv6?.update(checkedNetworkTable({ version: 1, routes: [node], services }, podCidr));
   },
   async verify() {
-    ipv6?.verify();
+    ipv6?.verify(new Set(['tables', 'firewall']));
     return ipv6?.problems ?? [];
   },
   listen(host, number, certificate) {

@@ -53,7 +53,7 @@ let network: PrivateNetwork;
 let kernel: OverlayKernel;
 let directory: string;
 const shell = (script: string) => network.shell('n1', script);
-const apply = () => kernel.apply(plan, { nowMs: 0, endpoints: {}, inspects: false });
+const apply = () => kernel.apply(plan, { nowMs: 0, endpoints: {}, inspects: new Set(['routing']) });
 const deviceTo = async (query: string) => / dev (\S+)/.exec(await shell(`ip route get ${query}`))?.[1];
 const change = async () =>
   routingChange(names, await listRouting(network.commands('n1'), names), plan, kernel.devices.present);

@@ -12,6 +12,7 @@ import { realWorld as world } from '@berth/world';
 import { HostCommands } from '../../src/host/host-commands.ts';
 import { type Log, silentLog } from '../../src/logging/log.ts';
 import { bridgeName } from '../../src/network/interface-names.ts';
+import { NetworkChecks } from '../../src/network/network-checks.ts';
 import { NftTool } from '../../src/network/nft-tool.ts';
 import { ensureBridge } from '../../src/network/node-bridge.ts';
 import { rulesetReplacement } from '../../src/network/ruleset.ts';
@@ -75,12 +76,14 @@ let isOffline = false;
 const pool = new PoolAddresses({ ...parts, commandDirectory: dataDir, isOffline: () => isOffline });
 await ensureBridge(commands, bridgeName(scope), parseCidr(podCidr));
 overlay.open();
-async function check(): Promise<void> {
-  const tables = await nft.tables();
-  overlay.verify(tables);
-  pool.verify(tables);
-}
-const checks = world.timers.every(5000, () => void check());
+const checks = new NetworkChecks({
+  ...parts,
+  async verify(tables, changes) {
+    overlay.verify(tables, changes);
+    pool.verify(tables, changes);
+  },
+  verifyAll: async (changes) => overlay.verifyAll(changes),
+});
 
 serveCalls({
   facts: async () => facts,

@@ -314,7 +314,7 @@ describe('network policies in the kernel', () => {
   test.each(['ip', 'bridge'] as const)('a deleted %s table is restored', async (family) => {
     await apply(only('b', 'a'));
     await lab.nft.deleteTable(policyTableName({ clusterId: 'lab', nodeName: 'n1' }), family);
-    await n1.verify(await lab.nft.tables());
+    n1.verify(await lab.nft.tables());
     await until(
       async () =>
         (await lab.commands.run('nft', ['list', 'tables', family])).match(/berth-policy/g)?.length === labNodes.length,
@@ -355,7 +355,7 @@ describe('network policies in the kernel', () => {
     lab.commands.programs.length = 0;
     n1.containersChanged();
     await n1.admit('new');
-    await n1.verify(tables);
+    n1.verify(tables);
     await n1.counters();
     expect(lab.commands.programs).toEqual([]);
     expect(n1.heldAddresses()).toEqual([]);

@@ -35,6 +35,7 @@ export class ScriptedServer implements AsyncDisposable {
   /** New agents are welcomed only after this resolves. */
   welcoming: Promise<void> | undefined;
   networkApplied = 0;
+  readonly sectionsApplied: Set<string> = new Set();
   /** The number of rejected messages. */
   rejectedCount = 0;
   #rejection: Partial<StatusObject> | undefined;
@@ -225,6 +226,9 @@ export class ScriptedServer implements AsyncDisposable {
         return;
       case 'nodeStatus':
         this.nodeStatuses.push(JSON.parse(message.value.status.toString()));
+        return;
+      case 'sectionApplied':
+        this.sectionsApplied.add(message.value.name);
         return;
       case 'networkApplied':
         this.networkApplied = message.value.version;

@@ -1,0 +1,134 @@
+import { messageOf, onSharedTick, type World } from '@berth/world';
+import type { HostCommands } from '../host/host-commands.ts';
+import { readKernelFile } from '../host/kernel-files.ts';
+import type { Log } from '../logging/log.ts';
+import { ipEvents, KernelMonitor, type NetworkPart, nftEvents } from './kernel-monitor.ts';
+import type { KernelTables, NftTool } from './nft-tool.ts';
+
+const tickMs = 1000;
+/** The longest time between two checks, and the shortest between two that events cause. */
+const checkSeconds = 5;
+const fullCheckSeconds = 60;
+/** This often, everything is verified as if it had changed. */
+const lastResortSeconds = 600;
+const allParts: readonly NetworkPart[] = [...nftEvents.parts, ...ipEvents.parts];
+
+/** The parts that may have changed since the last call. The others need no child process. */
+export type NetworkChanges = ReadonlySet<NetworkPart>;
+
+export interface NetworkChecksOptions {
+  readonly commands: Pick<HostCommands, 'run' | 'startMonitor'>;
+  readonly nft: Pick<NftTool, 'tables'>;
+  /** Called every five seconds, and earlier after a change. If it rejects, the next call gets the changes again. */
+  readonly verify: (tables: KernelTables, changes: NetworkChanges) => Promise<void>;
+  /** Like `verify`, but called every minute. */
+  readonly verifyAll: (changes: NetworkChanges) => Promise<void>;
+  /** The text of `/proc/net/ip_tables_names`. Default: the file is read. */
+  readonly readLegacyTables?: () => Promise<string>;
+  readonly world: Pick<World, 'timers'>;
+  readonly log: Log;
+}
+
+/**
+ * Schedules the verification of the node's network, which other programs may change. The kernel's events tell which
+ * parts need it. A part whose events are not available counts as changed at every check.
+ */
+export class NetworkChecks implements Disposable {
+  readonly #options: NetworkChecksOptions;
+  readonly #monitors: readonly KernelMonitor[];
+  readonly #timer: Disposable;
+  readonly #changes = new Set<NetworkPart>();
+  readonly #changesOfMinute = new Set<NetworkPart>();
+  #tables: KernelTables = new Set();
+  #usesNftables: boolean | undefined;
+  #seconds = 0;
+  /** When each kind of check last began, in `#seconds`. */
+  readonly #last = { check: 0, changed: 0, full: 0, lastResort: 0 };
+  #isChecking = false;
+  #isClosed = false;
+
+  constructor(options: NetworkChecksOptions) {
+    this.#options = options;
+    const onChange = (parts: readonly NetworkPart[]) => this.#changed(parts);
+    this.#monitors = [nftEvents, ipEvents].map((source) => new KernelMonitor({ ...options, source, onChange }));
+    for (const monitor of this.#monitors) monitor.start();
+    this.#timer = onSharedTick(options.world.timers, tickMs, () => this.#tick());
+  }
+
+  [Symbol.dispose](): void {
+    this.#isClosed = true;
+    this.#timer[Symbol.dispose]();
+    for (const monitor of this.#monitors) monitor[Symbol.dispose]();
+  }
+
+  #changed(parts: readonly NetworkPart[]): void {
+    for (const part of parts) {
+      // Every pod changes them, and only the full check looks at them.
+      if (part !== 'veths') this.#changes.add(part);
+      this.#changesOfMinute.add(part);
+    }
+  }
+
+  #tick(): void {
+    this.#seconds += 1;
+    const isFull = this.#seconds - this.#last.full >= fullCheckSeconds;
+    const last = this.#changes.size > 0 ? this.#last.changed : this.#last.check;
+    if (this.#isChecking || (!isFull && this.#seconds - last < checkSeconds)) return;
+    this.#isChecking = true;
+    this.#last.check = this.#seconds;
+    if (isFull) this.#beginFullCheck();
+    this.#check(isFull)
+      .catch((error: unknown) => {
+        this.#options.log.error({ error: messageOf(error) }, "cannot verify the node's network");
+      })
+      .finally(() => {
+        this.#isChecking = false;
+      });
+  }
+
+  #beginFullCheck(): void {
+    this.#last.full = this.#seconds;
+    const isLastResort = this.#seconds - this.#last.lastResort >= lastResortSeconds;
+    for (const monitor of this.#monitors) if (monitor.hasListened || isLastResort) monitor.start();
+    if (!isLastResort) return;
+    this.#last.lastResort = this.#seconds;
+    this.#usesNftables = undefined;
+    this.#changed(allParts);
+  }
+
+  async #check(isFull: boolean): Promise<void> {
+    const { nft, verify, verifyAll } = this.#options;
+    for (const monitor of this.#monitors) await monitor.reportGap();
+    if (await this.#usesLegacyIptables()) this.#changed(['firewall']);
+    if (this.#changes.size > 0) this.#last.changed = this.#last.check;
+    await consume(this.#changes, async (changes) => {
+      // The list is kept, so that a component that is busy now still learns of a missing table at the next check.
+      if (changes.has('tables')) this.#tables = await nft.tables();
+      if (!this.#isClosed) await verify(this.#tables, changes);
+    });
+    if (isFull && !this.#isClosed) await consume(this.#changesOfMinute, verifyAll);
+  }
+
+  /** Its changes cause no events. The kernel lists a legacy table as soon as any program has used it. */
+  async #usesLegacyIptables(): Promise<boolean> {
+    const { commands, readLegacyTables = () => readKernelFile('/proc/self/net/ip_tables_names') } = this.#options;
+    if (!(await readLegacyTables().catch(() => '')).includes('filter')) return false;
+    this.#usesNftables ??= await commands.run('iptables', ['--version']).then(
+      (version) => version.includes('nf_tables'),
+      () => false,
+    );
+    return !this.#usesNftables;
+  }
+}
+
+/** Changes that arrive during the work stay pending, and so do all if it rejects. */
+async function consume(pending: Set<NetworkPart>, work: (changes: NetworkChanges) => Promise<void>): Promise<void> {
+  const changes = new Set(pending);
+  pending.clear();
+  try {
+    await work(changes);
+  } catch (error) {
+    for (const part of changes) pending.add(part);
+    throw error;
+  }
+}
