@@ -1,5 +1,5 @@
-import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
+import { readKernelFile } from '../host/kernel-files.ts';
 import type { CgroupDirectory } from './cgroups.ts';
 import { type ContainerCgroups, hostReading, lineValue, nanosPerTick } from './usage-source.ts';
 
@@ -48,7 +48,7 @@ export async function containerStats(
   deviceNames: ReadonlyMap<string, string>,
 ): Promise<CgroupStats | undefined> {
   const read: Read = async (directory, file) =>
-    directory === undefined ? '' : await readFile(join(filePrefix, directory.path, file), 'utf8').catch(() => '');
+    directory === undefined ? '' : await readKernelFile(join(filePrefix, directory.path, file)).catch(() => '');
   const stats = {
     ...(await cpuStats(read, groups)),
     ...(await memoryStats(read, groups.memory)),

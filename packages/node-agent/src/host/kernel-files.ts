@@ -11,7 +11,7 @@ let pause: Promise<void> | undefined;
 /**
  * Reads a small file of `/proc`, `/sys` or a cgroup on this thread. Such a file never waits for a disk, and the four
  * round trips through the thread pool would cost much more than the read. Do not use it for a file that can be long,
- * such as `/proc/net/tcp`, or that waits for another process, such as `/proc/PID/cmdline`.
+ * such as `/proc/net/tcp`, or that waits for a busy lock, such as `/proc/PID/cmdline` and `/proc/PID/cgroup`.
  */
 export async function readKernelFile(path: string): Promise<string> {
   while (spentMs > sliceMs) {

@@ -1,5 +1,5 @@
+import { readFile } from 'node:fs/promises';
 import type { HostCommands } from '../host/host-commands.ts';
-import { readKernelFile } from '../host/kernel-files.ts';
 
 interface Link {
   readonly ifname: string;
@@ -22,7 +22,8 @@ export async function attachedVeths(commands: HostCommands, bridge: string): Pro
 
 /** Whether one veth pair is among the `attachedVeths`. If it is, sysfs usually tells so without a child process. */
 export async function isAttached(commands: HostCommands, bridge: string, veth: string): Promise<boolean> {
-  const carrier = await readKernelFile(`/sys/class/net/${bridge}/lower_${veth}/carrier`).catch(() => '');
+  // This read can wait for the kernel's lock of all devices.
+  const carrier = await readFile(`/sys/class/net/${bridge}/lower_${veth}/carrier`, 'utf8').catch(() => '');
   return carrier.trim() === '1' || (await attachedVeths(commands, bridge)).has(veth);
 }
 

@@ -26,7 +26,6 @@ afterAll(async () => {
 test('besides its heartbeat, an idle agent wakes once a second, and starts programs once in ten minutes', async () => {
   const minutes: Activity[] = [];
   while (minutes.length < 10) minutes.push(await pass(60));
-  if (process.env['SHOW']) console.log(JSON.stringify(minutes));
   // The others are those of the certificate and of the image cleaner.
   for (const { wakeUps } of minutes) expect(wakeUps).toSatisfy((count: number) => count >= 60 && count <= 63);
   const busy = minutes.map(({ programs }) => programs).filter((programs) => programs.length > 0);

@@ -20,7 +20,7 @@ export interface IdleCalls {
   stop(): Promise<void>;
 }
 
-const stepMs = 100;
+const stepMs = 500;
 const virtual = new VirtualWorld({ seed: 1, startWallMs: Date.now(), clockReadUs: 0 });
 let wakeUps = 0;
 const counted = timersOver((delayMs, run) =>
@@ -51,6 +51,10 @@ serveCalls({
     const world = { clock: virtual.clock, random: virtual.random, timers: counted };
     node = await EngineNode.open({ world, machinePid: process.ppid });
     const { block, name, podCidr, server } = node;
+    await node.stop();
+    await server.until('the session has ended', () => server.sessions.length === 0);
+    server.heartbeatIntervalMs = stepMs;
+    await node.boot();
     const ports = [port([endpoint('10.251.9.9')], { nodePort: block.port(0) })];
     const services = [service(ports, { clusterIp: block.serviceIp(1) })];
     const routes = [{ nodeName: name, nodeIp: '127.0.0.1', podCidr, zone: '' }];

@@ -7,7 +7,7 @@ import { afterEach, beforeEach, expect, test } from 'vitest';
 import { NftTool } from '../../src/network/nft-tool.ts';
 import { addNodeAddress } from '../../src/network/node-bridge.ts';
 import { kernelPlan } from '../../src/overlay/kernel-plan.ts';
-import { OverlayKernel } from '../../src/overlay/overlay-kernel.ts';
+import { type Inspection, OverlayKernel } from '../../src/overlay/overlay-kernel.ts';
 import { overlayNames } from '../../src/overlay/overlay-names.ts';
 import { listRouting, routingChange } from '../../src/overlay/overlay-routes.ts';
 import { newOverlayState } from '../../src/overlay/overlay-state.ts';
@@ -150,4 +150,23 @@ test("DNS queries go to the host's stub resolver if it listens, and pods never g
   expect(await shell(`${process.execPath} --input-type=module -e '${program}'`)).toBe(
     '192.0.2.53 127.0.0.53 192.0.2.53',
   );
+});
+
+test('an unchanged plan runs no program, and at most wg to read the peers', async () => {
+  const programs: string[] = [];
+  const inside = network.commands('n1');
+  const commands = {
+    run(program: string, args: readonly string[], input?: string) {
+      programs.push(program);
+      return inside.run(program, args, input);
+    },
+  };
+  const counted = new OverlayKernel({ commands, nft: new NftTool(inside, directory), names });
+  const pass = async (...inspects: readonly Inspection[]) => {
+    programs.length = 0;
+    await counted.apply(structuredClone(plan), { nowMs: 0, endpoints: {}, inspects: new Set(inspects) });
+    return [...new Set(programs)].filter((program) => program !== 'wg');
+  };
+  expect(await pass()).toContain('ip');
+  expect([await pass(), await pass('peers'), await pass('routing')]).toEqual([[], [], ['ip']]);
 });

@@ -26,6 +26,7 @@ export class ScriptedServer implements AsyncDisposable {
   readonly events: agentV1.AgentEvent[] = [];
   readonly nodeStatuses: unknown[] = [];
   heartbeats = 0;
+  heartbeatIntervalMs = 100;
   /** The number of tokens issued so far. */
   tokens = 0;
   /** Requests for certificates of pods; the first is called `req-1`. */
@@ -250,7 +251,7 @@ export class ScriptedServer implements AsyncDisposable {
     return {
       clusterId: 'c1',
       serverName: this.name,
-      heartbeatIntervalMs: 100,
+      heartbeatIntervalMs: this.heartbeatIntervalMs,
       clusterDomain: 'cluster.local',
       clusterDns: '',
     };
