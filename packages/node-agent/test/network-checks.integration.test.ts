@@ -180,6 +180,16 @@ test('a monitor that has died is replaced by polling until the next minute', asy
   expect(host.warnings).toEqual(['"nft monitor" does not run, so the agent polls the kernel instead']);
 });
 
+test('a monitor that has printed much is replaced, and the gap is verified', async () => {
+  await using host = await Host.open();
+  const first = host.monitors.get('nft');
+  first?.stdout?.emit('data', `add rule ip berth-a svc ${'x'.repeat(8 * 2 ** 20)}\n`);
+  await until(() => first?.signalCode === 'SIGKILL');
+  await host.subscribed('nft');
+  await host.pass(10);
+  expect([host.checks, host.warnings]).toEqual([[['firewall', 'tables'], []], []]);
+});
+
 test.each([
   ['a monitor cannot start', { missing: 'ip' }, ['routing']],
   ['iptables uses the legacy tables', { iptables: 'iptables v1.8.9 (legacy)' }, ['firewall']],

@@ -54,6 +54,8 @@ export const ipEvents: EventSource = {
 
 /** The rest of a longer line is dropped. */
 const lineLengthMax = 1024;
+/** A monitor that has printed this much is replaced, because the memory of nft grows by almost as much. */
+const outputBytesMax = 8 * 2 ** 20;
 
 export interface KernelMonitorOptions {
   readonly source: EventSource;
@@ -100,11 +102,15 @@ export class KernelMonitor implements Disposable {
       return;
     }
     this.#child = child;
-    let [unfinished, complaint] = ['', ''];
+    let [unfinished, complaint, outputBytes] = ['', '', 0];
     child.stdout?.setEncoding('latin1').on('data', (text: string) => {
       const lines = (unfinished + text).split('\n');
       unfinished = lines.pop()?.slice(0, lineLengthMax) ?? '';
       for (const line of lines) onChange(source.partsOf(line));
+      outputBytes += text.length;
+      if (outputBytes < outputBytesMax || this.#child !== child) return;
+      this[Symbol.dispose]();
+      this.start();
     });
     // `ip` reports lost events here, and `nft` those that it cannot print.
     child.stderr?.setEncoding('latin1').on('data', (text: string) => {
