@@ -11,7 +11,7 @@ export const openConfiguredStore: OpenServerStore = async (context) => {
   return store.kind === 'etcd' ? await openEtcd(context, store) : await openEmbeddedEngine(context);
 };
 
-/** etcd manages its own membership: a server only needs the endpoints, and there is no leadership transfer. */
+/** etcd manages its own membership: a server only needs the endpoints, and a leader cannot choose its successor. */
 async function openEtcd(
   { addresses, log, world }: ServerContext,
   { endpoints, tls }: Extract<StoreChoice, { kind: 'etcd' }>,
@@ -26,7 +26,13 @@ async function openEtcd(
     onNotice: (notice) => log.warn({ notice }, 'etcd'),
     ...(tls === undefined ? {} : { tls: await readTls(tls) }),
   });
-  return { store, memberId, addMember: async () => undefined, abdicate: async () => undefined };
+  return {
+    store,
+    memberId,
+    addMember: async () => undefined,
+    abdicate: async () => undefined,
+    resign: () => store.resign(),
+  };
 }
 
 async function readTls(files: {

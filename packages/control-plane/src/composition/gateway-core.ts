@@ -25,6 +25,8 @@ export interface GatewayCoreOptions {
   readonly store: Store;
   /** Undefined with etcd. */
   readonly members: Pick<Members, 'list' | 'transfer'> | undefined;
+  /** With etcd: lets any other server take the leadership. */
+  readonly resign?: (() => Promise<void>) | undefined;
   readonly cache: ObjectCache;
   readonly registry: Registry;
   readonly recordEvent: RecordEvent;
@@ -54,7 +56,12 @@ export interface GatewayCore {
 }
 
 /** A leader that receives no session reports would take every failure of a node for an outage of all nodes. */
-function transferLeadership({ log, members, self, world }: GatewayCoreOptions): void {
+function transferLeadership({ log, members, resign, self, world }: GatewayCoreOptions): void {
+  if (resign !== undefined) {
+    log.warn('no session reports reach this server: giving up the leadership');
+    resign().catch((error: unknown) => log.warn({ err: error }, 'failed to give up the leadership'));
+    return;
+  }
   const others = successorsAmong(members?.list() ?? [], self.memberId);
   const next = others[world.random.integer(Math.max(1, others.length))];
   if (next === undefined) return;

@@ -67,6 +67,7 @@ export async function openNodes(
     {
       store,
       members: state.group?.members,
+      resign: state.resign,
       cache,
       registry,
       self,

@@ -24,6 +24,8 @@ export interface ServerStore {
   readonly faults?: () => StoreFaults;
   /** Transfers leadership if this server is the leader. It never rejects and returns quickly. */
   abdicate(): Promise<void>;
+  /** With etcd: lets any other server take the leadership. */
+  readonly resign?: () => Promise<void>;
 }
 
 /** Opens the store engine that the options select. The caller closes the store. */

@@ -6,7 +6,7 @@ import type { EtcdChannel } from './etcd-channel.ts';
 import type { EngineEvent } from './etcd-event-groups.ts';
 import { type EtcdKeys, noBytes } from './etcd-keys.ts';
 import { EtcdLease } from './etcd-lease.ts';
-import { compareCreated, headerRevision, putOperation } from './etcd-txn.ts';
+import { compareCreated, deleteOperation, headerRevision, putOperation } from './etcd-txn.ts';
 
 interface LeaderTerm {
   readonly leader: MemberAddress;
@@ -15,6 +15,8 @@ interface LeaderTerm {
 }
 
 const campaignRetryMs = 250;
+/** A server that has resigned leaves the leader key to the others for this long. */
+const resignedMs = 3_000;
 
 /**
  * Leader election among the servers that share an etcd: the server whose lease holds the leader key is the leader. Also
@@ -36,6 +38,7 @@ export class EtcdElection {
   #registeredAt: Revision = revision(0);
   #alive = false;
   #campaigning = false;
+  #resigned: Disposable | undefined;
   #closed = false;
 
   constructor(world: World, channel: EtcdChannel, keys: EtcdKeys, self: MemberAddress) {
@@ -64,8 +67,22 @@ export class EtcdElection {
 
   async close(): Promise<void> {
     this.#closed = true;
+    this.#resigned?.[Symbol.dispose]();
     await this.#lease.close();
     this.notifier.announce({ kind: 'leaderless', reason: 'the store is shutting down' });
+  }
+
+  /** Gives up the leadership, if this server has it and there is another. */
+  async resign(): Promise<void> {
+    const term = this.#term;
+    if (term?.leader.memberId !== this.#self.memberId || this.#members.size < 2 || this.#closed) return;
+    this.#resigned?.[Symbol.dispose]();
+    this.#resigned = this.#world.timers.after(resignedMs, () => {
+      this.#resigned = undefined;
+      this.#announce();
+    });
+    const own = compareCreated(this.#keys.leader, term.createRevision);
+    await this.#channel.txn({ compare: [own], success: [deleteOperation(this.#keys.leader)], failure: [] });
   }
 
   /** Replaces the state with the current values of all engine keys. */
@@ -120,7 +137,7 @@ export class EtcdElection {
    * Creates the leader key if it does not exist. Like all other servers, this one learns the winner from the mirror.
    */
   #campaign(): void {
-    if (this.#campaigning || !this.#alive || this.#leaseId === 0) return;
+    if (this.#campaigning || this.#resigned !== undefined || !this.#alive || this.#leaseId === 0) return;
     this.#campaigning = true;
     const free = compareCreated(this.#keys.leader, 0);
     const take = putOperation(this.#keys.leader, this.#encodedMember(), this.#leaseId);

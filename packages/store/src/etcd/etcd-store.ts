@@ -43,8 +43,13 @@ export interface EtcdStoreOptions extends EtcdEndpoints {
   readonly onNotice?: (notice: string) => void;
 }
 
+export interface ResignableStore extends Store {
+  /** Gives up the leadership, if this server has it and there is another. Any of the others can take it. */
+  resign(): Promise<void>;
+}
+
 /** Opens the key space kept by an etcd v3 cluster. Thin, because the contract is etcd's own. */
-export async function openEtcdStore(options: EtcdStoreOptions): Promise<Store> {
+export async function openEtcdStore(options: EtcdStoreOptions): Promise<ResignableStore> {
   const maintenance = new EtcdMaintenance(options.world, options, options.onNotice ?? printNotice);
   const channel = new EtcdChannel(options.world, options, () => maintenance.freeSpace());
   const keys = new EtcdKeys(options.root ?? 'berth/');
@@ -64,7 +69,7 @@ function printNotice(notice: string): void {
   process.stderr.write(`${notice}\n`);
 }
 
-class EtcdStore implements Store {
+class EtcdStore implements ResignableStore {
   readonly clusterId: string;
   readonly #world: World;
   readonly #channel: EtcdChannel;
@@ -170,6 +175,10 @@ class EtcdStore implements Store {
 
   onLeadership(listener: (leadership: Leadership) => void): Disposable {
     return this.#election.notifier.listen(listener);
+  }
+
+  resign(): Promise<void> {
+    return this.#election.resign();
   }
 
   revisionAt(wallMs: number): Promise<Revision | undefined> {

@@ -157,6 +157,11 @@ export function putOperation(etcdKey: string, value: Buffer, lease: number): etc
   return { request: { $case: 'requestPut', value: { key: asciiBytes(etcdKey), value, lease, prevKv: false } } };
 }
 
+export function deleteOperation(etcdKey: string): etcdV3.RequestOp {
+  const value = { key: asciiBytes(etcdKey), rangeEnd: noBytes, prevKv: false };
+  return { request: { $case: 'requestDeleteRange', value } };
+}
+
 /** Rejects token 0: that create revision would match when there is no leader. */
 function fenceCompare(keys: EtcdKeys, token: string): etcdV3.Compare {
   const term = Number(token);

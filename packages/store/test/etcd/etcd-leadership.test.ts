@@ -27,6 +27,24 @@ test('leadership moves when its server leaves, and writes with the old fence are
   await expectError('fenced', second.txn({ compare: [], success: [put], fence: leadership.fence }));
 });
 
+test('a leader that resigns is followed by another server, and stays if it is the only one', async () => {
+  await using server = await startEtcd();
+  await using first = await openAt(server.endpoint, 'server-1');
+  const leadership = await reached(first, 'leader');
+  if (leadership.kind !== 'leader') throw new Error('server-1 never became the leader');
+  const write = () =>
+    first.txn({ compare: [], success: [{ kind: 'put', key: '/a', value: Buffer.from('x') }], fence: leadership.fence });
+  await first.resign();
+  await write();
+  await using second = await openAt(server.endpoint, 'server-2');
+  await second.resign();
+  await write();
+  await first.resign();
+  await reached(second, 'leader');
+  expect(await reached(first, 'follower')).toMatchObject({ leader: { name: 'server-2' } });
+  await expectError('fenced', write());
+});
+
 test('two clusters share one etcd without seeing each other', async () => {
   await using server = await startEtcd();
   await using one = await openAt(server.endpoint, 'server-1', 'one/');
@@ -46,7 +64,7 @@ test('an unreachable etcd is reported as unavailable', async () => {
   await expectError('unavailable', store.txn({ compare: [], success: [put] }));
 });
 
-function openAt(endpoint: string, name: string, root = 'berth/'): Promise<Store> {
+function openAt(endpoint: string, name: string, root = 'berth/'): ReturnType<typeof openEtcdStore> {
   const addresses = { apiAddress: `${name}:6443`, gatewayAddress: `${name}:6444`, peerAddress: '' };
   const member = { memberId: realWorld.random.uuid(), name, ...addresses };
   return openEtcdStore({ world: realWorld, endpoints: [endpoint], member, root, requestTimeoutMs: 3_000 });
