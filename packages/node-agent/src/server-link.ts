@@ -129,7 +129,7 @@ export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
       agentVersion: nodeVersion,
       opensStreams: true,
       streamsLogs: true,
-      features: { sections: [...work.sections.names()] },
+      features: { sections: [...work.sections.names()], appliesItemChanges: true },
       node: Buffer.from(JSON.stringify(describedNode(facts, machine.health()))),
     }),
     onWelcome(welcome) {

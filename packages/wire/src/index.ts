@@ -19,3 +19,11 @@ export { type ChannelEnd, type ChannelMessage, ChannelSocket, channel, drained }
 export { ChannelWebSocket } from './streams/channel-web-socket.ts';
 export { SpdyConnection } from './streams/spdy-connection.ts';
 export type { SpdyStream } from './streams/spdy-stream.ts';
+export {
+  endpointChanges,
+  endpointOrder,
+  listChanges,
+  routeOrder,
+  withEndpointChanges,
+  withListChanges,
+} from './table-changes.ts';

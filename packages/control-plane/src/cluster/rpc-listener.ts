@@ -105,17 +105,17 @@ function usageHistoryHandler({
   };
 }
 
-/** The generated service, except that a network table, which goes to every agent, is encoded once. */
+/** The generated service, except that a network table or section that goes to many agents is encoded once. */
 function sharedAgentGateway(): typeof agentV1.AgentGatewayService {
-  const encoded = new WeakMap<agentV1.NetworkTable, Buffer>();
+  const encoded = new WeakMap<object, Buffer>();
   const { session } = agentV1.AgentGatewayService;
   const responseSerialize = (value: agentV1.ServerMessage): Buffer => {
-    if (value.message?.$case !== 'network') return session.responseSerialize(value);
-    const table = value.message.value;
-    let bytes = encoded.get(table);
+    const { message } = value;
+    if (message?.$case !== 'network' && message?.$case !== 'section') return session.responseSerialize(value);
+    let bytes = encoded.get(message.value);
     if (bytes === undefined) {
       bytes = session.responseSerialize(value);
-      encoded.set(table, bytes);
+      encoded.set(message.value, bytes);
     }
     return bytes;
   };

@@ -231,7 +231,7 @@ export class AgentGateway implements AsyncDisposable {
     this.#reports.follow(call, session, node);
     confirmed = await this.#confirm(session);
     if (session.ended.aborted) return;
-    this.feeds.flush();
+    this.feeds.refresh();
     session.sendSynced();
     log.info({ node: nodeName, revision: confirmed }, 'agent session synced');
   }

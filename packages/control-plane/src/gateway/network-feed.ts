@@ -4,53 +4,55 @@ import { nodesForClients, wasReadyWhenDisconnected } from '@berth/controllers';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
+import { PacedAnnouncer } from '../sections/paced-announcer.ts';
 import { clusterDnsKey } from './dns-settings.ts';
 import { networkTable, nodeRoute, objectKey, privateAddresses, serviceNameLabel } from './network-table.ts';
-
-/** A burst of changes, such as the slices of a rolling update, becomes one table. */
-const coalesceMs = 20;
+import { type DifferenceDetail, entryKey, tableDifference } from './table-difference.ts';
 
 const { configMaps, endpointSlices, nodes, pods, services } = resources;
 
 /** The cluster's network table, shared by all sessions. Only the entries whose inputs have changed are rebuilt. */
 export class NetworkFeed implements Disposable {
   readonly #cache: ObjectCache;
-  readonly #world: World;
-  readonly #onTable: (table: agentV1.NetworkTable) => void;
+  readonly #announcer: PacedAnnouncer;
   /** By Service key. An entry keeps its identity until its content changes. */
   readonly #entries = new Map<string, agentV1.ServiceEntry>();
   readonly #changedServices = new Set<string>();
   /** The differences between earlier tables and the current one. */
-  #differences = new WeakMap<agentV1.NetworkTable, agentV1.NetworkTable>();
-  #pending: Disposable | undefined;
+  #differences = new WeakMap<agentV1.NetworkTable, Partial<Record<DifferenceDetail, agentV1.NetworkTable>>>();
+  #announced: agentV1.NetworkTable | undefined;
   #table: agentV1.NetworkTable | undefined;
 
-  constructor(cache: ObjectCache, world: World, onTable: (table: agentV1.NetworkTable) => void) {
+  constructor(
+    cache: ObjectCache,
+    world: World,
+    onTable: (table: agentV1.NetworkTable) => void,
+    sessionCount: () => number = () => 0,
+  ) {
     this.#cache = cache;
-    this.#world = world;
-    this.#onTable = onTable;
+    this.#announcer = new PacedAnnouncer(world, sessionCount, () => {
+      this.refresh();
+      if (this.current === this.#announced) return;
+      this.#announced = this.current;
+      onTable(this.current);
+    });
   }
 
   get current(): agentV1.NetworkTable {
     return this.#table ?? this.#make(this.#cache.of(services).list().map(objectKey));
   }
 
+  /** The version of the last table that was announced to all sessions. */
+  get announcedVersion(): number {
+    return (this.#announced ?? this.current).version;
+  }
+
   /** The message that turns an earlier table into the current one. */
-  differenceFrom(before: agentV1.NetworkTable): agentV1.NetworkTable {
-    const known = this.#differences.get(before);
-    if (known !== undefined) return known;
-    const table = this.current;
-    const unchanged = new Set(before.services);
-    const keepsRoutes = before.routes === table.routes;
-    const removedServices = before.services.map(entryKey).filter((key) => !this.#entries.has(key));
-    const difference = {
-      ...table,
-      services: table.services.filter((entry) => !unchanged.has(entry)),
-      routes: keepsRoutes ? [] : table.routes,
-      difference: { removedServices, keepsRoutes },
-    };
-    this.#differences.set(before, difference);
-    return difference;
+  differenceFrom(before: agentV1.NetworkTable, detail: DifferenceDetail): agentV1.NetworkTable {
+    const known = this.#differences.get(before) ?? {};
+    this.#differences.set(before, known);
+    known[detail] ??= tableDifference(before, this.current, detail);
+    return known[detail];
   }
 
   consider(change: ObjectChange): void {
@@ -58,22 +60,23 @@ export class NetworkFeed implements Disposable {
     const keys = [...affectedServices(change), ...this.#sharingBalancers(change)];
     if (keys.length === 0) return;
     for (const key of keys) this.#changedServices.add(key);
-    this.#pending ??= this.#world.timers.after(coalesceMs, () => this.flush());
+    this.#announced ??= this.#table;
+    this.#announcer.changed(change.revision);
   }
 
-  /** Builds and announces the table now, if its inputs have changed. */
-  flush(): void {
-    if (this.#pending === undefined) return;
-    this.#pending[Symbol.dispose]();
-    this.#pending = undefined;
-    const known = this.#table;
-    const table = this.#make([...this.#changedServices]);
+  /** Brings `current` up to date, without announcing it. */
+  refresh(): void {
+    if (this.#changedServices.size > 0) this.#make([...this.#changedServices]);
     this.#changedServices.clear();
-    if (table !== known) this.#onTable(table);
+  }
+
+  /** Resolves when a table with the changes up to this revision has been announced. */
+  announced(revision: number): Promise<void> {
+    return this.#announcer.announced(revision);
   }
 
   [Symbol.dispose](): void {
-    this.#pending?.[Symbol.dispose]();
+    this.#announcer[Symbol.dispose]();
   }
 
   /**
@@ -124,10 +127,6 @@ export class NetworkFeed implements Disposable {
     }
     return changed.length > 0;
   }
-}
-
-function entryKey({ name, namespace }: agentV1.ServiceEntry): string {
-  return `${namespace}/${name}`;
 }
 
 /** The keys of the Services whose entries depend on the object. The DNS Service depends on the nodes and its ConfigMap. */

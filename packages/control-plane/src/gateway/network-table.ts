@@ -16,7 +16,7 @@ import {
   type ServicePort,
   zoneLabel,
 } from '@berth/api';
-import type { agentV1 } from '@berth/wire';
+import { type agentV1, endpointOrder, routeOrder } from '@berth/wire';
 import { clusterDnsKey, dnsSettings } from './dns-settings.ts';
 
 export const serviceNameLabel = 'kubernetes.io/service-name';
@@ -41,7 +41,7 @@ export function networkTable(state: NetworkState): Omit<agentV1.NetworkTable, 'v
     slices,
     (slice) => `${slice.metadata.namespace}/${slice.metadata.labels?.[serviceNameLabel]}`,
   );
-  const routes = state.nodes.flatMap(nodeRoute).toSorted((a, b) => order(a.nodeName, b.nodeName));
+  const routes = state.nodes.flatMap(nodeRoute).toSorted(routeOrder.compare);
   const privateIps = privateAddresses(state.nodes);
   const services = state.services.map((service) => {
     const key = objectKey(service);
@@ -78,6 +78,7 @@ function answeredByNodes(entry: agentV1.ServiceEntry, routes: readonly agentV1.N
     const [base = ''] = podCidr.split('/');
     return isIPv4(base) ? [networkEndpoint({ addresses: [], nodeName }, formatIpv4(parseIpv4(base) + 1), dnsPort)] : [];
   });
+  endpoints.sort(endpointOrder.compare);
   const ports = entry.ports.map((port) => (port.port === dnsPort ? { ...port, endpoints } : port));
   return { ...entry, ports, internalTrafficPolicy: 'Local' };
 }
@@ -180,7 +181,7 @@ function endpointsOf(port: ServicePort, slices: readonly EndpointSlice[]): agent
             networkEndpoint(endpoint, ip, number, splits.get(endpoint.targetRef?.name ?? '')),
           );
   }
-  return [...endpoints.values()].sort((a, b) => order(a.ip, b.ip) || a.port - b.port);
+  return [...endpoints.values()].sort(endpointOrder.compare);
 }
 
 function networkEndpoint(endpoint: Endpoint, ip: string, port: number, split?: EndpointSplit): agentV1.Endpoint {

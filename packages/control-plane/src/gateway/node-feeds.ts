@@ -46,6 +46,8 @@ export class NodeFeeds implements Disposable {
   readonly #barriers = new Set<Barrier>();
   /** The newest revision that each session has asked for while an earlier request of it is in progress. */
   readonly #requests = new Map<AgentSession, number>();
+  /** The barriers in progress, by revision. The nodes of a rollout ask for the same ones. */
+  readonly #awaited = new Map<number, Promise<boolean>>();
   readonly #unshared = new Map<string, serverV1.SharedReport>();
   readonly #refreshing: Disposable;
   #sharing: Disposable | undefined;
@@ -55,13 +57,16 @@ export class NodeFeeds implements Disposable {
     this.#options = options;
     this.#sessions = sessions;
     this.reports = new NodeReports(world);
-    this.#network = new NetworkFeed(cache, world, () => {
+    const sessionCount = (): number => sessions.size;
+    const announceTable = (): void => {
       for (const session of sessions.values()) session.networkChanged();
-    });
+    };
+    this.#network = new NetworkFeed(cache, world, announceTable, sessionCount);
     this.#sections = sections.map((open) => {
-      const feed: SectionFeed = new SectionFeed(open, { cache, world, reports: this.reports }, () => {
+      const announce = (): void => {
         for (const session of sessions.values()) session.sectionChanged(feed.name);
-      });
+      };
+      const feed: SectionFeed = new SectionFeed(open, { cache, world, reports: this.reports }, announce, sessionCount);
       return feed;
     });
     const isReporting = (nodeName: string, section: string): boolean =>
@@ -84,10 +89,9 @@ export class NodeFeeds implements Disposable {
     for (const feed of this.#sections) feed.consider(change);
   }
 
-  /** Sends all collected changes now. */
-  flush(): void {
-    this.#network.flush();
-    for (const feed of this.#sections) feed.flush();
+  /** Lets the next session that is updated get the state of the cache. The others get it in their turn. */
+  refresh(): void {
+    this.#network.refresh();
   }
 
   /** Called when a session has confirmed a version, or has ended. */
@@ -121,7 +125,14 @@ export class NodeFeeds implements Disposable {
    * Resolves to true when every node with a session on any server has applied the state of this revision to its Service
    * rules and its proxy, or to false after `barrierTimeoutMs`.
    */
-  async awaitAllNodes(revision: number): Promise<boolean> {
+  awaitAllNodes(revision: number): Promise<boolean> {
+    const awaited =
+      this.#awaited.get(revision) ?? this.#askAllServers(revision).finally(() => this.#awaited.delete(revision));
+    this.#awaited.set(revision, awaited);
+    return awaited;
+  }
+
+  async #askAllServers(revision: number): Promise<boolean> {
     const peers = this.#options.feedPeers?.() ?? [];
     const results = await Promise.all([
       this.awaitOwnNodes(revision),
@@ -144,7 +155,7 @@ export class NodeFeeds implements Disposable {
     } catch {
       return false;
     }
-    const versions = this.#sendTrafficState();
+    const versions = await this.#sendTrafficState(revision);
     const waitingFor = new Set(this.#sessions.values().filter(({ feeds }) => !feeds.hasApplied(versions)));
     if (waitingFor.size === 0) return true;
     const barrier: Barrier = { versions, waitingFor, pass: () => resolve(true) };
@@ -152,13 +163,12 @@ export class NodeFeeds implements Disposable {
     return await promise.finally(() => this.#barriers.delete(barrier));
   }
 
-  #sendTrafficState(): TrafficVersions {
-    this.#network.flush();
+  async #sendTrafficState(revision: number): Promise<TrafficVersions> {
     const feeds = this.#sections.filter(({ directsTraffic }) => directsTraffic);
-    for (const feed of feeds) feed.flush();
+    await Promise.all([this.#network, ...feeds].map((feed) => feed.announced(revision)));
     return {
-      network: this.#network.current.version,
-      sections: new Map(feeds.map(({ changedRevision, name }) => [name, changedRevision])),
+      network: this.#network.announcedVersion,
+      sections: new Map(feeds.map(({ announcedRevision, name }) => [name, announcedRevision])),
     };
   }
 

@@ -1,7 +1,8 @@
 import type { agentV1, sectionV1 } from '@berth/wire';
-import { type SectionFeed, type SerializedEntries, sectionUpdates } from '../sections/section-feed.ts';
+import type { SectionFeed, SerializedEntries } from '../sections/section-feed.ts';
 import type { NetworkFeed } from './network-feed.ts';
 import type { Message } from './session-outbox.ts';
+import type { DifferenceDetail } from './table-difference.ts';
 
 interface SectionState {
   readonly feed: SectionFeed;
@@ -23,7 +24,8 @@ export interface TrafficVersions {
 export class SessionFeeds {
   readonly #nodeName: string;
   readonly #network: NetworkFeed;
-  readonly #acceptsDifferences: boolean;
+  /** Undefined if the agent needs complete tables. */
+  readonly #detail: DifferenceDetail | undefined;
   readonly #sections: ReadonlyMap<string, SectionState>;
   #sentTable: agentV1.NetworkTable | undefined;
   #appliedTableVersion = 0;
@@ -31,7 +33,7 @@ export class SessionFeeds {
   constructor(hello: agentV1.Hello, network: NetworkFeed, sections: readonly SectionFeed[]) {
     this.#nodeName = hello.nodeName;
     this.#network = network;
-    this.#acceptsDifferences = hello.features !== undefined;
+    this.#detail = hello.features && (hello.features.appliesItemChanges === true ? 'items' : 'services');
     this.#sections = new Map(
       sections
         .filter(({ name }) => hello.features?.sections.includes(name))
@@ -53,7 +55,7 @@ export class SessionFeeds {
     const table = this.#network.current;
     if (table === sent) return [];
     this.#sentTable = table;
-    const value = sent !== undefined && this.#acceptsDifferences ? this.#network.differenceFrom(sent) : table;
+    const value = sent && this.#detail ? this.#network.differenceFrom(sent, this.#detail) : table;
     return [{ $case: 'network', value }];
   }
 
@@ -61,7 +63,7 @@ export class SessionFeeds {
     const state = this.#sections.get(name);
     if (state === undefined) return [];
     const current = state.feed.read(this.#nodeName);
-    const parts = sectionUpdates(name, state.sent, current);
+    const parts = state.feed.updates(state.sent, current);
     state.sent = current.entries;
     state.readVersion = current.version;
     if (parts.length > 0) state.sentVersion = current.version;

@@ -1,10 +1,8 @@
 import { PersistentMap, type SectionEntries } from '@berth/api';
 import type { ObjectChange } from '@berth/registry';
 import type { sectionV1 } from '@berth/wire';
+import { PacedAnnouncer } from './paced-announcer.ts';
 import type { OpenSectionProvider, SectionContext, SectionProvider } from './section-provider.ts';
-
-/** A burst of changes becomes one update. */
-const coalesceMs = 20;
 
 /** A node's entries as JSON, by key. */
 export type SerializedEntries = ReadonlyMap<string, string>;
@@ -20,45 +18,54 @@ export class SectionFeed implements Disposable {
   readonly directsTraffic: boolean;
   readonly #context: SectionContext;
   readonly #provider: SectionProvider;
-  readonly #onChange: () => void;
+  readonly #announcer: PacedAnnouncer;
   readonly #entryTexts = new WeakMap<object, string>();
   readonly #serialized = new WeakMap<SectionEntries<unknown>, SerializedEntries>();
   #built: ((nodeName: string) => SectionEntries<unknown>) | undefined;
   #last = { entries: new PersistentMap<unknown>(), texts: new PersistentMap<string>() };
   #changedRevision = 1;
-  #pending: Disposable | undefined;
+  #announcedRevision = 1;
+  /** Sessions are updated one after another, and most of them need the same messages. */
+  #lastUpdates:
+    | (NodeSection & {
+        readonly sent: SerializedEntries | undefined;
+        readonly parts: readonly sectionV1.SectionUpdate[];
+      })
+    | undefined;
 
-  constructor(open: OpenSectionProvider, context: Omit<SectionContext, 'invalidate'>, onChange: () => void) {
+  constructor(
+    open: OpenSectionProvider,
+    context: Omit<SectionContext, 'invalidate'>,
+    onChange: () => void,
+    sessionCount: () => number = () => 0,
+  ) {
     this.#context = { ...context, invalidate: () => this.#invalidate() };
-    this.#onChange = onChange;
+    this.#announcer = new PacedAnnouncer(context.world, sessionCount, onChange);
     this.#provider = open(this.#context);
     this.name = this.#provider.section.name;
     this.directsTraffic = this.#provider.directsTraffic === true;
   }
 
   [Symbol.dispose](): void {
-    this.#pending?.[Symbol.dispose]();
+    this.#announcer[Symbol.dispose]();
     this.#provider[Symbol.dispose]?.();
   }
 
-  /** The revision of the last change that concerned the section; at least 1. */
-  get changedRevision(): number {
-    return this.#changedRevision;
+  /** The revision of the last change that has been announced to all sessions; at least 1. */
+  get announcedRevision(): number {
+    return this.#announcer.isCollecting ? this.#announcedRevision : this.#changedRevision;
   }
 
   consider(change: ObjectChange): void {
     if (!this.#provider.concerns(change)) return;
+    this.#invalidate(change.revision);
     this.#changedRevision = change.revision;
-    this.#invalidate();
-    if (this.#provider.isUrgent?.(change) === true) this.flush();
+    if (this.#provider.isUrgent?.(change) === true) this.#announcer.flush();
   }
 
-  /** Announces the collected changes now. */
-  flush(): void {
-    if (this.#pending === undefined) return;
-    this.#pending[Symbol.dispose]();
-    this.#pending = undefined;
-    this.#onChange();
+  /** Resolves when the changes up to this revision have been announced. */
+  announced(revision: number): Promise<void> {
+    return this.#announcer.announced(revision);
   }
 
   read(nodeName: string): NodeSection {
@@ -70,11 +77,21 @@ export class SectionFeed implements Disposable {
     return { version: Math.max(this.#changedRevision, this.#context.cache.revision), entries: serialized };
   }
 
-  #invalidate(): void {
+  /** Like `sectionUpdates`. Sessions that need the same messages get the same objects. */
+  updates(sent: SerializedEntries | undefined, current: NodeSection): readonly sectionV1.SectionUpdate[] {
+    const last = this.#lastUpdates;
+    if (sent === current.entries) return [];
+    if (last?.entries === current.entries && last.sent === sent && last.version === current.version) return last.parts;
+    this.#lastUpdates = { ...current, sent, parts: sectionUpdates(this.name, sent, current) };
+    return this.#lastUpdates.parts;
+  }
+
+  #invalidate(revision?: number): void {
     // No session has read the section since the last change was announced.
-    if (this.#built === undefined) return;
+    if (this.#built === undefined && !this.#announcer.isCollecting) return;
     this.#built = undefined;
-    this.#pending ??= this.#context.world.timers.after(coalesceMs, () => this.flush());
+    this.#announcedRevision = this.announcedRevision;
+    this.#announcer.changed(revision);
   }
 
   /** Of a persistent map, only the differences from the last one are serialized. */

@@ -8,7 +8,7 @@ export interface SectionProvider<Entry = unknown> extends Partial<Disposable> {
   readonly section: Section<Entry, unknown>;
   /** Whether the change can affect the entries. Called for every change in the cluster, so it must be cheap. */
   concerns(change: ObjectChange): boolean;
-  /** Such a change reaches the nodes before any later pod does. Other changes are collected for 20 ms. */
+  /** Such a change reaches the nodes before any later pod does. Other changes are collected for a moment. */
   isUrgent?(change: ObjectChange): boolean;
   /**
    * Reads the cache and returns each node's entries. An entry must not be modified afterwards. Nodes that get the same

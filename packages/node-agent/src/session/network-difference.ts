@@ -1,4 +1,4 @@
-import type { agentV1 } from '@berth/wire';
+import { type agentV1, routeOrder, withEndpointChanges, withListChanges } from '@berth/wire';
 
 /** The complete table that a message describes. `before` is the previous table of the same session. */
 export function completeTable(
@@ -9,10 +9,16 @@ export function completeTable(
   if (before === undefined) throw new Error('the server sent a difference before a complete network table');
   const services = new Map([...before.services, ...received.services].map((entry) => [keyOf(entry), entry]));
   for (const key of difference.removedServices) services.delete(key);
+  const { endpoints = [], routes: changed = [], removedRoutes: removed = [] } = difference.items ?? {};
+  for (const changes of endpoints) {
+    const entry = services.get(changes.service);
+    if (entry === undefined) throw new Error(`the server sent endpoints for the unknown Service ${changes.service}`);
+    services.set(changes.service, withEndpointChanges(entry, changes));
+  }
   return {
     ...received,
     services: [...services].sort(([left], [right]) => (left < right ? -1 : 1)).map(([, entry]) => entry),
-    routes: difference.keepsRoutes ? before.routes : received.routes,
+    routes: difference.keepsRoutes ? withListChanges(routeOrder, before.routes, { changed, removed }) : received.routes,
   };
 }
 

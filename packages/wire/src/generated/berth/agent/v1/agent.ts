@@ -161,6 +161,8 @@ export interface Hello {
 export interface AgentFeatures {
   /** The names of the sections that the agent applies. */
   sections: string[];
+  /** The agent understands `TableDifference.items`. */
+  appliesItemChanges?: boolean | undefined;
 }
 
 /** Sent at the `heartbeat_interval_ms` given in `Welcome`. Never written to the Raft log. */
@@ -515,6 +517,32 @@ export interface TableDifference {
   removedServices: string[];
   /** The routes have not changed, and are omitted. */
   keepsRoutes: boolean;
+  /** Only for agents with `applies_item_changes`. These changes apply in addition to the others. */
+  items?: ItemChanges | undefined;
+}
+
+/**
+ * Changes of single routes and endpoints. Routes are ordered by node name, and endpoints by address as text and then by
+ * port.
+ */
+export interface ItemChanges {
+  /** Added or changed. */
+  routes: NodeRoute[];
+  /** By node name. */
+  removedRoutes: string[];
+  /** For the Services in which nothing else has changed. They are not in `NetworkTable.services`. */
+  endpoints: EndpointChanges[];
+}
+
+export interface EndpointChanges {
+  /** As `NAMESPACE/NAME`. */
+  service: string;
+  /** The position in `ServiceEntry.ports`, from 0. */
+  portIndex: number;
+  /** Added or changed. */
+  changed: Endpoint[];
+  /** As `IP:PORT`. */
+  removed: string[];
 }
 
 /** Where a node forwards queries for names outside the cluster domain. A server is `ADDRESS`, `IPV4:PORT` or `[IPV6]:PORT`. */
@@ -1577,13 +1605,16 @@ export const Hello: MessageFns<Hello> = {
 };
 
 function createBaseAgentFeatures(): AgentFeatures {
-  return { sections: [] };
+  return { sections: [], appliesItemChanges: undefined };
 }
 
 export const AgentFeatures: MessageFns<AgentFeatures> = {
   encode(message: AgentFeatures, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     for (const v of message.sections) {
       writer.uint32(10).string(v!);
+    }
+    if (message.appliesItemChanges !== undefined) {
+      writer.uint32(16).bool(message.appliesItemChanges);
     }
     return writer;
   },
@@ -1607,6 +1638,14 @@ export const AgentFeatures: MessageFns<AgentFeatures> = {
             }
 
             message.sections.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.appliesItemChanges = reader.bool();
             continue;
           }
         }
@@ -4240,7 +4279,7 @@ export const NetworkTable: MessageFns<NetworkTable> = {
 };
 
 function createBaseTableDifference(): TableDifference {
-  return { removedServices: [], keepsRoutes: false };
+  return { removedServices: [], keepsRoutes: false, items: undefined };
 }
 
 export const TableDifference: MessageFns<TableDifference> = {
@@ -4250,6 +4289,9 @@ export const TableDifference: MessageFns<TableDifference> = {
     }
     if (message.keepsRoutes !== false) {
       writer.uint32(16).bool(message.keepsRoutes);
+    }
+    if (message.items !== undefined) {
+      ItemChanges.encode(message.items, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -4281,6 +4323,161 @@ export const TableDifference: MessageFns<TableDifference> = {
             }
 
             message.keepsRoutes = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.items = ItemChanges.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseItemChanges(): ItemChanges {
+  return { routes: [], removedRoutes: [], endpoints: [] };
+}
+
+export const ItemChanges: MessageFns<ItemChanges> = {
+  encode(message: ItemChanges, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.routes) {
+      NodeRoute.encode(v!, writer.uint32(10).fork()).join();
+    }
+    for (const v of message.removedRoutes) {
+      writer.uint32(18).string(v!);
+    }
+    for (const v of message.endpoints) {
+      EndpointChanges.encode(v!, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): ItemChanges {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseItemChanges();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.routes.push(NodeRoute.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.removedRoutes.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.endpoints.push(EndpointChanges.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseEndpointChanges(): EndpointChanges {
+  return { service: "", portIndex: 0, changed: [], removed: [] };
+}
+
+export const EndpointChanges: MessageFns<EndpointChanges> = {
+  encode(message: EndpointChanges, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.service !== "") {
+      writer.uint32(10).string(message.service);
+    }
+    if (message.portIndex !== 0) {
+      writer.uint32(16).uint32(message.portIndex);
+    }
+    for (const v of message.changed) {
+      Endpoint.encode(v!, writer.uint32(26).fork()).join();
+    }
+    for (const v of message.removed) {
+      writer.uint32(34).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): EndpointChanges {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseEndpointChanges();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.service = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.portIndex = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.changed.push(Endpoint.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.removed.push(reader.string());
             continue;
           }
         }
