@@ -25,3 +25,11 @@ export async function until(
   for (const endMs = performance.now() + timeoutMs; !(await holds()); await wait(everyMs))
     if (performance.now() > endMs) throw new Error(`timed out waiting for ${holds}`);
 }
+
+export async function inParallel(count: number, width: number, work: (at: number) => Promise<unknown>): Promise<void> {
+  let next = 0;
+  const worker = async (): Promise<void> => {
+    while (next < count) await work(next++);
+  };
+  await Promise.all(Array.from({ length: width }, worker));
+}

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto';
 import { type Deployment, formatTime, type Node, type Pod } from '@berth/api';
 import type { ControlPlane } from './control-planes.ts';
 import { type LoadClient, mergePatch, RequestFailure, strategicPatch } from './load-client.ts';
-import { pause, until } from './waiting.ts';
+import { inParallel, pause, until } from './waiting.ts';
 
 export interface LoadSize {
   readonly pods: number;
@@ -16,14 +16,6 @@ export interface LoadSize {
 export type Report = (row: string, value: number) => void;
 
 const concurrency = 32;
-
-async function inParallel(count: number, width: number, work: (at: number) => Promise<unknown>): Promise<void> {
-  let next = 0;
-  const worker = async (): Promise<void> => {
-    while (next < count) await work(next++);
-  };
-  await Promise.all(Array.from({ length: width }, worker));
-}
 
 function podTemplate(app: string, spec: object) {
   const resources = { requests: { cpu: '10m', memory: '16Mi' } };

@@ -1,4 +1,5 @@
 import { formatTime, type Node, type Pod, type PodStatus } from '@berth/api';
+import type { agentV1, RpcNetwork } from '@berth/wire';
 import { realWorld } from '@berth/world';
 import type { NodeIdentity } from '../../src/identity/node-identity.ts';
 import { silentLog } from '../../src/logging/log.ts';
@@ -13,38 +14,64 @@ export interface HollowNodeOptions {
   readonly capacity: Readonly<Record<string, string>>;
   /** Called when the node was removed from the cluster. */
   readonly onRemoved: (reason: string) => void;
+  /** Lets the node take part in the cluster's network: it confirms tables and sections, and waits for barriers. */
+  readonly network?: HollowNetwork;
+  readonly rpc?: RpcNetwork;
+  readonly onSession?: () => void;
 }
+
+export interface HollowNetwork {
+  readonly metadata: Node['metadata'];
+  readonly address: string;
+  readonly sections: readonly string[];
+  /** By section. */
+  readonly reports: Readonly<Record<string, object>>;
+}
+
+export interface HollowNode extends AsyncDisposable {
+  /** Reports a constant usage for the node and its pods. */
+  reportUsage(): void;
+}
+
+/** A terminating pod waits at most this long for its barrier, as on a real node. */
+const barrierTimeoutMs = 5_000;
 
 /**
  * A node without a host: every pod is ready as soon as it is assigned, and gone as soon as it is deleted. It uses the
  * real session client, so it reconnects and reports its pods again. Resolves on the first welcome.
  */
-export async function openHollowNode(options: HollowNodeOptions): Promise<AsyncDisposable> {
-  const { identity, onRemoved, capacity } = options;
+export async function openHollowNode(options: HollowNodeOptions): Promise<HollowNode> {
+  const { identity, onRemoved, capacity, network, rpc } = options;
   const files = { loadServers: async () => undefined, saveServers: async () => undefined };
   const servers = await KnownServers.open(files, identity.servers, silentLog);
   const reports = new ReportQueue(() => client.flush());
-  const pods = new HollowPods(reports);
+  const pods = new HollowPods(reports, { hasNetwork: network !== undefined });
   const welcomed = Promise.withResolvers<void>();
-  const node = { metadata: {}, spec: {}, status: { capacity: capacity, allocatable: capacity } };
+  const addresses = network && [{ type: 'InternalIP', address: network.address }];
+  const node = { metadata: network?.metadata ?? {}, spec: {}, status: { capacity, allocatable: capacity, addresses } };
   const client: SessionClient = new SessionClient({
     identity: () => identity,
     servers,
     world: realWorld,
     log: silentLog,
     reports,
+    ...(rpc && { rpc }),
   });
+  for (const [name, report] of Object.entries(network?.reports ?? {}))
+    reports.sectionReport({ name, json: JSON.stringify(report) });
   client.start({
     hello: () => ({
       nodeName: identity.nodeName,
       processId: 'hollow',
       protocolVersion: 1,
       agentVersion: '0.1.0',
+      ...(network && { features: { sections: [...network.sections], appliesItemChanges: true } }),
       node: Buffer.from(JSON.stringify(node)),
     }),
     onWelcome() {
       pods.begin();
       welcomed.resolve();
+      options.onSession?.();
     },
     onMessage: (payload) => pods.take(payload),
     onUnreachable: () => undefined,
@@ -52,7 +79,10 @@ export async function openHollowNode(options: HollowNodeOptions): Promise<AsyncD
     onRemoved,
   });
   await welcomed.promise;
-  return client;
+  return {
+    reportUsage: () => reports.usage(pods.usage()),
+    [Symbol.asyncDispose]: () => client[Symbol.asyncDispose](),
+  };
 }
 
 class HollowPods {
@@ -63,9 +93,19 @@ class HollowPods {
   /** The first three octets of the node's pod CIDR. */
   #block = '';
   #made = 0;
+  readonly #hasNetwork: boolean;
+  /** The terminating pods. Each waits for the barrier of the first table after its deletion. */
+  readonly #draining = new Set<{ readonly deletedAt: number; barrier?: number; finish(): void }>();
 
-  constructor(reports: ReportQueue) {
+  constructor(reports: ReportQueue, { hasNetwork }: { readonly hasNetwork: boolean }) {
     this.#reports = reports;
+    this.#hasNetwork = hasNetwork;
+  }
+
+  usage(): agentV1.NodeUsage {
+    const usage = { cpuNanocores: 1_000_000, memoryBytes: 2 ** 24, windowMs: 5_000 };
+    const pods = [...this.#running].map((uid) => ({ uid, containers: [{ name: 'main', usage }] }));
+    return { takenAtMs: Date.now(), node: usage, pods, series: [] };
   }
 
   begin(): void {
@@ -80,19 +120,44 @@ class HollowPods {
     if (payload.$case === 'pod') this.#assigned(JSON.parse(Buffer.from(payload.value.pod).toString()) as Pod);
     if (payload.$case === 'reportPod') this.#reports.repeatPod(payload.value.uid);
     if (payload.$case === 'podGone') this.#forget(payload.value.uid);
+    if (this.#hasNetwork) this.#takeNetwork(payload);
     if (payload.$case === 'synced') {
       this.#reports.retainOnly(this.#named);
       for (const uid of this.#running) if (!this.#named.has(uid)) this.#running.delete(uid);
     }
   }
 
+  #takeNetwork({ $case, value }: ServerPayload): void {
+    if ($case === 'section' && !value.hasMoreParts) this.#reports.sectionApplied(value);
+    if ($case === 'barrier')
+      for (const { barrier = Number.POSITIVE_INFINITY, finish } of this.#draining)
+        if (barrier <= value.revision) finish();
+    if ($case !== 'network') return;
+    this.#reports.networkApplied(value.version);
+    for (const pod of this.#draining) {
+      if (pod.barrier !== undefined || pod.deletedAt >= value.version) continue;
+      pod.barrier = value.version;
+      this.#reports.barrier(value.version);
+    }
+  }
+
+  #terminate({ name = '', namespace = '', uid = '', resourceVersion }: Pod['metadata']): void {
+    const finish = (): void => {
+      timer[Symbol.dispose]();
+      this.#draining.delete(pod);
+      this.#reports.podStatus({ namespace, name, uid, status: Buffer.alloc(0), gone: true });
+    };
+    const pod = { deletedAt: Number(resourceVersion), finish };
+    const timer = realWorld.timers.after(barrierTimeoutMs, finish);
+    if (this.#running.delete(uid) && this.#hasNetwork) this.#draining.add(pod);
+    else finish();
+  }
+
   #assigned({ metadata, spec }: Pod): void {
     const { deletionTimestamp, name = '', namespace = '', uid = '' } = metadata;
     this.#named.add(uid);
-    if (deletionTimestamp !== undefined) {
-      this.#running.delete(uid);
-      this.#reports.podStatus({ namespace, name, uid, status: Buffer.alloc(0), gone: true });
-    } else if (!this.#running.has(uid)) {
+    if (deletionTimestamp !== undefined) this.#terminate(metadata);
+    else if (!this.#running.has(uid)) {
       this.#running.add(uid);
       this.#made += 1;
       const status = Buffer.from(JSON.stringify(readyStatus(spec, `${this.#block}.${2 + (this.#made % 250)}`)));

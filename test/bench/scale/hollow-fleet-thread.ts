@@ -1,0 +1,128 @@
+import { randomBytes } from 'node:crypto';
+import { setPriority } from 'node:os';
+import { setTimeout as sleep } from 'node:timers/promises';
+import { parentPort, workerData } from 'node:worker_threads';
+import {
+  drillSection,
+  nodeTasksSection,
+  overlaySection,
+  overlayVersionAnnotation,
+  policySection,
+  poolAddressSection,
+  proxySection,
+  publicDnsSection,
+  zoneLabel,
+} from '@berth/api';
+import { JoinError, joinCluster } from '@berth/control-plane';
+import { agentV1, grpcNetwork, type RpcNetwork } from '@berth/wire';
+import { raisedPriority } from '@berth/world';
+import { makeClientConstructor } from '@grpc/grpc-js';
+import { type HollowNode, openHollowNode } from '../../../packages/node-agent/test/support/hollow-node.ts';
+import { inParallel } from '../kubernetes/waiting.ts';
+
+export interface FleetData {
+  /** The URL of a server's API. */
+  readonly url: string;
+  readonly token: string;
+  readonly zones: number;
+}
+
+/** Each request is answered with the `FleetCounts`. Node N is in zone N modulo the number of zones. */
+export type FleetRequest =
+  | { readonly kind: 'add'; readonly nodes: number }
+  | { readonly kind: 'stop-zone'; readonly zone: number }
+  | { readonly kind: 'count' };
+
+export interface FleetCounts {
+  /** Of the messages from the servers, without the framing of gRPC and TLS. */
+  readonly bytes: number;
+  readonly sessions: number;
+}
+
+const usageEveryMs = 5_000;
+const sections = [
+  overlaySection,
+  poolAddressSection,
+  policySection,
+  nodeTasksSection,
+  proxySection,
+  publicDnsSection,
+  drillSection,
+].map(({ name }) => name);
+
+const { url, token, zones } = workerData as FleetData;
+const counts = { bytes: 0, sessions: 0 };
+const nodes = new Map<number, HollowNode>();
+let added = 0;
+
+/** Most large messages are the same for all nodes. Decoding each once leaves the CPU to the servers. */
+const recent: (readonly [Buffer, agentV1.ServerMessage])[] = [];
+
+function decode(bytes: Buffer): agentV1.ServerMessage {
+  counts.bytes += bytes.length;
+  if (bytes.length < 200) return agentV1.ServerMessage.decode(bytes);
+  const known = recent.find(([other]) => other.equals(bytes));
+  if (known !== undefined) return known[1];
+  const message = agentV1.ServerMessage.decode(bytes);
+  if (message.message?.$case === 'network' || message.message?.$case === 'section')
+    recent.length = Math.min(16, recent.unshift([bytes, message]));
+  return message;
+}
+
+const service = agentV1.AgentGatewayService;
+const CountingClient = makeClientConstructor(
+  { ...service, session: { ...service.session, responseDeserialize: decode } },
+  'AgentGateway',
+);
+const rpc: RpcNetwork = {
+  ...grpcNetwork,
+  connect: (client, ...rest) => grpcNetwork.connect(CountingClient as unknown as typeof client, ...rest),
+};
+
+async function join(name: string): ReturnType<typeof joinCluster> {
+  for (; ; await sleep(500)) {
+    try {
+      return await joinCluster({ url, token, name, timeoutMs: 120_000 });
+    } catch (error) {
+      if (!(error instanceof JoinError && error.retry)) throw error;
+    }
+  }
+}
+
+async function addNode(at: number): Promise<void> {
+  const [nodeName, zone] = [`node-${at}`, at % zones];
+  const key = (): string => randomBytes(32).toString('base64');
+  const keys = { mesh: key(), client: key(), relay: key() };
+  const inZone = Math.floor(at / zones);
+  const node = await openHollowNode({
+    identity: { ...(await join(nodeName)), nodeName },
+    capacity: { cpu: '8', memory: '32Gi', pods: '110' },
+    network: {
+      metadata: { labels: { [zoneLabel]: `dc-${zone}` }, annotations: { [overlayVersionAnnotation]: '1' } },
+      address: `10.${zone}.${Math.floor(inZone / 250)}.${2 + (inZone % 250)}`,
+      sections,
+      reports: {
+        [overlaySection.name]: { keys, isBehindNat: false, sharesNetwork: false, subnets: [`10.${zone}.0.0/16`] },
+      },
+    },
+    rpc,
+    onSession: () => void counts.sessions++,
+    onRemoved(reason) {
+      throw new Error(`${nodeName} was removed: ${reason}`);
+    },
+  });
+  nodes.set(at, node);
+  setInterval(() => nodes.has(at) && node.reportUsage(), usageEveryMs);
+}
+
+async function serve(request: FleetRequest): Promise<void> {
+  if (request.kind === 'add') await inParallel(request.nodes, 4, () => addNode(added++));
+  if (request.kind === 'stop-zone')
+    for (const [at, node] of nodes)
+      if (at % zones === request.zone && nodes.delete(at)) void node[Symbol.asyncDispose]();
+  parentPort?.postMessage(counts);
+}
+
+// Like real agents and the servers. On Linux, this concerns only this thread.
+if (process.getuid?.() === 0) setPriority(raisedPriority.nice);
+parentPort?.on('message', (request: FleetRequest) => void serve(request));

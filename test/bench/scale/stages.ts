@@ -1,0 +1,170 @@
+import { type Node, proxyNodeLabel } from '@berth/api';
+import { mergePatch } from '../kubernetes/load-client.ts';
+import { inParallel, pause, until } from '../kubernetes/waiting.ts';
+import type { Report } from '../kubernetes/workloads.ts';
+import { Applications, replicas } from './applications.ts';
+import type { ScaleCluster, Server } from './scale-cluster.ts';
+
+export interface ScaleSize {
+  readonly nodes: number;
+  readonly zones: number;
+  readonly restMs: number;
+}
+
+/** What the servers have used so far, or in some time. */
+interface Use {
+  readonly seconds: number;
+  readonly leaderMs: number;
+  /** The mean of both. */
+  readonly followerMs: number;
+  readonly bytes: number;
+  readonly sessions: number;
+}
+
+const rolledOutDeployments = 20;
+const addedNodes = 5;
+/** Events, the deletion of replaced pods and the last updates of the nodes follow a change within this time. */
+const settlingMs = 3_000;
+const pauseProbeMs = 100;
+
+/** Takes a new cluster through all stages. */
+export class Stages {
+  readonly #cluster: ScaleCluster;
+  readonly #size: ScaleSize;
+  readonly #report: Report;
+  readonly #leader: Server;
+  readonly #followers: readonly [Server, Server];
+  #rest: Use | undefined;
+
+  static async run(cluster: ScaleCluster, size: ScaleSize, report: Report): Promise<void> {
+    const { leader } = await (cluster.servers[0] as Server).client.get<{ leader: string }>('/berth/v1/servers');
+    await new Stages(cluster, size, report, leader).#run();
+  }
+
+  private constructor(cluster: ScaleCluster, size: ScaleSize, report: Report, leader: string) {
+    this.#cluster = cluster;
+    this.#size = size;
+    this.#report = report;
+    this.#leader = cluster.servers.find(({ name }) => name === leader) as Server;
+    this.#followers = cluster.servers.filter(({ name }) => name !== leader) as [Server, Server];
+  }
+
+  async #run(): Promise<void> {
+    const { nodes, zones } = this.#size;
+    const { client } = this.#followers[0];
+    const lost = new Set<string>();
+    const known = await client.follow<Node>('/api/v1/nodes', (node, before) => {
+      if (before !== undefined && isReady(before) && !isReady(node)) lost.add(`${node.metadata.name}`);
+    });
+    const addNodes = async (count: number): Promise<void> => {
+      const total = known.size + count;
+      await this.#cluster.fleet({ kind: 'add', nodes: count });
+      await until(() => known.values().filter(isReady).toArray().length === total, 200);
+    };
+    await this.#measure('node joined', nodes, () => addNodes(nodes));
+    const label = { metadata: { labels: { [proxyNodeLabel]: 'true' } } };
+    await inParallel(zones, 8, (at) => client.send('PATCH', `/api/v1/nodes/node-${at}`, label, mergePatch));
+    const applications = await Applications.open(client, nodes);
+    await this.#measure('Service created', nodes, () => applications.prepare());
+    await this.#measureRest('without pods');
+    await this.#measure('pod created until Ready', nodes * replicas, () => applications.create());
+    await this.#measureRest('with pods');
+    const rolled = Math.min(nodes, rolledOutDeployments);
+    await this.#measure('pod replaced in a rollout', rolled * replicas, () => applications.rollOut(rolled));
+    await this.#measure('further node joined', addedNodes, () => addNodes(addedNodes));
+    this.#report('nodes wrongly lost so far', lost.size);
+    await this.#loseZone(applications);
+    lost.clear();
+    await this.#loseLeader();
+    this.#report('leader killed: nodes wrongly lost', lost.size);
+  }
+
+  async #loseZone(applications: Applications): Promise<void> {
+    const all = applications.availablePods;
+    const startMs = performance.now();
+    await this.#cluster.fleet({ kind: 'stop-zone', zone: this.#size.zones - 1 });
+    await until(() => applications.availablePods < all, 50);
+    // A Deployment can have its replacements before another has noticed its loss.
+    for (let completeMs = Number.POSITIVE_INFINITY; ; await pause(50)) {
+      completeMs =
+        applications.availablePods < all ? Number.POSITIVE_INFINITY : Math.min(completeMs, performance.now());
+      if (performance.now() - completeMs > settlingMs)
+        return this.#report('zone lost: seconds until all its pods are replaced', (completeMs - startMs) / 1000);
+    }
+  }
+
+  async #loseLeader(): Promise<void> {
+    const { client } = this.#followers[0];
+    let { sessions } = await this.#cluster.fleet({ kind: 'count' });
+    const [sessionsBefore, startMs] = [sessions, performance.now()];
+    const killed = this.#leader[Symbol.asyncDispose]();
+    await pause(10);
+    const write = () =>
+      client.send('POST', '/api/v1/namespaces/default/configmaps', { metadata: { generateName: 'c-' } });
+    await until(() => write().then(Boolean, () => false));
+    this.#report('leader killed: seconds until a write succeeds', (performance.now() - startMs) / 1000);
+    await killed;
+    let lastMs = startMs;
+    for (; performance.now() - lastMs < 10_000; await pause(100)) {
+      const now = await this.#cluster.fleet({ kind: 'count' });
+      if (now.sessions > sessions) [sessions, lastMs] = [now.sessions, performance.now()];
+    }
+    this.#report('leader killed: sessions opened', sessions - sessionsBefore);
+    this.#report('leader killed: seconds until the last of them', (lastMs - startMs) / 1000);
+  }
+
+  async #measureRest(state: string): Promise<void> {
+    const used = await this.#during(`at rest ${state}`, () => pause(this.#size.restMs));
+    this.#rest = used;
+    this.#report(`at rest ${state}: leader, % of a core`, used.leaderMs / used.seconds / 10);
+    this.#report(`at rest ${state}: follower, % of a core`, used.followerMs / used.seconds / 10);
+    this.#report(`at rest ${state}: leader, MB`, this.#leader.memoryMb());
+    this.#report(`at rest ${state}: follower, MB`, this.#followers[0].memoryMb());
+  }
+
+  /** Reports the cost of each of `count` changes, without what the cluster would have used at rest in that time. */
+  async #measure(row: string, count: number, work: () => Promise<void>): Promise<void> {
+    const used = await this.#during(row, () => work().then(() => pause(settlingMs)));
+    const each = (field: keyof Use): number =>
+      (used[field] - (this.#rest ? (this.#rest[field] * used.seconds) / this.#rest.seconds : 0)) / count;
+    this.#report(`${row}: seconds for all ${count}`, used.seconds - settlingMs / 1000);
+    this.#report(`${row}: leader, CPU ms`, each('leaderMs'));
+    this.#report(`${row}: follower, CPU ms`, each('followerMs'));
+    this.#report(`${row}: kB sent to nodes`, each('bytes') / 1000);
+    this.#report(`${row}: sessions opened`, used.sessions);
+  }
+
+  /** Also reports the longest time that a server took to answer `/livez`. */
+  async #during(row: string, work: () => Promise<void>): Promise<Use> {
+    let [isOver, longestMs] = [false, 0];
+    const probe = async ({ client }: Server): Promise<void> => {
+      for (; !isOver; await pause(pauseProbeMs)) {
+        const askedMs = performance.now();
+        await client.send('GET', '/livez');
+        longestMs = Math.max(longestMs, performance.now() - askedMs);
+      }
+    };
+    const before = await this.#use();
+    await Promise.all([work().finally(() => (isOver = true)), ...this.#cluster.servers.map(probe)]);
+    const after = await this.#use();
+    this.#report(`${row}: longest pause, ms`, longestMs);
+    const used = (field: keyof Use): number => after[field] - before[field];
+    return {
+      ...{ seconds: used('seconds'), leaderMs: used('leaderMs'), followerMs: used('followerMs') },
+      ...{ bytes: used('bytes'), sessions: used('sessions') },
+    };
+  }
+
+  async #use(): Promise<Use> {
+    return {
+      ...(await this.#cluster.fleet({ kind: 'count' })),
+      seconds: performance.now() / 1000,
+      leaderMs: this.#leader.cpuMs(),
+      followerMs: (this.#followers[0].cpuMs() + this.#followers[1].cpuMs()) / 2,
+    };
+  }
+}
+
+function isReady({ status }: Node): boolean {
+  return status?.conditions?.some((condition) => condition.type === 'Ready' && condition.status === 'True') === true;
+}
