@@ -1,7 +1,9 @@
 import { availableParallelism, cpus, loadavg } from 'node:os';
+import { resolve } from 'node:path';
 import { inspect, parseArgs } from 'node:util';
 import { measureOverload, measureServices, serviceCounts, withLocalCluster } from './berth-alone.ts';
 import { type ControlPlane, ownCheckout, startBerth, startKubernetes } from './control-planes.ts';
+import { measurePackages } from './installed-packages.ts';
 import type { Usage } from './process-usage.ts';
 import { measureRealPods } from './real-pods.ts';
 import { interrupt, pause, throwIfInterrupted } from './waiting.ts';
@@ -10,6 +12,7 @@ import { type LoadSize, type Report, Workloads } from './workloads.ts';
 const allParts = ['rest', 'life', 'api', 'node', 'services', 'overload', 'cluster'];
 const usage = `npm run bench -- [--kubernetes DIR] [--baseline CHECKOUT] [--parts rest,life,api] [--rounds 1]
                  [--pods 3000] [--nodes 100] [--replicas 100] [--services 0] [--rest 30] [--overload-pods 30000]
+npm run bench -- --packages DIR,BASELINE [--rounds 1] [--rest 30]
 
 Puts the same load on each control plane in turn, and prints a table of CPU times and ratios.
   --kubernetes  a directory with etcd, kube-apiserver, kube-controller-manager and kube-scheduler
@@ -23,6 +26,8 @@ Puts the same load on each control plane in turn, and prints a table of CPU time
                   overload  a client's writes while Berth creates --overload-pods pods
                   cluster   CPU and memory of the idle cluster of \`npm run up\`. No other local cluster may run
   --baseline    another checkout of Berth
+  --packages    instead of the parts, compare two installed packages: \`berth get nodes\`, a server's start, and its
+                memory at rest. Each directory has the launcher, as usr/lib/berth has after \`dpkg-deb -x\`
   --rest        seconds to wait, and then to measure, for the figures at rest
 --pods and --overload-pods must be multiples of --replicas.
 `;
@@ -33,6 +38,7 @@ const { values: flags } = parseArgs({
     ...{ kubernetes: text(''), baseline: text(''), parts: text('rest,life,api'), rounds: text('1'), rest: text('30') },
     ...{ pods: text('3000'), nodes: text('100'), replicas: text('100'), services: text('0') },
     'overload-pods': text('30000'),
+    packages: text(''),
     help: { type: 'boolean', default: false },
   },
 });
@@ -72,6 +78,28 @@ function table(berth: ControlPlane, others: readonly ControlPlane[]): string {
   return [head, head.map(() => '---'), ...body].map((cells) => `| ${cells.join(' | ')} |\n`).join('');
 }
 
+async function comparePackages(directories: readonly string[]): Promise<string> {
+  const values = new Map<string, number[][]>();
+  const packages = directories.map((directory, index) => ({
+    directory: resolve(directory),
+    report(row: string, value: number) {
+      values.set(row, values.get(row) ?? [[], []]);
+      values.get(row)?.[index]?.push(value);
+    },
+  }));
+  await measurePackages(packages, { rounds: Number(flags.rounds), restMs: Number(flags.rest) * 1000 });
+  const body = [...values].map(([row, [own, baseline]]) => [
+    row,
+    ...[median(own), median(baseline), median(own) / median(baseline)].map((value) => Number(value.toPrecision(3))),
+  ]);
+  const head = ['', 'package', 'baseline', 'package / baseline'];
+  return [head, head.map(() => '---'), ...body].map((cells) => `| ${cells.join(' | ')} |\n`).join('');
+}
+
+function machineText(load: number): string {
+  return `${availableParallelism()} x ${cpus()[0]?.model}, Node ${process.versions.node}, load ${load.toFixed(1)} at the start`;
+}
+
 async function main(): Promise<number> {
   const parts = flags.parts === 'all' ? allParts : flags.parts.split(',');
   const overloadPods = Number(flags['overload-pods']);
@@ -81,6 +109,7 @@ async function main(): Promise<number> {
   const isValid =
     numbers.every((number) => Number.isInteger(number) && number >= 0) &&
     pods % replicas === 0 &&
+    (flags.packages === '' || flags.packages.split(',').length === 2) &&
     (!parts.includes('overload') || overloadPods % replicas === 0) &&
     (!parts.includes('services') || pods % serviceCounts.many === 0) &&
     parts.every((part) => allParts.includes(part));
@@ -88,8 +117,12 @@ async function main(): Promise<number> {
     process.stderr.write(usage);
     return flags.help ? 0 : 2;
   }
-  if (flags.kubernetes === '') process.stderr.write('For the comparison with Kubernetes, pass --kubernetes DIR.\n');
   const [load = 0] = loadavg();
+  if (flags.packages !== '') {
+    process.stdout.write(`${await comparePackages(flags.packages.split(','))}\n${machineText(load)}\n`);
+    return 0;
+  }
+  if (flags.kubernetes === '') process.stderr.write('For the comparison with Kubernetes, pass --kubernetes DIR.\n');
   await using running = new AsyncDisposableStack();
   const berth = running.use(await startBerth('Berth', ownCheckout));
   const others: ControlPlane[] = [];
@@ -118,8 +151,7 @@ async function main(): Promise<number> {
       await withLocalCluster((cluster) => measureRest('idle local cluster', cluster, report));
   }
   throwIfInterrupted();
-  const machine = `${availableParallelism()} x ${cpus()[0]?.model}, Node ${process.versions.node}`;
-  process.stdout.write(`${table(berth, others)}\n${machine}, load ${load.toFixed(1)} at the start\n`);
+  process.stdout.write(`${table(berth, others)}\n${machineText(load)}\n`);
   return 0;
 }
 

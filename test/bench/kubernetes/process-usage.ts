@@ -22,3 +22,13 @@ export function usageOf(pids: readonly (number | undefined)[]): Usage {
     memoryMb: () => sum('smaps_rollup', (text) => Number(/^Pss: +(\d+)/m.exec(text)?.[1])) / 1024,
   };
 }
+
+/** The CPU time of this process's children that have exited. */
+export function childrenCpuMs(): number {
+  const stat = readFileSync('/proc/self/stat', 'utf8');
+  const [user, system] = stat
+    .slice(stat.lastIndexOf(') ') + 2)
+    .split(' ')
+    .slice(13, 15);
+  return (Number(user) + Number(system)) * clockTickMs;
+}
