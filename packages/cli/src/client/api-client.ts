@@ -3,11 +3,12 @@ import { Agent, type RequestOptions, request } from 'node:https';
 import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type { ConnectionOptions } from 'node:tls';
-import type { ServerEntry } from '@berth/api';
-import { parseExactJson, type StatusReasonInfo, statusReasons } from '@berth/api';
-import { ApiFailure, type FailureCause, type JsonRequest } from '@berth/client';
+import type { ServerEntry, StatusReasonInfo } from '@berth/api';
+import { parseExactJson, statusReasons } from '@berth/api/basics';
+import type { FailureCause, JsonRequest } from '@berth/client';
+import { ApiFailure } from '@berth/client/basics';
 import { CertificateTrust, type World } from '@berth/world';
-import { WebSocket } from 'ws';
+import type { WebSocket } from 'ws';
 import type { ClusterAccess } from './kubeconfig.ts';
 
 export { ApiFailure };
@@ -183,7 +184,7 @@ export class ApiClient implements Disposable {
     const url = new URL(server.replace(/^http/, 'ws') + path);
     for (const [name, value] of Object.entries(query))
       for (const each of [value].flat()) if (each !== undefined) url.searchParams.append(name, String(each));
-    const socket = new WebSocket(url, {
+    const socket = new (await import('ws')).WebSocket(url, {
       headers: token === undefined ? {} : { authorization: `Bearer ${token}` },
       // Kubernetes subprotocol names can contain a slash, which `ws` rejects, so hide the header from it.
       finishRequest(request) {

@@ -1,7 +1,7 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
-import { decodeYamlText, readYaml } from '@berth/api';
+import { decodeYamlText, readYaml } from '@berth/api/basics';
 
 /** The address and credentials of one user for one cluster. Certificates and keys are PEM. */
 export interface ClusterAccess {

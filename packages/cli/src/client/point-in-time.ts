@@ -1,4 +1,4 @@
-import { parseDurationMs, parseTime } from '@berth/api';
+import { parseDurationMs, parseTime } from '@berth/api/basics';
 import { InvalidArgumentError } from 'commander';
 
 const dayMs = 86_400_000;

@@ -1,4 +1,4 @@
-import { offlineStartMinutesMin, parseDurationMs } from '@berth/api';
+import { offlineStartMinutesMin, parseDurationMs } from '@berth/api/basics';
 import { InvalidArgumentError } from 'commander';
 
 // Parsers of flag values. Commander prints their errors after the name of the flag.

@@ -1,5 +1,6 @@
-import { formatYaml } from '@berth/api';
-import { discover, pathOf, qualifiedName, type ResourceInfo, type Selection, selectionsOf } from '@berth/client';
+import { formatYaml } from '@berth/api/basics';
+import type { ResourceInfo, Selection } from '@berth/client';
+import { discover, pathOf, qualifiedName, selectionsOf } from '@berth/client/basics';
 import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';

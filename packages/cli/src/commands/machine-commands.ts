@@ -1,4 +1,4 @@
-import { providerIdError, removeAfterError } from '@berth/api';
+import { providerIdError, removeAfterError } from '@berth/api/basics';
 import type { Command } from 'commander';
 import { installationDirectory, isInstalled } from '../installation.ts';
 import type { NodeAdditionFlags } from '../remote/node-addition.ts';
@@ -35,7 +35,8 @@ export function nodeAddCommand(node: Command, { terminal, withClient, world }: O
       withClient(async (client) => {
         const { addNode } = await import('../remote/node-addition.ts');
         const { ownBuild } = await import('@berth/upgrade');
-        const directory = isInstalled ? installationDirectory : undefined;
+        // The container image has no Node.js of its own to copy.
+        const directory = isInstalled && process.env['BERTH_IN_CONTAINER'] !== '1' ? installationDirectory : undefined;
         const local = { version: ownBuild().version, directory };
         return addNode({ client, terminal, world, local }, destination, { ...flags, agentFlags });
       }),

@@ -1,5 +1,7 @@
-import { type HorizontalPodAutoscaler, wakingAutoscaler } from '@berth/api';
-import { noneIfForbidden, type ResourceInfo } from '@berth/client';
+import type { HorizontalPodAutoscaler } from '@berth/api';
+import { wakingAutoscaler } from '@berth/api/basics';
+import type { ResourceInfo } from '@berth/client';
+import { noneIfForbidden } from '@berth/client/basics';
 import type { ApiClient } from '../client/api-client.ts';
 import type { ObjectTable } from './object-table.ts';
 

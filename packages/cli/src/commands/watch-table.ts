@@ -1,5 +1,6 @@
-import { parseExactJson } from '@berth/api';
-import { pathOf, type Selection } from '@berth/client';
+import { parseExactJson } from '@berth/api/basics';
+import type { Selection } from '@berth/client';
+import { pathOf } from '@berth/client/basics';
 import type { ApiClient } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';
 import { columnWidths, formatRow } from '../terminal/table.ts';
