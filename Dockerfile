@@ -2,22 +2,20 @@
 # Set BASE_IMAGE to a local image on machines without registry access.
 ARG BASE_IMAGE=node:24-bookworm-slim
 
-FROM ${BASE_IMAGE} AS dashboard
+FROM ${BASE_IMAGE} AS build
 WORKDIR /opt/berth
-COPY package.json package-lock.json tsconfig.json ./
+COPY package.json package-lock.json tsconfig.json berth LICENSE ./
 COPY packages packages
-RUN npm ci --workspace packages/dashboard --ignore-scripts --no-audit --no-fund && node packages/dashboard/src/build-page.ts
+RUN npm ci --ignore-scripts --no-audit --no-fund
+COPY scripts scripts
+RUN node scripts/build.mjs --image /opt/built
 
 FROM ${BASE_IMAGE}
 RUN command -v nft >/dev/null && command -v ip >/dev/null && command -v conntrack >/dev/null && command -v iptables >/dev/null && command -v nsenter >/dev/null && command -v flock >/dev/null && command -v haproxy >/dev/null \
   || (apt-get update && apt-get install -y --no-install-recommends nftables iproute2 conntrack iptables util-linux haproxy restic openssh-client ca-certificates && rm -rf /var/lib/apt/lists/*)
 WORKDIR /opt/berth
-COPY package.json package-lock.json ./
-COPY packages packages
-RUN npm ci --omit=dev --omit=optional --no-audit --no-fund
-COPY --from=dashboard /opt/berth/packages/dashboard/lib packages/dashboard/lib
-COPY berth LICENSE ./
-# Loading the sources once fills the compile cache for every container of this image.
+COPY --from=build /opt/built ./
+# Loading the bundle once fills the compile cache for every container of this image.
 RUN ln -s /opt/berth/berth /usr/local/bin/berth && berth server --help >/dev/null && berth agent --help >/dev/null
 # The commit for "berth version". "berth upgrade" skips containers, because they are replaced with a new image.
 ARG BERTH_COMMIT=unknown

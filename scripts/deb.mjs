@@ -123,7 +123,7 @@ try {
   process.stdout.write(`${file}\n`);
 } finally {
   // Remove the build output, as `postpack` does.
-  for (const path of [tree, ...globSync(['packages/*/lib', 'packages/node_modules'], { cwd: root })])
+  for (const path of [tree, ...globSync(['packages/*/lib', 'packages/node_modules', 'third-party*'], { cwd: root })])
     rmSync(resolve(root, path), { recursive: true, force: true });
 }
 

@@ -1,19 +1,11 @@
 // Requires: dpkg-deb
 
-import {
-  existsSync,
-  mkdirSync,
-  mkdtempSync,
-  readdirSync,
-  readFileSync,
-  realpathSync,
-  rmSync,
-  writeFileSync,
-} from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { run } from '../system/support/command.ts';
+import { bundleChecks } from './bundle-checks.ts';
 import { copyCheckout } from './checkout-copy.ts';
 
 const directory = mkdtempSync(join(tmpdir(), 'berth-deb-'));
@@ -143,26 +135,5 @@ test('the package contains systemd units that do not start until they are config
   expect(existsSync(join(root, 'etc'))).toBe(false);
 });
 
-// This test comes last, because it removes the files.
-test('a running process loads modules and starts threads after its files have been removed', async () => {
-  const home = dirname(realpathSync(join(root, 'usr/bin/berth')));
-  const program = `
-    const packages = ${JSON.stringify(join(home, 'packages/'))};
-    const load = (path) => import(packages + path);
-    const [world, server] = [await load('world/lib/index.js'), await load('control-plane/lib/index.js')];
-    await load('node-agent/lib/index.js');
-    await load('cli/lib/services.js');
-    await load('node-agent/lib/index.js');
-    (await import('node:fs')).rmSync(packages, { recursive: true });
-    console.log(await server.createCertificateRequest(await server.generateKeyPair(), 'a'));
-    const thread = world.workerOnDemand(world.loadAllOnDemand().find(({ href }) => href.includes('body')))({ execArgv: [] });
-    const dns = world.workerOnDemand(world.loadAllOnDemand().find(({ href }) => href.includes('public-dns')))({ execArgv: [] });
-    dns.postMessage({ addresses: [], changes: [['c', { kind: 'challenge', name: 'a', value: 'by the name server' }]] });
-    dns.on('message', ({ challenges }) => dns.terminate() && console.log(challenges));
-    thread.postMessage({ id: 1, format: 'yaml', bytes: new TextEncoder().encode('parsed: by the thread') });
-    thread.on('message', ({ text }) => thread.terminate() && console.log(JSON.stringify(text)));`;
-  const output = await run(process.execPath, ['--input-type=module', '--eval', program]);
-  expect(output).toContain('BEGIN CERTIFICATE REQUEST');
-  expect(output).toContain('by the thread');
-  expect(output).toContain('by the name server');
-});
+// These come last, because they remove the files.
+bundleChecks(join(root, 'usr/lib/berth'));

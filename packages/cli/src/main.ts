@@ -1,8 +1,13 @@
 import { enableCompileCache } from 'node:module';
 
 // Enable the compile cache before loading anything else. Worker threads and child processes inherit the variable.
-process.env['NODE_COMPILE_CACHE'] ??= new URL('../../../node_modules/.cache/berth', import.meta.url).pathname;
-enableCompileCache(process.env['NODE_COMPILE_CACHE']);
+if (!process.env['NODE_COMPILE_CACHE']) {
+  const directory = (await import('./compile-cache-directory.ts')).compileCacheDirectory();
+  if (directory !== undefined) {
+    process.env['NODE_COMPILE_CACHE'] = directory;
+    enableCompileCache(directory);
+  }
+}
 
 (await import('@berth/world')).speedUpImports();
 const args = process.argv.slice(2);

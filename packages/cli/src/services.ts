@@ -1,4 +1,4 @@
-import { messageOf, onDemand, raisePriority } from '@berth/world';
+import { keepBundleOpen, messageOf, onDemand, raisePriority } from '@berth/world';
 
 const rehearsal = onDemand<typeof import('@berth/rehearsal')>(import.meta.url, '@berth/rehearsal');
 
@@ -10,6 +10,7 @@ export async function runService([role, ...args]: readonly string[]): Promise<bo
   if ((role !== 'server' && role !== 'agent') || args[0] === 'install') return false;
   // First, because loading the modules also takes long on a busy machine.
   raisePriority();
+  keepBundleOpen();
   // Exit quietly when the reader closes the pipe, as in `berth server --help | head`.
   process.stdout.on('error', (error: NodeJS.ErrnoException) => process.exit(error.code === 'EPIPE' ? 0 : 1));
   try {

@@ -37,7 +37,8 @@ for (const font of [
   '@fontsource-variable/atkinson-hyperlegible-mono',
 ]) {
   const licence = await readFile(new URL('LICENSE', import.meta.resolve(font)), 'utf8');
-  await appendFile(join(fresh, licencesName), `\n## ${font}\n\n${licence}`);
+  const { license, version } = JSON.parse(await readFile(new URL('package.json', import.meta.resolve(font)), 'utf8'));
+  await appendFile(join(fresh, licencesName), `\n## ${font} - ${version} (${license})\n\n${licence}`);
 }
 await chmod(fresh, 0o755);
 await writeFile(join(fresh, stampName), stamp);

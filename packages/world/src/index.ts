@@ -7,7 +7,14 @@ export { type CountedTimers, countedTimers } from './counted-timers.ts';
 export { EventQueue } from './event-queue.ts';
 export { jitteredDelayMs } from './jitter.ts';
 export { messageOf } from './message-of.ts';
-export { fastImportsFlag, loadAllOnDemand, onDemand, speedUpImports, workerOnDemand } from './module-loading.ts';
+export {
+  fastImportsFlag,
+  isBundled,
+  keepBundleOpen,
+  onDemand,
+  speedUpImports,
+  workerOnDemand,
+} from './module-loading.ts';
 export { collectProcessMetrics } from './process-metrics.ts';
 export { lowerPriority, normalPriority, raiseDaemonPriority, raisedPriority, raisePriority } from './raise-priority.ts';
 export type { Random } from './random.ts';

@@ -24,39 +24,24 @@ export function resolveDirectly(root: string): ModuleHooks {
   });
 }
 
-/**
- * The first part of a module archive, after its length in four bytes. The sources follow it. Paths are relative to
- * `packages/`. `scripts/archive-modules.mjs` writes the file.
- */
-interface ArchiveIndex {
-  /** By `import` or `require`, the importing module's directory and the specifier, separated by spaces. */
-  readonly paths: Readonly<Record<string, string>>;
-  readonly modules: Readonly<Record<string, readonly [format: string, offset: number, length: number]>>;
-}
+/** File descriptors by URL. */
+export type OpenFiles = Readonly<Record<string, number>>;
 
-/** Loads modules from the open archive of a built package instead of from their files. */
-export function readFromArchive(root: string, descriptor: number): ModuleHooks {
-  const read = (position: number, length: number): Buffer => {
-    const bytes = Buffer.allocUnsafe(length);
-    if (process.getBuiltinModule('node:fs').readSync(descriptor, bytes, 0, length, position) === length) return bytes;
-    throw new Error('the module archive of this installation is truncated; install the package again');
-  };
-  const indexBytes = read(0, 4).readUInt32BE();
-  const { modules, paths } = JSON.parse(read(4, indexBytes).toString()) as ArchiveIndex;
-  const pathOf = (url: string): string => (url.startsWith(root) ? url.slice(root.length) : '');
+/** For a package: loads the files of the bundle through their descriptors instead of their paths. */
+export function readOpenFiles(files: OpenFiles): ModuleHooks {
+  const { fstatSync, readSync } = process.getBuiltinModule('node:fs');
   return process.getBuiltinModule('node:module').registerHooks({
     resolve(specifier, context, next) {
-      const directory = pathOf(context.parentURL ?? '').replace(/[^/]*$/, '');
-      const kind = [...context.conditions].includes('require') ? 'require' : 'import';
-      const path = paths[`${kind} ${directory} ${specifier}`] ?? pathOf(specifier);
-      const format = modules[path]?.[0];
-      return format === undefined ? next(specifier, context) : { url: root + path, format, shortCircuit: true };
+      const url = specifier.startsWith('.') ? new URL(specifier, context.parentURL).href : specifier;
+      return files[url] === undefined ? next(specifier, context) : { url, format: 'module', shortCircuit: true };
     },
     load(url, context, next) {
-      const entry = modules[pathOf(url)];
-      if (entry === undefined) return next(url, context);
-      const [format, offset, length] = entry;
-      return { format, source: read(4 + indexBytes + offset, length).toString(), shortCircuit: true };
+      const descriptor = files[url];
+      if (descriptor === undefined) return next(url, context);
+      // Threads share the descriptor, so its own position cannot be used.
+      const bytes = Buffer.allocUnsafe(fstatSync(descriptor).size);
+      const source = bytes.toString('utf8', 0, readSync(descriptor, bytes, 0, bytes.length, 0));
+      return { format: 'module', source, shortCircuit: true };
     },
   });
 }

@@ -1,27 +1,26 @@
-import { existsSync, openSync } from 'node:fs';
+import { openSync, readFileSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { getEnvironmentData, setEnvironmentData, Worker, type WorkerOptions } from 'node:worker_threads';
-import { readFromArchive, resolveDirectly } from './module-hooks.ts';
+import { type OpenFiles, readOpenFiles, resolveDirectly } from './module-hooks.ts';
 
 const root = new URL('../../', import.meta.url).href;
 
+/** A package runs a bundle (`scripts/bundle.mjs`); a checkout runs its sources. */
+export const isBundled: boolean = import.meta.url.endsWith('.js');
+
+const openFilesKey = 'berth bundle files';
+const openFiles = (): OpenFiles => (getEnvironmentData(openFilesKey) ?? {}) as OpenFiles;
+
 /**
- * A package manager replaces the files of a running process. A built package therefore has a copy of its modules in one
- * file, which stays readable because it is opened at the start. A checkout has none.
+ * Opens the files of the bundle that `onDemand` and `workerOnDemand` may need later. They then stay readable when a
+ * package manager replaces or removes the files of the running process.
  */
-const archive = openArchive();
-
-function openArchive(): number | undefined {
-  const key = 'berth module archive';
-  const file = new URL('modules.archive', import.meta.url);
-  const descriptor = getEnvironmentData(key) ?? (existsSync(file) ? openSync(file, 'r') : undefined);
-  if (typeof descriptor !== 'number') return undefined;
-  setEnvironmentData(key, descriptor);
-  return descriptor;
+export function keepBundleOpen(): void {
+  if (!isBundled) return;
+  const paths = JSON.parse(readFileSync(new URL('on-demand.json', import.meta.url), 'utf8')) as readonly string[];
+  const urls = paths.map((path) => new URL(path, root));
+  setEnvironmentData(openFilesKey, Object.fromEntries(urls.map((url) => [url.href, openSync(url, 'r')])));
 }
-
-const modules: (() => unknown)[] = [];
-const workers: URL[] = [];
 
 let resolvesDirectly = false;
 
@@ -39,37 +38,33 @@ function moduleUrl(code: string): URL {
 }
 
 /**
- * Returns a function that loads a module at its first call, synchronously and from the build that is running. Call this
- * at the top level of a module, so that the build finds it. Code that runs in a simulation must not load modules.
+ * Returns a function that loads a module at its first call, synchronously and from the build that is running. The
+ * arguments must be `import.meta.url` and a string literal, or the build fails. Code that runs in a simulation must not
+ * load modules.
  */
 export function onDemand<Module>(parentUrl: string, specifier: string): () => Module {
   let loaded: Module | undefined;
   const load = (): Module => {
-    const hooks = archive === undefined ? undefined : readFromArchive(root, archive);
+    const hooks = isBundled ? readOpenFiles(openFiles()) : undefined;
     try {
       return createRequire(parentUrl)(specifier) as Module;
     } finally {
       hooks?.deregister();
     }
   };
-  const get = (): Module => (loaded ??= load());
-  modules.push(get);
-  return get;
+  return () => (loaded ??= load());
 }
 
-/** Like `onDemand`, for the main module of worker threads. Each call of the result starts a thread. */
+/**
+ * Like `onDemand`, for the main module of worker threads. Each call of the result starts a thread. The argument must be
+ * `new URL` of a string literal and `import.meta.url`.
+ */
 export function workerOnDemand(url: URL): (options: WorkerOptions) => Worker {
-  workers.push(url);
-  const hooks = archive === undefined ? resolveDirectly : readFromArchive;
-  const code = `const hooks = (${hooks})(${JSON.stringify(root)}, ${archive});
+  return (options) => {
+    const [hooks, argument] = isBundled ? [readOpenFiles, openFiles()] : [resolveDirectly, root];
+    const code = `const hooks = (${hooks})(${JSON.stringify(argument)});
 await import(${JSON.stringify(url)});
 hooks.deregister();`;
-  return (options) => new Worker(moduleUrl(code), options);
-}
-
-/** Loads every module that has been declared with `onDemand`, and returns the main modules of the worker threads. */
-export function loadAllOnDemand(): readonly URL[] {
-  // A module may declare further ones, which the loop reaches too.
-  for (const load of modules) load();
-  return workers;
+    return new Worker(moduleUrl(code), options);
+  };
 }

@@ -97,7 +97,8 @@ async function copyInstallation(
 ): Promise<void> {
   const advice = `Pass the package of ${local.version} with --package FILE; "npm run deb" builds it`;
   if (program !== '') throw new Error(`${host.destination} has berth ${version} in ${program}. ${advice}`);
-  if (local.directory === undefined) throw new Error(`a checkout cannot be copied to ${host.destination}. ${advice}`);
+  if (local.directory === undefined)
+    throw new Error(`a checkout or a container image cannot be copied to ${host.destination}. ${advice}`);
   if (architecture !== process.arch || process.platform !== 'linux')
     throw new Error(
       `${host.destination} needs linux/${architecture}, but this installation is for ${process.platform}/${process.arch}. ${advice}`,

@@ -1,4 +1,5 @@
 import { createRequire, Module } from 'node:module';
+import { isBundled, onDemand } from '@berth/world';
 import type Docker from 'dockerode';
 
 const require = createRequire(import.meta.url);
@@ -14,8 +15,11 @@ function defer(path: string): void {
   require.cache[path] = placeholder;
 }
 
-// dockerode loads an SSH client and a compiler of protocol buffers for BuildKit. An agent uses neither.
-defer(require.resolve('dockerode/lib/session.js'));
-defer(createRequire(require.resolve('dockerode')).resolve('docker-modem/lib/ssh.js'));
+// dockerode loads an SSH client and a compiler of protocol buffers for BuildKit. Berth uses neither, and the bundle
+// contains neither.
+if (!isBundled) {
+  defer(require.resolve('dockerode/lib/session.js'));
+  defer(createRequire(require.resolve('dockerode')).resolve('docker-modem/lib/ssh.js'));
+}
 
-export const Dockerode: typeof Docker = require('dockerode');
+export const Dockerode: typeof Docker = onDemand<typeof Docker>(import.meta.url, 'dockerode')();
