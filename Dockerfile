@@ -6,9 +6,11 @@ FROM ${BASE_IMAGE} AS build
 WORKDIR /opt/berth
 COPY package.json package-lock.json tsconfig.json berth LICENSE ./
 COPY packages packages
-RUN npm ci --ignore-scripts --no-audit --no-fund
 COPY scripts scripts
-RUN node scripts/build.mjs --image /opt/built
+# The optional dependencies of the command are Node.js, which the base image has. The dashboard's Vite brings rolldown.
+RUN npm pkg delete optionalDependencies --workspace packages/cli \
+  && npm ci --workspace packages/cli --workspace packages/dashboard --ignore-scripts --no-audit --no-fund \
+  && node scripts/build.mjs --image /opt/built && rm -rf node_modules /root/.npm
 
 FROM ${BASE_IMAGE}
 RUN command -v nft >/dev/null && command -v ip >/dev/null && command -v conntrack >/dev/null && command -v iptables >/dev/null && command -v nsenter >/dev/null && command -v flock >/dev/null && command -v haproxy >/dev/null \
