@@ -62,7 +62,12 @@ const deployment = (replicas: number) =>
   webDeployment({
     name: 'web',
     replicas,
-    spec: { topologySpreadConstraints: [spreadOver('kubernetes.io/hostname', 'web')] },
+    // After a reboot, the machine that returns first would otherwise get all pods.
+    spec: {
+      topologySpreadConstraints: [
+        { ...spreadOver('kubernetes.io/hostname', 'web'), whenUnsatisfiable: 'DoNotSchedule' },
+      ],
+    },
   });
 const service = {
   ...{ apiVersion: 'v1', kind: 'Service', metadata: { name: 'web' } },
