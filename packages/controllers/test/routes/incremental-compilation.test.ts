@@ -1,5 +1,5 @@
 import { gatewayResources, type Kind, PersistentMap } from '@berth/api';
-import { randomCases } from '@berth/testing';
+import { FakeWorld, randomCases } from '@berth/testing';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { proxyProvider } from '../../../control-plane/src/ingress/proxy-provider.ts';
@@ -166,7 +166,7 @@ class Server {
       return index;
     };
     this.view = { of } as unknown as RouteView;
-    const context = { cache: this.view, world: { timers: { after: () => undefined } } } as unknown as SectionContext;
+    const context = { cache: this.view, world: new FakeWorld() } as unknown as SectionContext;
     this.#feed = new SectionFeed(provider, context, () => undefined);
   }
 
