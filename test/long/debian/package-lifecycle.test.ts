@@ -2,7 +2,7 @@
 
 import { chmodSync, copyFileSync, mkdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Pod } from '@berth/api';
+import type { HealthResponse, Pod } from '@berth/api';
 import { temporaryDirectory } from '@berth/testing';
 import { afterAll, beforeAll, beforeEach, expect, onTestFailed, test } from 'vitest';
 import { buildFile } from '../../../packages/upgrade/src/build.ts';
@@ -205,11 +205,14 @@ test('after a reboot of all machines, the Ingress answers again and no unit has 
     "systemctl show -p ControlGroup -p CPUWeight berth-server berth-agent 'berth-ingress-*'",
   );
   expect(units.match(/^ControlGroup=\/berth-[^/\n]+\nCPUWeight=500$/gm), units).toHaveLength(3);
+  // The machines share this kernel. If it has bound the controllers to cgroup v1, they have none, and must say so.
+  const hasControllers = (await first.shell('cat /sys/fs/cgroup/cgroup.controllers')).includes('memory');
+  const expected = hasControllers ? [] : machines.map(() => 'CgroupControllersMissing');
   await until({
-    what: 'the cluster is healthy',
+    what: `the cluster has the problems [${expected}]`,
     withinMs,
-    poll: () => first.shell('berth status'),
-    condition: Boolean,
+    poll: async () => (JSON.parse(await first.shell('berth status -o json || true')) as HealthResponse).problems,
+    condition: (problems) => `${problems.map(({ message }) => message.split(':')[0])}` === `${expected}`,
   });
 });
 
