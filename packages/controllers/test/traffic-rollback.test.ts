@@ -47,3 +47,17 @@ test.each([
   running.pass(80);
   expect(condition(running.at('web'), 'RolledBack')?.reason).toBe(reason);
 });
+
+test.each(['Deployment', 'StatefulSet', 'DaemonSet'] as const)(
+  'a %s whose first requests come long after a new pod became ready is rolled back soon after they fail',
+  (kind) => {
+    const running = new RunningWorkloads(kind);
+    running.create('web', { annotations: { 'berth.dev/auto-rollback': '2m' } });
+    running.pass(120);
+    running.release('web', 'v2');
+    running.pass(60);
+    running.traffic = (pod) => traffic(20, imageOf(pod) === 'v2' ? 20 : 0);
+    running.pass(10);
+    expect(condition(running.at('web'), 'RolledBack')?.reason).toBe('RequestErrors');
+  },
+);

@@ -28,6 +28,8 @@ export const notEvaluated: Verdict = { kind: 'open', recheckInMs: undefined };
 
 /** Probe latencies and traffic figures do not pass through the store and trigger no watch, so they are polled. */
 const suspectPollMs = 2_000;
+/** The first requests can come at any time. Proxies and agents report at this interval. */
+const quietPollMs = 5_000;
 
 interface ReplicaSummary {
   /** The replicas whose health is meaningful. */
@@ -66,7 +68,8 @@ export function evaluateRollout(rollout: RolloutSample, view: View, now: Now): V
   const replicas = { ...rollout, fresh: fresh.evaluated, old: old.evaluated };
   const { failure, hasTraffic } = compareTraffic(replicas, rollout.limits.monitorMs, view, now);
   if (failure !== undefined) return { kind: 'failed', ...failure };
-  const recheckInMs = hasTraffic ? Math.min(suspectPollMs, fresh.recheckInMs ?? suspectPollMs) : fresh.recheckInMs;
+  const pollMs = hasTraffic ? suspectPollMs : quietPollMs;
+  const recheckInMs = Math.min(pollMs, fresh.recheckInMs ?? pollMs);
   const slowness = slownessOf(replicas, rollout.limits.monitorMs, view, now);
   if (slowness === undefined) return { kind: 'open', recheckInMs };
   return slowness.isSure
