@@ -1,16 +1,11 @@
 import { onSharedTick, type Timers } from '@berth/world';
 import type { Watcher } from './watcher.ts';
 
-interface Beat {
-  readonly watchers: Set<Watcher>;
-  readonly timer: Disposable;
-}
-
-/** One timer per distinct interval, however many watchers share it. */
+/** Calls `bookmark` for each watcher at its interval. The watchers share their timers. */
 export class BookmarkClock {
   readonly #timers: Timers;
   readonly #bookmark: (watcher: Watcher) => void;
-  readonly #beats = new Map<number, Beat>();
+  readonly #ticks = new Map<Watcher, Disposable>();
 
   constructor(timers: Timers, bookmark: (watcher: Watcher) => void) {
     this.#timers = timers;
@@ -18,29 +13,18 @@ export class BookmarkClock {
   }
 
   add(watcher: Watcher, intervalMs: number): void {
-    const beat = this.#beats.get(intervalMs);
-    if (beat !== undefined) {
-      beat.watchers.add(watcher);
-      return;
-    }
-    const watchers = new Set([watcher]);
-    const timer = onSharedTick(this.#timers, intervalMs, () => {
-      for (const each of watchers) this.#bookmark(each);
-    });
-    this.#beats.set(intervalMs, { watchers, timer });
+    this.#ticks.set(
+      watcher,
+      onSharedTick(this.#timers, intervalMs, () => this.#bookmark(watcher)),
+    );
   }
 
   delete(watcher: Watcher): void {
-    for (const [intervalMs, beat] of this.#beats) {
-      if (!beat.watchers.delete(watcher)) continue;
-      if (beat.watchers.size > 0) return;
-      beat.timer[Symbol.dispose]();
-      this.#beats.delete(intervalMs);
-    }
+    this.#ticks.get(watcher)?.[Symbol.dispose]();
+    this.#ticks.delete(watcher);
   }
 
   close(): void {
-    for (const beat of this.#beats.values()) beat.timer[Symbol.dispose]();
-    this.#beats.clear();
+    for (const watcher of this.#ticks.keys()) this.delete(watcher);
   }
 }
