@@ -22,6 +22,7 @@ export type { SpdyStream } from './streams/spdy-stream.ts';
 export {
   endpointChanges,
   endpointOrder,
+  entryKey,
   listChanges,
   routeOrder,
   withEndpointChanges,

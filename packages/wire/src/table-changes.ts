@@ -24,6 +24,11 @@ export const routeOrder: ListOrder<NodeRoute> = {
   compare: (left, right) => compareText(left.nodeName, right.nodeName),
 };
 
+/** How differences name a Service. */
+export function entryKey({ name, namespace }: ServiceEntry): string {
+  return `${namespace}/${name}`;
+}
+
 /** Undefined if `withListChanges` could not reproduce `after`, because a list has an item twice or is not in order. */
 export function listChanges<Item>(
   order: ListOrder<Item>,
@@ -62,7 +67,7 @@ export function endpointChanges(before: ServiceEntry, after: ServiceEntry): Endp
     const changes = listChanges(endpointOrder, before.ports[portIndex]?.endpoints ?? [], endpoints);
     if (changes === undefined) return undefined;
     if (changes.changed.length + changes.removed.length > 0)
-      all.push({ service: `${after.namespace}/${after.name}`, portIndex, ...changes });
+      all.push({ service: entryKey(after), portIndex, ...changes });
   }
   return all;
 }

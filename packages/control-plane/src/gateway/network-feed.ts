@@ -2,12 +2,12 @@ import { isDeepStrictEqual } from 'node:util';
 import { type ApiObject, isPodReady, type Node, type Pod, resources, type Stored } from '@berth/api';
 import { nodesForClients, wasReadyWhenDisconnected } from '@berth/controllers';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
-import type { agentV1 } from '@berth/wire';
+import { type agentV1, entryKey } from '@berth/wire';
 import type { World } from '@berth/world';
 import { PacedAnnouncer } from '../sections/paced-announcer.ts';
 import { clusterDnsKey } from './dns-settings.ts';
 import { networkTable, nodeRoute, objectKey, privateAddresses, serviceNameLabel } from './network-table.ts';
-import { type DifferenceDetail, entryKey, tableDifference } from './table-difference.ts';
+import { type DifferenceDetail, tableDifference } from './table-difference.ts';
 
 const { configMaps, endpointSlices, nodes, pods, services } = resources;
 

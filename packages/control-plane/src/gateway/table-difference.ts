@@ -1,4 +1,4 @@
-import { type agentV1, endpointChanges, listChanges, routeOrder } from '@berth/wire';
+import { type agentV1, endpointChanges, entryKey, listChanges, routeOrder } from '@berth/wire';
 
 /** What a difference replaces: whole Services and all routes, or single endpoints and routes. */
 export type DifferenceDetail = 'services' | 'items';
@@ -29,8 +29,4 @@ export function tableDifference(
     routes: keepsRoutes ? [] : after.routes,
     difference: { removedServices: [...replaced.keys()], keepsRoutes, ...(detail === 'items' && { items }) },
   };
-}
-
-export function entryKey({ name, namespace }: agentV1.ServiceEntry): string {
-  return `${namespace}/${name}`;
 }

@@ -1,4 +1,4 @@
-import { type agentV1, routeOrder, withEndpointChanges, withListChanges } from '@berth/wire';
+import { type agentV1, entryKey, routeOrder, withEndpointChanges, withListChanges } from '@berth/wire';
 
 /** The complete table that a message describes. `before` is the previous table of the same session. */
 export function completeTable(
@@ -7,7 +7,7 @@ export function completeTable(
 ): agentV1.NetworkTable {
   if (difference === undefined) return received;
   if (before === undefined) throw new Error('the server sent a difference before a complete network table');
-  const services = new Map([...before.services, ...received.services].map((entry) => [keyOf(entry), entry]));
+  const services = new Map([...before.services, ...received.services].map((entry) => [entryKey(entry), entry]));
   for (const key of difference.removedServices) services.delete(key);
   const { endpoints = [], routes: changed = [], removedRoutes: removed = [] } = difference.items ?? {};
   for (const changes of endpoints) {
@@ -20,8 +20,4 @@ export function completeTable(
     services: [...services].sort(([left], [right]) => (left < right ? -1 : 1)).map(([, entry]) => entry),
     routes: difference.keepsRoutes ? withListChanges(routeOrder, before.routes, { changed, removed }) : received.routes,
   };
-}
-
-function keyOf({ name, namespace }: agentV1.ServiceEntry): string {
-  return `${namespace}/${name}`;
 }
