@@ -2,10 +2,7 @@ import type { World } from '@berth/world';
 
 /** A burst of changes, such as the slices of a rolling update, becomes one update. */
 const coalesceMs = 20;
-/**
- * Sending an update and receiving its confirmation takes about a fifth of this for each session. Continuous changes
- * therefore take about a fifth of the thread, however many sessions a server has.
- */
+/** An update costs one message and one confirmation for each session, so the gap grows with their number. */
 const gapMsPerSession = 0.5;
 /** A barrier can wait for two gaps, and must pass well within its timeout. */
 const gapMsMax = 1_500;
