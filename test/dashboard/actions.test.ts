@@ -101,11 +101,17 @@ test('a drain waits for a disruption budget and can be stopped, and deleting a c
   await press(page, 'Delete');
   await shows(page, 'Only this node has the data of 1 snapshot.');
   await page.getByRole('textbox', { name: 'Type spare to confirm' }).fill('spare');
+  const left = Promise.withResolvers<void>();
+  await page.route('**/api/v1/nodes/spare', (route) => left.promise.then(() => route.continue()));
   await press(page, 'Delete');
-  await expect.poll(() => get('/api/v1/nodes/spare').catch(() => 'gone')).toBe('gone');
 
+  // The end of the deletion must not take the user away from the next page.
   await goTo(page, '#/resources/persistentvolumeclaims/shop/data-db-0');
   await page.getByRole('heading', { name: /^data-db-0/ }).waitFor();
+  const deleted = page.waitForEvent('requestfinished', (request) => request.method() === 'DELETE');
+  left.resolve();
+  await deleted;
+  await expect(get('/api/v1/nodes/spare')).rejects.toThrow('404');
   await press(page, 'Delete');
   await shows(page, /Deletes the data of the claim data-db-0 .*reclaim policy of its volume is Delete/);
   await shows(page, 'Used by 1 pod.');

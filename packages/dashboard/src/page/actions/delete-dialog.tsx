@@ -21,6 +21,7 @@ export function DeleteDialog({ kind, object, onClose, routing }: ActionDialogPro
   const losesData =
     check.kind === 'failed' || (check.kind === 'done' && check.value.some(({ isDataLoss }) => isDataLoss));
   const remove = async (): Promise<void> => {
+    const address = location.hash;
     const body = { preconditions: { uid }, propagationPolicy: 'Background' };
     await apiRequest(objectPath(kind, namespace, name), { method: 'DELETE', body }).catch((error: unknown) => {
       if (error instanceof ApiError && error.code === 409 && /uid/i.test(error.message))
@@ -29,7 +30,9 @@ export function DeleteDialog({ kind, object, onClose, routing }: ActionDialogPro
     });
     onClose();
     const { chosen, view } = routing.route;
-    if (chosen.includes(name)) routing.go({ chosen: view === 'resources' ? [kind.id] : [] });
+    // The user can have opened another page while the request was pending.
+    if (chosen.includes(name) && location.hash === address)
+      routing.go({ chosen: view === 'resources' ? [kind.id] : [] });
   };
   return (
     <Dialog title={`Delete ${kind.kind} ${name}`} onClose={onClose}>
