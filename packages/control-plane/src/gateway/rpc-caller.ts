@@ -1,4 +1,5 @@
 import { X509Certificate } from 'node:crypto';
+import type { PeerCertificate } from 'node:tls';
 import type { ServerDuplexStream, ServerUnaryCall, status } from '@grpc/grpc-js';
 import { type Identity, identityOf, requesterOf } from '../pki/identity.ts';
 import { certifiedKeyHash, issuedMsOf } from '../pki/x509.ts';
@@ -15,6 +16,9 @@ export interface RpcCaller {
 type AnyCall<In, Out> = ServerDuplexStream<In, Out> | ServerUnaryCall<In, Out>;
 
 const assignedCallers = new WeakMap<object, RpcCaller>();
+/** The other servers call many times a second, and parsing a certificate costs more than most calls. */
+const serverCallers: RpcCaller[] = [];
+const serverCallersMax = 8;
 
 /** Sets the caller of a call that did not arrive over TLS, as in the cluster simulation. */
 export function assignCaller(call: object, caller: RpcCaller): void {
@@ -26,6 +30,15 @@ export function callerOf<In, Out>(call: AnyCall<In, Out>): RpcCaller | undefined
   if (assigned !== undefined) return assigned;
   const certificate = call.getAuthContext().sslPeerCertificate;
   if (certificate?.raw === undefined) return undefined;
+  const caller = serverCallers.find((known) => known.certificate.equals(certificate.raw)) ?? parseCaller(certificate);
+  if (caller === undefined) return undefined;
+  if (caller.identity.kind === 'server' && !serverCallers.includes(caller))
+    serverCallers.length = Math.min(serverCallersMax, serverCallers.unshift(caller));
+  assignCaller(call, caller);
+  return caller;
+}
+
+function parseCaller(certificate: PeerCertificate): RpcCaller | undefined {
   const requester = requesterOf(certificate);
   const identity = requester === undefined ? undefined : identityOf(requester);
   if (identity === undefined) return undefined;

@@ -27,6 +27,8 @@ export class ClusterTrust {
   readonly #world: World;
   readonly #directory: string;
   readonly #listeners = new Set<Listener>();
+  /** The CAs against which a certificate was verified. Every open stream is checked again whenever a node joins. */
+  readonly #verified = new WeakMap<Buffer, string>();
   #present: Issuer;
   #next: Issuer | undefined;
   #phase: Exclude<RotationPhase, 'ended'> | undefined;
@@ -82,7 +84,12 @@ export class ClusterTrust {
 
   /** Whether a certificate (DER or PEM) was signed by a trusted CA. */
   trusts(certificate: Buffer | string): boolean {
-    return isSignedBy(certificate, this.trusted);
+    const { trusted } = this;
+    if (typeof certificate === 'string') return isSignedBy(certificate, trusted);
+    if (this.#verified.get(certificate) === trusted) return true;
+    if (!isSignedBy(certificate, trusted)) return false;
+    this.#verified.set(certificate, trusted);
+    return true;
   }
 
   /** Listeners are awaited before the server reports that it has reached a phase. */
