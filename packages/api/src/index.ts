@@ -931,6 +931,7 @@ export { validateFields } from './schema/field-validation.ts';
 export { type Int64, int64Of, parseExactJson, secondsToMs } from './schema/int64.ts';
 export type { Draft, Message } from './schema/message.ts';
 export { type Decoded, type DecodeError, structuralDecode } from './schema/structural-decode.ts';
+export { MergedMap } from './section/merged-map.ts';
 export { bucketOf, PersistentMap } from './section/persistent-map.ts';
 export { type Section, type SectionEntries, sectionReportBytesMax } from './section/section.ts';
 export {

@@ -1,5 +1,6 @@
 import type { LabelSelector } from '../meta/v1/label-selector.ts';
 import type { IPBlock, NetworkPolicy, NetworkPolicyPeer, NetworkPolicyPort } from '../networking/v1/network-policy.ts';
+import { MergedMap } from '../section/merged-map.ts';
 import {
   type LabelRequirements,
   type Labels,
@@ -57,19 +58,21 @@ interface PeerQuery {
 interface PeerGroup {
   /** A member matches any of them. */
   readonly queries: readonly PeerQuery[];
-  /** By the number of the named port, or under 0 if the query names none. */
-  readonly members: ReadonlyMap<number, { readonly group: string; readonly entries: readonly PeersPair[] }>;
+  /** The name of the group, by the number of the named port, or under 0 if the query names none. */
+  readonly names: ReadonlyMap<number, string>;
+  /** All sections that use the group share this map. */
+  readonly entries: ReadonlyMap<string, PolicyPeersEntry>;
   /** The nodes whose sections have used it. */
   readonly nodes: Set<string>;
 }
 
-type PeersPair = readonly [key: string, entry: PolicyPeersEntry];
-
+/** The part of a section that depends on the node's own pods. */
 interface SectionDraft {
-  readonly nodeName: string;
   readonly entries: Map<string, PolicySectionEntry>;
-  /** The groups whose entries are already in the section. */
-  readonly groups: Set<string>;
+  /** The queries of the groups that the section uses, by the key of the group. */
+  readonly groups: Map<string, readonly PeerQuery[]>;
+  /** Its rules contain the port numbers of peers. */
+  readsPeerPorts: boolean;
   /** By namespace: the copies of policies for pods that give different numbers to their port names. */
   readonly variants: Map<string, PolicyBudget>;
 }
@@ -81,6 +84,7 @@ interface SectionDraft {
 export class PolicyResolver {
   readonly #cluster: PolicyCluster;
   readonly #groups = new Map<string, PeerGroup>();
+  readonly #drafts = new Map<string, SectionDraft>();
   readonly #policies = new Map<string, readonly SelectingPolicy[]>();
   readonly #proxyRules = new Map<NetworkPolicy, readonly ResolvedRule[]>();
   #proxies: ProxyPeers | undefined;
@@ -92,6 +96,7 @@ export class PolicyResolver {
   /** Call with the states of a pod before and after a change. Returns the nodes whose sections may have changed. */
   podChanged(states: readonly PolicyPod[]): ReadonlySet<string> {
     const affected = new Set(states.map(({ nodeName }) => nodeName));
+    for (const nodeName of affected) this.#drafts.delete(nodeName);
     for (const [key, { nodes, queries }] of this.#groups) {
       if (
         !states.some((pod) =>
@@ -106,8 +111,20 @@ export class PolicyResolver {
   }
 
   sectionOf(nodeName: string): PolicySection {
-    const draft: SectionDraft = { nodeName, entries: new Map(), groups: new Set(), variants: new Map() };
-    if (this.#cluster.policies().length === 0) return draft.entries;
+    if (this.#cluster.policies().length === 0) return new Map();
+    const draft = this.#drafts.get(nodeName) ?? this.#draftOf(nodeName);
+    if (!draft.readsPeerPorts) this.#drafts.set(nodeName, draft);
+    const parts = new Map<string, PolicySection>([['', draft.entries]]);
+    for (const [key, queries] of draft.groups) {
+      const { entries, nodes } = this.#groupOf(key, queries);
+      nodes.add(nodeName);
+      parts.set(key, entries);
+    }
+    return new MergedMap(parts);
+  }
+
+  #draftOf(nodeName: string): SectionDraft {
+    const draft: SectionDraft = { entries: new Map(), groups: new Map(), variants: new Map(), readsPeerPorts: false };
     draft.entries.set('mode', { kind: 'mode', mode: this.#cluster.mode() });
     for (const pod of this.#cluster.podsOn(nodeName)) {
       const selecting = this.#policiesOf(pod.namespace).filter(({ pods }) => matchesLabels(pods, pod.labels));
@@ -121,7 +138,7 @@ export class PolicyResolver {
       });
       draft.entries.set(`pod/${pod.uid}`, { kind: 'pod', uid: pod.uid, address: pod.address, ingress, egress });
     }
-    return draft.entries;
+    return draft;
   }
 
   #policiesOf(namespace: string): readonly SelectingPolicy[] {
@@ -189,7 +206,7 @@ export class PolicyResolver {
   #peersOf(draft: SectionDraft, rule: string, peers: readonly NetworkPolicyPeer[], namespace: string): ResolvedPeer[] {
     const queries = peers.filter(({ ipBlock }) => ipBlock === undefined).map((peer) => queryOf(peer, namespace));
     const groups = queries.length > separateSelectorsMax ? new Map([[rule, queries]]) : Map.groupBy(queries, queryText);
-    for (const [group, own] of groups) this.#addGroup(draft, group, own);
+    for (const [group, own] of groups) draft.groups.set(group, own);
     return [
       ...groups.keys().map((group): ResolvedPeer => ({ kind: 'group', group })),
       ...peers.flatMap(({ ipBlock }): ResolvedPeer[] =>
@@ -206,22 +223,20 @@ export class PolicyResolver {
   ): ResolvedRule[] {
     if (typeof port !== 'string') return [];
     const named = { ...query, port: { name: port, protocol } };
-    const { members } = this.#addGroup(draft, queryText(named), [named]);
-    return [...members]
+    draft.groups.set(queryText(named), [named]);
+    draft.readsPeerPorts = true;
+    const { names } = this.#groupOf(queryText(named), [named]);
+    return [...names]
       .sort(([left], [right]) => left - right)
-      .map(([number, { group }]) => ({
+      .map(([number, group]) => ({
         peers: [{ kind: 'group', group }],
         ports: [{ protocol, first: number, last: number }],
       }));
   }
 
-  #addGroup(draft: SectionDraft, key: string, queries: readonly PeerQuery[]): PeerGroup {
+  #groupOf(key: string, queries: readonly PeerQuery[]): PeerGroup {
     const group = this.#groups.get(key) ?? this.#lookUp(key, queries);
     this.#groups.set(key, group);
-    if (draft.groups.has(key)) return group;
-    draft.groups.add(key);
-    group.nodes.add(draft.nodeName);
-    for (const { entries } of group.members.values()) for (const pair of entries) draft.entries.set(...pair);
     return group;
   }
 
@@ -249,15 +264,16 @@ export class PolicyResolver {
         ? [{ pod, number: 0 }]
         : namedRanges({ port: port.name, protocol: port.protocol }, pod).map(({ first }) => ({ pod, number: first })),
     );
-    const members = [...Map.groupBy(found, ({ number }) => number)].map(([number, withNumber]) => {
+    const [names, entries] = [new Map<number, string>(), new Map<string, PolicyPeersEntry>()];
+    for (const [number, withNumber] of Map.groupBy(found, (member) => member.number)) {
       const group = number === 0 ? key : `${key}=${number}`;
-      const entries = [...Map.groupBy(withNumber, ({ pod }) => pod.nodeName)].map(([nodeName, onNode]): PeersPair => {
+      names.set(number, group);
+      for (const [nodeName, onNode] of Map.groupBy(withNumber, ({ pod }) => pod.nodeName)) {
         const addresses = onNode.map(({ pod }) => pod.address).sort();
-        return [`peers/${nodeName}/${group}`, { kind: 'peers', group, family: 'IPv4', addresses }];
-      });
-      return [number, { group, entries }] as const;
-    });
-    return { queries, members: new Map(members), nodes: new Set() };
+        entries.set(`peers/${nodeName}/${group}`, { kind: 'peers', group, family: 'IPv4', addresses });
+      }
+    }
+    return { queries, names, entries, nodes: new Set() };
   }
 
   #coversNamespace({ namespaces }: PeerQuery, namespace: string): boolean {

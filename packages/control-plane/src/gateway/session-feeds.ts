@@ -1,5 +1,6 @@
 import type { agentV1, sectionV1 } from '@berth/wire';
-import type { SectionFeed, SerializedEntries } from '../sections/section-feed.ts';
+import type { SerializedEntries } from '../sections/entry-difference.ts';
+import type { SectionFeed } from '../sections/section-feed.ts';
 import type { NetworkFeed } from './network-feed.ts';
 import type { Message } from './session-outbox.ts';
 import type { DifferenceDetail } from './table-difference.ts';

@@ -39,7 +39,7 @@ export class PolicyProvider implements SectionProvider<PolicySectionEntry> {
     const { resource } = change;
     if (resource !== networkPolicies.resource && this.#cluster.policies().length === 0) return false;
     if (resource === pods.resource) return this.#podChanged(change);
-    if (!changesAllSections(change)) return false;
+    if (!changesAllSections(change, this.#cache)) return false;
     this.#cluster = new CachedPolicyCluster(this.#cache);
     this.#resolver = new PolicyResolver(this.#cluster);
     this.#sections.clear();
@@ -73,7 +73,7 @@ export class PolicyProvider implements SectionProvider<PolicySectionEntry> {
   }
 }
 
-function changesAllSections({ resource, key, before, after }: ObjectChange): boolean {
+function changesAllSections({ resource, key, before, after }: ObjectChange, cache: ObjectCache): boolean {
   switch (resource) {
     case networkPolicies.resource:
       return true;
@@ -86,7 +86,9 @@ function changesAllSections({ resource, key, before, after }: ObjectChange): boo
         (node as Node | undefined)?.spec.podCIDR,
         node?.metadata.annotations?.[proxyStatusAnnotation] !== undefined,
       ]);
-      return !isDeepStrictEqual(old, now);
+      // The pod CIDR matters only for the addresses of the node's pods and of its proxy, and a new node has neither.
+      const hasAddresses = old?.[1] === true || now?.[1] === true || cache.of(pods).by('node', key).length > 0;
+      return hasAddresses && !isDeepStrictEqual(old, now);
     }
     case resources.services.resource: {
       const [old, now] = [before, after].map((service) => (service as Service | undefined)?.spec.ports);

@@ -1,11 +1,9 @@
-import { PersistentMap, type SectionEntries } from '@berth/api';
+import { MergedMap, PersistentMap, type SectionEntries } from '@berth/api';
 import type { ObjectChange } from '@berth/registry';
 import type { sectionV1 } from '@berth/wire';
+import { entryDifference, type SerializedEntries } from './entry-difference.ts';
 import { PacedAnnouncer } from './paced-announcer.ts';
 import type { OpenSectionProvider, SectionContext, SectionProvider } from './section-provider.ts';
-
-/** A node's entries as JSON, by key. */
-export type SerializedEntries = ReadonlyMap<string, string>;
 
 export interface NodeSection {
   readonly version: number;
@@ -70,9 +68,7 @@ export class SectionFeed implements Disposable {
 
   read(nodeName: string): NodeSection {
     this.#built ??= this.#provider.build();
-    const entries = this.#built(nodeName);
-    const serialized = this.#serialized.get(entries) ?? this.#serialize(entries);
-    this.#serialized.set(entries, serialized);
+    const serialized = this.#textsOf(this.#built(nodeName));
     // The cache announces a change before it advances its own revision.
     return { version: Math.max(this.#changedRevision, this.#context.cache.revision), entries: serialized };
   }
@@ -94,8 +90,16 @@ export class SectionFeed implements Disposable {
     this.#announcer.changed(revision);
   }
 
-  /** Of a persistent map, only the differences from the last one are serialized. */
+  #textsOf(entries: SectionEntries<unknown>): SerializedEntries {
+    const serialized = this.#serialized.get(entries) ?? this.#serialize(entries);
+    this.#serialized.set(entries, serialized);
+    return serialized;
+  }
+
+  /** Of a persistent map, only the differences from the last one are serialized, and of a merged map its new parts. */
   #serialize(entries: SectionEntries<unknown>): SerializedEntries {
+    if (entries instanceof MergedMap)
+      return new MergedMap(new Map(entries.parts.entries().map(([name, part]) => [name, this.#textsOf(part)])));
     if (!(entries instanceof PersistentMap))
       return new Map([...entries].map(([key, entry]) => [key, this.#textOf(entry)]));
     const keys = entries.changedKeys(this.#last.entries);
@@ -126,23 +130,19 @@ export function sectionUpdates(
   if (sent === current) return [];
   const parts: sectionV1.SectionEntry[][] = [[]];
   let length = 0;
-  const changed =
-    sent instanceof PersistentMap && current instanceof PersistentMap ? current.changedKeys(sent) : undefined;
-  for (const key of changed ?? current.keys()) {
-    const json = current.get(key);
-    if (json === undefined || sent?.get(key) === json) continue;
+  const { changed, removedKeys } = entryDifference(sent, current);
+  for (const entry of changed) {
     if (length >= partLength) [parts[parts.length], length] = [[], 0];
-    parts.at(-1)?.push({ key, json });
-    length += json.length;
+    parts.at(-1)?.push(entry);
+    length += entry.json.length;
   }
-  const removedKeys = [...(changed ?? sent?.keys() ?? [])].filter((key) => !current.has(key));
   if (sent !== undefined && length === 0 && removedKeys.length === 0) return [];
   return parts.map((entries, at) => ({
     name,
     version,
     entries,
     complete: sent === undefined && at === 0,
-    removedKeys: at === 0 ? removedKeys : [],
+    removedKeys: at === 0 ? [...removedKeys] : [],
     hasMoreParts: at < parts.length - 1,
   }));
 }

@@ -4,11 +4,8 @@ import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
 import { proxyProvider } from '../../../control-plane/src/ingress/proxy-provider.ts';
 import { publicDnsProvider } from '../../../control-plane/src/public-dns/public-dns-provider.ts';
-import {
-  SectionFeed,
-  type SerializedEntries,
-  sectionUpdates,
-} from '../../../control-plane/src/sections/section-feed.ts';
+import type { SerializedEntries } from '../../../control-plane/src/sections/entry-difference.ts';
+import { SectionFeed, sectionUpdates } from '../../../control-plane/src/sections/section-feed.ts';
 import type { SectionContext } from '../../../control-plane/src/sections/section-provider.ts';
 import { ObjectIndex } from '../../../registry/src/cache/object-index.ts';
 import type { ObjectChange } from '../../../registry/src/index.ts';
