@@ -2,8 +2,8 @@ import type { World } from '@berth/world';
 
 /** A burst of changes, such as the slices of a rolling update, becomes one update. */
 const coalesceMs = 20;
-/** An update costs one message and one confirmation for each session, so the gap grows with their number. */
-const gapMsPerSession = 0.5;
+/** A message and its confirmation take a server about 0.4 ms, so updates take at most about a tenth of its time. */
+const gapMsPerSession = 4;
 /** A barrier can wait for two gaps, and must pass well within its timeout. */
 const gapMsMax = 1_500;
 

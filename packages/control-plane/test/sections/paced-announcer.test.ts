@@ -14,8 +14,8 @@ function open(sessions: number) {
 }
 
 test.each([
-  { sessions: 10, expected: [20, 40, 60] },
-  { sessions: 1_000, expected: [20, 520, 1_020] },
+  { sessions: 5, expected: [20, 40, 60] },
+  { sessions: 125, expected: [20, 520, 1_020] },
   { sessions: 10_000, expected: [20, 1_520, 3_020] },
 ])('continuous changes reach $sessions sessions after $expected ms', async ({ sessions, expected }) => {
   const { announcer, timesMs, world } = open(sessions);
@@ -27,7 +27,7 @@ test.each([
 });
 
 test('a barrier waits for the gap only if it needs a change that has not been announced', async () => {
-  const { announcer, timesMs, world } = open(1_000);
+  const { announcer, timesMs, world } = open(125);
   announcer.changed(5);
   await announcer.announced(5);
   announcer.changed(9);
