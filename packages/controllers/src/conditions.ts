@@ -9,7 +9,9 @@ export function findCondition<C extends ConditionShape>(
   conditions: readonly C[] | undefined,
   type: C['type'],
 ): C | undefined {
-  return conditions?.find((condition) => condition.type === type);
+  // Cached arrays are frozen, and V8 runs `find`, `filter` and `every` several times slower on those.
+  for (let at = 0; at < (conditions?.length ?? 0); at++) if (conditions?.[at]?.type === type) return conditions[at];
+  return undefined;
 }
 
 /** Adds or replaces a condition. `lastTransitionTime` changes only when the status does. */

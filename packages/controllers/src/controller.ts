@@ -193,6 +193,8 @@ export interface NodeSession {
   readonly absences?: readonly NodeAbsence[];
   /** No server reports a session, but one set the node to `Ready` at `sinceMonotonicMs`: its reports may not reach the leader. */
   readonly isUnreported?: true;
+  /** The session ended because its server was lost, together with all other sessions of that server. */
+  readonly hasLostServer?: true;
 }
 
 export interface NodeAbsence {
@@ -352,6 +354,11 @@ export interface Controller {
    * 10. Background controllers use more.
    */
   readonly throttleFactor?: number;
+  /**
+   * Multiplies the pause by the number of busy keys, up to half a second. For controllers that rewrite one object for
+   * the changes of many pods: under load, each write then covers more of them.
+   */
+  readonly sharesThrottle?: true;
   /** Keys that are reconciled at startup even if no object exists. */
   readonly initialKeys?: readonly ReconcileKey[];
   /** The keys to reconcile when a node's session changes. */

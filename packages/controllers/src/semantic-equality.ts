@@ -13,7 +13,9 @@ function sameList(left: unknown, right: unknown): boolean {
   if (right !== undefined && !Array.isArray(right)) return false;
   const leftItems: readonly unknown[] = left ?? [];
   const rightItems: readonly unknown[] = right ?? [];
-  return leftItems.length === rightItems.length && leftItems.every((item, at) => sameValue(item, rightItems[at]));
+  if (leftItems.length !== rightItems.length) return false;
+  for (let at = 0; at < leftItems.length; at++) if (!sameValue(leftItems[at], rightItems[at])) return false;
+  return true;
 }
 
 function isRecord(value: unknown): value is Readonly<Record<string, unknown>> {

@@ -25,12 +25,18 @@ export function proxyAddressOf(podCidr: Cidr): string {
   return formatIpv4(podCidr.base + cidrSize(podCidr) - 2);
 }
 
+/** Only for frozen objects, such as those of a server's cache. The status of every route reads all nodes. */
+const knownStatuses = new WeakMap<object, ProxyStatus | undefined>();
+const knownProxyNodes = new WeakMap<readonly Node[], readonly Node[]>();
+
 /** Undefined if the node runs no proxy, or if the annotation is malformed. */
-export function proxyStatusOf({ metadata }: Node): ProxyStatus | undefined {
-  const text = metadata.annotations?.[proxyStatusAnnotation];
-  if (text === undefined) return undefined;
+export function proxyStatusOf({ metadata: { annotations } }: Node): ProxyStatus | undefined {
+  const text = annotations?.[proxyStatusAnnotation];
+  if (annotations === undefined || text === undefined) return undefined;
   try {
-    return checkedProxyStatus(JSON.parse(text));
+    const status = knownStatuses.get(annotations) ?? checkedProxyStatus(JSON.parse(text));
+    if (Object.isFrozen(annotations)) knownStatuses.set(annotations, status);
+    return status;
   } catch {
     return undefined;
   }
@@ -72,8 +78,13 @@ export const proxyNodeLabel = 'berth.dev/ingress';
 
 /** The nodes that run a proxy while there are routes. Only they receive the routes and private keys. */
 export function proxyNodes<T extends Node>(nodes: readonly T[]): readonly T[] {
+  const known = knownProxyNodes.get(nodes) as readonly T[] | undefined;
+  if (known !== undefined) return known;
   const labelled = nodes.filter(({ metadata }) => metadata.labels?.[proxyNodeLabel] === 'true');
-  return labelled.length > 0 ? labelled : nodes.filter(({ metadata }) => metadata.labels?.[proxyNodeLabel] !== 'false');
+  const found =
+    labelled.length > 0 ? labelled : nodes.filter(({ metadata }) => metadata.labels?.[proxyNodeLabel] !== 'false');
+  if (Object.isFrozen(nodes)) knownProxyNodes.set(nodes, found);
+  return found;
 }
 
 /** The nodes whose proxies answer 503 for a sleeping workload, because of an older agent or an HAProxy without Lua. */

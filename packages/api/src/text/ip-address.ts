@@ -1,8 +1,10 @@
 /** IP addresses and networks as strings. Leading zeros are rejected, because parsers disagree about them. */
 
+const octet = '(?:25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])';
+const ipv4Pattern = new RegExp(`^${octet}(?:\\.${octet}){3}$`);
+
 export function isIpv4(text: string): boolean {
-  const parts = text.split('.');
-  return parts.length === 4 && parts.every((part) => /^(?:0|[1-9][0-9]{0,2})$/.test(part) && Number(part) <= 255);
+  return ipv4Pattern.test(text);
 }
 
 export function isIpv6(text: string): boolean {

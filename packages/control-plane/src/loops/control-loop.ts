@@ -63,6 +63,7 @@ const slowKeysMax = 256;
  */
 const defaultThrottleFactor = 10;
 const minThrottleMs = 10;
+const maxSharedThrottleMs = 500;
 const maxThrottleMs = 2_000;
 
 /**
@@ -285,7 +286,10 @@ export class ControlLoop implements AsyncDisposable {
   #finish(key: string, reason: WokenBy, { planMs, requeueAfterMs, result }: ReconcileOutcome): void {
     this.#leadership.metrics.reconciliations.inc({ loop: this.name, result });
     const { aborted } = this.#leadership.signal;
-    const throttleMs = Math.min(planMs * (this.#controller.throttleFactor ?? defaultThrottleFactor), maxThrottleMs);
+    const { sharesThrottle, throttleFactor = defaultThrottleFactor } = this.#controller;
+    const busyKeys = sharesThrottle ? this.#queue.throttled + this.#queue.working + this.#queue.depth : 1;
+    const ownMs = Math.min(planMs * throttleFactor, maxThrottleMs);
+    const throttleMs = Math.max(ownMs, Math.min(ownMs * busyKeys, maxSharedThrottleMs));
     this.#queue.done(key, throttleMs < minThrottleMs || aborted ? 0 : throttleMs);
     if (aborted) return;
     // Other keys may have been waiting only because of the concurrency limit.

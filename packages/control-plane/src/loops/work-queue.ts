@@ -16,6 +16,8 @@ export class WorkQueue implements Disposable {
   readonly #world: World;
   readonly #onArrival: () => void;
   readonly #waiting = new Set<string>();
+  /** Stays at the oldest key. A new iterator would first pass over the places of all keys that were taken. */
+  readonly #oldest = this.#waiting.values();
   readonly #working = new Set<string>();
   readonly #throttled = new Map<string, Disposable>();
   readonly #dirty = new Set<string>();
@@ -34,6 +36,10 @@ export class WorkQueue implements Disposable {
 
   get working(): number {
     return this.#working.size;
+  }
+
+  get throttled(): number {
+    return this.#throttled.size;
   }
 
   add(key: string): void {
@@ -62,7 +68,8 @@ export class WorkQueue implements Disposable {
 
   /** Takes the key that has waited longest. The caller must always call `done` with it. */
   take(): string | undefined {
-    const [key] = this.#waiting;
+    // An iterator that has reached the end would ignore later keys.
+    const key = this.#waiting.size > 0 ? this.#oldest.next().value : undefined;
     if (key === undefined) return undefined;
     this.#waiting.delete(key);
     this.#working.add(key);

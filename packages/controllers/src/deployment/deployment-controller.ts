@@ -83,6 +83,7 @@ const stepPollMs = 1_000;
 export function deploymentController(settings: NodeLossSettings): Controller {
   return {
     name: 'deployment',
+    sharesThrottle: true,
     watches: [
       { resource: deployments.resource, keys: (object) => [objectKey(object)] },
       { resource: replicaSets.resource, keys: deploymentsOfReplicaSet },

@@ -35,6 +35,7 @@ import { groupByPorts, type SliceGroup, sliceResource, sliceWrites } from './sli
 /** Lists the pods behind every service with a selector, in slices of at most 100. */
 export const endpointSliceController: Controller = {
   name: 'endpoint-slice',
+  sharesThrottle: true,
   watches: [
     { resource: 'services', keys: (service) => [objectKey(service)] },
     { resource: 'pods', keys: servicesOfPod },

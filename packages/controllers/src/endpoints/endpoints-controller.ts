@@ -31,6 +31,7 @@ function isManagedEndpoints({ metadata }: Stored<Endpoints>): boolean {
 /** Maintains the legacy Endpoints object of each Service, for clients that still read it. */
 export const endpointsObjectController: Controller = {
   name: 'endpoints',
+  sharesThrottle: true,
   watches: [
     { resource: 'services', keys: (service) => [objectKey(service)] },
     { resource: 'endpoints', keys: (endpoints) => [objectKey(endpoints)] },

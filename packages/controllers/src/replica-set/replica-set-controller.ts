@@ -36,6 +36,7 @@ export function replicaSetController(settings: NodeLossSettings, owner: ReplicaO
   ): PodCounts => countPods(replicaSet, pods, view, now, settings);
   return {
     name: owner.name,
+    sharesThrottle: true,
     watches: [
       { resource: owner.resource, keys: (object) => [objectKey(object)] },
       { resource: 'pods', keys: (pod, view) => ownersOfPod(owner, pod, view) },

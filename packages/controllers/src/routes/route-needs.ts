@@ -124,7 +124,15 @@ function indexOf(result: NamespaceResult): ReadonlyMap<string, ReadonlySet<Route
   return index;
 }
 
-/** The Ingresses and routes that depend on a table entry or on one of the `dependencyKeys`. It takes one lookup for each namespace. */
+/** Every change of a pod asks for the dependents of its Services, and routes change far less often. */
+const knownDependents = new WeakMap<Compilation['namespaces'], Map<string, readonly RouteObject[]>>();
+const knownDependentsMax = 10_000;
+
+/** The Ingresses and routes that depend on a table entry or on one of the `dependencyKeys`. The first call for a key takes one lookup for each namespace. */
 export function dependentsOf({ namespaces }: Compilation, key: string): readonly RouteObject[] {
-  return [...namespaces.values()].flatMap((result) => [...(indexOf(result).get(key) ?? [])]);
+  const known = knownDependents.get(namespaces) ?? new Map<string, readonly RouteObject[]>();
+  const found = known.get(key) ?? [...namespaces.values()].flatMap((result) => [...(indexOf(result).get(key) ?? [])]);
+  if (known.size >= knownDependentsMax) known.clear();
+  knownDependents.set(namespaces, known.set(key, found));
+  return found;
 }

@@ -70,6 +70,7 @@ export function routeStatusController(reachOf: ReachOf): Controller {
   };
   return {
     name: 'route-status',
+    sharesThrottle: true,
     watches: [
       ...[...routeInputs, nodes.resource].map((resource) => ({ resource, keys: () => [allRoutes] })),
       { resource: ingresses.resource, keys: (ingress) => [releasePrefix + namespaceOf(ingress)] },

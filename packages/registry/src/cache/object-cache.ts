@@ -104,9 +104,10 @@ class StoreObjectCache implements ObjectCache {
   }
 
   dependentsOf(uid: string): readonly { readonly resource: string; readonly object: StoredObject }[] {
-    return [...this.#indexes].flatMap(([resource, index]) =>
-      index.withOwner(uid).map((object) => ({ resource, object })),
-    );
+    const found: { readonly resource: string; readonly object: StoredObject }[] = [];
+    for (const [resource, index] of this.#indexes)
+      if (index.size > 0) for (const object of index.withOwner(uid)) found.push({ resource, object });
+    return found;
   }
 
   counts(): ReadonlyMap<string, number> {

@@ -1,13 +1,25 @@
 import type { StoredObject } from '../contract/stored-object.ts';
 
+/** Inserting a key moves all later ones. With more keys than this, changes are collected until the order is needed. */
+const directKeysMax = 256;
+/** More collected changes are merged in one pass. */
+const splicesMax = 8;
+
+/** What the sorted keys lack, and what they must no longer contain. */
+interface KeyChanges {
+  readonly added: Set<string>;
+  readonly removed: Set<string>;
+}
+
 /** A map of objects that lists them sorted by key. The list is built on demand and cached until the next change. */
 export class OrderedObjects {
   readonly #objects = new Map<string, StoredObject>();
-  readonly #keys: string[] = [];
+  #keys: string[] = [];
+  #pending: KeyChanges | undefined;
   #list: readonly StoredObject[] | undefined;
 
   get size(): number {
-    return this.#keys.length;
+    return this.#objects.size;
   }
 
   get(key: string): StoredObject | undefined {
@@ -15,24 +27,42 @@ export class OrderedObjects {
   }
 
   keys(): readonly string[] {
+    if (this.#pending === undefined) return this.#keys;
+    const { added, removed } = this.#pending;
+    this.#pending = undefined;
+    if (added.size + removed.size <= splicesMax) {
+      for (const key of removed) this.#keys.splice(this.#position(key), 1);
+      for (const key of added) this.#keys.splice(this.#position(key), 0, key);
+    } else this.#keys = [...this.#keys.filter((key) => !removed.has(key)), ...added].sort();
     return this.#keys;
   }
 
   set(key: string, object: StoredObject): void {
+    const { size } = this.#objects;
     this.#objects.set(key, object);
-    if (this.#objects.size > this.#keys.length) this.#keys.splice(this.#position(key), 0, key);
     this.#list = undefined;
+    if (this.#objects.size === size) return;
+    const pending = this.#collected();
+    if (pending === undefined) this.#keys.splice(this.#position(key), 0, key);
+    else if (!pending.removed.delete(key)) pending.added.add(key);
   }
 
   delete(key: string): void {
     if (!this.#objects.delete(key)) return;
-    this.#keys.splice(this.#position(key), 1);
     this.#list = undefined;
+    const pending = this.#collected();
+    if (pending === undefined) this.#keys.splice(this.#position(key), 1);
+    else if (!pending.added.delete(key)) pending.removed.add(key);
   }
 
   list(): readonly StoredObject[] {
-    this.#list ??= Object.freeze(this.#keys.map((key) => this.#objects.get(key) as StoredObject));
+    this.#list ??= Object.freeze(this.keys().map((key) => this.#objects.get(key) as StoredObject));
     return this.#list;
+  }
+
+  #collected(): KeyChanges | undefined {
+    if (this.#keys.length > directKeysMax) this.#pending ??= { added: new Set(), removed: new Set() };
+    return this.#pending;
   }
 
   /** Where `key` is, or would be. */

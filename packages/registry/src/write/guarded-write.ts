@@ -244,7 +244,11 @@ function outcome<T extends ApiObject>(
     last === undefined
       ? { value: current.value, modRevision: revision }
       : { value: last, modRevision: current.modRevision };
-  return { kind: 'deleted', written: new Written(result), at: revision };
+  return {
+    kind: 'deleted',
+    written: new Written(result, last === undefined ? decodeStored(current) : undefined),
+    at: revision,
+  };
 }
 
 /** The decision to store a draft. */

@@ -39,7 +39,8 @@ export function updateManagedFields(
 
 /** Compares two objects, ignoring the timestamps in managedFields. */
 export function isUnchanged(draft: ObjectDraft, before: StoredObject): boolean {
-  return deepEqual(timeless(draft), timeless(before));
+  // Most writes change the status, which comes last in an object.
+  return deepEqual(draft['status'], before['status']) && deepEqual(timeless(draft), timeless(before));
 }
 
 function timeless(object: ObjectDraft | StoredObject): object {

@@ -2,8 +2,10 @@ import {
   ApiError,
   badRequest,
   encodeObject,
+  encodeOrdered,
   FieldErrorList,
   formatTime,
+  frozenObject,
   invalid,
   type Kind,
   type ObjectMeta,
@@ -212,7 +214,10 @@ function asDeleted({ kind, server }: ApiCall, written: Written): StoredBytes {
     deletionGracePeriodSeconds: 0,
     ...(generation === undefined || deletionTimestamp !== undefined ? {} : { generation: generation + 1 }),
   };
-  return { value: encodeObject(kind, { ...object, metadata }), modRevision: written.modRevision };
+  const marked = { ...object, metadata };
+  // The frozen parts are in their stored order already.
+  const ordered = frozenObject(kind, marked);
+  return { value: ordered ? encodeOrdered(ordered) : encodeObject(kind, marked), modRevision: written.modRevision };
 }
 
 /** Deletes the selected objects one by one and returns them. */
