@@ -193,8 +193,8 @@ export class FakeCluster implements View {
     this.#sessions.set(nodeName, { connected: true, sinceMonotonicMs: this.now.monotonicMs });
   }
 
-  disconnect(nodeName: string): void {
-    this.#sessions.set(nodeName, { connected: false, sinceMonotonicMs: this.now.monotonicMs });
+  disconnect(nodeName: string, cause: { readonly hasLostServer?: true } = {}): void {
+    this.#sessions.set(nodeName, { connected: false, sinceMonotonicMs: this.now.monotonicMs, ...cause });
   }
 
   forgetSession(nodeName: string): void {

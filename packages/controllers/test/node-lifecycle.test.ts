@@ -138,6 +138,28 @@ test('a new leader gives every node 4 s to report', () => {
   expect(condition(cluster.at('nodes', 'n1'), 'Ready')?.status).toBe('Unknown');
 });
 
+test('in a large cluster, only the nodes of a lost server or of a new leader get more time', () => {
+  const cluster = clusterWithPod();
+  for (let at = 2; at <= 500; at++) cluster.create('nodes', node(`n${at}`));
+  const lostInMs = () => controller.reconcile(cluster, 'n1', cluster.now).requeueAfterMs;
+  cluster.disconnect('n1');
+  expect(lostInMs()).toBe(2_000);
+  cluster.disconnect('n1', { hasLostServer: true });
+  expect(lostInMs()).toBe(6_000);
+  cluster.forgetSession('n1');
+  cluster.now = { ...cluster.now, observingSinceMonotonicMs: cluster.now.monotonicMs };
+  expect(lostInMs()).toBe(8_000);
+});
+
+test('a node that has just registered is not lost before its session is reported', () => {
+  const cluster = clusterWithPod();
+  cluster.forgetSession('n1');
+  expect(controller.reconcile(cluster, 'n1', cluster.now).writes).toEqual([]);
+  cluster.advance(3_000);
+  runTwice(cluster, controller, 'n1');
+  expect(condition(cluster.at('nodes', 'n1'), 'Ready')?.status).toBe('Unknown');
+});
+
 test('a manually created node reports that its agent never connected', () => {
   const cluster = new FakeCluster();
   cluster.create('nodes', { apiVersion: 'v1', kind: 'Node', metadata: { name: 'n1' }, spec: {} });

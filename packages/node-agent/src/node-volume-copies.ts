@@ -27,7 +27,7 @@ export interface VolumeCopiesOptions extends ResticTaskOptions {
   readonly work: NodeWork;
   readonly identity: () => NodeIdentity;
   readonly servers: () => readonly KnownServer[];
-  readonly session: Pick<SessionClient, 'healthyAddress'>;
+  readonly session: Pick<SessionClient, 'healthyAddress' | 'needsShortTimeout'>;
   readonly world: World;
   readonly log: Log;
 }
@@ -93,7 +93,10 @@ export async function openVolumeCopies(options: VolumeCopiesOptions): Promise<Vo
     sections.subscribe(nodeTasksSection, (tasks, version) => {
       // A server of an earlier release knows no tasks, but the leader may still count on the fences.
       if (version === 0) return;
-      fence.assign([...tasks.values()].filter((task) => task.kind === 'fence'));
+      const fences = [...tasks.values()].filter((task) => task.kind === 'fence');
+      // A lease is renewed until the agent notices that its session is lost.
+      options.session.needsShortTimeout = fences.length > 0;
+      fence.assign(fences);
       runner.assign(tasks);
     }),
   );

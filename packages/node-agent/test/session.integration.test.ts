@@ -1,4 +1,5 @@
 import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { FakeWorld } from '@berth/testing';
 import { realWorld, type World } from '@berth/world';
 import { status as rpcStatus } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
@@ -124,6 +125,33 @@ test.each([
   await other.until('the agent has come over', () => other.heartbeats > 0);
   expect(welcomes).toEqual([server.name, other.name]);
 });
+
+test.each([
+  { needsShortTimeout: false, timeoutMs: 4_800 },
+  { needsShortTimeout: true, timeoutMs: 1_200 },
+])(
+  'in a large cluster, an agent that needs a short timeout ($needsShortTimeout) waits $timeoutMs ms for its server',
+  async ({ needsShortTimeout, timeoutMs }) => {
+    const [ca, world] = [new TestCa(), new FakeWorld()];
+    await using server = await ScriptedServer.open(ca);
+    server.heartbeatAck = { intervalFactor: 4 };
+    const { client, heard, welcomes } = await clientFor(ca, [server], world);
+    await using _client = client;
+    client.needsShortTimeout = needsShortTimeout;
+    await expect.poll(() => welcomes).toHaveLength(1);
+    await world.advance(100);
+    await server.until('a heartbeat has come', () => server.heartbeats === 1);
+    server.mute = true;
+    server.send({ $case: 'barrier', value: { revision: 1 } });
+    await expect.poll(() => heard.at(-1)?.$case).toBe('barrier');
+
+    await world.advance(timeoutMs);
+    await server.until('the heartbeats have come', () => server.heartbeats > 12);
+    expect([client.connected, server.heartbeats]).toEqual([true, 13]);
+    await world.advance(100);
+    await expect.poll(() => client.connected).toBe(false);
+  },
+);
 
 test('a host that accepts connections but never responds is skipped before the next server times out', async () => {
   const ca = new TestCa();

@@ -16,6 +16,7 @@ interface KnownNode {
   processId: string | undefined;
   absences: readonly NodeAbsence[];
   isUnreported: boolean;
+  hasLostServer: boolean;
 }
 
 /** The number of absences that are kept per node. */
@@ -43,12 +44,13 @@ export class SessionDirectory {
   get(nodeName: string): NodeSession | undefined {
     const node = this.#nodes.get(nodeName);
     if (node === undefined) return undefined;
-    const { absences, isUnreported, servers, sinceMonotonicMs } = node;
+    const { absences, hasLostServer, isUnreported, servers, sinceMonotonicMs } = node;
     return {
       connected: servers.size > 0,
       sinceMonotonicMs,
       ...(absences.length === 0 ? {} : { absences }),
       ...(isUnreported ? { isUnreported } : {}),
+      ...(hasLostServer ? { hasLostServer } : {}),
     };
   }
 
@@ -93,6 +95,8 @@ export class SessionDirectory {
 
   /** Marks the agents of a lost server as disconnected until another server reports them. */
   lose(serverName: string): void {
+    for (const node of this.#nodes.values())
+      node.hasLostServer ||= node.servers.size === 1 && node.servers.has(serverName);
     this.replace(serverName, []);
   }
 
@@ -110,6 +114,7 @@ export class SessionDirectory {
       processId: undefined,
       absences: [],
       isUnreported: false,
+      hasLostServer: false,
     };
     this.#nodes.set(nodeName, node);
     return node;
@@ -130,6 +135,7 @@ export class SessionDirectory {
       if (wasConnected === false) this.#endAbsence(node, processId);
       node.processId = processId;
       node.isUnreported = false;
+      node.hasLostServer = false;
     }
     if (connected) node.servers.add(serverName);
     else node.servers.delete(serverName);

@@ -1,5 +1,6 @@
 import type { ConfigKind } from '@berth/api';
-import { backoffDelay } from '@berth/api';
+import { backoffDelay, resources } from '@berth/api';
+import { heartbeatFactor, reconnectDelayMs } from '@berth/controllers';
 import type { ObjectChange, Registry } from '@berth/registry';
 import type { Store } from '@berth/store';
 import type { agentV1, serverV1 } from '@berth/wire';
@@ -74,6 +75,7 @@ export class AgentGateway implements AsyncDisposable {
   readonly #ticker: Disposable;
   /** Why agents are redirected to other servers, once that has started. */
   #redirectReason: string | undefined;
+  #turn = Promise.resolve();
 
   constructor(options: AgentGatewayOptions) {
     const { cache, log, metrics, registry, world } = options;
@@ -176,9 +178,10 @@ export class AgentGateway implements AsyncDisposable {
     for (const session of sessions) session.send({ $case: 'goodbye', value: { reason } });
     const leaving = sessions.map((session) => ended(session));
     const timeout = new AbortController();
+    const timeoutMs = this.#limits.goodbyeMs + reconnectDelayMs(this.#nodeCount());
     await Promise.race([
       Promise.all(leaving),
-      this.#options.world.timers.sleep(this.#limits.goodbyeMs, timeout.signal).catch(() => undefined),
+      this.#options.world.timers.sleep(timeoutMs, timeout.signal).catch(() => undefined),
     ]);
     timeout.abort();
     for (const session of this.#sessions.values()) session.end(status.UNAVAILABLE, reason);
@@ -227,13 +230,24 @@ export class AgentGateway implements AsyncDisposable {
     });
     session.serversChanged();
     session.reportImpairment(impairment);
-    session.sendAll();
+    const factor = heartbeatFactor(this.#nodeCount());
+    const turn = factor > 1 ? session.awaitTurn(factor, this.#nextTurn()) : session.sendAll();
     this.#reports.follow(call, session, node);
+    if (factor > 1) await turn;
     confirmed = await this.#confirm(session);
     if (session.ended.aborted) return;
     this.feeds.refresh();
     session.sendSynced();
     log.info({ node: nodeName, revision: confirmed }, 'agent session synced');
+  }
+
+  /**
+   * When a server is lost, all its agents arrive at once. Each gets its state in its own turn of the event loop, so that
+   * heartbeats are answered in between.
+   */
+  #nextTurn(): Promise<void> {
+    this.#turn = this.#turn.then(() => new Promise((resolve) => this.#options.world.timers.soon(resolve)));
+    return this.#turn;
   }
 
   #reject(call: SessionCall, { code, message }: Rejected): void {
@@ -328,10 +342,15 @@ export class AgentGateway implements AsyncDisposable {
     this.#reports.nodeChanged(session);
   }
 
+  #nodeCount(): number {
+    return this.#options.cache.of(resources.nodes).list().length;
+  }
+
   #checkTimeouts(): void {
     const limits = {
       silentTicks: Math.ceil(this.#limits.silenceMs / silenceTickMs),
       blockedTicks: Math.ceil(this.#limits.blockedMs / silenceTickMs),
+      heartbeatFactor: heartbeatFactor(this.#nodeCount()),
     };
     for (const session of [...this.#sessions.values()]) {
       const problem = session.tick(limits);

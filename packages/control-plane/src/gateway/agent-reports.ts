@@ -93,7 +93,7 @@ export class AgentReports {
       case 'heartbeat':
         if (message.value.wallMs !== undefined)
           session.conditions.noteClock(message.value.wallMs - this.#options.world.clock.wallMs());
-        session.send({ $case: 'heartbeatAck', value: { sequence: message.value.sequence } });
+        session.acknowledge(message.value);
         return;
       case 'nodeStatus': {
         const status = check.nodeStatus(message.value.status);

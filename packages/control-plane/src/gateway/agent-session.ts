@@ -33,6 +33,8 @@ export interface AgentSessionOptions {
 export interface SilenceLimits {
   readonly silentTicks: number;
   readonly blockedTicks: number;
+  /** Multiplies `silentTicks` once the agent has been told. */
+  readonly heartbeatFactor: number;
 }
 
 /**
@@ -59,6 +61,8 @@ export class AgentSession {
   #ageTicks = 0;
   #silentTicks = 0;
   #blockedTicks = 0;
+  #heartbeatFactor = 1;
+  #sentHeartbeatFactor = 1;
 
   constructor(options: AgentSessionOptions) {
     this.nodeName = options.process.nodeName;
@@ -97,6 +101,15 @@ export class AgentSession {
     const sections = this.feeds.sectionNames().map(sectionMark);
     const pods = this.#assignment.podKeys().map(podMark);
     this.#outbox.mark('node', 'volumes', ...sections, ...pods, ...localVolumes, 'network');
+  }
+
+  /** Tells the agent of a large cluster its heartbeat factor, and sends it no state until `turn` has resolved. */
+  async awaitTurn(heartbeatFactor: number, turn: Promise<void>): Promise<void> {
+    this.#heartbeatFactor = heartbeatFactor;
+    this.acknowledge({ sequence: 0 });
+    using _held = this.#outbox.holdMarks();
+    this.sendAll();
+    await turn;
   }
 
   /** Sends everything that is out of date, followed by `synced`. */
@@ -164,6 +177,12 @@ export class AgentSession {
     this.#silentTicks = 0;
   }
 
+  acknowledge({ sequence }: agentV1.Heartbeat): void {
+    const intervalFactor = this.#heartbeatFactor;
+    const value = intervalFactor > 1 ? { sequence, intervalFactor } : { sequence };
+    if (this.send({ $case: 'heartbeatAck', value })) this.#sentHeartbeatFactor = intervalFactor;
+  }
+
   /**
    * Advances the session's timeouts and returns the reason if it must be closed. It counts ticks instead of clock time:
    * a stalled server misses both ticks and messages, and must not blame the agent for that.
@@ -173,7 +192,9 @@ export class AgentSession {
     this.#ageTicks += 1;
     this.#silentTicks += 1;
     this.#blockedTicks = this.#outbox.isBlocked ? this.#blockedTicks + 1 : 0;
-    if (this.#silentTicks > limits.silentTicks) return 'no message was received from the agent in time';
+    this.#heartbeatFactor = limits.heartbeatFactor;
+    if (this.#silentTicks > limits.silentTicks * this.#sentHeartbeatFactor)
+      return 'no message was received from the agent in time';
     if (this.#blockedTicks > limits.blockedTicks) return 'the agent is not reading its messages';
     return undefined;
   }
@@ -184,6 +205,7 @@ export class AgentSession {
   }
 
   #render(mark: string): readonly Message[] {
+    if (this.#ended.signal.aborted) return [];
     if (mark === 'node') return this.#assignment.node();
     if (mark === 'volumes') return this.#assignment.volumes();
     if (mark === 'servers') return [{ $case: 'servers', value: this.#options.servers() }];

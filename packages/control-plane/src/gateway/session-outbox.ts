@@ -23,6 +23,7 @@ export class SessionOutbox {
   readonly #marks = new Set<string>();
   readonly #urgent: Message[] = [];
   #isBlocked = false;
+  #holdsMarks = false;
 
   constructor(stream: MessageStream, render: (mark: string) => readonly Message[]) {
     this.#stream = stream;
@@ -59,6 +60,16 @@ export class SessionOutbox {
     this.#flush();
   }
 
+  /** Sends only urgent messages until the result is disposed of. */
+  holdMarks(): Disposable {
+    this.#holdsMarks = true;
+    const release = (): void => {
+      this.#holdsMarks = false;
+      this.#flush();
+    };
+    return { [Symbol.dispose]: release };
+  }
+
   #flush(): void {
     while (!this.#isBlocked) {
       const urgent = this.#urgent.shift();
@@ -67,7 +78,7 @@ export class SessionOutbox {
         continue;
       }
       const [mark] = this.#marks;
-      if (mark === undefined) return;
+      if (mark === undefined || this.#holdsMarks) return;
       this.#marks.delete(mark);
       // Write all messages of a mark together: a pod's references, then the pod.
       for (const message of this.#render(mark)) this.#write(message);

@@ -85,3 +85,14 @@ test('a leader is isolated when a node returns twice without a report, and no ot
   directory.noteReady('n1');
   expect(isolations).toBe(1);
 });
+
+test('a node whose only session was on a lost server is marked until it returns', () => {
+  const { directory } = openDirectory();
+  directory.update('s1', [n1, { nodeName: 'n2', connected: true }]);
+  directory.update('s2', [{ nodeName: 'n2', connected: true }]);
+  directory.lose('s1');
+  expect([directory.get('n1')?.hasLostServer, directory.get('n2')?.hasLostServer]).toEqual([true, undefined]);
+  directory.update('s2', [n1]);
+  directory.update('s2', [{ nodeName: 'n1', connected: false }]);
+  expect(directory.get('n1')).not.toHaveProperty('hasLostServer');
+});

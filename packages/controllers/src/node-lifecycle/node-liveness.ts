@@ -1,8 +1,10 @@
-import { formatTime, type Node, type NodeCondition, type Stored } from '@berth/api';
+import { formatTime, type Node, type NodeCondition, parseTime, resources, type Stored } from '@berth/api';
 import { findCondition, withCondition } from '../conditions.ts';
 import type { Now, View } from '../controller.ts';
+import { reconnectDelayMs } from '../large-clusters.ts';
 import { nodeGraceMs } from '../node-grace.ts';
 import type { NodeLossSettings } from '../settings.ts';
+import { remainingDelayMs } from '../stored-time.ts';
 
 /** The state of a node according to its agent's sessions. */
 export type Liveness =
@@ -24,18 +26,32 @@ export function livenessOf(nodeName: string, view: View, now: Now, settings: Nod
     return { kind: 'connected', connectedForMs: now.monotonicMs - session.sinceMonotonicMs };
   }
   const stalledMs = now.stalledMsSince ?? (() => 0);
+  const reconnectMs = reconnectDelayMs(view.of(resources.nodes).list().length);
   const graceEndsMs =
-    now.observingSinceMonotonicMs + settings.newLeaderGraceMs + stalledMs(now.observingSinceMonotonicMs);
+    now.observingSinceMonotonicMs + settings.newLeaderGraceMs + reconnectMs + stalledMs(now.observingSinceMonotonicMs);
   const lostAtMs =
     session === undefined
-      ? graceEndsMs
+      ? Math.max(graceEndsMs, now.monotonicMs + registrationGraceMs(nodeName, view, now, settings))
       : Math.max(
           graceEndsMs,
-          session.sinceMonotonicMs + nodeGraceMs(session, settings) + stalledMs(session.sinceMonotonicMs),
+          session.sinceMonotonicMs +
+            nodeGraceMs(session, settings) +
+            (session.hasLostServer ? reconnectMs : 0) +
+            stalledMs(session.sinceMonotonicMs),
         );
   if (now.monotonicMs < lostAtMs) return { kind: 'silent', lostInMs: lostAtMs - now.monotonicMs };
   const silentForMs = now.monotonicMs - (session?.sinceMonotonicMs ?? now.observingSinceMonotonicMs);
   return { kind: 'lost', silentForMs, sinceMonotonicMs: lostAtMs };
+}
+
+/** A node that has just registered at another server can reach the leader's cache before its session is reported. */
+function registrationGraceMs(nodeName: string, view: View, now: Now, { nodeLossAfterMs }: NodeLossSettings): number {
+  const node = view.of(resources.nodes).get(nodeName);
+  const createdMs = parseTime(node?.metadata.creationTimestamp ?? '');
+  if (createdMs === undefined || findCondition(node?.status?.conditions, 'Ready')?.status !== 'True')
+    return Number.NEGATIVE_INFINITY;
+  // The timestamp has a resolution of one second.
+  return remainingDelayMs(createdMs, 1_000 + nodeLossAfterMs, now) || Number.NEGATIVE_INFINITY;
 }
 
 /** The conditions of a lost node. Returns them unchanged if the loss is already recorded. */

@@ -28,6 +28,8 @@ export interface ServerSessionOptions {
   readonly hello: agentV1.Hello;
   /** The connection timeout. */
   readonly connectMs: number;
+  /** Multiplies the timeouts until the welcome. Default: 1. */
+  readonly timeoutFactor?: number;
   /** Default: gRPC over TCP. */
   readonly rpc?: RpcNetwork | undefined;
   readonly world: World;
@@ -37,6 +39,8 @@ export interface ServerSessionOptions {
   readonly onMessage: (payload: ServerPayload, session: ServerSession) => void;
   /** Called when the connection is writable again. */
   readonly onDrain: () => void;
+  /** Whether to keep the shortest heartbeat interval, even if the server allows a longer one. */
+  readonly needsShortTimeout?: () => boolean;
 }
 
 /** One session with one server, from the first packet to the end. */
@@ -52,6 +56,7 @@ export class ServerSession {
   #full = false;
   #lastMessageMs: number;
   #sequence = 0;
+  #intervalFactor = 1;
   #timers: Disposable[] = [];
 
   constructor(options: ServerSessionOptions) {
@@ -73,10 +78,9 @@ export class ServerSession {
     });
     this.#call.on('error', (error: ServiceError) => this.#end(endOf(error)));
     this.#call.on('end', () => this.#end({ kind: 'lost', reason: 'the server has closed the session' }));
+    const connectMs = options.connectMs * (options.timeoutFactor ?? 1);
     this.#timers.push(
-      responseTimeout(world.timers, options.connectMs, () =>
-        this.#giveUp(`no connection within ${options.connectMs / 1000} s`),
-      ),
+      responseTimeout(world.timers, connectMs, () => this.#giveUp(`no connection within ${connectMs / 1000} s`)),
     );
     this.#watchConnection();
     this.#welcome.promise.catch(() => undefined);
@@ -90,6 +94,11 @@ export class ServerSession {
 
   get ended(): Promise<SessionEnd> {
     return this.#ended.promise;
+  }
+
+  /** More than 1 in a large cluster, whose servers allow longer intervals between heartbeats. */
+  get intervalFactor(): number {
+    return this.#intervalFactor;
   }
 
   /** False while the send buffer is full. */
@@ -119,14 +128,16 @@ export class ServerSession {
       return;
     }
     this.#stopTimers();
-    this.#timers.push(responseTimeout(this.#options.world.timers, welcomeMs, () => this.#giveUp('no welcome')));
+    const { timeoutFactor = 1, world } = this.#options;
+    this.#timers.push(responseTimeout(world.timers, welcomeMs * timeoutFactor, () => this.#giveUp('no welcome')));
   }
 
   #receive({ message }: agentV1.ServerMessage): void {
     this.#lastMessageMs = this.#options.world.clock.monotonicMs();
     if (message === undefined) return;
     if (this.#welcomed) {
-      if (message.$case !== 'heartbeatAck') this.#options.onMessage(message, this);
+      if (message.$case === 'heartbeatAck') this.#intervalFactor = message.value.intervalFactor || 1;
+      else this.#options.onMessage(message, this);
       return;
     }
     if (message.$case !== 'welcome') {
@@ -143,16 +154,21 @@ export class ServerSession {
   #beat(intervalMs: number): void {
     const { timers, clock } = this.#options.world;
     let lastMs = clock.monotonicMs();
+    let ticks = 0;
     const beat = () => {
       const nowMs = clock.monotonicMs();
       // A stall of this process does not count towards the timeout, because the server's messages are still unread.
       const lateMs = nowMs - lastMs - intervalMs;
       if (lateMs > intervalMs) this.#lastMessageMs = Math.min(nowMs, this.#lastMessageMs + lateMs);
       lastMs = nowMs;
-      if (nowMs - this.#lastMessageMs > Math.max(heartbeatTimeoutMs, 4 * intervalMs)) {
+      const factor = this.#options.needsShortTimeout?.() === true ? 1 : this.#intervalFactor;
+      if (nowMs - this.#lastMessageMs > factor * Math.max(heartbeatTimeoutMs, 4 * intervalMs)) {
         this.#giveUp('the server stopped responding to heartbeats');
         return;
       }
+      ticks += 1;
+      if (ticks < factor) return;
+      ticks = 0;
       this.#sequence += 1;
       this.send({
         $case: 'heartbeat',

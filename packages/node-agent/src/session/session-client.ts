@@ -14,6 +14,8 @@ import { type AgentPayload, type ServerPayload, ServerSession, type SessionEnd }
 /** The backoff after every known server has failed once. */
 const pauseMsMin = 50;
 const pauseMsMax = 2000;
+/** With its jitter, it spreads the connections of the many agents that lose a server at once. */
+const largeClusterPauseMs = 400;
 /** The delay after a server has rejected this node. */
 const rejectedPauseMs = 5000;
 /** The timeout for unary calls. */
@@ -92,10 +94,14 @@ export class SessionClient implements AsyncDisposable {
   /** The latest session that is still waiting for `welcome`. */
   #opening: ServerSession | undefined;
   /** Aborted, and replaced, whenever the current session or its state changes. */
+  /** Set while the node must notice a lost session as early in a large cluster as in a small one. */
+  needsShortTimeout = false;
   #change = new AbortController();
   /** Set when a session ends: the least time to wait before the next attempt. */
   #backoffMs = 0;
   #shortSessions = 0;
+  /** Of the last session. */
+  #intervalFactor = 1;
   #isRemoved = false;
   #wasWelcomed = false;
   #rejection: string | undefined;
@@ -276,6 +282,7 @@ export class SessionClient implements AsyncDisposable {
         isDuplicate: this.#rejection !== undefined,
       },
       connectMs: backoffDelay(this.#rotation.rounds - 1, connectMsMin, connectMsMax),
+      timeoutFactor: this.#intervalFactor,
       rpc,
       world,
       onWelcome: (welcome, from) => this.#begin(welcome, from, handlers),
@@ -284,6 +291,7 @@ export class SessionClient implements AsyncDisposable {
         if (from === this.#current?.session) this.#take(payload, this.#current, handlers);
       },
       onDrain: () => this.flush(),
+      needsShortTimeout: () => this.needsShortTimeout,
     });
     this.#opening = session;
     return await session.welcome.then(
@@ -365,6 +373,8 @@ export class SessionClient implements AsyncDisposable {
     const { log, world } = this.#options;
     if (current.state !== 'leaving') log.warn({ address: current.session.address, reason }, 'session ended');
     this.#shortSessions = world.clock.monotonicMs() - current.sinceMs < shortMs ? this.#shortSessions + 1 : 0;
+    this.#intervalFactor = current.session.intervalFactor;
+    if (this.#intervalFactor > 1) this.#backoffMs = Math.max(this.#backoffMs, largeClusterPauseMs);
     if (this.#shortSessions > 1) this.#backoffMs = backoffDelay(this.#shortSessions - 2, pauseMsMin, pauseMsMax);
     if (kind === 'removed') this.#removed(reason, handlers);
     if (kind === 'duplicate') this.#rejected(reason, handlers);

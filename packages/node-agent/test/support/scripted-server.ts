@@ -27,6 +27,8 @@ export class ScriptedServer implements AsyncDisposable {
   readonly nodeStatuses: unknown[] = [];
   heartbeats = 0;
   heartbeatIntervalMs = 100;
+  /** Added to each acknowledgement of a heartbeat. */
+  heartbeatAck: Partial<agentV1.HeartbeatAck> = {};
   /** The number of tokens issued so far. */
   tokens = 0;
   /** Requests for certificates of pods; the first is called `req-1`. */
@@ -213,7 +215,8 @@ export class ScriptedServer implements AsyncDisposable {
         return;
       case 'heartbeat':
         this.heartbeats += 1;
-        if (!this.mute) call.write({ message: { $case: 'heartbeatAck', value: message.value } });
+        if (!this.mute)
+          call.write({ message: { $case: 'heartbeatAck', value: { ...message.value, ...this.heartbeatAck } } });
         return;
       case 'podStatus': {
         const { name, status: bytes, gone } = message.value;

@@ -7,6 +7,7 @@ import {
   SessionDirectory,
   silenceTickMs,
 } from '@berth/control-plane';
+import { heartbeatFactor } from '@berth/controllers';
 import type { ObjectChange } from '@berth/registry';
 import type { Withheld } from '../state/withheld.ts';
 import { ModelledNode, type NodeDependencies, type NodePower } from './modelled-node.ts';
@@ -16,7 +17,8 @@ import type { ServerModel } from './server-model.ts';
 const { configMaps, nodes, persistentVolumeClaims, persistentVolumes, pods, secrets } = resources;
 
 /** How long a server takes to notice that an agent has gone silent. */
-const detectionMs = defaultGatewayLimits.silenceMs + silenceTickMs / 2;
+const detectionMs = (nodeCount: number): number =>
+  defaultGatewayLimits.silenceMs * heartbeatFactor(nodeCount) + silenceTickMs / 2;
 const referencedResources: ReadonlySet<string> = new Set(
   [configMaps, secrets, persistentVolumeClaims].map(({ resource }) => resource),
 );
@@ -82,7 +84,7 @@ export class NodeModel implements Disposable {
     }
     node.disconnect();
     if (!isReported) return;
-    this.#parts.core.world.timers.after(detectionMs, () => {
+    this.#parts.core.world.timers.after(detectionMs(this.nodes.size), () => {
       if (!node.isConnected && this.sessions.get(node.name)?.connected === true) report(false);
     });
   }

@@ -494,6 +494,8 @@ export interface NodeObject {
 
 export interface HeartbeatAck {
   sequence: number;
+  /** In a large cluster, the agent may multiply its heartbeat interval and its timeout by this. Default: 1. */
+  intervalFactor?: number | undefined;
 }
 
 /**
@@ -4143,13 +4145,16 @@ export const NodeObject: MessageFns<NodeObject> = {
 };
 
 function createBaseHeartbeatAck(): HeartbeatAck {
-  return { sequence: 0 };
+  return { sequence: 0, intervalFactor: undefined };
 }
 
 export const HeartbeatAck: MessageFns<HeartbeatAck> = {
   encode(message: HeartbeatAck, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     if (message.sequence !== 0) {
       writer.uint32(8).uint64(message.sequence);
+    }
+    if (message.intervalFactor !== undefined) {
+      writer.uint32(16).uint32(message.intervalFactor);
     }
     return writer;
   },
@@ -4173,6 +4178,14 @@ export const HeartbeatAck: MessageFns<HeartbeatAck> = {
             }
 
             message.sequence = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.intervalFactor = reader.uint32();
             continue;
           }
         }
