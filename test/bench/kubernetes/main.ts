@@ -9,7 +9,7 @@ import { measureRealPods } from './real-pods.ts';
 import { interrupt, pause, throwIfInterrupted } from './waiting.ts';
 import { type LoadSize, type Report, Workloads } from './workloads.ts';
 
-const allParts = ['rest', 'life', 'api', 'node', 'services', 'overload', 'cluster'];
+const allParts = ['rest', 'life', 'api', 'node', 'loaded', 'services', 'overload', 'cluster'];
 const usage = `npm run bench -- [--kubernetes DIR] [--baseline CHECKOUT] [--parts rest,life,api] [--rounds 1]
                  [--pods 3000] [--nodes 100] [--replicas 100] [--services 0] [--rest 30] [--overload-pods 30000]
 npm run bench -- --packages DIR,BASELINE [--rounds 1] [--rest 30]
@@ -22,6 +22,7 @@ Puts the same load on each control plane in turn, and prints a table of CPU time
                   api       CPU per request and per watched change
                   node      the time until real pods run. It needs root, Docker and /bin/busybox (static), and for
                             Kubernetes also kubelet in DIR, containerd, and the CNI plugins in /usr/lib/cni
+                  loaded    CPU and memory at rest with --pods ready pods
                   services  Berth's CPU per pod with 1000 Services and with 100. --pods must be a multiple of 1000
                   overload  a client's writes while Berth creates --overload-pods pods
                   cluster   CPU and memory of the idle cluster of \`npm run up\`. No other local cluster may run
@@ -140,6 +141,14 @@ async function main(): Promise<number> {
     const kubernetes = others.find(({ name }) => name === 'Kubernetes');
     const peer = kubernetes && { controlPlane: kubernetes, programs: flags.kubernetes, report: reportOf(kubernetes) };
     await measureRealPods(Number(flags.rounds), reportOf(berth), peer);
+  }
+  if (parts.includes('loaded')) {
+    for (const controlPlane of all) {
+      using workloads = new Workloads(controlPlane, size, () => undefined);
+      await workloads.runUntilReady();
+      reportOf(controlPlane)(`just after ${pods} pods became ready, MB`, controlPlane.memoryMb());
+    }
+    await Promise.all(all.map((each) => measureRest(`at rest with ${pods} pods`, each, reportOf(each))));
   }
   // The other parts start servers of their own.
   await running.disposeAsync();

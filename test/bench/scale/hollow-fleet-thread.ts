@@ -16,7 +16,7 @@ import {
 import { JoinError, joinCluster } from '@berth/control-plane';
 import { agentV1, grpcNetwork, type RpcNetwork } from '@berth/wire';
 import { raisedPriority } from '@berth/world';
-import { makeClientConstructor } from '@grpc/grpc-js';
+import { type ChannelCredentials, makeClientConstructor } from '@grpc/grpc-js';
 import { type HollowNode, openHollowNode } from '../../../packages/node-agent/test/support/hollow-node.ts';
 import { inParallel } from '../kubernetes/waiting.ts';
 
@@ -74,10 +74,19 @@ const CountingClient = makeClientConstructor(
   { ...service, session: { ...service.session, responseDeserialize: decode } },
   'AgentGateway',
 );
-const rpc: RpcNetwork = {
-  ...grpcNetwork,
-  connect: (client, ...rest) => grpcNetwork.connect(CountingClient as unknown as typeof client, ...rest),
-};
+
+/** For one node. Its credentials are parsed once, because this thread reconnects hundreds of nodes at a time. */
+function countingNetwork(): RpcNetwork {
+  let parsed: ChannelCredentials | undefined;
+  return {
+    ...grpcNetwork,
+    connect(client, address, credentials, options) {
+      const own = parsed ?? credentials();
+      parsed = own;
+      return grpcNetwork.connect(CountingClient as unknown as typeof client, address, () => own, options);
+    },
+  };
+}
 
 async function join(name: string): ReturnType<typeof joinCluster> {
   for (; ; await sleep(500)) {
@@ -105,7 +114,7 @@ async function addNode(at: number): Promise<void> {
         [overlaySection.name]: { keys, isBehindNat: false, sharesNetwork: false, subnets: [`10.${zone}.0.0/16`] },
       },
     },
-    rpc,
+    rpc: countingNetwork(),
     onSession: () => void counts.sessions++,
     onRemoved(reason) {
       throw new Error(`${nodeName} was removed: ${reason}`);

@@ -26,6 +26,7 @@ const addedNodes = 5;
 /** Events, the deletion of replaced pods and the last updates of the nodes follow a change within this time. */
 const settlingMs = 3_000;
 const pauseProbeMs = 100;
+const reconnectingMsMax = 90_000;
 
 /** Takes a new cluster through all stages. */
 export class Stages {
@@ -74,6 +75,7 @@ export class Stages {
     await this.#measure('further node joined', addedNodes, () => addNodes(addedNodes));
     this.#report('nodes wrongly lost so far', lost.size);
     await this.#loseZone(applications);
+    await pause(settlingMs);
     lost.clear();
     await this.#loseLeader();
     this.#report('leader killed: nodes wrongly lost', lost.size);
@@ -106,6 +108,8 @@ export class Stages {
     await killed;
     let lastMs = startMs;
     for (; performance.now() - lastMs < 10_000; await pause(100)) {
+      if (performance.now() - startMs > reconnectingMsMax)
+        throw new Error('the agents still reconnect long after the loss of the leader');
       const now = await this.#cluster.fleet({ kind: 'count' });
       if (now.sessions > sessions) [sessions, lastMs] = [now.sessions, performance.now()];
     }
