@@ -39,9 +39,16 @@ function publicAddresses({
   return publicApiAddress === undefined ? {} : { publicApiAddress, publicGatewayAddress };
 }
 
+/** Every request reads the store's status. */
+const knownMembers = new WeakMap<Configuration, StoreStatus['members']>();
+
 export function statusMembers(configuration: Configuration): StoreStatus['members'] {
-  return configuration.members.map((member) => ({
-    ...memberAddress(member),
-    role: configuration.learners.includes(member.id) ? ('learner' as const) : ('voter' as const),
-  }));
+  const members =
+    knownMembers.get(configuration) ??
+    configuration.members.map((member) => ({
+      ...memberAddress(member),
+      role: configuration.learners.includes(member.id) ? ('learner' as const) : ('voter' as const),
+    }));
+  knownMembers.set(configuration, members);
+  return members;
 }

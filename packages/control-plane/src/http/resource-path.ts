@@ -72,6 +72,7 @@ function decodeSegments(path: string): readonly string[] | undefined {
   const raw = path.split('/').slice(1);
   if (raw.at(-1) === '') raw.pop();
   if (raw.includes('')) return undefined;
+  if (!path.includes('%')) return raw;
   try {
     return raw.map(decodeURIComponent);
   } catch {

@@ -48,6 +48,26 @@ export function threeServers(startEtcd?: () => Promise<EtcdServer>): void {
     }
   });
 
+  // The simulation covers the embedded store, with a real partition.
+  test.runIf(startEtcd !== undefined)(
+    'replace a leader that gets no session report of a node that keeps returning',
+    async () => {
+      const admin = await cluster.admin('s1');
+      const { leader } = (await admin.get('/berth/v1/servers')).body;
+      const node = { apiVersion: 'v1', kind: 'Node', metadata: { name: 'unreported' } };
+      await admin.send('/api/v1/nodes', { method: 'POST', body: node });
+      const path = '/api/v1/nodes/unreported';
+      for (let returns = 0; returns < 2; returns++) {
+        await admin.until(path, ({ body }) => body.status?.conditions?.[0]?.status === 'Unknown');
+        // This is all that the leader sees of a session on a server that cannot reach it.
+        const body = { ...node, status: { conditions: [{ type: 'Ready', status: 'True' }] } };
+        expect((await admin.send(`${path}/status`, { method: 'PUT', body })).status).toBe(200);
+      }
+      await admin.until('/berth/v1/servers', ({ body }) => body.leader !== '' && body.leader !== leader);
+      expect((await admin.send(path, { method: 'DELETE' })).status).toBe(200);
+    },
+  );
+
   test('serve a node wherever its agent is connected, and keep it when the leader stops', async () => {
     const before = await cluster.admin('s1');
     const leader = (await before.get('/berth/v1/servers')).body.leader;
