@@ -35,11 +35,11 @@ export async function measureOverload(pods: number, replicas: number, report: Re
 }
 
 /** Starts the cluster of `npm run up`, and passes the usage of its servers, agents and API proxy to `measure`. */
-export async function withLocalCluster(measure: (usage: Usage) => Promise<void>): Promise<void> {
+export async function withLocalCluster(checkout: string, measure: (usage: Usage) => Promise<void>): Promise<void> {
   await using stack = new AsyncDisposableStack();
   const directory = mkdtempSync(join(tmpdir(), 'berth-bench-'));
   const dev = (...args: readonly string[]) =>
-    run('env', `BERTH_DEV_DIR=${directory}`, join(ownCheckout, 'berth'), 'dev', ...args);
+    run('env', `BERTH_DEV_DIR=${directory}`, join(checkout, 'berth'), 'dev', ...args);
   stack.defer(async () => {
     await dev('down');
     rmSync(directory, { recursive: true, force: true });

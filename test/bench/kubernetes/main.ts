@@ -156,8 +156,10 @@ async function main(): Promise<number> {
   for (let round = 0; round < Number(flags.rounds); round++) {
     if (parts.includes('services')) await measureServices(size, report);
     if (parts.includes('overload')) await measureOverload(overloadPods, replicas, report);
-    if (parts.includes('cluster'))
-      await withLocalCluster((cluster) => measureRest('idle local cluster', cluster, report));
+    for (const each of parts.includes('cluster') ? all.filter(({ name }) => name !== 'Kubernetes') : []) {
+      const checkout = each === berth ? ownCheckout : flags.baseline;
+      await withLocalCluster(checkout, (cluster) => measureRest('idle local cluster', cluster, reportOf(each)));
+    }
   }
   throwIfInterrupted();
   process.stdout.write(`${table(berth, others)}\n${machineText(load)}\n`);
