@@ -49,9 +49,8 @@ export function threeServers(startEtcd?: () => Promise<EtcdServer>): void {
   });
 
   // The simulation covers the embedded store, with a real partition.
-  test.runIf(startEtcd !== undefined)(
-    'replace a leader that gets no session report of a node that keeps returning',
-    async () => {
+  if (startEtcd !== undefined)
+    test('replace a leader that gets no session report of a node that keeps returning', async () => {
       const admin = await cluster.admin('s1');
       const { leader } = (await admin.get('/berth/v1/servers')).body;
       const node = { apiVersion: 'v1', kind: 'Node', metadata: { name: 'unreported' } };
@@ -65,8 +64,7 @@ export function threeServers(startEtcd?: () => Promise<EtcdServer>): void {
       }
       await admin.until('/berth/v1/servers', ({ body }) => body.leader !== '' && body.leader !== leader);
       expect((await admin.send(path, { method: 'DELETE' })).status).toBe(200);
-    },
-  );
+    });
 
   test('serve a node wherever its agent is connected, and keep it when the leader stops', async () => {
     const before = await cluster.admin('s1');
