@@ -13,14 +13,14 @@ import { Ipv6Ingress } from './ipv6/ipv6-ingress.ts';
 import type { Log } from './logging/log.ts';
 import { ApiConnections } from './network/api-connections.ts';
 import { ClusterNetwork, type ClusterNetworkOptions } from './network/cluster-network.ts';
-import { changesChoice, type Reach } from './network/endpoint-choice.ts';
+import type { Reach } from './network/endpoint-choice.ts';
 import { HealthCheckPorts } from './network/health-check-ports.ts';
 import { hostAddresses } from './network/host-addresses.ts';
 import { HostPodNetwork } from './network/host-pod-network.ts';
 import { type NetworkChanges, NetworkChecks } from './network/network-checks.ts';
 import type { KernelTables } from './network/nft-tool.ts';
 import { NodeReach, type ReachSource } from './network/node-reach.ts';
-import { offersOf } from './network/service-targets.ts';
+import { changesService } from './network/service-reach.ts';
 import type { Host } from './open-host.ts';
 import { Overlay } from './overlay/overlay.ts';
 import type { NodeScope } from './pod-model/container-identity.ts';
@@ -285,7 +285,7 @@ export class NodeNetwork implements AsyncDisposable {
 
   #reachChanged(before: Reach, after: Reach): void {
     const headless = this.cluster.current?.services.filter(({ clusterIp }) => clusterIp === '');
-    if (headless?.flatMap(offersOf).some((offer) => changesChoice(offer, before, after))) this.#zoneVersion = -1;
+    if (headless?.some((service) => changesService(service, before, after))) this.#zoneVersion = -1;
     const { unreachableNodes: nodes, unreachableZones: zones } = after;
     if (nodes.symmetricDifference(before.unreachableNodes).size === 0) return;
     const fields = { count: nodes.size, nodes: [...nodes].slice(0, loggedNodesMax), zones: [...zones] };

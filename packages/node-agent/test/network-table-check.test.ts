@@ -41,6 +41,7 @@ test.each([
     'part of the pod CIDR of another node',
     { ...route, nodeName: 'bad', nodeIp: '192.0.2.2', podCidr: '10.244.1.128/25' },
   ],
+  ['a pod CIDR around that of another node', { ...route, nodeName: 'bad', podCidr: '10.244.0.0/23' }],
 ])('a node that claims %s loses its own route only', (_, bad) => {
   const other = { ...route, nodeName: 'n2', nodeIp: '192.0.2.3', podCidr: '10.244.2.0/24' };
   const { table, faults } = checked([], [route, bad, other]);

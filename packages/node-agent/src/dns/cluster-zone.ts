@@ -1,6 +1,8 @@
 import { isStandby } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import { chooseEndpoints, type Reach, splitEndpoints, unknownReach } from '../network/endpoint-choice.ts';
+import { perEntry } from '../network/per-entry.ts';
+import { concernsService } from '../network/service-reach.ts';
 import { usableEndpoints } from '../network/service-targets.ts';
 
 /** The DNS records of one name. */
@@ -36,9 +38,11 @@ const innerUnderscore = /(?<=[^.])_/g;
 export class ClusterZone {
   /** e.g. `cluster.local.`. */
   readonly domain: string;
+  /** The aliases and the node's name. They take precedence over the names of Services. */
   readonly #entries = new Map<string, OpenEntry>();
-  readonly #reverse = new Map<string, string>();
-  readonly #reach: Reach;
+  readonly #services = new Map<string, ServiceNames>();
+  /** The names above those of Services, up to the cluster domain. */
+  readonly #ancestors = new Set<string>();
 
   /** `nodeIp`: the address of the pods' own node. */
   constructor(
@@ -47,9 +51,13 @@ export class ClusterZone {
     nodeIp?: string,
     reach: Reach = unknownReach,
   ) {
-    this.#reach = reach;
     this.domain = `${clusterDomain.toLowerCase()}.`;
-    for (const service of table.services) this.#addService(service);
+    for (const service of table.services) {
+      const names = namesOf(service, this.domain, reach);
+      this.#services.set(names.name, names);
+      for (let name = names.parent; name.endsWith(this.domain) && !this.#ancestors.has(name); name = parentOf(name))
+        this.#ancestors.add(name);
+    }
     this.#addAliases(table.services);
     if (nodeIp !== undefined)
       this.#entries.set(nodeName, { addresses: new Set([nodeIp]), services: [], alias: undefined });
@@ -61,7 +69,7 @@ export class ClusterZone {
 
   /** Undefined when there is no such name; an entry without records when only names below it exist. */
   find(name: string): ZoneEntry | undefined {
-    const entry = this.#entries.get(name) ?? this.#entries.get(name.replaceAll(innerUnderscore, '-'));
+    const entry = this.#lookUp(name) ?? this.#lookUp(name.replaceAll(innerUnderscore, '-'));
     if (entry !== undefined) return { ...entry, addresses: [...entry.addresses] };
     const address = addressName.exec(name.slice(0, -this.domain.length))?.[1];
     if (address !== undefined) return { addresses: [address.replaceAll('-', '.')], services: [], alias: undefined };
@@ -70,23 +78,16 @@ export class ClusterZone {
 
   /** The name for a PTR query such as `10.0.96.10.in-addr.arpa.`. Undefined if the address is not in the cluster. */
   nameOf(address: string): string | undefined {
-    return this.#reverse.get(address);
+    let name: string | undefined;
+    for (const { reverse } of this.#services.values()) name = reverse.get(address) ?? name;
+    return name;
   }
 
-  #addService(service: agentV1.ServiceEntry): void {
-    const name = `${service.name}.${service.namespace}.svc.${this.domain}`.toLowerCase();
-    const entry = this.#entry(name);
-    if (service.externalName !== '') {
-      entry.alias = withTrailingDot(service.externalName);
-      return;
-    }
-    if (service.clusterIp === '') {
-      this.#addHeadless(name, service);
-      return;
-    }
-    entry.addresses.add(service.clusterIp);
-    this.#reverse.set(service.clusterIp, name);
-    for (const port of service.ports) this.#addPort(name, port, [{ port: port.port, target: name }]);
+  #lookUp(name: string): OpenEntry | undefined {
+    let entry = this.#entries.get(name);
+    for (let above = name; entry === undefined && above.includes('.'); above = parentOf(above))
+      entry = this.#services.get(above)?.entries.get(name);
+    return entry ?? (this.#ancestors.has(name) ? { addresses: new Set(), services: [], alias: undefined } : undefined);
   }
 
   /**
@@ -96,20 +97,54 @@ export class ClusterZone {
   #addAliases(services: readonly agentV1.ServiceEntry[]): void {
     const merged = new Map<string, OpenEntry>();
     for (const { aliases, name, namespace } of services) {
+      if (aliases === undefined) continue;
       const within = (label: string): string => `${label}.${namespace}.svc.${this.domain}`.toLowerCase();
-      const own = aliases === undefined ? undefined : this.#entries.get(within(name));
+      const own = this.#lookUp(within(name));
       if (own === undefined) continue;
-      for (const alias of aliases?.split(',').map(within) ?? []) {
-        const known = merged.get(alias) ?? this.#entries.get(alias);
+      for (const alias of aliases.split(',').map(within)) {
+        const known = merged.get(alias) ?? this.#lookUp(alias);
         const addresses = new Set([...(known?.addresses ?? []), ...own.addresses]);
         merged.set(alias, { ...(known ?? own), addresses });
       }
     }
     for (const [alias, entry] of merged) this.#entries.set(alias, entry);
   }
+}
+
+const namesOf = perEntry(
+  (service: agentV1.ServiceEntry, domain: string, reach: Reach) => new ServiceNames(service, domain, reach),
+  (service, [domainBefore, before], [domain, after]) =>
+    domain !== domainBefore || (service.clusterIp === '' && concernsService(service, before, after)),
+);
+
+/** The records of one Service and of the names below it. */
+class ServiceNames {
+  readonly name: string;
+  readonly parent: string;
+  readonly entries = new Map<string, OpenEntry>();
+  /** Names by address. */
+  readonly reverse = new Map<string, string>();
+
+  constructor(service: agentV1.ServiceEntry, domain: string, reach: Reach) {
+    const name = `${service.name}.${service.namespace}.svc.${domain}`.toLowerCase();
+    this.name = name;
+    this.parent = parentOf(name);
+    const entry = this.#entry(name);
+    if (service.externalName !== '') {
+      entry.alias = withTrailingDot(service.externalName);
+      return;
+    }
+    if (service.clusterIp === '') {
+      this.#addHeadless(name, service, reach);
+      return;
+    }
+    entry.addresses.add(service.clusterIp);
+    this.reverse.set(service.clusterIp, name);
+    for (const port of service.ports) this.#addPort(name, port, [{ port: port.port, target: name }]);
+  }
 
   /** A headless service resolves to its chosen endpoints, and every endpoint gets its own subdomain. */
-  #addHeadless(name: string, service: agentV1.ServiceEntry): void {
+  #addHeadless(name: string, service: agentV1.ServiceEntry, reach: Reach): void {
     const entry = this.#entry(name);
     const { ports, publishNotReadyAddresses } = service;
     // Host names mark the governing Service of a StatefulSet, at which a database must find all its members.
@@ -119,7 +154,7 @@ export class ClusterZone {
       const chosen = new Set(
         listsMembers
           ? splitEndpoints(endpoints).preferred
-          : chooseEndpoints({ endpoints, publishNotReadyAddresses }, this.#reach).preferred,
+          : chooseEndpoints({ endpoints, publishNotReadyAddresses }, reach).preferred,
       );
       const records = endpoints.flatMap((endpoint): ServiceRecord | [] => {
         if (isStandby(endpoint) && !chosen.has(endpoint)) return [];
@@ -140,7 +175,7 @@ export class ClusterZone {
   #addEndpoint(serviceName: string, { hostname, ip }: agentV1.Endpoint): string {
     const name = `${hostname === '' ? ip.replaceAll('.', '-') : hostname}.${serviceName}`.toLowerCase();
     this.#entry(name).addresses.add(ip);
-    if (hostname !== '') this.#reverse.set(ip, name);
+    if (hostname !== '') this.reverse.set(ip, name);
     return name;
   }
 
@@ -151,16 +186,19 @@ export class ClusterZone {
     this.#entry(`_${port.name}._${port.protocol}.${name}`.toLowerCase()).services.push(...records);
   }
 
-  /** Returns the entry for a name, creating it and its ancestors up to the cluster domain. */
+  /** Returns the entry for a name, creating it and its ancestors up to the Service's name. */
   #entry(name: string): OpenEntry {
-    const known = this.#entries.get(name);
+    const known = this.entries.get(name);
     if (known !== undefined) return known;
     const entry: OpenEntry = { addresses: new Set(), services: [], alias: undefined };
-    this.#entries.set(name, entry);
-    const parent = name.slice(name.indexOf('.') + 1);
-    if (name !== this.domain) this.#entry(parent);
+    this.entries.set(name, entry);
+    if (name !== this.name) this.#entry(parentOf(name));
     return entry;
   }
+}
+
+function parentOf(name: string): string {
+  return name.slice(name.indexOf('.') + 1);
 }
 
 function withTrailingDot(name: string): string {

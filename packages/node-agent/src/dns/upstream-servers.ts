@@ -1,6 +1,7 @@
 import { parseCidr } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import { gatewayOf } from '../network/address-pool.ts';
+import { perEntry } from '../network/per-entry.ts';
 
 export const dnsPort = 53;
 
@@ -35,9 +36,14 @@ export function clusterNameServers({
   routes,
   services,
 }: Pick<agentV1.NetworkTable, 'routes' | 'services'>): ReadonlySet<string> {
-  const gateways = new Set(routes.map(({ podCidr }) => gatewayOf(parseCidr(podCidr))));
-  const leadToAgents = services.filter(({ ports }) =>
-    ports.some(({ endpoints }) => endpoints.some(({ ip, port }) => port === dnsPort && gateways.has(ip))),
-  );
-  return new Set([...gateways, ...leadToAgents.map(({ clusterIp }) => clusterIp)]);
+  const gateways = new Set(routes.map((route) => gatewayAt(route)));
+  const leadToAgents = services.filter((service) => dnsEndpoints(service).some((ip) => gateways.has(ip)));
+  for (const { clusterIp } of leadToAgents) gateways.add(clusterIp);
+  return gateways;
 }
+
+const gatewayAt = perEntry(({ podCidr }: agentV1.NodeRoute) => gatewayOf(parseCidr(podCidr)));
+
+const dnsEndpoints = perEntry(({ ports }: agentV1.ServiceEntry) =>
+  ports.flatMap(({ endpoints }) => endpoints.filter(({ port }) => port === dnsPort).map(({ ip }) => ip)),
+);

@@ -9,7 +9,6 @@ import type { PortPredicate } from './address-owners.ts';
 import { gatewayOf } from './address-pool.ts';
 import { type ApiAddresses, withReachableApi } from './api-endpoints.ts';
 import { avoidedFlows, dropFlows, releaseFlows, staleFlows } from './connection-tracking.ts';
-import { changesChoice } from './endpoint-choice.ts';
 import { type HostAddresses, hostAddresses } from './host-addresses.ts';
 import { serviceTableName } from './interface-names.ts';
 import { listeningPorts } from './listening-ports.ts';
@@ -20,8 +19,9 @@ import type { KernelTables, NftTool } from './nft-tool.ts';
 import type { NodeReach } from './node-reach.ts';
 import { applyRoutes, areRoutesMissing, neededRoutes, openLoopback, type Route } from './node-routes.ts';
 import { type Ruleset, rulesetChange, rulesetReplacement } from './ruleset.ts';
+import { changesService } from './service-reach.ts';
 import { dropInvalidChain, serviceRuleset } from './service-ruleset.ts';
-import { offersOf, type Protocol } from './service-targets.ts';
+import type { Protocol } from './service-targets.ts';
 import { SharedDirectory } from './shared-directory.ts';
 import { dropUntranslatedFlows, servedUdpPorts, type UdpPort } from './untranslated-flows.ts';
 
@@ -79,6 +79,8 @@ export class ClusterNetwork implements Disposable {
   readonly #apiChanges: Disposable | undefined;
   #wanted: agentV1.NetworkTable | undefined;
   #nodes: readonly string[] = [];
+  /** Replaced only when it changes, because the rules of all Services are then computed again. */
+  #localNodes: readonly agentV1.NodeRoute[] = [];
   #poolAddresses: ReadonlySet<string> = new Set();
   /** The state that this process last applied to the kernel. */
   #applied: AppliedNetwork | undefined;
@@ -114,8 +116,8 @@ export class ClusterNetwork implements Disposable {
       onTable: (encoded) => this.#take(agentV1.NetworkTable.decode(Buffer.from(encoded, 'base64'))),
     });
     this.#subscription = options.reach.subscribe((before, after) => {
-      const offers = this.#wanted?.services.filter(({ clusterIp }) => clusterIp !== '').flatMap(offersOf);
-      if (offers?.some((offer) => changesChoice(offer, before, after))) this.#apply();
+      const services = this.#wanted?.services ?? [];
+      if (services.some((service) => service.clusterIp !== '' && changesService(service, before, after))) this.#apply();
     });
   }
 
@@ -198,8 +200,9 @@ export class ClusterNetwork implements Disposable {
     const { table, faults } = checked;
     this.#options.onTable?.(checked);
     this.#logInvalidEntries(faults);
+    const hasSameRoutes = table.routes === this.#wanted?.routes;
     this.#wanted = table;
-    this.#options.reach.routesChanged(table.routes);
+    if (!hasSameRoutes) this.#options.reach.routesChanged(table.routes);
     this.#apply();
   }
 
@@ -261,10 +264,13 @@ export class ClusterNetwork implements Disposable {
     const addresses = await hostAddresses(commands);
     const poolAddresses = this.#poolAddresses;
     // A node in another site can have the same private address as this one, but its bridge is not here.
-    const counts = Map.groupBy(table.routes, ({ nodeIp }) => nodeIp);
+    const withOwnIp = table.routes.filter(({ nodeIp }) => addresses.isOwn(nodeIp));
+    const counts = Map.groupBy(withOwnIp, ({ nodeIp }) => nodeIp);
     const isHere = ({ nodeIp, podCidr: block }: Route) =>
       addresses.isOwn(nodeIp) && (counts.get(nodeIp)?.length === 1 || addresses.isOwn(gatewayOf(parseCidr(block))));
-    const localNodes = table.routes.filter((route) => isHere(route) || this.#nodes.includes(route.nodeName));
+    const local = table.routes.filter((route) => isHere(route) || this.#nodes.includes(route.nodeName));
+    if (!isDeepStrictEqual(local, this.#localNodes)) this.#localNodes = local;
+    const localNodes = this.#localNodes;
     const isTaken = await this.#takenPorts(table, addresses);
     this.#checkedPorts = [];
     const servers = this.#options.reservedAddresses?.() ?? [];
@@ -288,7 +294,7 @@ export class ClusterNetwork implements Disposable {
         ? rulesetReplacement(this.#table, ruleset)
         : rulesetChange(this.#table, before.ruleset, ruleset);
     await nft.apply(change);
-    const remote = table.routes.filter((route) => !localNodes.includes(route));
+    const remote = table.routes.filter((route) => !local.includes(route));
     const routes = neededRoutes(remote, addresses);
     await applyRoutes(commands, podCidr, routes);
     const devices = routes.map(({ nodeIp }) => addresses.interfaceOf(nodeIp));

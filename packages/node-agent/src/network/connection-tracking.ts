@@ -1,8 +1,9 @@
 import type { agentV1 } from '@berth/wire';
 import type { HostCommands } from '../host/host-commands.ts';
 import { type Reach, reachableOrAll, splitEndpoints } from './endpoint-choice.ts';
-import type { Protocol, ServiceTarget } from './service-targets.ts';
-import { serviceTargets } from './service-targets.ts';
+import { perEntry } from './per-entry.ts';
+import { concernsService, hasEndpointAt } from './service-reach.ts';
+import { type Protocol, type ServiceTarget, targetsOf } from './service-targets.ts';
 
 /** A conntrack entry that still translates to a removed endpoint. */
 export interface StaleFlow {
@@ -21,19 +22,40 @@ export function staleFlows(
   before: readonly agentV1.ServiceEntry[],
   after: readonly agentV1.ServiceEntry[],
 ): readonly StaleFlow[] {
+  const [earlier, later] = [new Set(before), new Set(after)];
+  const changed = before.filter((service) => !later.has(service) || splitsUdp(service));
+  const candidates = withoutUsed(
+    [...flowsOf(changed.flatMap((service) => targetsOf(service)))],
+    after.filter((service) => !earlier.has(service)),
+  );
+  // An unchanged Service may have the same endpoint.
+  const ips = new Set(candidates.map(([, { ip }]) => ip));
+  const sharing = after.filter((service) => hasEndpointAt(service, ips));
+  return withoutUsed(candidates, sharing).map(([, flow]) => flow);
+}
+
+/** During a canary, a Service lists endpoints that take no new flows. */
+const splitsUdp = perEntry(({ ports }: agentV1.ServiceEntry) =>
+  ports.some(({ protocol, endpoints }) => protocol === 'UDP' && endpoints.some(({ share }) => share !== undefined)),
+);
+
+type KeyedFlows = readonly (readonly [key: string, flow: StaleFlow])[];
+
+function withoutUsed(flows: KeyedFlows, services: readonly agentV1.ServiceEntry[]): KeyedFlows {
+  if (flows.length === 0) return flows;
   const listed = new Set(
-    after.flatMap(({ ports }) =>
+    services.flatMap(({ ports }) =>
       ports.flatMap(({ protocol, endpoints }) =>
         endpoints.map(({ ip, port }) => `${protocol.toLowerCase()} ${ip} ${port}`),
       ),
     ),
   );
   const used = flowsOf(
-    serviceTargets(after, []).map((target) => ({ ...target, endpoints: splitEndpoints(target.endpoints).preferred })),
+    services
+      .flatMap((service) => targetsOf(service))
+      .map((target) => ({ ...target, endpoints: splitEndpoints(target.endpoints).preferred })),
   );
-  return [...flowsOf(serviceTargets(before, [])).entries()]
-    .filter(([key, { protocol }]) => (protocol === 'udp' ? !used.has(key) : !listed.has(key)))
-    .map(([, flow]) => flow);
+  return flows.filter(([key, { protocol }]) => (protocol === 'udp' ? !used.has(key) : !listed.has(key)));
 }
 
 function flowsOf(targets: readonly ServiceTarget[]): ReadonlyMap<string, StaleFlow> {
@@ -46,16 +68,21 @@ function flowsOf(targets: readonly ServiceTarget[]): ReadonlyMap<string, StaleFl
 
 /** The endpoints that the node avoids although the servers offer them, with one key for each Service port that does. */
 export function avoidedFlows(services: readonly agentV1.ServiceEntry[], reach: Reach): ReadonlyMap<string, StaleFlow> {
-  const avoided = new Map<string, StaleFlow>();
-  for (const target of serviceTargets(services, [])) {
-    const reachable = reachableOrAll(target, reach);
-    if (reachable.length === target.endpoints.length) continue;
-    const { name, protocol } = target;
-    for (const { ip, port } of new Set(target.endpoints).difference(new Set(reachable)))
-      avoided.set(`${name} ${protocol} ${ip} ${port}`, { protocol, ip, port });
-  }
-  return avoided;
+  return new Map(services.flatMap((service) => avoidedFlowsOf(service, reach)));
 }
+
+const avoidedFlowsOf = perEntry(
+  (service: agentV1.ServiceEntry, reach: Reach): KeyedFlows =>
+    targetsOf(service).flatMap((target) => {
+      const reachable = reachableOrAll(target, reach);
+      if (reachable.length === target.endpoints.length) return [];
+      const { name, protocol } = target;
+      return [...new Set(target.endpoints).difference(new Set(reachable))].map(
+        ({ ip, port }) => [`${name} ${protocol} ${ip} ${port}`, { protocol, ip, port }] as const,
+      );
+    }),
+  (service, [before], [after]) => concernsService(service, before, after),
+);
 
 /**
  * Moves UDP flows and unanswered TCP handshakes to other endpoints. Established connections stay, because the endpoint

@@ -11,6 +11,7 @@ import {
   parseNetwork,
 } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
+import { perEntry } from './per-entry.ts';
 
 export interface CheckedTable {
   readonly table: agentV1.NetworkTable;
@@ -31,11 +32,22 @@ const noClients = '0.0.0.0/32';
 
 /**
  * Validates a network table by parsing every address and port before it reaches the kernel or DNS clients, so that no
- * text can inject a command. Invalid entries are dropped individually, and the rest of the table is kept.
+ * text can inject a command. Invalid entries are dropped individually, and the rest of the table is kept. The
+ * same entry gives the same checked entry.
  */
 export function checkedNetworkTable(received: agentV1.NetworkTable, podCidr: Cidr): CheckedTable {
-  const faults: string[] = [];
-  const kept = <T, R>(entries: readonly T[], name: (entry: T) => string, read: (entry: T) => R): R[] =>
+  const services = received.services.map((service) => checkedService(service));
+  const routes = checkedRoutes(received.routes, podCidr);
+  return {
+    table: { ...received, services: services.flatMap(({ entries }) => entries), routes: routes.entries },
+    ipv6SourceRanges: new Map(services.flatMap(({ ipv6SourceRanges }) => ipv6SourceRanges)),
+    faults: [...services.flatMap(({ faults }) => faults), ...routes.faults],
+  };
+}
+
+/** Returns a function that leaves out the entries for which `read` throws, and adds a message to `faults` for each. */
+function keeping(faults: string[]) {
+  return <T, R>(entries: readonly T[], name: (entry: T) => string, read: (entry: T) => R): R[] =>
     entries.flatMap((entry) => {
       try {
         return [read(entry)];
@@ -44,7 +56,12 @@ export function checkedNetworkTable(received: agentV1.NetworkTable, podCidr: Cid
         return [];
       }
     });
-  const services = kept(received.services, serviceName, (service) => ({
+}
+
+const checkedService = perEntry((received: agentV1.ServiceEntry) => {
+  const faults: string[] = [];
+  const kept = keeping(faults);
+  const entries = kept([received], serviceName, (service) => ({
     ...service,
     clusterIp: service.clusterIp === '' ? '' : hostAddress(service.clusterIp),
     ...(service.healthCheckNodePort === undefined
@@ -68,44 +85,66 @@ export function checkedNetworkTable(received: agentV1.NetworkTable, podCidr: Cid
         port: portNumber(port.port),
         nodePort: portNumber(port.nodePort),
         balancerIps: port.balancerIps.map((ip) => formatIpv4(parseIpv4(ip))),
-        endpoints: kept(
-          port.endpoints,
-          () => `endpoint of ${serviceName(service)}`,
-          (endpoint) => ({
-            ...endpoint,
-            ...(endpoint.share !== undefined && { share: percentage(endpoint.share) }),
-            ip: hostAddress(endpoint.ip),
-            port: portNumber(endpoint.port),
-          }),
-        ),
+        endpoints: kept(port.endpoints, () => `endpoint of ${serviceName(service)}`, checkedEndpoint),
       }),
     ),
   }));
+  const { namespace, name, sourceRanges } = received;
+  const ranges = sourceRanges.flatMap((text) => ipv6Range(text) ?? []);
+  const ipv6SourceRanges = sourceRanges.length === 0 ? [] : [[`${namespace}/${name}`, ranges] as const];
+  return { entries, ipv6SourceRanges, faults };
+});
+
+function checkedEndpoint(endpoint: agentV1.Endpoint): agentV1.Endpoint {
+  if (endpoint.share !== undefined) percentage(endpoint.share);
+  const ip = hostAddress(endpoint.ip);
+  portNumber(endpoint.port);
+  return ip === endpoint.ip ? endpoint : { ...endpoint, ip };
+}
+
+const checkedRoutes = perEntry((received: readonly agentV1.NodeRoute[], podCidr: Cidr) => {
+  const faults: string[] = [];
+  // In ascending order. They do not overlap, so a new block can overlap one of them only if it overlaps a neighbour.
   const blocks: Cidr[] = [];
-  const routes = kept(
-    received.routes,
+  const entries = keeping(faults)(
+    received,
     ({ nodeName }) => `node ${nodeName}`,
     (route) => {
-      const block = parseCidr(route.podCidr);
-      if (!overlaps(podCidr, block) || cidrSize(block) > cidrSize(podCidr)) {
-        throw new RangeError(`its pod CIDR must be within ${formatCidr(podCidr)}, got ${route.podCidr}`);
-      }
-      const taken = blocks.find((other) => overlaps(other, block));
-      if (taken !== undefined) throw new RangeError(`${route.podCidr} belongs to another node`);
-      const nodeIp = formatIpv4(parseIpv4(route.nodeIp));
-      blocks.push(block);
-      return { ...route, nodeIp, podCidr: formatCidr(block) };
+      const block = blockOf(route, podCidr);
+      const at = positionOf(block, blocks);
+      if ([blocks[at - 1], blocks[at]].some((other) => other !== undefined && overlaps(other, block)))
+        throw new RangeError(`${route.podCidr} belongs to another node`);
+      const checked = checkedRoute(route, block);
+      blocks.splice(at, 0, block);
+      return checked;
     },
   );
-  const ipv6SourceRanges = new Map(
-    received.services
-      .filter(({ sourceRanges }) => sourceRanges.length > 0)
-      .map(({ namespace, name, sourceRanges }) => [
-        `${namespace}/${name}`,
-        sourceRanges.flatMap((text) => ipv6Range(text) ?? []),
-      ]),
-  );
-  return { table: { ...received, services, routes }, ipv6SourceRanges, faults };
+  return { entries, faults };
+});
+
+const blockOf = perEntry((route: agentV1.NodeRoute, podCidr: Cidr): Cidr => {
+  const block = parseCidr(route.podCidr);
+  if (!overlaps(podCidr, block) || cidrSize(block) > cidrSize(podCidr)) {
+    throw new RangeError(`its pod CIDR must be within ${formatCidr(podCidr)}, got ${route.podCidr}`);
+  }
+  return block;
+});
+
+const checkedRoute = perEntry((route: agentV1.NodeRoute, block: Cidr) => ({
+  ...route,
+  nodeIp: formatIpv4(parseIpv4(route.nodeIp)),
+  podCidr: formatCidr(block),
+}));
+
+/** The number of blocks in `sorted` that begin before this one. */
+function positionOf({ base }: Cidr, sorted: readonly Cidr[]): number {
+  let [low, high] = [0, sorted.length];
+  while (low < high) {
+    const middle = (low + high) >>> 1;
+    if ((sorted[middle] as Cidr).base < base) low = middle + 1;
+    else high = middle;
+  }
+  return low;
 }
 
 function ipv6Range(text: string): string | undefined {

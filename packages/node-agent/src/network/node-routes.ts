@@ -31,8 +31,9 @@ export async function areRoutesMissing(commands: HostCommands, wanted: readonly 
 
 /** Reconciles the kernel routes that have our `proto` mark and lead into this cluster's pod CIDR. */
 export async function applyRoutes(commands: HostCommands, clusterCidr: Cidr, wanted: readonly Route[]): Promise<void> {
-  const present = (await markedRoutes(commands)).filter(({ dst }) => isInside(clusterCidr, dst));
-  const stale = present.filter(({ dst }) => !wanted.some(({ podCidr }) => podCidr === dst));
+  const present = await markedRoutes(commands);
+  const destinations = new Set<string | undefined>(wanted.map(({ podCidr }) => podCidr));
+  const stale = present.filter(({ dst }) => !destinations.has(dst) && isInside(clusterCidr, dst));
   const missing = missingRoutes(present, wanted);
   const lines = [
     ...stale.map(({ dst }) => `route delete ${dst} proto ${routeProtocol}`),
@@ -48,9 +49,8 @@ async function markedRoutes(commands: HostCommands): Promise<readonly KernelRout
 }
 
 function missingRoutes(present: readonly KernelRoute[], wanted: readonly Route[]): readonly Route[] {
-  return wanted.filter(({ podCidr, nodeIp }) => {
-    return !present.some(({ dst, gateway }) => dst === podCidr && gateway === nodeIp);
-  });
+  const byDestination = Map.groupBy(present, ({ dst }) => dst);
+  return wanted.filter(({ podCidr, nodeIp }) => !byDestination.get(podCidr)?.some(({ gateway }) => gateway === nodeIp));
 }
 
 /**

@@ -40,6 +40,7 @@ export function rulesetChange(
   const addedElements: string[] = [];
   for (const [name, set] of to.sets) {
     const before = from.sets.get(name);
+    if (before === set) continue;
     if (before === undefined) declarations.push(`add ${set.kind} ${at} ${name} { ${set.declaration} }`);
     const { removed, added } = elementChange(before?.elements, set.elements);
     for (const part of inParts(removed)) removedElements.push(`delete element ${at} ${name} { ${part.join(', ')} }`);
@@ -47,6 +48,7 @@ export function rulesetChange(
   }
   for (const [name, chain] of to.chains) {
     const before = from.chains.get(name);
+    if (before === chain) continue;
     if (before === undefined)
       declarations.push(`add chain ${at} ${name}${chain.hook === undefined ? '' : ` { ${chain.hook} }`}`);
     if (sameRules(before?.rules, chain.rules)) continue;

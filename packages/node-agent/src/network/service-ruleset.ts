@@ -2,8 +2,10 @@ import { cidrContains, parseCidr, parseIpv4 } from '@berth/api';
 import { addressOwners, type OwnersInput } from './address-owners.ts';
 import { addTargetChains } from './endpoint-chains.ts';
 import { type Reach, unknownReach } from './endpoint-choice.ts';
+import { perEntry } from './per-entry.ts';
 import type { Chain, NamedSet, Ruleset } from './ruleset.ts';
-import { kernelProtocols, serviceTargets } from './service-targets.ts';
+import { concernsService } from './service-reach.ts';
+import { kernelProtocols, type ServiceTarget, serviceTargets } from './service-targets.ts';
 
 export type { PortPredicate } from './address-owners.ts';
 
@@ -43,11 +45,12 @@ export function serviceRuleset(input: ServiceRulesetInput): ServiceRuleset {
   const rejected = new Map<string, string>();
   const hairpins = new Map<string, string>();
   const others = new Map<string, string>();
-  const podBlocks = input.podCidrs.map(parseCidr);
   const programs = new Map<string, string>();
   const { conflicts, owned } = addressOwners(targets, input);
   for (const { target, balancerIps, externalIps, localExternalIps, nodePort, nodePortExceptions, routerIps } of owned) {
-    const cluster = addTargetChains({ sets, chains }, target, input.reach ?? unknownReach);
+    const { cluster, parts } = chainsOf(target, input.reach ?? unknownReach);
+    for (const [name, set] of parts.sets) sets.set(name, set);
+    for (const [name, chain] of parts.chains) chains.set(name, chain);
     const keyOf = (ip: string, port = target.port) => `${ip} . ${target.protocol} . ${port}`;
     for (const ip of [target.clusterIp, ...externalIps]) {
       if (cluster === undefined) rejected.set(keyOf(ip), '');
@@ -65,10 +68,9 @@ export function serviceRuleset(input: ServiceRulesetInput): ServiceRuleset {
     for (const ip of localExternalIps) balancers.set(keyOf(ip), `goto ${cluster.outside}`);
     if (nodePort !== 0) nodePorts.set(`${target.protocol} . ${nodePort}`, `goto ${cluster.outside}`);
     for (const ip of nodePortExceptions) programs.set(keyOf(ip, nodePort), '');
-    for (const { ip, isLocal } of target.endpoints) {
-      if (isLocal) hairpins.set(`${ip} . ${ip}`, '');
-      if (!podBlocks.some((block) => cidrContains(block, parseIpv4(ip)))) others.set(ip, '');
-    }
+    const { local, outsidePods } = endpointAddresses(target, ...input.podCidrs);
+    for (const ip of local) hairpins.set(`${ip} . ${ip}`, '');
+    for (const ip of outsidePods) others.set(ip, '');
   }
   const cidrs = (list: readonly string[]) => new Map([...new Set(list)].sort().map((cidr) => [cidr, '']));
   const key = 'ipv4_addr . inet_proto . inet_service';
@@ -102,8 +104,26 @@ export function serviceRuleset(input: ServiceRulesetInput): ServiceRuleset {
     elements: new Map([...new Set(input.localNodes.map(({ nodeIp }) => nodeIp))].sort().map((ip) => [ip, ''])),
   });
   sets.set('made-addresses', { kind: 'set', declaration: 'type ipv4_addr;', elements: cidrs(input.createdAddresses) });
-  return { sets, chains: new Map([...chains, ...fixedChains(input.serviceCidr)]), conflicts };
+  for (const [name, chain] of fixedChains(input.serviceCidr)) chains.set(name, chain);
+  return { sets, chains, conflicts };
 }
+
+const chainsOf = perEntry(
+  (target: ServiceTarget, reach: Reach) => {
+    const parts = { sets: new Map<string, NamedSet>(), chains: new Map<string, Chain>() };
+    return { parts, cluster: addTargetChains(parts, target, reach) };
+  },
+  ({ service }, [before], [after]) => concernsService(service, before, after),
+);
+
+const endpointAddresses = perEntry(({ endpoints }: ServiceTarget, ...podCidrs: readonly string[]) => {
+  const podBlocks = podCidrs.map(parseCidr);
+  const isPod = (ip: string): boolean => podBlocks.some((block) => cidrContains(block, parseIpv4(ip)));
+  return {
+    local: endpoints.filter(({ isLocal }) => isLocal).map(({ ip }) => ip),
+    outsidePods: endpoints.map(({ ip }) => ip).filter((ip) => !isPod(ip)),
+  };
+});
 
 function fixedChains(serviceCidr: string | undefined): readonly [string, Chain][] {
   const leaveToProgram = 'ip daddr . meta l4proto . th dport @programs return';

@@ -1,6 +1,7 @@
 import { isStandby } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import type { EndpointOffer, PlacedEndpoint } from './endpoint-choice.ts';
+import { perEntry } from './per-entry.ts';
 
 export type Protocol = 'tcp' | 'udp' | 'sctp';
 
@@ -21,6 +22,7 @@ export interface LocalNode {
 
 /** One port of a service, reduced to what the kernel needs. */
 export interface ServiceTarget {
+  readonly service: agentV1.ServiceEntry;
   /** `namespace/name`. */
   readonly name: string;
   /** The Service's creation time. 0 if the server does not send it. */
@@ -52,55 +54,69 @@ export interface TargetEndpoint extends PlacedEndpoint {
   readonly isLocal: boolean;
 }
 
-/** Headless and external services need no rules. */
+const noAddresses: ReadonlySet<string> = new Set();
+
+/** The targets of a Service keep their identity while the Service and `localNodes` do. */
 export function serviceTargets(
   services: readonly agentV1.ServiceEntry[],
   localNodes: readonly LocalNode[],
-  poolAddresses: ReadonlySet<string> = new Set(),
+  poolAddresses: ReadonlySet<string> = noAddresses,
 ): readonly ServiceTarget[] {
+  return services.flatMap((service) => {
+    const isBalanced = service.ports.some(({ balancerIps }) => balancerIps.length > 0);
+    return knownTargets(service, localNodes, isBalanced ? poolAddresses : noAddresses);
+  });
+}
+
+const knownTargets = perEntry(targetsOf);
+
+/** Headless and external services need no rules. */
+export function targetsOf(
+  service: agentV1.ServiceEntry,
+  localNodes: readonly LocalNode[] = [],
+  poolAddresses: ReadonlySet<string> = noAddresses,
+): readonly ServiceTarget[] {
+  if (service.clusterIp === '') return [];
   const local = new Set(localNodes.map(({ nodeName }) => nodeName));
   const localIps = new Set(localNodes.map(({ nodeIp }) => nodeIp));
-  return services
-    .filter(({ clusterIp }) => clusterIp !== '')
-    .flatMap((service) =>
-      service.ports.flatMap((port): ServiceTarget | [] => {
-        const protocol = kernelProtocols.get(port.protocol);
-        if (protocol === undefined) return [];
+  return service.ports.flatMap((port): ServiceTarget | [] => {
+    const protocol = kernelProtocols.get(port.protocol);
+    if (protocol === undefined) return [];
+    return {
+      service,
+      name: `${service.namespace}/${service.name}`,
+      createdAtMs: service.createdAtMs ?? 0,
+      protocol,
+      port: port.port,
+      nodePort: port.nodePort,
+      clusterIp: service.clusterIp,
+      addresses: [service.clusterIp, ...service.externalIps],
+      // Translate only this host's addresses. On another host, a local process may own the port.
+      balancerIps: port.balancerIps.filter((ip) => localIps.has(ip)),
+      poolIps: port.balancerIps.filter((ip) => poolAddresses.has(ip)),
+      sourceRanges: service.sourceRanges,
+      endpoints: usableEndpoints(port.endpoints).map((endpoint) => {
+        const { forNodes, forZones, ip, nodeName, port: number, serving, zone } = endpoint;
+        const split = endpoint.group !== undefined && { group: endpoint.group, share: endpoint.share };
         return {
-          name: `${service.namespace}/${service.name}`,
-          createdAtMs: service.createdAtMs ?? 0,
-          protocol,
-          port: port.port,
-          nodePort: port.nodePort,
-          clusterIp: service.clusterIp,
-          addresses: [service.clusterIp, ...service.externalIps],
-          // Translate only this host's addresses. On another host, a local process may own the port.
-          balancerIps: port.balancerIps.filter((ip) => localIps.has(ip)),
-          poolIps: port.balancerIps.filter((ip) => poolAddresses.has(ip)),
-          sourceRanges: service.sourceRanges,
-          endpoints: usableEndpoints(port.endpoints).map((endpoint) => {
-            const { forNodes, forZones, ip, nodeName, port: number, serving, zone } = endpoint;
-            const split = endpoint.group !== undefined && { group: endpoint.group, share: endpoint.share };
-            return {
-              ip,
-              port: number,
-              nodeName,
-              isLocal: local.has(nodeName),
-              forNodes,
-              forZones,
-              serving,
-              zone,
-              ...split,
-            };
-          }),
-          publishNotReadyAddresses: service.publishNotReadyAddresses,
-          affinitySeconds: service.affinitySeconds,
-          internalLocal: service.internalTrafficPolicy === 'Local',
-          externalLocal: service.externalTrafficPolicy === 'Local',
-          localNodes,
+          ip,
+          port: number,
+          nodeName,
+          isLocal: local.has(nodeName),
+          forNodes,
+          forZones,
+          serving,
+          zone,
+          ...split,
         };
       }),
-    );
+      publishNotReadyAddresses: service.publishNotReadyAddresses,
+      affinitySeconds: service.affinitySeconds,
+      internalLocal: service.internalTrafficPolicy === 'Local',
+      externalLocal: service.externalTrafficPolicy === 'Local',
+      localNodes,
+    };
+  });
 }
 
 /**

@@ -85,6 +85,11 @@ export class GenerationWriter implements AsyncDisposable {
     });
   }
 
+  /** Like `changed`, for an entry on which no permission depends. */
+  networkChanged(): void {
+    this.#isChanged = true;
+  }
+
   save(): void {
     this.#isDue = true;
     this.changed();

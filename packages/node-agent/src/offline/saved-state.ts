@@ -165,7 +165,8 @@ export class SavedState implements StatusGate, AsyncDisposable {
     if (!this.#isSynced || (kind === 'sections' && !savedSections.has(key))) return;
     if (bytes === undefined) this.#entries.delete(`${kind} ${key}`);
     else this.#entries.set(`${kind} ${key}`, { kind, key, bytes });
-    this.#writer.changed();
+    if (kind === 'network' || kind === 'differences') this.#writer.networkChanged();
+    else this.#writer.changed();
   }
 
   #tick(): void {

@@ -118,6 +118,7 @@ export function mayBeStricter(saved: Policies, now: Policies, pods: { has(uid: s
     const after = now.get(key);
     if (before.kind === 'pod' && !pods.has(before.uid)) return false;
     if (before.kind !== 'peers' || after?.kind !== 'peers') return JSON.stringify(before) !== JSON.stringify(after);
+    if (before.addresses.every((address, at) => address === after.addresses[at])) return false;
     return !new Set(before.addresses).isSubsetOf(new Set(after.addresses));
   });
 }

@@ -11,6 +11,7 @@ import {
   parseIpv4,
 } from '@berth/api';
 import { gatewayOf } from '../network/address-pool.ts';
+import { perEntry } from '../network/per-entry.ts';
 
 /** A path to one peer. `relay:NAME` is WireGuard through that node. */
 export type PathId = 'plain' | 'vxlan' | 'wireguard' | `relay:${string}`;
@@ -65,7 +66,17 @@ export function overlayTopology({ nodeName, nodes: given, relays, clusterCidr }:
   const usableRelays = relays
     .filter((relay) => nodes.some(({ name, facts }) => name === relay && facts?.keys !== undefined))
     .slice(0, 2);
-  const all = nodes.map((node): Peer => {
+  const all = nodes.map((node) =>
+    peerOf(node, own, clusterCidr, byAddress.get(node.address)?.length === 1, ...usableRelays),
+  );
+  const named = (wanted: string): Peer[] => all.filter(({ name }) => name === wanted);
+  const [self] = named(nodeName);
+  const peers = all.filter((peer) => peer !== self);
+  return self && { self, peers, relays: usableRelays.flatMap(named), problems };
+}
+
+const peerOf = perEntry(
+  (node: OverlayNode, own: OverlayNode, clusterCidr: Cidr, isAlone: boolean, ...relays: readonly string[]): Peer => {
     const isSameSite = areInSameSite(own, node);
     const { name, address, publicAddress, podCidr } = node;
     const unmanagedReason = unmanagedReasonOf(node);
@@ -79,33 +90,36 @@ export function overlayTopology({ nodeName, nodes: given, relays, clusterCidr }:
       keys: unmanagedReason === undefined ? node.facts?.keys : undefined,
       isSameSite,
       unmanagedReason,
-      hasUniqueAddress: byAddress.get(address)?.length === 1 && !cidrContains(clusterCidr, parseIpv4(address)),
+      hasUniqueAddress: isAlone && !cidrContains(clusterCidr, parseIpv4(address)),
       endpointAddresses: isSameSite ? addresses.toReversed() : addresses,
-      paths: unmanagedReason === undefined ? allowedPaths(own, node, isSameSite, usableRelays) : [],
+      paths: unmanagedReason === undefined ? allowedPaths(own, node, isSameSite, relays) : [],
     };
-  });
-  const named = (wanted: string): Peer[] => all.filter(({ name }) => name === wanted);
-  const [self] = named(nodeName);
-  const peers = all.filter((peer) => peer !== self);
-  return self && { self, peers, relays: usableRelays.flatMap(named), problems };
-}
+  },
+);
+
+const nodeBlock = perEntry(({ podCidr }: OverlayNode) => parseCidr(podCidr));
+
+const checkedNode = perEntry(({ facts: reported, ...node }: OverlayNode): OverlayNode => {
+  for (const address of [node.address, node.publicAddress ?? node.address]) parseIpv4(address);
+  const facts = checkedNetworkFacts(reported);
+  return facts === undefined ? node : { ...node, facts };
+});
 
 /** Parses every value before it can reach a command. An invalid node is left out. */
 function validNodes(nodes: readonly OverlayNode[], clusterCidr: Cidr, problems: string[]): readonly OverlayNode[] {
   const blocks = new Set<string>();
   const keys = new Set<string>();
-  return nodes.flatMap(({ facts: reported, ...node }): OverlayNode[] => {
+  return nodes.flatMap((node): OverlayNode[] => {
     try {
-      const block = parseCidr(node.podCidr);
+      const block = nodeBlock(node);
       if (!cidrContains(clusterCidr, block.base) || block.prefix <= clusterCidr.prefix || blocks.has(node.podCidr))
         throw new RangeError(`its pod CIDR ${node.podCidr} must be an unused part of ${formatCidr(clusterCidr)}`);
-      for (const address of [node.address, node.publicAddress ?? node.address]) parseIpv4(address);
-      const facts = checkedNetworkFacts(reported);
-      const own = Object.values(facts?.keys ?? {});
+      const checked = checkedNode(node);
+      const own = Object.values(checked.facts?.keys ?? {});
       if (own.some((key) => keys.has(key))) throw new RangeError('it has the WireGuard key of another node');
       for (const key of own) keys.add(key);
       blocks.add(node.podCidr);
-      return [facts === undefined ? node : { ...node, facts }];
+      return [checked];
     } catch (error) {
       problems.push(`node ${node.name} is ignored: ${(error as Error).message}`);
       return [];

@@ -257,12 +257,11 @@ export class Overlay implements AsyncDisposable {
     this.#topology = undefined;
     if (topology === undefined || overlay !== 'on' || this.#isShared) return;
     if (topology.peers.length > 0) this.#topology = topology;
-    const { choices } = this.#update(({ plainPeers, usedPlainRoutes, relaySlots }) => ({
+    const plainPeers = new Set(this.#state?.plainPeers);
+    const { choices } = this.#update(({ usedPlainRoutes, relaySlots }) => ({
       usedPlainRoutes: false,
       plainPeers: topology.peers
-        .filter(
-          ({ name, unmanagedReason }) => usedPlainRoutes || unmanagedReason !== undefined || plainPeers.includes(name),
-        )
+        .filter(({ name, unmanagedReason }) => usedPlainRoutes || unmanagedReason !== undefined || plainPeers.has(name))
         .map(({ name }) => name),
       relaySlots: assignRelaySlots(relaySlots, topology),
     }));

@@ -5,11 +5,13 @@ import {
   type PolicyDirection,
   type PolicyMode,
   type PolicySection,
+  type PolicySectionEntry,
   type PortRange,
   parseNetwork,
   policyDirections,
   type ResolvedPeer,
 } from '@berth/api';
+import { perEntry } from '../network/per-entry.ts';
 import type { Chain, NamedSet, Ruleset } from '../network/ruleset.ts';
 
 /** A pod of this node that has an address. */
@@ -94,16 +96,12 @@ class TableDraft implements Ruleset {
   readonly sets = new Map<string, NamedSet>();
   readonly chains = new Map<string, Chain>();
   readonly #input: PolicyRulesetInput;
-  readonly #addressesOfGroups = new Map<string, string[]>();
+  readonly #entriesOfGroups: ReadonlyMap<string, readonly PeersEntry[]>;
 
   constructor(input: PolicyRulesetInput) {
     this.#input = input;
-    for (const entry of input.section.values()) {
-      if (entry.kind !== 'peers') continue;
-      const addresses = this.#addressesOfGroups.get(entry.group) ?? [];
-      addresses.push(...entry.addresses.filter(isIpv4));
-      this.#addressesOfGroups.set(entry.group, addresses);
-    }
+    const peers = [...input.section.values()].filter((entry) => entry.kind === 'peers');
+    this.#entriesOfGroups = Map.groupBy(peers, ({ group }) => group);
   }
 
   /** Pods with the same policies share a chain. */
@@ -148,7 +146,9 @@ class TableDraft implements Ruleset {
 
   #groupSet(group: string): string {
     const name = `pods-${hashOf(group)}`;
-    if (!this.sets.has(name)) this.sets.set(name, plainSet('ipv4_addr', this.#addressesOfGroups.get(group) ?? []));
+    if (this.sets.has(name)) return name;
+    const entries = this.#entriesOfGroups.get(group) ?? [];
+    this.sets.set(name, entries[0] === undefined ? plainSet('ipv4_addr', []) : groupSet(entries[0], ...entries));
     return name;
   }
 
@@ -172,6 +172,13 @@ class TableDraft implements Ruleset {
     return name;
   }
 }
+
+type PeersEntry = Extract<PolicySectionEntry, { kind: 'peers' }>;
+
+/** A group has an entry for each node with members. Its set is kept with the first one. */
+const groupSet = perEntry((_first: PeersEntry, ...entries: readonly PeersEntry[]) =>
+  plainSet('ipv4_addr', entries.flatMap(({ addresses }) => addresses).filter(isIpv4)),
+);
 
 function denyName(namespace: string, direction: PolicyDirection): string {
   return `deny_${direction}_${namespace.replaceAll(/[^a-z0-9-]/g, '-')}`;

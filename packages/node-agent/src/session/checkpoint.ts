@@ -2,7 +2,7 @@ import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { unfinishedSuffix, writeFileAtomically } from '@berth/world';
 
-export type CheckpointKind = 'pods' | 'config' | 'node' | 'network' | 'sections' | 'offline';
+export type CheckpointKind = 'pods' | 'config' | 'node' | 'network' | 'differences' | 'sections' | 'offline';
 
 /** The methods of a checkpoint, for one that is not kept in files. */
 export type CheckpointStore = Pick<Checkpoint, keyof Checkpoint>;
@@ -14,6 +14,14 @@ export interface CheckpointEntry {
 
 export interface StoredEntry extends CheckpointEntry {
   readonly kind: CheckpointKind;
+}
+
+export async function loadEntries(
+  checkpoint: Pick<CheckpointStore, 'load'>,
+  kinds: readonly CheckpointKind[],
+): Promise<readonly StoredEntry[]> {
+  const loading = kinds.map(async (kind) => (await checkpoint.load(kind)).map((entry) => ({ ...entry, kind })));
+  return (await Promise.all(loading)).flat();
 }
 
 /**
@@ -32,7 +40,7 @@ export class Checkpoint {
   /** Best effort. A failed write only affects an agent that starts offline. */
   put(kind: CheckpointKind, key: string, bytes: Uint8Array): void {
     const path = this.#path(kind, key);
-    this.#enqueue(path, async () => {
+    this.#enqueue(this.#queueOf(kind, key), async () => {
       await mkdir(join(this.#directory, kind), { recursive: true, mode: 0o700 });
       await writeFileAtomically(path, bytes);
     });
@@ -40,7 +48,7 @@ export class Checkpoint {
 
   delete(kind: CheckpointKind, key: string): void {
     const path = this.#path(kind, key);
-    this.#enqueue(path, () => rm(path, { force: true }));
+    this.#enqueue(this.#queueOf(kind, key), () => rm(path, { force: true }));
   }
 
   async load(kind: CheckpointKind): Promise<readonly CheckpointEntry[]> {
@@ -75,6 +83,11 @@ export class Checkpoint {
     const name = encodeURIComponent(key);
     // An entry's name must not look like the temporary file of another.
     return join(this.#directory, kind, name.endsWith(unfinishedSuffix) ? name.replaceAll('.', '%2E') : name);
+  }
+
+  /** The differences must neither be deleted nor replaced before the table that contains them is written. */
+  #queueOf(kind: CheckpointKind, key: string): string {
+    return this.#path(kind === 'differences' ? 'network' : kind, key);
   }
 
   #enqueue(path: string, write: () => Promise<void>): void {

@@ -1,5 +1,6 @@
 import type { agentV1, sectionV1 } from '@berth/wire';
 import type { World } from '@berth/world';
+import { perEntry } from '../network/per-entry.ts';
 import type { ServedAddresses } from '../pod-model/pod-ports.ts';
 import type { ReportQueue } from './report-queue.ts';
 
@@ -11,6 +12,13 @@ export interface EndpointDrainOptions {
 
 /** A removal that no pod has asked about is forgotten after this long. */
 const removalLifetimeMs = 10_000;
+
+const readyAddresses = perEntry(({ ports }: agentV1.ServiceEntry, nodeName: string) =>
+  ports
+    .flatMap(({ endpoints }) => endpoints)
+    .filter(({ nodeName: node, ready, terminating }) => ready && !terminating && (node === nodeName || node === ''))
+    .map(({ ip }) => ip),
+);
 
 /** Tracks which pods of this node may still get new connections from any node or proxy in the cluster. */
 export class EndpointDrain implements ServedAddresses {
@@ -45,11 +53,7 @@ export class EndpointDrain implements ServedAddresses {
   /** Call when this node's rules reflect the table. */
   applied({ services, version }: agentV1.NetworkTable): void {
     const { nodeName, world } = this.#options;
-    const ready = new Set<string>();
-    for (const { ports } of services)
-      for (const { endpoints } of ports)
-        for (const { ip, nodeName: node, ready: isReady, terminating } of endpoints)
-          if (isReady && !terminating && (node === nodeName || node === '')) ready.add(ip);
+    const ready = new Set(services.flatMap((service) => readyAddresses(service, nodeName)));
     const atMs = world.clock.monotonicMs();
     for (const [ip, removal] of this.#removals) if (atMs - removal.atMs > removalLifetimeMs) this.#removals.delete(ip);
     for (const ip of this.#ready.difference(ready)) this.#removals.set(ip, { revision: version, atMs });

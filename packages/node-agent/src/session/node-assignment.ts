@@ -1,14 +1,15 @@
 import type { Node, Pod } from '@berth/api';
-import { agentV1 } from '@berth/wire';
+import type { agentV1 } from '@berth/wire';
 import { messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';
 import type { PodManager } from '../pod/pod-manager.ts';
 import { type ConfigObject, type ConfigStore, configKey, isConfigKind } from '../pod-spec/config-store.ts';
 import { affectedClaims } from '../volume/affected-claims.ts';
-import type { CheckpointStore, StoredEntry } from './checkpoint.ts';
+import { type CheckpointStore, loadEntries, type StoredEntry } from './checkpoint.ts';
 import { completeTable } from './network-difference.ts';
 import type { NodeSections } from './node-sections.ts';
 import type { ServerPayload } from './server-session.ts';
+import { savedTable, TableCheckpoint } from './table-checkpoint.ts';
 
 /** The server messages that describe the desired state of this node. */
 export type AssignmentMessage = Extract<
@@ -50,6 +51,7 @@ const restoreOrder = ['node', 'sections', 'network', 'config', 'pods'] as const;
 /** Applies the server's messages for this node: its pods, the objects that they reference, and the network table. */
 export class NodeAssignment {
   readonly #options: NodeAssignmentOptions;
+  readonly #tableCheckpoint: TableCheckpoint;
   /** Received since the session began. */
   #pods = new Set<string>();
   #configs = new Set<string>();
@@ -62,6 +64,7 @@ export class NodeAssignment {
 
   constructor(options: NodeAssignmentOptions) {
     this.#options = options;
+    this.#tableCheckpoint = new TableCheckpoint(options.checkpoint);
   }
 
   /** True once a server with a quorum has described this node. */
@@ -111,10 +114,7 @@ export class NodeAssignment {
   async restore(): Promise<void> {
     const { checkpoint, log } = this.#options;
     log.warn({}, 'no server with a quorum can be reached: continuing with the last known state');
-    const loading = restoreOrder.map(async (kind) =>
-      (await checkpoint.load(kind)).map((entry) => ({ ...entry, kind })),
-    );
-    this.#restore((await Promise.all(loading)).flat());
+    this.#restore(await loadEntries(checkpoint, [...restoreOrder, 'differences']));
   }
 
   /** Like `restore`, for the state from before a boot. It becomes the checkpoint, from which a later agent continues. */
@@ -123,7 +123,7 @@ export class NodeAssignment {
     if (this.#wasSynced) return;
     // These are written first, so that no later agent finds pods without their policies.
     for (const { bytes, key, kind } of entries)
-      if (kind === 'sections' || kind === 'network') checkpoint.put(kind, key, bytes);
+      if (kind === 'sections' || kind === 'network' || kind === 'differences') checkpoint.put(kind, key, bytes);
     await checkpoint.idle();
     if (!this.#wasSynced) this.#added = entries;
     this.#restore(entries);
@@ -135,7 +135,7 @@ export class NodeAssignment {
     const apply: Record<(typeof restoreOrder)[number], (entry: StoredEntry) => void> = {
       node: ({ bytes }) => this.#node(bytes),
       sections: ({ bytes, key }) => this.#options.sections?.restore(key, Buffer.from(bytes).toString()),
-      network: ({ bytes }) => this.#options.onNetwork(agentV1.NetworkTable.decode(bytes)),
+      network: ({ bytes }) => this.#options.onNetwork(savedTable(bytes, entries)),
       config: ({ bytes, key }) => this.#config(key.split('/')[0] ?? '', bytes),
       pods: ({ bytes }) => this.#pod(bytes),
     };
@@ -170,7 +170,7 @@ export class NodeAssignment {
         return;
       case 'network':
         this.#table = completeTable(this.#table, payload.value);
-        checkpoint.put('network', 'table', agentV1.NetworkTable.encode(this.#table).finish());
+        this.#tableCheckpoint.save(payload.value, this.#table);
         this.#options.onNetwork(this.#table);
         return;
       case 'section': {

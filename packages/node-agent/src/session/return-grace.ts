@@ -1,6 +1,7 @@
-import { agentV1 } from '@berth/wire';
+import type { agentV1 } from '@berth/wire';
 import type { Timers } from '@berth/world';
-import type { CheckpointStore } from './checkpoint.ts';
+import { type CheckpointStore, loadEntries } from './checkpoint.ts';
+import { savedTable } from './table-checkpoint.ts';
 
 /** After this time, the servers' table applies as it is. */
 const graceMs = 5000;
@@ -35,8 +36,9 @@ export class ReturnGrace implements Disposable {
   /** Reads the table that an earlier agent has left in the kernel. Never rejects. */
   async restore(checkpoint: Pick<CheckpointStore, 'load'>): Promise<void> {
     try {
-      const [saved] = await checkpoint.load('network');
-      this.#passed ??= saved && agentV1.NetworkTable.decode(saved.bytes);
+      const entries = await loadEntries(checkpoint, ['network', 'differences']);
+      const saved = entries.find(({ kind }) => kind === 'network');
+      this.#passed ??= saved && savedTable(saved.bytes, entries);
     } catch {
       // Without it, the first table applies as it is.
     }
@@ -75,6 +77,7 @@ function withOpenServices(
   const known = new Map(earlier.services.map((service) => [keyOf(service), service]));
   const services = table.services.map((service) => {
     const before = known.get(keyOf(service));
+    if (before === service) return service;
     // A new restriction must apply at once.
     if (!before || service.clusterIp === '' || String(before.sourceRanges) !== String(service.sourceRanges))
       return service;
