@@ -1,4 +1,4 @@
-import { type AddressInfo, createServer, type Socket } from 'node:net';
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net';
 import { FakeWorld } from '@berth/testing';
 import { realWorld, type World } from '@berth/world';
 import { status as rpcStatus } from '@grpc/grpc-js';
@@ -152,6 +152,36 @@ test.each([
     await expect.poll(() => client.connected).toBe(false);
   },
 );
+
+test('a message of several megabytes arrives without a round trip', async () => {
+  const ca = new TestCa();
+  await using server = await ScriptedServer.open(ca);
+  using sockets = new DisposableStack();
+  let fromAgent: Socket | undefined;
+  const link = createServer((socket) => {
+    const onward = connect(Number(server.address.split(':')[1]), '127.0.0.1');
+    for (const each of [socket, onward])
+      sockets.adopt(
+        each.on('error', () => undefined),
+        () => each.destroy(),
+      );
+    fromAgent = socket;
+    socket.pipe(onward).pipe(socket);
+  });
+  sockets.defer(() => void link.close());
+  await new Promise<void>((resolve) => link.listen(0, '127.0.0.1', resolve));
+  const address = `127.0.0.1:${(link.address() as AddressInfo).port}`;
+  const { client, heard, welcomes } = await clientFor(
+    ca,
+    [{ name: server.name, address } as ScriptedServer],
+    new FakeWorld(),
+  );
+  await using _client = client;
+  await expect.poll(() => welcomes).toHaveLength(1);
+  fromAgent?.unpipe();
+  server.send({ $case: 'node', value: { node: Buffer.alloc(3 * 2 ** 20) } });
+  await expect.poll(() => heard.at(-1)?.$case).toBe('node');
+});
 
 test('a host that accepts connections but never responds is skipped before the next server times out', async () => {
   const ca = new TestCa();

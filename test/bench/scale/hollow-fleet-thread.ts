@@ -17,6 +17,7 @@ import { JoinError, joinCluster } from '@berth/control-plane';
 import { agentV1, grpcNetwork, type RpcNetwork } from '@berth/wire';
 import { raisedPriority } from '@berth/world';
 import { type ChannelCredentials, makeClientConstructor } from '@grpc/grpc-js';
+import { type Log, silentLog } from '../../../packages/node-agent/src/logging/log.ts';
 import { type HollowNode, openHollowNode } from '../../../packages/node-agent/test/support/hollow-node.ts';
 import { inParallel } from '../kubernetes/waiting.ts';
 
@@ -37,6 +38,8 @@ export interface FleetCounts {
   /** Of the messages from the servers, without the framing of gRPC and TLS. */
   readonly bytes: number;
   readonly sessions: number;
+  /** The number of sessions that have ended, by the agent's reason. */
+  readonly ended: Readonly<Record<string, number>>;
 }
 
 const usageEveryMs = 5_000;
@@ -51,7 +54,13 @@ const sections = [
 ].map(({ name }) => name);
 
 const { url, token, zones } = workerData as FleetData;
-const counts = { bytes: 0, sessions: 0 };
+const counts = { bytes: 0, sessions: 0, ended: {} as Record<string, number> };
+const log: Log = {
+  ...silentLog,
+  warn({ reason }: { readonly reason?: string }, message) {
+    if (message === 'session ended') counts.ended[`${reason}`] = (counts.ended[`${reason}`] ?? 0) + 1;
+  },
+};
 const nodes = new Map<number, HollowNode>();
 let added = 0;
 
@@ -115,6 +124,7 @@ async function addNode(at: number): Promise<void> {
       },
     },
     rpc: countingNetwork(),
+    log,
     onSession: () => void counts.sessions++,
     onRemoved(reason) {
       throw new Error(`${nodeName} was removed: ${reason}`);

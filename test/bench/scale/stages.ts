@@ -79,6 +79,8 @@ export class Stages {
     lost.clear();
     await this.#loseLeader();
     this.#report('leader killed: nodes wrongly lost', lost.size);
+    const { ended } = await this.#cluster.fleet({ kind: 'count' });
+    for (const [reason, count] of Object.entries(ended)) this.#report(`sessions ended in all: ${reason}`, count);
   }
 
   async #loseZone(applications: Applications): Promise<void> {

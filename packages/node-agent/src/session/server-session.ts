@@ -203,6 +203,8 @@ const sessionChannel = channelOptions({
   // A session has a connection of its own, so that closing one never touches another.
   'grpc.use_local_subchannel_pool': 1,
   'grpc.enable_retries': 0,
+  // With the default of 64 KiB for each round trip, a large network table would take longer than the heartbeat timeout.
+  'grpc-node.flow_control_window': 8 * 2 ** 20,
   // Any name works, because names are not checked, but SNI must not be an IP address (RFC 6066).
   'grpc.ssl_target_name_override': 'server.berth.dev',
 });

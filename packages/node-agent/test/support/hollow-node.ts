@@ -2,7 +2,7 @@ import { formatTime, type Node, type Pod, type PodStatus } from '@berth/api';
 import type { agentV1, RpcNetwork } from '@berth/wire';
 import { realWorld } from '@berth/world';
 import type { NodeIdentity } from '../../src/identity/node-identity.ts';
-import { silentLog } from '../../src/logging/log.ts';
+import { type Log, silentLog } from '../../src/logging/log.ts';
 import { KnownServers } from '../../src/session/known-servers.ts';
 import { ReportQueue } from '../../src/session/report-queue.ts';
 import type { ServerPayload } from '../../src/session/server-session.ts';
@@ -18,6 +18,8 @@ export interface HollowNodeOptions {
   readonly network?: HollowNetwork;
   readonly rpc?: RpcNetwork;
   readonly onSession?: () => void;
+  /** Of the session client. Default: none. */
+  readonly log?: Log;
 }
 
 export interface HollowNetwork {
@@ -53,7 +55,7 @@ export async function openHollowNode(options: HollowNodeOptions): Promise<Hollow
     identity: () => identity,
     servers,
     world: realWorld,
-    log: silentLog,
+    log: options.log ?? silentLog,
     reports,
     ...(rpc && { rpc }),
   });
