@@ -1,5 +1,4 @@
 import { randomBytes } from 'node:crypto';
-import { setPriority } from 'node:os';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';
 import {
@@ -15,7 +14,7 @@ import {
 } from '@berth/api';
 import { JoinError, joinCluster } from '@berth/control-plane';
 import { agentV1, grpcNetwork, type RpcNetwork } from '@berth/wire';
-import { raisedPriority } from '@berth/world';
+import { raisePriority } from '@berth/world';
 import { type ChannelCredentials, makeClientConstructor } from '@grpc/grpc-js';
 import { type Log, silentLog } from '../../../packages/node-agent/src/logging/log.ts';
 import { type HollowNode, openHollowNode } from '../../../packages/node-agent/test/support/hollow-node.ts';
@@ -142,6 +141,6 @@ async function serve(request: FleetRequest): Promise<void> {
   parentPort?.postMessage(counts);
 }
 
-// Like real agents and the servers. On Linux, this concerns only this thread.
-if (process.getuid?.() === 0) setPriority(raisedPriority.nice);
+// Like real agents and the servers. This includes the threads of the garbage collector, for which this one waits.
+raisePriority();
 parentPort?.on('message', (request: FleetRequest) => void serve(request));
