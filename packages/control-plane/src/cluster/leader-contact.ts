@@ -5,6 +5,8 @@ export interface LeaderContactOptions {
   readonly store: Pick<Store, 'onLeadership'>;
   readonly cache: { readonly revision: number };
   readonly world: Pick<World, 'timers'>;
+  /** Multiplies the timeouts, because all agents of an impaired server connect to the others. Default: 1. */
+  heartbeatFactor?(): number;
 }
 
 /** Time is counted in ticks, so that a stall of this server is not blamed on the leader. */
@@ -21,6 +23,7 @@ const behindTicksMax = 25;
  */
 export class LeaderContact implements Disposable {
   readonly #cache: LeaderContactOptions['cache'];
+  readonly #factor: () => number;
   readonly #following: Disposable;
   readonly #ticking: Disposable;
   #leadership: Leadership = { kind: 'leaderless', reason: 'this server is starting' };
@@ -31,7 +34,8 @@ export class LeaderContact implements Disposable {
   #awaited = { revision: 0, ticks: 0 };
   #isBehind = false;
 
-  constructor({ cache, store, world }: LeaderContactOptions) {
+  constructor({ cache, heartbeatFactor = () => 1, store, world }: LeaderContactOptions) {
+    this.#factor = heartbeatFactor;
     this.#cache = cache;
     this.#following = store.onLeadership((leadership) => {
       this.#leadership = leadership;
@@ -44,9 +48,12 @@ export class LeaderContact implements Disposable {
   get impairment(): string | undefined {
     const leadership = this.#leadership;
     if (leadership.kind === 'leader') return undefined;
-    const isUnacknowledged = this.#unacknowledgedTicks > unacknowledgedTicksMax;
+    const extraTicks = (this.#factor() - 1) * unacknowledgedTicksMax;
+    const isUnacknowledged = this.#unacknowledgedTicks > unacknowledgedTicksMax + extraTicks;
     if (leadership.kind === 'leaderless')
-      return isUnacknowledged || this.#leaderlessTicks > leaderlessTicksMax ? 'the server has no leader' : undefined;
+      return isUnacknowledged || this.#leaderlessTicks > leaderlessTicksMax + extraTicks
+        ? 'the server has no leader'
+        : undefined;
     const { name } = leadership.leader;
     if (isUnacknowledged) return `the leader ${name} does not acknowledge the server's session reports`;
     return this.#isBehind ? `the server's state is behind that of the leader ${name}` : undefined;
@@ -71,7 +78,7 @@ export class LeaderContact implements Disposable {
     const isReached = this.#cache.revision >= this.#awaited.revision;
     this.#awaited.ticks += 1;
     // A server that is catching up stays behind until it reaches a revision in time.
-    if (this.#awaited.ticks > behindTicksMax) this.#isBehind = true;
+    if (this.#awaited.ticks > behindTicksMax * this.#factor()) this.#isBehind = true;
     else if (isReached) this.#isBehind = false;
     if (isReached) this.#awaited = { revision: this.#leaderRevision, ticks: 0 };
   }

@@ -20,6 +20,8 @@ export interface ServerServiceOptions {
   readonly directory: SessionDirectory;
   readonly usage: Pick<UsageDirectory, 'put'>;
   readonly world: World;
+  /** Multiplies the time for which a server may be silent. Default: 1. */
+  heartbeatFactor?(): number;
 }
 
 type ReportCall = ServerDuplexStream<serverV1.SessionReport, serverV1.SessionReportAck>;
@@ -44,7 +46,8 @@ export class ServerService implements Disposable {
       if (!this.#isLeader) this.#closeReports();
     });
     this.#ticking = onSharedTick(options.world.timers, tickMs, () => {
-      for (const report of [...this.#reports.values()]) if (++report.silentTicks > silentTicksMax) report.end();
+      const limit = silentTicksMax * (options.heartbeatFactor?.() ?? 1);
+      for (const report of [...this.#reports.values()]) if (++report.silentTicks > limit) report.end();
     });
   }
 

@@ -1,3 +1,5 @@
+import { resources } from '@berth/api';
+import { heartbeatFactor } from '@berth/controllers';
 import type { ObjectCache, Registry } from '@berth/registry';
 import type { MemberAddress, Members, Store } from '@berth/store';
 import type { World } from '@berth/world';
@@ -91,7 +93,8 @@ export async function openGatewayCore(
     }),
   );
   const sharing = starting.use(new UsageSharing({ clients, world, otherGateways }));
-  const contact = starting.use(new LeaderContact({ store, cache, world }));
+  const scale = { heartbeatFactor: () => heartbeatFactor(cache.of(resources.nodes).list().length) };
+  const contact = starting.use(new LeaderContact({ store, cache, world, ...scale }));
   const gateway = new AgentGateway({
     registry,
     cache,
@@ -117,7 +120,7 @@ export async function openGatewayCore(
   const hasSession = (nodeName: string) => gateway.hasSession(nodeName);
   starting.use(startProxyStatusWriter({ cache, registry, reports: gateway.feeds.reports, hasSession, world, log }));
   const directory = new SessionDirectory(world.clock, () => transferLeadership(options));
-  const servers = starting.use(new ServerService({ store, gateway, directory, usage, world }));
+  const servers = starting.use(new ServerService({ store, gateway, directory, usage, world, ...scale }));
   starting.use(await openRpcListener({ ...options.listener, gateway, servers, world }));
   starting.use(
     startSessionReporter({

@@ -104,8 +104,12 @@ export class UsageSampler {
         if (rolled !== undefined) rolled[columnOf.rolloutAgeSeconds] = (atMs - beganMs) / 1000;
       }
     this.#rollouts.clear();
+    let written = 0;
     for (const { group, rows } of [cluster, ...sample.namespaces.values()])
-      for (const [key, values] of rows) store.open(group, key, values.length).write(sample.slot, values);
+      for (const [key, values] of rows) {
+        if (++written % podsPerBatch === 0) yield;
+        store.open(group, key, values.length).write(sample.slot, values);
+      }
   }
 
   /** Nodes and the cluster show the usage of whole machines, not the sum of their pods. */

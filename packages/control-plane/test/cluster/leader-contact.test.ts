@@ -5,12 +5,12 @@ import { LeaderContact } from '../../src/cluster/leader-contact.ts';
 
 const leader = { memberId: '2', name: 's2', apiAddress: '', gatewayAddress: '', peerAddress: '' };
 
-function follower() {
+function follower(factor = 1) {
   const world = new FakeWorld();
   const store = memoryStore(world);
   store.elect({ follow: leader });
   const cache = { revision: 10 };
-  const contact = new LeaderContact({ store, cache, world });
+  const contact = new LeaderContact({ store, cache, world, heartbeatFactor: () => factor });
   /** The leader acknowledges a report every 300 ms. */
   const acknowledge = async (forMs: number, revision: () => number | undefined) => {
     for (let passedMs = 0; passedMs < forMs; passedMs += 300) {
@@ -29,6 +29,16 @@ test('a follower is impaired while the leader does not acknowledge its reports, 
   expect(contact.impairment).toBe("the leader s2 does not acknowledge the server's session reports");
   contact.acknowledged(10);
   expect(contact.impairment).toBeUndefined();
+});
+
+test('in a large cluster, neither a pause of the leader nor an election sends the agents away', async () => {
+  const { contact, store, world } = follower(4);
+  await world.advance(2_000);
+  store.elect({ leaderless: 'election' });
+  await world.advance(2_000);
+  expect(contact.impairment).toBeUndefined();
+  await world.advance(400);
+  expect(contact.impairment).toBe('the server has no leader');
 });
 
 test('a server without a leader is impaired, but not during a quick transfer of leadership', async () => {

@@ -362,6 +362,7 @@ export class SessionClient implements AsyncDisposable {
       log.info({ address }, 'the server has recovered');
       this.#opening?.close();
     } else log.warn({ address, reason }, 'the server is impaired: looking for another one');
+    if (reason !== '' && current.session.intervalFactor > 1) this.#backoffMs = largeClusterPauseMs;
     current.state = reason === '' ? 'healthy' : 'impaired';
     this.#changed();
   }
