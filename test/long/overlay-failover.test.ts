@@ -15,7 +15,7 @@ import {
 import { aligned } from '../system/support/measured-times.ts';
 import { elapsed } from '../system/support/waiting.ts';
 
-// Checks that connections survive each event, and prints the figures of docs/reference/performance.md.
+// Checks that connections survive each event, and prints the figures of docs/reference/overlay.md.
 const lab = new NamespaceLab();
 const gaps: string[][] = [['event', 'longest gap, UDP', 'TCP']];
 const costs: string[][] = [];
