@@ -620,7 +620,7 @@ export type {
 } from './kind/kind.ts';
 export { isStored, type KindConversion, storedKind, storedKinds } from './kind/kind-conversion.ts';
 export { type DecodedObject, decodeObject, strictDecodingError } from './kind/object-decode.ts';
-export { encodeObject, encodeOrdered, frozenObject, orderedObject } from './kind/object-encode.ts';
+export { encodeObject, encodeOrdered, frozenEncoding, frozenObject, orderedObject } from './kind/object-encode.ts';
 export { applyObjectDefaults, prepareForCreate, prepareForUpdate, withStatus } from './kind/object-lifecycle.ts';
 export { columnDefinitions, type IncludeObject, tableRow } from './kind/object-table.ts';
 export {

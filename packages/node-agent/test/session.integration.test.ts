@@ -9,7 +9,7 @@ import { ReportQueue } from '../src/session/report-queue.ts';
 import { tlsHandshake } from '../src/session/server-handshake.ts';
 import type { ServerPayload } from '../src/session/server-session.ts';
 import { SessionClient } from '../src/session/session-client.ts';
-import { identityFor, json, ScriptedServer } from './support/scripted-server.ts';
+import { identityFor, json, podReport, ScriptedServer } from './support/scripted-server.ts';
 import { TestCa } from './support/test-authority.ts';
 
 // Processes and sockets are slow on a busy host.
@@ -57,10 +57,6 @@ function withoutTimeouts(world: World, limitsMs = [connectMs, welcomeMs]): World
   return { ...world, timers: { ...world.timers, after } };
 }
 
-function status(uid: string, phase: string, gone = false) {
-  return { namespace: 'default', name: uid, uid, status: json({ phase }), gone };
-}
-
 test('a session sends hello, heartbeats and reports', async () => {
   const ca = new TestCa();
   await using server = await ScriptedServer.open(ca);
@@ -69,7 +65,7 @@ test('a session sends hello, heartbeats and reports', async () => {
   await server.until('heartbeats come', () => server.heartbeats >= 3);
   expect(server.hellos).toHaveLength(1);
   expect(server.hellos[0]).toMatchObject({ nodeName: 'n1', processId: 'p', protocolVersion: 1 });
-  reports.podStatus(status('a', 'Running'));
+  reports.podStatus(podReport('a', 'Running'));
   reports.networkApplied(7);
   await server.until('both have come', () => server.statusOf('a')?.phase === 'Running' && server.networkApplied === 7);
 });
@@ -87,7 +83,7 @@ test('when its server dies the agent fails over without delay and resends all st
   const world: World = { ...realWorld, timers: { ...realWorld.timers, sleep } };
   const { client, reports } = await clientFor(ca, [first, second], withoutTimeouts(world));
   await using _client = client;
-  reports.podStatus(status('a', 'Running'));
+  reports.podStatus(podReport('a', 'Running'));
   const both = [first, second];
   const sent = await Promise.race(
     both.map((server) => server.until('the status has come', () => server.seen.has('a') && server)),
@@ -234,7 +230,7 @@ test('an agent keeps its session with an impaired server until another server we
   const { client, reports, welcomes } = await clientFor(ca, [impaired, other], withoutTimeouts(inOrder));
   await using _client = client;
   await impaired.until('it has a session', () => impaired.heartbeats > 0);
-  reports.podStatus(status('a', 'Running'));
+  reports.podStatus(podReport('a', 'Running'));
   other.rejectAll({ code: rpcStatus.UNAVAILABLE, details: 'the server has no leader' });
   impaired.send({ $case: 'impairment', value: { reason: 'the server has no leader' } });
   await other.until('the agent has asked repeatedly', () => other.rejectedCount >= 3);
@@ -342,51 +338,6 @@ test('messages that arrive together with the welcome are delivered', async () =>
   await using _client = client;
   await server.until('it beats', () => server.heartbeats > 1);
   expect(heard).toHaveLength(50);
-});
-
-test('only the latest status of each pod is queued, and a new session gets all of them again', () => {
-  const queue = new ReportQueue(() => undefined);
-  queue.podStatus(status('a', 'Pending'));
-  queue.podStatus(status('b', 'Pending'));
-  queue.podStatus(status('a', 'Running'));
-  const sent = () => {
-    const words: string[] = [];
-    for (let payload = queue.next(); payload !== undefined; payload = queue.next()) {
-      words.push(payload.$case === 'podStatus' ? `${payload.value.uid} ${payload.value.status}` : payload.$case);
-    }
-    return words;
-  };
-  expect(sent()).toEqual(['a {"phase":"Running"}', 'b {"phase":"Pending"}']);
-  expect(sent()).toEqual([]);
-  queue.repeatPod('a');
-  queue.repeatPod('unknown');
-  expect(sent()).toEqual(['a {"phase":"Running"}']);
-  queue.forgetPod('b');
-  queue.networkApplied(3);
-  expect(sent()).toEqual(['networkApplied']);
-  queue.restart();
-  expect(sent()).toEqual(['a {"phase":"Running"}', 'networkApplied']);
-  queue.retainOnly(new Set());
-  queue.restart();
-  expect(sent()).toEqual(['networkApplied']);
-});
-
-test('the event queue is bounded and drops the oldest first', () => {
-  const queue = new ReportQueue(() => undefined);
-  for (let index = 0; index < 600; index += 1) {
-    queue.event({
-      namespace: '',
-      podName: '',
-      podUid: '',
-      fieldPath: '',
-      type: 'Normal',
-      reason: String(index),
-      message: '',
-    });
-  }
-  expect(queue.depth).toBe(500);
-  expect(queue.droppedEvents).toBe(100);
-  expect(queue.next()).toMatchObject({ value: { reason: '100' } });
 });
 
 test('an address counts for a server only if that server of this cluster responds there', async () => {

@@ -25,6 +25,15 @@ export function frozenObject<T extends ApiObject>(kind: Kind<T>, object: T): T |
   return kind.form.frozen?.(withoutVersion(kind, object)) as T | undefined;
 }
 
+/** Like `encodeObject`, but faster for an object with frozen parts. `object` is the result of `frozenObject`. */
+export function frozenEncoding<T extends ApiObject>(
+  kind: Kind<T>,
+  draft: T,
+): { readonly value: Uint8Array; readonly object?: T } {
+  const object = frozenObject(kind, draft);
+  return object === undefined ? { value: encodeObject(kind, draft) } : { value: encodeOrdered(object), object };
+}
+
 function withoutVersion(kind: Pick<Kind, 'kind' | 'apiVersion'>, object: ApiObject): object {
   const { resourceVersion: _, ...metadata } = object.metadata;
   return { ...object, kind: kind.kind, apiVersion: kind.apiVersion, metadata };

@@ -1,12 +1,15 @@
+import { MapView } from './map-view.ts';
+
 /**
  * An immutable view of named maps that have no key in common. Many views can share a large part, and two views are
  * compared part by part, so that neither costs time in proportion to its entries.
  */
-export class MergedMap<V> implements ReadonlyMap<string, V> {
+export class MergedMap<V> extends MapView<V> implements ReadonlyMap<string, V> {
   /** A key must always be in the part of the same name. */
   readonly parts: ReadonlyMap<string, ReadonlyMap<string, V>>;
 
   constructor(parts: ReadonlyMap<string, ReadonlyMap<string, V>>) {
+    super();
     this.parts = parts;
   }
 
@@ -27,21 +30,5 @@ export class MergedMap<V> implements ReadonlyMap<string, V> {
 
   *entries(): MapIterator<[string, V]> {
     for (const part of this.parts.values()) yield* part;
-  }
-
-  *keys(): MapIterator<string> {
-    for (const [key] of this) yield key;
-  }
-
-  *values(): MapIterator<V> {
-    for (const [, value] of this) yield value;
-  }
-
-  forEach(visit: (value: V, key: string, map: ReadonlyMap<string, V>) => void): void {
-    for (const [key, value] of this) visit(value, key, this);
-  }
-
-  [Symbol.iterator](): MapIterator<[string, V]> {
-    return this.entries();
   }
 }

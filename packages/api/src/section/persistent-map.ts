@@ -1,3 +1,5 @@
+import { MapView } from './map-view.ts';
+
 type Leaf<V> = ReadonlyMap<string, V>;
 type Branch<V> = readonly (Leaf<V> | undefined)[];
 
@@ -15,11 +17,12 @@ export function bucketOf(key: string, count: number): number {
  * An immutable map whose versions share their unchanged parts, so that making and comparing them costs time in
  * proportion to the differences. The order of iteration depends only on the keys.
  */
-export class PersistentMap<V> implements ReadonlyMap<string, V> {
+export class PersistentMap<V> extends MapView<V> implements ReadonlyMap<string, V> {
   readonly size: number;
   readonly #branches: readonly (Branch<V> | undefined)[];
 
   constructor(branches: readonly (Branch<V> | undefined)[] = [], size = 0) {
+    super();
     this.#branches = branches;
     this.size = size;
   }
@@ -77,22 +80,6 @@ export class PersistentMap<V> implements ReadonlyMap<string, V> {
 
   *entries(): MapIterator<[string, V]> {
     for (const branch of this.#branches) for (const leaf of branch ?? []) if (leaf !== undefined) yield* leaf;
-  }
-
-  *keys(): MapIterator<string> {
-    for (const [key] of this) yield key;
-  }
-
-  *values(): MapIterator<V> {
-    for (const [, value] of this) yield value;
-  }
-
-  forEach(visit: (value: V, key: string, map: ReadonlyMap<string, V>) => void): void {
-    for (const [key, value] of this) visit(value, key, this);
-  }
-
-  [Symbol.iterator](): MapIterator<[string, V]> {
-    return this.entries();
   }
 
   #leafAt(at: number): Leaf<V> | undefined {

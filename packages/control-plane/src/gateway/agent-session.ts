@@ -33,7 +33,7 @@ export interface AgentSessionOptions {
 export interface SilenceLimits {
   readonly silentTicks: number;
   readonly blockedTicks: number;
-  /** Multiplies `silentTicks` once the agent has been told. */
+  /** Multiplies `silentTicks` once it has been sent to the agent. */
   readonly heartbeatFactor: number;
 }
 

@@ -1,6 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import type { PeerCertificate } from 'node:tls';
 import type { ServerDuplexStream, ServerUnaryCall, status } from '@grpc/grpc-js';
+import { BoundedMap } from '../loops/bounded-map.ts';
 import { type Identity, identityOf, requesterOf } from '../pki/identity.ts';
 import { certifiedKeyHash, issuedMsOf } from '../pki/x509.ts';
 
@@ -17,8 +18,7 @@ type AnyCall<In, Out> = ServerDuplexStream<In, Out> | ServerUnaryCall<In, Out>;
 
 const assignedCallers = new WeakMap<object, RpcCaller>();
 /** The other servers call many times a second, and parsing a certificate costs more than most calls. */
-const serverCallers: RpcCaller[] = [];
-const serverCallersMax = 8;
+const serverCallers = new BoundedMap<string, RpcCaller>(8);
 
 /** Sets the caller of a call that did not arrive over TLS, as in the cluster simulation. */
 export function assignCaller(call: object, caller: RpcCaller): void {
@@ -30,10 +30,10 @@ export function callerOf<In, Out>(call: AnyCall<In, Out>): RpcCaller | undefined
   if (assigned !== undefined) return assigned;
   const certificate = call.getAuthContext().sslPeerCertificate;
   if (certificate?.raw === undefined) return undefined;
-  const caller = serverCallers.find((known) => known.certificate.equals(certificate.raw)) ?? parseCaller(certificate);
+  const der = certificate.raw.toString('latin1');
+  const caller = serverCallers.get(der) ?? parseCaller(certificate);
   if (caller === undefined) return undefined;
-  if (caller.identity.kind === 'server' && !serverCallers.includes(caller))
-    serverCallers.length = Math.min(serverCallersMax, serverCallers.unshift(caller));
+  if (caller.identity.kind === 'server') serverCallers.set(der, caller);
   assignCaller(call, caller);
   return caller;
 }

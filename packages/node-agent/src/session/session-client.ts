@@ -93,9 +93,9 @@ export class SessionClient implements AsyncDisposable {
   #current: CurrentSession | undefined;
   /** The latest session that is still waiting for `welcome`. */
   #opening: ServerSession | undefined;
-  /** Aborted, and replaced, whenever the current session or its state changes. */
   /** Set while the node must notice a lost session as early in a large cluster as in a small one. */
   needsShortTimeout = false;
+  /** Aborted, and replaced, whenever the current session or its state changes. */
   #change = new AbortController();
   /** Set when a session ends: the least time to wait before the next attempt. */
   #backoffMs = 0;

@@ -295,3 +295,7 @@ export function identityFor(
     settings: { podCidr: cidrs.podCidr, serviceCidr: cidrs.serviceCidr, clusterDomain: 'cluster.local' },
   };
 }
+
+export function podReport(uid: string, phase: string, gone = false): agentV1.PodStatus {
+  return { namespace: 'default', name: uid, uid, status: json({ phase }), gone };
+}

@@ -1,9 +1,8 @@
 import {
   ApiError,
   type ApiObject,
-  encodeObject,
   encodeOrdered,
-  frozenObject,
+  frozenEncoding,
   type Kind,
   objectModified,
   orderedObject,
@@ -253,9 +252,7 @@ function outcome<T extends ApiObject>(
 
 /** The decision to store a draft. */
 export function putDecision(kind: Kind, draft: ApiObject): Decision {
-  const object = frozenObject(kind, draft);
-  if (object === undefined) return { kind: 'put', value: encodeObject(kind, draft) };
-  return { kind: 'put', value: encodeOrdered(object), object };
+  return { kind: 'put', ...frozenEncoding(kind, draft) };
 }
 
 /** Like `putDecision`, for a client's object that may be large: yields before each half of the work. */

@@ -1,11 +1,9 @@
 import {
   ApiError,
   badRequest,
-  encodeObject,
-  encodeOrdered,
   FieldErrorList,
   formatTime,
-  frozenObject,
+  frozenEncoding,
   invalid,
   type Kind,
   type ObjectMeta,
@@ -214,10 +212,7 @@ function asDeleted({ kind, server }: ApiCall, written: Written): StoredBytes {
     deletionGracePeriodSeconds: 0,
     ...(generation === undefined || deletionTimestamp !== undefined ? {} : { generation: generation + 1 }),
   };
-  const marked = { ...object, metadata };
-  // The frozen parts are in their stored order already.
-  const ordered = frozenObject(kind, marked);
-  return { value: ordered ? encodeOrdered(ordered) : encodeObject(kind, marked), modRevision: written.modRevision };
+  return { value: frozenEncoding(kind, { ...object, metadata }).value, modRevision: written.modRevision };
 }
 
 /** Deletes the selected objects one by one and returns them. */
