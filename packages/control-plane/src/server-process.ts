@@ -1,6 +1,6 @@
 import { readFileSync } from 'node:fs';
 import { UsageError } from '@berth/flags';
-import { scheduleCompileCacheFlush } from '@berth/world';
+import { realWorld, releaseMemoryAfterBursts, scheduleCompileCacheFlush } from '@berth/world';
 import type { ServerEnvironment } from './composition/server-context.ts';
 import { isInitializedDataDirectory } from './composition/server-data-directory.ts';
 import { markerFileOf, markerVariable } from './composition/server-marker.ts';
@@ -41,6 +41,7 @@ async function serveUntilStopped(options: ServerOptions, environment: ServerEnvi
   // Write the compile cache now: doing it later would delay requests.
   scheduleCompileCacheFlush(0);
   void announce(server);
+  releaseMemoryAfterBursts(realWorld.timers);
   await stopping;
   setTimeout(() => process.exit(1), stopLimitMs);
   process.once('SIGTERM', () => process.exit(1)).once('SIGINT', () => process.exit(1));

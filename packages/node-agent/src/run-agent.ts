@@ -1,6 +1,6 @@
 import { UsageError } from '@berth/flags';
 import { ownProcess } from '@berth/upgrade';
-import { scheduleCompileCacheFlush } from '@berth/world';
+import { realWorld, releaseMemoryAfterBursts, scheduleCompileCacheFlush } from '@berth/world';
 import { startAgent } from './agent.ts';
 import { agentUsage, parseAgentOptions } from './agent-flags.ts';
 import type { AgentOptions } from './agent-options.ts';
@@ -27,6 +27,7 @@ async function runUntilStopped(options: AgentOptions): Promise<void> {
   const agent = await startAgent(options);
   process.stdout.write(`berth agent ${agent.nodeName} is running in cluster ${agent.clusterId}\n`);
   scheduleCompileCacheFlush();
+  using _releasing = releaseMemoryAfterBursts(realWorld.timers);
   let isStopping = false;
   void agent.outdated.then(async (change) => {
     if (!isStopping) await agent.prepareRestart();
