@@ -1,8 +1,10 @@
 import type { Socket } from 'node:net';
-import { setImmediate } from 'node:timers';
+import { setTimeout } from 'node:timers';
 
 /** Each write to a socket is a system call, so a change with hundreds of watchers would delay all requests. */
 const socketsPerTurn = 16;
+/** Turns are a millisecond apart, so that further changes can share a write. More sockets make the turns larger. */
+const turnsMax = 16;
 /** The size of a TLS record. More data is sent without waiting, so that it does not count as a slow client's backlog. */
 const waitingBytesMax = 16_384;
 
@@ -31,8 +33,8 @@ export function writeChunk(socket: Socket, bytes: Uint8Array): void {
 }
 
 function flushTurn(): void {
-  const sockets = [...waiting.values().take(socketsPerTurn)];
+  const sockets = [...waiting.values().take(Math.max(socketsPerTurn, Math.ceil(waiting.size / turnsMax)))];
   for (const socket of sockets) waiting.delete(socket);
-  if (waiting.size > 0) setImmediate(flushTurn);
+  if (waiting.size > 0) setTimeout(flushTurn, 1);
   for (const socket of sockets) socket.uncork();
 }
