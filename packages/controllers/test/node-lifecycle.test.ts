@@ -149,6 +149,12 @@ test('in a large cluster, only the nodes of a lost server or of a new leader get
   cluster.forgetSession('n1');
   cluster.now = { ...cluster.now, observingSinceMonotonicMs: cluster.now.monotonicMs };
   expect(lostInMs()).toBe(8_000);
+  cluster.advance(7_000);
+  cluster.disconnect('n1');
+  expect(lostInMs()).toBe(6_000);
+  cluster.advance(1_000);
+  cluster.disconnect('n1');
+  expect(lostInMs()).toBe(2_000);
 });
 
 test('a node that has just registered is not lost before its session is reported', () => {

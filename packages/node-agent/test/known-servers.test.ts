@@ -80,6 +80,20 @@ test('servers are tried round-robin, and former servers only after all current o
   expect(turns(2)).toEqual(['d', 'b']);
 });
 
+test('a round can begin with any other server, and the last server stays last', () => {
+  const list: ServerList = { current: servers('a', 'b', 'c', 'd'), former: [] };
+  const rounds = [0, 1, 2].map((skipped) => {
+    const rotation = new ServerRotation(
+      () => list,
+      0,
+      (otherCount) => skipped % otherCount,
+    );
+    rotation.succeeded('b:6444');
+    return list.current.map(() => rotation.next()?.[0]).join('');
+  });
+  expect(rounds).toEqual(['cdab', 'dacb', 'acdb']);
+});
+
 test('without current servers the former ones are tried, and without any there is no address', () => {
   expect(new ServerRotation(() => ({ current: [], former: servers('x') }), 0).next()).toBe('x:6444');
   const empty = new ServerRotation(() => ({ current: [], former: [] }), 0);

@@ -149,6 +149,27 @@ test.each([
   },
 );
 
+test('in a large cluster, an agent whose timers are late keeps its heartbeat interval and its session', async () => {
+  const [ca, world] = [new TestCa(), new FakeWorld()];
+  await using server = await ScriptedServer.open(ca);
+  server.heartbeatAck = { intervalFactor: 2 };
+  const { client, heard, welcomes } = await clientFor(ca, [server], world);
+  await using _client = client;
+  await expect.poll(() => welcomes).toHaveLength(1);
+  await world.advance(100);
+  await server.until('a heartbeat has come', () => server.heartbeats === 1);
+  server.mute = true;
+  server.send({ $case: 'barrier', value: { revision: 1 } });
+  await expect.poll(() => heard.at(-1)?.$case).toBe('barrier');
+
+  for (let turn = 0; turn < 20; turn++) {
+    world.stall(200);
+    await world.advance(0);
+  }
+  expect(client.connected).toBe(true);
+  await server.until('the heartbeats have come', () => server.heartbeats === 21);
+});
+
 test('a message of several megabytes arrives without a round trip', async () => {
   const ca = new TestCa();
   await using server = await ScriptedServer.open(ca);

@@ -34,6 +34,14 @@ export class Processes implements AsyncDisposable {
     this.#children.push(child.on('error', (error) => process.stderr.write(`${error.message}\n`)));
   }
 
+  /** Stops the last process with SIGTERM, and starts it again. Its use of CPU and memory is no longer counted. */
+  async restart(): Promise<void> {
+    const child = this.#children.pop() as ChildProcess;
+    child.kill('SIGTERM');
+    await once(child, 'exit');
+    this.start(child.spawnfile, child.spawnargs.slice(1), {});
+  }
+
   /** Waits until the path exists. */
   async awaitPath(connect: () => LoadClient, path: string): Promise<void> {
     for (const endMs = performance.now() + startTimeoutMs; performance.now() < endMs; await pause(200)) {

@@ -9,7 +9,7 @@ const usage = `npm run bench:scale -- [--nodes 500] [--zones 24] [--rest 20] [--
 
 Runs three servers with hollow agents, which use real sessions but report pods as running at once. For each node, the
 cluster has 30 pods and one Service; for every five an Ingress; and for every ten a namespace with a network policy.
-One node in each zone is an ingress proxy. At the end, a zone is lost and the leader is killed.
+One node in each zone is an ingress proxy. At the end, a zone is lost, a follower is restarted and the leader is killed.
   --rest     seconds to measure the cluster at rest
   --etcd     keep the state in one member of this etcd, whose own use is not counted
   --servers  run the servers of another checkout

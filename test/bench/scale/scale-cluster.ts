@@ -19,6 +19,8 @@ export interface ScaleClusterOptions {
 export interface Server extends ControlPlane {
   readonly url: string;
   readonly client: LoadClient;
+  /** Resolves when the server is ready again. */
+  restart(): Promise<void>;
 }
 
 /** Three server processes, and hollow agents in one thread of this process. */
@@ -75,7 +77,9 @@ async function startServer(
     const { ca, clientCertificate: cert, clientKey: key } = loadKubeconfig(join(dataDir, 'admin.kubeconfig'));
     return new LoadClient(url, { ca, cert, key });
   });
-  return { ...controlPlane, url, client: stack.use(controlPlane.connect()) };
+  const restart = () =>
+    processes.restart().then(() => processes.awaitPath(controlPlane.connect, '/api/v1/namespaces/default'));
+  return { ...controlPlane, url, client: stack.use(controlPlane.connect()), restart };
 }
 
 /** Starts one member, and returns the value for `--store`. */

@@ -77,7 +77,10 @@ export class Stages {
     await this.#loseZone(applications);
     await pause(settlingMs);
     lost.clear();
-    await this.#loseLeader();
+    await this.#measureReconnections('follower restarted', () => this.#followers[1].restart());
+    this.#report('follower restarted: nodes wrongly lost', lost.size);
+    lost.clear();
+    await this.#measureReconnections('leader killed', () => this.#loseLeader());
     this.#report('leader killed: nodes wrongly lost', lost.size);
     const { ended } = await this.#cluster.fleet({ kind: 'count' });
     for (const [reason, count] of Object.entries(ended)) this.#report(`sessions ended in all: ${reason}`, count);
@@ -99,8 +102,7 @@ export class Stages {
 
   async #loseLeader(): Promise<void> {
     const { client } = this.#followers[0];
-    let { sessions } = await this.#cluster.fleet({ kind: 'count' });
-    const [sessionsBefore, startMs] = [sessions, performance.now()];
+    const startMs = performance.now();
     const killed = this.#leader[Symbol.asyncDispose]();
     await pause(10);
     const write = () =>
@@ -108,15 +110,21 @@ export class Stages {
     await until(() => write().then(Boolean, () => false));
     this.#report('leader killed: seconds until a write succeeds', (performance.now() - startMs) / 1000);
     await killed;
-    let lastMs = startMs;
-    for (; performance.now() - lastMs < 10_000; await pause(100)) {
-      if (performance.now() - startMs > reconnectingMsMax)
-        throw new Error('the agents still reconnect long after the loss of the leader');
+  }
+
+  async #measureReconnections(row: string, interrupt: () => Promise<void>): Promise<void> {
+    let { sessions } = await this.#cluster.fleet({ kind: 'count' });
+    const [sessionsBefore, startMs] = [sessions, performance.now()];
+    let [lastMs, isOver] = [startMs, false];
+    const interrupted = interrupt().finally(() => (isOver = true));
+    for (; !isOver || performance.now() - lastMs < 10_000; await pause(100)) {
+      if (lastMs - startMs > reconnectingMsMax) throw new Error(`${row}: the agents do not stop reconnecting`);
       const now = await this.#cluster.fleet({ kind: 'count' });
       if (now.sessions > sessions) [sessions, lastMs] = [now.sessions, performance.now()];
     }
-    this.#report('leader killed: sessions opened', sessions - sessionsBefore);
-    this.#report('leader killed: seconds until the last of them', (lastMs - startMs) / 1000);
+    await interrupted;
+    this.#report(`${row}: sessions opened`, sessions - sessionsBefore);
+    this.#report(`${row}: seconds until the last of them`, (lastMs - startMs) / 1000);
   }
 
   async #measureRest(state: string): Promise<void> {

@@ -24,6 +24,12 @@ const reportIntervalMs = 300;
 
 const retryMs = 200;
 
+/**
+ * gRPC sends one message of a stream in each turn of the event loop, so on a busy server a long queue would delay a
+ * report beyond a node's grace period. At this limit, one report of all sessions replaces the further changes.
+ */
+const unacknowledgedReportsMax = 4;
+
 type ReportStream = ClientDuplexStream<serverV1.SessionReport, serverV1.SessionReportAck>;
 
 /** Reports the agents that are connected to this server to the leader: first all of them, then each change. */
@@ -78,12 +84,14 @@ class LeaderReport implements Disposable {
   #stream: ReportStream | undefined;
   #retry: Disposable | undefined;
   #isClosed = false;
+  #unacknowledged = 0;
+  #needsWholeReport = true;
 
   constructor(options: SessionReporterOptions, leader: MemberAddress) {
     this.#options = options;
     this.#leader = leader;
-    this.#changes = options.gateway.onSession((change) => this.#send(false, [change]));
-    this.#heartbeat = options.world.timers.every(reportIntervalMs, () => this.#send(false, []));
+    this.#changes = options.gateway.onSession((change) => this.#send([change]));
+    this.#heartbeat = options.world.timers.every(reportIntervalMs, () => this.#send([]));
     this.#open();
   }
 
@@ -96,29 +104,38 @@ class LeaderReport implements Disposable {
   }
 
   #open(): void {
-    const { clients, gateway, world } = this.#options;
+    const { clients, world } = this.#options;
     const stream = clients.to(this.#leader.gatewayAddress).reportSessions();
     this.#stream = stream;
-    stream.on('data', (ack: serverV1.SessionReportAck) => this.#options.onAcknowledged?.(ack));
+    this.#unacknowledged = 0;
+    this.#needsWholeReport = true;
+    stream.on('data', (ack: serverV1.SessionReportAck) => {
+      this.#options.onAcknowledged?.(ack);
+      if (this.#stream !== stream) return;
+      this.#unacknowledged -= 1;
+      if (this.#needsWholeReport) this.#send([]);
+    });
     // A status other than OK is also emitted as an error. Every call ends with `status`, but `close` may never fire.
     stream.on('error', () => undefined);
     stream.once('status', () => {
       if (this.#stream === stream) this.#stream = undefined;
       if (!this.#isClosed) this.#retry = world.timers.after(retryMs, () => this.#open());
     });
-    this.#send(true, gateway.sessions());
+    this.#send([]);
   }
 
-  #send(whole: boolean, sessions: readonly SessionChange[]): void {
-    const { serverName } = this.#options;
+  #send(changes: readonly SessionChange[]): void {
+    const { gateway, serverName } = this.#options;
     const stream = this.#stream;
-    if (stream === undefined || stream.destroyed) return;
-    // Cancel the stream if the leader does not read. The next stream begins with a full report.
-    if (stream.writableNeedDrain && sessions.length > 0) {
-      stream.cancel();
+    if (stream === undefined || stream.destroyed || this.#isClosed) return;
+    if (this.#unacknowledged >= unacknowledgedReportsMax) {
+      this.#needsWholeReport ||= changes.length > 0;
       return;
     }
-    if (stream.writableNeedDrain) return;
+    const whole = this.#needsWholeReport;
+    const sessions = whole ? gateway.sessions() : changes;
+    this.#needsWholeReport = false;
+    this.#unacknowledged += 1;
     stream.write({
       serverName,
       whole,

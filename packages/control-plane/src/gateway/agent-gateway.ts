@@ -52,6 +52,9 @@ export interface SessionChange {
   readonly connected: boolean;
 }
 
+/** Leaves time for the rest of a shutdown, which is cut off after 15 s. */
+const goodbyeSpreadMsMax = 8_000;
+
 const kindOfResource: ReadonlyMap<string, ConfigKind> = new Map(
   Object.entries(configKinds).map(([kind, { resource }]) => [resource, kind as ConfigKind]),
 );
@@ -175,10 +178,18 @@ export class AgentGateway implements AsyncDisposable {
   async #redirectAgents(reason: string): Promise<void> {
     this.#redirectReason = reason;
     const sessions = [...this.#sessions.values()];
-    for (const session of sessions) session.send({ $case: 'goodbye', value: { reason } });
+    const delayMs = reconnectDelayMs(this.#nodeCount());
+    const spreadMs = Math.min(delayMs, goodbyeSpreadMsMax);
+    using goodbyes = new DisposableStack();
+    // The agents of a large cluster move one after another, so that the other servers keep up.
+    for (const [index, session] of sessions.entries()) {
+      const goodbye = (): void => void session.send({ $case: 'goodbye', value: { reason } });
+      if (spreadMs === 0) goodbye();
+      else goodbyes.use(this.#options.world.timers.after((spreadMs * index) / sessions.length, goodbye));
+    }
     const leaving = sessions.map((session) => ended(session));
     const timeout = new AbortController();
-    const timeoutMs = this.#limits.goodbyeMs + reconnectDelayMs(this.#nodeCount());
+    const timeoutMs = this.#limits.goodbyeMs + delayMs;
     await Promise.race([
       Promise.all(leaving),
       this.#options.world.timers.sleep(timeoutMs, timeout.signal).catch(() => undefined),

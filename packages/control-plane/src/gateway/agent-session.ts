@@ -42,6 +42,9 @@ export interface SilenceLimits {
  */
 const goodbyeAfterTicks = 10;
 
+/** For each heartbeat factor, this is longer than the interval between heartbeats and shorter than the agent's timeout. */
+const unacknowledgedTicksMax = 2;
+
 /** The server side of one agent session: its outgoing queue and its liveness. */
 export class AgentSession {
   readonly nodeName: string;
@@ -63,6 +66,7 @@ export class AgentSession {
   #blockedTicks = 0;
   #heartbeatFactor = 1;
   #sentHeartbeatFactor = 1;
+  #unacknowledgedTicks = 0;
 
   constructor(options: AgentSessionOptions) {
     this.nodeName = options.process.nodeName;
@@ -175,9 +179,13 @@ export class AgentSession {
   recordMessage(): void {
     this.#messagesHeard += 1;
     this.#silentTicks = 0;
+    // After a reconnection, heartbeats wait behind the agent's reports, while its state may still wait for its turn.
+    const factor = this.#sentHeartbeatFactor;
+    if (factor > 1 && this.#unacknowledgedTicks > unacknowledgedTicksMax * factor) this.acknowledge({ sequence: 0 });
   }
 
   acknowledge({ sequence }: agentV1.Heartbeat): void {
+    this.#unacknowledgedTicks = 0;
     const intervalFactor = this.#heartbeatFactor;
     const value = intervalFactor > 1 ? { sequence, intervalFactor } : { sequence };
     if (this.send({ $case: 'heartbeatAck', value })) this.#sentHeartbeatFactor = intervalFactor;
@@ -191,6 +199,7 @@ export class AgentSession {
     this.conditions.tick();
     this.#ageTicks += 1;
     this.#silentTicks += 1;
+    this.#unacknowledgedTicks += 1;
     this.#blockedTicks = this.#outbox.isBlocked ? this.#blockedTicks + 1 : 0;
     this.#heartbeatFactor = limits.heartbeatFactor;
     if (this.#silentTicks > limits.silentTicks * this.#sentHeartbeatFactor)

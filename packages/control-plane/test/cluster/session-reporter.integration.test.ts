@@ -3,6 +3,7 @@ import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import type { SessionDirectory } from '../../src/cluster/session-directory.ts';
 import { startSessionReporter } from '../../src/cluster/session-reporter.ts';
+import type { SessionChange } from '../../src/gateway/agent-gateway.ts';
 import { type GatewayFixture, openGatewayFixture } from '../gateway/gateway-fixture.ts';
 
 let leader: GatewayFixture;
@@ -101,4 +102,33 @@ test('a repeated leadership notification keeps all sessions', async () => {
   expect(directory.get('n2')).toEqual(before);
   for (const listener of listeners) listener({ kind: 'leader', fence: { token: 'term 2' } });
   expect(directory.get('n2')?.connected).toBe(true);
+});
+
+test('a burst of a thousand connections reaches the leader in a few reports', async () => {
+  for (const reporter of reporters) reporter[Symbol.dispose]();
+  const sessions: SessionChange[] = [];
+  let notify: (change: SessionChange) => void = () => undefined;
+  const gateway = {
+    sessions: () => sessions,
+    onSession(listener: typeof notify) {
+      notify = listener;
+      return { [Symbol.dispose]: () => undefined };
+    },
+  };
+  let reports = 0;
+  using _reporter = startSessionReporter({
+    ...{ store: follower.store, gateway, directory: follower.directory, clients: follower.clients },
+    ...{ world: realWorld, serverName: 's2', onAcknowledged: () => void reports++ },
+  });
+  for (let at = 0; at < 1_000; at++) {
+    const change = { nodeName: `n${at}`, processId: 'first', connected: true };
+    sessions.push(change);
+    notify(change);
+  }
+  sessions.shift();
+  notify({ nodeName: 'n0', processId: 'first', connected: false });
+  await known(leader.directory, 'n999', true);
+  await known(leader.directory, 'n0', false);
+  expect(sessions.filter(({ nodeName }) => leader.directory.get(nodeName)?.connected !== true)).toEqual([]);
+  expect(reports).toBeLessThan(100);
 });

@@ -1,11 +1,18 @@
+import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
-import { openGatewayFixture } from './gateway-fixture.ts';
+import { type GatewayFixture, openGatewayFixture } from './gateway-fixture.ts';
 import { pod } from './session-objects.ts';
 
-test('the agents of a large cluster learn their heartbeat factor first, and all get their state when they arrive at once', async () => {
-  await using fixture = await openGatewayFixture();
+async function openLargeCluster(options: { removal?: () => string | undefined } = {}): Promise<GatewayFixture> {
+  const fixture = await openGatewayFixture(options);
   const node = { kind: 'Node', apiVersion: 'v1', metadata: {}, spec: {} };
   for (let at = 1; at <= 301; at++) await fixture.registry.put({ resource: 'nodes', name: `n${at}` }, node);
+  await fixture.settled('nodes', 'n301', (object) => object !== undefined);
+  return fixture;
+}
+
+test('the agents of a large cluster learn their heartbeat factor first, and all get their state when they arrive at once', async () => {
+  await using fixture = await openLargeCluster();
   const names = ['n1', 'n2', 'n3'];
   for (const name of names) await fixture.registry.put({ resource: 'pods', namespace: 'default', name }, pod(name));
   await fixture.settled('pods', 'default/n3', (object) => object !== undefined);
@@ -21,4 +28,28 @@ test('the agents of a large cluster learn their heartbeat factor first, and all 
     ]);
     expect(agent.received.slice(-3).map(({ $case }) => $case)).toEqual(['pod', 'network', 'synced']);
   }
+});
+
+test('an agent whose heartbeats wait behind its reports still hears from the server', async () => {
+  await using fixture = await openLargeCluster();
+  const agent = await fixture.agent('n1');
+  agent.hello();
+  await agent.next('synced');
+  using _reporting = realWorld.timers.every(50, () => agent.send({ $case: 'networkApplied', value: { version: 1 } }));
+  expect(await agent.next('heartbeatAck')).toEqual({ sequence: 0, intervalFactor: 2 });
+});
+
+test('a server of a large cluster sends its agents away one after another', async () => {
+  let removal: string | undefined;
+  await using fixture = await openLargeCluster({ removal: () => removal });
+  const [first, second] = [await fixture.agent('n1'), await fixture.agent('n2')];
+  for (const agent of [first, second]) {
+    agent.hello();
+    await agent.next('synced');
+  }
+  removal = 'the server was removed';
+  await first.next('goodbye');
+  await second.roundTrip();
+  expect(second.received.filter(({ $case }) => $case === 'goodbye')).toEqual([]);
+  expect(await second.next('goodbye')).toEqual({ reason: removal });
 });

@@ -36,7 +36,8 @@ export function livenessOf(nodeName: string, view: View, now: Now, settings: Nod
           graceEndsMs,
           session.sinceMonotonicMs +
             nodeGraceMs(session, settings) +
-            (session.hasLostServer ? reconnectMs : 0) +
+            // While the agents of the former leader reconnect, the servers are slow to accept any session.
+            (session.hasLostServer || session.sinceMonotonicMs < graceEndsMs ? reconnectMs : 0) +
             stalledMs(session.sinceMonotonicMs),
         );
   if (now.monotonicMs < lostAtMs) return { kind: 'silent', lostInMs: lostAtMs - now.monotonicMs };

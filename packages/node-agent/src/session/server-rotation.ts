@@ -9,9 +9,14 @@ export class ServerRotation {
   #round: string[] = [];
   #last: string | undefined;
   #rounds = 0;
+  readonly #skipped: (otherCount: number) => number;
 
-  /** `start` is the index at which the first round begins, which spreads nodes over the servers. */
-  constructor(list: () => ServerList, start: number) {
+  /**
+   * `start` is the index at which the first round begins, which spreads nodes over the servers. `skipped` says how many
+   * of the servers after the last one a round tries later.
+   */
+  constructor(list: () => ServerList, start: number, skipped: (otherCount: number) => number = () => 0) {
+    this.#skipped = skipped;
     this.#list = list;
     this.#last = addresses(list().current).at(start - 1);
   }
@@ -48,6 +53,7 @@ export class ServerRotation {
     const gateways = addresses(current);
     const start = this.#last === undefined ? 0 : gateways.indexOf(this.#last) + 1;
     this.#round = [...gateways.slice(start), ...gateways.slice(0, start)];
+    if (gateways.length > 2) this.#round.splice(-1, 0, ...this.#round.splice(0, this.#skipped(gateways.length - 1)));
     if (this.#rounds > 1 || gateways.length === 0) this.#round.push(...addresses(former));
   }
 }

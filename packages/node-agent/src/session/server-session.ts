@@ -154,21 +154,21 @@ export class ServerSession {
   #beat(intervalMs: number): void {
     const { timers, clock } = this.#options.world;
     let lastMs = clock.monotonicMs();
-    let ticks = 0;
+    let sentMs = lastMs;
     const beat = () => {
       const nowMs = clock.monotonicMs();
-      // A stall of this process does not count towards the timeout, because the server's messages are still unread.
-      const lateMs = nowMs - lastMs - intervalMs;
-      if (lateMs > intervalMs) this.#lastMessageMs = Math.min(nowMs, this.#lastMessageMs + lateMs);
-      lastMs = nowMs;
       const factor = this.#options.needsShortTimeout?.() === true ? 1 : this.#intervalFactor;
+      // A stall of this process does not count towards the timeout, because the server's messages are still unread. In a
+      // large cluster no lateness counts, because a needless reconnection is expensive.
+      const lateMs = nowMs - lastMs - intervalMs;
+      if (lateMs > (factor > 1 ? 0 : intervalMs)) this.#lastMessageMs = Math.min(nowMs, this.#lastMessageMs + lateMs);
+      lastMs = nowMs;
       if (nowMs - this.#lastMessageMs > factor * Math.max(heartbeatTimeoutMs, 4 * intervalMs)) {
         this.#giveUp('the server stopped responding to heartbeats');
         return;
       }
-      ticks += 1;
-      if (ticks < factor) return;
-      ticks = 0;
+      if (factor > 1 && nowMs - sentMs < (factor - 0.5) * intervalMs) return;
+      sentMs = nowMs;
       this.#sequence += 1;
       this.send({
         $case: 'heartbeat',

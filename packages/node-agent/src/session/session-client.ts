@@ -115,7 +115,10 @@ export class SessionClient implements AsyncDisposable {
     const { servers, world } = options;
     this.#connectionLog = new ConnectionLog(options.log, world.clock);
     const start = world.random.integer(Math.max(1, servers.list.current.length));
-    this.#rotation = new ServerRotation(() => servers.list, start);
+    // In a large cluster, the agents of a lost server must not all move to the same one.
+    const skipped = (otherCount: number): number =>
+      (this.#current?.session.intervalFactor ?? this.#intervalFactor) > 1 ? world.random.integer(otherCount) : 0;
+    this.#rotation = new ServerRotation(() => servers.list, start, skipped);
   }
 
   /** Starts connecting. Call it once. Until a session is open, requests reject and reports stay queued. */

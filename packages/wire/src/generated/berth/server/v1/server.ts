@@ -54,7 +54,7 @@ export interface AwaitAppliedResponse {
 
 export interface SessionReport {
   serverName: string;
-  /** All sessions of this server (first report), or only what changed. */
+  /** All sessions of this server, or only what changed. The first report is whole. */
   whole: boolean;
   sessions: AgentSession[];
 }
