@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { canaryStateOf, type ReplicaSet } from '@berth/api';
 import type { Shop } from '../long/shop/deployment.ts';
 import { hasSucceeded } from '../long/shop/order-client.ts';
-import { untilUpgradeEnds } from '../system/support/upgrade.ts';
+import { otherVersion, untilUpgradeEnds } from '../system/support/upgrade.ts';
 import { seconds, until } from '../system/support/waiting.ts';
 import type { GameDayCluster } from './cluster.ts';
 import { type Load, peakUsers, usualUsers } from './load.ts';
@@ -181,7 +181,7 @@ function upgrade({ cluster, upgradePackage }: Scene): Run {
   };
 }
 
-export const upgradeVersion = '0.1.1+game-day';
+export const upgradeVersion: string = otherVersion('game-day');
 
 /** Returns the shop to its usual state after a stage, as its operator would. */
 export async function restore({ cluster, sites, shop, load, observer }: Scene): Promise<void> {

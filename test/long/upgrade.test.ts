@@ -11,13 +11,14 @@ import { suiteWithCluster } from '../system/support/cluster-suite.ts';
 import { containerRuns } from '../system/support/docker.ts';
 import { spreadOver, webDeployment } from '../system/support/manifests.ts';
 import { copyTestImages } from '../system/support/test-image.ts';
-import { makePackage, untilUpgradeEnds, upgradeStatus } from '../system/support/upgrade.ts';
+import { makePackage, otherVersion, untilUpgradeEnds, upgradeStatus } from '../system/support/upgrade.ts';
 import { until } from '../system/support/waiting.ts';
 
 const nodes = [1, 2, 3, 4, 5, 6].map((number) => `node-${number}`);
 const home = mkdtempSync(join(tmpdir(), 'berth-upgrade-'));
 const rebootRequest = join(home, 'reboot-requested');
 const withinMs = 300_000;
+const goodVersion = otherVersion('good');
 
 const cluster = suiteWithCluster(async (each) => {
   await each.dev('up', '--isolated', '--dcs', '2', '--nodes', '3', '--port', '0');
@@ -88,24 +89,24 @@ async function withoutDisruption(work: () => Promise<void>): Promise<void> {
 }
 
 test('six nodes are upgraded with two slots under load: no request fails and no container restarts', async () => {
-  const file = await packageOf('0.1.1+good');
+  const file = await packageOf(goodVersion);
   await withoutDisruption(async () => {
     const output = await cluster.berth('upgrade', 'apply', file, '--slots', '2', '--detach');
     expect(output).toContain('wave 4: node/node-1, node/node-2\nwave 5: node/node-3\n');
     await untilUpgradeEnds(cluster);
   });
   expect((await status()).upgrade).toMatchObject({ phase: 'completed', failures: {} });
-  expect(Object.values(await versions())).toEqual(Array(9).fill('0.1.1+good'));
+  expect(Object.values(await versions())).toEqual(Array(9).fill(goodVersion));
 });
 
 test('with a build that fails on the third node, that node returns to the old one and the rest are untouched', async () => {
-  const file = await packageOf('0.1.2+bad', 'node-3');
+  const file = await packageOf(otherVersion('bad'), 'node-3');
   await withoutDisruption(async () => {
     await cluster.berth('upgrade', 'apply', file, '--detach');
     await untilUpgradeEnds(cluster);
   });
   expect(await cluster.berth('upgrade', 'status')).toMatch(
-    /node-3 .*failed: the new build exited with status 1; returned to 0\.1\.1\+good/,
+    /node-3 .*failed: the new build exited with status 1; returned to [\d.]+\+good/,
   );
   const found = await versions();
   expect(nodes.map((name) => found[name]?.split('+')[1])).toEqual(['bad', 'bad', 'good', 'good', 'good', 'good']);
@@ -132,5 +133,5 @@ test('a node is drained before its reboot, starts with its upgraded build, and i
     poll: status,
     condition: ({ reboots }) => reboots[0]?.phase === 'done',
   });
-  expect(machines.find(({ name }) => name === 'node-6')).toMatchObject({ isCordoned: false, version: '0.1.1+good' });
+  expect(machines.find(({ name }) => name === 'node-6')).toMatchObject({ isCordoned: false, version: goodVersion });
 });

@@ -8,6 +8,7 @@ import {
   type Machine,
   machineReportOf,
   nextState,
+  ownBuild,
   planUpgrade,
   tasksOf,
   type UpgradeState,
@@ -93,6 +94,19 @@ describe('the plan', () => {
     const planned = plan(changes);
     expect(planned.findings).toContainEqual({ level, message: expect.stringContaining(message) });
     expect([isBlocked(planned, false), isBlocked(planned, true)]).toEqual([level !== 'warning', level === 'error']);
+  });
+
+  test('upgrades the previous release to this build, and back until the upgrade is finalized', () => {
+    const current = ownBuild();
+    const previous = { ...current, version: '0.1.0+e44af5d', clusterVersionMin: 1, clusterVersionMax: 2 };
+    function canMove(build: Build, to: Build, clusterVersion: number): boolean {
+      const machines = cluster().map((machine) => ({ ...machine, version: build.version, report: { build } }));
+      const planned = plan({ machines, target: to, clusterVersion });
+      return !isBlocked(planned, false) && planned.waves.flat().length === machines.length;
+    }
+    for (const version of [previous.clusterVersionMin, previous.clusterVersionMax])
+      expect([canMove(previous, current, version), canMove(current, previous, version)]).toEqual([true, true]);
+    expect(canMove(current, previous, current.clusterVersionMax)).toBe(false);
   });
 
   test('upgrades no node while a server is skipped', () => {

@@ -7,6 +7,11 @@ import type { Cluster } from './cluster.ts';
 import { root, run } from './command.ts';
 import { until } from './waiting.ts';
 
+/** The version of another build with this checkout's version number, so that it is neither older nor too new. */
+export function otherVersion(label: string): string {
+  return sourceBuild().version.replace(/\+.*/, `+${label}`);
+}
+
 /** Makes a package below `home` that runs this checkout under another version. Its launcher first runs `prelude`. */
 export async function makePackage(home: string, version: string, prelude = ''): Promise<string> {
   const directory = join(home, version, 'package');
