@@ -4,7 +4,7 @@
 // base and its environment.
 
 import { spawnSync } from 'node:child_process';
-import { cpSync, existsSync, lstatSync, mkdirSync, readFileSync, rmSync, unlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, existsSync, lstatSync, mkdirSync, rmSync, unlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
@@ -57,6 +57,7 @@ const changes = spawnSync('git', ['status', '--porcelain'], { cwd: root, encodin
 // These import the dependencies, which may have been installed only just now.
 const { writeBundle } = await import('./bundle.mjs');
 const { writeNotices } = await import('./notices.mjs');
+const { copyBuild } = await import('./package-files.mjs');
 
 const bundled = await writeBundle();
 run(process.execPath, [join(packages, 'dashboard/src/build-page.ts')]);
@@ -66,8 +67,4 @@ if (!isImage) {
   for (const file of ['bin/node', 'LICENSE']) cpSync(join(root, pinnedNode, file), join(packages, pinnedNode, file));
 }
 writeNotices(bundled, isImage ? undefined : join(root, pinnedNode));
-if (isImage) {
-  const { files } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-  for (const path of globSync([...files, 'LICENSE', 'package.json'], { cwd: root }))
-    cpSync(join(root, path), join(imageDirectory, path), { recursive: true });
-}
+if (isImage) copyBuild(imageDirectory);

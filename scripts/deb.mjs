@@ -1,32 +1,27 @@
 // `npm run deb [DIRECTORY]` builds a Debian and Ubuntu package for this architecture. It contains everything that `npm
 // pack` packs, including Node, the systemd units and the completion scripts. `berth server install` or `berth agent
 // install` sets up the service.
-import { spawnSync } from 'node:child_process';
-import {
-  chmodSync,
-  cpSync,
-  globSync,
-  mkdirSync,
-  mkdtempSync,
-  readFileSync,
-  rmSync,
-  symlinkSync,
-  writeFileSync,
-} from 'node:fs';
-import { tmpdir } from 'node:os';
+import { cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
-import { fileURLToPath } from 'node:url';
 import { shells } from '../packages/cli/src/help/shells.ts';
 import { machineDirectories, serviceRoles, unitName, unitText } from '../packages/cli/src/service/service-files.ts';
+import { architectures } from './architectures.mjs';
+import {
+  buildInto,
+  normalizeModes,
+  readJson,
+  removePrebuilds,
+  run,
+  scratchDirectory,
+  setArchitecture,
+} from './package-files.mjs';
+import { root } from './setup.mjs';
 
-const root = fileURLToPath(new URL('..', import.meta.url));
-const target = resolve(process.argv[2] ?? root);
-const { description, files, version } = JSON.parse(readFileSync(join(root, 'package.json'), 'utf8'));
-const architecture = { x64: 'amd64', arm64: 'arm64' }[process.arch];
+const { description, version } = readJson(root, 'package.json');
 const program = '/usr/bin/berth';
 const home = '/usr/lib/berth';
 
-const control = `Package: berth
+const control = (architecture) => `Package: berth
 Version: ${version}
 Architecture: ${architecture}
 Maintainer: Berth
@@ -99,35 +94,35 @@ ${whereSystemdRuns}
 systemctl daemon-reload`,
 };
 
-const tree = mkdtempSync(join(tmpdir(), 'berth-deb-'));
-chmodSync(tree, 0o755);
-try {
-  run(process.execPath, ['scripts/build.mjs']);
+/** Packs an installation that `setArchitecture` has prepared into the directory `target`. Returns the package's path. */
+export function writeDeb(installation, architecture, target, env = {}) {
+  const { debian } = architectures[architecture];
+  using scratch = scratchDirectory();
+  const tree = scratch.path;
   const write = (path, text, mode = 0o644) => {
     mkdirSync(dirname(join(tree, path)), { recursive: true });
     writeFileSync(join(tree, path), text, { mode });
   };
-  for (const path of globSync([...files, 'LICENSE', 'package.json'], { cwd: root }))
-    cpSync(join(root, path), join(tree, home, path), { recursive: true });
-  write('DEBIAN/control', control);
+  cpSync(installation, join(tree, home), { recursive: true });
+  removePrebuilds(join(tree, home), (name) => !name.startsWith('linux-'));
+  write('DEBIAN/control', control(debian));
   for (const [name, text] of Object.entries(scripts)) write(`DEBIAN/${name}`, `#!/bin/sh\nset -e\n${text}\n`, 0o755);
   for (const role of serviceRoles)
     write(join(machineDirectories.packagedUnits, unitName(role)), unitText(role, program));
   for (const { packagedPath, script } of Object.values(shells)) write(packagedPath, `${script}\n`);
   mkdirSync(join(tree, dirname(program)), { recursive: true });
   symlinkSync('../lib/berth/berth', join(tree, program));
-  const file = join(target, `berth_${version}_${architecture}.deb`);
+  normalizeModes(tree);
+  const file = join(target, `berth_${version}_${debian}.deb`);
   mkdirSync(target, { recursive: true });
   // Every dpkg version supports gzip.
-  run('dpkg-deb', ['--root-owner-group', '-Zgzip', '--build', tree, file]);
-  process.stdout.write(`${file}\n`);
-} finally {
-  // Remove the build output, as `postpack` does.
-  for (const path of [tree, ...globSync(['packages/*/lib', 'packages/node_modules', 'third-party*'], { cwd: root })])
-    rmSync(resolve(root, path), { recursive: true, force: true });
+  run('dpkg-deb', ['--root-owner-group', '-Zgzip', '--build', tree, file], env);
+  return file;
 }
 
-function run(command, args) {
-  const { error, status, stderr } = spawnSync(command, args, { cwd: root, encoding: 'utf8' });
-  if (status !== 0) throw new Error(`${command} ${args[0]} failed\n${stderr ?? ''}`, { cause: error });
+if (import.meta.main) {
+  using installation = scratchDirectory();
+  buildInto(installation.path);
+  setArchitecture(installation.path, process.arch);
+  process.stdout.write(`${writeDeb(installation.path, process.arch, resolve(process.argv[2] ?? root))}\n`);
 }

@@ -1,8 +1,10 @@
 import { cpSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
-import { root } from '../system/support/command.ts';
+import { root, run } from '../system/support/command.ts';
 
 const parts = [
+  '.gitignore',
+  'CHANGELOG.md',
   'LICENSE',
   'README.md',
   'berth',
@@ -24,4 +26,12 @@ export function copyCheckout(directory: string): string {
   for (const part of parts) cpSync(join(root, part), join(copy, part), { recursive: true, filter });
   symlinkSync(join(root, 'node_modules'), join(copy, 'node_modules'));
   return copy;
+}
+
+/** Commits all files of a directory, which becomes a Git repository if it is none. */
+export async function commitAll(cwd: string): Promise<void> {
+  const env = { GIT_CONFIG_GLOBAL: '/dev/null' };
+  const identity = ['-c', 'user.name=test', '-c', 'user.email=test@example.com'];
+  for (const args of [['init'], ['add', '--all'], [...identity, 'commit', '--message=Test']])
+    await run('git', args, { cwd, env });
 }
