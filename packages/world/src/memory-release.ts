@@ -11,8 +11,12 @@ export interface HeapControl {
 }
 
 const periodMs = 5_000;
-/** A process that is busy for less of a period is quiet. The heartbeats of 500 nodes take about half of this. */
+/** A process that is busy for more of a period releases nothing. The heartbeats of 500 nodes take about half of this. */
 const quietShare = 0.25;
+/** A follower does little of a burst's work, but its heap grows too. */
+const burstShare = 0.05;
+/** A single quiet period may be a pause within the burst. */
+const quietPeriodsMin = 2;
 /** V8 looks at the goal every 8 s, and then collects twice. */
 const releasePeriods = 3;
 
@@ -27,15 +31,23 @@ const ownHeap: HeapControl = {
  */
 export function releaseMemoryAfterBursts(timers: Timers, heap: HeapControl = ownHeap): Disposable {
   let lastBusyMs = heap.busyMs();
+  /** The busiest period since the last release. The start counts as a burst. */
+  let peakShare = 1;
   let quietPeriods = 0;
-  let isReleasing = false;
+  let periodsLeft = 0;
   return onSharedTick(timers, periodMs, () => {
     const busyMs = heap.busyMs();
-    quietPeriods = busyMs - lastBusyMs < quietShare * periodMs ? quietPeriods + 1 : 0;
+    const share = (busyMs - lastBusyMs) / periodMs;
     lastBusyMs = busyMs;
-    // A single quiet period may be a pause within the burst.
-    const shouldRelease = quietPeriods >= 2 && quietPeriods < 2 + releasePeriods;
-    if (shouldRelease !== isReleasing) heap.favor(shouldRelease ? 'size' : 'speed');
-    isReleasing = shouldRelease;
+    peakShare = Math.max(peakShare, share);
+    const isAfterBurst = peakShare >= burstShare && share < Math.min(quietShare, peakShare / 2);
+    quietPeriods = isAfterBurst ? quietPeriods + 1 : 0;
+    if (periodsLeft > 0) {
+      periodsLeft = share < quietShare ? periodsLeft - 1 : 0;
+      if (periodsLeft === 0) heap.favor('speed');
+    } else if (quietPeriods >= quietPeriodsMin) {
+      [peakShare, periodsLeft] = [0, releasePeriods];
+      heap.favor('size');
+    }
   });
 }

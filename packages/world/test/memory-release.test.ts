@@ -25,3 +25,8 @@ test('memory is released once after a burst, and a quiet process then runs at fu
 test('a short pause releases nothing, and new work ends a release', async () => {
   expect(await goalsFor([1, 0, 1, 0, 0, 1, 1])).toEqual(['25 size', '30 speed']);
 });
+
+test("a follower's smaller burst counts too", async () => {
+  const idle = Array(6).fill(0.01);
+  expect(await goalsFor([...idle, 0.1, 0.1, ...idle])).toEqual(['10 size', '25 speed', '50 size', '65 speed']);
+});
