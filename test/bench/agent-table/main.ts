@@ -120,6 +120,7 @@ async function measure(count: number, rounds: number): Promise<Map<string, numbe
 const { values } = parseArgs({
   options: { services: { type: 'string', default: '500,5000' }, rounds: { type: 'string', default: '20' } },
 });
+if (!/^[1-9]\d*$/.test(values.rounds)) throw new Error(`--rounds: got "${values.rounds}"; expected a positive integer`);
 const table: Record<string, Record<string, number>> = {};
 for (const count of values.services.split(',').map(Number)) {
   if (!(Number.isInteger(count) && count > 0 && count <= 30_000))

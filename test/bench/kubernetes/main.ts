@@ -109,6 +109,7 @@ async function main(): Promise<number> {
   const numbers = [...Object.values(size), overloadPods, Number(flags.rounds), Number(flags.rest)];
   const isValid =
     numbers.every((number) => Number.isInteger(number) && number >= 0) &&
+    Number(flags.rounds) > 0 &&
     pods % replicas === 0 &&
     (flags.packages === '' || flags.packages.split(',').length === 2) &&
     (!parts.includes('overload') || overloadPods % replicas === 0) &&

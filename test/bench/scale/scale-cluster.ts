@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { Worker } from 'node:worker_threads';
@@ -84,6 +85,8 @@ async function startServer(
 
 /** Starts one member, and returns the value for `--store`. */
 async function startEtcd(processes: Processes, program: string): Promise<string> {
+  // Throws at once if the program cannot run.
+  execFileSync(program, ['--version'], { stdio: 'ignore' });
   const [client, peer] = await loopback(2);
   processes.start(program, [], {
     'data-dir': join(processes.directory, 'etcd'),
