@@ -102,6 +102,13 @@ test('with ufw-style iptables rules, pods can use DNS and have inbound and outbo
   // As firewalld does when it is reloaded.
   await commands.run('iptables', ['-F']);
   expect(await isForwardingLost(commands, bridge)).toBe(true);
+  for (const chain of ['FORWARD', 'DOCKER-USER']) {
+    if (chain === 'DOCKER-USER') await commands.run('iptables', ['-N', chain]);
+    await allowForwarding(commands, bridge);
+    expect(await isForwardingLost(commands, bridge), chain).toBe(false);
+    await commands.run('iptables', ['-F', chain]);
+    expect(await isForwardingLost(commands, bridge), chain).toBe(true);
+  }
   await allowForwarding(commands, bridge);
   await withdrawForwarding(commands, bridge);
   expect(await commands.run('iptables-save', [])).not.toContain('berth');

@@ -7,12 +7,16 @@ import { text } from 'node:stream/consumers';
 import { FakeWorld, until } from '@berth/testing';
 import { expect, test } from 'vitest';
 import { silentLog } from '../src/logging/log.ts';
+import { markedTransaction } from '../src/network/foreign-changes.ts';
 import { ipEvents, type NetworkPart, nftEvents } from '../src/network/kernel-monitor.ts';
 import { NetworkChecks } from '../src/network/network-checks.ts';
 import { NftTool } from '../src/network/nft-tool.ts';
 import { PrivateNetwork } from './support/private-network.ts';
 
 const polled = ['firewall', 'routing', 'tables'];
+
+/** A command that changes the rules as an agent does. */
+const asAgent = (commands: string): string => `nft '${markedTransaction([commands]).join('; ')}'`;
 
 /** The checks of a host with the real monitors, on virtual time. */
 class Host implements AsyncDisposable {
@@ -92,6 +96,7 @@ class Host implements AsyncDisposable {
         },
       },
       nft: {
+        noteAltered: (family, table) => nft.noteAltered(family, table),
         tables: () => {
           const listing = nft.tables().finally(() => this.#work.delete(listing));
           this.#work.add(listing);
@@ -121,7 +126,7 @@ test('without events nothing counts as changed, except once in ten minutes', asy
 
 test('each change of another program is verified within a second, and those of a rollout are not', async () => {
   await using host = await Host.open();
-  await host.change(`nft 'add table berth-a; add chain berth-a drop-invalid; add table bridge berth-b'
+  await host.change(`${asAgent('add table berth-a; add chain berth-a drop-invalid; add table bridge berth-b')}
     iptables -A INPUT -j ACCEPT; ip link add br0 up type bridge; ip address add 10.1.0.1/24 dev br0
     ip route add 10.2.0.0/24 via 10.1.0.2; ip rule add from 10.3.0.1 table 7`);
   await host.pass(60);
@@ -129,7 +134,7 @@ test('each change of another program is verified within a second, and those of a
   const cases: readonly (readonly [string, NetworkPart])[] = [
     ['iptables -F', 'firewall'],
     ['nft add table inet firewalld', 'firewall'],
-    ['nft delete chain berth-a drop-invalid', 'tables'],
+    [asAgent('delete chain berth-a drop-invalid'), 'tables'],
     ['nft delete table bridge berth-b', 'tables'],
     ['ip route delete 10.2.0.0/24', 'routing'],
     ['ip rule delete table 7', 'routing'],
@@ -143,7 +148,7 @@ test('each change of another program is verified within a second, and those of a
   }
   expect(host.tables).toEqual(['berth-a']);
   await host.pass(60);
-  await host.change(`nft 'add chain berth-a svc; add rule berth-a svc accept'; nft delete chain berth-a svc
+  await host.change(`${asAgent('add chain berth-a svc; add rule berth-a svc accept')}; ${asAgent('delete chain berth-a svc')}
     ip link add bvaaaaaaaa type veth peer name bvbbbbbbbb; ip link delete bvaaaaaaaa`);
   await host.pass(60);
   expect([host.checks.flat(), host.fullChecks]).toEqual([[], [['veths']]]);
@@ -180,10 +185,20 @@ test('a monitor that has died is replaced by polling until the next minute', asy
   expect(host.warnings).toEqual(['"nft monitor" does not run, so the agent polls the kernel instead']);
 });
 
+test('a monitor that is paused is replaced by polling', async () => {
+  await using host = await Host.open();
+  const monitor = host.monitors.get('nft') as ChildProcess;
+  monitor.kill('SIGSTOP');
+  await until(() => readFileSync(`/proc/${monitor.pid}/stat`, 'utf8').includes(') T '));
+  await host.shell('nft add table berth-a');
+  await host.pass(5);
+  expect(host.tables).toEqual(['berth-a']);
+});
+
 test('a monitor that has printed much is replaced, and the gap is verified', async () => {
   await using host = await Host.open();
   const first = host.monitors.get('nft');
-  first?.stdout?.emit('data', `add rule ip berth-a svc ${'x'.repeat(8 * 2 ** 20)}\n`);
+  first?.stdout?.emit('data', `add rule ip other svc ${'x'.repeat(8 * 2 ** 20)}\n`);
   await until(() => first?.signalCode === 'SIGKILL');
   await host.subscribed('nft');
   await host.pass(10);

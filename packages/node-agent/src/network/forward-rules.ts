@@ -17,11 +17,15 @@ const missingRuleCode = 1;
 
 /** Whether the rules were removed. firewalld flushes all iptables rules whenever it starts or reloads. */
 export async function isForwardingLost(commands: HostCommands, bridge: string): Promise<boolean> {
-  const [rule = []] = inputRules(bridge);
-  return commands.run('iptables', ['-w', '-C', 'INPUT', ...rule]).then(
-    () => false,
-    (error: unknown) => error instanceof CommandError && error.exitCode === missingRuleCode,
-  );
+  const isMissing = (chain: string, [rule = []]: Rules): Promise<boolean> =>
+    commands.run('iptables', ['-w', '-C', chain, ...rule]).then(
+      () => false,
+      (error: unknown) => error instanceof CommandError && error.exitCode === missingRuleCode,
+    );
+  if (await isMissing('INPUT', inputRules(bridge))) return true;
+  const forwarding = forwardingRules(bridge);
+  if (await succeeds(commands, ['-C', 'DOCKER-USER', ...(forwarding[0] ?? [])], 'iptables')) return false;
+  return isMissing('FORWARD', forwarding);
 }
 
 async function insertMissing(commands: HostCommands, chain: string, rules: Rules, program = 'iptables'): Promise<void> {

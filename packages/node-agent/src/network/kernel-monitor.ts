@@ -62,6 +62,8 @@ export interface KernelMonitorOptions {
   readonly commands: Pick<HostCommands, 'startMonitor'>;
   /** Called with parts that may have changed. */
   readonly onChange: (parts: readonly NetworkPart[]) => void;
+  /** Called for each process. The result gets its lines. */
+  readonly openReader?: () => (line: string) => void;
   readonly log: Log;
 }
 
@@ -102,11 +104,15 @@ export class KernelMonitor implements Disposable {
       return;
     }
     this.#child = child;
+    const read = this.#options.openReader?.();
     let [unfinished, complaint, outputBytes] = ['', '', 0];
     child.stdout?.setEncoding('latin1').on('data', (text: string) => {
       const lines = (unfinished + text).split('\n');
       unfinished = lines.pop()?.slice(0, lineLengthMax) ?? '';
-      for (const line of lines) onChange(source.partsOf(line));
+      for (const line of lines) {
+        read?.(line);
+        onChange(source.partsOf(line));
+      }
       outputBytes += text.length;
       if (outputBytes < outputBytesMax || this.#child !== child) return;
       this[Symbol.dispose]();
@@ -124,8 +130,8 @@ export class KernelMonitor implements Disposable {
 
   /** Call before each verification. Reports all parts as changed if events may have been missed since the last call. */
   async reportGap(): Promise<void> {
-    if (this.#isListening) return;
     const child = this.#child;
+    if (this.#isListening && !(await isStopped(child?.pid))) return;
     if (child?.pid !== undefined && (await this.#hasSubscribed(child.pid)) && this.#child === child) {
       this.#isListening = true;
       this.#hasListened = true;
@@ -147,4 +153,9 @@ export class KernelMonitor implements Disposable {
       log.warn({ error: failure }, `"${source.program} monitor" does not run, so the agent polls the kernel instead`);
     this.#failure = failure;
   }
+}
+
+/** A process that was paused by a signal or a debugger stays subscribed, but prints nothing. */
+async function isStopped(pid: number | undefined): Promise<boolean> {
+  return /\) [Tt] /.test(await readKernelFile(`/proc/${pid}/stat`).catch(() => ''));
 }

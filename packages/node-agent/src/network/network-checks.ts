@@ -2,6 +2,7 @@ import { messageOf, onSharedTick, type World } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
 import { readKernelFile } from '../host/kernel-files.ts';
 import type { Log } from '../logging/log.ts';
+import { foreignChangeReader } from './foreign-changes.ts';
 import { ipEvents, KernelMonitor, type NetworkPart, nftEvents } from './kernel-monitor.ts';
 import type { KernelTables, NftTool } from './nft-tool.ts';
 
@@ -18,7 +19,7 @@ export type NetworkChanges = ReadonlySet<NetworkPart>;
 
 export interface NetworkChecksOptions {
   readonly commands: Pick<HostCommands, 'run' | 'startMonitor'>;
-  readonly nft: Pick<NftTool, 'tables'>;
+  readonly nft: Pick<NftTool, 'tables' | 'noteAltered'>;
   /** Called every five seconds, and earlier after a change. If it rejects, the next call gets the changes again. */
   readonly verify: (tables: KernelTables, changes: NetworkChanges) => Promise<void>;
   /** Like `verify`, but called every minute. */
@@ -50,7 +51,11 @@ export class NetworkChecks implements Disposable {
   constructor(options: NetworkChecksOptions) {
     this.#options = options;
     const onChange = (parts: readonly NetworkPart[]) => this.#changed(parts);
-    this.#monitors = [nftEvents, ipEvents].map((source) => new KernelMonitor({ ...options, source, onChange }));
+    const openReader = () => foreignChangeReader((family, table) => this.#altered(family, table));
+    this.#monitors = [
+      new KernelMonitor({ ...options, source: nftEvents, onChange, openReader }),
+      new KernelMonitor({ ...options, source: ipEvents, onChange }),
+    ];
     for (const monitor of this.#monitors) monitor.start();
     this.#timer = onSharedTick(options.world.timers, tickMs, () => this.#tick());
   }
@@ -59,6 +64,12 @@ export class NetworkChecks implements Disposable {
     this.#isClosed = true;
     this.#timer[Symbol.dispose]();
     for (const monitor of this.#monitors) monitor[Symbol.dispose]();
+  }
+
+  #altered(family: string, table: string): void {
+    if (!this.#options.nft.noteAltered(family, table)) return;
+    this.#options.log.warn({ family, table }, "another program has changed one of Berth's nftables tables");
+    this.#changed(['tables']);
   }
 
   #changed(parts: readonly NetworkPart[]): void {

@@ -33,12 +33,23 @@ test('besides its heartbeat, an idle agent wakes once a second, and starts progr
   expect(busy.flat().length, busy.join('\n')).toBeLessThanOrEqual(20);
 });
 
+const nodeTable = '$(nft list tables | grep -o "table ip berth-node-.*")';
+const nodeRules = `nft --stateless list ${nodeTable}`;
+
 test.each([
   ['tables and firewall rules', 'nft flush ruleset', 'nft list tables | sort; iptables -S | sort'],
   ['firewall rules', 'iptables -F', 'iptables -S | sort'],
+  ['forwarding rules', 'iptables -F FORWARD', 'iptables -S | sort'],
+  ['rules of a flushed table', `nft flush ${nodeTable}`, nodeRules],
+  [
+    'rules that a saved copy of a table lacks',
+    `copy=$(${nodeRules} | grep -v ' drop$\\| dnat '); nft "delete ${nodeTable}; $copy"`,
+    nodeRules,
+  ],
 ])('it restores deleted %s, and is idle again', async (_, damage, listing) => {
   const before = await network.shell('node', listing);
   await network.shell('node', damage);
+  expect(await network.shell('node', listing)).not.toBe(before);
   // The event arrives in real time. Half a minute is too short for the verification without an event.
   let seconds = 0;
   await until(async () => {
