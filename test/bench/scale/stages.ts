@@ -77,11 +77,18 @@ export class Stages {
     await this.#loseZone(applications);
     await pause(settlingMs);
     lost.clear();
-    await this.#measureReconnections('follower restarted', () => this.#followers[1].restart());
-    this.#report('follower restarted: nodes wrongly lost', lost.size);
-    lost.clear();
-    await this.#measureReconnections('leader killed', () => this.#loseLeader());
-    this.#report('leader killed: nodes wrongly lost', lost.size);
+    try {
+      await this.#measureReconnections('follower restarted', () => this.#followers[1].restart());
+      this.#report('follower restarted: nodes wrongly lost', lost.size);
+      lost.clear();
+      await this.#measureReconnections('leader killed', () => this.#loseLeader());
+      this.#report('leader killed: nodes wrongly lost', lost.size);
+    } finally {
+      await this.#reportEndedSessions();
+    }
+  }
+
+  async #reportEndedSessions(): Promise<void> {
     const { ended } = await this.#cluster.fleet({ kind: 'count' });
     for (const [reason, count] of Object.entries(ended)) this.#report(`sessions ended in all: ${reason}`, count);
   }
