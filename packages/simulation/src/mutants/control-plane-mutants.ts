@@ -118,7 +118,7 @@ export const controlPlaneMutants: readonly Mutant[] = [
     'P6',
     'a follower does not report its existing sessions to a new leader',
     'control-plane/src/cluster/session-reporter.ts',
-    'this.#send(true, gateway.sessions());',
-    'this.#send(true, []);',
+    'whole ? gateway.sessions() : changes;',
+    'changes;',
   ),
 ];
