@@ -1761,8 +1761,8 @@ export const CheckHealthResponse: MessageFns<CheckHealthResponse> = {
 export type ServerServiceService = typeof ServerServiceService;
 export const ServerServiceService = {
   /**
-   * Every server to the leader: the agents that have a session on it. The first report is complete and later ones are
-   * changes. The leader acknowledges each report and keeps the stream open during its term. A server that is not the
+   * Every server to the leader: the agents that have a session on it. The first report is complete and most later ones
+   * are changes. The leader acknowledges each report and keeps the stream open during its term. A server that is not the
    * leader fails the call with FAILED_PRECONDITION.
    */
   reportSessions: {
@@ -1902,8 +1902,8 @@ export const ServerServiceService = {
 
 export interface ServerServiceServer extends UntypedServiceImplementation {
   /**
-   * Every server to the leader: the agents that have a session on it. The first report is complete and later ones are
-   * changes. The leader acknowledges each report and keeps the stream open during its term. A server that is not the
+   * Every server to the leader: the agents that have a session on it. The first report is complete and most later ones
+   * are changes. The leader acknowledges each report and keeps the stream open during its term. A server that is not the
    * leader fails the call with FAILED_PRECONDITION.
    */
   reportSessions: handleBidiStreamingCall<SessionReport, SessionReportAck>;
@@ -1953,8 +1953,8 @@ export interface ServerServiceServer extends UntypedServiceImplementation {
 
 export interface ServerServiceClient extends Client {
   /**
-   * Every server to the leader: the agents that have a session on it. The first report is complete and later ones are
-   * changes. The leader acknowledges each report and keeps the stream open during its term. A server that is not the
+   * Every server to the leader: the agents that have a session on it. The first report is complete and most later ones
+   * are changes. The leader acknowledges each report and keeps the stream open during its term. A server that is not the
    * leader fails the call with FAILED_PRECONDITION.
    */
   reportSessions(): ClientDuplexStream<SessionReport, SessionReportAck>;
