@@ -20,6 +20,7 @@ const programs = {
   conntrack: { packages: ['conntrack-tools'], apt: ['conntrack'] },
   curl: { packages: ['curl'] },
   // Debian 13's docker.io only recommends the client.
+  depmod: { packages: ['kmod'] },
   docker: { packages: ['docker'], apt: ['docker.io'], debian13: ['docker-cli'], fedora: ['docker-cli'] },
   'docker-compose': { packages: ['docker-compose'], fedora: ['/usr/bin/docker-compose'] },
   dockerd: { packages: ['docker'], apt: ['docker.io', 'ca-certificates'], fedora: ['moby-engine'] },

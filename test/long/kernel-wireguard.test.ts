@@ -1,3 +1,5 @@
+// Requires: busybox, depmod, dpkg-deb, ip, nft, qemu-system-x86_64, socat, wg
+
 import { type OverlayNode, parseCidr } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { rulesetReplacement } from '../../packages/node-agent/src/network/ruleset.ts';
