@@ -3,8 +3,8 @@ import { setTimeout } from 'node:timers';
 
 /** Each write to a socket is a system call, so a change with hundreds of watchers would delay all requests. */
 const socketsPerTurn = 16;
-/** Turns are a millisecond apart, so that further changes can share a write. More sockets make the turns larger. */
-const turnsMax = 16;
+/** Turns are a millisecond apart, so that further changes can share a write. Each takes at least this share of the sockets. */
+const turnShareMin = 1 / 16;
 /** The size of a TLS record. More data is sent without waiting, so that it does not count as a slow client's backlog. */
 const waitingBytesMax = 16_384;
 
@@ -33,7 +33,7 @@ export function writeChunk(socket: Socket, bytes: Uint8Array): void {
 }
 
 function flushTurn(): void {
-  const sockets = [...waiting.values().take(Math.max(socketsPerTurn, Math.ceil(waiting.size / turnsMax)))];
+  const sockets = [...waiting.values().take(Math.max(socketsPerTurn, Math.ceil(waiting.size * turnShareMin)))];
   for (const socket of sockets) waiting.delete(socket);
   if (waiting.size > 0) setTimeout(flushTurn, 1);
   for (const socket of sockets) socket.uncork();
