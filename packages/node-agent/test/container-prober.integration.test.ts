@@ -1,7 +1,7 @@
 import { createServer as createHttpServer } from 'node:http';
-import { type AddressInfo, createServer } from 'node:net';
+import { createServer } from 'node:net';
 import type { Container, Probe } from '@berth/api';
-import { FakeWorld } from '@berth/testing';
+import { FakeWorld, freePort } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { Server, ServerCredentials } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
@@ -273,8 +273,8 @@ test('HTTP: 200 to 399 succeeds, other statuses fail probes but not hooks, and r
     const [, code = '200', rest = ''] = request.url?.split(/[/?]/) ?? [];
     response.writeHead(Number(code), rest === '' ? {} : { location: `/${rest}` }).end('body');
   });
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { port } = server.address() as AddressInfo;
+  const port = await freePort();
+  await new Promise<void>((resolve) => server.listen(port, '127.0.0.1', resolve));
   const check = (path: string) =>
     checker.check(
       { httpGet: { path, port, httpHeaders: [{ name: 'X-Probe', value: 'me' }] } },
@@ -306,8 +306,8 @@ test('HTTP: 200 to 399 succeeds, other statuses fail probes but not hooks, and r
 
 test('HTTP and TCP checks time out', async () => {
   const server = createServer(() => undefined);
-  await new Promise<void>((resolve) => server.listen(0, '127.0.0.1', resolve));
-  const { port } = server.address() as AddressInfo;
+  const port = await freePort();
+  await new Promise<void>((resolve) => server.listen(port, '127.0.0.1', resolve));
   expect(await checker.check({ httpGet: { port } }, target, 50)).toMatchObject({
     ok: false,
     message: expect.stringContaining('context deadline exceeded'),

@@ -1,5 +1,6 @@
 import { createSocket } from 'node:dgram';
 import { connect } from 'node:net';
+import { freePort } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { type Answer, decode, encode, type RecordType } from 'dns-packet';
 import fc from 'fast-check';
@@ -248,7 +249,7 @@ test('arbitrary bytes never make the responder throw', async () => {
 test('the server responds over UDP and TCP on one port', async () => {
   await using server = await DnsServer.open({
     address: '127.0.0.1',
-    port: 0,
+    port: await freePort(),
     responder,
     world: realWorld,
     log: silentLog,

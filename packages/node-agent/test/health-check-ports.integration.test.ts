@@ -2,6 +2,7 @@ import { once } from 'node:events';
 import { type AddressInfo, createServer } from 'node:net';
 import { setImmediate as turn } from 'node:timers/promises';
 import type { Pod } from '@berth/api';
+import { freePort } from '@berth/testing';
 import { expect, test } from 'vitest';
 import { silentLog } from '../src/logging/log.ts';
 import { HealthCheckPorts } from '../src/network/health-check-ports.ts';
@@ -9,7 +10,7 @@ import { NodeReach } from '../src/network/node-reach.ts';
 import { endpoint, port, service } from './support/network-table.ts';
 
 test('a health check node port reports the ready endpoints of this node, once the port is free and until its Service is gone', async () => {
-  const program = createServer().listen(0, '127.0.0.1');
+  const program = createServer().listen(await freePort(), '127.0.0.1');
   await once(program, 'listening');
   const healthCheckNodePort = (program.address() as AddressInfo).port;
   const warned = Promise.withResolvers<void>();

@@ -5,7 +5,7 @@ import { get, type RequestOptions } from 'node:https';
 import { type AddressInfo, createServer } from 'node:net';
 import { text } from 'node:stream/consumers';
 import { setImmediate as turn } from 'node:timers/promises';
-import { FakeWorld, until } from '@berth/testing';
+import { FakeWorld, freePort, until } from '@berth/testing';
 import type { agentV1 } from '@berth/wire';
 import { beforeEach, expect, test } from 'vitest';
 import { silentLog } from '../src/logging/log.ts';
@@ -113,7 +113,7 @@ test('a permission is cached for 30 s, and without a server nothing is served af
 });
 
 test('a port that is taken is logged, and opened once it is free', async () => {
-  const other = createServer().listen(0, '127.0.0.1');
+  const other = createServer().listen(await freePort(), '127.0.0.1');
   await once(other, 'listening');
   const warned = Promise.withResolvers<object>();
   await using _port = open({

@@ -13,7 +13,7 @@ const connectionsPerClient = 4;
 
 export interface DnsServerOptions {
   readonly address: string;
-  /** 53 in production. With 0 the kernel chooses a UDP port, and TCP uses the same one. */
+  /** 53 in production. It must be free for both UDP and TCP. */
   readonly port: number;
   readonly responder: DnsResponder;
   readonly world: World;

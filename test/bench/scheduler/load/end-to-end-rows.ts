@@ -1,11 +1,11 @@
 import { once } from 'node:events';
 import { mkdtemp, rm } from 'node:fs/promises';
-import { type AddressInfo, createServer } from 'node:net';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { performance } from 'node:perf_hooks';
 import { Worker } from 'node:worker_threads';
 import { parseServerOptions, type Server, startServer } from '@berth/control-plane';
+import { freePorts } from '@berth/testing';
 import { ApiClient } from '../../../../packages/cli/src/client/api-client.ts';
 import { loadKubeconfig } from '../../../../packages/cli/src/client/kubeconfig.ts';
 import type { Benchmark, Measured } from '../benchmark.ts';
@@ -15,14 +15,6 @@ import { decideAll } from './session-run.ts';
 
 /** Hollow nodes send no heartbeats, and must not be marked unreachable during the benchmark. */
 const forever = '24h';
-
-async function freePorts(count: number): Promise<readonly number[]> {
-  const servers = Array.from({ length: count }, () => createServer().listen(0, '127.0.0.1'));
-  await Promise.all(servers.map((server) => once(server, 'listening')));
-  const ports = servers.map((server) => (server.address() as AddressInfo).port);
-  await Promise.all(servers.map((server) => once(server.close(), 'close')));
-  return ports;
-}
 
 async function startOne(directory: string): Promise<Server> {
   const [api, gateway, peer] = (await freePorts(3)).map((port) => `127.0.0.1:${port}`);
