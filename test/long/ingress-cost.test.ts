@@ -20,7 +20,8 @@ import {
 const traefik = process.env['TRAEFIK'] ?? 'traefik';
 const hasTools = spawnSync(traefik, ['version']).status === 0 && spawnSync('h2load', ['--version']).status === 0;
 const applications = Array.from({ length: 200 }, (_, index) => `app-${index}-`);
-const requestsPerRound = 8000;
+/** The proxies take many turns, so that both meet the same changes in the machine's speed. */
+const [turns, requestsPerRound] = [8, 8000];
 const inFlight = 32;
 const headers = {
   'user-agent': 'Mozilla/5.0 (X11; Linux x86_64; rv:128.0) Gecko/20100101 Firefox/128.0',
@@ -131,9 +132,9 @@ test('with 200 routes, a request costs the ingress proxy at most 0.4 of the CPU 
   for (const protocol of Object.keys(protocols) as (keyof typeof protocols)[]) {
     for (const proxy of [ours, theirs]) await eventually(() => round(proxy, protocol, 1600), 200);
     let [oursUs, theirsUs] = [0, 0];
-    for (let turn = 0; turn < 2; turn += 1) {
-      oursUs += (await round(ours, protocol, requestsPerRound)) / requestsPerRound / 2;
-      theirsUs += (await round(theirs, protocol, requestsPerRound)) / requestsPerRound / 2;
+    for (let turn = 0; turn < turns; turn += 1) {
+      oursUs += (await round(ours, protocol, requestsPerRound)) / requestsPerRound / turns;
+      theirsUs += (await round(theirs, protocol, requestsPerRound)) / requestsPerRound / turns;
     }
     const memory = `${residentMebibytes(ours.pid)} and ${residentMebibytes(theirs.pid)} MiB`;
     const figures = `Berth ${oursUs.toFixed(0)} µs, Traefik ${theirsUs.toFixed(0)} µs per request; ${memory}`;

@@ -13,12 +13,18 @@ const isFromClient = '{ var(txn.asker) -m str client }';
 
 /** Sets the variables that describe the client, and refuses the clients that the frontend does not admit. */
 export function clientRules(out: ConfigWriter, frontend: ProxyFrontend): string[] {
-  const { protocol, port, allowSources } = frontend;
+  const { protocol, port, allowSources, trustedProxies = [] } = frontend;
+  const scheme = protocol === 'tls' ? 'https' : 'http';
+  // Only a trusted proxy changes these values. Without one, a plain route needs none of the variables.
+  const forwarded =
+    trustedProxies.length === 0
+      ? { client: '%[src]', scheme, port }
+      : { client: '%[var(txn.client)]', scheme: '%[var(txn.scheme)]', port: '%[var(txn.port)]' };
   return [
     'set-var(txn.asker) str(client)',
     `set-var(txn.asker) req.fhdr(${subrequestHeader})`,
     'set-var(txn.client) src',
-    `set-var(txn.scheme) str(${protocol === 'tls' ? 'https' : 'http'})`,
+    `set-var(txn.scheme) str(${scheme})`,
     `set-var(txn.port) str(${port})`,
     ...trustedProxyActions(out, frontend),
     // Limits count an IPv6 client by its /64, in which it can choose any address. The exceptions embed IPv4 addresses.
@@ -31,12 +37,13 @@ export function clientRules(out: ConfigWriter, frontend: ProxyFrontend): string[
     'del-header x-forwarded- -m beg',
     'del-header forwarded',
     'del-header proxy',
-    'add-header x-forwarded-for %[var(txn.client)]',
-    'add-header x-forwarded-proto %[var(txn.scheme)]',
-    'add-header x-forwarded-port %[var(txn.port)]',
+    `add-header x-forwarded-for ${forwarded.client}`,
+    `add-header x-forwarded-proto ${forwarded.scheme}`,
+    `add-header x-forwarded-port ${forwarded.port}`,
     'add-header x-forwarded-host %[req.fhdr(host)]',
-    'set-header x-real-ip %[var(txn.client)]',
-    'set-header x-request-id %[uuid,regsub(-,,g)] unless { req.fhdr(x-request-id) -m len gt 0 }',
+    `set-header x-real-ip ${forwarded.client}`,
+    // The hash costs less than a regular expression that removes the hyphens.
+    'set-header x-request-id %[uuid,sha1,bytes(0,16),hex,lower] unless { req.fhdr(x-request-id) -m len gt 0 }',
   ].map((action) => `http-request ${action}`);
 }
 

@@ -38,6 +38,17 @@ export class ConfigWriter {
     this.lines.push({ text: `  ${line}`, isEndpoint: true });
   }
 
+  /** Removes the rules that set a variable, unless another line or a script names it. */
+  removeIfUnread(variable: string): void {
+    const sets = (text: string) => text.startsWith(`  http-request set-var(${variable}) `);
+    const scripts = [...this.files].flatMap(([name, { content }]) => (name.endsWith('.lua') ? [content] : []));
+    const texts = [...scripts, ...this.lines.map(({ text }) => text)];
+    if (texts.some((text) => text.includes(variable) && !sets(text))) return;
+    let count = 0;
+    for (const line of this.lines) if (!sets(line.text)) this.lines[count++] = line;
+    this.lines.length = count;
+  }
+
   /** Returns the file's name, which is relative to the configuration. */
   file(extension: string, content: string, owner?: string): string {
     const name = `${this.name('file')}.${extension}`;

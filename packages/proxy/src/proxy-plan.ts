@@ -19,6 +19,12 @@ import { bodyScript } from './second-passes.ts';
 
 export const configFileName = 'haproxy.cfg';
 
+/**
+ * Frontends set these for the routes that may read them, and each one costs time in every request. `counted` comes
+ * before `client`, from which it is made.
+ */
+const optionalVariables = ['asker', 'authority', 'uri', 'counted', 'client', 'scheme', 'port'];
+
 /** Everything that HAProxy needs to serve a set of entries. */
 export interface ProxyPlan {
   readonly lines: readonly ConfigLine[];
@@ -88,6 +94,7 @@ export function proxyPlan(
   writeSharedParts(out, backends, authSocket, settings);
   const holdScript = held.finish(out);
   if (holdScript !== undefined) out.lines.splice(2, 0, { text: `  lua-load ${out.file('lua', holdScript)}` });
+  for (const name of optionalVariables) out.removeIfUnread(`txn.${name}`);
   for (const [key, refusal] of backends.refusals) faults.set(key, refusal);
   const { files, lines } = out;
   return { lines, files, backends: backends.planned, holding: held.subjects, ports, challenges: [...tokens], faults };

@@ -72,9 +72,10 @@ test('unknown variables are listed', () => {
   expect(unknownVariables('$host/$1/$http_x_a/$upstream_addr')).toEqual(['$upstream_addr']);
 });
 
+const machine = { version: { major: 2, minor: 4 }, hasLua: true, threads: 1, connectionsMax: 20, socketPath: '/s' };
+const settings = { ...machine, listenAddress: '0.0.0.0', nameServer: '127.0.0.1:9', clusterDomain: 'cluster.local' };
+
 test.each([basic, auth, sources, limit])('the cost of a route with $type covers its lines', (filter) => {
-  const machine = { version: { major: 2, minor: 4 }, hasLua: true, threads: 1, connectionsMax: 20, socketPath: '/s' };
-  const settings = { ...machine, listenAddress: '0.0.0.0', nameServer: '127.0.0.1:9', clusterDomain: 'cluster.local' };
   const { lines } = proxyPlan(
     {
       frontend,
@@ -99,4 +100,18 @@ test('the many faults of one namespace hide none of another', () => {
   const entries = { ...many, z: { ...route(limit, limit, limit), source: { ...source, namespace: 'blog' } } };
   const reported = reportedFaults(routeFaults(entries), entries);
   expect([Object.hasOwn(reported, 'z'), JSON.stringify(reported).length < 50_000]).toEqual([true, true]);
+});
+
+test('a request sets the variables for filters only if a route reads them', () => {
+  const variablesOf = (web: ProxyRoute) => {
+    const rules = [{ path: { type: 'prefix', value: '/' }, route: 'web' }] as const;
+    const host = { kind: 'host', frontend: 'http', host: '*', rules } as const;
+    const binding = { kind: 'binding', frontend: 'http', port: 8080 } as const;
+    const text = proxyPlan({ http: frontend, binding, host, web }, settings).lines.map((line) => line.text);
+    return new Set(text.join().match(/(?<=set-var\(txn\.)(?:asker|authority|uri|counted|client|scheme|port)\b/g));
+  };
+  expect(variablesOf(route())).toEqual(new Set());
+  expect(variablesOf(route(sources))).toEqual(new Set(['asker', 'client']));
+  // The script reads `counted`.
+  expect(variablesOf(route(basic))).toEqual(new Set(['client', 'counted']));
 });
