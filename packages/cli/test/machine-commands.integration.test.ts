@@ -17,7 +17,7 @@ afterAll(() => cluster[Symbol.asyncDispose]());
 
 const post = (path: string, body: object) => cluster.client.json({ method: 'POST', path, body });
 
-/** A stand-in for `ssh` that runs the command here, with stand-ins for `sudo`, `apt-get`, `journalctl` and `berth`. */
+/** A stand-in for `ssh` that runs the command here, with stand-ins for `sudo`, Debian's tools, `journalctl` and `berth`. */
 function standInMachine() {
   const root = mkdtempSync(join(tmpdir(), 'machine-commands-'));
   onTestFinished(() => rmSync(root, { recursive: true, force: true }));
@@ -34,10 +34,12 @@ PATH=${root}/tools:/usr/bin:/bin exec sh -c "$3"`,
   script('tools/id', 'echo 1000');
   script('tools/sudo', 'shift; exec "$@"');
   script('tools/journalctl', 'echo "remote log with MARKER-secret"');
+  for (const name of ['dpkg', 'dpkg-deb']) script(`tools/${name}`, 'echo amd64');
   script('tools/apt-get', `[ "$1" = update ] || install "$3" ${root}/tools/berth`);
   const berth = script(
     'package/berth',
     `[ "$1" != version ] || exec echo Client: 1.2.3
+[ "$1" != --version ] || exec echo 1.2.3
 printf '%s\\n' "$@" > ${root}/arguments; for last; do :; done; cat "$last" > ${root}/token
 case "$*" in *--zone=fail*) echo "1 check failed" >&2; exit 1;; esac`,
   );
@@ -109,6 +111,20 @@ test('node add installs packages, and revokes the token after a failure', async 
   execFileSync('tar', ['-czf', tgz, '-C', other.root, 'package']);
   await expect(other.add('n', { package: tgz }, '2.0.0')).rejects.toThrow('has berth 1.2.3 after the installation');
   await expect(other.add('n', { timeout: 0 })).rejects.toThrow('waiting until node n is Ready');
+});
+
+test('node add refuses a package of another architecture, and keeps the present installation', async () => {
+  const { add, berth, read, root, script } = standInMachine();
+  const [deb, tgz] = [join(root, 'berth.deb'), join(root, 'berth.tgz')];
+  writeFileSync(deb, readFileSync(berth));
+  script('tools/dpkg-deb', 'echo arm64');
+  await expect(add('n', { package: deb })).rejects.toThrow('the package is for arm64: pass the one for amd64');
+  expect(existsSync(join(root, 'tools/berth'))).toBe(false);
+  script('usr/lib/berth/berth', 'echo present');
+  script('package/berth', 'echo "this package is for arm64" >&2; exit 1');
+  execFileSync('tar', ['-czf', tgz, '-C', root, 'package']);
+  await expect(add('n', { package: tgz, prefix: join(root, 'usr') })).rejects.toThrow('this package is for arm64');
+  expect(read('usr/lib/berth/berth')).toContain('echo present');
 });
 
 test('node add rejects bad input and reports the errors of ssh', async () => {

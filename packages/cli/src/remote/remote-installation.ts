@@ -41,14 +41,16 @@ const inTemporaryDirectory = `work=$(mktemp -d); trap 'rm -rf "$work"' EXIT`;
 /** Unlike apt, apt-get waits for dpkg's lock only if told to. A new machine often holds it for its automatic updates. */
 const debianInstallation = `${inTemporaryDirectory}
 chmod 755 "$work"; cat > "$work/berth.deb"
+built=$(dpkg-deb --field "$work/berth.deb" Architecture); needed=$(dpkg --print-architecture)
+[ "$built" = "$needed" ] || { echo "the package is for $built: pass the one for $needed with --package" >&2; exit 1; }
 export DEBIAN_FRONTEND=noninteractive
 apt-get update -q || true
 apt-get install -qy "$work/berth.deb" -o DPkg::Lock::Timeout=300`;
-/** Both an npm package and the copy have the installation in `package`. */
+/** Both an npm package and the copy have the installation in `package`. It must run before it replaces another. */
 const archiveInstallation = `mkdir -p "$1/lib" "$1/bin"
 work=$(mktemp -d "$1/lib/berth.XXXXXX"); trap 'rm -rf "$work"' EXIT
 tar -x $2 -f - --no-same-owner -C "$work"
-test -x "$work/package/berth"
+"$work/package/berth" --version >/dev/null
 if [ -e "$1/lib/berth" ]; then mv "$1/lib/berth" "$work/former"; fi
 mv "$work/package" "$1/lib/berth"
 ln -sf ../lib/berth/berth "$1/bin/berth"`;
