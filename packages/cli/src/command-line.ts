@@ -28,7 +28,7 @@ import { upgradeCommands } from './commands/upgrade-command.ts';
 import { volumeCommand } from './commands/volume-command.ts';
 import { devDirectory } from './dev/cluster-state.ts';
 import { ownContainerId } from './dev/container/container-caller.ts';
-import { addGroupsAndExamples } from './help/command-groups.ts';
+import { addGroupsAndExamples, helpArguments } from './help/command-groups.ts';
 import { completionCommands } from './help/completion-command.ts';
 import { defaultDevDirectory } from './installation.ts';
 import { runService } from './services.ts';
@@ -49,7 +49,10 @@ export async function runCommandLine(args: readonly string[]): Promise<void> {
   // Exit quietly when the reader closes the pipe, as in `berth get pods | head`.
   process.stdout.on('error', (error: NodeJS.ErrnoException) => process.exit(error.code === 'EPIPE' ? 0 : 1));
   try {
-    await (await berthCommand(terminal)).parseAsync(args, { from: 'user' });
+    const berth = await berthCommand(terminal);
+    const help = helpArguments(berth, args);
+    if (help !== undefined && (await runService(help))) return;
+    await berth.parseAsync(help ?? args, { from: 'user' });
   } catch (error) {
     terminal.error(error instanceof ApiFailure ? failureLine(error) : `berth: ${errorMessage(error)}`);
     process.exitCode = 1;

@@ -44,6 +44,9 @@ test.each([
   [['server', '--help'], /Usage: berth server[\s\S]*--data-dir/i],
   [['agent', '--help'], /usage: berth agent[\s\S]*--data-dir/i],
   [['dev', 'up', '--help'], /--isolated/],
+  [['help', 'backup', 'restore'], /^Usage: berth backup restore [\s\S]*--claim/],
+  [['help', 'server'], /^Usage: berth server[\s\S]*--data-dir/i],
+  [['help', 'exec', 'web', '--', 'sh'], /^Usage: berth exec /],
 ])('berth %j prints to standard output', (args, text) => {
   const { code, err, out } = berth(...args);
   expect(out).toMatch(text);

@@ -19,6 +19,21 @@ export function commandPath(command: Command): string {
   return command.parent === null ? '' : `${commandPath(command.parent)} ${command.name()}`.trim();
 }
 
+/**
+ * Turns `help stack deploy` into `stack deploy --help`, because Commander's help command reads only one word. Further
+ * words are dropped, since a command could pass `--help` on to a container. Undefined for other arguments.
+ */
+export function helpArguments(berth: Command, [first, ...words]: readonly string[]): readonly string[] | undefined {
+  if (first !== 'help') return undefined;
+  let command = berth;
+  for (const word of words) {
+    const below = command.commands.find((each) => each.name() === word || each.aliases().includes(word));
+    if (below === undefined) break;
+    command = below;
+  }
+  return command === berth ? undefined : [...commandPath(command).split(' '), '--help'];
+}
+
 /** Adds the groups and examples to the finished command tree. */
 export function addGroupsAndExamples(berth: Command): void {
   for (const [heading, names] of Object.entries(commandGroups))
