@@ -298,12 +298,14 @@ test('a new namespace with an old name sees no backup of its predecessor', async
 
 test('the whole cluster is restored under another name, and its claims are filled on a new node', async () => {
   await servers.stop('s1');
+  await rename(pathIn('target'), pathIn('moved-target'));
   await restoreCluster(terminal, realWorld, 'latest', {
-    from: pathIn('target'),
+    from: pathIn('moved-target'),
     dataDir: pathIn('s2'),
     name: 's2',
     passwordFile: pathIn('password'),
   });
+  expect(output()).toContain(`to ${pathIn('moved-target')}, but keeps the credentials in the backup`);
   await startServer('s2');
   expect(await readFile(pathIn('s2/pki/ca.crt'), 'utf8')).toBe(await readFile(pathIn('s1/pki/ca.crt'), 'utf8'));
   expect((await admin.json<Secret>({ path: '/api/v1/namespaces/shop/secrets/login' })).data).toEqual({

@@ -81,7 +81,7 @@ export function restoredClusterChanges(
 }
 
 /** Returns the name of the target that the backup was made to. */
-function resetBackups(state: StateChanges, { entry, keepsNodes, target }: ClusterRestore): string {
+function resetBackups(state: StateChanges, { entry, keepsNodes, note, target }: ClusterRestore): string {
   const backups = state.list(resources.backups);
   const name = backups.find(({ metadata }) => metadata.uid === entry.uid)?.spec.target ?? 'default';
   for (const backup of backups)
@@ -89,6 +89,10 @@ function resetBackups(state: StateChanges, { entry, keepsNodes, target }: Cluste
   // The original cluster may still run, and a rehearsal must not remove its backups.
   for (const each of state.list(resources.backupTargets)) {
     const url = each.metadata.name === name ? target.access.url : each.spec.url;
+    if (url !== each.spec.url)
+      note(
+        `the backup target ${name} changes from ${each.spec.url} to ${url}, but keeps the credentials in the backup. If it needs others, such as another host key, run "berth backup target set" after you start the server`,
+      );
     const spec: BackupTarget['spec'] = { ...each.spec, url, ...(keepsNodes ? {} : { readOnly: true }) };
     state.put(resources.backupTargets, { ...each, spec });
   }
