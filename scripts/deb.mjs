@@ -1,7 +1,7 @@
 // `npm run deb [DIRECTORY]` builds a Debian and Ubuntu package for this architecture. It contains everything that `npm
 // pack` packs, including Node, the systemd units and the completion scripts. `berth server install` or `berth agent
 // install` sets up the service.
-import { cpSync, mkdirSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, readdirSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { dirname, join, resolve } from 'node:path';
 import { shells } from '../packages/cli/src/help/shells.ts';
 import { machineDirectories, serviceRoles, unitName, unitText } from '../packages/cli/src/service/service-files.ts';
@@ -21,10 +21,11 @@ const { description, version } = readJson(root, 'package.json');
 const program = '/usr/bin/berth';
 const home = '/usr/lib/berth';
 
-const control = (architecture) => `Package: berth
+const control = (architecture, kibibytes) => `Package: berth
 Version: ${version}
 Architecture: ${architecture}
 Maintainer: Berth
+Installed-Size: ${kibibytes}
 Section: admin
 Priority: optional
 Depends: libc6 (>= 2.28), libstdc++6, nftables, iproute2, conntrack, iptables, wireguard-tools, wireguard-go, iputils-arping, util-linux, haproxy (>= 2.4), restic, rsync, openssh-client, ca-certificates
@@ -33,6 +34,18 @@ Description: ${description}
  One binary for the server, the agent and the CLI. Set up a service with
  "berth server install" or "berth agent install".
 `;
+
+const copyright = `Berth is licensed under the Apache License, Version 2.0: see ${home}/LICENSE.
+The licences of Node.js and the bundled libraries are in ${home}/third-party-notices.txt.
+`;
+
+/** Counts as Debian's policy does. The result of `du` would depend on the file system. */
+function installedKibibytes(tree) {
+  return readdirSync(tree, { recursive: true, withFileTypes: true }).reduce(
+    (sum, entry) => sum + (entry.isFile() ? Math.ceil(statSync(join(entry.parentPath, entry.name)).size / 1024) : 1),
+    0,
+  );
+}
 
 const whereSystemdRuns = '[ -d "$DPKG_ROOT/run/systemd/system" ] || exit 0';
 const settings = `$DPKG_ROOT${machineDirectories.settings}`;
@@ -72,8 +85,8 @@ ${hasAnyService} || exit 0
 rm -rf "${kept}"
 cp -al "$DPKG_ROOT${home}" "${kept}" 2>/dev/null || { rm -rf "${kept}"; cp -a "$DPKG_ROOT${home}" "${kept}"; } || rm -rf "${kept}"
 ${hasService('agent')} || exit 0
-echo "berth: the pods of this node, the ingress proxy and the network rules keep running without an agent."
-echo "berth: to remove them and keep the data, run: apt purge berth"`,
+echo "berth: the pods of this node, the ingress proxy and the network rules keep running without an agent"
+echo "berth: until the package is purged (apt purge berth). A purge keeps the data."`,
   // Data is kept, because external volumes may be mounted below it. Run "berth uninstall" before removing the package
   // to delete it. A failed cleanup does not fail the purge, because Docker may have been removed for good.
   postrm: `rm -rf "$DPKG_ROOT${home}/node_modules"
@@ -105,13 +118,14 @@ export function writeDeb(installation, architecture, target, env = {}) {
   };
   cpSync(installation, join(tree, home), { recursive: true });
   removePrebuilds(join(tree, home), (name) => !name.startsWith('linux-'));
-  write('DEBIAN/control', control(debian));
+  write('usr/share/doc/berth/copyright', copyright);
   for (const [name, text] of Object.entries(scripts)) write(`DEBIAN/${name}`, `#!/bin/sh\nset -e\n${text}\n`, 0o755);
   for (const role of serviceRoles)
     write(join(machineDirectories.packagedUnits, unitName(role)), unitText(role, program));
   for (const { packagedPath, script } of Object.values(shells)) write(packagedPath, `${script}\n`);
   mkdirSync(join(tree, dirname(program)), { recursive: true });
   symlinkSync('../lib/berth/berth', join(tree, program));
+  write('DEBIAN/control', control(debian, installedKibibytes(tree)));
   normalizeModes(tree);
   const file = join(target, `berth_${version}_${debian}.deb`);
   mkdirSync(target, { recursive: true });

@@ -42,6 +42,14 @@ test('the package declares its name and dependencies', async () => {
   expect(recommends).toContain('| time-daemon');
 });
 
+test('the package states its size, and its copyright file names the licences that it installs', async () => {
+  const kibibytes = Number(await run('dpkg-deb', ['--field', file, 'Installed-Size']));
+  const measured = Number.parseInt(await run('du', ['--summarize', '--apparent-size', '-k', root]), 10);
+  expect(kibibytes / measured).toBeCloseTo(1, 1);
+  const paths = readFileSync(join(root, 'usr/share/doc/berth/copyright'), 'utf8').match(/\/usr\/\S+\w/g) ?? [];
+  expect(paths.map((path) => existsSync(join(root, path)))).toEqual([true, true]);
+});
+
 test('a service that was enabled when the package was removed runs again after the next installation', async () => {
   const machine = join(directory, 'machine');
   const scripts = join(directory, 'control');
