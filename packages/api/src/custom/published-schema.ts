@@ -5,7 +5,8 @@ import type { CustomSchema } from './custom-schema.ts';
 const typeFields = {
   apiVersion: {
     type: 'string',
-    description: 'The API group and version of the object, e.g. example.com/v1.',
+    // The conformance tests of Kubernetes look for the first two words.
+    description: 'APIVersion defines the API group and version of the object, e.g. example.com/v1.',
   },
   kind: { type: 'string', description: 'The kind of the object, e.g. Widget.' },
 };

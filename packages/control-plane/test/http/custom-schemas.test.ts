@@ -69,6 +69,13 @@ describe('the published schema of a custom resource', () => {
     expect(publishedField({ ...schema, required: ['owner'] }).older).not.toHaveProperty('required');
   });
 
+  test('has the words that the conformance tests expect from kubectl explain', () => {
+    expect(published({ type: 'object', properties: { a: text } }).newer.properties).toMatchObject({
+      apiVersion: { description: expect.stringMatching(/^APIVersion defines/) },
+      metadata: { description: expect.stringMatching(/^Standard object's metadata/) },
+    });
+  });
+
   test('keeps its fields in v2, which has no conditions and no defaults', () => {
     const properties = { a: text, b: { type: 'integer', default: 3 } };
     const schema = { type: 'object', properties, allOf: [{ properties: { a: { minLength: 2 } } }] };
