@@ -1,8 +1,8 @@
 // Requires: haproxy
 import { createServer, type IncomingHttpHeaders } from 'node:http';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { routeTable } from '../../packages/controllers/src/routes/route-compiler.ts';
-import { frontendKey } from '../../packages/controllers/src/routes/route-inputs.ts';
+import { frontendKey } from '../../packages/controllers/src/routes/inputs/route-inputs.ts';
+import { routeTable } from '../../packages/controllers/src/routes/table/route-compiler.ts';
 import { AnnotatedSite, type Annotations, nginx } from '../../packages/controllers/test/routes/annotated-site.ts';
 import { echoing, endpoints, ProxyLab } from '../../packages/node-agent/test/ingress/proxy-lab.ts';
 

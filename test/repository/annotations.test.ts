@@ -1,6 +1,6 @@
 import { annotationRule, annotationTable } from '@berth/api';
 import { expect, test } from 'vitest';
-import { controllerAnnotations } from '../../packages/controllers/src/routes/controller-annotations.ts';
+import { controllerAnnotations } from '../../packages/controllers/src/routes/annotations/controller-annotations.ts';
 import { readCode, sourceFiles } from './source-tree.ts';
 
 const tableFile = 'packages/api/src/annotation/annotation-table.ts';
@@ -15,7 +15,7 @@ const computedKeys: Readonly<Record<string, string>> = {
   'packages/api/src/annotation/annotation-changes.ts': 'applies the table',
   'packages/api/src/pod-security/baseline-checks.ts': 'rejects seccomp annotations, which have no effect',
   'packages/api/src/autoscaling/v1/autoscaler-conversion.ts': 'loops over the autoscaling.alpha.kubernetes.io keys',
-  'packages/controllers/src/routes/traefik-options.ts': 'reads the applied keys of traefikRows',
+  'packages/controllers/src/routes/traefik/traefik-options.ts': 'reads the applied keys of traefikRows',
   'packages/controllers/src/volume/pending-claim.ts': 'compares the annotations that it is about to write',
   'packages/scheduler/src/pod/scheduling-view.ts': 'copies the keys in schedulingAnnotations',
 };

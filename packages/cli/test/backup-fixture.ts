@@ -15,7 +15,7 @@ import { eventually } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { VolumeTasks } from '../../node-agent/src/backup/volume-tasks.ts';
 import { PodDirectories } from '../../node-agent/src/volume/pod-directories.ts';
-import { type TestPod, testCaptures } from '../../node-agent/test/capture-fixture.ts';
+import { type TestPod, testCaptures } from '../../node-agent/test/support/capture-fixture.ts';
 import type { ApiClient } from '../src/client/api-client.ts';
 
 export const run: typeof execFile.__promisify__ = promisify(execFile);

@@ -13,8 +13,8 @@ import { realWorld, VirtualWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { VolumeTasks } from '../../node-agent/src/backup/volume-tasks.ts';
 import { PodDirectories } from '../../node-agent/src/volume/pod-directories.ts';
-import { type TestPod, testCaptures } from '../../node-agent/test/capture-fixture.ts';
-import { mountLoopDisk } from '../../node-agent/test/loop-disk.ts';
+import { type TestPod, testCaptures } from '../../node-agent/test/support/capture-fixture.ts';
+import { mountLoopDisk } from '../../node-agent/test/support/loop-disk.ts';
 import { run } from './backup-fixture.ts';
 import { useCheapKeys } from './cheap-restic-keys.ts';
 

@@ -9,7 +9,7 @@ import { VolumeWorker } from '../../node-agent/src/volume/files/volume-worker.ts
 import { LocalVolumes } from '../../node-agent/src/volume/local-volumes.ts';
 import { PodDirectories } from '../../node-agent/src/volume/pod-directories.ts';
 import { VolumeDisk } from '../../node-agent/src/volume/volume-disk.ts';
-import { type TestPod, testCaptures } from '../../node-agent/test/capture-fixture.ts';
+import { type TestPod, testCaptures } from '../../node-agent/test/support/capture-fixture.ts';
 
 export interface VolumeNode extends AsyncDisposable {
   readonly volumes: LocalVolumes;

@@ -27,23 +27,8 @@ export { clusterAddresses, nodeRanges } from './proxy/cluster-addresses.ts';
 export type { RouteCompiler } from './proxy/proxy-service-controller.ts';
 export { listenPortOf, proxyServices } from './proxy/proxy-services.ts';
 export { publicZone } from './public-zone.ts';
-export type { CertificateRequest } from './routes/certificate-requests.ts';
-export { suggestsInternal } from './routes/entrances.ts';
-export { type RequestOutcome, RequestOutcomes, type RouteRequest } from './routes/request-outcomes.ts';
-export {
-  certificateRequests,
-  publicHosts,
-  routeCompiler,
-  routeTable,
-  servedCertificates,
-} from './routes/route-compiler.ts';
-export {
-  entranceFindings,
-  type MissingReference,
-  missingReference,
-  type RouteFindings,
-  routeFindings,
-} from './routes/route-findings.ts';
+export type { CertificateRequest } from './routes/certificates/certificate-requests.ts';
+export { suggestsInternal } from './routes/entrances/entrances.ts';
 export {
   controllerName,
   dnsZone,
@@ -51,8 +36,23 @@ export {
   routeInputs,
   servedSecret,
   systemNamespace,
-} from './routes/route-inputs.ts';
-export { reviewedResources, reviewRouteObject } from './routes/route-review.ts';
+} from './routes/inputs/route-inputs.ts';
+export { type RequestOutcome, RequestOutcomes, type RouteRequest } from './routes/status/request-outcomes.ts';
+export {
+  entranceFindings,
+  type MissingReference,
+  missingReference,
+  type RouteFindings,
+  routeFindings,
+} from './routes/status/route-findings.ts';
+export { reviewedResources, reviewRouteObject } from './routes/status/route-review.ts';
+export {
+  certificateRequests,
+  publicHosts,
+  routeCompiler,
+  routeTable,
+  servedCertificates,
+} from './routes/table/route-compiler.ts';
 export { type ControllerSettings, defaultTimings, type NodeLossSettings } from './settings.ts';
 export { cloneTaskSources } from './snapshot/clone-tasks.ts';
 export { claimSharing } from './volume/claim-sharing.ts';

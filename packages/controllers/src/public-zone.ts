@@ -21,7 +21,7 @@ import { balancerOf } from './load-balancer/balancers.ts';
 import { nodesForClients } from './load-balancer/node-addresses.ts';
 import { compareText } from './object-key.ts';
 import { proxyServices } from './proxy/proxy-services.ts';
-import { defaultTarget } from './routes/zone-hosts.ts';
+import { defaultTarget } from './routes/table/zone-hosts.ts';
 
 /** These limit the checks of a name server. Further proxies are in no answer. */
 const proxiesPerSiteMax = 8;

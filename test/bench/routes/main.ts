@@ -12,9 +12,9 @@ import {
 } from '../../../packages/controllers/src/index.ts';
 import { objectKey } from '../../../packages/controllers/src/object-key.ts';
 import { proxyServiceController } from '../../../packages/controllers/src/proxy/proxy-service-controller.ts';
-import { certificateCopyController } from '../../../packages/controllers/src/routes/certificate-copy-controller.ts';
-import { entranceStatusController } from '../../../packages/controllers/src/routes/entrance-status.ts';
-import { routeStatusController } from '../../../packages/controllers/src/routes/route-status-controller.ts';
+import { certificateCopyController } from '../../../packages/controllers/src/routes/status/certificate-copy-controller.ts';
+import { entranceStatusController } from '../../../packages/controllers/src/routes/status/entrance-status.ts';
+import { routeStatusController } from '../../../packages/controllers/src/routes/status/route-status-controller.ts';
 import { ObjectIndex } from '../../../packages/registry/src/cache/object-index.ts';
 import type { ObjectChange } from '../../../packages/registry/src/index.ts';
 import { realWorld } from '../../../packages/world/src/index.ts';

@@ -1,6 +1,6 @@
-import { nginxPrefix } from '../../../packages/controllers/src/routes/annotation-row.ts';
-import { controllerAnnotations } from '../../../packages/controllers/src/routes/controller-annotations.ts';
-import { securityPolicyFields } from '../../../packages/controllers/src/routes/security-policy-kinds.ts';
+import { nginxPrefix } from '../../../packages/controllers/src/routes/annotations/annotation-row.ts';
+import { controllerAnnotations } from '../../../packages/controllers/src/routes/annotations/controller-annotations.ts';
+import { securityPolicyFields } from '../../../packages/controllers/src/routes/inputs/security-policy-kinds.ts';
 import { code, codes, type PageRow, type TableSource } from './page-rows.ts';
 
 function appliedRows(includes: (key: string) => boolean): readonly PageRow[] {

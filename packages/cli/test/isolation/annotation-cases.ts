@@ -1,6 +1,6 @@
 import { annotationTable } from '@berth/api';
 import type { Dice } from '@berth/testing';
-import { controllerAnnotations } from '../../../controllers/src/routes/controller-annotations.ts';
+import { controllerAnnotations } from '../../../controllers/src/routes/annotations/controller-annotations.ts';
 import { kindCases } from './kind-cases.ts';
 import { type Annotations, first, hosts, ingress, poolAddress, type TeamObject } from './team-objects.ts';
 

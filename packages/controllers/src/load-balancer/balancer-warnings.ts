@@ -10,7 +10,7 @@ import {
   type Service,
 } from '@berth/api';
 import type { View } from '../controller.ts';
-import { ownGatewayClasses } from '../routes/gateway-listeners.ts';
+import { ownGatewayClasses } from '../routes/gateway/gateway-listeners.ts';
 import type { ClaimState } from './balancer-claims.ts';
 import { addressWish, type Balancer } from './balancers.ts';
 import { isOpenTo, type PoolAllocation, poolOf } from './pool-allocation.ts';

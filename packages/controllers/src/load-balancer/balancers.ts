@@ -16,8 +16,8 @@ import {
 import type { View } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
-import { ownGatewayClasses } from '../routes/gateway-listeners.ts';
-import { allowsNamespace } from '../routes/gateway-references.ts';
+import { ownGatewayClasses } from '../routes/gateway/gateway-listeners.ts';
+import { allowsNamespace } from '../routes/gateway/gateway-references.ts';
 
 export interface AddressWish {
   readonly pool: string | undefined;

@@ -16,7 +16,7 @@ import {
 import { findCondition } from '../conditions.ts';
 import type { View } from '../controller.ts';
 import { compareText } from '../object-key.ts';
-import { dnsZone } from '../routes/route-inputs.ts';
+import { dnsZone } from '../routes/inputs/route-inputs.ts';
 
 export interface NodeAddresses {
   /** The nodes that can currently serve a load balancer, by name. */

@@ -2,8 +2,8 @@ import { ingressPorts, portGrantAnnotation, resources, type Service } from '@ber
 import type { Claim } from '../claim-record.ts';
 import { findCondition } from '../conditions.ts';
 import { objectKey } from '../object-key.ts';
-import { compileGateway } from '../routes/gateway-listeners.ts';
-import { StepPass } from '../routes/step-cache.ts';
+import { compileGateway } from '../routes/gateway/gateway-listeners.ts';
+import { StepPass } from '../routes/inputs/step-cache.ts';
 import type { ClaimState } from './balancer-claims.ts';
 import type { BalancerProblem } from './balancer-warnings.ts';
 import { type Balancer, needsPortGrant } from './balancers.ts';

@@ -1,6 +1,6 @@
 import { gatewayResources } from '@berth/api';
 import { expect, test } from 'vitest';
-import { certificateRequests } from '../../src/routes/route-compiler.ts';
+import { certificateRequests } from '../../src/routes/table/route-compiler.ts';
 import { RouteCluster } from './route-cluster.ts';
 
 const acme = { 'kubernetes.io/tls-acme': 'true' };

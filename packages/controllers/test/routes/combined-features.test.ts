@@ -1,7 +1,7 @@
 import { resources } from '@berth/api';
 import { expect, test } from 'vitest';
 import type { AnyObject } from '../../src/controller.ts';
-import { reviewRouteObject } from '../../src/routes/route-review.ts';
+import { reviewRouteObject } from '../../src/routes/status/route-review.ts';
 import { AnnotatedSite, nginx } from './annotated-site.ts';
 
 const router = 'traefik.ingress.kubernetes.io/router.';

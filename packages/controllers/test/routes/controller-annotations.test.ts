@@ -1,9 +1,9 @@
 import { needsNewAgent } from '@berth/proxy';
 import { describe, expect, test } from 'vitest';
-import { controllerAnnotations } from '../../src/routes/controller-annotations.ts';
-import { ingressOptions } from '../../src/routes/ingress-annotations.ts';
-import { routeTable } from '../../src/routes/route-compiler.ts';
-import { reviewRouteObject } from '../../src/routes/route-review.ts';
+import { controllerAnnotations } from '../../src/routes/annotations/controller-annotations.ts';
+import { ingressOptions } from '../../src/routes/ingress/ingress-annotations.ts';
+import { reviewRouteObject } from '../../src/routes/status/route-review.ts';
+import { routeTable } from '../../src/routes/table/route-compiler.ts';
 import { AnnotatedSite, type Annotations, nginx } from './annotated-site.ts';
 
 const office = nginx({ 'whitelist-source-range': '198.51.100.0/24' });

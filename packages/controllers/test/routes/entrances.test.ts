@@ -14,11 +14,11 @@ import { proxyAddresses } from '../../src/proxy/proxy-addresses.ts';
 import { proxyEndpointsController } from '../../src/proxy/proxy-endpoints-controller.ts';
 import { proxyServiceController } from '../../src/proxy/proxy-service-controller.ts';
 import { proxyServices } from '../../src/proxy/proxy-services.ts';
-import { ingressClassController } from '../../src/routes/default-classes.ts';
-import { entranceStatusController } from '../../src/routes/entrance-status.ts';
-import { certificateRequests, routeCompiler, routeTable } from '../../src/routes/route-compiler.ts';
-import { reviewRouteObject } from '../../src/routes/route-review.ts';
-import { routeStatusController } from '../../src/routes/route-status-controller.ts';
+import { ingressClassController } from '../../src/routes/ingress/default-classes.ts';
+import { entranceStatusController } from '../../src/routes/status/entrance-status.ts';
+import { reviewRouteObject } from '../../src/routes/status/route-review.ts';
+import { routeStatusController } from '../../src/routes/status/route-status-controller.ts';
+import { certificateRequests, routeCompiler, routeTable } from '../../src/routes/table/route-compiler.ts';
 import { Loops } from '../loops.ts';
 import { RouteCluster } from './route-cluster.ts';
 

@@ -1,6 +1,6 @@
 import { type Condition, type Gateway, type GatewayRoute, gatewayResources, type Stored } from '@berth/api';
 import { expect, test } from 'vitest';
-import { certificateRequests, routeTable } from '../../src/routes/route-compiler.ts';
+import { certificateRequests, routeTable } from '../../src/routes/table/route-compiler.ts';
 import { RouteCluster } from './route-cluster.ts';
 
 const group = 'gateway.networking.k8s.io';

@@ -12,9 +12,9 @@ import type { ObjectChange } from '../../../registry/src/index.ts';
 import type { AnyObject } from '../../src/controller.ts';
 import { objectKey } from '../../src/object-key.ts';
 import { proxyServiceController } from '../../src/proxy/proxy-service-controller.ts';
-import { compileRoutes, routeCompiler } from '../../src/routes/route-compiler.ts';
-import type { RouteView } from '../../src/routes/route-inputs.ts';
-import { reviewedResources, reviewRouteObject } from '../../src/routes/route-review.ts';
+import type { RouteView } from '../../src/routes/inputs/route-inputs.ts';
+import { reviewedResources, reviewRouteObject } from '../../src/routes/status/route-review.ts';
+import { compileRoutes, routeCompiler } from '../../src/routes/table/route-compiler.ts';
 import { RouteCluster } from './route-cluster.ts';
 import { certificatePem, tlsData } from './test-certificate.ts';
 

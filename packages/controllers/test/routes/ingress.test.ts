@@ -1,6 +1,6 @@
 import type { Ingress, Stored } from '@berth/api';
 import { describe, expect, test } from 'vitest';
-import { certificateRequests, routeTable } from '../../src/routes/route-compiler.ts';
+import { certificateRequests, routeTable } from '../../src/routes/table/route-compiler.ts';
 import { RouteCluster } from './route-cluster.ts';
 
 const ingresses = 'ingresses.networking.k8s.io';

@@ -2,7 +2,7 @@ import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { rootCertificates } from 'node:tls';
 import { pemText } from '@berth/api';
 import { expect, test } from 'vitest';
-import { keyPairIn } from '../../src/routes/key-pair.ts';
+import { keyPairIn } from '../../src/routes/inputs/key-pair.ts';
 import { certificatePem, tlsData } from './test-certificate.ts';
 
 const pairOf = (chainPem: string, keyPem?: string | Buffer) =>

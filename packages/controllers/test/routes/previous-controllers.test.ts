@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { routeFindings } from '../../src/routes/route-findings.ts';
+import { routeFindings } from '../../src/routes/status/route-findings.ts';
 import { AnnotatedSite, nginx } from './annotated-site.ts';
 
 test('the body limit of an Entrance applies unless the Ingress has its own', () => {

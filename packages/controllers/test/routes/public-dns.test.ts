@@ -1,6 +1,6 @@
 import { gatewayResources, ingressStatusOf, resources } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
-import { certificateRequests, publicHosts } from '../../src/routes/route-compiler.ts';
+import { certificateRequests, publicHosts } from '../../src/routes/table/route-compiler.ts';
 import { RouteCluster } from './route-cluster.ts';
 
 const acme = { 'kubernetes.io/tls-acme': 'true' };

@@ -11,11 +11,11 @@ import {
   type ProxyTlsHost,
 } from '@berth/api';
 import type { KindView } from '../../src/controller.ts';
-import { certificateCopyController } from '../../src/routes/certificate-copy-controller.ts';
-import { ingressClassController } from '../../src/routes/default-classes.ts';
-import type { ProxyReach } from '../../src/routes/gateway-status.ts';
-import { routeTable } from '../../src/routes/route-compiler.ts';
-import { routeStatusController } from '../../src/routes/route-status-controller.ts';
+import { ingressClassController } from '../../src/routes/ingress/default-classes.ts';
+import { certificateCopyController } from '../../src/routes/status/certificate-copy-controller.ts';
+import type { ProxyReach } from '../../src/routes/status/gateway-status.ts';
+import { routeStatusController } from '../../src/routes/status/route-status-controller.ts';
+import { routeTable } from '../../src/routes/table/route-compiler.ts';
 import { FakeCluster } from '../fake-cluster.ts';
 import { Loops } from '../loops.ts';
 import { type CertificateDetails, certificatePem, tlsData } from './test-certificate.ts';

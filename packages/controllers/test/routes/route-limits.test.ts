@@ -1,8 +1,8 @@
 import { gatewayResources } from '@berth/api';
 import { proxyPlan } from '@berth/proxy';
 import { expect, test } from 'vitest';
-import { literalStart } from '../../src/routes/path-patterns.ts';
-import { routeTable } from '../../src/routes/route-compiler.ts';
+import { literalStart } from '../../src/routes/inputs/path-patterns.ts';
+import { routeTable } from '../../src/routes/table/route-compiler.ts';
 import { RouteCluster } from './route-cluster.ts';
 
 const ingresses = 'ingresses.networking.k8s.io';

@@ -10,8 +10,8 @@ import {
   resources,
 } from '@berth/api';
 import { describe, expect, test } from 'vitest';
-import { certificateCopyController } from '../../src/routes/certificate-copy-controller.ts';
-import { routeTable } from '../../src/routes/route-compiler.ts';
+import { certificateCopyController } from '../../src/routes/status/certificate-copy-controller.ts';
+import { routeTable } from '../../src/routes/table/route-compiler.ts';
 import { RouteCluster } from './route-cluster.ts';
 import { type CertificateDetails, certificatePem, tlsData } from './test-certificate.ts';
 

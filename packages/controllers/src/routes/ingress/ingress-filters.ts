@@ -1,0 +1,142 @@
+import { type ExternalAuth, type HeaderValue, type HostPattern, type RouteFilter, resources } from '@berth/api';
+import { parseUsers } from '@berth/proxy';
+import { headerName } from '../annotations/annotation-reader.ts';
+import { nginxPrefix } from '../annotations/annotation-row.ts';
+import { authDestination } from '../inputs/auth-destination.ts';
+import { isWildcard } from '../inputs/host-patterns.ts';
+import { patternError } from '../inputs/path-patterns.ts';
+import { namespaceOf } from '../inputs/route-inputs.ts';
+import type { StepView } from '../inputs/step-cache.ts';
+import { type BasicAuthOptions, signInUrlFor } from '../nginx/nginx-auth.ts';
+import { headerOf } from '../nginx/nginx-snippets.ts';
+import { type IngressDraft, type RouteSteps, ruleHosts } from './ingress-draft.ts';
+
+export type CommonSteps = Omit<RouteSteps, 'action'>;
+
+const charactersPerStep = 100;
+
+/** What all routes of an Ingress to its backends have in common, with the Secrets and ConfigMaps resolved. */
+export function commonSteps(view: StepView, draft: IngressDraft): CommonSteps {
+  const { auth, basicAuth, customHeaders, filters: own, route } = draft.options;
+  const filters = [...draft.traefik.filters, ...responseHeaders(view, draft, customHeaders), ...own];
+  const steps = { ...route, ...(auth && { auth: withHeaders(view, draft, auth) }) };
+  if (basicAuth === undefined) return { ...steps, ...(filters.length > 0 && { filters }) };
+  // Filters run before the other fields, but a denied client and a preflight request are not asked for a password.
+  const { allowSources: allow, denySources: deny, cors, ...later } = steps;
+  if (allow ?? deny) filters.push({ type: 'sources', ...(allow && { allow }), ...(deny && { deny }) });
+  if (cors) filters.push({ type: 'cors', ...cors });
+  return { ...later, filters: [...filters, ...passwordCheck(view, draft, basicAuth)] };
+}
+
+/** The proxy compiles the expressions of snippets for each route that has them. */
+export function checkPatterns({ errors, meter, options }: IngressDraft): void {
+  for (const filter of options.filters) {
+    const pattern = filter.type === 'respond' ? filter.pathPattern : filter.type === 'redirectUrl' && filter.pattern;
+    const error = pattern && patternError(meter, pattern);
+    if (error) errors.add(`in a snippet, ${error}`);
+  }
+}
+
+/** The data of an object that an annotation names, or why it cannot be read. */
+function dataOf(
+  view: StepView,
+  { ingress, meter }: IngressDraft,
+  kind: 'configMaps' | 'secrets',
+  annotation: string,
+  reference: string,
+): Readonly<Record<string, string>> | string {
+  const namespace = namespaceOf(ingress);
+  const key = reference.includes('/') ? reference : `${namespace}/${reference}`;
+  const title = `annotation ${nginxPrefix}${annotation} names the ${resources[kind].kind} ${key}`;
+  if (!key.startsWith(`${namespace}/`))
+    return `${title}, but must name one of the namespace ${namespace}; copy it there`;
+  const object = kind === 'secrets' ? view.of(resources.secrets).get(key) : view.of(resources.configMaps).get(key);
+  if (object === undefined) return `${title}, which does not exist; create it`;
+  const data = object.data ?? {};
+  meter.charge({
+    steps: Object.values(data).reduce((sum, { length }) => sum + 1 + Math.floor(length / charactersPerStep), 0),
+  });
+  return data;
+}
+
+function responseHeaders(view: StepView, draft: IngressDraft, reference: string | undefined): readonly RouteFilter[] {
+  if (reference === undefined) return [];
+  const data = dataOf(view, draft, 'configMaps', 'custom-headers', reference);
+  if (typeof data === 'string') {
+    draft.warnings.add(data);
+    return [];
+  }
+  const headers = Object.entries(data).map(([name, value]) => ({ name, value: value.trim() }));
+  const invalid = headers.find(({ name, value }) => !headerName.test(name) || !/^[ -~]{0,4096}$/.test(value));
+  if (invalid === undefined)
+    return [
+      {
+        type: 'responseHeaders',
+        set: headers.filter(({ value }) => value),
+        remove: headers.flatMap(({ name, value }) => (value ? [] : name)),
+      },
+    ];
+  draft.warnings.add(
+    `the ConfigMap ${reference} is ignored; make ${invalid.name} a header with one line of ASCII text`,
+  );
+  return [];
+}
+
+function withHeaders(
+  view: StepView,
+  draft: IngressDraft,
+  { headersFrom, ...auth }: NonNullable<IngressDraft['options']['auth']>,
+): ExternalAuth {
+  const data =
+    headersFrom === undefined ? {} : dataOf(view, draft, 'configMaps', 'auth-proxy-set-headers', headersFrom);
+  const headers: HeaderValue[] = [];
+  if (typeof data === 'string') draft.errors.add(data);
+  else
+    for (const [name, value] of Object.entries(data)) {
+      const header = headerOf(name, value.trim());
+      if (header !== undefined) headers.push(header);
+      else draft.errors.add(`${name} in the ConfigMap ${headersFrom} must be a header with only request variables`);
+    }
+  return {
+    ...auth,
+    ...(auth.signInUrl && { signInUrl: signInUrlFor(auth.signInUrl, ruleHosts(draft.ingress)) }),
+    ...(headers.length > 0 && { setHeaders: [...headers, ...(auth.setHeaders ?? [])] }),
+  };
+}
+
+function passwordCheck(
+  view: StepView,
+  draft: IngressDraft,
+  { isMap, secret, ...settings }: BasicAuthOptions,
+): readonly RouteFilter[] {
+  const data = dataOf(view, draft, 'secrets', 'auth-secret', secret);
+  if (typeof data === 'string') {
+    draft.errors.add(data);
+    return [];
+  }
+  const lines = isMap
+    ? Object.entries(data).map(([user, hash]) => `${user}:${atob(hash).trim()}`)
+    : [atob(data['auth'] ?? '')];
+  const parsed = parseUsers(new TextDecoder().decode(Uint8Array.from(lines.join('\n'), (each) => each.charCodeAt(0))));
+  if ('users' in parsed) return [{ type: 'basicAuth', ...settings, ...parsed, removeHeader: true }];
+  draft.errors.add(
+    `${isMap ? '' : 'the key auth of '}the Secret ${secret} must have users for basic authentication: ${parsed.error}`,
+  );
+  return [];
+}
+
+/** Fills in `$host`, and checks that the namespace may use the server. */
+export function authOn(
+  view: StepView,
+  { errors, ingress }: IngressDraft,
+  auth: ExternalAuth,
+  host: HostPattern,
+): ExternalAuth {
+  const url = isWildcard(host) ? auth.url : auth.url.replaceAll(/\$host\b/g, host);
+  const destination = /^https?:\/\/[^/]*\$/.test(url)
+    ? { refusal: 'its host may have no other variable than $host, and that requires rules with exact host names' }
+    : authDestination(view, namespaceOf(ingress), url);
+  if (!('refusal' in destination)) return { ...auth, url, destination };
+  errors.add(`annotation ${nginxPrefix}auth-url: ${destination.refusal}`);
+  return auth;
+}

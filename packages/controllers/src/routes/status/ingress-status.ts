@@ -1,0 +1,115 @@
+import {
+  acmeObjectNames,
+  acmeSettingsOf,
+  type Ingress,
+  type IngressState,
+  ingressStatusAnnotation,
+  resources,
+  type Stored,
+} from '@berth/api';
+import type { EventDraft, Write } from '../../controller.ts';
+import { sameValue } from '../../semantic-equality.ts';
+import { requestsCertificates } from '../certificates/certificate-requests.ts';
+import { everyHost, isWildcard } from '../inputs/host-patterns.ts';
+import { namespaceOf, type RouteView, systemConfigMap } from '../inputs/route-inputs.ts';
+import type { IngressReport } from '../table/namespace-results.ts';
+import type { Compilation } from '../table/route-compiler.ts';
+import type { StatusContext } from './gateway-status.ts';
+import { ingressNeeds } from './route-needs.ts';
+
+const problemsMax = 10;
+
+/** Those of the compiler's findings because of which requests fail. */
+export function failuresOf(
+  { compilation, view }: Pick<StatusContext, 'compilation'> & { readonly view: RouteView },
+  report: IngressReport,
+): readonly string[] {
+  const { certificates, ingress, requests, source, usable, warnings } = report;
+  const uncertified = usable.filter(({ host, isRouted }) => !certificates.has(host) && (isRouted || !isWildcard(host)));
+  const lost = [...new Set(source.parts).difference(new Set(usable))].filter(({ isRouted }) => isRouted);
+  const hosts = new Set([...lost, ...uncertified].map(({ host }) => host));
+  // Stacks request a certificate for every host, and are served by HTTP while automatic HTTPS is off.
+  const isOptional =
+    requestsCertificates(view, ingress) && !acmeSettingsOf(systemConfigMap(view, acmeObjectNames.settings));
+  return [
+    ...source.faults,
+    ...source.unresolved,
+    ...warnings.filter((text) =>
+      hosts.has(text.startsWith('the rule for all hosts') ? everyHost : (/^host (\S+) /.exec(text)?.[1] ?? '')),
+    ),
+    ...usable.flatMap(
+      (part) => (part.requests.length > 0 && compilation.owners.refusal(source.namespace, part.host)) || [],
+    ),
+    ...usable.flatMap(
+      ({ host, isRouted }) => (isRouted && compilation.owners.dnsRefusal(source.namespace, host)) || [],
+    ),
+    ...uncertified.flatMap((part) =>
+      isOptional && part.warnings.at(-1)?.endsWith('does not exist') ? [] : part.warnings,
+    ),
+    ...requests
+      .flatMap((request) => request.hosts)
+      .filter((host) => !certificates.has(host))
+      .map((host) => `host ${host} is waiting for its certificate from ACME`),
+  ];
+}
+
+export function ingressWrites(context: StatusContext, report: IngressReport): readonly Write[] {
+  const { errors, ingress, warnings } = report;
+  const needs = ingressNeeds(report);
+  const reach = context.reachOf(needs.gateway);
+  const found = context.problems.of(needs, reach);
+  const failures = [
+    ...found.filter(({ isUncertain }) => !isUncertain).map(({ message }) => message),
+    ...failuresOf(context, report),
+  ];
+  const served = failures.length > 0 ? 'ServedWithErrors' : 'Served';
+  const state: IngressState = errors.length > 0 ? 'NotServed' : reach.addresses.length === 0 ? 'Pending' : served;
+  const all = new Set([...errors, ...failures, ...found.map(({ message }) => message), ...warnings]);
+  const problems = [...all].slice(0, problemsMax).map((problem) => problem.replaceAll('\n', ' '));
+  const text = [state, ...problems].join('\n');
+  const ips = state === served ? reach.addresses : [];
+  const isSameText = ingress.metadata.annotations?.[ingressStatusAnnotation] === text;
+  const ipsBefore = ingress.status?.loadBalancer?.ingress?.map(({ ip }) => ip);
+  if (isSameText && sameValue(ips, ipsBefore)) return [];
+  if (isSameText || text === 'Pending') return [statusWrite(ingress, text, ips)];
+  const event: EventDraft =
+    problems.length === 0
+      ? { about: ingress, type: 'Normal', reason: state, message: 'The built-in ingress serves all rules' }
+      : {
+          about: ingress,
+          type: 'Warning',
+          reason: state === served ? 'PartlyServed' : state,
+          message: problems.join('; '),
+        };
+  return [{ ...statusWrite(ingress, text, ips), event }];
+}
+
+/** Clears the status of the Ingresses that now belong to another controller, in one namespace or in all. */
+export function releaseWrites(
+  view: RouteView,
+  { namespaces }: Compilation,
+  namespace: string | undefined,
+): readonly Write[] {
+  return [...Map.groupBy(view.of(resources.ingresses).list(namespace), namespaceOf)].flatMap(([name, ingresses]) => {
+    const own = new Set(namespaces.get(name)?.reports.map(({ ingress }) => ingress));
+    return ingresses
+      .filter((ingress) => !own.has(ingress) && ingress.metadata.annotations?.[ingressStatusAnnotation] !== undefined)
+      .map((ingress) => statusWrite(ingress, undefined, []));
+  });
+}
+
+function statusWrite(
+  ingress: Stored<Ingress>,
+  text: string | undefined,
+  ips: readonly string[],
+): Write & { readonly kind: 'updateStatus' } {
+  const { [ingressStatusAnnotation]: _before, ...others } = ingress.metadata.annotations ?? {};
+  const annotations = text === undefined ? others : { ...others, [ingressStatusAnnotation]: text };
+  const loadBalancer = ips.length === 0 ? {} : { ingress: ips.map((ip) => ({ ip })) };
+  const object: Stored<Ingress> = {
+    ...ingress,
+    metadata: { ...ingress.metadata, annotations },
+    status: { loadBalancer },
+  };
+  return { kind: 'updateStatus', resource: resources.ingresses.resource, object, alsoAnnotations: true };
+}

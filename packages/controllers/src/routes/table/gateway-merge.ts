@@ -1,0 +1,198 @@
+import { deepEqual, gatewayResources, type HostPattern, PersistentMap, type RouteTableEntry } from '@berth/api';
+import { objectKey } from '../../object-key.ts';
+import { withEffects } from '../entrances/entrance-effects.ts';
+import { type CompiledGateway, compileGateway, type Listener } from '../gateway/gateway-listeners.ts';
+import type { CompiledRoute } from '../gateway/gateway-routes.ts';
+import { compareRanks } from '../gateway/gateway-rules.ts';
+import { coveringPatterns } from '../inputs/host-patterns.ts';
+import { comparePrecedence, frontendKey, namespaceOf, oldestFirst, type TableDraft } from '../inputs/route-inputs.ts';
+import { namespaceExcess, noCost, type RouteCost, sumOf } from '../inputs/route-meter.ts';
+import { incremental, type Step, type StepView } from '../inputs/step-cache.ts';
+import { allRoutes } from './cluster-fragments.ts';
+
+export interface MergedGateways {
+  /** The routes of each listener, the oldest first. */
+  readonly attachments: ReadonlyMap<Listener, readonly CompiledRoute[]>;
+  /** Why a host of a route lacks the rules of less specific host names. */
+  readonly omissions: ReadonlyMap<CompiledRoute, string>;
+}
+
+interface Merge extends MergedGateways {
+  readonly table: TableDraft;
+  readonly omissions: Map<CompiledRoute, string>;
+  /** By namespace: the cost of the rules that its hosts have copied from less specific host names. */
+  readonly copied: Map<string, RouteCost>;
+}
+
+export function allGateways(view: StepView): readonly CompiledGateway[] {
+  return oldestFirst(view, gatewayResources.gateways).flatMap(
+    (gateway) => view.result(compileGateway, objectKey(gateway)) ?? [],
+  );
+}
+
+/** An entry that equals the last one keeps its identity, so that it is not sent again. */
+export const mergedGateways: Step<MergedGateways & { readonly entries: PersistentMap<RouteTableEntry> }> = incremental(
+  (view, previous) => {
+    const table: TableDraft = {};
+    const merged = mergeGateways(table, view.result(allGateways), view.result(allRoutes));
+    const before = previous?.entries ?? new PersistentMap<RouteTableEntry>();
+    const removed = before.keys().filter((key) => !Object.hasOwn(table, key));
+    const changed = Object.keys(table).filter((key) => !deepEqual(before.get(key), table[key]));
+    return { ...merged, entries: before.with([...removed, ...changed].map((key) => [key, table[key]])) };
+  },
+);
+
+/** Adds the Gateways, with the routes of all namespaces, to the table. */
+function mergeGateways(
+  table: TableDraft,
+  gateways: readonly CompiledGateway[],
+  routes: readonly CompiledRoute[],
+): MergedGateways {
+  const attachments = new Map(
+    gateways.flatMap(({ listeners }) => listeners.map((each) => [each, [] as CompiledRoute[]])),
+  );
+  for (const route of routes.toSorted((left, right) => comparePrecedence(left.route, right.route)))
+    for (const listener of route.hosts.keys()) attachments.get(listener)?.push(route);
+  const merge: Merge = { table, attachments, omissions: new Map(), copied: new Map() };
+  for (const gateway of gateways) addGateway(merge, gateway);
+  return { attachments, omissions: merge.omissions };
+}
+
+/** Adds the ports, hosts and routes of a Gateway to the table. */
+function addGateway(merge: Merge, { certificates, entrance, key, listeners }: CompiledGateway): void {
+  const { attachments, table } = merge;
+  const { effects } = entrance;
+  // A route can have parents with different Entrances.
+  const keyPrefix = effects.filters.length + effects.errors.length > 0 ? `entrance ${entrance.name} ` : '';
+  Object.assign(table, certificates);
+  const accepted = listeners.filter(({ rejection }) => rejection === undefined);
+  for (const [port, onPort] of Map.groupBy(accepted, ({ spec }) => spec.port)) {
+    const frontend = frontendKey(key, port);
+    const byHost = new Map(onPort.map((listener) => [listener.host, listener]));
+    // Listener isolation: a host belongs to the most specific listener that matches it.
+    const ownerOf = (host: HostPattern): Listener | undefined =>
+      byHost.get(coveringPatterns(host).find((pattern) => byHost.has(pattern)) ?? '');
+    const isOpen = onPort.some(({ isServed }) => isServed);
+    for (const listener of onPort) {
+      const isPlain = listener.spec.protocol === 'HTTP';
+      if (listener.isServed)
+        table[frontend] = {
+          kind: 'frontend',
+          gateway: key,
+          port,
+          protocol: isPlain ? 'http' : 'tls',
+          ...entrance.frontend,
+        };
+      const attached = (listener.isServed ? (attachments.get(listener) ?? []) : []).flatMap((source) =>
+        (source.hosts.get(listener) ?? [])
+          .filter((host) => ownerOf(host) === listener)
+          .map((host) => ({ host, source })),
+      );
+      const isStream = listener.spec.protocol === 'TLS';
+      for (const { source } of attached)
+        for (const [routeKey, route] of source.rules?.routes ?? [])
+          if (isStream) table[routeKey] = route;
+          else table[keyPrefix + routeKey] ??= withEffects(route, effects);
+      if (isStream) addStreams(table, frontend, listener, attached);
+      else if (isOpen) addHosts(merge, { frontend, keyPrefix }, listener, attached);
+      for (const [host, [certificate = '', ...others]] of listener.certificatesByName ?? [])
+        if (ownerOf(host) === listener)
+          table[`tls ${frontend} ${host}`] = {
+            kind: 'tlsHost',
+            frontend,
+            host,
+            certificate,
+            listener: listener.host,
+            ...(others.length > 0 && { otherCertificates: others }),
+          };
+      // The wildcard listener of another namespace must not serve the host while it has no certificate or route.
+      const above = coveringPatterns(listener.host).flatMap((pattern) => byHost.get(pattern) ?? []);
+      if (isOpen && !isPlain && above.some(({ owner }) => namespaceOf(owner) !== namespaceOf(listener.owner)))
+        table[`tls ${frontend} ${listener.host}`] ??= { kind: 'tlsHost', frontend, host: listener.host };
+    }
+  }
+}
+
+interface AttachedHost {
+  readonly host: HostPattern;
+  readonly source: CompiledRoute;
+}
+
+function addStreams(
+  table: TableDraft,
+  frontend: string,
+  { certificate }: Listener,
+  attached: readonly AttachedHost[],
+): void {
+  for (const { host, source } of attached)
+    for (const route of source.rules?.routes.keys() ?? [])
+      table[`tls ${frontend} ${host}`] ??= {
+        kind: 'tlsHost',
+        frontend,
+        host,
+        route,
+        ...(certificate && { certificate }),
+      };
+}
+
+function addHosts(
+  merge: Merge,
+  { frontend, keyPrefix }: { readonly frontend: string; readonly keyPrefix: string },
+  owner: Listener,
+  attached: readonly AttachedHost[],
+): void {
+  const { table } = merge;
+  // The hostname identifies a listener on its port.
+  const { certificate, host: listener } = owner;
+  if (certificate !== undefined)
+    table[`tls ${frontend} ${listener}`] = { kind: 'tlsHost', frontend, host: listener, certificate, listener };
+  const byHost = new Map(
+    Map.groupBy(attached, ({ host }) => host)
+      .entries()
+      .map(([host, own]) => {
+        const sources = own.map(({ source }) => source);
+        const ranked = sources.flatMap(({ rules }) => rules?.rules ?? []).sort(compareRanks);
+        return [host, { sources, ranked, cost: sumOf(sources.map(({ rules }) => rules?.hostCost ?? noCost)) }] as const;
+      }),
+  );
+  table[`host ${frontend} ${listener}`] = { kind: 'host', frontend, host: listener, listener, rules: [] };
+  for (const [host, own] of byHost) {
+    // Routes with a more specific hostname come first. A request that none of them matches tries the others.
+    const others = coveringPatterns(host)
+      .slice(1)
+      .flatMap((pattern) => byHost.get(pattern) ?? []);
+    const groups = mayCopy(
+      merge,
+      host,
+      own.sources,
+      others.map(({ cost }) => cost),
+    )
+      ? [own, ...others]
+      : [own];
+    const rules = [...new Set(groups.flatMap(({ ranked }) => ranked))].map(({ rule }) =>
+      keyPrefix === '' ? rule : { ...rule, route: keyPrefix + rule.route },
+    );
+    table[`host ${frontend} ${host}`] = { kind: 'host', frontend, host, listener, rules };
+  }
+}
+
+/**
+ * The copies count for the namespace of the host's oldest route, against a second budget of the usual size. Beyond it,
+ * the host keeps its own rules, so neither many hosts nor many wildcard rules stop another namespace's route.
+ */
+function mayCopy(
+  { copied, omissions }: Merge,
+  host: HostPattern,
+  sources: readonly CompiledRoute[],
+  costs: readonly RouteCost[],
+): boolean {
+  const namespace = namespaceOf((sources[0] as CompiledRoute).route);
+  const total = sumOf([copied.get(namespace) ?? noCost, ...costs]);
+  if (namespaceExcess(total) === undefined) {
+    copied.set(namespace, total);
+    return true;
+  }
+  const message = `of routes with wildcard host names on host ${host}: their copies for all hosts exceed the limit of the namespace; give those routes exact host names`;
+  for (const source of sources) omissions.set(source, message);
+  return false;
+}

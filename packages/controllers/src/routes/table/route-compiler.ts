@@ -1,0 +1,228 @@
+import {
+  acmeObjectNames,
+  gatewayResources,
+  type PendingChallenge,
+  PersistentMap,
+  type PublicHost,
+  type RouteTable,
+  type RouteTableEntry,
+} from '@berth/api';
+import type { AnyObject } from '../../controller.ts';
+import type { RouteCompiler, ServiceAddress } from '../../proxy/proxy-service-controller.ts';
+import { type CertificateRequest, mergedRequests } from '../certificates/certificate-requests.ts';
+import { entranceEffects, entranceEntries } from '../entrances/entrance-effects.ts';
+import { allEntrances, type EntranceSettings } from '../entrances/entrances.ts';
+import { backendPolicies, type CompiledPolicy } from '../gateway/backend-tls.ts';
+import type { CompiledGateway } from '../gateway/gateway-listeners.ts';
+import type { CompiledRoute } from '../gateway/gateway-routes.ts';
+import type { HostClaims } from '../inputs/host-claims.ts';
+import {
+  certificatePrefix,
+  comparePrecedence,
+  frontendKey,
+  namespaceOf,
+  type RouteView,
+  routeInputs,
+  systemConfigMap,
+  type TableDraft,
+} from '../inputs/route-inputs.ts';
+import { readsPods } from '../inputs/service-reach.ts';
+import { incremental, type Step, StepPass, type StepView } from '../inputs/step-cache.ts';
+import type { CertificateOwners } from './certificate-owners.ts';
+import { allRoutes } from './cluster-fragments.ts';
+import { allGateways, type MergedGateways, mergedGateways } from './gateway-merge.ts';
+import { mergedIngresses } from './ingress-merge.ts';
+import {
+  allCertificateOwners,
+  type IngressReport,
+  type NamespaceResult,
+  namespaceResults,
+} from './namespace-results.ts';
+import { zoneHosts } from './zone-hosts.ts';
+
+type Entries = PersistentMap<RouteTableEntry>;
+
+/**
+ * The route table, and everything that the statuses are made from. `table`, `requests` and `ingresses.reports` are built
+ * on first use, in time proportional to all routes. Code that runs for each change uses `entries` and `namespaces`.
+ */
+export interface Compilation extends MergedGateways {
+  readonly entries: Entries;
+  readonly table: RouteTable;
+  readonly namespaces: PersistentMap<NamespaceResult>;
+  readonly ingresses: { readonly claims: HostClaims; readonly reports: readonly IngressReport[] };
+  readonly gateways: readonly CompiledGateway[];
+  readonly routes: readonly CompiledRoute[];
+  readonly policies: readonly CompiledPolicy[];
+  readonly owners: CertificateOwners;
+  readonly dnsRefusals: ReadonlyMap<CompiledRoute, string>;
+  readonly publicHosts: PersistentMap<PublicHost>;
+  readonly requests: readonly CertificateRequest[];
+  /** Why a Gateway or ListenerSet gets no certificate that it requests, by host. */
+  readonly refusedCertificates: ReadonlyMap<AnyObject, ReadonlyMap<string, string>>;
+  /** What the Entrances require of the proxy's Services, by the `gateway` of their frontends. */
+  readonly addresses: ReadonlyMap<string | undefined, ServiceAddress>;
+}
+
+/**
+ * Compiles the Ingresses and Gateway API objects of the built-in controller. An invalid object affects only itself. The
+ * result is the same value until an object changes that the compiler has read.
+ */
+export function compileRoutes(view: RouteView): Compilation {
+  const pass = new StepPass(view);
+  const compilation = pass.result(mergeFragments);
+  pass.dropUnused(mergeFragments);
+  return compilation;
+}
+
+function mergeFragments(view: StepView): Compilation {
+  const { byNamespace: namespaces, dnsRefusals, ingresses, owners } = view.result(namespaceResults);
+  const { attachments, omissions } = view.result(mergedGateways);
+  const { refusedCertificates, requests } = view.result(listenerRequests);
+  const { entries } = view.result(allEntries);
+  let table: RouteTable | undefined;
+  let reports: readonly IngressReport[] | undefined;
+  const allReports = () => {
+    reports ??= [...namespaces.values()]
+      .flatMap((each) => each.reports)
+      .sort((left, right) => comparePrecedence(left.ingress, right.ingress));
+    return reports;
+  };
+  return {
+    entries,
+    namespaces,
+    owners,
+    dnsRefusals,
+    attachments,
+    omissions,
+    refusedCertificates,
+    publicHosts: view.result(zoneHosts).hosts,
+    gateways: view.result(allGateways),
+    routes: view.result(allRoutes),
+    policies: view.result(allPolicies),
+    addresses: view.result(serviceAddresses),
+    get table() {
+      table ??= Object.fromEntries(entries);
+      return table;
+    },
+    get requests() {
+      return [...allReports().flatMap((report) => report.requests), ...requests];
+    },
+    ingresses: {
+      claims: ingresses.claims,
+      get reports() {
+        return allReports();
+      },
+    },
+  };
+}
+
+function allPolicies(view: StepView): readonly CompiledPolicy[] {
+  return view
+    .namespacesWith(gatewayResources.backendTlsPolicies)
+    .flatMap((namespace) => view.result(backendPolicies, namespace).all);
+}
+
+function listenerRequests(view: StepView): Pick<Compilation, 'requests' | 'refusedCertificates'> {
+  const owners = view.result(allCertificateOwners);
+  const all = view.result(allGateways).flatMap((gateway) => gateway.requests);
+  const refusedCertificates = new Map<AnyObject, Map<string, string>>();
+  const requests = all.filter(({ about, hosts }) =>
+    hosts.every((host) => {
+      const refusal = owners.refusal(namespaceOf(about), host);
+      if (refusal !== undefined)
+        refusedCertificates.set(
+          about,
+          (refusedCertificates.get(about) ?? new Map<string, string>()).set(host, refusal),
+        );
+      return refusal === undefined;
+    }),
+  );
+  return { requests, refusedCertificates };
+}
+
+function serviceAddresses(view: StepView): Compilation['addresses'] {
+  const addresses = new Map<string | undefined, ServiceAddress>();
+  const add = (gateway: string | undefined, { name }: EntranceSettings, address?: string): void => {
+    const { addressFault, pool } = view.result(entranceEffects, name);
+    if ((addressFault ?? pool) !== undefined && !addresses.has(gateway))
+      addresses.set(gateway, pool === undefined ? 'unavailable' : { entrance: name, pool, address });
+  };
+  for (const entrance of view.result(allEntrances)) add(entrance.gateway, entrance, entrance.spec.address);
+  for (const { entrance, key } of view.result(allGateways)) add(key, entrance);
+  return addresses;
+}
+
+const allEntries: Step<{ readonly parts: readonly Entries[]; readonly entries: Entries }> = incremental(
+  (view, previous) => {
+    const parts = [
+      view.result(mergedIngresses).entries.values,
+      view.result(mergedGateways).entries,
+      view.result(commonEntries),
+    ];
+    const keys = parts.flatMap((part, at) => part.changedKeys(previous?.parts[at]));
+    const changes = keys.map((key) => [key, parts.find((part) => part.has(key))?.get(key)] as const);
+    return { parts, entries: (previous?.entries ?? new PersistentMap<RouteTableEntry>()).with(changes) };
+  },
+);
+
+function usedEntrances(view: StepView): PersistentMap<true> {
+  return view.result(mergedIngresses).entrances.values;
+}
+
+/**
+ * The frontends of the Ingresses, and the ACME tokens. Only the requesting Gateway serves a token, so that it cannot
+ * validate a name that points to another one. All Entrances serve that of an Ingress, whose host has one owner in all.
+ */
+function commonEntries(view: StepView): Entries {
+  const table: TableDraft = {};
+  for (const name of view.result(usedEntrances).keys()) Object.assign(table, view.result(entranceEntries, name));
+  const plain = Object.entries(table).flatMap(([key, entry]) =>
+    entry.kind === 'frontend' && entry.protocol === 'http' ? key : [],
+  );
+  for (const [token, text] of Object.entries(systemConfigMap(view, acmeObjectNames.challenges)?.data ?? {})) {
+    const { gateway, keyAuthorization } = parsedChallenge(text);
+    if (typeof keyAuthorization !== 'string') continue;
+    const ofGateway = [frontendKey(gateway, 80)].filter((key) => view.result(mergedGateways).entries.has(key));
+    for (const [at, frontend] of (gateway === undefined ? plain : ofGateway).entries())
+      table[`challenge ${token}${at === 0 ? '' : ` ${at}`}`] = { kind: 'challenge', token, keyAuthorization, frontend };
+  }
+  return PersistentMap.from(table);
+}
+
+export function routeTable(view: RouteView): RouteTable {
+  return compileRoutes(view).table;
+}
+
+export const routeCompiler: RouteCompiler = {
+  routeInputs,
+  readsPods,
+  routeTable: (view) => compileRoutes(view).entries,
+  serviceAddresses: (view) => compileRoutes(view).addresses,
+};
+
+/** The certificates that ACME is to keep. Empty while automatic HTTPS is off. */
+export function certificateRequests(view: RouteView): readonly CertificateRequest[] {
+  return mergedRequests(compileRoutes(view).requests);
+}
+
+/** The hosts in the zone of public DNS, by name. */
+export function publicHosts(view: RouteView): PersistentMap<PublicHost> {
+  return compileRoutes(view).publicHosts;
+}
+
+/** The Secrets, as `namespace/name`, whose certificates Ingresses and listeners use. */
+export function servedCertificates(view: RouteView): readonly string[] {
+  const keys = compileRoutes(view)
+    .entries.keys()
+    .filter((key) => key.startsWith(certificatePrefix));
+  return [...keys].map((key) => key.slice(certificatePrefix.length)).sort();
+}
+
+function parsedChallenge(text: string): Partial<PendingChallenge> {
+  try {
+    return { ...(JSON.parse(text) as object) };
+  } catch {
+    return {};
+  }
+}

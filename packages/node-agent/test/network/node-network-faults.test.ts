@@ -1,0 +1,125 @@
+import { parseCidr } from '@berth/api';
+import { FakeWorld } from '@berth/testing';
+import { expect, test } from 'vitest';
+import { HostCommands } from '../../src/host/host-commands.ts';
+import { silentLog } from '../../src/logging/log.ts';
+import { HostPodNetwork } from '../../src/network/host-pod-network.ts';
+import { nodeTableName, vethName } from '../../src/network/interface-names.ts';
+import type { NftTool } from '../../src/network/nft-tool.ts';
+import type { ObservedContainer } from '../../src/pod-model/observed-container.ts';
+import { aPod } from '../support/fake-node.ts';
+import { intercept } from '../support/file-faults.ts';
+
+const scope = { clusterId: 'c', nodeName: 'n1' };
+const range = parseCidr('10.244.1.0/24');
+const sandbox = { id: 'a'.repeat(64), pid: 0, podIp: '10.244.1.2' };
+
+/** Runs no commands. An earlier agent has attached the sandbox. */
+class ScriptedCommands extends HostCommands {
+  listsWires = true;
+
+  override get filePrefix(): string {
+    return '/none';
+  }
+
+  override async run(program: string, args: readonly string[]): Promise<string> {
+    if (program === 'firewall-cmd') throw new Error('not installed');
+    if (program === 'nft') return '{"nftables":[]}';
+    if (!args.includes('master')) return '';
+    if (!this.listsWires) throw new Error('spawn EAGAIN');
+    return JSON.stringify([{ ifname: vethName(sandbox.id), flags: ['LOWER_UP'] }]);
+  }
+}
+
+class Machine implements Disposable {
+  readonly world = new FakeWorld();
+  readonly commands = new ScriptedCommands(undefined);
+  /** The sandbox's host ports, in the label format. */
+  hostPorts = '';
+  /** Whether the kernel has a rule for host port 8080. */
+  isPortOpen = false;
+  /** nft applies its change but reports a failure. */
+  losesAnswer = false;
+  readonly network = new HostPodNetwork({
+    commands: this.commands,
+    nft: { apply: (lines: readonly string[]) => this.#apply(lines) } as NftTool,
+    world: this.world,
+    log: silentLog,
+    scope,
+    hostPortIps: () => [],
+    events: { emit: () => undefined },
+    containers: () => {
+      const identity = { role: 'sandbox', podIp: sandbox.podIp, hostPorts: this.hostPorts };
+      return [{ id: sandbox.id, identity, state: { kind: 'running' } } as ObservedContainer];
+    },
+  });
+  /** Leaves this host's sysctls unchanged. */
+  readonly #switches = intercept('writeFile', (path, real) => (path.startsWith('/proc/') ? Promise.resolve() : real()));
+
+  [Symbol.dispose](): void {
+    this.#switches[Symbol.dispose]();
+  }
+
+  async #apply(lines: readonly string[]): Promise<void> {
+    if (lines.length > 0) this.isPortOpen = lines.some((line) => line.includes('dport 8080'));
+    if (this.losesAnswer) throw new Error('nft was killed');
+  }
+}
+
+// A sandbox for which `attach` rejects is removed, and its pod restarts.
+
+test('an attached pod stays attached if the veths cannot be listed at first', async () => {
+  using machine = new Machine();
+  const { commands, network } = machine;
+  commands.listsWires = false;
+  const attached = network.attach(aPod(), sandbox).then(() => 'attached', String);
+  await network.open(range).catch(() => undefined);
+  await machine.world.advance(1000);
+  commands.listsWires = true;
+  await network.open(range);
+  expect(await attached).toBe('attached');
+});
+
+test('an attached pod waits for a new agent to open the network, however long that takes', async () => {
+  using machine = new Machine();
+  const attached = machine.network.attach(aPod(), sandbox).then(() => 'attached', String);
+  await machine.world.advance(60_000);
+  await machine.network.open(range);
+  expect(await attached).toBe('attached');
+});
+
+test('an attached pod stays attached if host ports cannot be updated', async () => {
+  using machine = new Machine();
+  await machine.network.open(range);
+  Object.assign(machine, { hostPorts: 'tcp:8080:80:', losesAnswer: true });
+  await expect(machine.network.attach(aPod(), sandbox)).resolves.toBeUndefined();
+});
+
+test('a host port that nft opened despite reporting a failure is closed when its pod is gone', async () => {
+  using machine = new Machine();
+  const { network, world } = machine;
+  await network.open(range);
+  Object.assign(machine, { hostPorts: 'tcp:8080:80:', losesAnswer: true });
+  network.containersChanged();
+  await world.advance(0);
+  expect(machine.isPortOpen).toBe(true);
+  Object.assign(machine, { hostPorts: '', losesAnswer: false });
+  network.containersChanged();
+  await world.advance(0);
+  expect(machine.isPortOpen).toBe(false);
+});
+
+test('a host port whose pod was deleted while it was being opened is closed by the next check', async () => {
+  using machine = new Machine();
+  const { network, world } = machine;
+  await network.open(range);
+  machine.hostPorts = 'tcp:8080:80:';
+  network.containersChanged();
+  for (let microtasks = 0; microtasks < 1_000 && !machine.isPortOpen; microtasks++) await Promise.resolve();
+  expect(machine.isPortOpen).toBe(true);
+  machine.hostPorts = '';
+  network.containersChanged();
+  await world.advance(0);
+  await network.verify(new Set([nodeTableName(scope)]), new Set());
+  expect(machine.isPortOpen).toBe(false);
+});

@@ -1,0 +1,123 @@
+import type { Section } from '@berth/api';
+import { FakeWorld } from '@berth/testing';
+import { agentV1, type sectionV1 } from '@berth/wire';
+import { expect, test } from 'vitest';
+import { silentLog } from '../../src/logging/log.ts';
+import { EndpointDrain } from '../../src/session/endpoint-drain.ts';
+import { completeTable } from '../../src/session/network-difference.ts';
+import { NodeSections } from '../../src/session/node-sections.ts';
+import { ReportQueue } from '../../src/session/report-queue.ts';
+import { endpoint, port, service } from '../support/network-table.ts';
+
+const section: Section<number> = { name: 'test' };
+
+function update(version: number, entries: Record<string, number>, rest: Partial<sectionV1.SectionUpdate> = {}) {
+  const list = Object.entries(entries).map(([key, value]) => ({ key, json: String(value) }));
+  return { name: section.name, version, complete: false, entries: list, removedKeys: [], ...rest };
+}
+
+function open() {
+  const [world, reports] = [new FakeWorld(), new ReportQueue(() => undefined)];
+  return { world, reports, sections: new NodeSections({ world, reports, log: silentLog }) };
+}
+
+test('a section is confirmed only after it was applied, and a failure is retried with the newest entries', async () => {
+  const { reports, sections, world } = open();
+  const seen: object[] = [];
+  sections.subscribe(section, (entries) => {
+    if (seen.push(Object.fromEntries(entries)) === 1) throw new Error('nft was killed');
+  });
+  sections.take(update(5, { a: 1, b: 2 }, { complete: true }));
+  sections.take(update(6, { c: 3 }, { removedKeys: ['a'] }));
+  await world.advance(0);
+  expect(reports.next()).toBeUndefined();
+  await world.advance(1000);
+  expect(seen).toEqual([
+    { a: 1, b: 2 },
+    { b: 2, c: 3 },
+  ]);
+  expect(reports.next()).toEqual({ $case: 'sectionApplied', value: { name: 'test', version: 6 } });
+});
+
+test('a pending effect delays the confirmation of its version and of later ones, but no change', async () => {
+  const { reports, sections, world } = open();
+  const seen: number[] = [];
+  const effects = [world.timers.sleep(1000)];
+  sections.subscribe(
+    section,
+    (_entries, version) => void seen.push(version),
+    () => effects.pop(),
+  );
+  for (const version of [5, 6]) {
+    sections.take(update(version, { a: version }));
+    await world.advance(100);
+  }
+  expect([seen, reports.next()]).toEqual([[5, 6], undefined]);
+  await world.advance(1000);
+  expect(reports.next()).toEqual({ $case: 'sectionApplied', value: { name: 'test', version: 6 } });
+});
+
+test('an update in several parts is applied as a whole', async () => {
+  const { sections, world } = open();
+  const seen: object[] = [];
+  sections.subscribe(section, (entries) => void seen.push(Object.fromEntries(entries)));
+  sections.take(update(5, { a: 1 }, { complete: true, hasMoreParts: true }));
+  await world.advance(0);
+  sections.take(update(5, { b: 2 }));
+  await world.advance(0);
+  expect(seen).toEqual([{ a: 1, b: 2 }]);
+});
+
+test('a restarted agent restores a section, and keeps it beside a server that does not send it', async () => {
+  const before = open().sections;
+  before.subscribe(section, () => undefined);
+  const checkpoint = before.take(update(5, { a: 1 }, { complete: true })) ?? '';
+  const { sections, world } = open();
+  const seen: object[] = [];
+  sections.subscribe(section, (entries, version) => void seen.push([version, ...entries]));
+  sections.restore(section.name, checkpoint);
+  sections.synced();
+  await world.advance(0);
+  expect(seen).toEqual([[5, ['a', 1]]]);
+});
+
+test('a difference adds, replaces and removes Services, and keeps the routes', () => {
+  const [a, b, c] = ['a', 'b', 'c'].map((name) => ({ ...service([]), namespace: 'n', name })) as [
+    agentV1.ServiceEntry,
+    agentV1.ServiceEntry,
+    agentV1.ServiceEntry,
+  ];
+  const routes = [{ nodeName: 'n1', nodeIp: '10.0.0.1', podCidr: '10.244.0.0/24', zone: '' }];
+  const changed = { ...c, clusterIp: '10.96.0.9' };
+  const difference = { removedServices: ['n/b'], keepsRoutes: true };
+  expect(
+    completeTable(
+      { version: 1, services: [b, c], routes },
+      { version: 2, services: [changed, a], routes: [], difference },
+    ),
+  ).toEqual({ version: 2, services: [a, changed], routes });
+});
+
+test.each([
+  { server: 'confirms barriers', confirmsBarriers: true },
+  { server: 'is of an earlier release', confirmsBarriers: undefined },
+])('a pod counts as served until all nodes have dropped it, if the server $server', ({ confirmsBarriers }) => {
+  const { reports, world } = open();
+  const drain = new EndpointDrain({ nodeName: 'n1', reports, world });
+  drain.welcomed({ ...agentV1.Welcome.decode(new Uint8Array()), confirmsBarriers });
+  const ip = '10.244.0.2';
+  const apply = (version: number, terminating: boolean): void =>
+    drain.applied({
+      version,
+      routes: [],
+      services: [service([port([{ ...endpoint(ip), nodeName: 'n1', terminating }])])],
+    });
+  apply(7, false);
+  expect([drain.isServed(ip), reports.next()]).toEqual([true, undefined]);
+  apply(9, true);
+  drain.confirmed({ revision: 8 });
+  const request = { $case: 'barrier', value: { revision: 9 } };
+  expect([drain.isServed(ip), reports.next()]).toEqual(confirmsBarriers ? [true, request] : [false, undefined]);
+  drain.confirmed({ revision: 9 });
+  expect(drain.isServed(ip)).toBe(false);
+});

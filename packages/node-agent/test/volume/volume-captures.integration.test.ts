@@ -1,0 +1,169 @@
+// Requires: root, rsync, mkfs.xfs, mkfs.ext4
+import { execFileSync, spawn } from 'node:child_process';
+import { once } from 'node:events';
+import { existsSync, readFileSync, utimesSync } from 'node:fs';
+import { join } from 'node:path';
+import type { Pod } from '@berth/api';
+import { temporaryDirectory } from '@berth/testing';
+import { describe, expect, test } from 'vitest';
+import type { CaptureRequest } from '../../src/volume/capture/capture-run.ts';
+import { localEngine, type TestPod, testCaptures } from '../support/capture-fixture.ts';
+import { mountLoopDisk } from '../support/loop-disk.ts';
+
+const consistent = { isConsistent: true };
+const inconsistent = (text: string) => ({ isConsistent: false, reason: expect.stringContaining(text) });
+const sh = (cwd: string, script: string): string => execFileSync('sh', ['-ec', script], { cwd, encoding: 'utf8' });
+const contentOf = (path: string): string =>
+  sh(path, `{ find . -printf '%p %y %m %U %n %T@ %l\\n'; find . -type f -exec md5sum {} +; } | sort`);
+
+/** A node with the volumes `data` and `wal`, and one pod that keeps changing the times of `wal` unless it is paused. */
+async function openNode(type: 'ext4' | 'xfs', files = 'echo 1 >data/rows') {
+  await using stack = new AsyncDisposableStack();
+  const { path } = stack.use(await temporaryDirectory('captures'));
+  const volumes = join(path, 'volumes');
+  stack.use(await mountLoopDisk(volumes, type, type === 'xfs' ? 320 : 64));
+  sh(volumes, `mkdir data wal; ${files}`);
+  const annotations: Record<string, string> = {};
+  const containers = new Map([['db', 'id']]);
+  const pods: TestPod[] = [{ pod: { metadata: { name: 'db', annotations } } as unknown as Pod, containers }];
+  const on = { paused: (): unknown => undefined, running: (): unknown => undefined };
+  const states: string[] = [];
+  const setPaused = async (_id: string, state: 'paused' | 'running'): Promise<boolean> => {
+    states.push(state);
+    return (await on[state]()) !== false;
+  };
+  let isIdle = false;
+  const captures = testCaptures(path, () => pods, { engine: { ...localEngine, setPaused } });
+  stack.use(setInterval(() => isIdle || states.at(-1) === 'paused' || utimesSync(join(volumes, 'wal'), 1, 1), 1));
+  const { signal } = new AbortController();
+  return Object.assign(stack.move(), {
+    ...{ containers, on, pods, states, volumes },
+    idle() {
+      isIdle = true;
+    },
+    hook(phase: string, script: string) {
+      annotations[`${phase}-backup.berth.dev/db`] = JSON.stringify(['sh', '-c', `cd ${volumes}; ${script}`]);
+    },
+    take: (request: Partial<CaptureRequest> = {}) =>
+      captures.take({ directories: ['data', 'wal'], pauseSeconds: 60, signal, ...request }),
+  });
+}
+
+describe.each([
+  ['ext4', 'Staging'],
+  ['xfs', 'Reflink'],
+] as const)('on %s', (type, method) => {
+  test('a capture has the files as they were in the pause, including changes that keep size and time', async () => {
+    await using node = await openNode(
+      type,
+      `echo outside >../other; cd data; mkdir a b tree; echo a >a/f; echo b >b/f; echo 1 >rows; echo 1 >'new
+line'; touch -d @5 a/f b/f rows new*; echo 1 >one; ln one two; ln one three; touch gone tree/f; mkfifo pipe
+      ln -s "$PWD/../.." link; truncate -s 5M sparse; chown 999 . rows; chmod 750 .`,
+    );
+    const data = join(node.volumes, 'data');
+    let expected = '';
+    node.on.paused = () => {
+      sh(data, 'echo 2 | tee rows new*; touch -d @5 rows new*; mv a c; mv b a; mv c b; rm -r gone two tree link');
+      sh(data, 'echo 2 >two; ln -s ../wal tree; mkdir link; echo inside >link/other');
+      expected = contentOf(data);
+    };
+    node.on.running = () => sh(data, 'echo 3 >rows');
+    await using capture = await node.take();
+    expect(capture).toMatchObject({ method, consistency: consistent });
+    expect(contentOf(capture.pathOf('data'))).toBe(expected);
+    expect(node.states).toEqual(['paused', 'running']);
+    expect(sh(node.volumes, 'cat ../other')).toBe('outside\n');
+  });
+
+  test('two volumes are from one instant while files grow and vanish', async () => {
+    await using node = await openNode(type);
+    const program = `console.log(); for (let i = 0; ; i++) {
+      for (const name of ['wal', 'data']) fs.appendFileSync(name + '/log', 'x');
+      fs.writeFileSync('data/t' + i, 'x'); fs.rmSync('data/t' + (i - 20), { force: true }) }`;
+    const writer = spawn(process.execPath, ['-e', program], { cwd: node.volumes });
+    node.defer(() => void writer.kill('SIGKILL'));
+    await once(writer.stdout, 'data');
+    node.on.paused = () =>
+      sh('/', `kill -STOP ${writer.pid}; until grep -q stopped /proc/${writer.pid}/status; do :; done`);
+    node.on.running = () => writer.kill('SIGCONT');
+    await using capture = await node.take();
+    const lengthOf = (name: string): number => readFileSync(join(capture.pathOf(name), 'log')).length;
+    expect(capture.consistency).toEqual(consistent);
+    expect([0, 1]).toContain(lengthOf('wal') - lengthOf('data'));
+  });
+
+  test('without a pause, only volumes that do not change are consistent', async () => {
+    await using node = await openNode(type);
+    expect((await node.take({ pauseSeconds: 0 })).consistency).toEqual(inconsistent('files changed'));
+    expect(await node.take({ pauseSeconds: 0, directories: ['data'] })).toMatchObject({
+      method,
+      consistency: consistent,
+    });
+    expect(node.states).toEqual([]);
+  });
+
+  test('a pause that is too short ends, and the capture is complete but not consistent', async () => {
+    await using node = await openNode(type);
+    await using capture = await node.take({ pauseSeconds: 0.001 });
+    expect(capture).toMatchObject({ method, consistency: inconsistent('within the pause of 0.001 s') });
+    expect(sh(capture.pathOf('data'), 'cat rows')).toBe('1\n');
+    expect(node.states).toEqual(['paused', 'running']);
+  });
+
+  test('a capture contains the work of the pre hook, and the post hook has run before it is read', async () => {
+    await using node = await openNode(type);
+    node.hook('pre', 'echo dump >data/dump');
+    node.hook('post', 'rm data/dump');
+    await using capture = await node.take({ hooks: true });
+    expect(sh(capture.pathOf('data'), 'cat dump')).toBe('dump\n');
+    expect(sh(node.volumes, 'ls data')).toBe('rows\n');
+  });
+});
+
+test('hooks that stop all writes give a consistent capture even if the pause is too short', async () => {
+  await using node = await openNode('ext4');
+  node.hook('pre', 'true');
+  node.on.paused = node.idle;
+  expect((await node.take({ hooks: true, pauseSeconds: 0.001 })).consistency).toEqual(consistent);
+});
+
+test('a container or pod that starts during the pause, or an early resume, makes the capture inconsistent', async () => {
+  await using node = await openNode('ext4');
+  const other = { pod: { metadata: { name: 'other' } } as Pod, containers: new Map() };
+  for (const event of [() => false, () => node.pods.push(other), () => node.containers.set('sidecar', 'new')]) {
+    node.on.running = event;
+    expect((await node.take()).consistency).toEqual(inconsistent('started, stopped or was resumed'));
+  }
+});
+
+test('without space, the paths are the volumes, hooks still run, and disposal removes nothing', async () => {
+  await using node = await openNode('ext4', 'fallocate -l 30M data/rows');
+  node.hook('pre', 'touch data/dump');
+  const capture = await node.take({ hooks: true });
+  expect(capture).toMatchObject({ method: 'Live', consistency: inconsistent('free some space') });
+  await capture[Symbol.asyncDispose]();
+  expect(sh(capture.pathOf('data'), 'pwd; ls')).toBe(`${node.volumes}/data\ndump\nrows\n`);
+  expect(node.states).toEqual([]);
+});
+
+test('paths are reused only after disposal, and leftovers are removed', async () => {
+  await using node = await openNode('xfs', 'mkdir -p .captures/left');
+  node.idle();
+  node.pods.pop();
+  const [first, second] = [await node.take(), await node.take()];
+  expect(first.consistency).toEqual(consistent);
+  await first[Symbol.asyncDispose]();
+  const paths = [first.pathOf('data'), second.pathOf('data'), join(node.volumes, '.captures/left')];
+  expect(paths.map(existsSync)).toEqual([false, true, false]);
+  expect((await node.take()).pathOf('data')).toBe(first.pathOf('data'));
+  await expect(node.take({ directories: ['lost'] })).rejects.toThrow('volumes/lost is missing');
+});
+
+test('a cancelled capture resumes the pod and leaves no files', async () => {
+  await using node = await openNode('ext4');
+  const cancel = new AbortController();
+  node.on.paused = () => cancel.abort(new Error('cancelled'));
+  await expect(node.take({ signal: cancel.signal })).rejects.toThrow('cancelled');
+  expect(node.states).toEqual(['paused', 'running']);
+  expect(sh(node.volumes, 'find .captures -type f')).toBe('');
+});

@@ -1,0 +1,335 @@
+// Requires: root, rsync
+
+import { execFileSync } from 'node:child_process';
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { duplexPair } from 'node:stream';
+import type { CopyTask } from '@berth/api';
+import { type TemporaryDirectory, temporaryDirectory } from '@berth/testing';
+import { type ChannelEnd, ChannelSocket, channel } from '@berth/wire';
+import { realWorld } from '@berth/world';
+import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { HostCommands } from '../../src/host/host-commands.ts';
+import type { Log } from '../../src/logging/log.ts';
+import { statusBytes } from '../../src/tunnel/log-source.ts';
+import { CopyReceiver, type SourceRequest } from '../../src/volume/copy/copy-receiver.ts';
+import { recordCopyState } from '../../src/volume/copy/copy-records.ts';
+import { CopySender } from '../../src/volume/copy/copy-sender.ts';
+import { volumeInventory } from '../../src/volume/copy/volume-inventory.ts';
+import { removeTree } from '../../src/volume/files/remove-tree.ts';
+import type { VolumeAccess } from '../../src/volume/files/volume-operations.ts';
+import { PodDirectories } from '../../src/volume/pod-directories.ts';
+import { VolumeDisk } from '../../src/volume/volume-disk.ts';
+import { localEngine, testCaptures } from '../support/capture-fixture.ts';
+
+const { timers } = realWorld;
+const log = { debug() {}, info() {}, warn() {}, error() {} } as unknown as Log;
+
+let scratch: TemporaryDirectory;
+beforeEach(async () => {
+  scratch = await temporaryDirectory('volume-copies');
+});
+afterEach(() => scratch[Symbol.asyncDispose]());
+
+function shell(directory: string, script: string): string {
+  return execFileSync('sh', ['-ec', script], { cwd: directory, encoding: 'latin1' });
+}
+
+/** Everything that a copy has to keep. tar records hard links, owners, modes, times, attributes and content. */
+function fingerprint(directory: string): string {
+  const format = "--format=posix --pax-option='exthdr.name=header,delete=atime,delete=ctime'";
+  return shell(
+    directory,
+    `tar --create --sort=name --numeric-owner --xattrs --xattrs-include='*' ${format} . | sha256sum`,
+  );
+}
+
+/** The volume `data` on one node, and its copy `copy` on another, connected as a server connects them. */
+class TwoNodes {
+  readonly root = scratch.path;
+  readonly source = this.#node('source');
+  readonly target = this.#node('target');
+  readonly data = this.source.directories.persistentVolume('data');
+  readonly copy = this.target.directories.persistentVolume('copy');
+  readonly commands = new HostCommands(undefined);
+  readonly pauses: string[] = [];
+  readonly captures = testCaptures(
+    join(this.root, 'source'),
+    () => [
+      {
+        pod: { apiVersion: 'v1', kind: 'Pod', metadata: { name: 'db' }, spec: { containers: [] } },
+        containers: new Map([['db', 'db']]),
+      },
+    ],
+    { engine: { ...localEngine, setPaused: async (id, state) => this.pauses.push(`${id} ${state}`) > 0 } },
+  );
+  sender = this.newSender();
+  /** A server of an earlier release forwards no request for a capture. */
+  isOldServer = false;
+  /** Called before each pass. */
+  onConnect: (request: SourceRequest, peer: ChannelEnd) => void = () => undefined;
+  #tasks = 0;
+
+  constructor() {
+    mkdirSync(this.data);
+  }
+
+  #node(name: string) {
+    const directories = new PodDirectories({ root: '', dataDir: join(this.root, name), runtimeDir: '/run/test' });
+    mkdirSync(directories.persistent, { recursive: true });
+    return { directories, disk: new VolumeDisk(directories, timers), timers, log };
+  }
+
+  newSender(): CopySender {
+    const { captures, commands } = this;
+    return new CopySender({ ...this.source, captures, commands, signal: new AbortController().signal });
+  }
+
+  receiver(task?: Partial<CopyTask>): CopyReceiver {
+    const { commands, sender } = this;
+    const connect = async (request: SourceRequest): Promise<ChannelEnd> => {
+      const [near, far] = duplexPair();
+      near.once('close', () => far.destroy());
+      const [receiving, sending] = [new ChannelSocket(near), new ChannelSocket(far)];
+      const pauseSeconds = request.isPaused ? (task?.pauseSeconds ?? 0) : 0;
+      const { directories = [], id: refreshId = '' } = task?.refresh ?? {};
+      const wanted = { refreshId, directories: [...directories], pauseSeconds: 60, isLast: request.capture === 'last' };
+      const capture = request.capture === undefined || this.isOldServer ? undefined : wanted;
+      this.onConnect(request, sending);
+      sender
+        .serve(sending, { capture, directory: request.volume, isFinal: task?.mode === 'final', pauseSeconds })
+        .catch((error: unknown) => {
+          void sending.send(channel.status, statusBytes(error));
+        });
+      const status = JSON.parse(String((await receiving.messages.next()).value?.bytes));
+      if (status.status !== 'Success') throw new Error(status.message);
+      return receiving;
+    };
+    const access = { run: (_operation: string, path: string) => removeTree(path) } as unknown as VolumeAccess;
+    return new CopyReceiver({ ...this.target, commands, access, quota: { limit: async () => undefined }, connect });
+  }
+
+  run(
+    task: Partial<CopyTask>,
+    {
+      id = `task-${++this.#tasks}`,
+      signal = new AbortController().signal,
+      progress = (_: { bytes: number }) => {},
+    } = {},
+  ) {
+    const whole = {
+      kind: 'copy',
+      volume: 'data',
+      directory: 'copy',
+      sizeBytes: 2 ** 30,
+      mode: 'first',
+      ...task,
+    } as const;
+    return this.receiver(task).copy(whole, { id, signal, progress });
+  }
+}
+
+function refreshOf(...directories: readonly string[]): Partial<CopyTask> {
+  return { mode: 'standby', pauseSeconds: 60, refresh: { id: 'refresh', directories } };
+}
+
+// Mounts and owners need root.
+describe('copying a volume with rsync', () => {
+  test('a move keeps owners, modes, links, devices, sparse files and extended attributes, and reports progress', async () => {
+    const nodes = new TwoNodes();
+    shell(
+      nodes.data,
+      `mkdir -p a/b empty; head -c 300000 /dev/urandom >a/b/file; ln a/b/file hard; ln -s /etc/passwd absolute
+      ln -s ../../outside a/relative; mkfifo pipe; mknod null c 1 3; truncate -s 64M sparse; echo end >>sparse
+      echo x >"$(printf 'new\\nline \\377')"; echo x >./--delete; chown -h 1234:5678 . hard absolute; chmod 4750 hard; chmod 1770 .`,
+    );
+    const attribute = join(nodes.root, 'attribute.tar');
+    shell(
+      nodes.data,
+      `echo y >attributed; tar -cf ${attribute} --format=posix --pax-option=SCHILY.xattr.user.color:=blue attributed; tar -xf ${attribute} --xattrs`,
+    );
+    const bytes: number[] = [];
+    await nodes.run({ mode: 'first' }, { progress: (each) => void bytes.push(each.bytes) });
+    expect(fingerprint(nodes.copy)).toBe(fingerprint(nodes.data));
+    expect(shell(nodes.copy, 'tar -c --xattrs attributed')).toContain('user.color=blue');
+    expect(statSync(join(nodes.copy, 'sparse')).blocks).toBeLessThan(1024);
+    expect(bytes.at(-1)).toBeGreaterThanOrEqual(300_000);
+  });
+
+  test('the final copy finds a change that keeps size and time, a deletion, and a hard link that was broken', async () => {
+    const nodes = new TwoNodes();
+    shell(
+      nodes.data,
+      'echo old >hidden; touch -d 2020-01-01 hidden; echo 1 >gone; echo 1 >one; ln one two; ln one three',
+    );
+    await nodes.run({ mode: 'first' });
+    shell(nodes.data, 'echo new >hidden; touch -d 2020-01-01 hidden; rm gone; cp -p one next; mv next two');
+    expect(await nodes.run({ mode: 'final' })).toEqual({ isConsistent: true });
+    expect(fingerprint(nodes.copy)).toBe(fingerprint(nodes.data));
+  });
+
+  test('symbolic links to other volumes are neither read nor written through', async () => {
+    const nodes = new TwoNodes();
+    const others = [nodes.source, nodes.target].map(({ directories }) => directories.persistentVolume('other'));
+    for (const other of others) shell(nodes.root, `mkdir ${other}; echo secret >${other}/file`);
+    shell(nodes.data, `ln -s ../other relative; ln -s ${others[1]} absolute; ln -s ../other/file file`);
+    await nodes.run({ mode: 'first' });
+    expect(shell(nodes.copy, 'find . -type f')).toBe('');
+    shell(
+      nodes.data,
+      'rm *; mkdir relative absolute; for f in relative/file absolute/file file; do echo mine >$f; done',
+    );
+    await nodes.run({ mode: 'final' });
+    expect(fingerprint(nodes.copy)).toBe(fingerprint(nodes.data));
+    for (const other of others) expect(readFileSync(join(other, 'file'), 'utf8')).toBe('secret\n');
+  });
+
+  test('an interrupted copy fails, is listed as incomplete, and is completed by the next task', async () => {
+    const nodes = new TwoNodes();
+    shell(nodes.data, 'head -c 8000000 /dev/urandom >large');
+    nodes.onConnect = (_request, peer) => {
+      const send = peer.send.bind(peer);
+      let sent = 0;
+      peer.send = (number, bytes) => {
+        sent += bytes.length;
+        return sent < 1_000_000 ? send(number, bytes) : void peer.end();
+      };
+    };
+    await expect(nodes.run({ mode: 'standby' })).rejects.toThrow('the connection to the other node was interrupted');
+    expect(await volumeInventory(nodes.commands, nodes.target.directories)).toMatchObject([
+      { directory: 'copy', isIncomplete: true },
+    ]);
+    nodes.onConnect = () => undefined;
+    expect(await nodes.run({ mode: 'standby' })).toEqual({ isConsistent: true });
+    expect(fingerprint(nodes.copy)).toBe(fingerprint(nodes.data));
+    expect(await volumeInventory(nodes.commands, nodes.target.directories)).toEqual([
+      { directory: 'copy', usedBytes: expect.any(Number) },
+    ]);
+  });
+
+  test('a restarted agent does not repeat a finished task, whose directory may be the complete standby by now', async () => {
+    const nodes = new TwoNodes();
+    await nodes.run({ mode: 'standby' }, { id: 'same' });
+    writeFileSync(join(nodes.data, 'later'), '');
+    expect(await nodes.run({ mode: 'standby' }, { id: 'same' })).toEqual({ isConsistent: true });
+    expect(existsSync(join(nodes.copy, 'later'))).toBe(false);
+  });
+
+  test('a standby of files that keep changing is consistent only if the containers may be paused', async () => {
+    const nodes = new TwoNodes();
+    nodes.isOldServer = true;
+    let writes = 0;
+    nodes.onConnect = () => writeFileSync(join(nodes.data, `file-${++writes}`), '');
+    expect(await nodes.run({ mode: 'standby' })).toEqual({ isConsistent: false });
+    expect(nodes.pauses).toEqual([]);
+    expect(await nodes.run(refreshOf('data'))).toEqual({ isConsistent: true });
+    await expect.poll(() => nodes.pauses).toEqual(['db paused', 'db running']);
+  });
+
+  test('the volumes of a refresh come from one pause, and their capture is removed afterwards', async () => {
+    const nodes = new TwoNodes();
+    const { persistent } = nodes.source.directories;
+    let writes = 0;
+    nodes.onConnect = () => shell(persistent, `mkdir -p wal; echo ${++writes} | tee data/n >wal/n`);
+    const data = await nodes.run(refreshOf('data', 'wal'), { id: 'same' });
+    const wal = await nodes.run({ ...refreshOf('data', 'wal'), volume: 'wal', directory: 'wal-copy' });
+    expect(data).toMatchObject({ isConsistent: true, captureId: expect.any(String) });
+    expect([wal, await nodes.run(refreshOf('data', 'wal'), { id: 'same' })]).toEqual([data, data]);
+    expect(shell(nodes.target.directories.persistent, 'cat copy/n wal-copy/n')).toBe('1\n1\n');
+    expect(nodes.pauses).toEqual(['db paused', 'db running']);
+    await expect.poll(() => readdirSync(join(persistent, '.captures', 'copy-0'))).toEqual([]);
+  });
+
+  test('a later capture has another ID, and brings a recent write that has changed neither size nor time', async () => {
+    const nodes = new TwoNodes();
+    shell(nodes.data, 'echo old >mapped');
+    const first = await nodes.run(refreshOf('data'));
+    nodes.sender = nodes.newSender();
+    shell(nodes.data, `echo new >mapped; touch -r ${nodes.copy}/mapped mapped`);
+    expect((await nodes.run(refreshOf('data'))).captureId).not.toBe(first.captureId);
+    expect(fingerprint(nodes.copy)).toBe(fingerprint(nodes.data));
+    await expect.poll(() => shell(nodes.source.directories.persistent, 'find .captures -name data')).toBe('');
+  });
+
+  test('an inconsistent capture is reported with its reason, also through an old server', async () => {
+    const nodes = new TwoNodes();
+    const consistency = { isConsistent: false, reason: 'the pause was too short' } as const;
+    const result = { method: 'Staging', takenAtMs: 0, pausedMs: 0, consistency } as const;
+    nodes.captures.take = async () => ({ ...result, pathOf: () => nodes.data, async [Symbol.asyncDispose]() {} });
+    expect(await nodes.run(refreshOf('data'))).toMatchObject({
+      isConsistent: false,
+      inconsistency: consistency.reason,
+    });
+    nodes.isOldServer = true;
+    nodes.onConnect = () => shell(nodes.data, 'echo >>file');
+    expect(await nodes.run(refreshOf('data'))).toEqual({ isConsistent: false });
+  });
+
+  test('rsync before 3.3 writes holes only into new files, because it would keep the old end of a file', async () => {
+    const nodes = new TwoNodes();
+    nodes.commands.runOnHost = async () => 'rsync  version 3.2.7  protocol version 32';
+    const start = nodes.commands.startOnHost.bind(nodes.commands);
+    nodes.commands.startOnHost = (program, args) => {
+      expect(args.includes('--sparse')).toBe(args.includes('--ignore-existing'));
+      return start(program, args);
+    };
+    shell(nodes.data, 'head -c 16384 /dev/urandom >table; truncate -s 16M sparse; ln sparse link');
+    await nodes.run({ mode: 'standby' });
+    shell(nodes.data, 'truncate -s 8192 table; truncate -s 16384 table');
+    await nodes.run({ mode: 'standby' });
+    expect(fingerprint(nodes.copy)).toBe(fingerprint(nodes.data));
+    expect(statSync(join(nodes.copy, 'sparse')).blocks).toBeLessThan(1024);
+  });
+
+  test('a copy of an earlier release is compared by checksum once', async () => {
+    const nodes = new TwoNodes();
+    const refreshDamaged = async () => {
+      shell(nodes.copy, `echo wrong >file; touch -r ${nodes.data}/file file`);
+      await nodes.run({ mode: 'standby' });
+      return shell(nodes.copy, 'cat file');
+    };
+    shell(nodes.data, `echo right >file; mkdir ${nodes.copy}`);
+    shell(nodes.target.directories.persistent, 'mkdir .copies; printf "complete old true" >.copies/copy');
+    expect([await refreshDamaged(), await refreshDamaged()]).toEqual(['right\n', 'wrong\n']);
+  });
+
+  test('rsync runs at low priority, and is the first choice of the OOM killer', async () => {
+    const nodes = new TwoNodes();
+    const start = nodes.commands.startOnHost.bind(nodes.commands);
+    mkdirSync(join(nodes.root, 'bin'));
+    const script = '#!/bin/sh\necho "nice $(nice), score $(cat /proc/self/oom_score_adj)" >&2; exit 1';
+    writeFileSync(join(nodes.root, 'bin', 'chroot'), script, { mode: 0o755 });
+    nodes.commands.startOnHost = (program, args) =>
+      start('sh', ['-c', `PATH=${nodes.root}/bin:$PATH exec "$0" "$@"`, program, ...args]);
+    await expect(nodes.run({ mode: 'first' })).rejects.toThrow('nice 10, score 1000');
+  });
+
+  test('a directory that pods have used is neither overwritten nor removed as a copy', async () => {
+    const nodes = new TwoNodes();
+    const context = { id: 'removal', signal: new AbortController().signal, progress() {} };
+    await nodes.run({ mode: 'first' });
+    await recordCopyState(nodes.target.directories, 'copy', 'used');
+    await expect(nodes.run({ mode: 'first' })).rejects.toThrow('is not overwritten, because pods have used it');
+    await nodes.receiver().remove({ kind: 'remove', directory: 'copy', wasValid: false }, context);
+    expect(existsSync(nodes.copy)).toBe(true);
+    await nodes.receiver().remove({ kind: 'remove', directory: 'copy', wasValid: true }, context);
+    expect(existsSync(nodes.copy)).toBe(false);
+  });
+
+  test('a missing source directory fails the task and does not empty the copy', async () => {
+    const nodes = new TwoNodes();
+    writeFileSync(join(nodes.data, 'file'), '');
+    await nodes.run({ mode: 'first' });
+    await removeTree(nodes.data);
+    await expect(nodes.run({ mode: 'final' })).rejects.toThrow(`the directory ${nodes.data} is missing`);
+    expect(existsSync(join(nodes.copy, 'file'))).toBe(true);
+  });
+
+  test('without rsync, the error names the package', async () => {
+    const nodes = new TwoNodes();
+    const start = nodes.commands.startOnHost.bind(nodes.commands);
+    shell(nodes.root, 'mkdir bin; for program in unshare sh; do ln -s "$(command -v $program)" bin; done');
+    nodes.commands.startOnHost = (program, args) => start('env', [`PATH=${nodes.root}/bin`, program, ...args]);
+    await expect(nodes.run({ mode: 'first' })).rejects.toThrow('rsync is not installed: install the package rsync');
+  });
+});

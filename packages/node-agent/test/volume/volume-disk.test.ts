@@ -1,0 +1,153 @@
+import { existsSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { directoryCreatedAnnotation, localVolumeDriver, type PersistentVolume } from '@berth/api';
+import { FakeWorld } from '@berth/testing';
+import type { agentV1 } from '@berth/wire';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { silentLog } from '../../src/logging/log.ts';
+import { directAccess } from '../../src/volume/files/volume-operations.ts';
+import { LocalVolumes } from '../../src/volume/local-volumes.ts';
+import { PodDirectories } from '../../src/volume/pod-directories.ts';
+import { VolumeDisk } from '../../src/volume/volume-disk.ts';
+import { intercept } from '../support/file-faults.ts';
+
+let dataDir: string;
+let directory: string;
+let world: FakeWorld;
+let disk: VolumeDisk;
+let volumes: LocalVolumes;
+let removed: string[];
+let retries: number;
+
+function startAgent(): void {
+  const directories = new PodDirectories({ root: '', dataDir, runtimeDir: join(dataDir, 'run') });
+  disk = new VolumeDisk(directories, world.timers);
+  volumes = new LocalVolumes({
+    directories,
+    disk,
+    access: directAccess(),
+    quota: { limit: async () => undefined },
+    world,
+    log: { ...silentLog, warn: () => void retries++ },
+    report: ({ gone, name }) => void (gone && removed.push(name)),
+  });
+}
+
+beforeEach(() => {
+  dataDir = mkdtempSync(join(tmpdir(), 'berth-volume-disk-'));
+  directory = join(dataDir, 'volumes');
+  mkdirSync(directory);
+  world = new FakeWorld();
+  removed = [];
+  retries = 0;
+  startAgent();
+});
+afterEach(() => {
+  volumes[Symbol.dispose]();
+  rmSync(dataDir, { recursive: true });
+});
+
+function volume(name: string, annotations = {}): PersistentVolume {
+  const csi = { driver: localVolumeDriver, volumeHandle: name, volumeAttributes: { node: 'n1' } };
+  const spec = { csi, claimRef: { namespace: 'shop', name: `data-${name}` } };
+  return { apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name, uid: name, annotations }, spec };
+}
+
+function listed(name: string, more: Partial<agentV1.NodeVolume> = {}): agentV1.NodeVolume {
+  const claim = { claimNamespace: 'shop', claimName: `data-${name}` };
+  return { name, uid: name, folder: name, ...claim, made: true, removing: false, ...more };
+}
+
+const removalRequest = (name: string) => ({ name, uid: name, folder: name });
+
+/** Leaves an empty mount point, and returns the function that mounts the disk again. */
+function rebootWithoutDisk(): () => void {
+  renameSync(directory, join(dataDir, 'disk'));
+  mkdirSync(directory);
+  startAgent();
+  return () => renameSync(join(dataDir, 'disk'), directory);
+}
+
+test('while the disk is not mounted, no volume is created and the node says why', async () => {
+  await volumes.open(volume('old'));
+  const mount = rebootWithoutDisk();
+  await expect(volumes.open(volume('new'))).rejects.toThrow('the disk of the volumes is probably not mounted');
+  expect(readdirSync(directory)).toEqual([]);
+  expect(await disk.problems()).toMatchObject({ VolumesUnavailable: { reason: 'DiskNotMounted' } });
+  mount();
+  await volumes.open(volume('new'));
+  expect((await disk.problems()).VolumesUnavailable).toBeUndefined();
+});
+
+test.each([true, false])(
+  'a removal waits for the disk, and happens then if it is still requested: %s',
+  async (removing) => {
+    await volumes.open(volume('old'));
+    const mount = rebootWithoutDisk();
+    const removal = volumes.remove(removalRequest('old'));
+    await expect.poll(() => retries, { interval: 1 }).toBe(1);
+    expect(removed).toEqual([]);
+    disk.learn({ volumes: [listed('old', { removing })] });
+    mount();
+    await world.advance(10_000);
+    await removal;
+    expect([removed, existsSync(join(directory, 'old'))]).toEqual(removing ? [['old'], false] : [[], true]);
+  },
+);
+
+test('creating the marker by hand accepts a new disk, on which lost volumes are reported', async () => {
+  await volumes.open(volume('old'));
+  rebootWithoutDisk();
+  writeFileSync(join(directory, '.berth-volumes'), '');
+  await volumes.open(volume('new'));
+  disk.learn({ volumes: [listed('old'), listed('new'), listed('unused', { made: false })] });
+  expect((await disk.problems()).VolumesUnavailable).toMatchObject({
+    reason: 'DirectoryMissing',
+    message: expect.stringContaining('lacks the directories old (claim shop/data-old). '),
+  });
+});
+
+test('the volumes of an earlier version open as before, and their disk is marked', async () => {
+  mkdirSync(join(directory, 'old'));
+  await volumes.open(volume('old', { [directoryCreatedAnnotation]: 'x' }));
+  rebootWithoutDisk();
+  await expect(volumes.open(volume('new'))).rejects.toThrow('not mounted');
+});
+
+test('an unmarked, empty directory is not taken for the disk when the servers know volumes on it', async () => {
+  mkdirSync(join(directory, 'lost+found'));
+  disk.learn({ volumes: [listed('old')] });
+  await expect(volumes.open(volume('new'))).rejects.toThrow('not mounted');
+});
+
+test('directories without a volume are reported with their claims, once the servers have listed the volumes', async () => {
+  await volumes.open(volume('later'));
+  mkdirSync(join(directory, 'earlier'));
+  expect((await disk.problems()).OrphanedVolumes).toBeUndefined();
+  disk.learn({ volumes: [listed('earlier'), listed('later')] });
+  expect((await disk.problems()).OrphanedVolumes).toBeUndefined();
+  startAgent();
+  disk.learn({ volumes: [] });
+  expect((await disk.problems()).OrphanedVolumes?.message).toContain(
+    'earlier (claim shop/data-earlier), later (claim shop/data-later)',
+  );
+});
+
+test('a directory that another volume has adopted is kept when its first volume is deleted', async () => {
+  await volumes.open(volume('old'));
+  disk.learn({ volumes: [listed('old', { removing: true }), listed('adopter', { folder: 'old' })] });
+  await volumes.remove(removalRequest('old'));
+  expect([removed, existsSync(join(directory, 'old'))]).toEqual([['old'], true]);
+});
+
+test('an unresponsive disk is reported, and only one call waits for it', async () => {
+  let calls = 0;
+  using _dead = intercept('readdir', (path, real) => (path === directory ? new Promise(() => calls++) : real()));
+  const first = disk.problems();
+  await expect.poll(() => calls, { interval: 1 }).toBe(1);
+  await world.advance(30_000);
+  expect((await first).VolumesUnavailable?.message).toContain('its file system is not responding');
+  await expect(volumes.open(volume('new'))).rejects.toThrow('is not responding');
+  expect(calls).toBe(1);
+});

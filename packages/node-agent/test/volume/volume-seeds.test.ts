@@ -1,0 +1,101 @@
+// Requires: root
+
+import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+import type { Volume, VolumeSeed } from '@berth/api';
+import { afterEach, beforeEach, expect, test } from 'vitest';
+import { handOver, seedVolumes } from '../../src/container/volume-seeds.ts';
+import { directAccess } from '../../src/volume/files/volume-operations.ts';
+import { PodDirectories } from '../../src/volume/pod-directories.ts';
+import { volumePath } from '../../src/volume/pod-files.ts';
+import { aPod, FakeNode } from '../support/fake-node.ts';
+import { archiveOf, ImageStore } from '../support/image-store.ts';
+
+const image = 'berth.local/default/volumes/data:1';
+const owner = { namespace: 'default', uid: 'u1' };
+const claim: Volume = { name: 'data', persistentVolumeClaim: { claimName: 'data' } };
+const handingOver = {
+  annotations: { 'berth.dev/volume-handover': JSON.stringify([{ container: 'web', path: '/data', image }]) },
+};
+
+let root: string;
+let engine: ImageStore;
+beforeEach(async () => {
+  root = await mkdtemp(join(tmpdir(), 'berth-seeds-'));
+  engine = new ImageStore();
+});
+afterEach(() => rm(root, { recursive: true }));
+
+/** Returns the names in the volume afterwards. */
+async function seed(
+  given: VolumeSeed,
+  { volume = claim, present = '', list = engine.list.bind(engine) } = {},
+): Promise<readonly string[]> {
+  const directories = new PodDirectories({ root, dataDir: '/disk', runtimeDir: '/memory' });
+  const pod = aPod({ volumes: [volume] });
+  const path = directories.own(volumePath(directories, pod, claim));
+  await mkdir(path, { recursive: true });
+  if (present !== '') await writeFile(join(path, present), '');
+  engine.list = list;
+  await seedVolumes({ engine, access: directAccess(), directories, labels: {}, owner }, pod, { data: given });
+  return readdir(path);
+}
+
+test('an empty volume is filled from the image; a used one needs no image', async () => {
+  await expect(seed({ image, path: '/files' })).rejects.toThrow('this node does not have the image');
+  await engine.importImage(await archiveOf({ 'files/rows': 'x' }), image);
+  expect(await seed({ image, path: '/files' })).toEqual(['rows']);
+  engine.names.clear();
+  expect(await seed({ image, path: '/files' }, { present: 'more' })).toEqual(['more', 'rows']);
+});
+
+test.each<[string, Volume, string]>([
+  ['postgres:17', claim, 'must be an image of the namespace'],
+  ['berth.local/others/data:1', claim, 'must be an image of the namespace'],
+  [image, { name: 'data', hostPath: { path: '/srv' } }, 'must be an emptyDir or a writable claim'],
+  [
+    image,
+    { name: 'data', persistentVolumeClaim: { claimName: 'data', readOnly: true } },
+    'must be an emptyDir or a writable claim',
+  ],
+])('%s does not seed %j', async (name, volume, message) => {
+  await expect(seed({ image: name, path: '/files' }, { volume })).rejects.toThrow(message);
+});
+
+test('data that a pod hands over reaches the volume once its containers are gone, and the image is removed', async () => {
+  await using node = new FakeNode();
+  const old = await node.run(aPod({}, handingOver));
+  const given = { image, path: '/data', fromPod: old.metadata.name ?? '' };
+  const list = engine.list.bind(engine);
+  await expect(seed(given, { list: node.engine.list.bind(node.engine) })).rejects.toThrow('to hand its data over');
+  engine.containerFiles = async () => Readable.from([await archiveOf({ 'data/rows': 'x' })]);
+  await handOver(engine, old, { id: 'c1', name: 'web' }, owner);
+  expect(await seed(given, { list })).toEqual(['rows']);
+  expect([...engine.names]).toEqual([]);
+});
+
+test('a container is removed only after it has stopped and handed its data over', async () => {
+  await using node = new FakeNode();
+  let isFull = true;
+  await node.boot({
+    async handOver(_pod, { id }) {
+      if (isFull) throw new Error('no space left on device');
+      node.engine.calls.push(`hand over, ${(await node.engine.inspect(id)).state.kind}`);
+    },
+  });
+  const pod = aPod({}, handingOver);
+  node.podManager.assign(pod);
+  await node.world.advance(10);
+  node.podManager.assign({
+    ...pod,
+    metadata: { ...pod.metadata, deletionTimestamp: '2026-01-01T00:00:00Z', deletionGracePeriodSeconds: 1 },
+  });
+  const steps = () => node.engine.calls.filter((call) => /^(?:hand over|remove web)/.test(call));
+  await node.world.advance(10_000);
+  expect(steps()).toEqual([]);
+  isFull = false;
+  await node.world.advance(10_000);
+  expect(steps()).toEqual(['hand over, exited', 'remove web/0']);
+});
