@@ -52,7 +52,9 @@ export async function fillState(path: string): Promise<void> {
   for (let round = 0; round < 4; round++) write(round);
   await state.writer.settle();
   await state.writer.sync();
-  await state.database.level.compactRange('', '~');
+  // The types of `level` leave out the methods that exist only on Node.js.
+  const level = state.database.level as unknown as { compactRange(start: string, end: string): Promise<void> };
+  await level.compactRange('', '~');
   await state.close();
 }
 

@@ -1,10 +1,10 @@
 import { mkdir, open, readdir, readFile, rename, rm, stat, statfs, writeFile } from 'node:fs/promises';
-import { ClassicLevel } from 'classic-level';
+import { Level as Database } from 'level';
 import { syncDirectory } from '../codec/sync-directory.ts';
 import { checkLevelFiles } from '../leveldb/level-files.ts';
 import { PinnedLevelFiles } from '../leveldb/pinned-level-files.ts';
 
-export type Level = ClassicLevel<string, Uint8Array>;
+export type Level = Database<string, Uint8Array>;
 
 /** An open file. The methods are those of Node's `FileHandle`. */
 export interface DiskFile {
@@ -51,7 +51,7 @@ export const realDisk: Disk = {
   statfs,
   syncDirectory,
   async openLevel(directory, options) {
-    const level: Level = new ClassicLevel(directory, { keyEncoding: 'utf8', valueEncoding: 'view', ...options });
+    const level: Level = new Database(directory, { keyEncoding: 'utf8', valueEncoding: 'view', ...options });
     await level.open();
     return level;
   },

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 import { crc32 } from 'node:zlib';
 import { type Entry, entryKinds, entryPayload, frameEntry, logIndex, noOrigin, type Persist, term } from '@berth/raft';
 import { realWorld } from '@berth/world';
-import { ClassicLevel } from 'classic-level';
+import { Level } from 'level';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { LogWriter } from '../../src/consensus/log-writer.ts';
 import { type OpenedDirectory, openDirectory } from '../../src/consensus/open-directory.ts';
@@ -93,7 +93,7 @@ test.each([
     const member = await Member.open();
     await member.write({ entries: entries(1, 1, 5), hardState: hardState(3) });
     await member.close();
-    const level = new ClassicLevel(join(directory, 'log'));
+    const level = new Level(join(directory, 'log'));
     for (const key of keys) await level.del(key);
     await level.close();
     const again = await Member.open();
@@ -220,7 +220,7 @@ async function journal(): Promise<string> {
 }
 
 async function storedKeys(): Promise<string[]> {
-  const level = new ClassicLevel(join(directory, 'log'));
+  const level = new Level(join(directory, 'log'));
   const keys = await level.keys().all();
   await level.close();
   return keys;

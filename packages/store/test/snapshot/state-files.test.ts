@@ -1,7 +1,7 @@
 import { readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { until } from '@berth/testing';
-import { ClassicLevel } from 'classic-level';
+import { Level } from 'level';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { SnapshotError, verifySnapshot } from '../../src/index.ts';
@@ -17,7 +17,7 @@ let directories = 0;
 
 test('files pinned during writes and compactions form a database with a contiguous prefix of the writes', async () => {
   const path = fresh();
-  const level = new ClassicLevel<string, string>(path, { writeBufferSize: 64 * 1024 });
+  const level = new Level<string, string>(path, { writeBufferSize: 64 * 1024 });
   await level.open();
   let written = 0;
   let stop = false;
@@ -61,7 +61,7 @@ test('files pinned during writes and compactions form a database with a contiguo
 
 test('a manifest lists the existing tables', async () => {
   const path = fresh();
-  const level = new ClassicLevel(path, { writeBufferSize: 64 * 1024 });
+  const level = new Level(path, { writeBufferSize: 64 * 1024 });
   await level.open();
   for (let i = 0; i < 2000; i++) await level.put(`k${(i * 7919) % 1000}`, `${i} `.repeat(100));
   await level.close();
@@ -154,16 +154,16 @@ function fresh(): string {
   return join(directory, String(directories));
 }
 
-async function copyOf(pinned: PinnedLevelFiles): Promise<ClassicLevel<string, string>> {
+async function copyOf(pinned: PinnedLevelFiles): Promise<Level<string, string>> {
   const path = fresh();
   const files = new Map<string, Uint8Array[]>();
   for await (const [name, piece] of pinned.pieces()) files.set(name, [...(files.get(name) ?? []), Buffer.from(piece)]);
-  const copied = new ClassicLevel<string, string>(path, { createIfMissing: true });
+  const copied = new Level<string, string>(path, { createIfMissing: true });
   await copied.open();
   await copied.close();
   for (const name of await readdir(path)) if (!/^LO/.test(name)) await writeFile(join(path, name), '');
   for (const [name, pieces] of files) await writeFile(join(path, name), Buffer.concat(pieces));
-  const opened = new ClassicLevel<string, string>(path, { createIfMissing: false });
+  const opened = new Level<string, string>(path, { createIfMissing: false });
   await opened.open();
   return opened;
 }
