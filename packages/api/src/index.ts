@@ -477,6 +477,7 @@ export {
 } from './errors/request-error.ts';
 export type { StatusCause, StatusDetails } from './errors/status.ts';
 export { type StatusReason, type StatusReasonInfo, statusReasons } from './errors/status-reason.ts';
+export { agentVersion, type Feature, supports } from './features/feature-table.ts';
 export {
   autoupdateSpecAnnotation,
   defaultFlowSchemas,
