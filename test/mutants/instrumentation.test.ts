@@ -1,0 +1,38 @@
+import { runInNewContext } from 'node:vm';
+import { expect, test } from 'vitest';
+import { instrument, type Selection } from './instrumentation.ts';
+import { MutantSwitch } from './mutant-switch.ts';
+
+/** The value of the expression with each mutant, after its own value. */
+function results(expression: string, selection: Selection = {}): readonly string[] {
+  const { code, mutants } = instrument('a.ts', `/* ü */ const x = ${expression}; x`, selection);
+  return [{ id: undefined, name: 'x' }, ...mutants].map(({ id, name }) => {
+    const mutantSwitch = new MutantSwitch();
+    mutantSwitch.activate(id);
+    return `${name} = ${runInNewContext(code, { mutantSwitch, no: () => false, yes: true })}`;
+  });
+}
+
+test.each([
+  ['yes && no()', ['x = false', 'x: yes -> true = false', 'x: no() -> true = true', 'x: yes && no() -> false = false']],
+  ['1 < 1', ['x = false', 'x: 1 < 1 -> <= = true', 'x: 1 < 1 -> true = true', 'x: 1 < 1 -> false = false']],
+  ['[1, 2, 1]', ['x = 1,2,1', 'x: 1 -> removed = 2,1', 'x: 2 -> removed = 1,1', 'x: 1 -> removed (2) = 1,2']],
+  ['([] ?? 1)?.some(no)', ['x = false', 'x: ([] ?? 1)?.some -> every = true']],
+  ['yes ? "one pod" : "two pods"', ['x = one pod']],
+])('the mutants of %s', (expression, expected) => {
+  expect(results(expression)).toEqual(expected);
+});
+
+test('a selection limits the mutants, and must name declarations of the file', () => {
+  const expected = ['x = false', 'x: !1 -> true = true', 'x: !1 -> false = false'];
+  expect(results('{ a: !1, b: !2 }.a', { only: ['a'] })).toEqual(expected);
+  expect(results('{ a: !1, b: !2 }.a', { except: ['b'] })).toEqual(expected);
+  expect(() => results('1', { only: ['renamed'] })).toThrow('a.ts does not declare renamed');
+});
+
+test('a mutant that causes an endless loop throws', () => {
+  const mutantSwitch = new MutantSwitch();
+  mutantSwitch.activate('a', 1);
+  expect(mutantSwitch.isActive('a')).toBe(true);
+  expect(() => mutantSwitch.isActive('a')).toThrow('endless loop');
+});
