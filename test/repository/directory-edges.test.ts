@@ -38,3 +38,24 @@ function findCycle(edges: ReadonlyMap<string, ReadonlyMap<string, string>>): rea
 test.each(readdirSync(`${root}packages`))('the directories of %s import each other without a cycle', (name) => {
   expect(findCycle(importsByDirectory(`packages/${name}/src`))).toEqual([]);
 });
+
+/** The subjects of the route compiler. Each may import those of the rows above it, but none of its own row. */
+const routeLayers = [
+  ['inputs', 'annotations'],
+  ['certificates', 'middleware', 'nginx'],
+  ['entrances'],
+  ['traefik'],
+  ['gateway', 'ingress'],
+  ['table'],
+  ['status'],
+];
+
+test('the subjects of the route compiler import only lower layers', () => {
+  const layerOf = (name: string): number => routeLayers.findIndex((layer) => layer.includes(name));
+  const edges = importsByDirectory('packages/controllers/src/routes');
+  expect([...edges.keys()].sort()).toEqual(routeLayers.flat().sort());
+  const upward = [...edges].flatMap(([name, targets]) =>
+    [...targets].filter(([target]) => layerOf(target) >= layerOf(name)).map(([, reason]) => reason),
+  );
+  expect(upward).toEqual([]);
+});

@@ -42,7 +42,6 @@ export {
   previewHeaderError,
 } from './annotation/canary.ts';
 export { providerIdError, removeAfterAnnotation, removeAfterError, removeAfterMs } from './annotation/node-removal.ts';
-export { recordedState } from './annotation/recorded-state.ts';
 export { shareWeightOf } from './annotation/share-weight.ts';
 export { customKinds, type WebhookConverter } from './apiextensions/custom-kind.ts';
 export type { WebhookConversion } from './apiextensions/v1/custom-resource-conversion.ts';
@@ -208,6 +207,7 @@ export {
   type VerificationEvent,
 } from './berth/v1/stored-backup.ts';
 export { type TaskProgress, type TaskReport, taskReportsOf } from './berth/v1/task-report.ts';
+export { BoundedMap } from './bounded-map.ts';
 export { type CelType, dynType, typeText } from './cel/check/cel-type.ts';
 export { compileExpression, expressionCostMax, type Outcome, type Program, untyped } from './cel/expression-program.ts';
 export { checkRuleDefinitions } from './cel/schema/rule-definition.ts';
@@ -606,6 +606,14 @@ export {
   traefikFlag,
   usualEntryPoint,
 } from './ingress/traefik-names.ts';
+export {
+  ApiFailure,
+  type FailureCause,
+  found,
+  type JsonClient,
+  type JsonRequest,
+  noneIfForbidden,
+} from './json-client.ts';
 export { JsonPathError, parseJsonPath, parseTemplate } from './json-path/json-path.ts';
 export { templateText, valuesAt, valueText } from './json-path/path-values.ts';
 export type { ApiObject, Stored, StoredMeta } from './kind/api-object.ts';
@@ -1037,6 +1045,7 @@ export { nameRank, searchWords } from './text/name-match.ts';
 export { generatedName, nameSuffix, nameSuffixLength } from './text/name-suffix.ts';
 export { nameSuggestion } from './text/name-suggestion.ts';
 export { pemBlocks, pemText } from './text/pem-blocks.ts';
+export { recordedState } from './text/recorded-state.ts';
 export {
   addressOfUrl,
   candidateAddresses,

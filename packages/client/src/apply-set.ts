@@ -1,5 +1,4 @@
-import { lastApplied, type ObjectMeta } from '@berth/api';
-import { ApiFailure, found, type JsonClient } from './json-client.ts';
+import { ApiFailure, found, type JsonClient, lastApplied, type ObjectMeta } from '@berth/api';
 import type { ManifestObject } from './manifests.ts';
 import { pathOf, qualifiedName, type ResourceInfo, type Target } from './resources.ts';
 

@@ -1,5 +1,12 @@
-import { deepEqual, kindOfObject, lastApplied, threeWayPatch, withLastApplied } from '@berth/api';
-import { ApiFailure, type JsonClient } from './json-client.ts';
+import {
+  ApiFailure,
+  deepEqual,
+  type JsonClient,
+  kindOfObject,
+  lastApplied,
+  threeWayPatch,
+  withLastApplied,
+} from '@berth/api';
 import type { ManifestObject } from './manifests.ts';
 import { pathOf, qualifiedName, type Target } from './resources.ts';
 

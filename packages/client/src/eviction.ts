@@ -1,5 +1,11 @@
-import { cordonHoldersAnnotation, drillCordonAnnotation, type Pod, type Stored } from '@berth/api';
-import { ApiFailure, type JsonClient } from './json-client.ts';
+import {
+  ApiFailure,
+  cordonHoldersAnnotation,
+  drillCordonAnnotation,
+  type JsonClient,
+  type Pod,
+  type Stored,
+} from '@berth/api';
 
 /** A cordon without listed holders belongs to the user, so it outlasts the node's maintenances. */
 export async function cordon(client: JsonClient, name: string): Promise<void> {

@@ -1,3 +1,11 @@
+export {
+  ApiFailure,
+  type FailureCause,
+  found,
+  type JsonClient,
+  type JsonRequest,
+  noneIfForbidden,
+} from '@berth/api';
 export { type Applied, type ApplyCommand, type ApplyOutcome, applyOne, type LiveObject } from './apply.ts';
 export {
   type ApplySet,
@@ -10,14 +18,6 @@ export {
   targetName,
 } from './apply-set.ts';
 export { cordon, evict, isUnmanaged, podsToMove } from './eviction.ts';
-export {
-  ApiFailure,
-  type FailureCause,
-  found,
-  type JsonClient,
-  type JsonRequest,
-  noneIfForbidden,
-} from './json-client.ts';
 export { type Manifest, type ManifestObject, parseManifests, placeText } from './manifests.ts';
 export { snapshotsOnlyOn, volumesOnlyOn } from './node-data.ts';
 export {

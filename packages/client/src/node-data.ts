@@ -1,7 +1,10 @@
 import {
+  ApiFailure,
   formatTime,
+  found,
   hostnameLabel,
   isPinnedTo,
+  type JsonClient,
   type Node,
   type PersistentVolume,
   snapshotGroup,
@@ -10,7 +13,6 @@ import {
   type VolumeSnapshotContent,
   volumeCopiesOf,
 } from '@berth/api';
-import { ApiFailure, found, type JsonClient } from './json-client.ts';
 
 /** The persistent volumes that only this node can reach, each as a line that names its claim and size. */
 export async function volumesOnlyOn(client: JsonClient, nodeName: string): Promise<readonly string[]> {

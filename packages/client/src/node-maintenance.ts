@@ -1,14 +1,16 @@
 import {
+  ApiFailure,
   cordonHoldersOf,
   currentMaintenanceStatus,
   type DrainOptions,
+  found,
+  type JsonClient,
   maintenanceName,
   type Node,
   type NodeMaintenance,
   type NodeMaintenanceStatus,
   type Stored,
 } from '@berth/api';
-import { ApiFailure, found, type JsonClient } from './json-client.ts';
 
 export const maintenancesPath = '/apis/berth.dev/v1/nodemaintenances';
 

@@ -1,4 +1,4 @@
-import type { JsonClient } from './json-client.ts';
+import type { JsonClient } from '@berth/api';
 import type { ManifestObject } from './manifests.ts';
 
 /** A resource as discovery describes it. */

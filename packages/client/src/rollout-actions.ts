@@ -1,12 +1,13 @@
 import {
+  ApiFailure,
   canaryPromotedAnnotation,
   type Deployment,
+  type JsonClient,
   type ReplicaSet,
   type RolloutStatus,
   rolledBackAnnotation,
   rolloutStatusOf,
 } from '@berth/api';
-import { ApiFailure, type JsonClient } from './json-client.ts';
 
 export interface DeploymentName {
   readonly namespace: string;

@@ -1,6 +1,5 @@
 // The parts from which the cluster simulation assembles an agent. The package exports them as `agentParts`.
 
-export { KeyedMutex } from './concurrency/keyed-mutex.ts';
 export { StartLimiter } from './concurrency/start-limiter.ts';
 export { type TaskContext, TaskRunner } from './concurrency/task-runner.ts';
 export type { ContainerRecord } from './engine/container-record.ts';

@@ -1,6 +1,6 @@
 import { type ApiObject, kinds as builtInKinds, type Kind, notFound, resourceVersionTooLarge } from '@berth/api';
 import { type Consistency, type Store, StoreError } from '@berth/store';
-import type { World } from '@berth/world';
+import { KeyedMutex, type World } from '@berth/world';
 import { addressPoolsAdmission } from './admission/address-pools.ts';
 import { Admission } from './admission/admission.ts';
 import type { AdmissionStep } from './admission/admission-step.ts';
@@ -31,7 +31,6 @@ import { labelledPage } from './read/labelled-page.ts';
 import { listObjects } from './read/list-objects.ts';
 import { storageKey } from './stored/resource-key.ts';
 import { type StoreOperation, toApiError } from './stored/store-errors.ts';
-import { KeyedMutex } from './transaction/keyed-mutex.ts';
 import { convertAll, convertOne } from './versions/convert-objects.ts';
 import { storage } from './versions/request-object.ts';
 import { applyToObject } from './write/apply-object.ts';

@@ -1,5 +1,6 @@
 import { lstat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { formatBytes } from '@berth/api';
 import { transferredBytes } from './activity-watch.ts';
 import { ResticError, resticError, upgradeAdvice } from './restic-error.ts';
 import { type Finished, type Invocation, type RepositoryAccess, type ResticHost, runRestic } from './restic-process.ts';
@@ -126,7 +127,7 @@ export class Repository {
         onLine(line) {
           const message = backupMessage(line);
           if (message.message_type === 'status')
-            onProgress?.(`${byteSize(message.bytes_done ?? 0)} of ${byteSize(message.total_bytes ?? 0)}`);
+            onProgress?.(`${formatBytes(message.bytes_done ?? 0)} of ${formatBytes(message.total_bytes ?? 0)}`);
           const { snapshot_id: snapshot, total_bytes_processed: bytes = 0, total_files_processed: files = 0 } = message;
           if (snapshot !== undefined) copy = { snapshot, files, bytes };
         },
@@ -260,10 +261,4 @@ async function hasOnlyVanishedFiles({ errors, exitCode }: Finished, parent: stri
     if (!isReplaced) return false;
   }
   return true;
-}
-
-export function byteSize(bytes: number): string {
-  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
-  const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(bytes, 1)) / 10));
-  return `${(bytes / 1024 ** power).toFixed(power === 0 ? 0 : 1)} ${units[power]}`;
 }

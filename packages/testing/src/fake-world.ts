@@ -3,7 +3,6 @@ import type { Clock, Random, Timers, World } from '@berth/world';
 
 interface Alarm {
   readonly dueMs: number;
-  readonly order: number;
   readonly run: () => void;
 }
 
@@ -12,12 +11,15 @@ const epochMs = 1_700_000_000_000;
 /** A world whose time moves only when a test moves it. */
 export class FakeWorld implements World {
   #nowMs = epochMs;
-  #order = 0;
   readonly #alarms = new Set<Alarm>();
-  #drawn = 0;
+  #drawn: number;
 
   /** The offset of the wall clock from the true time. */
   wallErrorMs = 0;
+
+  constructor(seed = 0) {
+    this.#drawn = seed * 2 ** 20;
+  }
 
   readonly clock: Clock = {
     monotonicMs: () => this.#nowMs - epochMs,
@@ -56,19 +58,30 @@ export class FakeWorld implements World {
     },
   };
 
+  /** The number of pending timers. */
+  get waiting(): number {
+    return this.#alarms.size;
+  }
+
   /** Advances the time and runs all due timers in order. */
   async advance(ms: number): Promise<void> {
     const endMs = this.#nowMs + ms;
-    await settle();
+    await this.settle();
     for (;;) {
-      const next = [...this.#alarms].sort((a, b) => a.dueMs - b.dueMs || a.order - b.order)[0];
+      let next: Alarm | undefined;
+      for (const alarm of this.#alarms) if (next === undefined || alarm.dueMs < next.dueMs) next = alarm;
       if (next === undefined || next.dueMs > endMs) break;
       this.#alarms.delete(next);
       this.#nowMs = Math.max(this.#nowMs, next.dueMs);
       next.run();
-      await settle();
+      await this.settle();
     }
     this.#nowMs = endMs;
+  }
+
+  /** Lets pending promise callbacks run. */
+  async settle(): Promise<void> {
+    for (let turn = 0; turn < 3; turn += 1) await new Promise((resolve) => setImmediate(resolve));
   }
 
   /** Moves the time without running timers, as in a process that gets no CPU time. They run with the next `advance`. */
@@ -77,7 +90,7 @@ export class FakeWorld implements World {
   }
 
   #set(delayMs: number, run: () => void): Disposable {
-    const alarm = { dueMs: this.#nowMs + delayMs, order: this.#order++, run };
+    const alarm = { dueMs: this.#nowMs + delayMs, run };
     this.#alarms.add(alarm);
     return { [Symbol.dispose]: () => this.#alarms.delete(alarm) };
   }
@@ -86,9 +99,4 @@ export class FakeWorld implements World {
     this.#drawn += 1;
     return createHash('sha256').update(String(this.#drawn)).digest().subarray(0, count);
   }
-}
-
-/** Lets pending promise callbacks run. */
-async function settle(): Promise<void> {
-  for (let turn = 0; turn < 3; turn += 1) await new Promise((resolve) => setImmediate(resolve));
 }

@@ -6,6 +6,7 @@ export { scheduleCompileCacheFlush } from './compile-cache.ts';
 export { type CountedTimers, countedTimers } from './counted-timers.ts';
 export { EventQueue } from './event-queue.ts';
 export { jitteredDelayMs } from './jitter.ts';
+export { KeyedMutex } from './keyed-mutex.ts';
 export { releaseMemoryAfterBursts } from './memory-release.ts';
 export { messageOf } from './message-of.ts';
 export {

@@ -1,7 +1,8 @@
 import type { PersistentVolume } from '../core/v1/persistent-volume.ts';
+import { ApiFailure } from '../json-client.ts';
 import { type ComparedObject, specOf, withSpec } from './restorable-object.ts';
 import type { Restoration } from './restoration.ts';
-import { findObject, isFailure, patchForRestore, type RestoreClient } from './restore-client.ts';
+import { findObject, patchForRestore, type RestoreClient } from './restore-client.ts';
 
 /** Binds a deleted claim to its volume again if the volume was retained. Otherwise the claim is created unbound. */
 export async function claimRestoration(client: RestoreClient, plain: Restoration): Promise<Restoration> {
@@ -62,5 +63,5 @@ export async function claimRestoration(client: RestoreClient, plain: Restoration
 }
 
 function isForbidden(error: unknown): boolean {
-  return isFailure(error) && error.code === 403;
+  return error instanceof ApiFailure && error.code === 403;
 }

@@ -1,8 +1,9 @@
 import type { Job } from '../batch/v1/job.ts';
 import type { ChangeRecord } from '../history/change-record.ts';
+import { ApiFailure } from '../json-client.ts';
 import { type ComparedObject, isSameIncarnation, specOf, withSpec } from './restorable-object.ts';
 import type { Restoration } from './restoration.ts';
-import { findObject, isFailure, patchForRestore, type RestoreClient } from './restore-client.ts';
+import { findObject, patchForRestore, type RestoreClient } from './restore-client.ts';
 
 /**
  * A Job that finished before it was deleted is restored as finished, without running. It is created suspended and then
@@ -22,7 +23,7 @@ export async function jobRestoration(client: RestoreClient, plain: Restoration):
       try {
         await patchForRestore(client, `${path}/status`, { metadata: { uid }, status: last['status'] });
       } catch (error) {
-        if (!isFailure(error) || error.code >= 500) throw error;
+        if (!(error instanceof ApiFailure) || error.code >= 500) throw error;
         return `the Job stays suspended, because it could not be marked as ${result}: ${error.message}`;
       }
       await patchForRestore(client, path, { metadata: { uid }, spec: { suspend: specOf(past)['suspend'] ?? false } });

@@ -1,5 +1,6 @@
+import { ApiFailure } from '../json-client.ts';
 import { type ComparedObject, kindOf, withoutAllocations } from './restorable-object.ts';
-import { isFailure, patchForRestore, restoreQuery as query, type RestoreClient } from './restore-client.ts';
+import { patchForRestore, restoreQuery as query, type RestoreClient } from './restore-client.ts';
 
 /** How one object is restored. */
 export interface Restoration {
@@ -35,7 +36,7 @@ export async function writeRestoration(
   try {
     return { written: await write(desired), outcome };
   } catch (error) {
-    if (!isFailure(error)) throw error;
+    if (!(error instanceof ApiFailure)) throw error;
     // The control plane creates this account as soon as the namespace exists.
     if (error.reason === 'AlreadyExists' && kindOf(desired) === 'ServiceAccount' && desired.metadata.name === 'default')
       return { written: await patchForRestore(client, path, desired), outcome };

@@ -1,6 +1,7 @@
 import { isRestoreFinished, isRestoreRetrying, type Restore, type RestoreClaim } from '../berth/v1/restore.ts';
 import { restoreErrorAnnotation, restoreFromAnnotation, restoreSourceOf } from '../core/v1/backup-annotations.ts';
-import { isFailure, patchForRestore, type RestoreClient, restoreQuery } from './restore-client.ts';
+import { ApiFailure } from '../json-client.ts';
+import { patchForRestore, type RestoreClient, restoreQuery } from './restore-client.ts';
 
 export function restoresPath(namespace: string): string {
   return `/apis/berth.dev/v1/namespaces/${encodeURIComponent(namespace)}/restores`;
@@ -43,7 +44,7 @@ async function mayCreate(client: RestoreClient, namespace: string): Promise<bool
 }
 
 function unlessUnavailable(error: unknown): undefined {
-  if (isFailure(error) && (error.code === 403 || error.code === 404)) return undefined;
+  if (error instanceof ApiFailure && (error.code === 403 || error.code === 404)) return undefined;
   throw error;
 }
 

@@ -1,5 +1,5 @@
-import { isAmount, isText, recordedState } from '../annotation/recorded-state.ts';
 import type { ObjectMeta } from '../meta/v1/object-meta.ts';
+import { isAmount, isText, recordedState } from '../text/recorded-state.ts';
 import type { PathTraffic } from './step-traffic.ts';
 
 /** On the new ReplicaSet: a `CanaryState`. */

@@ -1,5 +1,5 @@
-import { isAmount, isText, recordedState } from '../annotation/recorded-state.ts';
 import type { ObjectMeta } from '../meta/v1/object-meta.ts';
+import { isAmount, isText, recordedState } from '../text/recorded-state.ts';
 
 /** On an EndpointSlice, so that an endpoint and its share change in one write. */
 const trafficSplitAnnotation = 'berth.dev/traffic-split';

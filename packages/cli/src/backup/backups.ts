@@ -2,6 +2,7 @@ import {
   type Backup,
   type BackupSchedule,
   clusterBackupNamespace,
+  formatBytes,
   formatTime,
   inconsistencyOf,
   isBackupFinished,
@@ -10,7 +11,6 @@ import {
   storedBackups,
   type VerificationEvent,
 } from '@berth/api';
-import { byteSize } from '@berth/restic';
 import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';
@@ -168,7 +168,7 @@ export function printBackups(
     scope === 'Cluster' ? 'cluster' : `namespace/${namespace}`,
     startedAt,
     state,
-    ...(volumes === 0 ? ['-', '-'] : [String(volumes), byteSize(bytes)]),
+    ...(volumes === 0 ? ['-', '-'] : [String(volumes), formatBytes(bytes)]),
     note,
   ]);
   const table = formatTable([['NAME', 'COVERS', 'STARTED', 'STATE', 'VOLUMES', 'SIZE', 'NOTE'], ...rows]);

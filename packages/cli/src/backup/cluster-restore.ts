@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { cp, mkdir, mkdtemp, readdir, rename, rm } from 'node:fs/promises';
 import { hostname, tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
-import type { StoredBackup } from '@berth/api';
+import { formatBytes, type StoredBackup } from '@berth/api';
 import {
   contentDirectory,
   contentFiles,
@@ -13,7 +13,6 @@ import {
   restoredClusterChanges,
   storeFolder,
 } from '@berth/control-plane';
-import { byteSize } from '@berth/restic';
 import { restoreSnapshot, verifySnapshot } from '@berth/store';
 import type { World } from '@berth/world';
 import type { OutputFlags } from '../terminal/list-output.ts';
@@ -111,7 +110,7 @@ export async function restoreCluster(
     if (!keepsNodes) for (const text of gapsOf(manifest, entry, entries)) terminal.error(`Warning: ${text}`);
     const snapshot = join(temporary, contentDirectory, contentFiles.state);
     await steps.run(`read the state and the keys of ${entry.name} (${entry.time})`, async (progress) => {
-      await target.catalog.restore(entry.snapshot, temporary, (bytes) => progress(byteSize(bytes)));
+      await target.catalog.restore(entry.snapshot, temporary, (bytes) => progress(formatBytes(bytes)));
       if (!existsSync(snapshot))
         throw new Error(
           'the cluster used etcd, so the backup has no state: restore etcd, and then each namespace with "berth backup restore -n"',

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto';
+import { backoffDelay } from '@berth/api';
 
 /** The recent orders of one namespace. It is stored, so that a new leader keeps the delays. */
 export interface OrderHistory {
@@ -76,7 +77,7 @@ export function earliestOrderMs(history: OrderHistory, order: OrderIdentity): nu
 /** An order counts as failed from its start, so that a crash or a change of leader cannot repeat it without delay. */
 export function withOrder(history: OrderHistory, order: OrderIdentity, nowMs: number): OrderHistory {
   const count = (attemptsOf(history, order)?.count ?? 0) + 1;
-  const retryAtMs = nowMs + Math.min(retryMs.first * 2 ** (count - 1), retryMs.longest);
+  const retryAtMs = nowMs + backoffDelay(count - 1, retryMs.first, retryMs.longest);
   return {
     ...history,
     orderedAtMs: [...history.orderedAtMs, nowMs],

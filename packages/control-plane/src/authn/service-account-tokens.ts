@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto';
+import { BoundedMap } from '@berth/api';
 import { onDemand, type World } from '@berth/world';
 import type { JWK, JWTPayload } from 'jose';
-import { BoundedMap } from '../loops/bounded-map.ts';
 import type { Issuer } from '../pki/x509.ts';
 import { type TokenKey, tokenKeyOf } from './token-keys.ts';
 

@@ -2,6 +2,7 @@ import { join } from 'node:path';
 import {
   type Backup,
   type BackupVolume,
+  formatBytes,
   lastBackupAnnotation,
   lastBackupBytesAnnotation,
   lastBackupErrorAnnotation,
@@ -12,7 +13,6 @@ import {
   type Stored,
 } from '@berth/api';
 import { nextBatch, type TargetResult } from '@berth/controllers';
-import { byteSize } from '@berth/restic';
 import { messageOf } from '@berth/world';
 import { type CatalogEntry, contentFiles, isOfCluster, type Manifest, readManifest, tagsOf } from './backup-catalog.ts';
 import type { BackupContext, ObjectWriter } from './backup-context.ts';
@@ -188,7 +188,7 @@ async function writeEntry(work: BackupWork, { directory }: ObjectFiles, manifest
   });
   const whole = saveState === undefined ? 'the keys and namespaces (not the state in etcd)' : 'the state, the keys';
   const count = `${volumes} ${volumes === 1 ? 'volume' : 'volumes'}`;
-  return `stored ${backup.spec.scope === 'Cluster' ? whole : 'the objects'} and ${count} (${byteSize(bytes)})`;
+  return `stored ${backup.spec.scope === 'Cluster' ? whole : 'the objects'} and ${count} (${formatBytes(bytes)})`;
 }
 
 /** Never rejects: the claim may have been deleted meanwhile, or a webhook may reject the change. */

@@ -1,7 +1,6 @@
 import { existsSync } from 'node:fs';
 import { join } from 'node:path';
-import { isNodeReady, resources, type VerificationEvent } from '@berth/api';
-import { byteSize } from '@berth/restic';
+import { formatBytes, isNodeReady, resources, type VerificationEvent } from '@berth/api';
 import { verifySnapshot } from '@berth/store';
 import { messageOf } from '@berth/world';
 import { type CatalogEntry, contentDirectory, contentFiles, readManifest, type SavedVolume } from './backup-catalog.ts';
@@ -44,7 +43,7 @@ export async function verifyBackup(verification: Verification): Promise<readonly
   for (const volume of manifest.volumes.filter(isCovered)) {
     const { bytes, directory: saved, files, snapshot } = volume;
     const task = { kind: 'verify', repository: target.nodeAccess(volume.namespace), snapshot, saved, bytes } as const;
-    await step(`claim ${volume.namespace}/${volume.claim} (${files} files, ${byteSize(bytes)})`, (progress) =>
+    await step(`claim ${volume.namespace}/${volume.claim} (${files} files, ${formatBytes(bytes)})`, (progress) =>
       context.dependencies.runOnNode(nodeFor(context, volume), task, signal, progress),
     );
   }

@@ -50,7 +50,13 @@ export async function runDrill(
     const driven = { drill, scenario, update, signal: AbortSignal.any([signal, failing.signal]) };
     const driver = new ClusterDriver(core, ports, driven);
     await expectSafeStart(core, ports, driver, driven);
-    const started = { phase: 'Running', runner: self.name, leaders: [self.name], startedAt: now(), updatedAt: now() };
+    const started: DrillStatus = {
+      phase: 'Running',
+      runner: self.name,
+      leaders: [self.name],
+      startedAt: now(),
+      updatedAt: now(),
+    };
     if (!(await writeStatus(core, drill, undefined, () => started))) return;
     phase = 'Running';
     using _heartbeat = world.timers.every(heartbeatMs, publish);

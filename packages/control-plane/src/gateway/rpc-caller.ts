@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import type { PeerCertificate } from 'node:tls';
+import { BoundedMap } from '@berth/api';
 import type { ServerDuplexStream, ServerUnaryCall, status } from '@grpc/grpc-js';
-import { BoundedMap } from '../loops/bounded-map.ts';
 import { type Identity, identityOf, requesterOf } from '../pki/identity.ts';
 import { certifiedKeyHash, issuedMsOf } from '../pki/x509.ts';
 

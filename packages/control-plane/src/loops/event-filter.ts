@@ -1,5 +1,5 @@
+import { BoundedMap } from '@berth/api';
 import type { Clock } from '@berth/world';
-import { BoundedMap } from './bounded-map.ts';
 import { type EventReport, sourceOf } from './event-report.ts';
 
 /** Kubernetes' limits. */

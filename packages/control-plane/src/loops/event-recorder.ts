@@ -1,8 +1,7 @@
-import { ApiError, type Event, formatTime, resources } from '@berth/api';
+import { ApiError, BoundedMap, type Event, formatTime, resources } from '@berth/api';
 import type { ObjectName, Registry, WriteContext } from '@berth/registry';
 import type { World } from '@berth/world';
 import type { Logger } from 'pino';
-import { BoundedMap } from './bounded-map.ts';
 import { EventFilter } from './event-filter.ts';
 import { type EventReport, type RecordEvent, sourceOf } from './event-report.ts';
 import type { LoopMetrics } from './loop-metrics.ts';

@@ -2,8 +2,8 @@ import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
 import { BlockList, connect, isIP } from 'node:net';
 import { addAbortSignal, type Duplex } from 'node:stream';
+import { BoundedMap } from '@berth/api';
 import { CertificateTrust, type TrustSettings } from '@berth/world';
-import { BoundedMap } from '../loops/bounded-map.ts';
 
 type Environment = Readonly<Record<string, string | undefined>>;
 

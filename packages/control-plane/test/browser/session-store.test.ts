@@ -1,29 +1,29 @@
 import { memoryStore, prefixRange } from '@berth/store';
+import { FakeWorld } from '@berth/testing';
 import { expect, test } from 'vitest';
 import { browserSessionStore, sessionLifetimeMs } from '../../src/browser/session-store.ts';
-import { ManualWorld } from '../loops/manual-world.ts';
 
 const minuteMs = 60_000;
 const certificate = { kind: 'certificate', der: Buffer.from('ann') } as const;
 
 test('a link is valid for five minutes, and a session for a working day', async () => {
-  const world = new ManualWorld();
+  const world = new FakeWorld();
   await using store = memoryStore(world);
   const sessionStore = browserSessionStore(store, world);
   const links = [await sessionStore.createLink(certificate, 'ann'), await sessionStore.createLink(certificate, 'ann')];
-  await world.pass(5 * minuteMs - 1);
+  await world.advance(5 * minuteMs - 1);
   const entrance = await sessionStore.redeemLink(links[0]?.code ?? '');
   if (entrance?.kind !== 'session') throw new Error('the login link did not create a session');
-  await world.pass(1);
+  await world.advance(1);
   expect(await sessionStore.redeemLink(links[1]?.code ?? '')).toBeUndefined();
-  await world.pass(sessionLifetimeMs - 2);
+  await world.advance(sessionLifetimeMs - 2);
   expect(await sessionStore.find(entrance.text, 'local')).toMatchObject({ certificate: certificate.der });
-  await world.pass(1);
+  await world.advance(1);
   expect(await sessionStore.find(entrance.text, 'local')).toBeUndefined();
 });
 
 test('a listener is notified of each ended session, also after an interrupted watch, and leaves no timer', async () => {
-  const world = new ManualWorld();
+  const world = new FakeWorld();
   await using store = memoryStore(world);
   const broken: (() => void)[] = [];
   const watch: typeof store.watch = (request, sink) => {
@@ -38,12 +38,12 @@ test('a listener is notified of each ended session, also after an interrupted wa
   const idle = world.waiting;
   const following = sessionStore.onEnd((id) => ended.push(id));
   broken[0]?.();
-  await world.pass(1_000);
+  await world.advance(1_000);
   const { code } = await sessionStore.createLink(certificate, 'ann');
   const entrance = await sessionStore.redeemLink(code);
   if (entrance?.kind !== 'session') throw new Error('the login link did not create a session');
   await sessionStore.end(entrance.session.id);
-  await world.quiet();
+  await world.settle();
   expect(new Set(ended)).toEqual(new Set([entrance.session.id]));
   broken[1]?.();
   following[Symbol.dispose]();
@@ -51,7 +51,7 @@ test('a listener is notified of each ended session, also after an interrupted wa
 });
 
 test('a further link or session replaces the oldest of the same user', async () => {
-  const world = new ManualWorld();
+  const world = new FakeWorld();
   await using store = memoryStore(world);
   const sessionStore = browserSessionStore(store, world);
   const enter = async (holder: string): Promise<string> =>
@@ -66,7 +66,7 @@ test('a further link or session replaces the oldest of the same user', async () 
 });
 
 test('when all users together have too many, the user with the most loses one', async () => {
-  const world = new ManualWorld();
+  const world = new FakeWorld();
   await using store = memoryStore(world);
   const sessionStore = browserSessionStore(store, world);
   const { code } = await sessionStore.createLink(certificate, 'ann');

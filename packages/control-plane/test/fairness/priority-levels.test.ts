@@ -1,15 +1,15 @@
 import type { PriorityLevelConfiguration } from '@berth/api';
+import { FakeWorld } from '@berth/testing';
 import { expect, test } from 'vitest';
 import { HourlyBudget } from '../../src/fairness/hourly-budget.ts';
 import { type PriorityLevel, PriorityLevels } from '../../src/fairness/priority-levels.ts';
-import { ManualWorld } from '../loops/manual-world.ts';
 
 type Limited = NonNullable<NonNullable<PriorityLevelConfiguration['spec']>['limited']>;
 const queuing = { type: 'Queue', queuing: { queues: 3, handSize: 2, queueLengthLimit: 2 } };
 
 /** Levels whose shares are their seats. */
 function levelsOf(specs: Readonly<Record<string, Limited>>) {
-  const world = new ManualWorld();
+  const world = new FakeWorld();
   const seats = Object.values(specs).reduce(
     (sum, { nominalConcurrencyShares = 0 }) => sum + nominalConcurrencyShares,
     0,
@@ -71,7 +71,7 @@ test('a free seat goes to the waiting flow that holds the fewest', async () => {
   const held = fill('a', 'busy', false);
   for (const flow of ['busy', 'busy', 'quiet']) wait('a', flow);
   for (const seat of held.slice(0, 2)) seat[Symbol.dispose]();
-  await world.quiet();
+  await world.settle();
   expect(outcomes).toEqual(['quiet served', 'busy served']);
 });
 
@@ -86,14 +86,14 @@ test('a request is rejected when its queue or the level is full, when it has wai
   for (const flow of ['x', 'x', 'x', 'x', 'x', 'y', 'z']) wait('a', flow);
   wait('b', 'w');
   leaving.abort();
-  await world.quiet();
+  await world.settle();
   expect(outcomes.splice(0).toSorted()).toEqual([
     'gone cancelled',
     'w concurrency-limit',
     'x queue-full',
     'z queue-full',
   ]);
-  await world.pass(15_000);
+  await world.advance(15_000);
   expect(outcomes.toSorted()).toEqual([...Array(4).fill('x time-out'), 'y time-out']);
   expect(world.waiting).toBe(0);
 });
@@ -105,17 +105,17 @@ test('waiting requests get the seats that a new configuration gives their level'
   });
   wait('a', 'x');
   configure({ a: { nominalConcurrencyShares: 1 }, b: { nominalConcurrencyShares: 1 } });
-  await world.quiet();
+  await world.settle();
   expect(outcomes).toEqual(['x served']);
 });
 
 test('an hourly budget can be spent at once, and is refilled evenly', async () => {
-  const world = new ManualWorld();
+  const world = new FakeWorld();
   const budget = new HourlyBudget(3_600, world.clock);
   budget.spend('a', 3_599);
   expect(budget.waitSeconds('a')).toBe(0);
   budget.spend('a', 10.5);
   expect([budget.waitSeconds('a'), budget.waitSeconds('b')]).toEqual([10, 0]);
-  await world.pass(10_000);
+  await world.advance(10_000);
   expect(budget.waitSeconds('a')).toBe(0);
 });

@@ -3,9 +3,9 @@ import { createServer, type IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import type { AddressInfo } from 'node:net';
 import { text } from 'node:stream/consumers';
+import { FakeWorld } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { expect, onTestFinished, test } from 'vitest';
-import { ManualWorld } from '../loops/manual-world.ts';
 import { LocalNode } from '../streams/local-node.ts';
 import { openStreamHost } from '../streams/stream-host.ts';
 import { openTlsServer, type TlsServer } from './tls-server.ts';
@@ -23,21 +23,21 @@ async function upload({ address, admin, ca }: TlsServer, path: string) {
 }
 
 test('a body that is incomplete after a minute is answered with 408', async () => {
-  const time = new ManualWorld();
+  const time = new FakeWorld();
   await using server = await openTlsServer({ world: { ...realWorld, timers: time.timers } });
   const [slow, stalled] = [
     await upload(server, `${objects}/configmaps`),
     await upload(server, `${objects}/configmaps`),
   ];
-  await time.pass(59_000);
+  await time.advance(59_000);
   slow.call.end(' }');
   expect((await slow.answer).resume().statusCode).toBe(422);
-  await time.pass(1_000);
+  await time.advance(1_000);
   expect((await stalled.answer).resume().statusCode).toBe(408);
 });
 
 test('an upload through a proxy may take longer', async () => {
-  const time = new ManualWorld();
+  const time = new FakeWorld();
   await using host = await openStreamHost({ world: { ...realWorld, timers: time.timers } });
   const site = createServer(async (asked, answer) => answer.end(await text(asked))).listen(0, '127.0.0.1');
   onTestFinished(() => void site.close());
@@ -48,7 +48,7 @@ test('an upload through a proxy may take longer', async () => {
     `${objects}/pods/box:${(site.address() as AddressInfo).port}/proxy/`,
   );
   await arrived;
-  await time.pass(600_000);
+  await time.advance(600_000);
   call.end(' }');
   expect(await text(await answer)).toBe('{  }');
   // Node's own limit runs on the real clock.
@@ -56,7 +56,7 @@ test('an upload through a proxy may take longer', async () => {
 });
 
 test('an image upload may take longer, and reaches the agent under the path of its namespace', async () => {
-  const time = new ManualWorld();
+  const time = new FakeWorld();
   const agent = createServer(async (asked, answer) => answer.end(await text(asked))).listen(0, '127.0.0.1');
   onTestFinished(() => void agent.close());
   await once(agent, 'listening');
@@ -70,7 +70,7 @@ test('an image upload may take longer, and reaches the agent under the path of i
   const path = '/apis/images.berth.dev/v1/namespaces/default/nodeimages/n1/load?name=a&uid=forged';
   const { answer, call } = await upload(host.server, path);
   expect((await arrived)[0].url).toMatch(/^\/images\/default\/load\?uid=[-0-9a-f]{36}&name=a&content=image$/);
-  await time.pass(600_000);
+  await time.advance(600_000);
   call.end(' }');
   expect((await answer).resume().statusCode).toBe(200);
 });

@@ -22,9 +22,9 @@ test('the cause chain of a replacement pod leads to the lost node', async () => 
   await cluster.create('deployments.apps', 'default', webDeployment(2));
   await cluster.settle();
   for (const [at, pod] of cluster.pods.entries()) await cluster.makeReady(pod, at === 0 ? 'n1' : 'n2');
-  await cluster.world.pass(10_000);
+  await cluster.world.advance(10_000);
   cluster.sessions.set('n1', false);
-  await cluster.world.pass(4_000);
+  await cluster.world.advance(4_000);
   const [replacement] = cluster.pods.filter(({ spec }) => spec.nodeName === undefined);
   const { by, origin } = await causesOf(cluster, replacement?.metadata.name ?? '');
   expect(origin).toMatchObject({
@@ -48,7 +48,7 @@ test('the cause chain of a pod leads to the user who started its rollout, or to 
   const template = { spec: { restartPolicy: 'Never', containers: [{ name: 'job', image: 'job:1' }] } };
   const spec = { schedule: '* * * * *', jobTemplate: { spec: { template } } };
   await cluster.create('cronjobs.batch', 'default', { metadata: { name: 'often' }, spec });
-  await cluster.world.pass(61_000);
+  await cluster.world.advance(61_000);
   const scheduled = cluster.pods.find(({ metadata }) => metadata.name.startsWith('often-'));
   expect((await causesOf(cluster, scheduled?.metadata.name ?? '')).origin).toEqual({ kind: 'timer' });
 });

@@ -58,7 +58,7 @@ test('writes that hang, for example on a webhook, do not block other objects', a
   cluster.start();
   await cluster.settle();
   const soon = gate.arrived;
-  await cluster.world.pass(3_000);
+  await cluster.world.advance(3_000);
   const later = gate.arrived;
   // Shutdown waits for the writes to finish.
   gate.open();
@@ -142,7 +142,7 @@ test('stopping waits for the write in progress, then writes nothing and leaves n
   const stopping = cluster.stop().then(() => {
     isStopped = true;
   });
-  await cluster.world.quiet();
+  await cluster.world.settle();
   expect(isStopped).toBe(false);
   gate.open();
   await stopping;
@@ -176,7 +176,7 @@ test('a key is requeued when its plan requests it', async () => {
   cluster.start();
   await cluster.settle();
   expect(looks).toBe(1);
-  await cluster.world.pass(25_000);
+  await cluster.world.advance(25_000);
   expect(looks).toBe(3);
 });
 
@@ -192,13 +192,13 @@ test('an expensive key pauses for ten times its duration, and changes in the mea
   await cluster.settle();
   const startMs = cluster.world.clock.monotonicMs();
   clock.now = () => cluster.world.clock.monotonicMs() - startMs;
-  clock.spend = (ms) => cluster.world.spend(ms);
+  clock.spend = (ms) => cluster.world.stall(ms);
   cluster.start();
-  await cluster.world.quiet();
+  await cluster.world.settle();
   for (let at = 0; at < 5; at += 1) {
     await cluster.create('configmaps', namespace, configMap(`c${at}`, '1'));
-    await cluster.world.pass(30);
+    await cluster.world.advance(30);
   }
-  await cluster.world.pass(1_000);
+  await cluster.world.advance(1_000);
   expect(looks).toEqual([0, 220]);
 });

@@ -148,12 +148,12 @@ test('a new leader changes nothing in a converged cluster', async () => {
   await cluster.completeRollout();
   await cluster.setImage('web:2');
   await cluster.completeRollout();
-  await cluster.world.pass(10_000);
+  await cluster.world.advance(10_000);
 
   const before = cluster.memory.status().revision;
   await cluster.stop();
   cluster.start();
-  await cluster.world.pass(60_000);
+  await cluster.world.advance(60_000);
   expect(cluster.memory.status().revision).toBe(before);
 });
 

@@ -23,7 +23,7 @@ async function clusterWithDefault(): Promise<LoopCluster> {
 
 async function eventsOf(cluster: LoopCluster): Promise<readonly Stored<Event>[]> {
   await cluster.events.flush();
-  await cluster.world.quiet();
+  await cluster.world.settle();
   return cluster.cache.of(resources.events).list('default');
 }
 
@@ -41,8 +41,8 @@ test('an event records its source, message and involved object', async () => {
       reportingComponent: 'berth-agent',
       reportingInstance: 'n1',
       count: 1,
-      firstTimestamp: '2026-05-02T10:00:00Z',
-      lastTimestamp: '2026-05-02T10:00:00Z',
+      firstTimestamp: '2023-11-14T22:13:20Z',
+      lastTimestamp: '2023-11-14T22:13:20Z',
     },
   ]);
 });
@@ -51,11 +51,11 @@ test('a repeated event updates the count and the last timestamp', async () => {
   await using cluster = await clusterWithDefault();
   cluster.events.record(report());
   await eventsOf(cluster);
-  await cluster.world.pass(5_000);
+  await cluster.world.advance(5_000);
   cluster.events.record(report());
   cluster.events.record(report());
   expect(await eventsOf(cluster)).toMatchObject([
-    { count: 3, firstTimestamp: '2026-05-02T10:00:00Z', lastTimestamp: '2026-05-02T10:00:05Z' },
+    { count: 3, firstTimestamp: '2023-11-14T22:13:20Z', lastTimestamp: '2023-11-14T22:13:25Z' },
   ]);
 });
 
@@ -88,7 +88,7 @@ test('more than ten different messages with one reason are combined into one eve
     { count: 10 },
   ]);
   // After a quiet period, messages are no longer combined.
-  await cluster.world.pass(600_001);
+  await cluster.world.advance(600_001);
   cluster.events.record(report({ message: 'try later' }));
   expect((await eventsOf(cluster)).map(({ message }) => message)).toContain('try later');
 });
@@ -99,7 +99,7 @@ test('a source with too many events about one object is rate-limited, and recove
   expect(await eventsOf(cluster)).toMatchObject([{ count: 25 }]);
   cluster.events.record(report({ about: { ...report().about, name: 'web-2', uid: 'u9' } }));
   expect(await eventsOf(cluster)).toHaveLength(2);
-  await cluster.world.pass(300_000);
+  await cluster.world.advance(300_000);
   cluster.events.record(report());
   expect(await eventsOf(cluster)).toContainEqual(expect.objectContaining({ count: 26 }));
   expect((await cluster.metrics.eventsDropped.get()).values).toMatchObject([{ value: 75, labels: { cause: 'spam' } }]);
@@ -116,13 +116,13 @@ test('a rejected event is dropped, and one that fails on an unavailable store is
   await using cluster = await clusterWithDefault();
   cluster.memory.elect({ leaderless: 'no quorum' });
   cluster.events.record(report());
-  await cluster.world.quiet();
+  await cluster.world.settle();
   cluster.memory.elect('lead');
-  await cluster.world.pass(250);
+  await cluster.world.advance(250);
   expect(await eventsOf(cluster)).toHaveLength(1);
 
   cluster.events.record(report({ about: { kind: 'Pod', namespace: 'nowhere', name: 'x', uid: 'x' } }));
-  await cluster.world.pass(2_000);
+  await cluster.world.advance(2_000);
   expect(await eventsOf(cluster)).toHaveLength(1);
   expect((await cluster.metrics.eventsDropped.get()).values).toMatchObject([{ labels: { cause: 'failed' } }]);
 });

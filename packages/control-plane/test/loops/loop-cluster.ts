@@ -9,6 +9,7 @@ import {
   type WriteContext,
 } from '@berth/registry';
 import { type MemoryStore, memoryStore } from '@berth/store';
+import { FakeWorld } from '@berth/testing';
 import { pino } from 'pino';
 import { Registry as MetricsRegistry } from 'prom-client';
 import { PlainObjects } from '../../../registry/test/plain-objects.ts';
@@ -20,7 +21,6 @@ import { startControllers } from '../../src/loops/start-controllers.ts';
 import { whileLeader } from '../../src/loops/while-leader.ts';
 import { nodeCapacity } from '../../src/scheduling/binding-reservations.ts';
 import { type LateStore, lateStore } from './late-store.ts';
-import { ManualWorld } from './manual-world.ts';
 
 const settings: ControllerSettings = {
   ...defaultTimings,
@@ -44,20 +44,20 @@ export interface LoopClusterOptions {
   /** Extension API servers. Default: none. */
   readonly apis?: ExtensionObjectsOptions['apis'];
   /** In place of `sessions`, which a test sets by hand. */
-  readonly directory?: (world: ManualWorld) => NodeSessions;
+  readonly directory?: (world: FakeWorld) => NodeSessions;
   /** Wraps the registry that the loops use. */
-  readonly around?: (registry: Registry, world: ManualWorld) => LoopRegistry;
+  readonly around?: (registry: Registry, world: FakeWorld) => LoopRegistry;
 }
 
 /** Agent sessions that the test controls. */
 class TestSessions implements NodeSessions {
-  readonly #world: ManualWorld;
+  readonly #world: FakeWorld;
   readonly #sessions = new Map<string, NodeSession>();
   /** By default, behaves as if another node were always connected. */
   connectedSinceMs: number | undefined = Number.NEGATIVE_INFINITY;
   readonly #listeners = new Set<(nodeName: string) => void>();
 
-  constructor(world: ManualWorld) {
+  constructor(world: FakeWorld) {
     this.#world = world;
   }
 
@@ -83,7 +83,7 @@ class TestSessions implements NodeSessions {
 
 /** A server's loops over the real registry, cache and memory store. The test simulates agents and users. */
 export class LoopCluster implements AsyncDisposable {
-  readonly world: ManualWorld;
+  readonly world: FakeWorld;
   readonly memory: MemoryStore;
   readonly store: LateStore;
   readonly registry: PlainObjects;
@@ -96,7 +96,7 @@ export class LoopCluster implements AsyncDisposable {
 
   constructor(options: LoopClusterOptions = {}) {
     this.#options = options;
-    this.world = new ManualWorld(options.seed);
+    this.world = new FakeWorld(options.seed);
     this.memory = memoryStore(this.world);
     this.store = lateStore(this.memory);
     this.cache = openObjectCache({ store: this.store, world: this.world });
@@ -155,7 +155,7 @@ export class LoopCluster implements AsyncDisposable {
 
   /** Advances time by `ms`, so that all consequences, including retries and slow writes, take effect. */
   async settle(ms = 200): Promise<void> {
-    await this.world.pass(ms);
+    await this.world.advance(ms);
   }
 
   async create(resource: string, namespace: string | undefined, object: object): Promise<StoredObject> {
@@ -242,7 +242,7 @@ export class LoopCluster implements AsyncDisposable {
 }
 
 /** A registry that adds a random delay of up to 20 ms before and after each write. */
-export function slowRegistry(registry: Registry, world: ManualWorld): LoopRegistry {
+export function slowRegistry(registry: Registry, world: FakeWorld): LoopRegistry {
   const slowly = async <T>(write: () => Promise<T>): Promise<T> => {
     await world.timers.sleep(world.random.integer(20));
     const answer = await write();

@@ -26,7 +26,7 @@ class FlappingNode implements AsyncDisposable {
       if (isUnknown(after) && !isUnknown(before)) this.losses.push(cluster.world.clock.monotonicMs());
       this.#registration?.wake();
     });
-    await cluster.world.pass(10_000);
+    await cluster.world.advance(10_000);
     return this;
   }
 
@@ -54,9 +54,9 @@ class FlappingNode implements AsyncDisposable {
   async flap(times: number, processIdOf: (time: number) => string = () => 'first'): Promise<void> {
     for (let time = 0; time < times; time++) {
       this.disconnect();
-      await this.cluster.world.pass(5_000);
+      await this.cluster.world.advance(5_000);
       this.connect(processIdOf(time));
-      await this.cluster.world.pass(5_000);
+      await this.cluster.world.advance(5_000);
     }
   }
 
@@ -64,7 +64,7 @@ class FlappingNode implements AsyncDisposable {
   async secondsUntilLoss(): Promise<number> {
     const beginMs = this.cluster.world.clock.monotonicMs();
     this.disconnect();
-    await this.cluster.world.pass(40_000);
+    await this.cluster.world.advance(40_000);
     expect(isUnknown(this.cluster.cache.of(resources.nodes).get('n1'))).toBe(true);
     return Math.round(((this.losses.at(-1) ?? 0) - beginMs) / 1_000);
   }
@@ -90,7 +90,7 @@ test('a node that disconnects for 5 s ten times is considered lost twice, and af
 test('ten minutes after it last flapped, a node has the usual grace period again', async () => {
   await using flapping = await new FlappingNode().start();
   await flapping.flap(3);
-  await flapping.cluster.world.pass(600_000);
+  await flapping.cluster.world.advance(600_000);
   expect(await flapping.secondsUntilLoss()).toBe(2);
 });
 
@@ -106,7 +106,7 @@ test.each([
 test('a node whose server cannot report to the leader is marked Unknown less and less often, and is lost when it dies', async () => {
   await using flapping = await new FlappingNode().start();
   flapping.directory.lose('s2');
-  await flapping.cluster.world.pass(125_000);
+  await flapping.cluster.world.advance(125_000);
   const pauses = flapping.losses.slice(1).map((atMs, at) => Math.round((atMs - (flapping.losses[at] ?? 0)) / 1_000));
   expect(pauses).toEqual([4, 8, 16, 30, 30, 30]);
   expect(await flapping.secondsUntilLoss()).toBeLessThanOrEqual(30);

@@ -65,7 +65,7 @@ test('a rejection is reported, and the plan is retried with backoff', async () =
   await using cluster = await open({ controllers: [{ ...rejected, watches: [] }] });
   clock.now = () => cluster.world.clock.monotonicMs();
   cluster.start();
-  await cluster.world.pass(100);
+  await cluster.world.advance(100);
   expect(valueIn(cluster, 'note')).toMatch(/^Invalid: .*metadata\.name/);
   expect(looks).toEqual([0, 5, 15, 35, 75]);
 });
@@ -115,9 +115,9 @@ test('a write with an unknown outcome is not repeated when another write of its 
     }),
   });
   cluster.start();
-  await cluster.world.pass(1_000);
+  await cluster.world.advance(1_000);
   cluster.store.deliver();
-  await cluster.world.pass(1_000);
+  await cluster.world.advance(1_000);
   expect(cluster.cache.of('configmaps').list(namespace)).toHaveLength(3);
 });
 
@@ -135,10 +135,10 @@ test('the loops wait while the store accepts no writes, and resume within a seco
   });
   await cluster.create('configmaps', namespace, configMap('a', '1'));
   cluster.start();
-  await cluster.world.pass(5_000);
+  await cluster.world.advance(5_000);
   expect(valueIn(cluster, 'copy-of-a')).toBeUndefined();
   isAway = false;
-  await cluster.world.pass(1_000);
+  await cluster.world.advance(1_000);
   expect(valueIn(cluster, 'copy-of-a')).toBe('1');
 });
 
@@ -157,10 +157,10 @@ test('the first fenced write stops every loop', async () => {
   });
   await cluster.create('configmaps', namespace, configMap('a', '1'));
   cluster.start();
-  await cluster.world.pass(60_000);
+  await cluster.world.advance(60_000);
   expect(writes).toBe(1);
   await cluster.create('configmaps', namespace, configMap('b', '1'));
-  await cluster.world.pass(60_000);
+  await cluster.world.advance(60_000);
   expect(writes).toBe(1);
 });
 
@@ -188,7 +188,7 @@ test('a creation in a terminating namespace is not retried', async () => {
   await cluster.create('namespaces', undefined, { metadata: { name: 'going' } });
   await cluster.registry.delete({ resource: 'namespaces', name: 'going' }, {}, admin);
   cluster.start();
-  await cluster.world.pass(60_000);
+  await cluster.world.advance(60_000);
   expect(looks).toBe(1);
 });
 
@@ -206,7 +206,7 @@ test('of many creations that would be rejected, only the first is attempted', as
     }),
   });
   cluster.start();
-  await cluster.world.quiet();
+  await cluster.world.settle();
   expect(tries).toBe(1);
 });
 

@@ -91,7 +91,7 @@ export class SimulatedAgents {
   async pass(ms: number): Promise<void> {
     for (const pod of this.#cluster.cache.of('pods').list('default') as readonly Stored<Pod>[])
       await this.#simulate(pod).catch(unlessGone);
-    await this.#cluster.world.pass(ms);
+    await this.#cluster.world.advance(ms);
   }
 
   async #simulate(pod: Stored<Pod>): Promise<void> {

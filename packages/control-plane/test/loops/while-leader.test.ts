@@ -1,12 +1,12 @@
 import type { Fence, Leadership } from '@berth/store';
+import { FakeWorld } from '@berth/testing';
 import { expect, test } from 'vitest';
 import { whileLeader } from '../../src/loops/while-leader.ts';
-import { ManualWorld } from './manual-world.ts';
 
 /** Leadership that the test controls, and a log of the work done under it. */
 class FakeLeadership {
   readonly log: string[] = [];
-  readonly world = new ManualWorld();
+  readonly world = new FakeWorld();
   readonly #listeners = new Set<(leadership: Leadership) => void>();
   #present: Leadership = { kind: 'leaderless', reason: 'no election yet' };
   /** Shutdowns that wait for `finish`. */
@@ -21,7 +21,7 @@ class FakeLeadership {
   async become(present: Leadership): Promise<void> {
     this.#present = present;
     for (const listener of this.#listeners) listener(present);
-    await this.world.quiet();
+    await this.world.settle();
   }
 
   readonly start = ({ token }: Fence): AsyncDisposable => {
@@ -37,7 +37,7 @@ class FakeLeadership {
 
   async finish(): Promise<void> {
     this.#ending.shift()?.();
-    await this.world.quiet();
+    await this.world.settle();
   }
 }
 
@@ -52,7 +52,7 @@ test('work runs while this server is the leader, once for each term', async () =
   await election.become(leader('1'));
   expect(election.log).toEqual(['start 1']);
   const closing = work[Symbol.asyncDispose]();
-  await election.world.quiet();
+  await election.world.settle();
   await election.finish();
   await closing;
   expect(election.log).toEqual(['start 1', 'stop 1', 'stopped 1']);

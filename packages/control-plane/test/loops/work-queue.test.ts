@@ -1,21 +1,21 @@
+import { FakeWorld } from '@berth/testing';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { RetryBackoff } from '../../src/loops/retry-backoff.ts';
 import { WorkQueue } from '../../src/loops/work-queue.ts';
-import { ManualWorld } from './manual-world.ts';
 
-function queueIn(world: ManualWorld): WorkQueue {
+function queueIn(world: FakeWorld): WorkQueue {
   return new WorkQueue(world, () => undefined);
 }
 
 test('a key that is added twice is returned once, and keys are returned in order', () => {
-  const queue = queueIn(new ManualWorld());
+  const queue = queueIn(new FakeWorld());
   for (const key of ['a', 'b', 'a']) queue.add(key);
   expect([queue.take(), queue.take(), queue.take()]).toEqual(['a', 'b', undefined]);
 });
 
 test('a key that is added while it is processed is returned again, but only after it is done', () => {
-  const queue = queueIn(new ManualWorld());
+  const queue = queueIn(new FakeWorld());
   queue.add('a');
   queue.take();
   queue.add('a');
@@ -25,20 +25,20 @@ test('a key that is added while it is processed is returned again, but only afte
 });
 
 test('a delayed key is returned after the shortest of its delays', async () => {
-  const world = new ManualWorld();
+  const world = new FakeWorld();
   const queue = queueIn(world);
   queue.addAfter('a', 1_000);
   queue.addAfter('a', 300);
   queue.addAfter('a', 5_000);
-  await world.pass(299);
+  await world.advance(299);
   expect(queue.take()).toBeUndefined();
-  await world.pass(1);
+  await world.advance(1);
   expect(queue.take()).toBe('a');
   expect(world.waiting).toBe(0);
 });
 
 test('a disposed queue holds neither keys nor timers', () => {
-  const world = new ManualWorld();
+  const world = new FakeWorld();
   const queue = queueIn(world);
   for (const key of ['resting', 'waiting']) queue.add(key);
   queue.done(queue.take() ?? '', 1_000);
@@ -52,7 +52,7 @@ test('in any order of add, take and done, no key is lost and none is processed c
   const moves = fc.array(fc.record({ move: fc.constantFrom('add', 'take', 'done'), key: fc.nat({ max: 3 }) }));
   fc.assert(
     fc.property(moves, (sequence) => {
-      const queue = queueIn(new ManualWorld());
+      const queue = queueIn(new FakeWorld());
       const inWork = new Set<string>();
       /** Keys added since they were last taken. */
       const owed = new Set<string>();

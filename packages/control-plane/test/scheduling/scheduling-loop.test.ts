@@ -88,11 +88,11 @@ test('an unschedulable pod gets its reason once, and is placed when capacity is 
     reason: 'Unschedulable',
     message:
       '0/1 nodes are available: 1 Insufficient cpu. preemption: 0/1 nodes are available: 1 Preemption is not helpful for scheduling.',
-    lastTransitionTime: '2026-01-01T00:00:00Z',
+    lastTransitionTime: '2023-11-14T22:13:20Z',
   });
   cluster.put('nodes', { ...clusterNode('n1', '2'), metadata: { name: 'n1', uid: 'n1', labels: { new: 'label' } } });
   await cluster.settle();
-  cluster.world.advance(2_000);
+  await cluster.world.advance(2_000);
   await cluster.settle();
   expect(cluster.events.filter(({ reason }) => reason === 'FailedScheduling')).toHaveLength(1);
   cluster.put('nodes', clusterNode('n2', '64'));
@@ -106,7 +106,7 @@ test('the unschedulable message is refreshed after the cluster changes', async (
   await cluster.until(() => scheduledCondition(cluster, 'big')?.message === 'no nodes available to schedule pods');
   cluster.put('nodes', clusterNode('n1'));
   await cluster.settle();
-  cluster.world.advance(2_000);
+  await cluster.world.advance(2_000);
   await cluster.until(
     () =>
       scheduledCondition(cluster, 'big')?.message ===
@@ -126,13 +126,13 @@ test('a pod whose binding is rejected is rescheduled with backoff', async () => 
   await cluster.settle();
   expect(cluster.bindingCalls).toHaveLength(1);
   cluster.rejections.set('a', serviceUnavailable('no quorum'));
-  cluster.world.advance(100);
+  await cluster.world.advance(100);
   await cluster.until(() => cluster.bindingCalls.length === 2);
   await cluster.settle();
-  cluster.world.advance(199);
+  await cluster.world.advance(199);
   await cluster.settle();
   expect(cluster.bindingCalls).toHaveLength(2);
-  cluster.world.advance(1);
+  await cluster.world.advance(1);
   await cluster.until(() => nodeOf(cluster, 'a') === 'n1');
 });
 
@@ -283,12 +283,12 @@ test('a pod whose binding has an unknown outcome keeps its place until the cache
   cluster.put('pods', clusterPod('a'));
   await cluster.settle();
   cluster.put('pods', clusterPod('b'));
-  cluster.world.advance(1_000);
+  await cluster.world.advance(1_000);
   await cluster.settle();
   const early = [...cluster.bindingCalls];
   cluster.cacheLag.resolve();
   await cluster.settle();
-  cluster.world.advance(1_000);
+  await cluster.world.advance(1_000);
   await cluster.until(() => cluster.bindingCalls.length === 2);
   expect(early).toEqual(['a n1']);
 });

@@ -1,10 +1,9 @@
 import { type Namespace, type Node, notFound, type Pod } from '@berth/api';
 import type { Registry, StoredObject } from '@berth/registry';
-import { until } from '@berth/testing';
+import { FakeWorld, until } from '@berth/testing';
 import { Registry as MetricsRegistry } from 'prom-client';
 import { type SchedulerConfig, standardSchedulers } from '../../src/scheduling/placement-engine.ts';
 import { type SchedulingEvent, startScheduling } from '../../src/scheduling/scheduling-loop.ts';
-import { type ManualWorld, manualWorld } from './manual-world.ts';
 
 type Change = Parameters<Parameters<Parameters<typeof startScheduling>[0]['cache']['onChange']>[0]>[0];
 
@@ -13,7 +12,7 @@ type Change = Parameters<Parameters<Parameters<typeof startScheduling>[0]['cache
  * makes bindings fail, and `hold` leaves them unanswered.
  */
 export class SmallCluster {
-  readonly world: ManualWorld = manualWorld();
+  readonly world: FakeWorld = new FakeWorld();
   readonly events: SchedulingEvent[] = [];
   readonly metrics: MetricsRegistry = new MetricsRegistry();
   readonly bindingCalls: string[] = [];

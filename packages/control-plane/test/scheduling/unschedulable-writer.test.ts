@@ -1,15 +1,15 @@
 import { notFound, type Pod, type Stored, serviceUnavailable } from '@berth/api';
+import { FakeWorld } from '@berth/testing';
 import { expect, test } from 'vitest';
 import { type PendingStatus, withPendingStatus } from '../../src/scheduling/pod-status-change.ts';
 import { UnschedulableWriter } from '../../src/scheduling/unschedulable-writer.ts';
-import { manualWorld } from './manual-world.ts';
 import { clusterPod } from './small-cluster.ts';
 
 test.each([
   ['a store that does not answer is asked again', serviceUnavailable('no leader'), 3],
   ['a write to a deleted pod is not retried', notFound({ group: '', resource: 'pods' }, 'web'), 1],
 ])('%s', async (_name, failure, calls) => {
-  const world = manualWorld();
+  const world = new FakeWorld();
   let asked = 0;
   const writer = new UnschedulableWriter({
     registry: {
@@ -26,7 +26,7 @@ test.each([
   writer.report(clusterPod('web'), { message: 'no capacity' });
   for (let at = 0; at < 2; at += 1) {
     await new Promise((resolve) => setImmediate(resolve));
-    world.advance(1_000);
+    await world.advance(1_000);
   }
   await writer.close();
   expect(asked).toBe(calls);
@@ -36,7 +36,7 @@ test('the same status is written once, but again if the pod was scheduled in bet
   const updates: string[] = [];
   const writer = new UnschedulableWriter({
     registry: { modify: async () => undefined as never },
-    world: manualWorld(),
+    world: new FakeWorld(),
     context: { requester: { user: 'system:kube-scheduler', groups: [] }, cause: 'scheduler' },
     onWritten: (_pod, message) => updates.push(message),
     onFailed: (_pod, error) => updates.push(String(error)),

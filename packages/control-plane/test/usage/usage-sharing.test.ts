@@ -1,7 +1,7 @@
+import { FakeWorld } from '@berth/testing';
 import { agentV1, type serverV1 } from '@berth/wire';
 import { expect, test } from 'vitest';
 import { UsageSharing, type UsageSharingOptions } from '../../src/cluster/usage-sharing.ts';
-import { ManualWorld } from '../loops/manual-world.ts';
 
 const usage = (takenAtMs: number, bytes = 1): agentV1.NodeUsage => ({
   takenAtMs,
@@ -11,7 +11,7 @@ const usage = (takenAtMs: number, bytes = 1): agentV1.NodeUsage => ({
 });
 
 function sharingWith(others: readonly string[]) {
-  const world = new ManualWorld();
+  const world = new FakeWorld();
   const sent: { to: string; nodes: readonly string[]; timeoutMs: number }[] = [];
   const clients = {
     to: (to: string) => ({
@@ -31,12 +31,12 @@ test('every other server receives the latest report of each node, once, within a
   sharing.offer('n1', usage(1));
   sharing.offer('n2', usage(2));
   sharing.offer('n1', usage(3));
-  await world.pass(1_000);
+  await world.advance(1_000);
   expect(sent).toEqual(['b', 'c'].map((to) => ({ to, nodes: ['n1 at 3', 'n2 at 2'], timeoutMs: 2_000 })));
-  await world.pass(2_000);
+  await world.advance(2_000);
   sharing.offer('n1', usage(4));
   sharing[Symbol.dispose]();
-  await world.pass(2_000);
+  await world.advance(2_000);
   expect(sent).toHaveLength(2);
 });
 
@@ -50,7 +50,7 @@ test.each([
   const { sent, sharing, world } = sharingWith(['b']);
   using _sharing = sharing;
   for (let at = 0; at < nodes; at++) sharing.offer(`n${at}`, usage(1, bytes));
-  await world.pass(1_000);
+  await world.advance(1_000);
   expect(sent.map((message) => message.nodes.length)).toEqual(messages);
 });
 
@@ -59,9 +59,9 @@ test('a server that joins does not receive earlier reports', async () => {
   const { sent, sharing, world } = sharingWith(others);
   using _sharing = sharing;
   sharing.offer('n1', usage(1));
-  await world.pass(1_000);
+  await world.advance(1_000);
   others.push('b');
   sharing.offer('n2', usage(2));
-  await world.pass(1_000);
+  await world.advance(1_000);
   expect(sent).toMatchObject([{ nodes: ['n2 at 2'] }]);
 });

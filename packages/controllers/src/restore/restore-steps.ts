@@ -98,7 +98,7 @@ function stateOf(
   const state =
     before?.nodeName === nodeName && before.directory === directory
       ? before
-      : { name: member.name, nodeName, directory, step: 'Staging', attempt, ...(wasLocked && { wasLocked }) };
+      : { name: member.name, nodeName, directory, step: 'Staging' as const, attempt, ...(wasLocked && { wasLocked }) };
   return isRestored(member) ? { ...state, step: 'Committed' } : state;
 }
 
@@ -117,7 +117,9 @@ function begin(run: Run): readonly Write[] {
       annotateClaim(member, { [restoreFromAnnotation]: member.text, [restoreErrorAnnotation]: undefined }),
     );
   const replaced = pending.filter(({ claim, source }) => source.replaces === claim.metadata.uid);
-  const start = isIrreversible ? { phase: 'Committing', podUids: podUidsOf(replaced, run.view) } : { phase: 'Staging' };
+  const start: RestoreStatus = isIrreversible
+    ? { phase: 'Committing', podUids: podUidsOf(replaced, run.view) }
+    : { phase: 'Staging' };
   const claims = members.map(({ state }) => state);
   return [...requests, ...restoreStatus(restore, { ...start, claims, ...warningsOf(run), message: 'starting' }, now)];
 }
@@ -141,7 +143,7 @@ function prepare(run: Run): readonly Write[] {
     return report(run, { phase: 'Committing', podUids });
   const failure = pending.every(hasOwnRequest) ? failureOf(run) : cancelled;
   if (failure !== undefined) {
-    const claims = (restore.status?.claims ?? []).map((state) => ({ ...state, step: 'Discarding' }));
+    const claims = (restore.status?.claims ?? []).map((state) => ({ ...state, step: 'Discarding' as const }));
     return restoreStatus(restore, { phase: 'Aborting', message: failure, claims }, now);
   }
   if (!pending.every(({ state, volume }) => state.step === 'Staged' && volumeLock(volume) === undefined))
@@ -195,7 +197,7 @@ function commit(run: Run): Plan {
   );
   if (relocations.length > 0) return { writes: relocations };
   const delayMs = ({ failedAt }: RestoreClaimStatus) => remainingDelayMs(parseTime(failedAt ?? '') ?? 0, retryMs, now);
-  const claims = members.map(({ state }) => {
+  const claims = members.map(({ state }): RestoreClaimStatus => {
     if (state.step === 'Staged' && isStaged) return { ...state, step: 'Committing' };
     // A commit whose report was lost has consumed the staged files, so every retry stages first.
     const isDue = state.step === 'Failed' && delayMs(state) <= 0;
@@ -232,7 +234,12 @@ function release(run: Run): readonly Write[] {
     ...missing.map((name) => `claim ${name} was deleted or lost its volume during the restore`),
   ];
   const phase = missing.length === 0 ? 'Completed' : 'Failed';
-  const status = { phase, message: results.join('; '), claims: members.map(({ state }) => state), podUids: [] };
+  const status: RestoreStatus = {
+    phase,
+    message: results.join('; '),
+    claims: members.map(({ state }) => state),
+    podUids: [],
+  };
   return [...unlocks, ...endRequests(run, undefined), ...restoreStatus(restore, status, now)];
 }
 

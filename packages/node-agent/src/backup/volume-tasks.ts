@@ -1,9 +1,9 @@
 import { existsSync } from 'node:fs';
 import { mkdir, rename, statfs, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { backupPauseSecondsOf, checkDnsSubdomain, type Pod, podClaims, unreachable } from '@berth/api';
-import { byteSize, type CopiedVolume, Repository, type ResticHost, type VolumeTask } from '@berth/restic';
-import { KeyedMutex } from '../concurrency/keyed-mutex.ts';
+import { backupPauseSecondsOf, checkDnsSubdomain, formatBytes, type Pod, podClaims, unreachable } from '@berth/api';
+import { type CopiedVolume, Repository, type ResticHost, type VolumeTask } from '@berth/restic';
+import { KeyedMutex } from '@berth/world';
 import { undefinedIfMissing } from '../host/missing-file.ts';
 import { type Capture, capturablePath, type VolumeCaptures } from '../volume/capture/volume-captures.ts';
 import type { PodDirectories } from '../volume/pod-directories.ts';
@@ -175,10 +175,10 @@ export class VolumeTasks {
       const { bavail, bsize } = await statfs(own);
       if (bavail * bsize < task.bytes + spareBytes)
         throw new Error(
-          `the files need ${byteSize(task.bytes)}, but the node has only ${byteSize(bavail * bsize)} free`,
+          `the files need ${formatBytes(task.bytes)}, but the node has only ${formatBytes(bavail * bsize)} free`,
         );
       await this.#repository(task, context).restore(task.snapshot, join(path, 'files'), (bytes) =>
-        context.progress(`${byteSize(Math.min(bytes, task.bytes))} of ${byteSize(task.bytes)}`),
+        context.progress(`${formatBytes(Math.min(bytes, task.bytes))} of ${formatBytes(task.bytes)}`),
       );
       if (!existsSync(join(own, 'files', checked(task.saved))))
         throw new Error(`the snapshot has no directory ${task.saved}`);

@@ -1,3 +1,4 @@
+import { BoundedMap } from '@berth/api';
 import type { ContainerRecord } from './container-record.ts';
 import type { Engine, ImageRecord } from './engine.ts';
 
@@ -25,8 +26,8 @@ export function registryDigest(reference: string, names: readonly string[]): str
 /** Looks up the digest once for each container, so that its status does not change with later pulls. */
 export class ImageDigests {
   readonly #engine: Pick<Engine, 'inspectImage'>;
-  /** By container, oldest first. */
-  readonly #known = new Map<string, string | undefined>();
+  /** By container. */
+  readonly #known = new BoundedMap<string, string | undefined>(containersKeptMax);
 
   constructor(engine: Pick<Engine, 'inspectImage'>) {
     this.#engine = engine;
@@ -40,8 +41,6 @@ export class ImageDigests {
         (found) => this.#known.set(id, registryDigest(image, registryNames(found ?? { names: [] }))),
         () => undefined,
       );
-      const [oldest = ''] = this.#known.keys();
-      if (this.#known.size > containersKeptMax) this.#known.delete(oldest);
     }
     const imageDigest = this.#known.get(id);
     return imageDigest === undefined ? record : { ...record, imageDigest };

@@ -1,6 +1,5 @@
 import { readFile } from 'node:fs/promises';
-import { messageOf, writeFileAtomically } from '@berth/world';
-import { KeyedMutex } from '../concurrency/keyed-mutex.ts';
+import { KeyedMutex, messageOf, writeFileAtomically } from '@berth/world';
 import type { Log } from '../logging/log.ts';
 
 /** Beyond this, the image that was pulled longest ago counts as one that came from no registry. */

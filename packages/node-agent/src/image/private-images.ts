@@ -1,6 +1,5 @@
 import { createHash } from 'node:crypto';
-import { writeFileAtomically } from '@berth/world';
-import { KeyedMutex } from '../concurrency/keyed-mutex.ts';
+import { KeyedMutex, writeFileAtomically } from '@berth/world';
 import type { Engine, RegistryCredentials } from '../engine/engine.ts';
 import { EngineError, messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';

@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto';
+import { BoundedMap } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import type { Clock } from '@berth/world';
 import { SharedSlots } from '../concurrency/shared-slots.ts';
@@ -18,7 +19,10 @@ export class KubeletAccess {
   readonly #clock: Clock;
   readonly #slots = new SharedSlots(reviewSlots);
   /** Oldest first. */
-  readonly #reviews = new Map<string, { readonly review: agentV1.KubeletRequestReview; readonly untilMs: number }>();
+  readonly #reviews = new BoundedMap<
+    string,
+    { readonly review: agentV1.KubeletRequestReview; readonly untilMs: number }
+  >(reviewsKeptMax);
 
   constructor(ask: AskReview, clock: Clock) {
     this.#ask = ask;
@@ -41,13 +45,10 @@ export class KubeletAccess {
     using slot = this.#slots.take(clientAddress);
     if (slot === undefined) return undefined;
     const review = await this.#ask(request);
-    this.#reviews.delete(key);
     this.#reviews.set(key, {
       review,
       untilMs: this.#clock.monotonicMs() + (review.allowed ? allowedTtlMs : deniedTtlMs),
     });
-    const [oldest = ''] = this.#reviews.keys();
-    if (this.#reviews.size > reviewsKeptMax) this.#reviews.delete(oldest);
     return review;
   }
 }

@@ -1,3 +1,4 @@
+import { backoffDelay } from '@berth/api';
 import type { PathId } from './overlay-topology.ts';
 import { PathHealth, tickMs } from './path-health.ts';
 
@@ -79,7 +80,7 @@ export class PathSelector {
     if (active === undefined) return true;
     if (active.isUp) {
       const failures = this.#failures.get(path)?.count ?? 0;
-      const neededTicks = failures === 0 ? 0 : Math.min(holdTicks * 2 ** (failures - 1), holdTicksMax);
+      const neededTicks = failures === 0 ? 0 : backoffDelay(failures - 1, holdTicks, holdTicksMax);
       return health.misses < 2 && upTicks >= neededTicks;
     }
     // When an agent stops or starts, all its paths do so at once. Only a difference between them is a network failure.

@@ -1,7 +1,6 @@
 import { join } from 'node:path';
 import { backupHooksOf, type Pod } from '@berth/api';
-import { messageOf, type World } from '@berth/world';
-import { KeyedMutex } from '../concurrency/keyed-mutex.ts';
+import { KeyedMutex, messageOf, type World } from '@berth/world';
 import type { Engine } from '../engine/engine.ts';
 import { hostRecordFiles, type RecordFiles } from '../host/record-files.ts';
 import type { Log } from '../logging/log.ts';

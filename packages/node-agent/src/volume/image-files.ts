@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto';
-import { KeyedMutex } from '../concurrency/keyed-mutex.ts';
+import { KeyedMutex } from '@berth/world';
 import type { BindMount } from '../engine/container-spec.ts';
 import type { Engine } from '../engine/engine.ts';
 import { messageOf } from '../engine/engine-error.ts';

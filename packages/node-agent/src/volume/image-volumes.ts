@@ -1,6 +1,6 @@
 import { basename, dirname, join, relative } from 'node:path';
 import type { Container, Pod } from '@berth/api';
-import { KeyedMutex } from '../concurrency/keyed-mutex.ts';
+import { KeyedMutex } from '@berth/world';
 import type { Engine } from '../engine/engine.ts';
 import { EngineError, messageOf } from '../engine/engine-error.ts';
 import type { HostCommands } from '../host/host-commands.ts';

@@ -22,9 +22,9 @@ import {
   type Stored,
   sumOfAmounts,
 } from '@berth/api';
+import { KeyedMutex } from '@berth/world';
 import { decodeStored } from '../contract/stored-object.ts';
 import { storageKey, storageRange } from '../stored/resource-key.ts';
-import { KeyedMutex } from '../transaction/keyed-mutex.ts';
 import type { StateReader } from '../transaction/state-reader.ts';
 import type { AdmissionRequest, AdmissionStep } from './admission-step.ts';
 import { type ExpectedQuota, forgetChains, PendingQuotaUsage } from './pending-quota-usage.ts';

@@ -8,11 +8,11 @@ import {
   orderedObject,
 } from '@berth/api';
 import type { Compare, KeyValue, Operation, Revision, Store, TxnRequest } from '@berth/store';
+import type { Timers } from '@berth/world';
 import type { Outcome, WriteContext } from '../contract/registry.ts';
 import { decodeStored, handOver, type ObjectName, Written } from '../contract/stored-object.ts';
 import { storageKey } from '../stored/resource-key.ts';
 import { AdditionalOperations } from '../transaction/additional-operations.ts';
-import { waitForEarlierWriter } from '../transaction/keyed-mutex.ts';
 import { StateReader } from '../transaction/state-reader.ts';
 import { largeBytes } from './large-object-scheduler.ts';
 import { rejectOversized } from './object-size.ts';
@@ -268,4 +268,17 @@ export async function putDecisionInSteps(
   const ordered = orderedObject(kind, draft);
   await steps.next(sentBytes);
   return { kind: 'put', value: encodeOrdered(ordered) };
+}
+
+/** A writer that holds the lock for longer, e.g. because of a slow webhook, no longer blocks the others. */
+const lockTimeoutMs = 1_000;
+/** A pause between writers, so that other servers get a chance. Otherwise the leader's writers would always win. */
+const pauseMs = 5;
+
+/** How writers of one object wait for each other. */
+async function waitForEarlierWriter(timers: Timers, before: Promise<void>): Promise<void> {
+  const timeout = Promise.withResolvers<void>();
+  using _limit = timers.after(lockTimeoutMs, timeout.resolve);
+  await Promise.race([before, timeout.promise]);
+  await timers.sleep(pauseMs);
 }

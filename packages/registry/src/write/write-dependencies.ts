@@ -1,10 +1,9 @@
 import type { Kind } from '@berth/api';
 import type { Store } from '@berth/store';
-import type { World } from '@berth/world';
+import type { KeyedMutex, World } from '@berth/world';
 import type { Admission } from '../admission/admission.ts';
 import type { DynamicAdmission } from '../admission/dynamic-admission.ts';
 import type { ObjectName } from '../contract/stored-object.ts';
-import type { KeyedMutex } from '../transaction/keyed-mutex.ts';
 import type { LargeObjectScheduler } from './large-object-scheduler.ts';
 import type { WriteWindow } from './write-window.ts';
 

@@ -1,5 +1,5 @@
-import { isText, recordedState } from '../../annotation/recorded-state.ts';
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
+import { isText, recordedState } from '../../text/recorded-state.ts';
 
 /**
  * Workload annotation that names a node label. Nodes with the same value form a domain; a rollout updates one domain at

@@ -2,7 +2,7 @@ import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
 import { required } from '../../schema/field.ts';
-import { int32, json, list, nested, text, texts, time } from '../../schema/field-builder.ts';
+import { choice, int32, json, list, nested, text, texts, time } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import type { Section } from '../../section/section.ts';
@@ -37,7 +37,7 @@ export interface DrillEffect {
 }
 
 export interface DrillStatus {
-  readonly phase?: string;
+  readonly phase?: 'Running' | 'Passed' | 'Failed' | 'Aborted' | 'Rejected';
   readonly message?: string;
   readonly grade?: string;
   readonly startedAt?: string;
@@ -82,7 +82,7 @@ const status: Message<DrillStatus> = message({
   name: 'berth.v1.DrillStatus',
   description: 'The progress and the result of a drill. Only servers write it.',
   fields: {
-    phase: text(1, 'Absent until the leader has seen the drill. A rejected drill has caused no fault.', {
+    phase: choice(1, 'Absent until the leader has seen the drill. A rejected drill has caused no fault.', {
       values: ['Running', 'Passed', 'Failed', 'Aborted', 'Rejected'],
     }),
     message: text(2, 'The first finding, or why the drill was aborted or rejected.'),

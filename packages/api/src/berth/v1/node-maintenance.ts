@@ -3,7 +3,7 @@ import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../..
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
 import { type Condition, condition } from '../../meta/v1/condition.ts';
 import { filled, required } from '../../schema/field.ts';
-import { flag, int32, int64, list, nested, text, texts, time } from '../../schema/field-builder.ts';
+import { choice, flag, int32, int64, list, nested, text, texts, time } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-options.ts';
 import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
@@ -45,7 +45,7 @@ export interface NodeSnapshot {
 
 export interface NodeMaintenanceStatus {
   readonly observedGeneration?: Int64;
-  readonly phase?: string;
+  readonly phase?: 'Waiting' | 'Reserved' | 'Cordoned' | 'Draining' | 'Drained' | 'Failed';
   readonly message?: string;
   readonly conditions?: readonly Condition[];
   readonly pods?: readonly DrainItem[];
@@ -131,7 +131,7 @@ const status: Message<NodeMaintenanceStatus> = message({
   description: 'The progress of a maintenance.',
   fields: {
     observedGeneration: int64(1, 'The generation that this status describes.', { min: 0 }),
-    phase: text(2, 'Drained and Failed are final until the spec changes.', {
+    phase: choice(2, 'Drained and Failed are final until the spec changes.', {
       values: ['Waiting', 'Reserved', 'Cordoned', 'Draining', 'Drained', 'Failed'],
     }),
     message: text(3, 'What the maintenance waits for, why it has failed, or how many snapshots stay.'),

@@ -4,7 +4,7 @@ import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../..
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
 import { type Condition, condition } from '../../meta/v1/condition.ts';
 import { required } from '../../schema/field.ts';
-import { flag, int32, list, nested, text, texts, time } from '../../schema/field-builder.ts';
+import { choice, flag, int32, list, nested, text, texts, time } from '../../schema/field-builder.ts';
 import { mergedBy } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
@@ -23,7 +23,7 @@ export interface RestoreClaimStatus {
   readonly name: string;
   readonly nodeName: string;
   readonly directory: string;
-  readonly step: string;
+  readonly step: 'Staging' | 'Staged' | 'Committing' | 'Committed' | 'Failed' | 'Discarding' | 'Discarded';
   readonly attempt: number;
   readonly wasLocked?: boolean;
   readonly progress?: string;
@@ -32,7 +32,7 @@ export interface RestoreClaimStatus {
 }
 
 export interface RestoreStatus {
-  readonly phase?: string;
+  readonly phase?: 'Staging' | 'Stopping' | 'Committing' | 'Aborting' | 'Completed' | 'Failed';
   readonly message?: string;
   readonly claims?: readonly RestoreClaimStatus[];
   readonly podUids?: readonly string[];
@@ -69,7 +69,7 @@ const claimStatus: Message<RestoreClaimStatus> = message({
     nodeName: required(text(2, 'The node of its volume, or the one that takes the place of a removed node.')),
     directory: required(text(3, 'The directory of its volume.')),
     step: required(
-      text(4, 'What the node is doing, or has done.', {
+      choice(4, 'What the node is doing, or has done.', {
         values: ['Staging', 'Staged', 'Committing', 'Committed', 'Failed', 'Discarding', 'Discarded'],
       }),
     ),
@@ -85,7 +85,7 @@ const status: Message<RestoreStatus> = message({
   name: 'berth.v1.RestoreStatus',
   description: 'The progress and the result of a restore.',
   fields: {
-    phase: text(1, 'Absent while the restore waits. In Committing, it cannot be cancelled, and retries what fails.', {
+    phase: choice(1, 'Absent while the restore waits. In Committing, it cannot be cancelled, and retries what fails.', {
       values: ['Staging', 'Stopping', 'Committing', 'Aborting', 'Completed', 'Failed'],
     }),
     message: text(2, 'What the restore is doing, or its result.'),

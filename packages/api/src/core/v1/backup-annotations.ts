@@ -1,5 +1,6 @@
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
-import { isFields, isListOf, isText, jsonAnnotation } from './json-annotation.ts';
+import { recordedState } from '../../text/recorded-state.ts';
+import { isFields, isListOf, isText } from './json-annotation.ts';
 import { volumePlacementAnnotation, volumePlacementOf } from './volume-placement.ts';
 
 /** On a pod, followed by a container name. */
@@ -58,8 +59,8 @@ export function backupHooksOf({ metadata: { annotations = {} } }: Annotated): re
   const timeoutMs = 1_000 * (seconds >= 1 ? Math.min(seconds, hookTimeoutSecondsMax) : hookTimeoutSecondsDefault);
   return [...new Set(containers)].toSorted().map((container) => ({
     container,
-    pre: jsonAnnotation(annotations[preBackupPrefix + container], isCommand),
-    post: jsonAnnotation(annotations[postBackupPrefix + container], isCommand),
+    pre: recordedState(annotations[preBackupPrefix + container], isCommand),
+    post: recordedState(annotations[postBackupPrefix + container], isCommand),
     timeoutMs,
   }));
 }
@@ -74,7 +75,7 @@ export function backupPauseSecondsOf(pods: readonly Annotated[]): number {
 }
 
 export function backupHookError(text: string): string | undefined {
-  return jsonAnnotation(text, isCommand) === undefined
+  return recordedState(text, isCommand) === undefined
     ? 'must be a command as a JSON list of strings, such as ["sh", "-c", "sync"]'
     : undefined;
 }
@@ -110,7 +111,7 @@ export interface RestoreSource extends CopyCaveats {
 }
 
 export function restoreSourceOf(text: string | undefined): RestoreSource | undefined {
-  return jsonAnnotation(text, (value): value is RestoreSource => {
+  return recordedState(text, (value): value is RestoreSource => {
     const texts = [
       'id',
       'target',

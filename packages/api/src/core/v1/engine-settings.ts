@@ -1,4 +1,5 @@
-import { isAbsolutePath, isFields, isListOf, isText, jsonAnnotation } from './json-annotation.ts';
+import { recordedState } from '../../text/recorded-state.ts';
+import { isAbsolutePath, isFields, isListOf, isText } from './json-annotation.ts';
 import type { Pod } from './pod.ts';
 
 /** A `setrlimit` limit for the processes of a container. -1 means unlimited. */
@@ -67,7 +68,7 @@ export function engineSettingsError(text: string): string | undefined {
 
 /** Undefined when the text is not valid. */
 export function parseEngineSettings(text: string): EngineSettings | undefined {
-  return jsonAnnotation(text, isSettings);
+  return recordedState(text, isSettings);
 }
 
 function isSettings(value: unknown): value is EngineSettings {

@@ -1,14 +1,3 @@
-/** The JSON value of an annotation, if it is present, well-formed and accepted by `isValid`. */
-export function jsonAnnotation<T>(text: string | undefined, isValid: (value: unknown) => value is T): T | undefined {
-  if (text === undefined) return undefined;
-  try {
-    const value: unknown = JSON.parse(text);
-    return isValid(value) ? value : undefined;
-  } catch {
-    return undefined;
-  }
-}
-
 export function isFields(value: unknown): value is Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null && !Array.isArray(value);
 }

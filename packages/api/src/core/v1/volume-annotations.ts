@@ -1,5 +1,6 @@
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
-import { isAbsolutePath, isFields, isListOf, isText, jsonAnnotation } from './json-annotation.ts';
+import { recordedState } from '../../text/recorded-state.ts';
+import { isAbsolutePath, isFields, isListOf, isText } from './json-annotation.ts';
 
 type Annotated = { readonly metadata: ObjectMeta };
 
@@ -14,11 +15,11 @@ export interface VolumeHandover {
 }
 
 export function volumeHandoversOf({ metadata }: Annotated): readonly VolumeHandover[] {
-  return jsonAnnotation(metadata.annotations?.[volumeHandoverAnnotation], isHandovers) ?? [];
+  return recordedState(metadata.annotations?.[volumeHandoverAnnotation], isHandovers) ?? [];
 }
 
 export function volumeHandoverError(text: string): string | undefined {
-  if (jsonAnnotation(text, isHandovers) !== undefined) return undefined;
+  if (recordedState(text, isHandovers) !== undefined) return undefined;
   return 'must be a list such as [{"container": "db", "path": "/data", "image": "berth.local/NAMESPACE/data:1"}]';
 }
 

@@ -1,5 +1,6 @@
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
-import { isFields, isText, jsonAnnotation } from './json-annotation.ts';
+import { recordedState } from '../../text/recorded-state.ts';
+import { isFields, isText } from './json-annotation.ts';
 
 /**
  * On a local PersistentVolume: its `VolumeCopies` as JSON. The volume's spec always names the one valid copy. Both are
@@ -131,7 +132,7 @@ export interface VolumeCopies {
 type Annotated = { readonly metadata: ObjectMeta };
 
 export function volumeCopiesOf({ metadata }: Annotated): VolumeCopies {
-  return jsonAnnotation(metadata.annotations?.[volumeCopiesAnnotation], isCopies) ?? {};
+  return recordedState(metadata.annotations?.[volumeCopiesAnnotation], isCopies) ?? {};
 }
 
 /** Replaces the record, and keeps the finalizer exactly as long as there is one. */

@@ -1,5 +1,6 @@
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
-import { isFields, isListOf, isText, jsonAnnotation } from './json-annotation.ts';
+import { recordedState } from '../../text/recorded-state.ts';
+import { isFields, isListOf, isText } from './json-annotation.ts';
 import type { NodeSelectorRequirement } from './node-affinity.ts';
 
 /** On a claim: a `VolumePlacement` as JSON. */
@@ -18,11 +19,11 @@ export interface VolumePlacement {
 }
 
 export function volumePlacementOf({ metadata }: { readonly metadata: ObjectMeta }): VolumePlacement | undefined {
-  return jsonAnnotation(metadata.annotations?.[volumePlacementAnnotation], isPlacement);
+  return recordedState(metadata.annotations?.[volumePlacementAnnotation], isPlacement);
 }
 
 export function volumePlacementError(text: string): string | undefined {
-  if (jsonAnnotation(text, isPlacement) !== undefined) return undefined;
+  if (recordedState(text, isPlacement) !== undefined) return undefined;
   return 'must be {"group": "NAME", "node": "NAME", "requests": {"cpu": "500m", "memory": "1Gi"}, "requirements": [{"key": "LABEL", "operator": "In", "values": ["VALUE"]}]} or a subset of these keys';
 }
 

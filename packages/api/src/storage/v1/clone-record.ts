@@ -1,5 +1,6 @@
-import { isFields, isText, jsonAnnotation } from '../../core/v1/json-annotation.ts';
+import { isFields, isText } from '../../core/v1/json-annotation.ts';
 import type { ApiObject } from '../../kind/api-object.ts';
+import { recordedState } from '../../text/recorded-state.ts';
 
 /** A `CloneRecord` as JSON, on a VolumeSnapshotContent or a PersistentVolume. A team can write neither. */
 const cloneAnnotation = 'folder.berth.dev/clone';
@@ -31,7 +32,7 @@ export interface CloneRecord {
 }
 
 export function cloneRecordOf({ metadata }: ApiObject): CloneRecord | undefined {
-  return jsonAnnotation(metadata.annotations?.[cloneAnnotation], isRecord);
+  return recordedState(metadata.annotations?.[cloneAnnotation], isRecord);
 }
 
 export function withCloneRecord<T extends ApiObject>(object: T, record: CloneRecord | undefined): T {

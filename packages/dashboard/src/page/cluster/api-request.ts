@@ -1,18 +1,9 @@
-import { parseExactJson, type Status } from '@berth/api';
+import { ApiFailure, parseExactJson, type Status } from '@berth/api';
 
 /** An error response from the API, with the server's message. */
-export class ApiError extends Error {
-  readonly code: number;
-  readonly reason: string;
-  /** The fields that the server rejected. */
-  readonly causes: NonNullable<NonNullable<Status['details']>['causes']>;
-
+export class ApiError extends ApiFailure {
   constructor(code: number, { details, message, reason }: Status) {
-    super(message ?? `the server responded with ${code}`);
-    this.name = 'ApiError';
-    this.code = code;
-    this.reason = reason ?? 'Unknown';
-    this.causes = details?.causes ?? [];
+    super(code, reason ?? 'Unknown', message ?? `the server responded with ${code}`, details?.causes);
   }
 }
 

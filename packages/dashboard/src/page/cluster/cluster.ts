@@ -1,4 +1,4 @@
-import type { ApiObject, Stored } from '@berth/api';
+import { type ApiObject, BoundedMap, type Stored } from '@berth/api';
 import { noNamespace } from '../model/api-kind.ts';
 import type { UserRules } from '../model/permission.ts';
 import { ApiError, apiRequest } from './api-request.ts';
@@ -23,7 +23,7 @@ const rulesRefreshMs = 60_000;
 class KnownObjects {
   readonly live: LiveObjects<AnyObject>;
   readonly #selection: Selection;
-  readonly #past = new Map<number, PastObjects<AnyObject>>();
+  readonly #past = new BoundedMap<number, PastObjects<AnyObject>>(pastMax);
   #latest: ObjectSource<AnyObject>;
 
   constructor(selection: Selection) {
@@ -43,8 +43,6 @@ class KnownObjects {
     if (known !== undefined) return known;
     const past = new PastObjects<AnyObject>(this.#selection, atMs, this.#latest.read().items);
     this.#past.set(atMs, past);
-    const [oldest] = this.#past.keys();
-    if (this.#past.size > pastMax && oldest !== undefined) this.#past.delete(oldest);
     return past;
   }
 }

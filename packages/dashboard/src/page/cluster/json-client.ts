@@ -1,5 +1,5 @@
-import { ApiFailure, type JsonClient, type JsonRequest } from '@berth/client';
-import { ApiError, apiResponse, bodyOf } from './api-request.ts';
+import type { JsonClient, JsonRequest } from '@berth/client';
+import { apiResponse, bodyOf } from './api-request.ts';
 
 interface ClientOptions {
   readonly signal?: AbortSignal;
@@ -15,9 +15,7 @@ export function jsonClient({ onWarning, signal }: ClientOptions = {}): JsonClien
         value === undefined ? [] : [[name, String(value)]],
       );
       const url = given.length === 0 ? path : `${path}?${new URLSearchParams(given)}`;
-      const response = await apiResponse(url, { ...request, ...(signal && { signal }) }).catch((error: unknown) => {
-        throw error instanceof ApiError ? new ApiFailure(error.code, error.reason, error.message, error.causes) : error;
-      });
+      const response = await apiResponse(url, { ...request, ...(signal && { signal }) });
       for (const [, quoted = ''] of (response.headers.get('warning') ?? '').matchAll(/299 - "((?:[^"\\]|\\.)*)"/g))
         onWarning?.(quoted.replaceAll(/\\(.)/g, '$1'));
       return await bodyOf<T>(response);

@@ -1,4 +1,4 @@
-import { type ApiObject, parseExactJson, type Stored } from '@berth/api';
+import { type ApiObject, nextBackoffDelay, parseExactJson, type Stored } from '@berth/api';
 import { ApiError, messageOf, openSocket } from './api-request.ts';
 import { listPages, type Selection, selectorQuery } from './object-pages.ts';
 import { type ObjectSource, type Objects, Published } from './object-source.ts';
@@ -69,7 +69,7 @@ export class LiveObjects<T extends Stored<ApiObject>> implements ObjectSource<T>
         this.#publishError(error);
       }
       await paused(wait, signal);
-      wait = Math.min(wait * 2, pauseMs.max);
+      wait = nextBackoffDelay(wait, pauseMs.max);
     }
   }
 

@@ -1,4 +1,4 @@
-import { parseExactJson, type Table } from '@berth/api';
+import { backoffDelay, parseExactJson, type Table } from '@berth/api';
 import { useEffect, useState } from 'react';
 import { type Column, type Row, rowKey } from '../model/resource-table.ts';
 import { ApiError, apiResponse, bodyOf, messageOf } from './api-request.ts';
@@ -87,7 +87,7 @@ class TableFollower {
         this.#revision = '';
         this.#showError(error);
         failures += 1;
-        wait = Math.min(pauseMs.min * 2 ** failures, pauseMs.max);
+        wait = backoffDelay(failures, pauseMs.min, pauseMs.max);
       }
       await paused(wait, this.#signal);
     }

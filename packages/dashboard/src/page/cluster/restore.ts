@@ -1,4 +1,5 @@
 import {
+  ApiFailure,
   type ComparedObject,
   deepEqual,
   desiredState,
@@ -9,19 +10,10 @@ import {
   restoreObstacle,
   writeRestoration,
 } from '@berth/api';
-import { ApiError, apiRequest } from './api-request.ts';
+import { jsonClient } from './json-client.ts';
 
 export function clientAt(at?: string): RestoreClient {
-  return {
-    asOf: clientAt,
-    json({ path, query, ...options }) {
-      const entries = Object.entries({ ...query, ...(at === undefined ? {} : { at }) });
-      return apiRequest(
-        `${path}?${new URLSearchParams(entries.map(([name, value]) => [name, String(value)]))}`,
-        options,
-      );
-    },
-  };
+  return { asOf: clientAt, json: (request) => jsonClient().json({ ...request, query: { ...request.query, at } }) };
 }
 
 /** What `berth restore --at REVISION` would write to the object at an API path. Throws if it cannot be restored. */
@@ -52,7 +44,7 @@ export async function applyRestore(shown: Restoration, revision: number): Promis
       const rest = await plan.complete?.(written).catch((error: Error) => `not completely: ${error.message}`);
       return { kind: 'written', outcome: rest === undefined ? outcome : `${outcome}, but ${rest}` };
     } catch (error) {
-      if (!(error instanceof ApiError) || error.code !== 409 || attempt === attemptsMax) throw error;
+      if (!(error instanceof ApiFailure) || error.code !== 409 || attempt === attemptsMax) throw error;
     }
     plan = await planRestore(plan.path, revision);
     if (!deepEqual(basisOf(plan), basisOf(shown))) return { kind: 'changed', plan };

@@ -1,6 +1,5 @@
 import { join } from 'node:path';
-import { isSnapshotDirectory } from '@berth/api';
-import { byteSize } from '@berth/restic';
+import { formatBytes, isSnapshotDirectory } from '@berth/api';
 import { messageOf } from '@berth/world';
 import type { HostCommands } from '../../host/host-commands.ts';
 import type { Log } from '../../logging/log.ts';
@@ -137,7 +136,7 @@ export class VolumeCaptures implements AsyncDisposable {
     const usableBytes = Math.max(0, (await this.#usableBytes()) - this.#reservedBytes);
     if (bytes > usableBytes)
       throw new Error(
-        `it needs ${byteSize(bytes)}, but only ${byteSize(Math.floor(usableBytes))} can be used in ${directories.persistent}: free some space, or use XFS for that directory`,
+        `it needs ${formatBytes(bytes)}, but only ${formatBytes(Math.floor(usableBytes))} can be used in ${directories.persistent}: free some space, or use XFS for that directory`,
       );
     this.#reservedBytes += bytes;
     return {

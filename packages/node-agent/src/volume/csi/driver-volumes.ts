@@ -1,8 +1,7 @@
 import { createHash } from 'node:crypto';
 import { dirname, join } from 'node:path';
 import type * as csiV1 from '@berth/wire/csi';
-import { onDemand, unfinishedSuffix, writeFileAtomically } from '@berth/world';
-import { KeyedMutex } from '../../concurrency/keyed-mutex.ts';
+import { KeyedMutex, onDemand, unfinishedSuffix, writeFileAtomically } from '@berth/world';
 import { listNames, makeDirectory, readText, removeFile, removeIfEmpty } from '../files/agent-files.ts';
 import type { MountTool } from '../mount-tool.ts';
 import type { PodDirectories } from '../pod-directories.ts';

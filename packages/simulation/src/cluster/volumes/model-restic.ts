@@ -1,5 +1,6 @@
 import { ApiError, backupPauseSecondsOf, type Pod, podClaims, type ResticTask } from '@berth/api';
 import { agentParts } from '@berth/node-agent';
+import { KeyedMutex } from '@berth/world';
 import { checkTask } from './server-tasks.ts';
 import type { VolumeAgent, VolumeAgentPorts } from './volume-agent.ts';
 import { copyDelay } from './volume-world.ts';
@@ -30,7 +31,7 @@ export async function confirmTask(
 /** Follows the rules of the agent's `VolumeTasks`. */
 export class ModelRestic {
   readonly #agent: VolumeAgent;
-  readonly #mutex = new agentParts.KeyedMutex();
+  readonly #mutex = new KeyedMutex();
 
   constructor(agent: VolumeAgent) {
     this.#agent = agent;

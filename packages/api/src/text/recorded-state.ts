@@ -1,8 +1,8 @@
 /**
- * Reads the JSON that a controller has recorded in an annotation. Users can write the annotation too, so a value for
- * which `isValid` is false or throws counts as missing.
+ * Reads the JSON of an annotation. Users can write any annotation, so a value for which `isValid` is false or throws
+ * counts as missing.
  */
-export function recordedState<T>(text: string | undefined, isValid: (value: T) => boolean): T | undefined {
+export function recordedState<T>(text: string | undefined, isValid: (value: NoInfer<T>) => boolean): T | undefined {
   if (text === undefined) return undefined;
   try {
     const value = JSON.parse(text) as T;

@@ -1,5 +1,3 @@
-import type { Timers } from '@berth/world';
-
 /** A FIFO mutex per name. */
 export class KeyedMutex {
   readonly #last = new Map<string, Promise<void>>();
@@ -19,17 +17,9 @@ export class KeyedMutex {
       resolve();
     };
   }
-}
 
-/** A writer that holds the lock for longer, e.g. because of a slow webhook, no longer blocks the others. */
-const lockTimeoutMs = 1_000;
-/** A pause between writers, so that other servers get a chance. Otherwise the leader's writers would always win. */
-const pauseMs = 5;
-
-/** How writers of one object wait for each other. */
-export async function waitForEarlierWriter(timers: Timers, before: Promise<void>): Promise<void> {
-  const timeout = Promise.withResolvers<void>();
-  using _limit = timers.after(lockTimeoutMs, timeout.resolve);
-  await Promise.race([before, timeout.promise]);
-  await timers.sleep(pauseMs);
+  async run<T>(name: string, work: () => Promise<T>): Promise<T> {
+    using _lock = { [Symbol.dispose]: await this.next(name) };
+    return await work();
+  }
 }
