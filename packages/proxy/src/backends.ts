@@ -18,7 +18,7 @@ import { filterRules, streamRules } from './filter-rules.ts';
 import type { HeldRequests } from './held-requests.ts';
 import type { NamespaceShares } from './namespace-shares.ts';
 import { checksAddedServers, countsBodies, type ProxySettings } from './proxy-settings.ts';
-import { filtersOf, keepsPath } from './route-filters.ts';
+import { keepsPath } from './route-filters.ts';
 import { keptPathRule, redirectRules } from './url-rules.ts';
 
 /** One backend of HAProxy: a route and one of its targets. */
@@ -102,7 +102,7 @@ export class Backends {
     const weighted = action.type === 'forward' ? action.targets.filter(({ weight }) => weight > 0) : [];
     const targets: readonly RouteTarget[] = weighted.length === 0 ? [{ weight: 1 }] : weighted;
     const context = this.#context(key, route);
-    const filters = filtersOf(route);
+    const filters = route.filters ?? [];
     for (const { type } of filters) this.used.add(type);
     const shared = mode === 'tcp' ? ['mode tcp', ...streamRules(route, context)] : filterRules(filters, context);
     return targets.map((target, at) => {

@@ -3,7 +3,6 @@ import { targetRules } from './backends.ts';
 import type { RouteContext } from './filter-context.ts';
 import { filterRules } from './filter-rules.ts';
 import { isConditional } from './path-lookups.ts';
-import { filtersOf } from './route-filters.ts';
 
 /** Long text counts as several lines. */
 const lineLength = 200;
@@ -44,7 +43,7 @@ export function routeLines(route: ProxyRoute): number {
   };
   const linesOf = (rules: readonly string[]) =>
     rules.reduce((sum, { length }) => sum + Math.ceil(length / lineLength), 0);
-  const shared = backendLines + linesOf(filterRules(filtersOf(route), context));
+  const shared = backendLines + linesOf(filterRules(route.filters ?? [], context));
   const targets: readonly RouteTarget[] =
     action.type === 'forward' && action.targets.length > 0 ? action.targets : [{ weight: 1 }];
   for (const target of targets)

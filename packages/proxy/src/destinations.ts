@@ -12,7 +12,6 @@ import { word } from './config-text.ts';
 import type { ConfigWriter } from './config-writer.ts';
 import { inRanges, isSet } from './filter-context.ts';
 import type { ProxySettings } from './proxy-settings.ts';
-import { filtersOf } from './route-filters.ts';
 
 const address = 'var(txn.address)';
 const refusal = 'http-request deny deny_status 502';
@@ -110,7 +109,7 @@ export function authTlsOptions(auth: ExternalAuth, settings: ProxySettings): str
 
 /** Why this machine cannot serve a valid route. */
 export function machineFault(route: ProxyRoute, settings: ProxySettings): string | undefined {
-  for (const filter of filtersOf(route)) {
+  for (const filter of route.filters ?? []) {
     if (!settings.hasLua && ['forwardAuth', 'basicAuth', 'rateLimit'].includes(filter.type))
       return 'authentication and rate limits need an haproxy that was built with Lua';
     if (filter.type === 'forwardAuth' && isVerified(filter, settings) && settings.systemCaFile === undefined)

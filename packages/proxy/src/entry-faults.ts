@@ -1,7 +1,6 @@
 import type { ProxyRoute, ProxyRule, ProxySectionEntry, RouteAction, RouteTarget } from '@berth/api';
 import { pemOf } from './config-text.ts';
 import { checkAffinity, checkFilters, checkRedirect } from './filter-checks.ts';
-import { filtersOf } from './route-filters.ts';
 import {
   checkAuthority,
   checkHeaders,
@@ -110,11 +109,10 @@ function checkRule({ path, method, headers = [], query = [] }: ProxyRule): void 
 }
 
 function checkRoute(route: ProxyRoute): void {
-  const { rewrite = {}, source } = route;
+  const { source } = route;
   for (const text of [source.kind, source.namespace, source.name]) checkText("the route's name", text);
   checkInteger('the timeout', route.timeoutMs ?? 0, 0, Number.MAX_SAFE_INTEGER);
-  checkAuthority('the rewritten host', rewrite.host);
-  checkFilters(filtersOf(route));
+  checkFilters(route.filters ?? []);
   if (route.affinity !== undefined) checkAffinity(route.affinity);
   checkAction(route.action);
 }

@@ -12,7 +12,7 @@ import {
 } from './filter-context.ts';
 import { corsRules, requestHeaderRules, responseHeaderRules } from './header-rules.ts';
 import { bodyLimitRules, concurrencyLimitRules, rateLimitRules } from './limit-rules.ts';
-import { filtersOf, isProtection } from './route-filters.ts';
+import { isProtection } from './route-filters.ts';
 import { pathFilterRules, schemeRedirectRules, urlRedirectRules } from './url-rules.ts';
 
 /** Event streams are left out, because compression would delay their events. */
@@ -102,7 +102,7 @@ function sourceRules({ allow, deny = [], status = 403 }: SourcesFilter, context:
 /** A TLS stream has no requests, so a route that needs authentication admits none. */
 export function streamRules(route: ProxyRoute, context: RouteContext): string[] {
   const refusal = 'tcp-request content reject';
-  return filtersOf(route).flatMap((filter) => {
+  return (route.filters ?? []).flatMap((filter) => {
     if (filter.type !== 'sources') return isProtection(filter) ? [refusal] : [];
     const { allow, deny = [] } = filter;
     return [

@@ -5,7 +5,7 @@ import { type BackendInput, Backends, type PlannedBackend } from './backends.ts'
 import { pemOf, word } from './config-text.ts';
 import { type ConfigFile, type ConfigLine, ConfigWriter } from './config-writer.ts';
 import { Destinations, machineFault } from './destinations.ts';
-import { currentEntry } from './earlier-agents.ts';
+import { currentEntry } from './earlier-releases/earlier-servers.ts';
 import { type ProxyEntries, routeFaults, ruleFault } from './entry-faults.ts';
 import { type CertifiedHost, isHttps, writeFrontend } from './frontends.ts';
 import { HeldRequests } from './held-requests.ts';

@@ -2,7 +2,6 @@ import type { ProxyRoute } from '@berth/api';
 import type { ConfigWriter } from './config-writer.ts';
 import { isSet } from './filter-context.ts';
 import { countsBodies, type ProxySettings } from './proxy-settings.ts';
-import { filtersOf } from './route-filters.ts';
 import { keptPathRule } from './url-rules.ts';
 
 // Some requests pass an HTTP frontend a second time, through one of its internal sockets.
@@ -112,7 +111,7 @@ export function writeBodyCount(
   settings: ProxySettings,
 ): PassLines {
   const limits = [...routes].flatMap(([backend, route]) => {
-    const own = filtersOf(route).flatMap((filter) => (filter.type === 'bodyLimit' && filter.bytesMax) || []);
+    const own = (route.filters ?? []).flatMap((filter) => (filter.type === 'bodyLimit' && filter.bytesMax) || []);
     return own.length === 0 ? [] : [[backend, `${Math.min(...own)}`] as const];
   });
   if (limits.length === 0 || !countsBodies(settings)) return noLines;

@@ -1,15 +1,6 @@
 import type { ProxyFrontend, ProxyRoute, RouteFilter } from '@berth/api';
 import { expect, test } from 'vitest';
-import {
-  needsNewAgent,
-  parseUsers,
-  proxyPlan,
-  reportedFaults,
-  routeFaults,
-  routeLines,
-  sectionEntry,
-  unknownVariables,
-} from '../src/index.ts';
+import { parseUsers, proxyPlan, reportedFaults, routeFaults, routeLines, unknownVariables } from '../src/index.ts';
 
 const source = { kind: 'Ingress', namespace: 'shop', name: 'web' };
 const action = {
@@ -23,34 +14,6 @@ const basic: RouteFilter = { type: 'basicAuth', realm: '', users: [{ name: 'ada'
 const auth = { type: 'forwardAuth', url: 'http://guard.test/', destination: { type: 'resolved' } } as const;
 const sources: RouteFilter = { type: 'sources', allow: ['10.0.0.0/8'] };
 const limit: RouteFilter = { type: 'concurrencyLimit', requestsMax: 1 };
-
-test.each([
-  route(basic),
-  route(sources, sources),
-  route(auth, auth),
-  route({ ...auth, dialect: 'traefik' }),
-  { ...route(), auth: { ...auth, renamedHeaders: [{ from: 'a', to: 'b' }] } },
-  route({ type: 'respond', status: 403, pathPattern: 'admin' }),
-])('an earlier agent refuses a route whose protection it cannot apply (%#)', (current) => {
-  expect(sectionEntry(current)).toEqual({ kind: 'route', source, action: { type: 'respond', status: 503 }, current });
-  expect(needsNewAgent(current)).toBe(true);
-});
-
-test.each(['allowSources', 'trustedProxies', 'proxyProtocolSources'])(
-  'an earlier agent finds a frontend with %s invalid',
-  (field) => {
-    expect(routeFaults({ sent: sectionEntry({ ...frontend, [field]: ['10.0.0.1'] }) }).get('sent')).toContain(
-      'the port',
-    );
-  },
-);
-
-test('an earlier agent receives the filters that its fields can express', () => {
-  expect(sectionEntry(route(sources, limit, auth))).toMatchObject({ action, allowSources: ['10.0.0.0/8'], auth });
-  const redirected = route({ type: 'redirectScheme', scheme: 'https', status: 308, isCertain: true }, basic);
-  expect(sectionEntry(redirected)).toMatchObject({ action: { type: 'redirect', scheme: 'https', status: 308 } });
-  expect(sectionEntry(frontend)).toBe(frontend);
-});
 
 test.each<readonly [ProxyRoute, string]>([
   ...['10.0.0.0/33', '256.0.0.1', '1.2.3', '1.2.3.4.', '1::2::3', ':1', '::/129'].map(

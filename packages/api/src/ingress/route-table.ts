@@ -1,6 +1,4 @@
 import type {
-  CorsPolicy,
-  ExternalAuth,
   HeaderChanges,
   PathRewrite,
   RedirectStatus,
@@ -115,24 +113,13 @@ export interface RouteSource {
   readonly name: string;
 }
 
-/** What happens to a matched request. The steps apply in the order of the fields. */
+/** What happens to a matched request. It passes the filters in their order, and then reaches the action. */
 export interface ProxyRoute {
   readonly kind: 'route';
   /** Labels the route's metrics, and receives its events. */
   readonly source: RouteSource;
   readonly filters?: readonly RouteFilter[];
-  /** CIDRs. Other clients get 403. */
-  readonly allowSources?: readonly string[];
-  /** CIDRs. These clients get 403. */
-  readonly denySources?: readonly string[];
-  /** A request with a larger body gets 413. */
-  readonly bodyBytesMax?: number;
-  readonly cors?: CorsPolicy;
-  readonly auth?: ExternalAuth;
-  readonly requestHeaders?: HeaderChanges;
-  readonly rewrite?: { readonly host?: string; readonly path?: PathRewrite };
   readonly action: RouteAction;
-  readonly responseHeaders?: HeaderChanges;
   /** How long the backend may stay silent before the response is 504. 0 means no limit. Default: 60 s. */
   readonly timeoutMs?: number;
   readonly affinity?: RouteAffinity;

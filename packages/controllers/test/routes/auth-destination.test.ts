@@ -32,7 +32,7 @@ function protect(url: string): void {
 /** Where the authentication request goes, or the status of a route that is not served. */
 function destination(): string | number {
   const route = cluster.routeFor('http://b.test/');
-  const found = (route?.auth ?? route?.filters?.find((each) => each.type === 'forwardAuth'))?.destination;
+  const found = route?.filters?.find((each) => each.type === 'forwardAuth')?.destination;
   if (found === undefined) return cluster.request('http://b.test/');
   return found.type === 'service' ? `${found.service.namespace}/${found.service.name}` : JSON.stringify(found);
 }

@@ -217,9 +217,9 @@ describe('annotations of ingress-nginx', () => {
   test.each([
     [
       { 'proxy-body-size': '8m', 'proxy-read-timeout': '300' },
-      { bodyBytesMax: 8_388_608, timeoutMs: 300_000 },
+      { filters: [{ bytesMax: 8_388_608 }], timeoutMs: 300_000 },
     ],
-    [{ 'whitelist-source-range': '10.0.0.1, 10.1.0.0/16' }, { allowSources: ['10.0.0.1/32', '10.1.0.0/16'] }],
+    [{ 'whitelist-source-range': '10.0.0.1, 10.1.0.0/16' }, { filters: [{ allow: ['10.0.0.1/32', '10.1.0.0/16'] }] }],
     [{ 'backend-protocol': 'GRPCS' }, { action: { targets: [{ protocol: 'http2', tls: {} }] } }],
     [{ 'force-ssl-redirect': 'true' }, { action: { status: 308, scheme: 'https' } }],
     [{ 'app-root': '/app' }, { action: { status: 302, path: { value: '/app' } } }],
@@ -227,10 +227,10 @@ describe('annotations of ingress-nginx', () => {
       { 'permanent-redirect': 'https://new.test/x' },
       { action: { status: 301, host: 'new.test', path: { value: '/x' } } },
     ],
-    [{ 'enable-cors': 'true' }, { cors: { allowOrigins: ['*'], allowCredentials: false } }],
+    [{ 'enable-cors': 'true' }, { filters: [{ allowOrigins: ['*'], allowCredentials: false }] }],
     [
       { 'auth-url': 'https://$host/auth', 'auth-signin': 'https://$host/start?rd=$escaped_request_uri' },
-      { auth: { url: 'https://shop.test/auth', signInUrl: 'https://$host/start?rd=$escaped_request_uri' } },
+      { filters: [{ url: 'https://shop.test/auth', signInUrl: 'https://$host/start?rd=$escaped_request_uri' }] },
     ],
   ])('%j', (annotations, route) => {
     expect(clusterWith(shop, nginx(annotations)).routeFor('http://shop.test/')).toMatchObject(route);
@@ -239,10 +239,9 @@ describe('annotations of ingress-nginx', () => {
   test('rewrite-target makes paths regular expressions', () => {
     const rules = [rule('shop.test', 'ImplementationSpecific /api(/|$)(.*) one')];
     const cluster = clusterWith({ rules }, nginx({ 'rewrite-target': '/$2' }));
-    expect(cluster.routeFor('http://shop.test/API/users')?.rewrite?.path).toMatchObject({
-      type: 'regex',
-      value: '/$2',
-    });
+    expect(cluster.routeFor('http://shop.test/API/users')?.filters).toMatchObject([
+      { path: { type: 'regex', value: '/$2' } },
+    ]);
     expect(cluster.request('http://shop.test/apiary')).toBe(404);
   });
 

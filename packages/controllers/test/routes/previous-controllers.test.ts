@@ -8,8 +8,8 @@ test('the body limit of an Entrance applies unless the Ingress has its own', () 
     .addIngress('large', '/large', nginx({ 'proxy-body-size': '1m' }), { service: 'web' })
     .addIngress('any', '/any', nginx({ 'proxy-body-size': '0' }), { service: 'web' });
   site.add('Entrance', 'default', { spec: { maxRequestBodyBytes: 100 } });
-  const limits = ['/', '/large', '/any'].map((path) => site.routeFor(`http://shop.test${path}`)?.bodyBytesMax);
-  expect(limits).toEqual([100, 2 ** 20, undefined]);
+  const limits = ['/', '/large', '/any'].map((path) => site.routeFor(`http://shop.test${path}`)?.filters);
+  expect(limits).toMatchObject([[{ bytesMax: 100 }], [{ bytesMax: 2 ** 20 }], []]);
 });
 
 test.each([

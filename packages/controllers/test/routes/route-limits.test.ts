@@ -63,7 +63,9 @@ test('an allowlist of 10,000 blocks is written once for 200 paths', () => {
     times(200, (at) => `/p${at}`),
     allowing(10_000),
   );
-  expect(cluster.routeFor('http://a.test/p199')?.allowSources).toHaveLength(10_000);
+  expect(cluster.routeFor('http://a.test/p199')?.filters?.find((each) => each.type === 'sources')?.allow).toHaveLength(
+    10_000,
+  );
   expect(configLines(cluster)).toBeLessThan(11_000);
 });
 

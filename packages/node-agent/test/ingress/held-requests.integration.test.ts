@@ -220,7 +220,7 @@ test('gRPC and TLS streams wait too, also across a reload', async () => {
   const tlsPort = await lab.listen(createTlsServer({ cert, key }, (socket) => socket.end('from the pod')));
   const routes: Entries = {
     ...site('*', route([target('a', { protocol: 'http2' })])),
-    stream: route('b', { allowSources: ['127.0.0.1/32'] }),
+    stream: route('b', { filters: [{ type: 'sources', allow: ['127.0.0.1/32'] }] }),
     'tls-host': { kind: 'tlsHost', frontend: 'tls', host: 'pod.test', route: 'stream' },
     ...waking('a'),
     ...waking('b'),

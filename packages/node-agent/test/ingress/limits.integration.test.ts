@@ -33,7 +33,13 @@ beforeAll(async () => {
     ...filtered('rate.test', { type: 'rateLimit', requests: 1, periodMs: 3_600_000, burst: 3 }),
   };
   for (const bodyBytesMax of limits)
-    Object.assign(entries, site(`${bodyBytesMax}.test`, route('upload', { bodyBytesMax, keepPath: true })));
+    Object.assign(
+      entries,
+      site(
+        `${bodyBytesMax}.test`,
+        route('upload', { filters: [{ type: 'bodyLimit', bytesMax: bodyBytesMax }], keepPath: true }),
+      ),
+    );
   await lab.serve(entries);
   expect(lab.warnings).toEqual([]);
 });

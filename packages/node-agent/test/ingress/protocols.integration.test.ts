@@ -110,7 +110,7 @@ beforeAll(async () => {
     plain: endpoints('plain', [await lab.listen(createTcpServer((socket) => socket.end('decrypted')))]),
     'to-passed': route([target('passed'), target('passed')]),
     'to-plain': route('plain'),
-    'to-denied': route('passed', { allowSources: ['10.0.0.0/8'] }),
+    'to-denied': route('passed', { filters: [{ type: 'sources', allow: ['10.0.0.0/8'] }] }),
     ...tlsHost('*.pass.test', { route: 'to-passed' }),
     ...tlsHost('denied.test', { route: 'to-denied' }),
     ...tlsHost('stream.test', { certificate: 'own', route: 'to-plain' }),

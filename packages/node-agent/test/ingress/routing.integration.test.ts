@@ -38,42 +38,70 @@ beforeAll(async () => {
     ...site('invalid.test', route([{ weight: 1 }])),
     ...site('unready.test', route('none')),
     ...site('slow.test', route('silent', { timeoutMs: 50 })),
-    ...site('denied.test', route('a', { allowSources: ['10.0.0.0/8', '2001:db8::/32'] })),
-    ...site('allowed.test', route('a', { allowSources: ['127.0.0.0/8'], bodyBytesMax: 10 })),
-    ...site('blocked.test', route('a', { denySources: ['127.0.0.1'] })),
+    ...site('denied.test', route('a', { filters: [{ type: 'sources', allow: ['10.0.0.0/8', '2001:db8::/32'] }] })),
+    ...site(
+      'allowed.test',
+      route('a', {
+        filters: [
+          { type: 'sources', allow: ['127.0.0.0/8'] },
+          { type: 'bodyLimit', bytesMax: 10 },
+        ],
+      }),
+    ),
+    ...site('blocked.test', route('a', { filters: [{ type: 'sources', deny: ['127.0.0.1'] }] })),
     ...site('https.test', redirect({ scheme: 'https', status: 308 })),
     ...site('port.test', redirect({ host: 'other.test', port: 8080, path: { type: 'full', value: '/new' } })),
     ...site('moved.test', redirect({ path: { type: 'prefix', from: '/old', value: '/new/' } }), '/old'),
     ...site(
       'strip.test',
-      route('a', { rewrite: { host: 'in.test', path: { type: 'prefix', from: '/api/', value: '/' } } }),
+      route('a', {
+        filters: [
+          { type: 'requestHeaders', set: [{ name: 'host', value: 'in.test' }] },
+          { type: 'rewritePath', path: { type: 'prefix', from: '/api/', value: '/' } },
+        ],
+      }),
       '/api',
     ),
     ...site(
       'group.test',
-      route('a', { rewrite: { path: { type: 'regex', pattern: '/app(.*)', value: '/static/$1' } } }),
+      route('a', {
+        filters: [{ type: 'rewritePath', path: { type: 'regex', pattern: '/app(.*)', value: '/static/$1' } }],
+      }),
     ),
     ...site(
       'headers.test',
       route([target('a', { requestHeaders: { set: [{ name: 'Target', value: 'a' }] } })], {
-        requestHeaders: { set: [{ name: 'Set', value: '1' }], add: [{ name: 'Add', value: '2' }], remove: ['Gone'] },
-        responseHeaders: { set: [{ name: 'Reply', value: '3' }], remove: ['Date'] },
+        filters: [
+          { type: 'responseHeaders', set: [{ name: 'Reply', value: '3' }], remove: ['Date'] },
+          {
+            type: 'requestHeaders',
+            set: [{ name: 'Set', value: '1' }],
+            add: [{ name: 'Add', value: '2' }],
+            remove: ['Gone'],
+          },
+        ],
       }),
     ),
     ...site(
       'cors.test',
       route('a', {
-        cors: {
-          allowOrigins: ['https://*.ok.test'],
-          allowMethods: ['*'],
-          allowHeaders: ['x-a'],
-          allowCredentials: true,
-        },
+        filters: [
+          {
+            type: 'cors',
+            allowOrigins: ['https://*.ok.test'],
+            allowMethods: ['*'],
+            allowHeaders: ['x-a'],
+            allowCredentials: true,
+          },
+        ],
       }),
     ),
-    ...site('auth.test', route('a', { auth: { url, responseHeaders: ['X-User', 'X-Role'] } })),
-    ...site('signin.test', route('a', { auth: { url, signInUrl: 'https://$host/start' } })),
-    ...site('noauth.test', route('a', { auth: { url: `http://127.0.0.1:${lab.tlsPort}/` } })),
+    ...site(
+      'auth.test',
+      route('a', { filters: [{ type: 'forwardAuth', url, responseHeaders: ['X-User', 'X-Role'] }] }),
+    ),
+    ...site('signin.test', route('a', { filters: [{ type: 'forwardAuth', url, signInUrl: 'https://$host/start' }] })),
+    ...site('noauth.test', route('a', { filters: [{ type: 'forwardAuth', url: `http://127.0.0.1:${lab.tlsPort}/` }] })),
     token: { kind: 'challenge', token: 'abc', keyAuthorization: 'abc.def' },
     foreign: { kind: 'challenge', frontend: 'other', token: 'xyz', keyAuthorization: 'xyz.def' },
   });

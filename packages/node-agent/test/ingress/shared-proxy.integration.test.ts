@@ -27,7 +27,10 @@ async function startSmallProxy(lab: ProxyLab, entries: Entries): Promise<void> {
 
 test('an authentication request starts no other', async () => {
   await using lab = await ProxyLab.open();
-  await startSmallProxy(lab, site('*', route('echo', { auth: { url: `http://127.0.0.1:${lab.httpPort}/auth` } })));
+  await startSmallProxy(
+    lab,
+    site('*', route('echo', { filters: [{ type: 'forwardAuth', url: `http://127.0.0.1:${lab.httpPort}/auth` }] })),
+  );
   expect((await lab.get('shop.test', '/')).status).toBe(500);
   // The eighth column counts the connections.
   const [, started] = /^auth,FRONTEND,(?:\d*,){5}(\d+)/m.exec(await lab.haproxy.execute(['show stat'])) ?? [];

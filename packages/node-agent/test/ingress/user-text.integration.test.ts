@@ -54,7 +54,13 @@ test('random text in matches, headers and paths arrives as that text', async () 
     const rewrite = { path: { type: 'prefix', from: `/p${segment}`, value: `/q${segment}` } } as const;
     return {
       ...host(`h${index}.test`, [rule]),
-      [`r${index}`]: route('a', { requestHeaders: changes, responseHeaders: changes, rewrite }),
+      [`r${index}`]: route('a', {
+        filters: [
+          { type: 'responseHeaders', ...changes },
+          { type: 'requestHeaders', ...changes },
+          { type: 'rewritePath', ...rewrite },
+        ],
+      }),
     };
   });
   await lab.serve(Object.assign({}, good, ...entries));
@@ -96,9 +102,9 @@ test('random text in the pattern and location of a redirect arrives as that text
 test('random text in every other field breaks no other route', async () => {
   const entries = fc.sample(anything, 25).flatMap((text, sample) => {
     const routes = [
-      route('a', { requestHeaders: { add: [{ name: text, value: 'v' }] } }),
-      route('a', { responseHeaders: { set: [{ name: 'n', value: text }], remove: [text] } }),
-      route('a', { rewrite: { host: text } }),
+      route('a', { filters: [{ type: 'requestHeaders', add: [{ name: text, value: 'v' }] }] }),
+      route('a', { filters: [{ type: 'responseHeaders', set: [{ name: 'n', value: text }], remove: [text] }] }),
+      route('a', { filters: [{ type: 'requestHeaders', set: [{ name: 'host', value: text }] }] }),
       route('a', { affinity: { type: 'hash', key: text } }),
       route('a', { affinity: { type: 'cookie', name: 'a', path: `/${text}` } }),
       route('a', { filters: [{ type: 'respond', status: 200, body: text, pathPattern: text }] }),
@@ -108,10 +114,10 @@ test('random text in every other field breaks no other route', async () => {
       route('a', {
         filters: [{ type: 'basicAuth', realm: text, users: [{ name: text, hash: `{SHA}${'A'.repeat(27)}=` }] }],
       }),
-      route('a', { rewrite: { path: { type: 'regex', pattern: text, value: text } } }),
-      route('a', { allowSources: [text] }),
-      route('a', { cors: { allowOrigins: [`https://${text}`] } }),
-      route('a', { auth: { url: `http://auth.test/${text}`, signInUrl: text } }),
+      route('a', { filters: [{ type: 'rewritePath', path: { type: 'regex', pattern: text, value: text } }] }),
+      route('a', { filters: [{ type: 'sources', allow: [text] }] }),
+      route('a', { filters: [{ type: 'cors', allowOrigins: [`https://${text}`] }] }),
+      route('a', { filters: [{ type: 'forwardAuth', url: `http://auth.test/${text}`, signInUrl: text }] }),
       route([{ weight: 1, service: { namespace: text, name: text, port: 80 }, tls: { serverName: text } }]),
       route([], { action: { type: 'redirect', status: 301, path: { type: 'full', value: `/${text}` } } }),
     ];
@@ -133,7 +139,10 @@ test('random text in every other field breaks no other route', async () => {
 test('entries that only HAProxy rejects are left out, and their routes respond with 500', async () => {
   const [one, other] = [await lab.certificate('one.test'), await lab.certificate('other.test')];
   const bad: Entries = {
-    ...site('rewrite.test', route('a', { rewrite: { path: { type: 'regex', pattern: '/\\x{1000}', value: '/' } } })),
+    ...site(
+      'rewrite.test',
+      route('a', { filters: [{ type: 'rewritePath', path: { type: 'regex', pattern: '/\\x{1000}', value: '/' } }] }),
+    ),
     // RE2 accepts this code point, but PCRE without UTF mode does not.
     ...host('pattern.test', [
       { route: 'pattern', path: { type: 'regex', value: '/\\x{1000}' } },
@@ -155,12 +164,15 @@ test('entries that only HAProxy rejects are left out, and their routes respond w
     'pattern',
     'route-rewrite.test',
   ]);
-  await lab.serve({ ...good, ...site('rewrite.test', route('a', { allowSources: ['127.0.0.0/8'] })) });
+  await lab.serve({
+    ...good,
+    ...site('rewrite.test', route('a', { filters: [{ type: 'sources', allow: ['127.0.0.0/8'] }] })),
+  });
   expect((await lab.get('rewrite.test', '/')).status).toBe(200);
 });
 
 test('a fault names the field, the value and what is expected', () => {
-  const faulty = route('a', { requestHeaders: { set: [{ name: 'X-A', value: 'a\r\nb' }] } });
+  const faulty = route('a', { filters: [{ type: 'requestHeaders', set: [{ name: 'X-A', value: 'a\r\nb' }] }] });
   expect(routeFaults({ faulty }).get('faulty')).toBe(
     'the value of header X-A is "a\\r\\nb", but must be text without control characters',
   );

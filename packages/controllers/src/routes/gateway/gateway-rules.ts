@@ -12,6 +12,7 @@ import {
   type ProxyRule,
   parseDurationMs,
   type RouteAction,
+  type RouteFilter,
   type RouteTarget,
   resources,
   type Stored,
@@ -256,17 +257,14 @@ function valueMatches(
 }
 
 function stepsOf(context: RuleContext, rule: GatewayRouteRule): Omit<ProxyRoute, 'kind' | 'source'> {
-  const { errors, filters, warnings } = middlewaresOf(context, rule);
+  const { errors, filters: middlewares, warnings } = middlewaresOf(context, rule);
   for (const message of errors) context.unresolved.push({ reason: 'BackendNotFound', message });
   for (const warning of warnings) context.warnings.add(warning);
   if (errors.length > 0) return { action: failing };
-  const { cors, requestRedirect, urlRewrite, ...others } = merged(rule.filters);
-  const { maxAge = 5, ...corsLists } = cors ?? {};
-  const destination = ({ hostname, path }: NonNullable<typeof urlRewrite>): NonNullable<ProxyRoute['rewrite']> => ({
-    ...(hostname !== undefined && { host: hostname }),
-    ...(path && { path: pathRewrite(rule, path) }),
-  });
-  const { port, scheme, statusCode: status = 302 } = requestRedirect ?? {};
+  const filters = [...middlewares, ...ownFilters(rule)];
+  const { requestRedirect } = merged(rule.filters);
+  const { hostname: host, path, port, scheme, statusCode: status = 302 } = requestRedirect ?? {};
+  const destination = { ...(host !== undefined && { host }), ...(path && { path: pathRewrite(rule, path) }) };
   const targets = (rule.backendRefs ?? []).map((reference) => targetOf(context, reference));
   const isSticky = targets.some(
     ({ service }) =>
@@ -278,14 +276,22 @@ function stepsOf(context: RuleContext, rule: GatewayRouteRule): Omit<ProxyRoute,
     ...(filters.length > 0 && { filters }),
     ...(isSticky && { affinity: { type: 'clientAddress' } }),
     ...(context.route.metadata.annotations?.['berth.dev/keep-path'] === 'true' && { keepPath: true }),
-    ...(cors && { cors: { allowOrigins: [], ...corsLists, maxAgeSeconds: maxAge } }),
-    ...headerChanges(others),
-    ...(urlRewrite && { rewrite: destination(urlRewrite) }),
     action: requestRedirect
-      ? { type: 'redirect', status, ...(scheme && { scheme }), ...(port && { port }), ...destination(requestRedirect) }
+      ? { type: 'redirect', status, ...(scheme && { scheme }), ...(port && { port }), ...destination }
       : { type: 'forward', targets },
     ...timeoutOf(context.route, rule),
   };
+}
+
+function* ownFilters(rule: GatewayRouteRule): Iterable<RouteFilter> {
+  const { cors, requestHeaderModifier, requestRedirect, responseHeaderModifier, urlRewrite } = merged(rule.filters);
+  const { maxAge = 5, ...corsLists } = cors ?? {};
+  if (responseHeaderModifier) yield { ...responseHeaderModifier, type: 'responseHeaders' };
+  if (cors) yield { allowOrigins: [], ...corsLists, maxAgeSeconds: maxAge, type: 'cors' };
+  if (requestRedirect) return;
+  if (requestHeaderModifier) yield { ...requestHeaderModifier, type: 'requestHeaders' };
+  if (urlRewrite?.hostname) yield { type: 'requestHeaders', set: [{ name: 'host', value: urlRewrite.hostname }] };
+  if (urlRewrite?.path) yield { type: 'rewritePath', path: pathRewrite(rule, urlRewrite.path) };
 }
 
 type Filters = Omit<GatewayRouteFilter, 'type'>;

@@ -1,6 +1,7 @@
 import {
   type CorsPolicy,
   checkDnsSubdomain,
+  type HeaderValue,
   type HostPattern,
   type ProxyRoute,
   type RouteAction,
@@ -19,9 +20,15 @@ type Annotations = Readonly<Record<string, string>>;
 /** What the ingress-nginx annotations of an Ingress ask for. */
 export interface IngressOptions {
   /** Applies to every route of the Ingress. */
-  readonly route: Omit<ProxyRoute, 'kind' | 'source' | 'action' | 'auth' | 'filters'>;
+  readonly route: Pick<ProxyRoute, 'affinity' | 'keepPath' | 'timeoutMs'>;
   /** They run before access control. */
   readonly filters: readonly RouteFilter[];
+  readonly sources: RouteFilter | undefined;
+  readonly bodyBytesMax: number | undefined;
+  readonly cors: CorsPolicy | undefined;
+  /** An empty value removes the header. */
+  readonly requestHeaders: readonly HeaderValue[];
+  readonly upstreamHost: string | undefined;
   readonly auth: ForwardAuthOptions | undefined;
   readonly basicAuth: BasicAuthOptions | undefined;
   /** The ConfigMap with response headers. */
@@ -55,7 +62,7 @@ export interface IngressOptions {
 export function ingressOptions(annotations: Annotations = {}): IngressOptions {
   const read = new AnnotationReader(annotations);
   const [server, location] = [snippetOf(read, 'server-snippet'), snippetOf(read, 'configuration-snippet')];
-  const { sources, ...access } = accessOf(read, location);
+  const access = accessOf(read, location);
   const connection = connectionOf(read);
   const [temporal, permanent] = [
     redirectOf(read, 'temporal-redirect', 302),
@@ -63,19 +70,13 @@ export function ingressOptions(annotations: Annotations = {}): IngressOptions {
   ];
   const redirect = temporal ?? permanent;
   const responses = [...server.responses, ...location.responses];
-  const isRestricted =
-    (access.auth ?? access.basicAuth ?? sources.allowSources ?? sources.denySources ?? responses[0]) !== undefined;
+  const isRestricted = (access.auth ?? access.basicAuth ?? access.sources ?? responses[0]) !== undefined;
   const options = {
     ...access,
     ...connection,
     ...pathOptions(read),
-    route: {
-      // A gRPC stream may be silent for any time.
-      ...(connection.backendProtocol?.startsWith('GRPC') && { timeoutMs: 0 }),
-      ...sources,
-      ...routeOptions(read, location),
-      ...(keepsPath(annotations) && { keepPath: true }),
-    },
+    ...routeOptions(read, annotations, connection.backendProtocol),
+    requestHeaders: location.requestHeaders,
     filters: [
       ...headerFilters(annotations, server, location),
       ...responses,
@@ -105,20 +106,21 @@ export function ingressOptions(annotations: Annotations = {}): IngressOptions {
 function accessOf(read: AnnotationReader, snippet: Snippet) {
   const earlierName = read.ranges('whitelist-source-range');
   const allowed = read.ranges('allowlist-source-range') ?? earlierName;
-  const denySources = read.ranges('denylist-source-range');
+  const deny = read.ranges('denylist-source-range');
   const [auth, basicAuth] = [forwardAuthOf(read, snippet), basicAuthOf(read)];
   const isAny = read.optional(() => read.matching('satisfy', '"all" or "any"', /^(?:all|any)$/)) === 'any';
   const checks = [auth, basicAuth].filter((each) => each !== undefined).length;
-  const isAmbiguous = checks === 2 || (checks === 1 && denySources !== undefined);
+  const isAmbiguous = checks === 2 || (checks === 1 && deny !== undefined);
   if (isAny && isAmbiguous)
     read.warnings.push(
       `annotation ${nginxPrefix}satisfy is ignored, so a request must pass all checks; use one kind of authentication, and no denylist`,
     );
   const exempt = isAny && checks === 1 && !isAmbiguous && allowed && { exempt: allowed };
+  const allow = exempt ? undefined : allowed;
   return {
     auth: auth && { ...auth, ...exempt },
     basicAuth: basicAuth && { ...basicAuth, ...exempt },
-    sources: { ...(allowed && !exempt && { allowSources: allowed }), ...(denySources && { denySources }) },
+    sources: (allow ?? deny) && ({ type: 'sources', ...(allow && { allow }), ...(deny && { deny }) } as const),
   };
 }
 
@@ -184,30 +186,22 @@ function headerFilters(
 const timeoutSecondsMax = 2_000_000;
 const defaultTimeoutSeconds = 60;
 
-function routeOptions(read: AnnotationReader, snippet: Snippet): IngressOptions['route'] {
+function routeOptions(read: AnnotationReader, annotations: Annotations, protocol: string | undefined) {
   const bodyBytesMax = read.value('proxy-body-size', 'a size such as 8m', sizeBytes);
   // The proxy has one timeout for both directions.
   const [reading, sending = 0] = ['proxy-read-timeout', 'proxy-send-timeout'].map((name) => read.seconds(name));
   const seconds = sending > (reading ?? defaultTimeoutSeconds) ? sending : reading;
   const cors = corsOf(read);
   const affinity = read.optional(() => affinityOf(read));
-  const host = read.template('upstream-vhost', 'a host name', /^[\w.$-]+(?::\d+)?$/);
-  const headers = [
-    ...snippet.requestHeaders,
-    ...(host?.includes('$') ? [{ name: 'Host', value: host, hasVariables: true }] : []),
-  ];
-  const [set, remove] = [
-    headers.filter(({ value }) => value),
-    headers.flatMap(({ name, value }) => (value ? [] : name)),
-  ];
-  return {
-    ...(bodyBytesMax ? { bodyBytesMax } : {}),
-    ...(cors && { cors }),
-    ...(affinity && { affinity }),
-    ...(headers.length > 0 && { requestHeaders: { set, remove } }),
-    ...(host?.includes('$') === false && { rewrite: { host } }),
+  const upstreamHost = read.template('upstream-vhost', 'a host name', /^[\w.$-]+(?::\d+)?$/);
+  const route = {
+    // A gRPC stream may be silent for any time.
+    ...(protocol?.startsWith('GRPC') && { timeoutMs: 0 }),
     ...(seconds !== undefined && { timeoutMs: Math.min(seconds, timeoutSecondsMax) * 1_000 }),
+    ...(affinity && { affinity }),
+    ...(keepsPath(annotations) && { keepPath: true }),
   };
+  return { route, bodyBytesMax, cors, upstreamHost };
 }
 
 /** The defaults are those of ingress-nginx. */

@@ -31,7 +31,7 @@ import { type TraefikOptions, traefikOptions, traefikRouter } from '../traefik/t
 import { type IngressOptions, ingressOptions } from './ingress-annotations.ts';
 import { type IngressDraft, type RouteSteps, ruleHosts, unavailable } from './ingress-draft.ts';
 import { atEntrance } from './ingress-entrance.ts';
-import { type CommonSteps, checkPatterns, commonSteps } from './ingress-filters.ts';
+import { checkPatterns, type IngressFilters, ingressFilters } from './ingress-filters.ts';
 import { type IngressPath, ingressPaths, serverPaths } from './ingress-paths.ts';
 
 export const shareHostsAnnotation = 'berth.dev/share-hosts';
@@ -251,19 +251,19 @@ function addRoute({ entries, faults, ingress, meter }: Draft, name: string, step
 function addPaths(view: StepView, draft: Draft): void {
   const [guardError] = ruleHosts(draft.ingress).flatMap((host) => hostGuardError(view, draft.ingress, host) ?? []);
   if (guardError !== undefined) draft.errors.add(guardError);
-  const common = commonSteps(view, draft);
+  const filters = ingressFilters(view, draft);
   const paths = ingressPaths(view, draft);
-  for (const path of paths) addPath(draft, common, path);
+  for (const path of paths) addPath(draft, filters, path);
   if (Object.values(draft.entries).every((entry) => entry.kind === 'route' && entry.action === faulty)) {
     for (const fault of draft.faults) draft.errors.add(fault);
     draft.faults.clear();
   }
-  for (const path of serverPaths(view, draft, paths)) addPath(draft, common, path);
+  for (const path of serverPaths(view, draft, paths)) addPath(draft, filters, path);
 }
 
 function addPath(
   draft: Draft,
-  common: CommonSteps,
+  filters: IngressFilters,
   { host, match, pattern, rank, route, routeName }: IngressPath,
 ): void {
   const { conditions } = draft.traefik;
@@ -276,7 +276,7 @@ function addPath(
   else if (fault !== undefined) draft.faults.add(fault);
   const steps = (): RouteSteps => {
     checkPatterns(draft);
-    return route(common);
+    return route(filters);
   };
   // The proxy would leave out a faulty rule, and its requests would reach a shorter path.
   const rule =

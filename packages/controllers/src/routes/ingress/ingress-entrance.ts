@@ -1,5 +1,4 @@
 import { given, type ProxyRoute, type RouteFilter, tlsAcmeAnnotation } from '@berth/api';
-import { nginxPrefix } from '../annotations/annotation-row.ts';
 import { type CertificateRequest, orderObstacle } from '../certificates/certificate-requests.ts';
 import { defaultCovers, entranceEffects, frontendSettings, withEffects } from '../entrances/entrance-effects.ts';
 import { isWildcard } from '../inputs/host-patterns.ts';
@@ -46,9 +45,8 @@ export function atEntrance(view: StepView, meter: RouteMeter, compiled: Compiled
     if (fault !== undefined) faults.add(fault);
     entries[key] = route;
   };
-  for (const [key, entry] of Object.entries(compiled.entries)) {
-    if (entry.kind !== 'route') continue;
-    const route = withBodyLimit(entry, compiled);
+  for (const [key, route] of Object.entries(compiled.entries)) {
+    if (route.kind !== 'route') continue;
     if (key === compiled.redirect) {
       const redirect: ProxyRoute = httpsPort === 443 ? route : { ...route, action: { type: 'redirect', ...target } };
       add(key, withEffects(redirect, { errors, filters: sources }));
@@ -62,14 +60,6 @@ export function atEntrance(view: StepView, meter: RouteMeter, compiled: Compiled
   const parts = partsOf(view, compiled, entries);
   const warnings = [...compiled.warnings, ...effects.warnings];
   return { ...compiled, entries, parts, warnings, errors: [...compiled.errors, ...errors], faults: [...faults] };
-}
-
-/** The annotation replaces the limit of the Entrance, also with 0 or a larger size. */
-function withBodyLimit(route: ProxyRoute, { entrance, ingress, options }: CompiledIngress): ProxyRoute {
-  const bodyBytesMax = entrance.spec.maxRequestBodyBytes;
-  const hasOwn = ingress.metadata.annotations?.[`${nginxPrefix}proxy-body-size`] !== undefined;
-  if (!bodyBytesMax || hasOwn || options.isPassthrough || route.action.type !== 'forward') return route;
-  return { ...route, bodyBytesMax };
 }
 
 function partsOf(

@@ -1,4 +1,12 @@
-import { type ExternalAuth, type HeaderValue, type HostPattern, type RouteFilter, resources } from '@berth/api';
+import {
+  type ExternalAuth,
+  type HeaderValue,
+  type HostPattern,
+  type PathRewrite,
+  type RouteAction,
+  type RouteFilter,
+  resources,
+} from '@berth/api';
 import { parseUsers } from '@berth/proxy';
 import { headerName } from '../annotations/annotation-reader.ts';
 import { nginxPrefix } from '../annotations/annotation-row.ts';
@@ -9,23 +17,50 @@ import { namespaceOf } from '../inputs/route-inputs.ts';
 import type { StepView } from '../inputs/step-cache.ts';
 import { type BasicAuthOptions, signInUrlFor } from '../nginx/nginx-auth.ts';
 import { headerOf } from '../nginx/nginx-snippets.ts';
-import { type IngressDraft, type RouteSteps, ruleHosts } from './ingress-draft.ts';
+import { type IngressDraft, ruleHosts } from './ingress-draft.ts';
 
-export type CommonSteps = Omit<RouteSteps, 'action'>;
+export type IngressFilters = (host: HostPattern, action: RouteAction, rewrite?: PathRewrite) => Iterable<RouteFilter>;
 
 const charactersPerStep = 100;
 
-/** What all routes of an Ingress to its backends have in common, with the Secrets and ConfigMaps resolved. */
-export function commonSteps(view: StepView, draft: IngressDraft): CommonSteps {
-  const { auth, basicAuth, customHeaders, filters: own, route } = draft.options;
-  const filters = [...draft.traefik.filters, ...responseHeaders(view, draft, customHeaders), ...own];
-  const steps = { ...route, ...(auth && { auth: withHeaders(view, draft, auth) }) };
-  if (basicAuth === undefined) return { ...steps, ...(filters.length > 0 && { filters }) };
-  // Filters run before the other fields, but a denied client and a preflight request are not asked for a password.
-  const { allowSources: allow, denySources: deny, cors, ...later } = steps;
-  if (allow ?? deny) filters.push({ type: 'sources', ...(allow && { allow }), ...(deny && { deny }) });
-  if (cors) filters.push({ type: 'cors', ...cors });
-  return { ...later, filters: [...filters, ...passwordCheck(view, draft, basicAuth)] };
+/** Defines the order of the filters of an Ingress. Its Secrets and ConfigMaps are resolved once for all its routes. */
+export function ingressFilters(view: StepView, draft: IngressDraft): IngressFilters {
+  const { basicAuth, cors, customHeaders, filters, sources } = draft.options;
+  const first = [...draft.traefik.filters, ...responseHeaders(view, draft, customHeaders), ...filters];
+  const auth = draft.options.auth && withHeaders(view, draft, draft.options.auth);
+  const password = basicAuth && passwordCheck(view, draft, basicAuth);
+  return function* (host, action, rewrite) {
+    yield* first;
+    // A denied client and a preflight request are not asked to authenticate, and no body is read without the password.
+    if (sources) yield sources;
+    if (!password) yield* bodyLimit(draft, action);
+    if (cors) yield { type: 'cors', ...cors };
+    if (password) yield* [...password, ...bodyLimit(draft, action)];
+    if (auth) yield { type: 'forwardAuth', ...authOn(view, draft, auth, host) };
+    if (action.type === 'forward') yield* requestChanges(draft, rewrite);
+  };
+}
+
+/** The annotation replaces the limit of the Entrance, also with 0 or a larger size. */
+function bodyLimit({ entrance, options }: IngressDraft, action: RouteAction): readonly RouteFilter[] {
+  const hasBodies = action.type === 'forward' && !options.isPassthrough;
+  const bytesMax = options.bodyBytesMax ?? (hasBodies && entrance.spec.maxRequestBodyBytes);
+  return bytesMax ? [{ type: 'bodyLimit', bytesMax }] : [];
+}
+
+function* requestChanges({ options }: IngressDraft, path: PathRewrite | undefined): Iterable<RouteFilter> {
+  const { forwardedPrefix, requestHeaders, upstreamHost: host } = options;
+  const headers = [...requestHeaders];
+  if (host?.includes('$')) headers.push({ name: 'Host', value: host, hasVariables: true });
+  if (path && forwardedPrefix) headers.push({ name: 'X-Forwarded-Prefix', value: forwardedPrefix });
+  if (headers.length > 0) yield headerFilter('requestHeaders', headers);
+  if (host?.includes('$') === false) yield { type: 'requestHeaders', set: [{ name: 'host', value: host }] };
+  if (path) yield { type: 'rewritePath', path };
+}
+
+function headerFilter(type: 'requestHeaders' | 'responseHeaders', headers: readonly HeaderValue[]): RouteFilter {
+  const remove = headers.flatMap(({ name, value }) => (value ? [] : name));
+  return { type, set: headers.filter(({ value }) => value), remove };
 }
 
 /** The proxy compiles the expressions of snippets for each route that has them. */
@@ -68,14 +103,7 @@ function responseHeaders(view: StepView, draft: IngressDraft, reference: string 
   }
   const headers = Object.entries(data).map(([name, value]) => ({ name, value: value.trim() }));
   const invalid = headers.find(({ name, value }) => !headerName.test(name) || !/^[ -~]{0,4096}$/.test(value));
-  if (invalid === undefined)
-    return [
-      {
-        type: 'responseHeaders',
-        set: headers.filter(({ value }) => value),
-        remove: headers.flatMap(({ name, value }) => (value ? [] : name)),
-      },
-    ];
+  if (invalid === undefined) return [headerFilter('responseHeaders', headers)];
   draft.warnings.add(
     `the ConfigMap ${reference} is ignored; make ${invalid.name} a header with one line of ASCII text`,
   );
@@ -126,7 +154,7 @@ function passwordCheck(
 }
 
 /** Fills in `$host`, and checks that the namespace may use the server. */
-export function authOn(
+function authOn(
   view: StepView,
   { errors, ingress }: IngressDraft,
   auth: ExternalAuth,

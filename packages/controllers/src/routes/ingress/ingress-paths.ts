@@ -15,7 +15,7 @@ import { hostIs } from '../nginx/host-neighbours.ts';
 import { traefikMatch, traefikRank } from '../traefik/traefik-options.ts';
 import { forwardTo } from './ingress-backends.ts';
 import { className, type IngressDraft, type RouteSteps, ruleHosts, unavailable } from './ingress-draft.ts';
-import { authOn, type CommonSteps } from './ingress-filters.ts';
+import type { IngressFilters } from './ingress-filters.ts';
 
 /** One path of one host. */
 export interface IngressPath {
@@ -27,7 +27,7 @@ export interface IngressPath {
   readonly rank: number;
   /** Paths with the same name share a route, so that its source ranges and other lists are not repeated. */
   readonly routeName: string;
-  route(common: CommonSteps): RouteSteps;
+  route(filters: IngressFilters, rewrite?: PathRewrite): RouteSteps;
 }
 
 type Destination = Pick<IngressPath, 'host' | 'route' | 'routeName'>;
@@ -133,25 +133,14 @@ function ownPath(
   destination: Destination,
   { path, pathType }: HTTPIngressPath,
 ): IngressPath {
-  const { forwardedPrefix, rewriteTarget, usesRegex } = options;
+  const { rewriteTarget, usesRegex } = options;
   const value = path || '/';
   // As in ingress-nginx, a target that equals the path changes nothing.
   const target = rewriteTarget === value ? undefined : rewriteTarget;
   const rewriting = (name: string, rewrite: (target: string) => PathRewrite): Destination => ({
     host: destination.host,
     routeName: `${destination.routeName} ${name}`,
-    route(common) {
-      const route = destination.route(common);
-      if (target === undefined) return route;
-      const header = forwardedPrefix && { name: 'X-Forwarded-Prefix', value: forwardedPrefix };
-      return {
-        ...route,
-        ...(header && {
-          requestHeaders: { ...route.requestHeaders, set: [...(route.requestHeaders?.set ?? []), header] },
-        }),
-        rewrite: { ...route.rewrite, path: rewrite(target) },
-      };
-    },
+    route: (filters) => destination.route(filters, target === undefined ? undefined : rewrite(target)),
   });
   if (pathType === 'Exact') {
     const exact =
@@ -224,12 +213,8 @@ function destinationOf(
   backend: IngressBackend,
   path = '/',
 ): Destination {
-  const {
-    auth,
-    redirect,
-    route: { affinity },
-    usesRegex,
-  } = draft.options;
+  const { auth, redirect, route, usesRegex } = draft.options;
+  const { affinity } = route;
   const { name = '', port } = backend.service ?? {};
   // With one path for the cookie, the backends of a host would overwrite each other's cookie.
   const hasOwnCookie =
@@ -239,11 +224,10 @@ function destinationOf(
     routeName: [`${name}:${port?.name || port?.number}`, auth?.url.includes('$host') && host, hasOwnCookie && path]
       .filter(Boolean)
       .join(' '),
-    route: (common) => ({
-      ...(redirect === undefined ? forwardTo(view, draft, backend) : { action: redirect }),
-      ...common,
-      ...(common.auth && { auth: authOn(view, draft, common.auth, host) }),
-      ...(hasOwnCookie && { affinity: { ...affinity, path } }),
-    }),
+    route(filtersFor, rewrite) {
+      const steps = redirect === undefined ? forwardTo(view, draft, backend) : { action: redirect };
+      const filters = [...filtersFor(host, steps.action, rewrite)];
+      return { ...steps, ...route, filters, ...(hasOwnCookie && { affinity: { ...affinity, path } }) };
+    },
   };
 }

@@ -16,7 +16,6 @@ import {
   type ServicePortReference,
   servingProxyOf,
 } from '@berth/api';
-import { filtersOf } from '@berth/proxy';
 import type { View } from '../../controller.ts';
 import { certificateProblems } from '../certificates/certificate-problems.ts';
 import { coveringPatterns, ingressWildcardOf } from '../inputs/host-patterns.ts';
@@ -219,7 +218,7 @@ function redirectedPort({ trustedProxies = [] }: ProxyFrontend, route: ProxyRout
 }
 
 function protectionsOf({ allowSources }: ProxyFrontend, route: ProxyRoute): readonly RouteProtection[] {
-  const filters = filtersOf(route);
+  const filters = route.filters ?? [];
   const lists = [allowSources, ...filters.map((filter) => (filter.type === 'sources' ? filter.allow : undefined))];
   return [
     ...(filters.some(({ type }) => type === 'basicAuth' || type === 'forwardAuth')

@@ -1,3 +1,4 @@
+// Writes entries for agents before 0.2.0. Every node gets this form, because a downgraded agent serves it from disk.
 import type {
   ExternalAuth,
   HeaderChanges,
@@ -6,10 +7,7 @@ import type {
   ProxySectionEntry,
   RouteFilter,
 } from '@berth/api';
-import { filtersOf } from './route-filters.ts';
-
-/** An agent from before route filters ignores unknown fields. It serves the outer entry, and newer agents `current`. */
-type SentEntry = ProxySectionEntry & { readonly current?: ProxySectionEntry };
+import type { EarlierRoute, SentEntry } from './earlier-servers.ts';
 
 const sent = new WeakMap<ProxySectionEntry, SentEntry>();
 
@@ -24,12 +22,7 @@ export function sectionEntry(entry: ProxySectionEntry): ProxySectionEntry {
   return result;
 }
 
-/** Reverses `sectionEntry`. */
-export function currentEntry(entry: SentEntry): ProxySectionEntry {
-  return entry.current ?? entry;
-}
-
-/** Whether an agent from before route filters refuses to serve the entry. */
+/** Whether an agent before 0.2.0 refuses to serve the entry. */
 export function needsNewAgent(entry: ProxySectionEntry): boolean {
   return (entry.kind === 'route' || entry.kind === 'frontend') && earlierForm(entry) === undefined;
 }
@@ -48,10 +41,9 @@ function earlierForm(entry: ProxyRoute | ProxyFrontend): ProxySectionEntry | und
   }
   const { kind, source, action, timeoutMs, filters = [] } = entry;
   if (action.type === 'forward' && action.targets.some(({ external }) => external !== undefined)) return undefined;
-  const hasNewFields = hasVariables(entry.requestHeaders) || (entry.auth !== undefined && !isEarlierAuth(entry.auth));
-  if (filters.length === 0) return hasNewFields ? undefined : entry;
-  let route: ProxyRoute | undefined = { kind, source, action, ...(timeoutMs === undefined ? {} : { timeoutMs }) };
-  for (const filter of filtersOf(entry)) {
+  if (filters.length === 0) return entry;
+  let route: EarlierRoute | undefined = { kind, source, action, ...(timeoutMs === undefined ? {} : { timeoutMs }) };
+  for (const filter of filters) {
     if (route === undefined) break;
     if (filter.type === 'redirectScheme' && filter.isCertain === true) {
       const { status, scheme, port } = filter;
@@ -62,8 +54,8 @@ function earlierForm(entry: ProxyRoute | ProxyFrontend): ProxySectionEntry | und
   return route;
 }
 
-function withFilter(route: ProxyRoute, filter: RouteFilter): ProxyRoute | undefined {
-  const once = <Field extends keyof ProxyRoute>(field: Field, value: ProxyRoute[Field]) =>
+function withFilter(route: EarlierRoute, filter: RouteFilter): EarlierRoute | undefined {
+  const once = <Field extends keyof EarlierRoute>(field: Field, value: EarlierRoute[Field]) =>
     route[field] === undefined ? { ...route, [field]: value } : undefined;
   switch (filter.type) {
     case 'sources': {
@@ -104,7 +96,7 @@ function isEarlierAuth(auth: ExternalAuth): boolean {
   return dialect === 'nginx' && method === 'GET' && !hasNewHeaders && !hasNewVariable;
 }
 
-function hasVariables({ set = [], add = [] }: HeaderChanges = {}): boolean {
+function hasVariables({ set = [], add = [] }: HeaderChanges): boolean {
   return [...set, ...add].some((header) => header.hasVariables === true && header.value.includes('$'));
 }
 

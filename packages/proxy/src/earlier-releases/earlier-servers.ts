@@ -1,0 +1,37 @@
+// Reads the entries of servers up to 0.2.0, which the agents of those releases also left on disk.
+import type { CorsPolicy, ExternalAuth, HeaderChanges, PathRewrite, ProxyRoute, ProxySectionEntry } from '@berth/api';
+
+/** These steps apply after `filters`, in the order of the fields. Agents before 0.2.0 know no others. */
+export interface EarlierRoute extends ProxyRoute {
+  readonly responseHeaders?: HeaderChanges;
+  readonly allowSources?: readonly string[];
+  readonly denySources?: readonly string[];
+  readonly bodyBytesMax?: number;
+  readonly cors?: CorsPolicy;
+  readonly auth?: ExternalAuth;
+  readonly requestHeaders?: HeaderChanges;
+  readonly rewrite?: { readonly host?: string; readonly path?: PathRewrite };
+}
+
+/** An agent before 0.2.0 ignores unknown fields. It serves the outer entry, and newer agents `current`. */
+export type SentEntry = ProxySectionEntry & { readonly current?: ProxySectionEntry };
+
+/** The entry is not validated yet. An unknown shape must not throw here, or it would stop all other routes. */
+export function currentEntry(sent: SentEntry): ProxySectionEntry {
+  const entry = sent.current ?? sent;
+  if (entry.kind !== 'route') return entry;
+  const { allowSources, denySources, bodyBytesMax, cors, auth, ...changes }: EarlierRoute = entry;
+  const { responseHeaders, requestHeaders, rewrite, ...route } = changes;
+  const filters = [route.filters ?? []].flat();
+  if (responseHeaders !== undefined) filters.push({ ...responseHeaders, type: 'responseHeaders' });
+  if (allowSources !== undefined) filters.push({ type: 'sources', allow: allowSources });
+  if (denySources !== undefined) filters.push({ type: 'sources', deny: denySources });
+  if (bodyBytesMax !== undefined) filters.push({ type: 'bodyLimit', bytesMax: bodyBytesMax });
+  if (cors !== undefined) filters.push({ ...cors, type: 'cors' });
+  if (auth !== undefined) filters.push({ ...auth, type: 'forwardAuth' });
+  if (route.action?.type !== 'forward') return { ...route, filters };
+  if (requestHeaders !== undefined) filters.push({ ...requestHeaders, type: 'requestHeaders' });
+  if (rewrite?.host) filters.push({ type: 'requestHeaders', set: [{ name: 'host', value: rewrite.host }] });
+  if (rewrite?.path !== undefined) filters.push({ type: 'rewritePath', path: rewrite.path });
+  return { ...route, filters };
+}
