@@ -58,8 +58,8 @@ beforeAll(async () => {
   const servers = parts.use(await EmbeddedServers.open());
   directory = servers.directory;
   browser = parts.adopt(await openBrowser(), (opened) => opened.close());
-  nodes = new BackupNodes(join(directory, 'nodes'));
-  await (await servers.start('s1', [], { runOnNode: nodes.runOnNode })).ready();
+  nodes = parts.use(new BackupNodes(join(directory, 'nodes')));
+  await nodes.startServer(servers, 's1');
   admin = parts.use(servers.client('s1'));
   url = new URL(loadKubeconfig(join(directory, 's1', 'admin.kubeconfig')).server).origin;
   await eventually(() => admin.json({ path: '/apis/storage.k8s.io/v1/storageclasses/standard' }));

@@ -1,32 +1,42 @@
 import { execFile } from 'node:child_process';
-import { createHash } from 'node:crypto';
+import { createHash, generateKeyPairSync } from 'node:crypto';
 import { mkdir, readdir, readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import {
+  isNodeReady,
   localVolumeLocation,
+  type Node,
   type PersistentVolume,
   type PersistentVolumeClaim,
   patchForRestore,
   podClaims,
 } from '@berth/api';
-import type { ServerEnvironment } from '@berth/control-plane';
-import { eventually } from '@berth/testing';
+import type { Server, ServerEnvironment } from '@berth/control-plane';
+import { eventually, until } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { VolumeTasks } from '../../node-agent/src/backup/volume-tasks.ts';
+import { joinAt } from '../../node-agent/src/identity/join-cluster.ts';
+import type { KnownServer } from '../../node-agent/src/identity/node-identity.ts';
 import { PodDirectories } from '../../node-agent/src/volume/pod-directories.ts';
 import { type TestPod, testCaptures } from '../../node-agent/test/support/capture-fixture.ts';
 import type { ApiClient } from '../src/client/api-client.ts';
+import { createToken } from '../src/client/token.ts';
+import type { EmbeddedServers } from './embedded-servers.ts';
+import { TaskAgent } from './task-agent.ts';
 
 export const run: typeof execFile.__promisify__ = promisify(execFile);
 
 /** Nodes without an engine: the agent's backup code works on directories, and hooks run as local processes. */
-export class BackupNodes {
+export class BackupNodes implements AsyncDisposable {
   readonly running: TestPod[] = [];
   /** `NAMESPACE/CLAIM` by directory. */
   readonly #claims = new Map<string, string>();
   readonly #directory: string;
   readonly #tasks = new Map<string, VolumeTasks>();
+  readonly #agents = new Map<string, TaskAgent>();
+  #server: KnownServer = { name: '', apiAddress: '', gatewayAddress: '' };
+  #run: BackupNodes['runOnNode'] | undefined;
 
   constructor(directory: string) {
     this.#directory = directory;
@@ -35,13 +45,54 @@ export class BackupNodes {
   readonly runOnNode: NonNullable<ServerEnvironment['runOnNode']> = (node, task, signal, progress = () => undefined) =>
     this.#tasksOf(node).run(task, { signal, progress });
 
+  /** Starts a server, and reconnects the agents. Only probes and `berth backup verify` may bypass their sessions. */
+  async startServer(
+    servers: EmbeddedServers,
+    name: string,
+    runTask: BackupNodes['runOnNode'] = this.runOnNode,
+  ): Promise<Server> {
+    const server = await servers.start(name, [], {
+      runOnNode: (node, task, ...rest) =>
+        task.kind === 'probe' || task.kind === 'verify'
+          ? runTask(node, task, ...rest)
+          : Promise.reject(new Error(`the task ${task.kind} was not sent in the section`)),
+    });
+    await server.ready();
+    this.#run = runTask;
+    this.#server = { name, apiAddress: new URL(server.url).host, gatewayAddress: servers.gatewayAddress(name) };
+    for (const agent of this.#agents.values()) await agent.connect();
+    return server;
+  }
+
+  /** Joins the node and starts its agent, unless that runs. */
+  async agent(client: ApiClient, nodeName: string): Promise<TaskAgent> {
+    const known = this.#agents.get(nodeName);
+    if (known !== undefined) return known;
+    const { token } = await createToken(client, { role: 'agent' });
+    const key = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'pkcs8', format: 'pem' });
+    const identity = await joinAt(`https://${this.#server.apiAddress}`, { nodeName, token, privateKey: String(key) });
+    const agent = new TaskAgent(identity, this.#server, {
+      run: async (task, { progress, signal }) => await this.#run?.(nodeName, task, signal, progress),
+    });
+    this.#agents.set(nodeName, agent);
+    await agent.connect();
+    await until(async () => isNodeReady(await client.json<Node>({ path: `/api/v1/nodes/${nodeName}` })));
+    return agent;
+  }
+
+  async stopAgent(nodeName: string): Promise<void> {
+    await this.#agents.get(nodeName)?.[Symbol.asyncDispose]();
+    this.#agents.delete(nodeName);
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const nodeName of this.#agents.keys()) await this.stopAgent(nodeName);
+  }
+
   /** Creates a pod for the claim on the node, and returns the directory of the claim's volume. */
   async bind(client: ApiClient, node: string, namespace: string, claim: string): Promise<string> {
     const root = `/api/v1/namespaces/${namespace}`;
-    const labels = { 'kubernetes.io/hostname': node };
-    await client
-      .json({ method: 'POST', path: '/api/v1/nodes', body: { metadata: { name: node, labels } } })
-      .catch(() => undefined);
+    await this.agent(client, node);
     const spec = {
       containers: [{ name: 'c', image: 'i' }],
       volumes: [{ name: 'v', persistentVolumeClaim: { claimName: claim } }],

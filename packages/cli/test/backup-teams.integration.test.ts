@@ -18,8 +18,6 @@ import {
 import { eventually, until } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { joinCluster } from '../../control-plane/src/join/join-client.ts';
-import { ScriptedAgent } from '../../control-plane/test/gateway/scripted-agent.ts';
 import { create, list, storedPath } from '../src/backup/backups.ts';
 import { restoreCluster } from '../src/backup/cluster-restore.ts';
 import { restoreNamespace } from '../src/backup/namespace-restore.ts';
@@ -58,7 +56,7 @@ beforeAll(async () => {
     if (task.kind !== 'backup' || task.namespace !== 'busy') return result;
     return (result as object[]).map((copy) => ({ ...copy, isConsistent: false, inconsistency: 'files changed' }));
   };
-  await (await servers.start('s1', [], { runOnNode })).ready();
+  await nodes.startServer(servers, 's1', runOnNode);
   admin = servers.client('s1');
   await eventually(() => admin.json({ path: '/apis/storage.k8s.io/v1/storageclasses/standard' }));
   await post('/api/v1/namespaces', { metadata: { name: 'shop' } });
@@ -71,6 +69,7 @@ beforeAll(async () => {
 afterAll(async () => {
   slowHook.resolve();
   admin?.[Symbol.dispose]();
+  await nodes[Symbol.asyncDispose]();
   await servers[Symbol.asyncDispose]();
 });
 
@@ -206,16 +205,9 @@ test('a restore of one claim names the other claim of its former pod, and works 
   await expect(restore({ replace: true, yes: false })).rejects.toThrow('nothing was changed');
   expect(output()).toContain(`Warning: ${warning}`);
 
-  const { token } = await post<{ token: string }>('/berth/v1/tokens', { role: 'agent' });
-  const identity = await joinCluster({
-    url: loadKubeconfig(pathIn('s1/admin.kubeconfig')).server,
-    token,
-    name: 'new-node',
-  });
-  using agent = new ScriptedAgent(servers.gatewayAddress('s1'), 'new-node', identity);
-  agent.hello();
-  agent.keepAlive();
-  await expect.poll(async () => isNodeReady(await admin.json<Node>({ path: '/api/v1/nodes/new-node' }))).toBe(true);
+  await nodes.agent(admin, 'new-node');
+  await nodes.stopAgent('old-node');
+  await until(async () => !isNodeReady(await admin.json<Node>({ path: '/api/v1/nodes/old-node' })), 100);
   await post('/berth/v1/nodes/old-node/remove', {});
   expect(await restore({ replace: true }), output()).toBe(0);
   const { items } = await admin.json<{ items: Restore[] }>({ path: restoresPath('db') });

@@ -58,7 +58,7 @@ async function backupProblems(): Promise<readonly string[]> {
 }
 
 async function startServer(name: string): Promise<void> {
-  await (await servers.start(name, [], { runOnNode: nodes.runOnNode })).ready();
+  await nodes.startServer(servers, name);
   admin?.[Symbol.dispose]();
   admin = servers.client(name);
 }
@@ -92,6 +92,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   for (const client of [admin, team]) client?.[Symbol.dispose]();
+  await nodes[Symbol.asyncDispose]();
   await servers[Symbol.asyncDispose]();
 });
 
@@ -192,7 +193,7 @@ test('a source that was issued for another namespace does not fill a claim', asy
   expect(await rowsIn(shopData)).toBe('shop flushed');
 });
 
-test('a backup that loses its leader runs its post hook and is repeated; retention removes only older ones of its schedule', async () => {
+test('a backup that loses its leader continues, and runs its hooks once; retention removes only older ones of its schedule', async () => {
   await schedule(team, terminal, 'nightly', { ...shop, cron: '0 3 29 2 *', keepLast: 1 });
   const root = '/apis/berth.dev/v1/namespaces/shop';
   const finished = async (name: string): Promise<Backup['status']> => {
@@ -218,12 +219,11 @@ test('a backup that loses its leader runs its post hook and is repeated; retenti
   nodes.running.push({ pod: pod as unknown as Pod, containers: new Map([['db', 'c1']]) });
   await post(`${root}/backups`, { metadata: { name: 'first' }, spec: { schedule: 'nightly' } });
   await until(() => existsSync(log));
-  const stopping = servers.stop('s1');
-  await writeFile(`${log}.go`, '');
-  await stopping;
+  await servers.stop('s1');
   await startServer('s1');
+  await writeFile(`${log}.go`, '');
   expect(await finished('first')).toMatchObject({ phase: 'Completed', attempts: 1 });
-  expect(await readFile(log, 'utf8')).toBe('pre\npost\npre\npost\n');
+  expect(await readFile(log, 'utf8')).toBe('pre\npost\n');
   nodes.running.pop();
 
   await admin.json({
@@ -298,6 +298,7 @@ test('a new namespace with an old name sees no backup of its predecessor', async
 
 test('the whole cluster is restored under another name, and its claims are filled on a new node', async () => {
   await servers.stop('s1');
+  await nodes.stopAgent('old-node');
   await rename(pathIn('target'), pathIn('moved-target'));
   await restoreCluster(terminal, realWorld, 'latest', {
     from: pathIn('moved-target'),

@@ -1,4 +1,4 @@
-import { generateKeyPairSync, randomUUID } from 'node:crypto';
+import { randomUUID } from 'node:crypto';
 import { existsSync } from 'node:fs';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
@@ -19,7 +19,6 @@ import { OpenedTarget } from '@berth/control-plane';
 import { eventually, until } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { joinAt } from '../../node-agent/src/identity/join-cluster.ts';
 import { withResticTasks } from '../../node-agent/src/node-restic-tasks.ts';
 import { PodDirectories } from '../../node-agent/src/volume/pod-directories.ts';
 import { ApiClient } from '../src/client/api-client.ts';
@@ -61,9 +60,7 @@ beforeAll(async () => {
     await duringStaging.get(task.snapshot)?.();
     return await stage(task.directory, task.id, task.snapshot);
   };
-  const server = await servers.start('s1', [], { runOnNode });
-  await server.ready();
-  serverUrl = server.url;
+  serverUrl = (await nodes.startServer(servers, 's1', runOnNode)).url;
   admin = servers.client('s1');
   await eventually(() => admin.json({ path: '/apis/storage.k8s.io/v1/storageclasses/standard' }));
   const secret = { metadata: { name: 'target' }, stringData: { password: access.password } };
@@ -74,6 +71,7 @@ beforeAll(async () => {
 
 afterAll(async () => {
   admin?.[Symbol.dispose]();
+  await nodes[Symbol.asyncDispose]();
   await servers[Symbol.asyncDispose]();
 });
 
@@ -150,13 +148,7 @@ describe('a claim with the annotation berth.dev/restore-from', () => {
 
 /** Joins a node. The function runs a task of its section, and returns what the agent would pass to restic. */
 async function agentOf(nodeName: string): Promise<(assigned: AssignedTask) => Promise<unknown>> {
-  const { token } = await admin.json<{ token: string }>({
-    method: 'POST',
-    path: '/berth/v1/tokens',
-    body: { role: 'agent' },
-  });
-  const key = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'pkcs8', format: 'pem' });
-  const identity = await joinAt(serverUrl, { nodeName, token, privateKey: String(key) });
+  const { identity } = await nodes.agent(admin, nodeName);
   const known = [{ name: 's1', apiAddress: new URL(serverUrl).host, gatewayAddress: '' }];
   const { run } = withResticTasks(
     { identity: () => identity, servers: () => known, volumeTasks: { run: async (task) => task } },

@@ -54,7 +54,7 @@ export async function startServer(options: ServerOptions, environment: ServerEnv
     state,
     environment.runOnNode ?? nodeTasks(nodes.openStream, context.world.timers),
   );
-  starting.use(startNodeTasks(state, nodes, backups, environment));
+  starting.use(startNodeTasks(state, nodes, backups));
   const upgrades = await openUpgrades(context, state, nodes);
   const api = await openApi(context, state, nodes, { backups, upgrades }, starting);
   await api.listen(options.listen.host, options.listen.port);

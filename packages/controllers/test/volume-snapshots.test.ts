@@ -98,10 +98,8 @@ test('a claim is bound only when it is filled, and its snapshot is removed only 
   expect(cluster.all(contents)).toEqual([]);
 });
 
-test.each([
-  ['files changed', 'node n1: files changed'],
-  ['unexpected case: {"kind":"clone"}', 'runs an earlier release'],
-])('the failure "%s" is reported and not repeated', (error, text) => {
+test('a failure is reported and not repeated', () => {
+  const [error, text] = ['files changed', 'node n1: files changed'];
   snapshot();
   copy(fromClaim);
   finish({ state: 'failed', error });

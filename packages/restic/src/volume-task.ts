@@ -1,3 +1,4 @@
+import type { ResticTask } from '@berth/api';
 import type { StoredCopy } from './repository.ts';
 import type { RepositoryAccess } from './restic-process.ts';
 
@@ -10,38 +11,10 @@ export const volumeTaskRequest = { method: 'REPORT', path: '/backup' } as const;
 /** An agent sends an event at least this often. */
 export const heartbeatMs = 1_000;
 
-interface SavedDirectory {
-  readonly repository: RepositoryAccess;
-  readonly snapshot: string;
-  /** The name of the directory in the snapshot. */
-  readonly saved: string;
-  readonly bytes: number;
-}
-
+/** A task with its credentials. The result of `probe` is the ID of the repository as the node sees it. */
 export type VolumeTask =
-  /** Copies the volumes between the hooks of the pods that use them. The result is a list of `CopiedVolume`. */
-  | {
-      readonly kind: 'backup';
-      readonly repository: RepositoryAccess;
-      readonly namespace: string;
-      readonly tags: readonly string[];
-      readonly volumes: readonly { readonly claim: string; readonly directory: string }[];
-    }
-  /** The result is the ID of the repository as the node sees it. */
-  | { readonly kind: 'probe'; readonly repository: RepositoryAccess }
-  /** Restores into a temporary directory, compares the files with the snapshot, and removes them. */
-  | ({ readonly kind: 'verify' } & SavedDirectory)
-  /** Restores beside the volume's directory, which stays as it is. */
-  | ({ readonly kind: 'stage'; readonly directory: string; readonly id: string } & SavedDirectory)
-  /** Replaces the volume's directory with the staged one. Fails while a pod runs with the claim. */
-  | {
-      readonly kind: 'commit';
-      readonly directory: string;
-      readonly id: string;
-      readonly namespace: string;
-      readonly claim: string;
-    }
-  | { readonly kind: 'discard'; readonly directory: string };
+  | ResticTask<RepositoryAccess>
+  | { readonly kind: 'probe'; readonly repository: RepositoryAccess };
 
 export interface CopiedVolume extends StoredCopy {
   readonly claim: string;

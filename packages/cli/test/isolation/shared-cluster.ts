@@ -40,7 +40,7 @@ export class SharedCluster implements AsyncDisposable {
 
   private constructor(servers: EmbeddedServers) {
     this.#servers = this.#parts.use(servers);
-    this.volumes = new BackupNodes(join(servers.directory, 'nodes'));
+    this.volumes = this.#parts.use(new BackupNodes(join(servers.directory, 'nodes')));
   }
 
   static async open({
@@ -140,8 +140,7 @@ export class SharedCluster implements AsyncDisposable {
   }
 
   async #start(): Promise<void> {
-    const server = await this.#servers.start('s1', [], { runOnNode: this.volumes.runOnNode });
-    await server.ready();
+    const server = await this.volumes.startServer(this.#servers, 's1');
     this.admin = this.#parts.use(this.#servers.client('s1'));
     const { token } = await createToken(this.admin, { role: 'agent' });
     this.#identity ??= await joinCluster({ url: server.url, token, name: 'n1' });

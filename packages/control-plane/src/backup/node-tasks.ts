@@ -6,7 +6,7 @@ import type { OpenStream } from '../http/stream-port.ts';
 import { exchange } from '../streams/proxy/proxy-exchange.ts';
 import { connectToTarget } from '../streams/proxy/target-connection.ts';
 
-/** Runs a task on a node and resolves with its result. Aborting the signal stops the task there. */
+/** Runs a task that ends with its request, such as a probe, on a node. Aborting the signal stops the task there. */
 export type RunOnNode = (
   nodeName: string,
   task: VolumeTask,

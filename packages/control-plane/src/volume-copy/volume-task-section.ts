@@ -1,5 +1,6 @@
 import {
   type ApiObject,
+  type AssignedTask,
   isResticTask,
   type NodeTask,
   nodeTasksSection,
@@ -19,15 +20,18 @@ import type { Store } from '@berth/store';
 import { onSharedTick, type World } from '@berth/world';
 import type { Logger } from 'pino';
 import { resticTaskSources } from '../backup/restic-task-sources.ts';
+import type { DirectTasks } from '../earlier-releases/direct-tasks.ts';
 import { groups } from '../pki/identity.ts';
 import type { NodeReports } from '../sections/node-reports.ts';
 import type { OpenSectionProvider } from '../sections/section-provider.ts';
-import { DirectTasks, type DirectTasksOptions } from './direct-tasks.ts';
 
 /** Reports that could not be written, or that arrived before this server became the leader, wait at most this long. */
 const retryMs = 1_000;
 /** A burst of changes is handled once. */
 const coalesceMs = 20;
+/** A restic task fails if its node has no report of it for this long. The controllers of other tasks watch the node. */
+const unreportedMsMax = 20_000;
+const unreported: TaskReport = { state: 'failed', error: 'its agent cannot be reached, or does not report the task' };
 const noTasks: ReadonlyMap<string, NodeTask> = new Map();
 
 const copySource: TaskSource<PersistentVolume> = {
@@ -71,19 +75,26 @@ export interface VolumeTaskWriterOptions {
   readonly cache: Pick<ObjectCache, 'of' | 'onChange'>;
   readonly registry: Pick<Registry, 'kinds' | 'modify'>;
   readonly store: Pick<Store, 'onLeadership'>;
-  readonly direct: DirectTasksOptions;
+  readonly earlier?: DirectTasks;
   readonly world: World;
   readonly log: Logger;
 }
 
 /** While this server is the leader, records the nodes' reports in the objects that their tasks come from. */
 export function recordVolumeTasks(options: VolumeTaskWriterOptions, reports: NodeReports): Disposable {
-  const { cache, store, world } = options;
+  const { cache, earlier, store, world } = options;
   const stack = new DisposableStack();
-  const direct = stack.use(new DirectTasks(options.direct, world.clock, () => recordAll()));
+  const unreportedSinceMs = new Map<string, number>();
   const write = reportWriter(options);
   let isLeader = false;
   let pending: Disposable | undefined;
+  const stateOf = (assigned: AssignedTask, reported: TaskReport | undefined): TaskReport | undefined => {
+    const nowMs = world.clock.monotonicMs();
+    const sinceMs = unreportedSinceMs.get(assigned.id) ?? nowMs;
+    unreportedSinceMs.set(assigned.id, reported === undefined ? sinceMs : nowMs);
+    const isLate = isResticTask(assigned.task) && nowMs - sinceMs >= unreportedMsMax;
+    return earlier?.follow(assigned, reported, nowMs - sinceMs) ?? reported ?? (isLate ? unreported : undefined);
+  };
   const recordAll = (only?: string): void => {
     const ids = new Set<string>();
     for (const source of isLeader ? sources : [])
@@ -91,22 +102,23 @@ export function recordVolumeTasks(options: VolumeTaskWriterOptions, reports: Nod
         for (const [nodeName, tasks] of Map.groupBy(source.tasks(object), (each) => each.nodeName)) {
           for (const { id } of tasks) ids.add(id);
           if (only !== undefined && only !== nodeName) continue;
-          const message = reports.get(nodeTasksSection, nodeName);
-          const reported = message && taskReportsOf(message.report);
+          const reported = taskReportsOf(reports.get(nodeTasksSection, nodeName)?.report);
           const states = tasks.flatMap((each) => {
-            const report = isResticTask(each.task) ? direct.follow(each, reported) : reported?.get(each.id);
+            const report = stateOf(each, reported.get(each.id));
             return report === undefined ? [] : [[each.id, report] as const];
           });
           write(source, object, nodeName, new Map(states));
         }
-    direct.keepOnly(ids);
+    for (const id of unreportedSinceMs.keys()) if (!ids.has(id)) unreportedSinceMs.delete(id);
+    earlier?.keepOnly(ids);
   };
   stack.use(
     store.onLeadership(({ kind }) => {
       isLeader = kind === 'leader';
-      if (!isLeader) direct.keepOnly(new Set());
+      if (!isLeader) recordAll();
     }),
   );
+  stack.defer(() => earlier?.keepOnly(new Set()));
   stack.defer(() => pending?.[Symbol.dispose]());
   stack.use(
     cache.onChange(({ resource }) => {

@@ -39,11 +39,7 @@ function withReport(
     const isTime = typeof result === 'number' && result > 0 && result <= nowMs;
     return { ...record, outcome: { state: 'done', takenAtMs: isTime ? Math.floor(result) : nowMs } };
   }
-  // This is how an earlier release fails a task that it does not know.
-  const error = report.error.startsWith('unexpected case')
-    ? 'its agent runs an earlier release, which has no snapshots and clones: upgrade it'
-    : report.error;
-  return failedRecord(record, `node ${record.nodeName}: ${error}`, nowMs);
+  return failedRecord(record, `node ${record.nodeName}: ${report.error}`, nowMs);
 }
 
 /** Also withdraws the task. */

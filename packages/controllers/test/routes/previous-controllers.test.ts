@@ -2,6 +2,21 @@ import { expect, test } from 'vitest';
 import { routeFindings } from '../../src/routes/status/route-findings.ts';
 import { AnnotatedSite, nginx } from './annotated-site.ts';
 
+test('access checks have one order, and precede the changes of the request', () => {
+  const annotations = nginx({
+    'rewrite-target': '/new',
+    'upstream-vhost': 'in.test',
+    'auth-url': 'https://guard.test/',
+    'auth-type': 'basic',
+    'auth-secret': 'users',
+    'proxy-body-size': '1m',
+    'enable-cors': 'true',
+    'denylist-source-range': '10.0.0.1',
+  });
+  const route = new AnnotatedSite().addIngress('web', '/', annotations).routeFor('http://shop.test/');
+  expect(route?.filters?.map(({ type }) => type).join(' ')).toBe('sources cors basicAuth bodyLimit forwardAuth requestHeaders rewritePath');
+});
+
 test('the body limit of an Entrance applies unless the Ingress has its own', () => {
   const site = new AnnotatedSite()
     .addIngress('web', '/')

@@ -11,24 +11,28 @@ export interface RepositoryName {
   readonly namespace: string;
 }
 
-interface SavedDirectory {
-  readonly repository: RepositoryName;
+interface SavedDirectory<Repository> {
+  readonly repository: Repository;
   readonly snapshot: string;
+  /** The name of the directory in the snapshot. */
   readonly saved: string;
   readonly bytes: number;
 }
 
-/** The tasks that `@berth/restic` describes, without credentials. */
-export type ResticTask =
+export type ResticTask<Repository = RepositoryName> =
+  /** Copies the volumes between the hooks of the pods that use them. The result is a list of `CopiedVolume`. */
   | {
       readonly kind: 'backup';
-      readonly repository: RepositoryName;
+      readonly repository: Repository;
       readonly namespace: string;
       readonly tags: readonly string[];
       readonly volumes: readonly { readonly claim: string; readonly directory: string }[];
     }
-  | ({ readonly kind: 'verify' } & SavedDirectory)
-  | ({ readonly kind: 'stage'; readonly directory: string; readonly id: string } & SavedDirectory)
+  /** Restores into a temporary directory, compares the files with the snapshot, and removes them. */
+  | ({ readonly kind: 'verify' } & SavedDirectory<Repository>)
+  /** Restores beside the volume's directory, which stays as it is. */
+  | ({ readonly kind: 'stage'; readonly directory: string; readonly id: string } & SavedDirectory<Repository>)
+  /** Replaces the volume's directory with the staged one. Fails while a pod runs with the claim. */
   | {
       readonly kind: 'commit';
       readonly directory: string;
@@ -49,7 +53,7 @@ export const nodeTasksSection: Section<NodeTask, Readonly<Record<string, TaskRep
   name: volumeTasksSection.name,
 };
 
-/** An agent that runs the restic tasks of its section always reports this ID as done. Older agents fail those tasks. */
+/** Agents report this ID as done for servers of 0.2.0, which would otherwise send each restic task a second time. */
 export const resticSupportId = 'supports-restic';
 
 /** Followed by the ID of a restic task. It returns the task with its credentials, to the node that it is assigned to. */

@@ -1,4 +1,4 @@
-import type { Backup, ResticTask } from '@berth/api';
+import type { Backup } from '@berth/api';
 import {
   type BackupContext,
   type Core,
@@ -37,15 +37,7 @@ export function startServerTasks(
 ): void {
   const { dependencies } = contextOf(core);
   volumes.servers.set(process.host.name, { process, core });
-  const direct: Parameters<typeof recordVolumeTasks>[0]['direct'] = {
-    isOnlyTransport: false,
-    async run({ id, nodeName, task }, signal) {
-      await checkTask(core, nodeName, id);
-      signal.throwIfAborted();
-      return await volumes.callAgent(process, nodeName, ({ restic }) => restic.run(task as ResticTask, signal));
-    },
-  };
-  recordVolumeTasks({ ...core, direct }, reports);
+  recordVolumeTasks(core, reports);
   whileLeader(
     core.store,
     (fence) =>

@@ -1,4 +1,4 @@
-import { isResticTask, type NodeTask, nodeTasksSection, resticSupportId } from '@berth/api';
+import { isResticTask, type NodeTask, nodeTasksSection } from '@berth/api';
 import { agentParts } from '@berth/node-agent';
 import type { SimProcess } from '../machine/host.ts';
 import { type ModelCapture, modelWatchdog, takeCapture } from './model-captures.ts';
@@ -87,7 +87,7 @@ export class VolumeAgent {
         if (isResticTask(task)) return task.kind === 'stage' ? task.kind : JSON.stringify(task);
         return task.kind === 'check' || task.kind === 'release' ? `${task.kind}/${task.directory}` : task.directory;
       },
-      report: (reports) => sections.report(nodeTasksSection, { ...reports, [resticSupportId]: { state: 'done' } }),
+      report: (reports) => sections.report(nodeTasksSection, reports),
       timers,
     });
     timers.every(agentParts.fenceTickMs, () => this.#fence.tick());
