@@ -14,7 +14,7 @@ function open({ agent = current, server = current } = {}) {
   const world = new VirtualWorld({ seed: 1 });
   const volumes = [{ namespace: 'shop', claim: 'data', claimUid: 'c', node: 'a', state: 'Copying' }];
   const status = { phase: 'Running', step: 'Copying', volumes };
-  const backups = [{ metadata: { name: 'b', uid: 'b' }, spec: { target: 't' }, status } as unknown as Backup];
+  const backups = [{ metadata: { name: 'b', uid: 'b' }, spec: { scope: 'Cluster' }, status } as unknown as Backup];
   const id = backups.flatMap(backupTaskSource.tasks)[0]?.id ?? '';
   const cache = {
     of: (resource: unknown) => ({

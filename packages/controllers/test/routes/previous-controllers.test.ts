@@ -14,7 +14,9 @@ test('access checks have one order, and precede the changes of the request', () 
     'denylist-source-range': '10.0.0.1',
   });
   const route = new AnnotatedSite().addIngress('web', '/', annotations).routeFor('http://shop.test/');
-  expect(route?.filters?.map(({ type }) => type).join(' ')).toBe('sources cors basicAuth bodyLimit forwardAuth requestHeaders rewritePath');
+  expect(route?.filters?.map(({ type }) => type).join(' ')).toBe(
+    'sources cors basicAuth bodyLimit forwardAuth requestHeaders rewritePath',
+  );
 });
 
 test('the body limit of an Entrance applies unless the Ingress has its own', () => {
