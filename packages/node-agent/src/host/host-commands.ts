@@ -1,4 +1,5 @@
 import { type ChildProcess, spawn } from 'node:child_process';
+import { lstatSync } from 'node:fs';
 import { access, constants, readFile, readlink } from 'node:fs/promises';
 import { join } from 'node:path';
 import { normalPriority, ProcessError, runProcess } from '@berth/world';
@@ -18,6 +19,7 @@ const timeoutMs = 30_000;
 /** The sbin directories are not on every user's PATH. */
 const searchPath = [process.env['PATH'] ?? '/usr/bin:/bin', '/usr/sbin', '/sbin'].join(':');
 const environment = { ...process.env, PATH: searchPath, LC_ALL: 'C' };
+const hostDirectories = ['/usr/local/sbin', '/usr/local/bin', '/usr/sbin', '/usr/bin', '/sbin', '/bin'];
 
 /**
  * Runs host commands such as ip, nft and mount. An agent in a container shares the host's network but not its mount
@@ -74,16 +76,30 @@ export class HostCommands {
   /** Resolves with the program's standard output. */
   async run(program: string, args: readonly string[], input?: string): Promise<string> {
     try {
-      return await runProcess(program, args, { env: environment, input, timeoutMs });
+      const [first, ...rest] = this.#commandFor(program);
+      return await runProcess(first, [...rest, ...args], { env: environment, input, timeoutMs });
     } catch (error) {
       if (!(error instanceof ProcessError)) throw error;
       throw new CommandError([program, ...args.slice(0, 4)].join(' '), error.exitCode, error.detail);
     }
   }
 
+  /**
+   * An agent in a container prefers the host's nft, because an older nft crashes on sets that a newer one has written.
+   * It looks on every call, since the host may install nft later. File arguments must start with `filePrefix`.
+   */
+  #commandFor(program: string): readonly [string, ...string[]] {
+    if (program !== 'nft' || this.#machinePid === undefined) return [program];
+    // An absolute link would be resolved in the container, so none is followed.
+    const entry = (path: string) => lstatSync(`${this.filePrefix}${path}`, { throwIfNoEntry: false });
+    const directory = hostDirectories.find((each) => entry(each)?.isDirectory() && entry(join(each, program)));
+    if (directory === undefined) return [program];
+    return ['nsenter', '--target', String(this.#machinePid), '--mount', '--', join(directory, program)];
+  }
+
   /** Starts a program that prints until it is killed. The kernel kills it when this process ends, even by SIGKILL. */
   startMonitor(program: string, args: readonly string[]): ChildProcess {
-    const command = ['--pdeathsig', 'KILL', '--', program, ...args];
+    const command = ['--pdeathsig', 'KILL', '--', ...this.#commandFor(program), ...args];
     return spawn('setpriv', command, { env: environment, stdio: ['ignore', 'pipe', 'pipe'] });
   }
 
