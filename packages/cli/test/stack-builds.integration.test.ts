@@ -121,6 +121,19 @@ test('an image is sent to the nodes that lack it, cordoned or not, and nodes tha
   expect(err).toEqual([expect.stringContaining('no images were sent to away')]);
 });
 
+test('nodes that share an engine get an image once', async () => {
+  const nodes = ['a', 'b', 'c'].map((node) => nodeOf(node));
+  const loaded: string[] = [];
+  const target: NodeImages = {
+    nodes: async () => nodes,
+    list: async () => loaded.map((name) => ({ name, id: 'sha256:first', sizeBytes: 7 })),
+    load: (_node, name, archive) => buffer(archive).then(() => void loaded.push(name)),
+  };
+  await sendImages({ terminal, world: realWorld }, target, [outgoingImage('web:1', await localImage('web:1'))], nodes);
+  expect(loaded).toEqual(['web:1']);
+  expect(terminal.take().err).toEqual([]);
+});
+
 test('an image is not sent to nodes of another architecture, and is refused if no node can run it', async () => {
   expect(await sent('web:1', [nodeOf('pi', 'arm64'), nodeOf('pc')])).toEqual(['pc archive']);
   expect(terminal.take().err).toEqual(['Warning: web:1 is for amd64, so it is not sent to pi (arm64)']);

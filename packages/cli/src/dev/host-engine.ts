@@ -2,6 +2,8 @@ import { createHash } from 'node:crypto';
 import { existsSync, readFileSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { join } from 'node:path';
+import type { BuiltImage } from '@berth/node-agent';
+import { realWorld } from '@berth/world';
 import Docker from 'dockerode';
 
 type Environment = Readonly<Record<string, string | undefined>>;
@@ -65,8 +67,15 @@ export async function killOneContainer(socketPath: string, containerId: string):
   await new Docker({ socketPath }).getContainer(containerId).kill().catch(unlessSettled);
 }
 
+/** Builds the image if the engine lacks it. Only then is the agent's code loaded, which would slow down every command. */
+export async function ensureImage(socketPath: string, image: BuiltImage): Promise<void> {
+  if (await new Docker({ socketPath }).getImage(image.reference).inspect().catch(unlessSettled)) return;
+  const { DockerEngine, ensureBuiltImage } = await import('@berth/node-agent');
+  await ensureBuiltImage(new DockerEngine({ socketPath, world: realWorld }), image);
+}
+
 /** The label on every image that Berth builds. Its value is the purpose: `sandbox`, `demo` or `elevation`. */
-export const imageLabel = 'berth.dev/image';
+const imageLabel = 'berth.dev/image';
 
 /**
  * Removes a local cluster's images by label and by name. An image whose tag moved to a later import has only the label.

@@ -51,14 +51,17 @@ export async function sendImages(
       `Warning: ${image.name} is for ${image.architecture}, so it is not sent to ${withArchitectures(others)}`,
     );
   }
-  await inParallel(ready, transfersAtOnce, async ({ architecture, name: node }) => {
+  const sendTo = async ({ architecture, name: node }: ImageNode): Promise<void> => {
     const present = await target.list(node);
     for (const image of images) {
       if (!runsOn(image.architecture, architecture) || present?.some((listed) => isSame(listed, image)) === true)
         continue;
       await steps.run(`${image.name} to ${node}`, (progress) => send(target, node, image, progress));
     }
-  });
+  };
+  // The nodes of a local cluster share an engine, which can reject concurrent loads of one name. They all have the
+  // images once the first node has them.
+  for (const group of [ready.slice(0, 1), ready.slice(1)]) await inParallel(group, transfersAtOnce, sendTo);
   if (away.length > 0) {
     const names = away.map(({ name }) => name).join(', ');
     terminal.error(`Warning: no images were sent to ${names} (not ready); run this command again when that changes`);

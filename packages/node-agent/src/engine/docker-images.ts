@@ -8,6 +8,9 @@ import { EngineError } from './engine-error.ts';
 import { jsonLines } from './json-lines.ts';
 import type { PulledImages } from './pulled-images.ts';
 
+/** Berth builds or loads the images with these names. A registry at such an address must not supply them. */
+const ownNames = /^berth\.(?:dev|local|invalid)\//;
+
 /** Pulls an image. Rejects with the registry's error message. */
 export async function pullDockerImage(
   docker: Docker,
@@ -15,6 +18,11 @@ export async function pullDockerImage(
   credentials: RegistryCredentials | undefined,
   watcher?: PullWatcher,
 ): Promise<void> {
+  if (ownNames.test(reference))
+    throw new EngineError(
+      'registry',
+      `${reference} is a local image of Berth and is never pulled: load it onto the node, and set imagePullPolicy to IfNotPresent`,
+    );
   try {
     // Docker cancels a pull when the connection of its last client closes.
     const request = {
@@ -32,7 +40,7 @@ export async function pullDockerImage(
 /**
  * Marks an image that Berth built, and its purpose. Cluster teardown finds such images by this label, even untagged.
  */
-const purposeLabel = 'berth.dev/image';
+export const purposeLabel = 'berth.dev/image';
 
 export async function importDockerImage(
   docker: Docker,

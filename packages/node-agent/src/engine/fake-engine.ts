@@ -308,10 +308,10 @@ export class FakeEngine implements Engine {
     return undefined;
   }
 
-  /** The fake archive has one image name per line. */
+  /** Reads only the first name of each image in the archive's manifest. */
   async loadImages(archive: Readable): Promise<void> {
     await this.#begin('loadImages');
-    for (const name of (await text(archive)).split('\n')) if (name !== '') this.#images.set(name, {});
+    for (const [name] of (await text(archive)).matchAll(/(?<="RepoTags":\[")[^"]+/g)) this.#images.set(name, {});
   }
 
   async tagImage(reference: string, name: string): Promise<void> {

@@ -40,6 +40,15 @@ test.each([
   await expect(clientOf(docker).loadImages(Readable.from(['archive']))).rejects.toThrow('invalid tar header');
 });
 
+test.each(['berth.dev/hello:1', 'berth.local/team/web:1', 'berth.invalid/berth:local'])(
+  '%s is never pulled',
+  async (name) => {
+    await using docker = await recordedEngine('docker-20.10');
+    docker.responses['/images/create'] = { status: `Downloaded newer image for ${name}` };
+    await expect(clientOf(docker).pullImage(name, undefined)).rejects.toThrow('is never pulled');
+  },
+);
+
 test('an image has the same content ID in both image stores, and another one after a change', async () => {
   await using older = await recordedEngine('docker-20.10');
   await using newer = await recordedEngine('docker-26.1-containerd');

@@ -2,16 +2,15 @@ import { request } from 'node:http';
 import { text } from 'node:stream/consumers';
 import { type Deployment, type Node, proxyStatusOf } from '@berth/api';
 import type { World } from '@berth/world';
-import Docker from 'dockerode';
 import { type ApiClient, ApiFailure } from '../../client/api-client.ts';
 import { waitFor } from '../../machine/waiting.ts';
 import type { Steps } from '../../terminal/steps.ts';
 import { type ClusterPlan, nodesOf } from '../cluster-plan.ts';
 import type { Fleet } from '../fleet.ts';
-import { imageLabel } from '../host-engine.ts';
+import { ensureImage } from '../host-engine.ts';
 import { inLimitedParallel } from '../limited-parallel.ts';
 import { helloDeploymentPath, helloImage, helloManifests, helloNodePort } from './hello-manifests.ts';
-import { demoFile, nodeImageTar } from './node-image.ts';
+import { demoFile, nodeImageFiles } from './node-image.ts';
 
 const answerTimeoutMs = 120_000;
 /** After this time, the demo is shown at its node port. */
@@ -26,37 +25,24 @@ export interface DemoOptions {
   readonly world: World;
 }
 
-const importsAtATime = 2;
+const loadsAtATime = 2;
 
 /** Builds the image in every engine that lacks it, so that no registry is needed. */
 export async function buildHelloImage(fleet: Fleet, steps: Steps): Promise<void> {
   await steps.run(`demo image ${helloImage} from local files`, () =>
-    inLimitedParallel(importsAtATime, fleet.engines(), importImage),
+    inLimitedParallel(loadsAtATime, fleet.engines(), ensureHelloImage),
   );
 }
 
-async function importImage(socketPath: string): Promise<void> {
-  const engine = new Docker({ socketPath });
-  const present = await engine
-    .getImage(helloImage)
-    .inspect()
-    .then(
-      () => true,
-      () => false,
-    );
-  if (present) return;
-  const [repo, tag] = helloImage.split(':');
-  const archive = nodeImageTar({ 'server.cjs': demoFile('hello-server.cjs'), 'page.html': demoFile('page.html') });
-  const changes = [
-    'ENTRYPOINT ["/bin/node", "/app/server.cjs"]',
-    'USER 65534',
-    'EXPOSE 8080',
-    `LABEL ${imageLabel}=demo`,
-  ];
-  // The engine accepts a stream, although the type definitions allow only a path.
-  const answer = await engine.importImage(archive as unknown as string, { repo, tag, changes });
-  const output = await text(answer);
-  if (output.includes('"error"')) throw new Error(`the engine rejected the image: ${output.trim()}`);
+export function ensureHelloImage(socketPath: string): Promise<void> {
+  return ensureImage(socketPath, {
+    reference: helloImage,
+    architecture: process.arch === 'x64' ? 'amd64' : process.arch,
+    entrypoint: ['/bin/node', '/app/server.cjs'],
+    purpose: 'demo',
+    config: { User: '65534', ExposedPorts: { '8080/tcp': {} } },
+    files: () => nodeImageFiles({ 'server.cjs': demoFile('hello-server.cjs'), 'page.html': demoFile('page.html') }),
+  });
 }
 
 export function helloUrl(plan: ClusterPlan): string {

@@ -1,36 +1,23 @@
-import { createReadStream, readFileSync, realpathSync, statSync } from 'node:fs';
+import { readFileSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { basename } from 'node:path';
-import { Readable } from 'node:stream';
-import { pipeline } from 'node:stream/promises';
-import { pack } from 'tar-stream';
+import type { ImageFile } from '@berth/node-agent';
 
 /**
- * The root file system of an image that runs Node programs, as a tar stream: the pinned Node binary, its shared
- * libraries and the application under /app. Uses only local files, because no registry may be available.
+ * The root file system of an image that runs Node programs: the pinned Node binary, its shared libraries and the
+ * application under /app. Uses only local files, because no registry may be available.
  */
-export function nodeImageTar(application: Readonly<Record<string, string>>): Readable {
-  const archive = pack();
-  void fill(archive, application).catch((error: unknown) => archive.destroy(error as Error));
-  return Readable.from(archive as AsyncIterable<Buffer>);
-}
-
-async function fill(archive: ReturnType<typeof pack>, application: Readonly<Record<string, string>>): Promise<void> {
-  for (const directory of ['app', 'bin', 'etc', 'tmp']) {
-    archive.entry({ name: `${directory}/`, type: 'directory', mode: directory === 'tmp' ? 0o1777 : 0o755 });
-  }
-  archive.entry({ name: 'etc/passwd' }, 'root:x:0:0:root:/:/bin/node\nnobody:x:65534:65534:nobody:/:/bin/node\n');
-  for (const [name, content] of Object.entries(application)) archive.entry({ name: `app/${name}` }, content);
-  for (const library of linkedLibraries()) {
-    await addFile(archive, library, library.slice(1));
-  }
-  await addFile(archive, process.execPath, 'bin/node');
-  archive.finalize();
-}
-
-async function addFile(archive: ReturnType<typeof pack>, path: string, name: string): Promise<void> {
-  const real = realpathSync(path);
-  const entry = archive.entry({ name, size: statSync(real).size, mode: 0o755 });
-  await pipeline(createReadStream(real, { highWaterMark: 1 << 20 }), entry);
+export async function nodeImageFiles(application: Readonly<Record<string, string>>): Promise<readonly ImageFile[]> {
+  const program = async (path: string, name: string) => ({ name, mode: 0o755, content: await readFile(path) });
+  const users = 'root:x:0:0:root:/:/bin/node\nnobody:x:65534:65534:nobody:/:/bin/node\n';
+  return [
+    ...['app/', 'bin/', 'etc/'].map((name) => ({ name, mode: 0o755 })),
+    { name: 'tmp/', mode: 0o1777 },
+    { name: 'etc/passwd', mode: 0o644, content: users },
+    ...Object.entries(application).map(([name, content]) => ({ name: `app/${name}`, mode: 0o644, content })),
+    ...(await Promise.all(linkedLibraries().map((path) => program(path, path.slice(1))))),
+    await program(process.execPath, 'bin/node'),
+  ];
 }
 
 /** The absolute paths of this process's shared libraries, including the loader and excluding native add-ons. */

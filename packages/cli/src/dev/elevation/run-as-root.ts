@@ -59,6 +59,8 @@ export async function runAsRoot({ program, args }: RootCommand): Promise<number>
     'docker',
     [
       ...['--host', `unix://${socketPath}`, 'run', '--rm', ...(isTerminal ? ['-it'] : []), '--log-driver', 'none'],
+      // Another command may have removed the image meanwhile.
+      '--pull=never',
       ...['--user', '0:0', '--userns', 'host', '--cgroupns', 'host'],
       ...['--network', 'host', '--pid', 'host', '--ipc', 'host', '--uts', 'host'],
       // The equivalent of `--privileged`, limited to the capabilities of the host's root: the engine cannot grant more.
