@@ -114,7 +114,8 @@ export async function berthCommand(terminal: Terminal): Promise<Command> {
     .option('--data-dir <dir>', 'print the admin kubeconfig from this server data directory')
     .option('--server <url>', 'server address to write into the kubeconfig, e.g. https://127.0.0.1:6443')
     .action(async (flags: { dataDir?: string; server?: string }) => {
-      const { kubeconfigText } = await import('./commands/kubeconfig.ts');
+      const { kubeconfigText, untilAdminKubeconfig } = await import('./commands/kubeconfig.ts');
+      if (flags.dataDir !== undefined) await untilAdminKubeconfig(flags.dataDir, realWorld, terminal);
       await fetchLocalKubeconfig(berth.opts<ClusterFlags>().kubeconfig);
       terminal.line(kubeconfigText(kubeconfig, flags).trimEnd());
     });

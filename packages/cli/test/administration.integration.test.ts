@@ -1,4 +1,5 @@
-import { readFileSync } from 'node:fs';
+import { copyFileSync, readFileSync } from 'node:fs';
+import { temporaryDirectory } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse } from 'yaml';
@@ -7,7 +8,7 @@ import { findKubeconfig, loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { createToken, listTokens, revokeToken } from '../src/client/token.ts';
 import { addAccount, listAccounts, revokeAccount } from '../src/commands/account.ts';
 import { dashboard } from '../src/commands/dashboard.ts';
-import { kubeconfigText } from '../src/commands/kubeconfig.ts';
+import { kubeconfigText, untilAdminKubeconfig } from '../src/commands/kubeconfig.ts';
 import { removeNode } from '../src/commands/node-removal.ts';
 import { status } from '../src/commands/status.ts';
 import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
@@ -104,6 +105,18 @@ test.each([
   [{ server: 'http://127.0.0.1' }, '--server must look like'],
 ])('kubeconfig with %j reports the error', (options, message) => {
   expect(() => kubeconfigText(() => cluster.kubeconfig, options)).toThrow(message);
+});
+
+test('kubeconfig waits for a starting server, and says so on standard error', async () => {
+  await using directory = await temporaryDirectory('starting');
+  const terminal = recordingTerminal();
+  const file = `${directory.path}/admin.kubeconfig`;
+  const printed = untilAdminKubeconfig(directory.path, realWorld, terminal).then(() =>
+    kubeconfigText(() => '', { dataDir: directory.path }),
+  );
+  await expect.poll(() => terminal.take()).toMatchObject({ out: [], err: [`Waiting until a server creates ${file}`] });
+  copyFileSync(cluster.kubeconfig, file);
+  expect(await printed).toBe(readFileSync(file, 'utf8'));
 });
 
 test('status reports servers, nodes and pods, and that the cluster is healthy', async () => {
