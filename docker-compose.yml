@@ -1,18 +1,14 @@
 # A cluster of 3 servers in 3 data centers, and 4 nodes in 2 of them, on this machine's Docker Engine:
-#   docker-compose up -d --build        (or: docker compose up -d --build)
-#   docker-compose exec -T server-1 berth kubeconfig --data-dir /data --server https://127.0.0.1:6443 > kubeconfig
+#   docker compose up -d --build
+#   docker compose exec -T server-1 berth kubeconfig --data-dir /data --server https://127.0.0.1:6443 > kubeconfig
 #   KUBECONFIG=$PWD/kubeconfig kubectl get nodes -L topology.kubernetes.io/zone
 # To remove it completely (agents leave their pods running when they stop, so the cleanup service removes them):
-#   docker-compose stop && docker-compose run --rm cleanup && docker-compose down --volumes
+#   docker compose stop && docker compose run --rm cleanup && docker compose down --volumes
 # Without registry access, set BERTH_BASE_IMAGE to a local image with Node 24. BERTH_NETWORK sets the first three octets of the servers' network.
 
-x-berth: &berth
-  image: berth.dev/berth:local
-  build:
-    context: .
-    network: host
-    args:
-      BASE_IMAGE: ${BERTH_BASE_IMAGE:-node:24-bookworm-slim}
+x-berth: &berth # server-1 builds this image. No registry can exist below .invalid, which matters to Compose 1: it ignores pull_policy.
+  image: berth.invalid/berth:local
+  pull_policy: never
   restart: unless-stopped
 
 x-server: &server
@@ -39,6 +35,12 @@ x-agent: &agent
 services:
   server-1:
     <<: *server
+    # Only one service builds, because the containerd image store rejects concurrent builds of one tag.
+    build:
+      context: .
+      network: host
+      args:
+        BASE_IMAGE: ${BERTH_BASE_IMAGE:-node:24-bookworm-slim}
     command: server --name server-1 --data-dir /data --advertise-address ${BERTH_NETWORK:-10.90.0}.11 --region local --zone dc-1
     networks: { servers: { ipv4_address: "${BERTH_NETWORK:-10.90.0}.11" } }
     ports: ["127.0.0.1:6443:6443"]

@@ -1,6 +1,7 @@
 // What a test file needs besides Node.js. A file declares that in its first line, for example:
 //   // Requires: root, nft, ip
 // Plain JavaScript for Node >= 20, since the test commands use it before anything is installed.
+import { spawnSync } from 'node:child_process';
 import { accessSync, constants, readdirSync, readFileSync, symlinkSync } from 'node:fs';
 import { isAbsolute, join } from 'node:path';
 import { programNames } from './program-table.mjs';
@@ -35,6 +36,9 @@ export async function ensureRequirements(files) {
     );
   }
   const wanted = new Set(files.flatMap(requirementsOf));
+  // The tests prefer the plug-in, and a distribution's package could replace the installed engine.
+  if (wanted.has('docker-compose') && spawnSync('docker', ['compose', 'version']).status === 0)
+    wanted.delete('docker-compose');
   const programs = programNames.filter((name) => wanted.has(name) && name !== 'docker' && name !== 'dockerd');
   await ensurePrograms(programs, { docker: wanted.has('docker') });
 }

@@ -24,6 +24,7 @@ const programs = [
   'iptables',
   'nsenter',
   'flock',
+  'setpriv',
   'mount',
   'umount',
   'unshare',

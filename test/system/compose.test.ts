@@ -1,9 +1,12 @@
 // Requires: root, docker, busybox, kubectl, ip, nft, iptables, conntrack, haproxy, docker-compose
 
-import { existsSync, mkdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { existsSync, mkdirSync, readFileSync, readlinkSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { ensureHelloImage } from '../../packages/cli/src/dev/demo/deploy-hello.ts';
+import { helloImage, helloManifests } from '../../packages/cli/src/dev/demo/hello-manifests.ts';
+import { hostEngineSocket } from '../../packages/cli/src/dev/host-engine.ts';
 import { afterFailure } from '../after-failure.ts';
 import { makeMachineBase } from '../images/machine-base.ts';
 import { attempt, root, run } from './support/command.ts';
@@ -21,6 +24,7 @@ import { until } from './support/waiting.ts';
 const directory = join(tmpdir(), 'berth-compose-test');
 const agentsDirectory = '/var/lib/berth-compose';
 const baseImage = 'berth.test/machine-base:1';
+const berthImage = 'berth.invalid/berth:local';
 const overrideFile = join(directory, 'override.json');
 const environment = {
   BERTH_BASE_IMAGE: baseImage,
@@ -29,8 +33,10 @@ const environment = {
 };
 const waitTimeoutMs = 90_000;
 
+const hasPlugin = (await attempt('docker', ['compose', 'version'])).code === 0;
+const composeOptions = { env: environment, timeoutMs: 600_000 };
 const compose = (...args: readonly string[]): Promise<string> =>
-  run('docker-compose', args, { env: environment, timeoutMs: 170_000 });
+  hasPlugin ? run('docker', ['compose', ...args], composeOptions) : run('docker-compose', args, composeOptions);
 
 const [program] = kubectlPrograms();
 const kubeconfig = join(directory, 'kubeconfig');
@@ -63,38 +69,21 @@ beforeAll(async () => {
   if (existsSync(agentsDirectory)) await takeDown();
   before = await berthResources(agentsDirectory);
   await Promise.all([makeMachineBase(baseImage), ensureTestImages()]);
-  await compose('up', '--detach', '--build');
+  await attempt('docker', ['image', 'rm', '--force', berthImage]);
+  await compose('up', '--detach');
 });
 
 afterAll(async () => {
   if (existsSync(agentsDirectory)) await takeDown();
-  await attempt('docker', ['image', 'rm', '--force', 'berth.dev/berth:local', baseImage]);
+  await attempt('docker', ['image', 'rm', '--force', berthImage, baseImage, helloImage]);
   rmSync(directory, { recursive: true, force: true });
 });
 
 afterFailure(() => keepLogText(() => compose('logs', '--no-color', '--timestamps')));
 
 test('kubectl sees 4 Ready nodes in 2 zones, with the kubeconfig of the documented command', async () => {
-  await until({
-    what: 'server-1 prints the admin kubeconfig',
-    withinMs: waitTimeoutMs,
-    poll: () =>
-      compose(
-        'exec',
-        '-T',
-        'server-1',
-        'berth',
-        'kubeconfig',
-        '--data-dir',
-        '/data',
-        '--server',
-        'https://127.0.0.1:6443',
-      ),
-    condition(text) {
-      writeFileSync(kubeconfig, text);
-      return text.includes('https://127.0.0.1:6443');
-    },
-  });
+  const command = 'exec -T server-1 berth kubeconfig --data-dir /data --server https://127.0.0.1:6443';
+  writeFileSync(kubeconfig, await compose(...command.split(' ')));
   const nodes = await until({
     what: '4 nodes are Ready',
     withinMs: waitTimeoutMs,
@@ -132,17 +121,29 @@ test('a Deployment runs on all nodes and is reachable on each node port', async 
   expect((await distinctResponses(`http://10.90.1.101:${port}/`, 80)).length).toBe(4);
 });
 
-test('every node serves an Ingress', async () => {
-  const spec = { defaultBackend: { service: { name: 'web', port: { number: 80 } } } };
-  await kubectl.apply({ apiVersion: 'networking.k8s.io/v1', kind: 'Ingress', metadata: { name: 'web' }, spec });
+test('every node serves the demo through its Ingress', async () => {
+  await ensureHelloImage(hostEngineSocket());
+  // The random node port of this Service could be the demo's.
+  await kubectl.run('delete', 'service', 'web');
+  await kubectl.apply(...helloManifests.map(({ object }) => object));
   for (const last of [101, 102, 103, 104]) {
     await until({
       what: `the proxy at 10.90.1.${last} responds`,
       withinMs: waitTimeoutMs,
-      poll: () => httpGet(`http://10.90.1.${last}/`),
-      condition: ({ body }) => body.startsWith('web-'),
+      poll: () => httpGet(`http://10.90.1.${last}/whoami`),
+      condition: ({ body }) => body.includes('"pod":"hello-'),
     });
   }
+});
+
+test("the agents monitor the rules with the host's nft", async () => {
+  const id = (await compose('ps', '--quiet', 'node-1')).trim();
+  const namespaceOfMonitor = async (): Promise<string> => {
+    const processes = await new Docker().run('top', id, '-o', 'pid,args');
+    return readlinkSync(`/proc/${/^(\d+) +\S*nft monitor/m.exec(processes)?.[1]}/ns/mnt`);
+  };
+  const agent = (await new Docker().run('inspect', '--format={{.State.Pid}}', id)).trim();
+  await expect.poll(namespaceOfMonitor).not.toBe(readlinkSync(`/proc/${agent}/ns/mnt`));
 });
 
 test('writes succeed while one server is stopped', async () => {
@@ -164,6 +165,11 @@ test('a server that has just started stops on SIGTERM', async () => {
   await docker.run('stop', id);
   const killed = '137';
   expect((await docker.run('inspect', '--format', '{{.State.ExitCode}}', id)).trim()).not.toBe(killed);
+});
+
+test('the cluster also starts with --build', async () => {
+  await compose('up', '--detach', '--build');
+  await untilWriteAcknowledged(kubectl, 'built-again', waitTimeoutMs);
 });
 
 test('the documented teardown leaves nothing on the machine', async () => {
