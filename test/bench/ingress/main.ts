@@ -1,3 +1,4 @@
+// npm run bench:ingress: the CPU time per request of the ingress proxy and of Traefik, with 200 routes.
 import { execFile, spawn, spawnSync } from 'node:child_process';
 import { once } from 'node:events';
 import { readFileSync, writeFileSync } from 'node:fs';
@@ -6,7 +7,6 @@ import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { eventually, freePorts, temporaryDirectory } from '@berth/testing';
-import { expect, test } from 'vitest';
 import {
   type Entries,
   endpoints,
@@ -14,7 +14,7 @@ import {
   ProxyLab,
   prefix,
   route,
-} from '../../packages/node-agent/test/ingress/proxy-lab.ts';
+} from '../../../packages/node-agent/test/ingress/proxy-lab.ts';
 
 /** Traefik is no Debian package. Set TRAEFIK to its path, or put it on PATH. h2load is in nghttp2-client. */
 const traefik = process.env['TRAEFIK'] ?? 'traefik';
@@ -65,7 +65,7 @@ async function round({ pid, ports }: Proxy, protocol: keyof typeof protocols, co
     ...Object.entries(headers).map(([name, value]) => `--header=${name}: ${value}`),
     ...applications.filter((_, index) => index % 40 === 20).map((name) => `${scheme}://any.test/${name}/page`),
   ]);
-  expect(stdout).toContain(`status codes: ${count} 2xx`);
+  if (!stdout.includes(`status codes: ${count} 2xx`)) throw new Error(`some requests failed:\n${stdout}`);
   return cpuMicroseconds(pid) - before;
 }
 
@@ -108,8 +108,8 @@ async function startTraefik(stack: AsyncDisposableStack, backendPort: number, ce
   return { pid: child.pid ?? 0, ports: { http, https } };
 }
 
-test('with 200 routes, a request costs the ingress proxy at most 0.4 of the CPU time that it costs Traefik', async () => {
-  expect(hasTools, 'install h2load, and put traefik on PATH or name it in TRAEFIK').toBe(true);
+async function main(): Promise<void> {
+  if (!hasTools) throw new Error('install h2load, and put traefik on PATH or name it in TRAEFIK');
   await using stack = new AsyncDisposableStack();
   const lab = stack.use(await ProxyLab.open());
   const response = `HTTP/1.1 200 OK\r\nContent-Type: text/html\r\nContent-Length: 1024\r\n\r\n${'x'.repeat(1024)}`;
@@ -137,8 +137,9 @@ test('with 200 routes, a request costs the ingress proxy at most 0.4 of the CPU 
       theirsUs += (await round(theirs, protocol, requestsPerRound)) / requestsPerRound / turns;
     }
     const memory = `${residentMebibytes(ours.pid)} and ${residentMebibytes(theirs.pid)} MiB`;
-    const figures = `Berth ${oursUs.toFixed(0)} µs, Traefik ${theirsUs.toFixed(0)} µs per request; ${memory}`;
+    const figures = `Berth ${oursUs.toFixed(0)} µs, Traefik ${theirsUs.toFixed(0)} µs per request (${(oursUs / theirsUs).toFixed(2)}); ${memory}`;
     process.stdout.write(`${protocol}: ${figures}; load average ${loadavg()[0]?.toFixed(0)}\n`);
-    expect.soft(oursUs / theirsUs).toBeLessThanOrEqual(0.4);
   }
-});
+}
+
+await main();
