@@ -1,4 +1,4 @@
-# Only calls the test commands, which install what they need. CONTRIBUTING.md describes them.
+# Only calls the test commands, which CONTRIBUTING.md describes.
 name: Test
 
 on:
@@ -34,9 +34,9 @@ jobs:
       - run: sudo env "PATH=$PATH" npm run test:system
 
   long:
-    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
-    # The tests that boot Debian 13 need a runner whose apt has a source of Debian packages.
-    runs-on: ${{ vars.LONG_TEST_RUNNER || 'ubuntu-24.04' }}
+    # A hosted runner lacks what these tests need. docs/internals/releasing.md describes the runner.
+    if: vars.LONG_TEST_RUNNER != '' && (github.event_name == 'schedule' || github.event_name == 'workflow_dispatch')
+    runs-on: ${{ vars.LONG_TEST_RUNNER }}
     timeout-minutes: 360
     steps:
       - uses: actions/checkout@v6

@@ -270,8 +270,8 @@ export function writingCommands(versions: readonly Version[]): void {
   test(
     'delete by name, selector, file and all at once',
     each(async ({ kubectl }) => {
-      expect(await kubectl.run('delete', 'configmap', 'one', 'two')).toBe(
-        'configmap "one" deleted\nconfigmap "two" deleted\n',
+      expect(await kubectl.run('delete', 'configmap', 'one', 'two')).toMatch(
+        /^configmap "one" deleted( from \S+ namespace)?\nconfigmap "two" deleted\1\n$/,
       );
       await kubectl.run('delete', 'deployment', '-l', 'app=applied');
       expect(

@@ -1,31 +1,7 @@
-import { execFileSync } from 'node:child_process';
-import { existsSync, realpathSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { type KubectlProgram, kubectlPrograms } from '../../../packages/control-plane/test/http/kubectl.ts';
 import { attempt, type CommandResult, RunningCommand, run } from './command.ts';
 
-export interface KubectlProgram {
-  /** The minor version, such as `1.33`. */
-  readonly version: string;
-  readonly path: string;
-}
-
-/** Minor versions that must work; the newest is used where the version does not matter. */
-const supported = ['1.30', '1.31', '1.32', '1.33'];
-
-/** Every supported kubectl version in the directory of the kubectl on PATH, or else that kubectl alone. */
-export function kubectlPrograms(): readonly [KubectlProgram, ...KubectlProgram[]] {
-  const path = execFileSync('sh', ['-c', 'command -v kubectl'], { encoding: 'utf8' }).trim();
-  const directory = dirname(realpathSync(path));
-  const beside = supported
-    .map((version) => ({ version, path: join(directory, `kubectl.${version}`) }))
-    .filter((program) => existsSync(program.path));
-  const [newest, ...others] = beside.reverse();
-  if (newest !== undefined) return [newest, ...others];
-  const client = JSON.parse(execFileSync(path, ['version', '--client', '-o', 'json'], { encoding: 'utf8' })) as {
-    readonly clientVersion: { readonly major: string; readonly minor: string };
-  };
-  return [{ version: `${client.clientVersion.major}.${client.clientVersion.minor}`, path }];
-}
+export { kubectlPrograms };
 
 export interface KubectlSettings {
   readonly program: KubectlProgram;

@@ -1,13 +1,9 @@
 // Requires: kubectl
 
-import { describe, expect, test } from 'vitest';
+import { describe, expect } from 'vitest';
 import { admin } from '../../../registry/test/registry-fixture.ts';
-import { kubectlReleases, presentReleases } from './kubectl.ts';
+import { presentReleases } from './kubectl.ts';
 import { done, kubectlScenarios } from './kubectl-host.ts';
-
-test('the scenarios below run with every installed kubectl release', () => {
-  expect(kubectlReleases).toEqual(expect.arrayContaining([...presentReleases()]));
-});
 
 /** The basic commands, with every supported release. */
 describe.each(presentReleases())('kubectl %s', (release) => {

@@ -1,17 +1,13 @@
 // Requires: kubectl
 
-import { describe, expect, test } from 'vitest';
+import { describe, expect } from 'vitest';
 import { admin, at } from '../../../registry/test/registry-fixture.ts';
-import { kubectlReleases, presentReleases } from './kubectl.ts';
+import { presentReleases } from './kubectl.ts';
 import { done, kubectlScenarios } from './kubectl-host.ts';
 
 const ends = [...new Set([presentReleases().at(0), presentReleases().at(-1)])].filter(
   (release) => release !== undefined,
 );
-
-test('the scenarios below run with supported kubectl releases', () => {
-  expect(kubectlReleases).toEqual(expect.arrayContaining(ends));
-});
 
 /**
  * The other commands that need no node, with the oldest and the newest release. The releases in between behave the

@@ -1,13 +1,36 @@
-import { execFile, spawn } from 'node:child_process';
-import { accessSync, constants, realpathSync } from 'node:fs';
-import { delimiter, dirname, join } from 'node:path';
+import { execFile, execFileSync, spawn } from 'node:child_process';
+import { existsSync, realpathSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 
-/** The supported releases. */
-export const kubectlReleases: readonly string[] = ['1.30', '1.31', '1.32', '1.33'];
+export interface KubectlProgram {
+  /** The minor version, such as `1.33`. */
+  readonly version: string;
+  readonly path: string;
+}
 
-/** The installed releases, found as `kubectl.1.33` and so on next to kubectl. Oldest first. */
+/** Minor versions that must work; the newest is used where the version does not matter. */
+const supported = ['1.30', '1.31', '1.32', '1.33'];
+
+/** Every supported kubectl version in the directory of the kubectl on PATH, or else that kubectl alone. */
+export function kubectlPrograms(): readonly [KubectlProgram, ...KubectlProgram[]] {
+  const path = execFileSync('sh', ['-c', 'command -v kubectl'], { encoding: 'utf8' }).trim();
+  const directory = dirname(realpathSync(path));
+  const beside = supported
+    .map((version) => ({ version, path: join(directory, `kubectl.${version}`) }))
+    .filter((program) => existsSync(program.path));
+  const [newest, ...others] = beside.reverse();
+  if (newest !== undefined) return [newest, ...others];
+  const client = JSON.parse(execFileSync(path, ['version', '--client', '-o', 'json'], { encoding: 'utf8' })) as {
+    readonly clientVersion: { readonly major: string; readonly minor: string };
+  };
+  return [{ version: `${client.clientVersion.major}.${Number.parseInt(client.clientVersion.minor, 10)}`, path }];
+}
+
+/** The installed releases, oldest first. */
 export function presentReleases(): readonly string[] {
-  return kubectlReleases.filter((release) => kubectlPath(release) !== undefined);
+  return kubectlPrograms()
+    .map(({ version }) => version)
+    .reverse();
 }
 
 export interface Finished {
@@ -31,16 +54,7 @@ interface Following extends AsyncDisposable {
 
 /** The path of a release's binary, or undefined if it is not installed. */
 export function kubectlPath(release: string): string | undefined {
-  for (const directory of (process.env['PATH'] ?? '').split(delimiter)) {
-    try {
-      const path = join(dirname(realpathSync(join(directory, 'kubectl'))), `kubectl.${release}`);
-      accessSync(path, constants.X_OK);
-      return path;
-    } catch {
-      // Not in this directory.
-    }
-  }
-  return undefined;
+  return kubectlPrograms().find(({ version }) => version === release)?.path;
 }
 
 /** kubectl with a home, a cache and a kubeconfig of its own; `edit` runs the program `editor` in that home. */
