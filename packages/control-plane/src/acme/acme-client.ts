@@ -91,6 +91,12 @@ interface AcmeObject extends Problem {
 /** By URL. */
 type Authorizations = ReadonlyMap<string, AcmeObject>;
 
+/** Whether an object contradicts an acknowledged write, because the authority has read it from a replica that lags. */
+type IsStale = (object: AcmeObject) => boolean;
+
+const precedesIssuance: IsStale = ({ certificate, status }) =>
+  status === 'ready' || (status === 'valid' && certificate === undefined);
+
 interface Reply {
   readonly status: number;
   readonly headers: IncomingHttpHeaders;
@@ -109,6 +115,8 @@ const pollMs = { first: 100, longest: 10_000 };
 const retryMs = { first: 500, longest: 30_000 };
 /** Before the authority has issued the certificate, the order fails after this many temporary failures of one request. */
 const requestAttemptsMax = 4;
+/** Likewise for replies that contradict an acknowledged write. The pauses between them add up to half a minute. */
+const staleAttemptsMax = 7;
 /** After it has issued, a longer pause is shortened, so that the client tries again before the order times out. */
 const issuedPauseMsMax = 120_000;
 const prevalidationAdvice = 'if it validates hosts in advance, pass --prevalidated to "berth network acme"';
@@ -145,7 +153,7 @@ export class AcmeClient {
       if (reply?.body.status !== 'processing' && reply?.body.status !== 'valid') throw error;
     });
     this.#isFinalized = true;
-    const { certificate } = await this.#awaitStatus(headers.location, 'valid');
+    const { certificate } = await this.#awaitStatus(headers.location, 'valid', precedesIssuance);
     return (await this.#post(certificate)).text;
   }
 
@@ -190,31 +198,37 @@ export class AcmeClient {
     hosts: readonly string[],
     replaces: string | undefined,
   ): Promise<Reply & { readonly authorizations: Authorizations }> {
+    const deactivated = new Set<string>();
+    const isStale: IsStale = ({ authorizations = [] }) => authorizations.some((url) => deactivated.has(url));
     for (let attempt = 0; attempt < orderAttemptsMax; attempt += 1) {
-      const order = await this.#placeOrder(hosts, replaces);
+      const order = await this.#placeOrder(hosts, replaces, isStale);
+      if (isStale(order.body)) break;
       const authorizations = new Map<string, AcmeObject>();
       for (const url of order.body.authorizations ?? []) authorizations.set(url, (await this.#post(url)).body);
       const reused = [...authorizations].filter(([, authorization]) => followsChallenge(authorization, this.#options));
       if (reused.length === 0 || this.#options.settings.isPrevalidated) return { ...order, authorizations };
-      for (const [url] of reused)
+      for (const [url] of reused) {
         await this.#post(url, { status: 'deactivated' }).catch((error: unknown) => {
           if (!isRefusal(error)) throw error;
           throw new AcmeError(`cannot deactivate a reused authorization: ${messageOf(error)}; ${prevalidationAdvice}`);
         });
+        deactivated.add(url);
+      }
     }
     throw new AcmeError(
       `the authority keeps reusing authorizations, but each order needs a validation of its own; ${prevalidationAdvice}`,
     );
   }
 
-  async #placeOrder(hosts: readonly string[], replaces: string | undefined): Promise<Reply> {
+  async #placeOrder(hosts: readonly string[], replaces: string | undefined, isStale: IsStale): Promise<Reply> {
     const { newOrder, renewalInfo } = this.#directory;
     const identifiers = hosts.map((value) => ({ type: 'dns', value }));
-    if (replaces === undefined || renewalInfo === undefined) return await this.#post(newOrder, { identifiers });
-    return await this.#post(newOrder, { identifiers, replaces }).catch((error: unknown) => {
+    const place = (more = {}) => this.#post(newOrder, { identifiers, ...more }, isStale);
+    if (replaces === undefined || renewalInfo === undefined) return await place();
+    return await place({ replaces }).catch((error: unknown) => {
       if (!isRefusal(error)) throw error;
       // The certificate may be replaced already, belong to another account, or have none of these hosts.
-      return this.#post(newOrder, { identifiers });
+      return place();
     });
   }
 
@@ -238,10 +252,10 @@ export class AcmeClient {
     for (const { authorization } of pending) await this.#awaitStatus(authorization, 'valid');
   }
 
-  async #awaitStatus(url: string | undefined, wanted: string): Promise<AcmeObject> {
+  async #awaitStatus(url: string | undefined, wanted: string, isStale?: IsStale): Promise<AcmeObject> {
     const { signal, world } = this.#options;
     for (let pauseMs = pollMs.first; ; pauseMs *= 2) {
-      const reply = await this.#post(url);
+      const reply = await this.#post(url, undefined, isStale);
       const { challenges = [], error, identifier, status, wildcard } = reply.body;
       if (status === wanted) return reply.body;
       if (status !== 'pending' && status !== 'processing') {
@@ -254,23 +268,31 @@ export class AcmeClient {
   }
 
   /** Without a payload, the request only reads the object. */
-  async #post(url: string | undefined, payload?: object): Promise<Reply> {
+  async #post(url: string | undefined, payload?: object, isStale?: IsStale): Promise<Reply> {
     if (url === undefined) throw new AcmeError("a URL is missing in the authority's response");
-    return this.#accepted(await this.#retried(() => this.#sendSigned(url, payload)));
+    // Every other URL is that of an object which the authority has said to exist.
+    const creates = url === this.#directory.newAccount || url === this.#directory.newOrder;
+    const lags = ({ body, status }: Reply): boolean =>
+      (status === 404 && !creates) ||
+      /:(accountDoesNotExist|orderNotReady)$/.test(body.type ?? '') ||
+      isStale?.(body) === true;
+    return this.#accepted(await this.#retried(() => this.#sendSigned(url, payload), lags));
   }
 
-  /** Repeats a request after a failed connection, an error of the server, or a request to wait. */
-  async #retried(send: () => Promise<Reply>): Promise<Reply> {
+  /** Repeats a request after a failed connection, an error of the server, a request to wait, or a reply that `lags`. */
+  async #retried(send: () => Promise<Reply>, lags?: (reply: Reply) => boolean): Promise<Reply> {
     const { signal, world } = this.#options;
-    for (let attempt = 1; ; attempt += 1) {
-      const isLast = !this.#isFinalized && attempt === requestAttemptsMax;
+    for (let attempt = 1, staleCount = 0; ; attempt += 1) {
+      const isLast = !this.#isFinalized && attempt - staleCount === requestAttemptsMax;
       const reply = await send().catch((error: unknown) => {
         if (isLast || signal.aborted || error instanceof AcmeError) throw error;
         return undefined;
       });
       const askedMs = reply === undefined ? 0 : this.#retryAfterMs(reply);
-      if (reply !== undefined && reply.status < 500 && reply.status !== 429) return reply;
-      if (reply !== undefined && (isLast || (!this.#isFinalized && askedMs > retryMs.longest)))
+      if (reply !== undefined && reply.status < 500 && reply.status !== 429) {
+        staleCount += 1;
+        if (!lags?.(reply) || (!this.#isFinalized && staleCount === staleAttemptsMax)) return reply;
+      } else if (reply !== undefined && (isLast || (!this.#isFinalized && askedMs > retryMs.longest)))
         return this.#accepted(reply);
       const pauseMs = Math.min(retryMs.first * 2 ** (attempt - 1), retryMs.longest);
       await world.timers.sleep(Math.min(Math.max(pauseMs, askedMs), issuedPauseMsMax), signal);

@@ -27,6 +27,9 @@ async function order({ directory, outbound }: MockAuthority, settings?: Partial<
 }
 
 const busy = { status: 503, retryAfter: 1 };
+const missing = { status: 404 };
+const problem = (status: number, type: string) => ({ status, body: { type: `urn:ietf:params:acme:error:${type}` } });
+const state = (status: string, more = {}) => ({ status: 200, body: { status, ...more } });
 
 test.each<[string, (Disturbance | undefined)[]]>([
   ['directory', [busy]],
@@ -35,10 +38,35 @@ test.each<[string, (Disturbance | undefined)[]]>([
   ['finalize', [busy, 'drop']],
   ['order', [undefined, busy, busy, busy, busy, busy]],
   ['certificate', ['drop', { status: 502 }]],
+  ['new-order', Array(3).fill(problem(400, 'accountDoesNotExist'))],
+  ['authorization', [missing, missing, missing, busy]],
+  ['order', [missing, undefined, missing, state('ready'), state('pending'), state('valid')]],
+  ['finalize', [missing, problem(403, 'orderNotReady')]],
+  ['certificate', Array(8).fill(missing)],
 ])('an order gets its one certificate although requests for %s fail with %j', async (path, disturbances) => {
   await using authority = await MockAuthority.open();
   authority.disturbances[path] = [...disturbances];
   expect([await order(authority)]).toEqual(authority.issued);
+});
+
+test('an order that stays missing fails', async () => {
+  await using authority = await MockAuthority.open();
+  authority.disturbances['order'] = Array(7).fill(missing);
+  await expect(order(authority)).rejects.toThrow('status 404');
+});
+
+test('an order that reuses a deactivated authorization is placed again, but not forever', async () => {
+  await using authority = await MockAuthority.open();
+  const reuse = (count: number) => {
+    const challenges = [{ type: 'http-01', status: 'valid' }];
+    authority.disturbances['old'] = [state('valid', { challenges }), state('deactivated')];
+    authority.disturbances['new-order'] = Array(count).fill(
+      state('ready', { authorizations: ['https://acme.test/old'] }),
+    );
+    return order(authority);
+  };
+  expect([await reuse(7)]).toEqual(authority.issued);
+  await expect(reuse(8)).rejects.toThrow('keeps reusing authorizations');
 });
 
 test('a long rate limit ends the order, with the delay that the authority asks for', async () => {

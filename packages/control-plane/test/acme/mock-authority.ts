@@ -7,7 +7,7 @@ import type { AcmeClientOptions } from '../../src/acme/acme-client.ts';
 import { createCaCertificate, generateKeyPair, issueCertificate, readPodRequest } from '../../src/pki/x509.ts';
 
 /** `drop` closes the connection after the request has had its effect. */
-export type Disturbance = 'drop' | { readonly status: number; readonly retryAfter?: number };
+export type Disturbance = 'drop' | { readonly status: number; readonly retryAfter?: number; readonly body?: object };
 type Payload = Readonly<Record<string, unknown>>;
 
 const at = (path: string): string => `https://acme.test/${path}`;
@@ -33,8 +33,11 @@ export class MockAuthority implements AsyncDisposable {
     const disturbance = this.disturbances[path]?.shift();
     if (typeof disturbance === 'object')
       return void response
-        .writeHead(disturbance.status, { 'retry-after': String(disturbance.retryAfter ?? 0) })
-        .end('busy');
+        .writeHead(disturbance.status, {
+          'retry-after': String(disturbance.retryAfter ?? 0),
+          ...(disturbance.body && { 'content-type': 'application/json', location: at('order') }),
+        })
+        .end(JSON.stringify(disturbance.body) ?? 'busy');
     const body = await this.#answer(path, id, JSON.parse(Buffer.from(payload, 'base64url').toString() || '{}'));
     if (disturbance === 'drop') return void response.destroy();
     const type = typeof body === 'object' ? 'application/json' : 'text/plain';
