@@ -5,12 +5,10 @@
 export const timestampMarginMs = 1_100;
 
 /**
- * Lists every entry with its inode and change time, which a pod cannot set. `.settled` omits the entries that are too
- * young to be trusted, and `.stale` has those that the copy may lack.
+ * Lists every entry with its inode and change time, which a pod cannot set. `.settled` omits the entries that changed
+ * after `$recent`, and `.stale` has those that the copy may lack.
  */
 const list = String.raw`
-recent=$(($(date +%s%3N) - ${timestampMarginMs}))
-recent=@$((recent / 1000)).$(printf %03d $((recent % 1000)))
 [ "$mode" = paused ] || sync -f "$source"
 entry='%y %k %i %C@ %P\0'
 complete=1
@@ -90,7 +88,7 @@ export type ScriptName = 'scan' | 'stage' | 'probe' | 'clone' | 'remember' | 'sy
 export function captureScript(name: ScriptName): string {
   return `
 set -eu
-source=$1 name=$2 mode=$4
+source=$1 name=$2 mode=$4 recent=$5
 mkdir -p -m 700 "$(dirname "$3")" "$3"
 cd "$3"
 trap 'exit 1' TERM

@@ -1,6 +1,7 @@
 import { once } from 'node:events';
+import { realWorld } from '@berth/world';
 import type { HostCommands } from '../../host/host-commands.ts';
-import { captureScript, type ScriptName } from './capture-scripts.ts';
+import { captureScript, type ScriptName, timestampMarginMs } from './capture-scripts.ts';
 
 /** A script that takes longer is killed, and the capture falls back to the live directories. */
 const scriptTimeoutMs = 6 * 3_600_000;
@@ -91,11 +92,13 @@ export class LocalCopy {
 
   async #run(script: ScriptName, { name, source, workDirectory }: CopyPlace, { mode, signal }: Step) {
     signal.throwIfAborted();
+    // The times of files come from the real clock. The formats of `date` differ between GNU and uutils.
+    const recent = `@${((realWorld.clock.wallMs() - timestampMarginMs) / 1_000).toFixed(3)}`;
     // The kernel derives the I/O priority from the nice value.
     const child = this.#commands.startOnHost('nice', [
       ...['-n', mode === 'background' ? '10' : '0'],
       ...['unshare', '--mount', '--propagation', 'slave', '--pid', '--fork', '--kill-child'],
-      ...['sh', '-c', captureScript(script), 'sh', source, name, workDirectory, mode],
+      ...['sh', '-c', captureScript(script), 'sh', source, name, workDirectory, mode, recent],
     ]);
     let [output, errors] = ['', ''];
     for (const stream of child.stdio) stream?.on('error', () => undefined);
