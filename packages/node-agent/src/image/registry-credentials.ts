@@ -2,16 +2,9 @@ import type { Pod } from '@berth/api';
 import type { RegistryCredentials } from '../engine/engine.ts';
 import type { ConfigView } from '../pod-spec/config-store.ts';
 
-interface RegistryEntry {
-  readonly username?: string;
-  readonly password?: string;
-  /** base64 of `username:password`. */
-  readonly auth?: string;
-}
-
 /**
  * The credentials for an image's registry from the pull secrets of the pod and its service account, in the order to try
- * them. Within a secret, the longest and therefore most specific address comes first.
+ * them. As in the kubelet, addresses are in descending order, so a path precedes its host, and a name a wildcard.
  */
 export function registryCredentials(
   pod: Pod,
@@ -31,13 +24,12 @@ export function credentialsIn(
   defaultRegistry: string,
 ): readonly RegistryCredentials[] {
   const repository = repositoryOf(image, defaultRegistry);
-  const found = secrets.flatMap((data) => {
-    return entriesOf(data)
-      .map(([address, entry]) => ({ scope: scopeOf(address, defaultRegistry), entry }))
-      .filter(({ scope }) => matchesRepository(scope, repository))
-      .sort((a, b) => b.scope.length - a.scope.length)
-      .flatMap(({ entry }) => credentialsOf(entry, repository.split('/')[0] ?? ''));
-  });
+  const found = secrets
+    .flatMap(entriesOf)
+    .map(([address, entry]) => ({ scope: scopeOf(address, defaultRegistry), entry }))
+    .filter(({ scope }) => matchesRepository(scope, repository))
+    .sort((a, b) => Number(a.scope < b.scope) - Number(a.scope > b.scope))
+    .flatMap(({ entry }) => credentialsOf(entry, repository.split('/')[0] ?? ''));
   return found.filter(({ username, password }, index) => {
     return found.findIndex((other) => other.username === username && other.password === password) === index;
   });
@@ -58,7 +50,7 @@ export function missingPullSecrets(pod: Pod, config: ConfigView): readonly strin
 /** `host[:port]/path` of an image reference. Its first part is a host when it looks like one; else the engine's default is meant. */
 export function repositoryOf(image: string, defaultRegistry: string): string {
   const [first = '', ...rest] = image.split('/');
-  const isHost = rest.length > 0 && (/[.:]/.test(first) || first === 'localhost');
+  const isHost = rest.length > 0 && (/[.:A-Z]/.test(first) || first === 'localhost');
   return isHost ? `${canonicalHost(first, defaultRegistry)}/${rest.join('/')}` : `${defaultRegistry}/${image}`;
 }
 
@@ -69,43 +61,50 @@ function canonicalHost(host: string, defaultRegistry: string): string {
     : host;
 }
 
-/** Normalizes an entry's address, which may be a URL with an API version, to `host[:port][/path]`. */
+/** Normalizes an entry's address, which may be a URL with an API version, to `host[:port]/[path]`. */
 function scopeOf(address: string, defaultRegistry: string): string {
   const [host = '', ...path] = address.replace(/^https?:\/\//, '').split('/');
-  const names = path.filter((part, index) => part !== '' && !(index === 0 && /^v[12]$/.test(part)));
-  return [canonicalHost(host, defaultRegistry), ...names].join('/');
+  return `${canonicalHost(host, defaultRegistry)}/${path.join('/').replace(/^v[12](\/|$)/, '')}`;
 }
 
-/** `*` matches within one label of the host name. A path matches as a prefix. */
+/** `*` matches within one label of the host name, and not its port. A path matches as a prefix. */
 function matchesRepository(scope: string, repository: string): boolean {
   const [host = '', ...path] = scope.split('/');
   const [wantedHost = '', ...wantedPath] = repository.split('/');
   const parts = wantedHost.split('.');
-  const globs = host.split('.').map((part) => new RegExp(`^${part.split('*').map(RegExp.escape).join('.*')}$`));
+  const globs = host.split('.').map((part) => new RegExp(`^${part.split('*').map(RegExp.escape).join('[^:]*')}$`));
   const isSameHost = globs.length === parts.length && globs.every((glob, index) => glob.test(parts[index] ?? ''));
-  return isSameHost && wantedPath.join('/').startsWith(path.join('/'));
+  if (wantedPath.length === 1 && /(^|\.)docker\.io$/.test(wantedHost)) wantedPath.unshift('library');
+  return isSameHost && `${wantedPath.join('/').replace(/[:@].*/, '')}/`.startsWith(path.join('/'));
 }
 
 /** Reads a Secret of type `kubernetes.io/dockerconfigjson` or the older `kubernetes.io/dockercfg`. */
-function entriesOf(data: Readonly<Record<string, string>>): readonly [string, RegistryEntry][] {
-  const auths = parseJson(data['.dockerconfigjson'])?.['auths'] ?? parseJson(data['.dockercfg']);
-  if (typeof auths !== 'object' || auths === null) return [];
-  return Object.entries(auths).filter((entry): entry is [string, RegistryEntry] => {
-    return typeof entry[1] === 'object' && entry[1] !== null;
-  });
+function entriesOf(data: Readonly<Record<string, string>>): readonly [string, unknown][] {
+  return Object.entries(fieldOf(parseJson(data['.dockerconfigjson']), 'auths') ?? parseJson(data['.dockercfg']) ?? {});
 }
 
-function credentialsOf({ username, password, auth }: RegistryEntry, server: string): readonly RegistryCredentials[] {
-  if (username !== undefined && password !== undefined) return [{ server, username, password }];
-  const text = auth === undefined ? '' : Buffer.from(auth, 'base64').toString('utf8');
-  const at = text.indexOf(':');
-  return at < 0 ? [] : [{ server, username: text.slice(0, at), password: text.slice(at + 1) }];
+/** `auth` is `username:password` in base64. The kubelet prefers it to the separate fields. */
+function credentialsOf(entry: unknown, server: string): readonly RegistryCredentials[] {
+  const text = (name: string): string => {
+    const value = fieldOf(entry, name);
+    return typeof value === 'string' ? value : '';
+  };
+  const [, username = '', password = ''] = /^(.*?):(.*)$/s.exec(Buffer.from(text('auth'), 'base64').toString()) ?? [];
+  return [
+    { server, username, password },
+    { server, username: text('username'), password: text('password') },
+  ].filter((each) => each.username !== '' || each.password !== '');
 }
 
-function parseJson(base64: string | undefined): Readonly<Record<string, unknown>> | undefined {
+/** Like the kubelet's JSON decoder, it ignores the case of names. */
+function fieldOf(object: unknown, name: string): unknown {
+  return Object.entries(object ?? {}).findLast(([key]) => key.toLowerCase() === name)?.[1];
+}
+
+function parseJson(base64: string | undefined): unknown {
   try {
     const value: unknown = JSON.parse(Buffer.from(base64 ?? '', 'base64').toString('utf8'));
-    return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : undefined;
+    return typeof value === 'object' ? value : undefined;
   } catch {
     return undefined;
   }
