@@ -18,7 +18,7 @@ export type DnsAnswer =
 
 /** As dns-packet writes them into the flags. */
 export const dnsRcode = { noError: 0, serverFailure: 2, noSuchName: 3, notImplemented: 4, refused: 5 } as const;
-export type DnsRcode = (typeof dnsRcode)[keyof typeof dnsRcode];
+type DnsRcode = (typeof dnsRcode)[keyof typeof dnsRcode];
 
 /** `shuffle` spreads clients that take the first address over all of them. */
 export function dnsAnswer(

@@ -1,13 +1,22 @@
 import type { World } from '@berth/world';
-import { type Answer, AUTHORITATIVE_ANSWER, decode, encode, type Packet, RECURSION_AVAILABLE } from 'dns-packet';
+import {
+  type Answer,
+  AUTHORITATIVE_ANSWER,
+  decode,
+  encode,
+  type Packet,
+  RECURSION_AVAILABLE,
+  TRUNCATED_RESPONSE,
+} from 'dns-packet';
 import type { ClusterZone } from './cluster-zone.ts';
-import { type DnsRcode, dnsAnswer, dnsRcode } from './dns-answer.ts';
+import { dnsAnswer, dnsRcode } from './dns-answer.ts';
 import type { DnsForwarder, ForwardedQuery } from './dns-forwarder.ts';
+import { type Edns, optRecords, readEdns, responseBytesMax, responseCodes } from './edns.ts';
 import { encodeResponse } from './response-encoding.ts';
 
-/** The size limit for clients without EDNS (RFC 1035), and our own limit, which avoids fragmentation. */
-const plainBytesMax = 512;
-const udpBytesMax = 1232;
+interface Query extends Packet {
+  readonly edns: Edns | undefined;
+}
 
 export interface DnsResponderOptions {
   readonly zone: () => ClusterZone;
@@ -28,6 +37,7 @@ export class DnsResponder {
     const query = decodeQuery(message);
     const question = query?.questions?.[0];
     if (query === undefined || question === undefined) return undefined;
+    if (query.edns?.error !== undefined) return this.#reply(query, { rcode: responseCodes[query.edns.error] }, overTcp);
     if (query.questions?.length !== 1) return this.#reply(query, { rcode: dnsRcode.notImplemented }, overTcp);
     const { zone, forwarder } = this.#options;
     const answer = dnsAnswer(zone(), question, (items) => this.#shuffled(items));
@@ -59,31 +69,33 @@ export class DnsResponder {
       questions: [{ type: type as 'A', name }],
     });
     const answered = await this.#options.forwarder.ask(asked, overTcp, target);
-    return answered === undefined ? [] : (decodeMessage(answered)?.answers ?? []);
+    const { answers = [], flags = 0 } = (answered && decodeMessage(answered)) ?? {};
+    if (overTcp || (flags & TRUNCATED_RESPONSE) === 0) return answers;
+    // The client would take the records of a truncated response for all.
+    const whole = await this.#follow(query, type, target, true);
+    return whole.length > 0 ? whole : answers;
   }
 
   #reply(
-    query: Packet,
+    query: Query,
     content: {
-      readonly rcode: DnsRcode;
+      readonly rcode: number;
       readonly answers?: readonly Answer[];
       readonly authorities?: readonly Answer[];
     },
     overTcp: boolean,
   ): Uint8Array {
-    const edns = query.additionals?.find((record) => record.type === 'OPT');
-    const bytesMax = overTcp ? 65_535 : Math.min(udpBytesMax, Math.max(plainBytesMax, edns?.udpPayloadSize ?? 0));
     const wantsRecursion = (query.flags ?? 0) & 0x0100;
     const response: Packet = {
       type: 'response',
       id: query.id ?? 0,
-      flags: AUTHORITATIVE_ANSWER | RECURSION_AVAILABLE | wantsRecursion | content.rcode,
+      flags: AUTHORITATIVE_ANSWER | RECURSION_AVAILABLE | wantsRecursion | (content.rcode & 0xf),
       questions: [...(query.questions ?? [])],
       answers: [...(content.answers ?? [])],
       authorities: [...(content.authorities ?? [])],
-      additionals: edns === undefined ? [] : [ednsRecord],
+      additionals: optRecords(query.edns, content.rcode),
     };
-    return encodeResponse(response, bytesMax);
+    return encodeResponse(response, responseBytesMax(query.edns, overTcp ? 'tcp' : 'udp'));
   }
 
   #shuffled<T>(items: readonly T[]): readonly T[] {
@@ -93,20 +105,9 @@ export class DnsResponder {
   }
 }
 
-const ednsRecord: Answer = {
-  type: 'OPT',
-  name: '.',
-  udpPayloadSize: udpBytesMax,
-  extendedRcode: 0,
-  ednsVersion: 0,
-  flags: 0,
-  flag_do: false,
-  options: [],
-};
-
-function decodeQuery(message: Uint8Array): Packet | undefined {
+function decodeQuery(message: Uint8Array): Query | undefined {
   const packet = decodeMessage(message);
-  return packet?.type === 'query' ? packet : undefined;
+  return packet?.type === 'query' ? { ...packet, edns: readEdns(Buffer.from(message)) } : undefined;
 }
 
 function decodeMessage(message: Uint8Array): Packet | undefined {

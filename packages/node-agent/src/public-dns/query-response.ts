@@ -1,13 +1,11 @@
-import { type Answer, AUTHORITATIVE_ANSWER, TRUNCATED_RESPONSE } from 'dns-packet';
+import { AUTHORITATIVE_ANSWER, encode, TRUNCATED_RESPONSE } from 'dns-packet';
+import { optRecords, readEdns, responseBytesMax, responseCodes } from '../dns/edns.ts';
 import { encodeResponse } from '../dns/response-encoding.ts';
 import type { Question, ZoneAnswer } from './zone-answer.ts';
 
 const headerBytes = 12;
 const nameBytesMax = 255;
-/** The largest responses. With the size for EDNS, a datagram is not fragmented. */
-const bytesMax = { plain: 512, edns: 1_232, tcp: 65_535 };
-const flag = { response: 0x8000, opcode: 0x7800, recursionDesired: 0x0100, checkingDisabled: 0x0010, dnssecOk: 0x8000 };
-const codes = { NOERROR: 0, FORMERR: 1, SERVFAIL: 2, NXDOMAIN: 3, NOTIMP: 4, REFUSED: 5, BADVERS: 16 } as const;
+const flag = { response: 0x8000, opcode: 0x7800, recursionDesired: 0x0100, checkingDisabled: 0x0010 };
 /** ANY gets one set of records (RFC 8482). */
 const types: Readonly<Record<number, Question['type']>> = {
   1: 'A',
@@ -25,14 +23,13 @@ export type Transport = 'udp' | 'tcp' | 'limited';
 
 export interface Response {
   readonly bytes: Uint8Array;
-  readonly code: keyof typeof codes;
+  readonly code: keyof typeof responseCodes;
 }
 
 interface Query extends Question {
   /** The offset after the question. */
   readonly end: number;
   readonly isRefused: boolean;
-  readonly edns: { readonly bytes: number; readonly version: number; readonly flags: number } | undefined;
 }
 
 /** Undefined for a message that must get no response. */
@@ -43,40 +40,34 @@ export function respond(
 ): Response | undefined {
   if (message.length < headerBytes || (message.readUInt16BE(2) & flag.response) !== 0) return undefined;
   const flags = message.readUInt16BE(2) & (flag.opcode | flag.recursionDesired | flag.checkingDisabled);
-  if ((flags & flag.opcode) !== 0) return echo(message, headerBytes, flags, 'NOTIMP');
-  const query = parseQuery(message);
-  if (query === undefined) return echo(message, headerBytes, flags, 'FORMERR');
-  const { edns, end, isRefused, name } = query;
-  if (transport === 'limited') return echo(message, end, flags | TRUNCATED_RESPONSE, 'NOERROR');
-  const refusal = (edns?.version ?? 0) > 0 ? 'BADVERS' : isRefused ? 'REFUSED' : undefined;
-  const { code, ...records } = refusal === undefined ? answer(query) : ({ code: refusal } as const);
-  const opt = { name: '.', type: 'OPT', udpPayloadSize: bytesMax.edns, extendedRcode: codes[code] >> 4 };
+  const [query, edns] = [parseQuery(message), readEdns(message)];
+  const header = (code: Response['code'], more: number) => ({
+    type: 'response' as const,
+    id: message.readUInt16BE(0),
+    flags: flags | more | (responseCodes[code] & 0xf),
+    additionals: optRecords(edns, responseCodes[code]),
+  });
+  const error = edns?.error ?? ((flags & flag.opcode) === 0 ? undefined : 'NOTIMP');
+  if (query === undefined) return { bytes: encode(header(error ?? 'FORMERR', 0)), code: error ?? 'FORMERR' };
+  const isLimited = transport === 'limited';
+  const unanswered = error ?? (isLimited ? 'NOERROR' : query.isRefused ? 'REFUSED' : undefined);
+  const { code, ...records } = unanswered === undefined ? answer(query) : ({ code: unanswered } as const);
+  const authority = code === 'NOERROR' || code === 'NXDOMAIN' ? AUTHORITATIVE_ANSWER : 0;
   const bytes = encodeResponse(
     {
-      type: 'response',
-      id: message.readUInt16BE(0),
-      flags: flags | (codes[code] & 0xf) | (code === 'NOERROR' || code === 'NXDOMAIN' ? AUTHORITATIVE_ANSWER : 0),
-      questions: [{ name, type: 'A' }],
-      additionals: edns === undefined ? [] : [{ ...opt, flags: edns.flags & flag.dnssecOk } as Answer],
+      ...header(code, isLimited ? TRUNCATED_RESPONSE : authority),
+      questions: [{ name: query.name, type: 'A' }],
       ...records,
     },
-    transport === 'tcp' ? bytesMax.tcp : Math.min(Math.max(edns?.bytes ?? 0, bytesMax.plain), bytesMax.edns),
+    responseBytesMax(edns, isLimited ? 'udp' : transport),
   );
   // The records point to the question, so they get its case too.
-  bytes.set(message.subarray(headerBytes, end), headerBytes);
-  return { bytes, code };
-}
-
-/** The start of the query as a response without records. */
-function echo(message: Buffer, end: number, flags: number, code: Response['code']): Response {
-  const bytes = Buffer.from(message.subarray(0, end)).fill(0, 4, headerBytes);
-  bytes.writeUInt16BE(flag.response | flags | codes[code], 2);
-  bytes.writeUInt16BE(end > headerBytes ? 1 : 0, 4);
+  bytes.set(message.subarray(headerBytes, query.end), headerBytes);
   return { bytes, code };
 }
 
 /**
- * Reads one question and an OPT record. dns-packet would decode thousands of records for one datagram, and cannot
+ * Reads a query with one question. dns-packet would decode thousands of records for one datagram, and cannot
  * represent a label with a dot or with bytes that are not UTF-8. Here, such a byte becomes `?`, which no entry has.
  */
 function parseQuery(message: Buffer): Query | undefined {
@@ -98,13 +89,5 @@ function parseQuery(message: Buffer): Query | undefined {
     type: types[type] ?? 'other',
     end,
     isRefused: message.readUInt16BE(at + 3) !== internetClass || transferTypes.includes(type),
-    edns:
-      additionals === 0
-        ? undefined
-        : {
-            bytes: message.readUInt16BE(end + 3),
-            version: message.readUInt8(end + 6),
-            flags: message.readUInt16BE(end + 7),
-          },
   };
 }

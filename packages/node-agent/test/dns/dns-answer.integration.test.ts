@@ -159,6 +159,16 @@ async function respond(name: string, options: { readonly udpPayloadSize?: number
   return decode(Buffer.from(answer));
 }
 
+test.each([
+  [[{ ednsVersion: 1 }], { rcode: 'NOERROR', answers: [], additionals: [{ extendedRcode: 1, ednsVersion: 0 }] }],
+  [[{}, {}], { rcode: 'FORMERR', answers: [], additionals: [{ extendedRcode: 0 }] }],
+  [[{ flags: 0xffff }], { rcode: 'NOERROR', additionals: [{ flags: 0x8000 }] }],
+])('a query with the OPT records %j gets %j', async (records, expected) => {
+  const additionals = records.map((fields) => ({ name: '.', type: 'OPT', ...fields }) as Answer);
+  const query = encode({ questions: [{ type: 'A', name: 'web.default.svc.cluster.local' }], additionals });
+  expect(decode(Buffer.from((await responder.respond(query, false)) ?? []))).toMatchObject(expected);
+});
+
 test('a response repeats the ID and the question, and is authoritative', async () => {
   const answer = await respond('WeB.default.svc.cluster.local');
   expect(answer).toMatchObject({
@@ -287,4 +297,15 @@ test.each([
         ? 'no such name'
         : answer.answers.map((each) => 'data' in each && each.data);
   expect(found).toEqual(wanted);
+});
+
+test('the target of an external alias is resolved over TCP after a truncated response', async () => {
+  const truncating = {
+    ask: async (message: Uint8Array, overTcp: boolean) =>
+      overTcp ? await forwarder.ask(message, overTcp) : encode({ type: 'response', flags: 0x0200 }),
+  } as unknown as DnsForwarder;
+  const query = encode({ questions: [{ type: 'A', name: 'outside.default.svc.cluster.local' }] });
+  const server = new DnsResponder({ zone: () => zone, forwarder: truncating, world: realWorld });
+  const { answers } = decode(Buffer.from((await server.respond(query, false)) ?? []));
+  expect(answers).toMatchObject([{ type: 'CNAME' }, { data: '192.0.2.80' }]);
 });

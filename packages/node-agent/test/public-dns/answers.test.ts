@@ -169,3 +169,26 @@ test.each([
   expect([neighbour, neighbour, other].map((each) => limit.admit(each, 999))).toEqual(['truncate', 'drop', 'answer']);
   expect(limit.admit(source, 1_000)).toBe('answer');
 });
+
+const { additionals: opt = [] } = edns();
+
+test.each<[string, Packet, Transport, object]>([
+  ['over the rate limit', {}, 'limited', { code: 'NOERROR', flag_tc: true, questions: [{ type: 'TXT' }] }],
+  ['of a later version over the rate limit', edns({ ednsVersion: 1 }), 'limited', { code: 'BADVERS' }],
+  ['with another opcode', { flags: 5 << 11 }, 'udp', { rcode: 'NOTIMP' }],
+  ['without a question', { questions: [] }, 'udp', { rcode: 'FORMERR' }],
+  ['with two OPT records', { additionals: [...opt, ...opt] }, 'udp', { rcode: 'FORMERR' }],
+])('the response to a query %s has an OPT record only if the query has one', (_, more, transport, expected) => {
+  expect(exchange(query('a.test', 'TXT', { ...edns(), ...more }), transport)).toMatchObject({
+    ...expected,
+    answers: [],
+    additionals: [{ type: 'OPT', ednsVersion: 0, udpPayloadSize: 1_232 }],
+  });
+  expect(exchange(query('a.test', 'TXT', { ...more, additionals: [] }), transport)?.additionals).toEqual([]);
+});
+
+test('an incomplete EDNS option is a format error', () => {
+  const message = query('a.test', 'A', edns({ options: [{ code: 12, length: 4 }] }));
+  expect(exchange(message)?.code).toBe('REFUSED');
+  expect(exchange(message.subarray(0, -1))).toMatchObject({ code: 'FORMERR', additionals: [{ type: 'OPT' }] });
+});
