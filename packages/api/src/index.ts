@@ -542,7 +542,6 @@ export {
   type AcmeSettings,
   acmeObjectNames,
   acmeSettingsOf,
-  checkAcmeSettings,
   type PendingChallenge,
   tlsAcmeAnnotation,
 } from './ingress/acme-settings.ts';

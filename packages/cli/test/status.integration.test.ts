@@ -519,6 +519,7 @@ test.each(Object.entries(provocations))('berth status reports %s', async (code, 
 const onSeveralServers = {
   SnapshotOverdue: /^! Warning server s2: the last scheduled snapshot failed: /,
   ClockSkew: /^! Warning server s2: its clock is \d+ seconds ahead of that of s\d/,
+  ServerFlagsDiffer: /^! Warning cluster: --node-loss-after is 2s on s1, 60s on s2(?![,;])/,
   ServerUnreachable: /^! Warning server s3: s1 cannot reach it at /,
   QuorumAtRisk: /^! Warning cluster: 2 of 3 voting servers are ready/,
 } satisfies Partial<Record<ProblemCode, RegExp>>;
@@ -533,7 +534,10 @@ test('berth status reports the problems of other servers', async () => {
   const join = ['--join', first.url, '--token', token];
   const file = servers.dataDir('a-file');
   await writeFile(file, '');
-  await servers.start('s2', [...join, '--snapshot-dir', `${file}/snapshots`], { world: shiftedWorld(() => 60_000) });
+  const timings = ['--node-loss-after', '1m', '--lost-pod-lifetime', '600s'];
+  await servers.start('s2', [...join, ...timings, '--snapshot-dir', `${file}/snapshots`], {
+    world: shiftedWorld(() => 60_000),
+  });
   await servers.start('s3', join);
   const roles = async () =>
     (await client.json<HealthResponse>({ path: '/berth/v1/health' })).controlPlane.servers.map(({ role }) => role);

@@ -1,7 +1,10 @@
+import { hash } from 'node:crypto';
 import { isIPv4 } from 'node:net';
 import { hostname, networkInterfaces } from 'node:os';
 import { join as joinPath } from 'node:path';
+import { defaultTimings, type NodeLossSettings } from '@berth/controllers';
 import { Flags, type FlagTable, type ListenAddress, UsageError, usageText } from '@berth/flags';
+import { type CoreTimings, defaultRaftTimings } from '@berth/store';
 import { messageOf } from '@berth/world';
 import { type AuditSettings, auditFileBytes, auditFilesKept, parseAuditPolicy } from './audit/audit-settings.ts';
 import type { OidcSettings } from './authn/oidc.ts';
@@ -24,16 +27,17 @@ export type StoreChoice =
     };
 
 /** Timings of Raft elections and of node loss detection. For an absent field, the component uses its default. */
-export interface ServerTimings {
-  readonly tickMs?: number;
-  readonly heartbeatMs?: number;
-  /** A voter starts an election after one to two times this duration without a leader. */
-  readonly electionMs?: number;
-  readonly nodeLossAfterMs?: number;
-  readonly newLeaderGraceMs?: number;
-  readonly replaceLostAfterMs?: number;
-  readonly lostPodLifetimeMs?: number;
-}
+export type ServerTimings = Partial<CoreTimings & NodeLossSettings>;
+
+const timingFlags: readonly (readonly [flag: string, field: keyof ServerTimings])[] = [
+  ['tick', 'tickMs'],
+  ['heartbeat', 'heartbeatMs'],
+  ['election-timeout', 'electionMs'],
+  ['node-loss-after', 'nodeLossAfterMs'],
+  ['new-leader-grace', 'newLeaderGraceMs'],
+  ['replace-lost-after', 'replaceLostAfterMs'],
+  ['lost-pod-lifetime', 'lostPodLifetimeMs'],
+];
 
 /** The schedule of automatic snapshots. */
 export interface SnapshotSchedule {
@@ -165,11 +169,11 @@ export const serverFlags: FlagTable = {
   },
   'scheduler-config': {
     value: 'FILE',
-    help: 'scheduler profiles, the same on all servers (default: default-scheduler with bin packing)',
+    help: 'scheduler profiles (default: default-scheduler with bin packing)',
   },
   'rebalance-every': {
     value: 'DURATION',
-    help: 'move at most one pod in this interval to a better node; the same on all servers (default: off)',
+    help: 'move at most one pod in this interval to a better node (default: off)',
   },
   tick: { value: 'DURATION', help: 'interval of the Raft clock (default: 50ms)' },
   heartbeat: { value: 'DURATION', help: "interval of the leader's heartbeats (default: 100ms)" },
@@ -239,7 +243,7 @@ export function parseServerOptions(argv: readonly string[], sources: OptionSourc
     }),
     logLevel: flags.oneOf('log-level', logLevels) ?? 'info',
     store: storeChoice(flags),
-    timings: timings(flags),
+    timings: present(Object.fromEntries(timingFlags.map(([flag, field]) => [field, flags.durationMs(flag)]))),
     http2: flags.oneOf('http2', ['true', 'false']) === 'true',
     schedulers: schedulers(flags, sources),
   };
@@ -337,16 +341,15 @@ function storeChoice(flags: Flags): StoreChoice {
   return { kind: 'etcd', endpoints, tls: { ca, certificate, key } };
 }
 
-function timings(flags: Flags): ServerTimings {
-  return present({
-    tickMs: flags.durationMs('tick'),
-    heartbeatMs: flags.durationMs('heartbeat'),
-    electionMs: flags.durationMs('election-timeout'),
-    nodeLossAfterMs: flags.durationMs('node-loss-after'),
-    newLeaderGraceMs: flags.durationMs('new-leader-grace'),
-    replaceLostAfterMs: flags.durationMs('replace-lost-after'),
-    lostPodLifetimeMs: flags.durationMs('lost-pod-lifetime'),
-  });
+/** The flags that must be equal on all servers, with their effective values. */
+export function sharedFlags(options: ServerOptions): Readonly<Record<string, string>> {
+  const timings = { ...defaultRaftTimings, ...defaultTimings, ...options.timings };
+  const profiles = options.schedulers.map(({ schedulerName, strategy }) => `${schedulerName}=${strategy}`);
+  return {
+    ...Object.fromEntries(timingFlags.map(([flag, field]) => [flag, `${timings[field] / 1_000}s`])),
+    'rebalance-every': options.rebalanceEveryMs === undefined ? 'off' : `${options.rebalanceEveryMs / 1_000}s`,
+    'scheduler-config': `sha256:${hash('sha256', profiles.sort().join()).slice(0, 12)}`,
+  };
 }
 
 const defaultSnapshotEveryMs = 12 * 3_600_000;

@@ -20,7 +20,7 @@ import { openUpgrades, startUpgrades } from './composition/server-upgrades.ts';
 import { startSnapshotSchedule } from './composition/snapshot-schedule.ts';
 import { openMetricsListener } from './metrics/metrics-listener.ts';
 import { serverVersion } from './rest/server-version.ts';
-import type { ServerOptions } from './server-options.ts';
+import { type ServerOptions, sharedFlags } from './server-options.ts';
 
 export interface Server extends AsyncDisposable {
   readonly name: string;
@@ -127,6 +127,7 @@ function ownRecord({ options, world }: ServerContext): ServerRecord {
     version: serverVersion['gitVersion'] ?? '',
     build: ownBuild(),
     cannotUpgrade: upgradeObstacle(ownProcess()),
+    sharedFlags: sharedFlags(options),
     dataDir: resolve(options.dataDir),
     startedAt: formatTime(world.clock.wallMs()),
   };

@@ -1,7 +1,6 @@
 import { type ApiObject, kinds as builtInKinds, type Kind, notFound, resourceVersionTooLarge } from '@berth/api';
 import { type Consistency, type Store, StoreError } from '@berth/store';
 import { KeyedMutex, type World } from '@berth/world';
-import { addressPoolsAdmission } from './admission/address-pools.ts';
 import { Admission } from './admission/admission.ts';
 import type { AdmissionStep } from './admission/admission-step.ts';
 import { annotationAdmission, appArmorAnnotations, type MayOverride } from './admission/annotations.ts';
@@ -12,7 +11,6 @@ import { defaultIngressClass } from './admission/ingress-classes.ts';
 import { limitRanges } from './admission/limit-ranges.ts';
 import { namespaceLifecycle } from './admission/namespace-lifecycle.ts';
 import { type NetworkRanges, nodePodCidrs, serviceAddresses } from './admission/network-allocation.ts';
-import { networkSettingsAdmission } from './admission/network-settings.ts';
 import { newNodeTaint } from './admission/new-nodes.ts';
 import { pinnedImages } from './admission/pinned-images.ts';
 import { podPriority, podServiceAccount, priorityClasses } from './admission/pod-defaults.ts';
@@ -175,8 +173,6 @@ function builtInSteps(options: RegistryOptions): readonly AdmissionStep[] {
     runtimeClasses,
     defaultStorageClass,
     defaultIngressClass,
-    networkSettingsAdmission,
-    addressPoolsAdmission,
     claimExpansion,
     limitRanges,
     newNodeTaint,

@@ -4,7 +4,7 @@ export type { OpenCoreLink } from './embedded/core-link.ts';
 export { type EmbeddedStore, openEmbeddedStore } from './embedded/embedded-store.ts';
 export type { Admission, MemberStatus, Members, NewMember } from './embedded/members.ts';
 export type { EmbeddedMetrics } from './embedded/metrics.ts';
-export type { EmbeddedStoreOptions, LogLimits } from './embedded/options.ts';
+export { defaultRaftTimings, type EmbeddedStoreOptions, type LogLimits } from './embedded/options.ts';
 export {
   type ScheduledSnapshots,
   type ScheduledSnapshotsOptions,

@@ -8,6 +8,7 @@ import { ingressTables } from './ingress-tables.ts';
 import { limitTables } from './limit-tables.ts';
 import { metricTables } from './metric-tables.ts';
 import type { TableSource } from './page-rows.ts';
+import { settingsTables } from './settings-tables.ts';
 import { stackTables } from './stack-tables.ts';
 
 /** Every table in the manual that is generated from the code. */
@@ -21,5 +22,6 @@ export const pageTables: readonly TableSource[] = [
   ...ingressTables,
   ...limitTables,
   ...metricTables,
+  ...settingsTables,
   ...stackTables,
 ];

@@ -49,6 +49,7 @@ export type ProblemCode =
   | 'SnapshotOverdue'
   | 'CertificateExpiring'
   | 'ClockSkew'
+  | 'ServerFlagsDiffer'
   | 'ServerMemoryHigh'
   | 'HistoryShortened'
   | 'APIServiceUnavailable'
@@ -132,6 +133,10 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   ClockSkew: warning(
     "A server's clock differs from those of most other servers by 5 seconds or more.",
     'Run a time synchronization service, such as chrony, on every machine.',
+  ),
+  ServerFlagsDiffer: warning(
+    'Servers have different values for a flag that must be equal.',
+    'Restart the servers with the same value, one at a time.',
   ),
   ServerMemoryHigh: warning(
     'A server uses more than 85 % of its heap limit.',

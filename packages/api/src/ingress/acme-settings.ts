@@ -1,6 +1,4 @@
 import type { ConfigMap } from '../core/v1/config-map.ts';
-import type { FieldErrorList } from '../errors/field-error-list.ts';
-import { pemBlocks } from '../text/pem-blocks.ts';
 
 /** The names of the objects in `kube-system` that hold the settings and the state of automatic HTTPS. */
 export const acmeObjectNames = {
@@ -45,26 +43,4 @@ export function acmeSettingsOf(configMap: ConfigMap | undefined): AcmeSettings |
     ...(ca !== '' && { ca }),
     ...(prevalidated === 'true' && { isPrevalidated: true }),
   };
-}
-
-type Expectation = readonly [expected: string, isValid: (value: string) => boolean];
-
-const booleanValue: Expectation = ['true or false', (value) => value === 'true' || value === 'false'];
-const expectations: ReadonlyMap<string, Expectation> = new Map([
-  ['acceptTerms', booleanValue],
-  ['ca', ['PEM certificates', (value) => pemBlocks(value).some(({ label }) => label === 'CERTIFICATE')]],
-  ['directory', ['an https URL', (value) => URL.parse(value)?.protocol === 'https:']],
-  ['email', ['one email address', (value) => /^[^\s@,]+@[^\s@,]+$/.test(value)]],
-  ['prevalidated', booleanValue],
-]);
-
-/** An empty value is the same as none. */
-export function checkAcmeSettings({ data = {} }: ConfigMap, errors: FieldErrorList): void {
-  for (const [name, value] of Object.entries(data)) {
-    const [expected, isValid] = expectations.get(name) ?? [];
-    if (isValid === undefined)
-      errors.invalid('data', name, `is not an ACME setting; expected one of ${[...expectations.keys()].join(', ')}`);
-    else if (value !== '' && !isValid(value))
-      errors.invalid(`data[${name}]`, value.slice(0, 60), `must be ${expected}`);
-  }
 }

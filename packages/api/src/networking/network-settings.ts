@@ -1,5 +1,4 @@
 import type { ConfigMap } from '../core/v1/config-map.ts';
-import { FieldErrorList } from '../errors/field-error-list.ts';
 import { checkDnsLabel } from '../text/name-format.ts';
 
 /** Namespace and name of the ConfigMap that holds the cluster's network settings. */
@@ -38,25 +37,11 @@ export const upgradedClusterNetworkSettings: NetworkSettings = {
   publicAddresses: 'off',
 };
 
-/** Reads the ConfigMap. Without it, and for a value that is added to `errors`, an upgraded cluster's settings apply. */
-export function networkSettings(
-  configMap: Pick<ConfigMap, 'data'> | undefined,
-  errors: FieldErrorList = new FieldErrorList(),
-): NetworkSettings {
+/** Reads the ConfigMap. Without it, and for an invalid value, an upgraded cluster's settings apply. */
+export function networkSettings(configMap: Pick<ConfigMap, 'data'> | undefined): NetworkSettings {
   if (configMap === undefined) return upgradedClusterNetworkSettings;
-  const data: Readonly<Record<string, string>> = { publicAddresses: 'off', ...configMap.data };
-  const read = <Name extends keyof NetworkSettings>(name: Name): NetworkSettings[Name] => {
-    const values = networkSettingValues[name];
-    const value = values.find((each) => each === data[name]);
-    if (value === undefined) errors.invalid(`data[${name}]`, data[name] ?? '', `must be one of ${values.join(', ')}`);
-    return value ?? upgradedClusterNetworkSettings[name];
-  };
-  const { dnsZone } = data;
-  const zoneError = dnsZone === undefined ? undefined : checkDnsZone(dnsZone);
-  if (zoneError !== undefined) errors.invalid('data[dnsZone]', dnsZone?.slice(0, 200), zoneError);
-  const names = [...Object.keys(networkSettingValues), 'dnsZone'];
-  for (const name of Object.keys(data).filter((each) => !names.includes(each)))
-    errors.invalid('data', name, `is not a network setting; expected one of ${names.join(', ')}`);
+  const read = <Name extends keyof NetworkSettings>(name: Name): NetworkSettings[Name] =>
+    networkSettingValues[name].find((each) => each === configMap.data?.[name]) ?? upgradedClusterNetworkSettings[name];
   return {
     overlay: read('overlay'),
     policies: read('policies'),

@@ -18,6 +18,8 @@ export interface ServerRecord {
   readonly build?: Build;
   /** Why `berth upgrade` cannot upgrade this server. */
   readonly cannotUpgrade?: string | undefined;
+  /** The effective values of the flags that must be equal on all servers. Absent up to 0.2.0. */
+  readonly sharedFlags?: Readonly<Record<string, string>>;
   /** The data directory on the server's machine, which `berth recover` needs. */
   readonly dataDir: string;
   /** RFC 3339. */

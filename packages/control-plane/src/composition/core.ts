@@ -26,7 +26,6 @@ import { serverList } from '../cluster/server-list.ts';
 import { conversionWebhook } from '../custom-resources/conversion-webhook.ts';
 import { serveDefinitions } from '../custom-resources/served-definitions.ts';
 import { drillAdmission } from '../drill/drill-admission.ts';
-import { dnsSettingsAdmission } from '../gateway/dns-settings.ts';
 import { AdmissionFailures } from '../health/admission-failures.ts';
 import { healthReportTimes } from '../health/health-report-times.ts';
 import { type Outbound, refusingOutbound } from '../http/outbound-port.ts';
@@ -43,6 +42,7 @@ import { nodeCapacity } from '../scheduling/binding-reservations.ts';
 import { deviceTaints } from '../scheduling/device-taints.ts';
 import { PodFailures } from '../scheduling/pod-failures.ts';
 import { volumeBinding } from '../scheduling/volume-admission.ts';
+import { settingsAdmission } from '../settings/config-maps.ts';
 import type { Signer } from './signer-port.ts';
 
 export interface CorePorts {
@@ -126,7 +126,7 @@ export function openCore(store: Store, world: World, ports: CorePorts): Core & A
       drillAdmission({ cache, authorize, newest }),
       serviceAddressOwners({ cache, newest, authorize, servers: () => serverList(store, self), podCidr, serviceCidr }),
       balancerAdmission(cache, authorize),
-      dnsSettingsAdmission(clusterDomain),
+      settingsAdmission(clusterDomain),
       entranceAdmission(store, self.name),
       publicSettingsAdmission(store, self.name),
       routeAdmission(cache),

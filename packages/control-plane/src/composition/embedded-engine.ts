@@ -13,7 +13,6 @@ const transferTimeoutMs = 2_000;
 /** Opens the embedded store, which makes this server a member of the Raft group. */
 export async function openEmbeddedEngine(context: ServerContext): Promise<ServerStore> {
   const { addresses, certificate, dataDirectory, log, metrics, options, world } = context;
-  const { electionMs, heartbeatMs, tickMs } = options.timings;
   const found = dataDirectory.hasStore ? undefined : initializationOf(dataDirectory);
   const store = await openEmbeddedStore({
     world,
@@ -22,11 +21,7 @@ export async function openEmbeddedEngine(context: ServerContext): Promise<Server
     listen: hostAndPort(options.peerListen.host, options.peerListen.port),
     tls: peerTls(certificate.current),
     ...(found === undefined ? {} : { found }),
-    timings: {
-      ...(tickMs === undefined ? {} : { tickMs }),
-      ...(heartbeatMs === undefined ? {} : { heartbeatMs }),
-      ...(electionMs === undefined ? {} : { electionMs }),
-    },
+    timings: options.timings,
     onRemoved: (reason) => log.warn({ reason }, 'this server is no longer a member of the cluster'),
     onNotice: (notice) => log.debug({ notice }, 'consensus'),
     onDamage: (damage) => log.error({ damage }, 'a store file is damaged: it will be repaired at the next start'),

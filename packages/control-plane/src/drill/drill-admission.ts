@@ -1,22 +1,6 @@
-import {
-  type Access,
-  type ApiObject,
-  type ConfigMap,
-  type Drill,
-  forbidden,
-  isDrillFinished,
-  resources,
-} from '@berth/api';
+import { type Access, type ApiObject, type Drill, forbidden, isDrillFinished, resources } from '@berth/api';
 import type { AdmissionRequest, AdmissionStep, ObjectCache } from '@berth/registry';
-import {
-  type Action,
-  actionKindsOf,
-  drillCeilingKey,
-  parseCeiling,
-  parseDrill,
-  type Scenario,
-  ScenarioError,
-} from '@berth/scenario';
+import { type Action, actionKindsOf, parseDrill, type Scenario, ScenarioError } from '@berth/scenario';
 import type { Authorize } from '../authz/access.ts';
 import { expectTargets, permittedScenario } from './drill-guards.ts';
 import { drillWriteContext } from './drill-writes.ts';
@@ -28,31 +12,26 @@ export interface DrillAdmissionOptions {
   newest(): Promise<unknown>;
 }
 
-const { configMaps, drills } = resources;
+const { drills } = resources;
 
-/** Validates the ceiling, and admits a drill only if its author may take each step and all guards allow it. */
+/** Admits a drill only if its author may take each step and all guards allow it. */
 export function drillAdmission(options: DrillAdmissionOptions): AdmissionStep {
   return {
     name: 'drills',
     appliesTo: ({ resource }, operation) =>
-      resource === drills.resource
-        ? operation === 'create' || operation === 'status'
-        : resource === configMaps.resource && (operation === 'create' || operation === 'update'),
+      resource === drills.resource && (operation === 'create' || operation === 'status'),
     permit({ context, name, operation }) {
       // Agents carry out the faults in the status, so a write to it would bypass every guard.
       if (operation === 'status' && context.cause !== drillWriteContext.cause)
         throw rejection(name.name, 'only servers write the status of a drill');
     },
     async admit(draft, request, errors) {
-      const { name, namespace } = draft.metadata;
       try {
-        if (request.kind.resource === configMaps.resource) {
-          if (`${namespace}/${name}` === drillCeilingKey) parseCeiling((draft as ApiObject as ConfigMap).data);
-        } else if (request.operation === 'create') await admitDrill(options, draft as ApiObject as Drill, request);
+        if (request.operation === 'create') await admitDrill(options, draft as ApiObject as Drill, request);
       } catch (error) {
         if (!(error instanceof ScenarioError)) throw error;
-        const [, field, detail = ''] = /^((?:spec|data)\S*): (.*)$/s.exec(error.message) ?? [];
-        if (field === undefined) throw rejection(name ?? '', error.message);
+        const [, field, detail = ''] = /^(spec\S*): (.*)$/s.exec(error.message) ?? [];
+        if (field === undefined) throw rejection(draft.metadata.name ?? '', error.message);
         errors.unfit(field, detail);
       }
     },

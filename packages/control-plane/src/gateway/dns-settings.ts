@@ -1,6 +1,5 @@
 import { isIP, isIPv4, isIPv6 } from 'node:net';
-import { type ApiObject, type ConfigMap, FieldErrorList, resources } from '@berth/api';
-import type { AdmissionStep } from '@berth/registry';
+import { type ConfigMap, FieldErrorList, isInZone } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 
 /** Namespace and name of the DNS Service, and of the ConfigMap that configures the name servers of the nodes. */
@@ -16,6 +15,7 @@ const domainName = /^(?=.{1,253}$)[a-z0-9_]([-a-z0-9_]*[a-z0-9_])?(\.[a-z0-9_]([
 export function dnsSettings(
   { data = {} }: Pick<ConfigMap, 'data'>,
   errors: FieldErrorList = new FieldErrorList(),
+  clusterDomain?: string,
 ): agentV1.DnsSettings {
   const { stubDomains: stubText = '', upstreamNameservers: upstreamText = '' } = data;
   const upstreamServers = upstreamText.trim() === '' ? [] : serverList(parseJson(upstreamText), upstreamField, errors);
@@ -28,29 +28,14 @@ export function dnsSettings(
     const domain = name.toLowerCase().replace(/\.$/, '');
     const servers = serverList(value, stubField, errors);
     if (!domainName.test(domain)) errors.invalid(stubField, name, 'must be a domain name such as corp.example');
+    else if (clusterDomain !== undefined && isInZone(clusterDomain, domain))
+      errors.invalid(stubField, domain, `must be outside the cluster domain ${clusterDomain}`);
     else if (servers.length > 0) return [{ domain, servers }];
     else if (Array.isArray(value) && value.length === 0)
       errors.invalid(stubField, name, 'must have at least one server');
     return [];
   });
   return { stubDomains, upstreamServers };
-}
-
-/** Rejects DNS settings that the nodes could not use, so that the user sees the error immediately. */
-export function dnsSettingsAdmission(clusterDomain: string): AdmissionStep {
-  return {
-    name: 'dns-settings',
-    appliesTo: ({ resource }, operation) =>
-      resource === resources.configMaps.resource && (operation === 'create' || operation === 'update'),
-    admit(draft, { before }, errors) {
-      if (`${draft.metadata.namespace}/${draft.metadata.name}` !== clusterDnsKey) return;
-      if (JSON.stringify(draft['data']) === JSON.stringify(before?.['data'])) return;
-      for (const { domain } of dnsSettings(draft as ApiObject as ConfigMap, errors).stubDomains) {
-        if (`.${domain}`.endsWith(`.${clusterDomain}`))
-          errors.invalid(stubField, domain, `must be outside the cluster domain ${clusterDomain}`);
-      }
-    },
-  };
 }
 
 const stubField = 'data[stubDomains]';

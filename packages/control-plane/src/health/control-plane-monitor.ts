@@ -10,7 +10,7 @@ import {
 import type { MemberAddress, Store } from '@berth/store';
 import { messageOf, type World } from '@berth/world';
 import { serverList } from '../cluster/server-list.ts';
-import { readServerRecords } from '../cluster/server-records.ts';
+import { readServerRecords, type ServerRecord } from '../cluster/server-records.ts';
 import type { ServerCheck } from './server-checks.ts';
 
 export interface ControlPlaneMonitorOptions {
@@ -93,6 +93,10 @@ export class ControlPlaneMonitor {
     const distinct = new Map(reported.map((each) => [`${each.subject.name} ${each.code} ${each.message}`, each]));
     const problems = [...writeProblems, ...(leader === false ? [] : quorumProblems(servers)), ...distinct.values()];
     if (leader !== false) problems.push(...this.#clusterChecks.flatMap((check) => check()));
+    // The record of a server that is removed, stopped or starting may be outdated.
+    problems.push(
+      ...flagProblems(records.filter((each) => servers.some(({ name, ready }) => ready && name === each.name))),
+    );
     return { servers, problems: this.#clusterSince.dated(problems, world.clock.wallMs()) };
   }
 
@@ -136,6 +140,16 @@ function quorumProblems(servers: readonly ServerHealth[]): readonly HealthProble
   if (ready === voters.length || ready > Math.floor(voters.length / 2) + 1) return [];
   const message = `${ready} of ${voters.length} voting servers are ready; the loss of one more stops all writes`;
   return [healthProblem('QuorumAtRisk', clusterSubject, message)];
+}
+
+function flagProblems(records: readonly ServerRecord[]): readonly HealthProblem[] {
+  const all = records.flatMap(({ name, sharedFlags = {} }) =>
+    Object.entries(sharedFlags).map(([flag, value]) => ({ flag, value, text: `${value} on ${name}` })),
+  );
+  const differences = [...Map.groupBy(all, ({ flag }) => flag)]
+    .filter(([, values]) => values.some(({ value }) => value !== values[0]?.value))
+    .map(([flag, values]) => `--${flag} is ${values.map(({ text }) => text).join(', ')}`);
+  return differences.length === 0 ? [] : [healthProblem('ServerFlagsDiffer', clusterSubject, differences.join('; '))];
 }
 
 /** Sets `since` on problems that lack it, to the time from which they have been observed continuously. */

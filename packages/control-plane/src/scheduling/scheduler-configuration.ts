@@ -1,4 +1,5 @@
 import { readYaml } from '@berth/api';
+import { Field } from '@berth/scenario';
 import type { Strategy } from '@berth/scheduler';
 import { type SchedulerConfig, standardSchedulers } from './placement-engine.ts';
 
@@ -12,13 +13,10 @@ const namePattern = /^[a-z0-9]([-a-z0-9.]{0,251}[a-z0-9])?$/;
  * is expected.
  */
 export function parseSchedulers(text: string): readonly SchedulerConfig[] {
-  const root = fieldsOf('the file', valueIn(text), ['profiles']);
-  const { profiles } = root;
-  if (!Array.isArray(profiles) || profiles.length === 0)
-    throw new Error(`profiles must be a list of at least one profile, got ${formatValue(profiles)}`);
-  if (profiles.length > profilesMax)
-    throw new Error(`profiles must have at most ${profilesMax} entries, got ${profiles.length}`);
-  const chosen = profiles.map((profile: unknown, at) => choiceOf(`profiles[${at}]`, profile));
+  const root = new Field(valueIn(text), '');
+  root.keys(['profiles']);
+  const chosen = root.at('profiles').list(profilesMax).map(choiceOf);
+  if (chosen.length === 0) root.at('profiles').fail('at least one profile');
   const names = chosen.map(({ schedulerName }) => schedulerName);
   const twice = names.findIndex((name, at) => names.indexOf(name) < at);
   if (twice >= 0) throw new Error(`profiles[${twice}].schedulerName: ${names[twice]} is used twice`);
@@ -33,27 +31,9 @@ function valueIn(text: string): unknown {
   }
 }
 
-function choiceOf(path: string, profile: unknown): SchedulerConfig {
-  const { schedulerName, strategy } = fieldsOf(path, profile, ['schedulerName', 'strategy']);
-  if (typeof schedulerName !== 'string' || !namePattern.test(schedulerName))
-    throw new Error(
-      `${path}.schedulerName must be a name of lower case letters, digits, "-" and ".", got ${formatValue(schedulerName)}`,
-    );
-  const known = strategies.find((each) => each === strategy);
-  if (known === undefined)
-    throw new Error(`${path}.strategy must be one of ${strategies.join(', ')}, got ${formatValue(strategy)}`);
-  return { schedulerName, strategy: known };
-}
-
-function fieldsOf(path: string, value: unknown, known: readonly string[]): Readonly<Record<string, unknown>> {
-  if (typeof value !== 'object' || value === null || Array.isArray(value))
-    throw new Error(`${path} must have the fields ${known.join(', ')}, got ${formatValue(value)}`);
-  const unknown = Object.keys(value).find((field) => !known.includes(field));
-  if (unknown !== undefined)
-    throw new Error(`${path} has an unknown field ${unknown}, expected only ${known.join(', ')}`);
-  return value as Readonly<Record<string, unknown>>;
-}
-
-function formatValue(value: unknown): string {
-  return value === undefined ? 'nothing' : JSON.stringify(value).slice(0, 100);
+function choiceOf(profile: Field): SchedulerConfig {
+  profile.keys(['schedulerName', 'strategy']);
+  const name = profile.at('schedulerName');
+  if (!namePattern.test(name.text())) name.fail('a name of lower case letters, digits, "-" and "."');
+  return { schedulerName: name.text(), strategy: profile.at('strategy').oneOf(strategies) };
 }

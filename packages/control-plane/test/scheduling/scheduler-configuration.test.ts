@@ -14,22 +14,22 @@ test('profiles are read from YAML or JSON, and the default scheduler uses pack u
 });
 
 test.each([
-  ['', 'the file must have the fields profiles, got null'],
+  ['', 'expected an object, got nothing'],
   ['profiles: {', 'is not valid YAML: '],
-  ['profiles: []', 'profiles must be a list of at least one profile, got []'],
-  ['schedulers: []', 'the file has an unknown field schedulers, expected only profiles'],
-  ['profiles: [spread]', 'profiles[0] must have the fields schedulerName, strategy, got "spread"'],
+  ['profiles: []', 'profiles: expected at least one profile, got []'],
+  ['schedulers: []', 'schedulers: unknown field; expected one of profiles'],
+  ['profiles: [spread]', 'profiles[0]: expected an object, got "spread"'],
   [
     'profiles: [{ schedulerName: a, plugins: {} }]',
-    'profiles[0] has an unknown field plugins, expected only schedulerName, strategy',
+    'profiles[0].plugins: unknown field; expected one of schedulerName, strategy',
   ],
   [
     'profiles: [{ schedulerName: Fast One, strategy: pack }]',
-    'profiles[0].schedulerName must be a name of lower case letters, digits, "-" and ".", got "Fast One"',
+    'profiles[0].schedulerName: expected a name of lower case letters, digits, "-" and ".", got "Fast One"',
   ],
   [
     'profiles: [{ schedulerName: a, strategy: most }]',
-    'profiles[0].strategy must be one of pack, spread, balanced, stranding, got "most"',
+    'profiles[0].strategy: expected one of pack, spread, balanced, stranding, got "most"',
   ],
   [
     'profiles: [{ schedulerName: a, strategy: pack }, { schedulerName: a, strategy: spread }]',
@@ -43,5 +43,5 @@ test('an invalid file is a usage error that names the flag and the file', () => 
   const start = (): unknown =>
     parseServerOptions(['--scheduler-config', 'profiles.yaml'], { readFile: () => 'profiles: 1' });
   expect(start).toThrow(UsageError);
-  expect(start).toThrow('--scheduler-config profiles.yaml: profiles must be a list of at least one profile, got 1');
+  expect(start).toThrow('--scheduler-config profiles.yaml: profiles: expected a list of at most 32 items, got 1');
 });

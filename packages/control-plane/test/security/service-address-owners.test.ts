@@ -7,7 +7,7 @@ import { PlainObjects } from '../../../registry/test/plain-objects.ts';
 import { admin } from '../../../registry/test/registry-fixture.ts';
 import { rbacAuthorizer } from '../../src/authz/authorization.ts';
 import { loadBalancerPorts, serviceAddressOwners } from '../../src/authz/service-address-owners.ts';
-import { dnsSettingsAdmission } from '../../src/gateway/dns-settings.ts';
+import { settingsAdmission } from '../../src/settings/config-maps.ts';
 
 const nodeIp = '192.0.2.1';
 const serverOnlyIp = '192.0.2.9';
@@ -38,7 +38,7 @@ beforeEach(async () => {
   const ranges = { podCidr: '10.244.0.0/16', serviceCidr: '10.96.0.0/16' };
   const authorize = rbacAuthorizer({ cache, newest });
   const owners = serviceAddressOwners({ cache, newest, authorize, servers: () => servers, ...ranges });
-  const admission = [owners, dnsSettingsAdmission('cluster.local')];
+  const admission = [owners, settingsAdmission('cluster.local')];
   const nodePorts = { first: 30_000, last: 30_009 };
   registry = createRegistry({ store, world, admission, nodePorts, portsInUse: () => loadBalancerPorts(cache) });
   objects = new PlainObjects(registry);

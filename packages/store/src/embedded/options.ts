@@ -80,6 +80,7 @@ export interface CompiledOptions {
   readonly onDamage: (damage: string) => void;
 }
 
+export const defaultRaftTimings: CoreTimings = { tickMs: 50, heartbeatMs: 100, electionMs: 1000 };
 const MiB = 1024 * 1024;
 
 export function compileOptions(options: EmbeddedStoreOptions): CompiledOptions {
@@ -89,7 +90,7 @@ export function compileOptions(options: EmbeddedStoreOptions): CompiledOptions {
     address: encodeAddress({ ...options.member, promote: true }),
     listen: options.listen ?? options.member.peerAddress,
     tls: options.tls,
-    timings: { tickMs: 50, heartbeatMs: 100, electionMs: 1000, ...options.timings },
+    timings: { ...defaultRaftTimings, ...options.timings },
     diskReserveBytes: options.diskReserveBytes,
     checkpointEntries: 10_000,
     checkpointBytes: 64 * MiB,

@@ -1,0 +1,108 @@
+import {
+  acmeObjectNames,
+  addressPoolsKey,
+  type ConfigMap,
+  checkDnsZone,
+  checkPoolChanges,
+  type FieldErrorList,
+  networkSettingsKey,
+  networkSettingValues,
+  pemBlocks,
+} from '@berth/api';
+import type { AdmissionStep } from '@berth/registry';
+import { drillCeilingKey, parseCeiling, ScenarioError } from '@berth/scenario';
+import { clusterDnsKey, dnsSettings } from '../gateway/dns-settings.ts';
+
+/** Returns an error of the form "must be …". The value of an absent key is undefined. */
+type ValueRule = (value: string | undefined) => string | undefined;
+
+interface SettingsConfigMap {
+  readonly key: string;
+  /** Without it, the ConfigMap cannot be made immutable either. */
+  readonly mayDelete: boolean;
+  /** A rule for each allowed key of `data`, or the parser of another format, which may throw a `ScenarioError`. */
+  readonly schema:
+    | Readonly<Record<string, ValueRule>>
+    | ((configMap: ConfigMap, before: ConfigMap | undefined, errors: FieldErrorList, clusterDomain: string) => void);
+  /** Other ConfigMaps whose key matches get a warning. */
+  readonly misspelled?: RegExp;
+}
+
+function oneOf(values: readonly string[], absent = ''): ValueRule {
+  return (value = absent) => (values.includes(value) ? undefined : `must be one of ${values.join(', ')}`);
+}
+
+function emptyOr(expected: string, isValid: (value: string) => boolean): ValueRule {
+  return (value) => (!value || isValid(value) ? undefined : `must be ${expected}`);
+}
+
+const boolean = emptyOr('true or false', (value) => value === 'true' || value === 'false');
+
+/** The ConfigMaps with the cluster's settings. Admission and the manual read this table. */
+export const settingsConfigMaps: readonly SettingsConfigMap[] = [
+  {
+    key: networkSettingsKey,
+    // Without it, policies would not be enforced.
+    mayDelete: false,
+    schema: {
+      overlay: oneOf(networkSettingValues.overlay),
+      policies: oneOf(networkSettingValues.policies),
+      ingress: oneOf(networkSettingValues.ingress),
+      publicAddresses: oneOf(networkSettingValues.publicAddresses, 'off'),
+      dnsZone: (value) => (value === undefined ? undefined : checkDnsZone(value)),
+    },
+  },
+  {
+    key: `kube-system/${acmeObjectNames.settings}`,
+    mayDelete: true,
+    schema: {
+      acceptTerms: boolean,
+      ca: emptyOr('PEM certificates', (value) => pemBlocks(value).some(({ label }) => label === 'CERTIFICATE')),
+      directory: emptyOr('an https URL', (value) => URL.parse(value)?.protocol === 'https:'),
+      email: emptyOr('one email address', (value) => /^[^\s@,]+@[^\s@,]+$/.test(value)),
+      prevalidated: boolean,
+    },
+  },
+  { key: addressPoolsKey, mayDelete: true, schema: checkPoolChanges, misspelled: /\/berth-ad+res+-?pools?$/ },
+  { key: drillCeilingKey, mayDelete: true, schema: ({ data }) => parseCeiling(data) },
+  {
+    key: clusterDnsKey,
+    mayDelete: true,
+    schema(configMap, before, errors, domain) {
+      if (JSON.stringify(configMap.data) !== JSON.stringify(before?.data)) dnsSettings(configMap, errors, domain);
+    },
+  },
+];
+
+export function settingsAdmission(clusterDomain: string): AdmissionStep {
+  return {
+    name: 'settings',
+    appliesTo: ({ resource }) => resource === 'configmaps',
+    admit(draft, { before, context, operation }, errors) {
+      const [configMap, key] = [draft as ConfigMap, `${draft.metadata.namespace}/${draft.metadata.name}`];
+      const row = settingsConfigMaps.find((each) => each.key === key || each.misspelled?.test(key));
+      if (row === undefined || (operation === 'delete' && row.mayDelete)) return;
+      if (row.key !== key) return context.warn?.(`the ConfigMap ${key} has no effect: Berth reads only ${row.key}`);
+      if (operation === 'delete')
+        return errors.forbidden('metadata.name', 'these settings cannot be deleted; edit them');
+      if (configMap.immutable && !row.mayDelete) errors.forbidden('immutable', 'these settings must stay editable');
+      if (typeof row.schema !== 'function') return checkKeys(row.schema, configMap, errors);
+      try {
+        row.schema(configMap, before as ConfigMap | undefined, errors, clusterDomain);
+      } catch (error) {
+        if (!(error instanceof ScenarioError)) throw error;
+        const [field = '', ...detail] = error.message.split(': ');
+        errors.unfit(field, detail.join(': '));
+      }
+    },
+  };
+}
+
+function checkKeys(rules: Readonly<Record<string, ValueRule>>, { data = {} }: ConfigMap, errors: FieldErrorList): void {
+  for (const name of Object.keys(data).filter((each) => !Object.hasOwn(rules, each)))
+    errors.invalid('data', name, `is not a setting; expected one of ${Object.keys(rules).join(', ')}`);
+  for (const [name, rule] of Object.entries(rules)) {
+    const error = rule(data[name]);
+    if (error !== undefined) errors.invalid(`data[${name}]`, data[name]?.slice(0, 60) ?? '', error);
+  }
+}

@@ -1,0 +1,58 @@
+import {
+  annotationTable,
+  offlineStartLabel,
+  proxyNodeLabel,
+  publicDnsLabel,
+  regionLabel,
+  resources,
+  zoneLabel,
+} from '@berth/api';
+import { parseServerOptions, serverFlags, sharedFlags } from '../../../packages/control-plane/src/server-options.ts';
+import { settingsConfigMaps } from '../../../packages/control-plane/src/settings/config-maps.ts';
+import { code, codes, preservedCells, type TableSource } from './page-rows.ts';
+
+const annotations = Object.values(annotationTable)
+  .flat()
+  .filter(({ setBy }) => setBy !== 'controller');
+const annotationRows = (rules: typeof annotations) =>
+  rules.map(({ effect, key }) => [code(key), effect.replace('On `kube-system`: ', '')]);
+
+const tables: Readonly<Record<string, TableSource['rows']>> = {
+  'Server flags': () =>
+    Object.keys(sharedFlags(parseServerOptions([], { readFile: () => '' }))).map((flag) => [
+      code(`--${flag}`),
+      serverFlags[flag]?.help ?? '',
+    ]),
+  ConfigMaps: (existing) =>
+    settingsConfigMaps.map(({ key, mayDelete, schema }) => {
+      const [keys = '', ...rest] = preservedCells(existing, code(key), 2);
+      return [
+        code(key),
+        mayDelete ? 'yes' : 'no',
+        typeof schema === 'function' ? keys : codes(Object.keys(schema)),
+        ...rest,
+      ];
+    }),
+  'Annotations of kube-system': () =>
+    annotationRows(annotations.filter(({ effect }) => effect.startsWith('On `kube-system`'))),
+  'Default Entrance': () => {
+    const { type } = resources.entrances.message.fields.spec;
+    return [[codes(type.kind === 'message' ? Object.keys(type.message.fields) : [])]];
+  },
+  'Node labels': (existing) =>
+    [
+      regionLabel,
+      zoneLabel,
+      proxyNodeLabel,
+      publicDnsLabel,
+      offlineStartLabel,
+      'node.kubernetes.io/exclude-from-external-load-balancers',
+    ].map((label) => [code(label), ...preservedCells(existing, code(label), 1)]),
+  'Node annotations': () => annotationRows(annotations.filter(({ kinds }) => kinds.includes('Node'))),
+};
+
+export const settingsTables: readonly TableSource[] = Object.entries(tables).map(([heading, rows]) => ({
+  page: 'docs/reference/settings.md',
+  heading,
+  rows,
+}));
