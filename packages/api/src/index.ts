@@ -175,7 +175,6 @@ export {
   type DrillEffect,
   type DrillFault,
   type DrillStatus,
-  drillCordonAnnotation,
   drillSection,
   isDrillFinished,
 } from './berth/v1/drill.ts';
@@ -388,13 +387,12 @@ export type { ClientIPConfig, ServicePort, ServiceSpec, SessionAffinityConfig } 
 export type { LoadBalancerIngress, LoadBalancerStatus, PortStatus, ServiceStatus } from './core/v1/service-status.ts';
 export { type Taint, type Toleration, tolerates } from './core/v1/taint.ts';
 export {
+  agentLabelsAnnotation,
   buildVersionAnnotation,
-  captureVersionAnnotation,
   hostnameLabel,
   offlineStartLabel,
   offlineStartMinutesMin,
   regionLabel,
-  weightsVersionAnnotation,
   zoneLabel,
 } from './core/v1/topology-labels.ts';
 export type { TopologySpreadConstraint } from './core/v1/topology-spread.ts';
@@ -438,6 +436,7 @@ export type * from './core/v1/volume-projected.ts';
 export { customObjectSchema } from './custom/custom-object-schema.ts';
 export type * from './discovery/v1/endpoint-slice.ts';
 export { endpointSlice } from './discovery/v1/endpoint-slice.ts';
+export { drillCordonAnnotation, featureMarkers } from './earlier-releases/node-annotations.ts';
 export { ApiError } from './errors/api-error.ts';
 export { type FieldError, type FieldErrorKind, fieldErrorText, invalid } from './errors/field-error.ts';
 export { FieldErrorList } from './errors/field-error-list.ts';
@@ -477,7 +476,7 @@ export {
 } from './errors/request-error.ts';
 export type { StatusCause, StatusDetails } from './errors/status.ts';
 export { type StatusReason, type StatusReasonInfo, statusReasons } from './errors/status-reason.ts';
-export { agentVersion, type Feature, supports } from './features/feature-table.ts';
+export { agentLacks, agentVersion, type Feature, features, supports } from './features/feature-table.ts';
 export {
   autoupdateSpecAnnotation,
   defaultFlowSchemas,
@@ -723,7 +722,6 @@ export {
   type OverlaySettings,
   overlayKeyRoles,
   overlaySection,
-  overlayVersionAnnotation,
   publicAddressAnnotation,
   relayAnnotation,
   rotateKeysAnnotation,

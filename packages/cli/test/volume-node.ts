@@ -48,7 +48,10 @@ export async function openVolumeNode(agent: ScriptedAgent, dataDir: string): Pro
   const work = { ...engine, captures, host, runtimeDir: dataDir, sections, storage };
   stack.use(await openVolumeCopies({ work, session: {}, world, log } as unknown as VolumeCopiesOptions));
   const capacity = { cpu: '4', memory: '8Gi', pods: '110' };
-  agent.hello({ features: { sections: [...sections.names()] } }, { status: { capacity, allocatable: capacity } });
+  agent.hello(
+    { features: { sections: [...sections.names()] } },
+    { metadata: { annotations: { 'berth.dev/version': '0.3.0' } }, status: { capacity, allocatable: capacity } },
+  );
   agent.keepAlive();
   stack.use(
     world.timers.every(10, () => {

@@ -21,6 +21,7 @@ import { startSnapshotSchedule } from './composition/snapshot-schedule.ts';
 import { openMetricsListener } from './metrics/metrics-listener.ts';
 import { serverVersion } from './rest/server-version.ts';
 import { type ServerOptions, sharedFlags } from './server-options.ts';
+import { newClusterState } from './upgrade/upgrade-record.ts';
 
 export interface Server extends AsyncDisposable {
   readonly name: string;
@@ -64,6 +65,7 @@ export async function startServer(options: ServerOptions, environment: ServerEnv
       store: state.store,
       record: ownRecord(context),
       settings: context.dataDirectory.settings,
+      initial: context.dataDirectory.origin === 'founded' && !context.dataDirectory.hasStore ? newClusterState() : {},
     }),
   );
   starting.use(startSnapshotSchedule(context, state.group, nodes.monitor));

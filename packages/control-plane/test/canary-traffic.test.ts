@@ -7,6 +7,7 @@ import {
   rolloutStatusOf,
   zoneLabel,
 } from '@berth/api';
+import { lostFeatures } from '@berth/controllers';
 import { expect, test } from 'vitest';
 import { RunningWorkloads } from '../../controllers/test/running-workloads.ts';
 import { NodeReports } from '../src/sections/node-reports.ts';
@@ -106,6 +107,13 @@ test('at 100%, the earlier requests of the stable revision are the baseline', ()
   const { send, status } = startCanary('0%:30s, 100%:10m');
   send(90, { perSecond: 20, errorRate: 0.2 });
   expect(status().message).toMatch(/^RequestErrors/);
+});
+
+test('a downgrade names a canary that waits for approval', () => {
+  const { cluster, send, status } = startCanary('5%:manual');
+  send(15, idle);
+  const name = `ReplicaSet default/${status().replicaSet?.metadata.name}`;
+  expect(lostFeatures(cluster, '0.1.0+e44af5d')).toEqual([['canaries', [name]]]);
 });
 
 test('no share is given before all servers are known to apply it', () => {

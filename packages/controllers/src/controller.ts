@@ -1,6 +1,7 @@
 import type {
   ApiObject,
   CrossVersionObjectReference,
+  Feature,
   Kind,
   LabelRequirements,
   MetricIdentifier,
@@ -77,8 +78,8 @@ export interface View {
    * by one leader. Changes trigger no watch. Default: none.
    */
   revisionTraffic?(replicaSet: ObjectKey): readonly RevisionTraffic[];
-  /** The servers that ignore the shares of canaries. Changes trigger no watch. Default: none. */
-  earlierServers?(): readonly string[] | 'unknown';
+  /** The servers that lack the feature. Changes trigger no watch. Default: none. */
+  earlierServers?(feature: Feature): readonly string[] | 'unknown';
   readonly metrics: MetricReadings;
   /** Default: no proxy reports. */
   readonly proxyDemand?: DemandReadings | undefined;

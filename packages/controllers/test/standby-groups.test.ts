@@ -286,7 +286,7 @@ test('a request that waits for the fence says so', () => {
 
 test('a standby goes to a node that supports captures, and otherwise to one of an earlier release', () => {
   const cluster = new CopyingCluster();
-  const annotations = { 'berth.dev/capture-version': '1' };
+  const annotations = { 'berth.dev/version': '0.2.0+bcc77c2' };
   cluster.edit('nodes', 'c1', ({ metadata }) => ({ metadata: { ...metadata, annotations } }));
   cluster.annotate(manual);
   cluster.run(6);

@@ -1,11 +1,9 @@
 import {
   buildVersionAnnotation,
-  captureVersionAnnotation,
+  featureMarkers,
   hostnameLabel,
   offlineStartLabel,
-  overlayVersionAnnotation,
   removeAfterAnnotation,
-  weightsVersionAnnotation,
 } from '@berth/api';
 import { ownBuild } from '@berth/upgrade';
 import type { AgentOptions } from './agent-options.ts';
@@ -33,10 +31,8 @@ export async function describeNode(options: AgentOptions, host: Host, nodeIp: st
       ...(options.offlineStartMs === undefined ? {} : { [offlineStartLabel]: 'true' }),
     },
     annotations: {
-      [captureVersionAnnotation]: '1',
-      [overlayVersionAnnotation]: '1',
+      ...featureMarkers(ownBuild().version),
       [buildVersionAnnotation]: ownBuild().version,
-      [weightsVersionAnnotation]: ownBuild().version,
       ...(options.removeAfter === undefined ? {} : { [removeAfterAnnotation]: options.removeAfter }),
     },
     providerId: options.providerId,

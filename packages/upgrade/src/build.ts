@@ -21,11 +21,6 @@ export interface Build {
  */
 export const clusterVersions = { clusterVersionMin: 1, clusterVersionMax: 3 } as const;
 
-/** Whether servers of the build apply Entrances. Earlier ones serve every IngressClass on the public ports. */
-export function appliesEntrances(build: Build | undefined): boolean {
-  return build !== undefined && build.clusterVersionMax >= 3;
-}
-
 /** Relative to the root of an installation. The launcher reads it too. */
 export const buildFile = 'packages/upgrade/lib/build.json';
 

@@ -1,11 +1,12 @@
-export { appliesEntrances, type Build, buildOf, ownBuild, sourceCommit } from './build.ts';
+export { type Build, buildOf, ownBuild, sourceCommit } from './build.ts';
 export { BuildDirectory } from './build-directory.ts';
+export { hasOwnCordon } from './earlier-releases/reboot-cordon.ts';
 export { hostReboot, type RebootOptions } from './host-reboot.ts';
 export { MachineTasks } from './machine-tasks.ts';
 export { cancelled, leavesCordon, type MaintenanceFacts, nextState } from './next-state.ts';
 export { ownProcess, upgradeObstacle } from './own-process.ts';
 export { describePackage, downloadPackage, isDigest, packagesPath, savePackage } from './package-file.ts';
-export { finalVersion, isBlocked, planUpgrade, type UpgradePlan } from './upgrade-plan.ts';
+export { featureFindings, finalVersion, isBlocked, planUpgrade, type UpgradePlan } from './upgrade-plan.ts';
 export {
   holdsSlot,
   initialUpgradeState,

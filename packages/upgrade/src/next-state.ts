@@ -1,3 +1,4 @@
+import { cordonAtStart } from './earlier-releases/reboot-cordon.ts';
 import { holdsSlot, type Machine, type Reboot, type Upgrade, type UpgradeState } from './upgrade-state.ts';
 
 /** What the NodeMaintenance objects say about the reboots. */
@@ -7,12 +8,14 @@ export interface MaintenanceFacts {
   /** Why the reboot gets no disruption slot. */
   slotObstacle?(reboot: Reboot): string | undefined;
   drainFailure?(reboot: Reboot): string | undefined;
-  /** Whether only users and other maintenances hold the node's cordon. Default: `wasCordoned`. */
+  /** Whether only users and other maintenances hold the node's cordon. */
   isKeptCordoned?(reboot: Reboot): boolean;
 }
 
 export interface Observation extends MaintenanceFacts {
   readonly machines: readonly Machine[];
+  /** Why no further machine may get the upgrade's build. */
+  readonly obstacle?: string | undefined;
   readonly nowMs: number;
 }
 
@@ -44,7 +47,7 @@ export function nextState(state: UpgradeState, observation: Observation): Upgrad
   const collected = state.upgrade && collectResults(state.upgrade, machines, nowMs);
   const started = startReboots({ ...state, reboots, upgrade: collected }, machines, observation);
   const rebooting = started.filter(holdsSlot).flatMap(({ node }) => machines.get(`node/${node}`) ?? []);
-  const upgrade = collected && startWave(collected, machines, { rebooting, slots: state.slots, nowMs });
+  const upgrade = collected && startWave(collected, machines, { rebooting, slots: state.slots, ...observation });
   return { ...state, reboots: started, upgrade };
 }
 
@@ -78,17 +81,17 @@ function collectResults(upgrade: Upgrade, machines: Machines, nowMs: number): Up
   return { ...upgrade, phase, waiting, active, done, failures };
 }
 
-interface Capacity {
+interface Capacity extends Observation {
   readonly rebooting: readonly Machine[];
   readonly slots: number;
-  readonly nowMs: number;
 }
 
-function startWave(upgrade: Upgrade, machines: Machines, { rebooting, slots, nowMs }: Capacity): Upgrade {
+function startWave(upgrade: Upgrade, machines: Machines, { rebooting, slots, nowMs, obstacle }: Capacity): Upgrade {
   if (upgrade.phase !== 'running' || upgrade.active.length > 0) return upgrade;
   const waiting = upgrade.waiting.flatMap((key) => machines.get(key) ?? []);
   const [first] = waiting;
   if (first === undefined) return { ...upgrade, phase: 'completed', message: undefined };
+  if (obstacle !== undefined) return { ...upgrade, message: obstacle };
   const servers = waiting.filter(({ role }) => role === 'server');
   const wave =
     servers.length > 0
@@ -136,7 +139,7 @@ function advanceReboot(reboot: Reboot, node: Machine | undefined, observation: O
       if (task?.state === 'done' && node.isReady) return enter('uncordoning');
       return ageMs > rebootMs ? enter('failed', lostNodeError) : reboot;
     case 'uncordoning':
-      if (node.isCordoned === true && (isKeptCordoned?.(reboot) ?? reboot.wasCordoned) !== true) return reboot;
+      if (node.isCordoned === true && isKeptCordoned?.(reboot) !== true) return reboot;
       return enter(reboot.error === undefined ? 'done' : 'failed');
     case 'done':
       return ageMs > rebootRecordMs ? undefined : reboot;
@@ -167,12 +170,6 @@ function startReboots(
     const waitsFor = slotObstacle?.(reboot);
     if (waitsFor !== undefined) return { ...reboot, waitsFor };
     busy.push(node);
-    return {
-      ...reboot,
-      phase: 'draining',
-      sinceMs: nowMs,
-      wasCordoned: node.isCordoned === true,
-      hasMaintenance: true,
-    };
+    return { ...reboot, phase: 'draining', sinceMs: nowMs, ...cordonAtStart(node) };
   });
 }

@@ -1,5 +1,5 @@
-import { formatDuration } from '@berth/api';
-import { appliesEntrances, type Build } from './build.ts';
+import { type Feature, features, formatDuration } from '@berth/api';
+import type { Build } from './build.ts';
 import { isUnfinished, type Machine, type UpgradeStatus } from './upgrade-state.ts';
 
 export interface PlanInput extends UpgradeStatus {
@@ -9,9 +9,8 @@ export interface PlanInput extends UpgradeStatus {
   /** The age of the newest completed backup of the whole cluster. */
   readonly backupAgeMs: number | undefined;
   readonly hasSnapshots: boolean;
-  readonly hasEntrances?: boolean;
-  /** Public addresses or public DNS are on. They came with the same release as Entrances. */
-  readonly hasPublicSettings?: boolean;
+  /** The features in use that the target lacks, each with the names of its objects. */
+  readonly lostFeatures: readonly (readonly [Feature, readonly string[]])[];
 }
 
 export interface Finding {
@@ -27,11 +26,12 @@ export interface UpgradePlan {
 }
 
 const backupAgeMsMax = 24 * 3_600_000;
+const namedObjectsMax = 50;
 const manualSteps = 'upgrade it manually (docs/operations/upgrade.md)';
 
 export function planUpgrade(input: PlanInput): UpgradePlan {
   const { machines, slots, target } = input;
-  const findings = [...skewFindings(input), ...safetyFindings(input)];
+  const findings = [...skewFindings(input), ...featureFindings(input.lostFeatures), ...safetyFindings(input)];
   const outdated = machines.filter(({ version }) => target === undefined || version !== target.version);
   const chosen: Machine[] = [];
   for (const machine of outdated) {
@@ -76,13 +76,17 @@ function obstacleOf({ isReady, report, version }: Machine, target: Build | undef
   return undefined;
 }
 
-function skewFindings({
-  clusterVersion,
-  hasEntrances,
-  hasPublicSettings,
-  machines,
-  target,
-}: PlanInput): readonly Finding[] {
+export function featureFindings(lost: PlanInput['lostFeatures']): readonly Finding[] {
+  return lost.map(([feature, objects]) => {
+    const { earlier, since, title } = features[feature];
+    const more = objects.length > namedObjectsMax ? ` and ${objects.length - namedObjectsMax} more` : '';
+    const names = objects.slice(0, namedObjectsMax).join(', ') + more;
+    const message = `a release before ${since} lacks ${title}, and ${earlier}: first remove that feature from ${names}`;
+    return { level: earlier === 'removes a protection' ? 'error' : 'risk', message };
+  });
+}
+
+function skewFindings({ clusterVersion, machines, target }: PlanInput): readonly Finding[] {
   const versions = [...new Set(machines.flatMap(({ version }) => version ?? []))];
   if (target === undefined)
     return versions.length > 1 ? [{ level: 'warning', message: `the machines run ${versions.join(', ')}` }] : [];
@@ -95,14 +99,6 @@ function skewFindings({
   if (target.clusterVersionMin > clusterVersion)
     error(
       `${target.version} needs cluster version ${target.clusterVersionMin}, and the cluster has ${clusterVersion}: run "berth upgrade finalize" first`,
-    );
-  if (hasEntrances === true && !appliesEntrances(target))
-    error(
-      `${target.version} ignores Entrances, and would serve their classes to every client: delete the Entrances and the Ingresses of their classes first`,
-    );
-  if (hasPublicSettings === true && !appliesEntrances(target))
-    error(
-      `${target.version} supports neither public addresses nor public DNS: run "berth network dns off" and "berth network set publicAddresses=off" first`,
     );
   const [major = 0, minor = 0, patch = 0] = numbersOf(target.version);
   for (const version of versions) {

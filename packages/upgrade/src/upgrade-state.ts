@@ -1,5 +1,6 @@
 import type { Section } from '@berth/api';
 import { type Build, buildOf } from './build.ts';
+import type { RebootCordon } from './earlier-releases/reboot-cordon.ts';
 
 export interface UpgradeTask {
   readonly kind: 'upgrade';
@@ -69,6 +70,8 @@ export interface Upgrade {
   readonly build: Build;
   readonly digest: string;
   readonly healthSeconds: number;
+  /** The versions of the servers at the start. Absent if 0.2.0 or an earlier release began the upgrade. */
+  readonly from?: readonly string[];
   /** Where the snapshot was saved; absent with etcd. */
   readonly snapshot?: string | undefined;
   readonly phase: 'running' | 'completed' | 'failed' | 'cancelled';
@@ -83,16 +86,12 @@ export interface Upgrade {
   readonly failures: Readonly<Record<string, string>>;
 }
 
-export interface Reboot {
+export interface Reboot extends RebootCordon {
   readonly id: string;
   readonly node: string;
   /** `uncordoning` is the last phase of every reboot, except one whose node did not return. */
   readonly phase: 'waiting' | 'draining' | 'rebooting' | 'uncordoning' | 'done' | 'failed';
   readonly sinceMs: number;
-  /** The node was cordoned before, so a leader of an earlier release leaves it cordoned. */
-  readonly wasCordoned?: boolean;
-  /** Absent if a leader of an earlier release began the reboot, and cordoned the node without a NodeMaintenance. */
-  readonly hasMaintenance?: boolean;
   /** The maintenance for which a waiting reboot waits, as a sentence. */
   readonly waitsFor?: string | undefined;
   readonly error?: string;

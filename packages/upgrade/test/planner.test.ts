@@ -30,7 +30,7 @@ function cluster(changes: Changes = {}): readonly Machine[] {
 }
 
 function plan(changes: Partial<Parameters<typeof planUpgrade>[0]> = {}) {
-  const facts = { problems: [], backupAgeMs: 0, hasSnapshots: true };
+  const facts = { problems: [], backupAgeMs: 0, hasSnapshots: true, lostFeatures: [] };
   return planUpgrade({ ...initialUpgradeState, slots: 2, machines: cluster(), target, ...facts, ...changes });
 }
 
@@ -83,6 +83,8 @@ describe('the plan', () => {
     ['error', { target: { ...target, clusterVersionMin: 2 } }, 'run "berth upgrade finalize" first'],
     ['error', { machines: cluster({ b: earlier }) }, 'server/b runs a release that cannot be upgraded by command'],
     ['error', { machines: cluster({ b: { isReady: false } }) }, 'server/b is not ready'],
+    ['error', { lostFeatures: [['canaries', ['ReplicaSet a/web']]] }, 'from ReplicaSet a/web'],
+    ['risk', { lostFeatures: [['scaleToZero', Array(52).fill('x')]] }, 'x and 2 more'],
     ['error', started(), 'has not finished'],
     ['risk', { problems: [{ isCritical: true, text: 'the disk is full' }] }, 'the disk is full'],
     ['warning', { machines: cluster({ 2: earlier }) }, 'node/2 is skipped: it runs a release'],
@@ -96,9 +98,9 @@ describe('the plan', () => {
     expect([isBlocked(planned, false), isBlocked(planned, true)]).toEqual([level !== 'warning', level === 'error']);
   });
 
-  test('upgrades the previous release to this build, and back until the upgrade is finalized', () => {
+  test('upgrades the previous release to this build, and back', () => {
     const current = ownBuild();
-    const previous = { ...current, version: '0.1.0+e44af5d', clusterVersionMin: 1, clusterVersionMax: 2 };
+    const previous = { ...current, version: '0.2.0+bcc77c2', clusterVersionMin: 1, clusterVersionMax: 3 };
     function canMove(build: Build, to: Build, clusterVersion: number): boolean {
       const machines = cluster().map((machine) => ({ ...machine, version: build.version, report: { build } }));
       const planned = plan({ machines, target: to, clusterVersion });
@@ -106,7 +108,7 @@ describe('the plan', () => {
     }
     for (const version of [previous.clusterVersionMin, previous.clusterVersionMax])
       expect([canMove(previous, current, version), canMove(current, previous, version)]).toEqual([true, true]);
-    expect(canMove(current, previous, current.clusterVersionMax)).toBe(false);
+    expect(canMove(current, previous, previous.clusterVersionMax + 1)).toBe(false);
   });
 
   test('upgrades no node while a server is skipped', () => {
@@ -142,6 +144,11 @@ describe('an upgrade', () => {
     const state = step(step(started()), { b: result('done', 'earlier') });
     expect(state.upgrade?.active).toEqual(['server/b']);
     expect(step(state, {}, 3_600_000).upgrade?.phase).toBe('failed');
+  });
+
+  test('starts no machine while its build would remove a protection', () => {
+    const state = nextState(started(), { machines: cluster(), drained: new Set(), nowMs: 0, obstacle: 'Entrance lan' });
+    expect(state.upgrade).toMatchObject({ phase: 'running', active: [], message: 'Entrance lan' });
   });
 
   test('starts nothing after it is cancelled', () => {

@@ -2,10 +2,10 @@ import { randomBytes } from 'node:crypto';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { parentPort, workerData } from 'node:worker_threads';
 import {
+  buildVersionAnnotation,
   drillSection,
   nodeTasksSection,
   overlaySection,
-  overlayVersionAnnotation,
   policySection,
   poolAddressSection,
   proxySection,
@@ -115,7 +115,7 @@ async function addNode(at: number): Promise<void> {
     identity: { ...(await join(nodeName)), nodeName },
     capacity: { cpu: '8', memory: '32Gi', pods: '110' },
     network: {
-      metadata: { labels: { [zoneLabel]: `dc-${zone}` }, annotations: { [overlayVersionAnnotation]: '1' } },
+      metadata: { labels: { [zoneLabel]: `dc-${zone}` }, annotations: { [buildVersionAnnotation]: '0.3.0' } },
       address: `10.${zone}.${Math.floor(inZone / 250)}.${2 + (inZone % 250)}`,
       sections,
       reports: {

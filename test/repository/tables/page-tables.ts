@@ -3,6 +3,7 @@ import { apiTables } from './api-tables.ts';
 import { commandTables } from './command-tables.ts';
 import { endpointTables } from './endpoint-tables.ts';
 import { errorTables } from './error-tables.ts';
+import { featureTables } from './feature-tables.ts';
 import { healthTables } from './health-tables.ts';
 import { ingressTables } from './ingress-tables.ts';
 import { limitTables } from './limit-tables.ts';
@@ -18,6 +19,7 @@ export const pageTables: readonly TableSource[] = [
   ...commandTables,
   ...endpointTables,
   ...errorTables,
+  ...featureTables,
   ...healthTables,
   ...ingressTables,
   ...limitTables,

@@ -1,33 +1,53 @@
 import type { Node } from '../core/v1/node.ts';
-import { buildVersionAnnotation } from '../core/v1/topology-labels.ts';
+import { agentLabelsAnnotation, buildVersionAnnotation } from '../core/v1/topology-labels.ts';
 
 /** Oldest first. The three commits have the version number 0.1.0, and only the last of them reports a version. */
-const releases = ['eb41f69', '0647f38', 'e44af5d', '0.2.0', '0.3.0'] as const;
+type Releases = ['eb41f69', '0647f38', 'e44af5d', '0.2.0', '0.3.0'];
 
 interface FeatureRow {
-  readonly since: (typeof releases)[number];
+  readonly title: string;
+  readonly since: Exclude<Releases[number], 'eb41f69' | '0647f38'>;
   readonly needs: 'servers' | 'nodes' | 'both';
-  /** What an earlier release does with the objects that use the feature. */
+  /** What an earlier release does with the objects that use the feature. `usedBy` in the controllers finds them. */
   readonly earlier: 'removes a protection' | 'stops serving' | 'harmless';
 }
 
-const features = {
-  nodeTasks: { since: '0.2.0', needs: 'both', earlier: 'harmless' },
-  routeFilters: { since: '0.2.0', needs: 'both', earlier: 'stops serving' },
-} as const satisfies Record<string, FeatureRow>;
+const rows = {
+  overlay: { title: 'the overlay', since: 'e44af5d', needs: 'both', earlier: 'removes a protection' },
+  policies: { title: 'network policies', since: 'e44af5d', needs: 'both', earlier: 'removes a protection' },
+  entrances: { title: 'Entrances', since: '0.2.0', needs: 'both', earlier: 'removes a protection' },
+  routeFilters: { title: 'route filters', since: '0.2.0', needs: 'both', earlier: 'removes a protection' },
+  canaries: { title: 'canaries', since: '0.2.0', needs: 'both', earlier: 'removes a protection' },
+  scaleToZero: { title: 'scale to zero', since: '0.2.0', needs: 'both', earlier: 'stops serving' },
+  publicAddresses: { title: 'public addresses', since: '0.2.0', needs: 'servers', earlier: 'stops serving' },
+  publicDns: { title: 'public DNS', since: '0.2.0', needs: 'both', earlier: 'stops serving' },
+  snapshots: { title: 'volume snapshots and clones', since: '0.2.0', needs: 'both', earlier: 'stops serving' },
+  captures: { title: 'volume captures', since: '0.2.0', needs: 'nodes', earlier: 'harmless' },
+  nodeTasks: { title: 'backups as node tasks', since: '0.2.0', needs: 'both', earlier: 'harmless' },
+  itemChanges: { title: 'updates of single endpoints', since: '0.2.0', needs: 'nodes', earlier: 'harmless' },
+} as const;
 
-export type Feature = keyof typeof features;
+export type Feature = keyof typeof rows;
+export const features: Readonly<Record<Feature, FeatureRow>> = rows;
 
 /** `version` is what a server or an agent reports, such as `0.2.0+bcc77c2`. Without one, it supports no feature. */
 export function supports(version: string | undefined, feature: Feature): boolean {
-  const number = /^\d+\.\d+\.\d+/.exec(version ?? '')?.[0];
-  const since: string = features[feature].since;
-  return (
-    number !== undefined && number.localeCompare(since.includes('.') ? since : '0.1.0', 'en', { numeric: true }) >= 0
-  );
+  const number = typeof version === 'string' ? /^\d+\.\d+\.\d+/.exec(version)?.[0] : undefined;
+  const since = features[feature].since.replace('e44af5d', '0.1.0');
+  return number !== undefined && ordinal(number) >= ordinal(since);
+}
+
+function ordinal(version: string): number {
+  return version.split('.').reduce((sum, part) => sum * 100_000 + Number(part), 0);
 }
 
 /** The version that the node's agent reported when it last connected. */
 export function agentVersion(node: Pick<Node, 'metadata'> | undefined): string | undefined {
   return node?.metadata.annotations?.[buildVersionAnnotation];
+}
+
+/** False for a Node to which no agent has ever connected: it runs nothing, so no feature waits for it. */
+export function agentLacks(node: Node | undefined, feature: Feature): boolean {
+  const hasAgent = (agentVersion(node) ?? node?.metadata.annotations?.[agentLabelsAnnotation]) !== undefined;
+  return hasAgent && !supports(agentVersion(node), feature);
 }

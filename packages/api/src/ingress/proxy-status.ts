@@ -1,4 +1,5 @@
 import type { Node } from '../core/v1/node.ts';
+import { agentLacks } from '../features/feature-table.ts';
 import { type Cidr, cidrSize, formatIpv4 } from '../text/ipv4.ts';
 
 /** The servers record the state of a node's ingress proxy in this annotation of the Node. */
@@ -11,7 +12,7 @@ export type ProxyStatus =
       readonly ports: readonly number[];
       /** The ACME tokens that it serves. */
       readonly challenges: readonly string[];
-      /** Why it cannot serve entries, by their keys in the route table. Absent if the agent is too old for route filters. */
+      /** Why it cannot serve entries, by their keys in the route table. Servers of 0.2.0 take its absence for an older agent. */
       readonly faults?: Readonly<Record<string, string>>;
       /** Why it still serves earlier routes. */
       readonly stale?: string;
@@ -91,6 +92,7 @@ export function proxyNodes<T extends Node>(nodes: readonly T[]): readonly T[] {
 export function proxiesWithoutHolding(nodes: readonly Node[]): readonly string[] {
   return proxyNodes(nodes).flatMap((node) => {
     const status = proxyStatusOf(node);
-    return status?.state === 'ready' && status.holds !== true ? (node.metadata.name ?? '') : [];
+    const cannotHold = status?.state === 'ready' && (status.holds !== true || agentLacks(node, 'scaleToZero'));
+    return cannotHold ? (node.metadata.name ?? '') : [];
   });
 }

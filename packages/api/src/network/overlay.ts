@@ -5,8 +5,6 @@ import { cidrContains, parseCidr, parseIpv4 } from '../text/ipv4.ts';
 /** Describes the overlay to agents, in the entries `settings` and `node/NAME`. All nodes get the same entries. */
 export const overlaySection: Section<OverlaySettings | OverlayNode, NodeNetworkFacts> = { name: 'overlay' };
 
-/** On a Node: its agent can take part in the overlay. Other nodes are reached by plain routes. */
-export const overlayVersionAnnotation = 'berth.dev/overlay-version';
 /** On a Node: its `NodeNetworkFacts` as JSON. */
 export const networkFactsAnnotation = 'berth.dev/network-facts';
 /** On a Node: the address at which other sites reach it, if that is not its own. */

@@ -1,20 +1,15 @@
 import {
-  type ApiObject,
-  clusterHealth,
-  clusterSubject,
   formatAge,
   formatDuration,
   type HealthProblem,
   type HealthResponse,
   type HealthState,
   healthKinds,
-  healthProblem,
-  type Kind,
   parseTime,
-  type Stored,
   subjectText,
 } from '@berth/api';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+import { evaluateLocally } from '../earlier-releases/local-health.ts';
 import { continuedText } from '../terminal/plain-text.ts';
 import { formatTable } from '../terminal/table.ts';
 import type { Terminal } from '../terminal/terminal.ts';
@@ -62,36 +57,6 @@ async function readHealth(client: ApiClient, { allNamespaces, namespace }: Statu
     if (error instanceof ApiFailure && (error.code === 404 || error.code === 403)) return await evaluateLocally(client);
     throw error;
   }
-}
-
-/**
- * Evaluates the health model locally from listed objects, for older servers that do not serve it (as during an
- * upgrade).
- */
-async function evaluateLocally(client: ApiClient): Promise<HealthResponse> {
-  const { clusterId, items, leader, reason, revision, servedBy } = await client.json<
-    Pick<HealthResponse, 'clusterId' | 'revision' | 'servedBy'> & {
-      readonly leader: string;
-      readonly reason?: string;
-      readonly items: readonly { readonly name: string }[];
-    }
-  >({ path: '/berth/v1/servers' });
-  const objects = new Map<string, readonly ApiObject[]>();
-  const hidden = [`the state of ${items.length} servers, because ${servedBy} does not serve health checks`];
-  for (const { apiVersion, group, plural, resource } of healthKinds) {
-    const path = `/${group === '' ? 'api' : 'apis'}/${apiVersion}/${plural}`;
-    try {
-      const query = { resourceVersion: '0' };
-      objects.set(resource, (await client.json<{ readonly items: readonly ApiObject[] }>({ path, query })).items);
-    } catch (error) {
-      if (!(error instanceof ApiFailure && (error.code === 404 || error.code === 403))) throw error;
-      hidden.push(resource);
-    }
-  }
-  const list = <T extends ApiObject>({ resource }: Kind<T>) => (objects.get(resource) ?? []) as readonly Stored<T>[];
-  const problems =
-    leader === '' ? [healthProblem('NoLeader', clusterSubject, `the servers have no leader: ${reason}`)] : [];
-  return { clusterId, servedBy, revision, hidden, ...clusterHealth(list, { servers: [], problems }, Date.now()) };
 }
 
 function printSummary(terminal: Terminal, health: HealthResponse, limit: number): void {

@@ -33,7 +33,7 @@ export class ObservingNode implements Disposable {
     const status = { capacity, allocatable: capacity, addresses: [{ type: 'InternalIP', address: nodeAddress }] };
     this.#agent.hello(
       { features: { sections: [proxySection.name, policySection.name, publicDnsSection.name] } },
-      { status },
+      { metadata: { annotations: { 'berth.dev/version': '0.3.0' } }, status },
     );
     this.#agent.keepAlive();
     // Unlike a wait, a timer outlasts the test in which it began.

@@ -1,5 +1,5 @@
 import { type KeyValue, prefixRange, type Store } from '@berth/store';
-import { appliesEntrances, type Build } from '@berth/upgrade';
+import type { Build } from '@berth/upgrade';
 import type { World } from '@berth/world';
 import type { Logger } from 'pino';
 import type { ClusterSettings } from '../join/join-messages.ts';
@@ -33,20 +33,23 @@ export interface ServerRecordOptions {
   readonly record: ServerRecord;
   /** Written as well, unless the store already has settings. */
   readonly settings: ClusterSettings;
+  /** Further values to write with the settings, by key. */
+  readonly initial: Readonly<Record<string, object>>;
 }
 
 const retryMs = 1_000;
+const put = ([key, of]: [string, object]) => ({ kind: 'put', key, value: Buffer.from(JSON.stringify(of)) }) as const;
 
 /** Writes the record of a starting server as soon as there is a quorum. */
-export function announceServer({ log, record, settings, store, world }: ServerRecordOptions): AsyncDisposable {
+export function announceServer({ initial, log, record, settings, store, world }: ServerRecordOptions): AsyncDisposable {
   const closing = new AbortController();
   const announced = (async () => {
-    const own = { kind: 'put', key: prefix + record.name, value: Buffer.from(JSON.stringify(record)) } as const;
+    const own = put([prefix + record.name, record]);
     while (!closing.signal.aborted) {
       try {
         await store.txn({
           compare: [{ key: settingsKey, target: 'version', is: '=', version: 0 }],
-          success: [own, { kind: 'put', key: settingsKey, value: Buffer.from(JSON.stringify(settings)) }],
+          success: [own, ...Object.entries({ ...initial, [settingsKey]: settings }).map(put)],
           failure: [own],
           cause: `server:${record.name}`,
         });
@@ -69,40 +72,6 @@ export function announceServer({ log, record, settings, store, world }: ServerRe
 export async function readServerRecords(store: Pick<Store, 'range'>): Promise<readonly ServerRecord[]> {
   const { kvs } = await store.range({ ...prefixRange(prefix), consistency: { kind: 'local' } });
   return kvs.map(parse);
-}
-
-/** The other members whose release knows neither Entrances nor public addresses and public DNS. */
-export async function earlierServers(
-  store: Pick<Store, 'range' | 'status'>,
-  ownName: string,
-): Promise<readonly string[]> {
-  const { members } = store.status();
-  return (await readServerRecords(store))
-    .filter(({ build, name }) => name !== ownName && !appliesEntrances(build))
-    .filter(({ name }) => members.some((member) => member.name === name))
-    .map(({ name }) => name);
-}
-
-/** For controllers, which cannot wait: returns the last result of `earlierServers` if it is recent, and reads it again. */
-export function recentEarlierServers(
-  store: Pick<Store, 'range' | 'status'>,
-  ownName: string,
-  clock: World['clock'],
-): () => readonly string[] | 'unknown' {
-  let askedMs = Number.NEGATIVE_INFINITY;
-  let known = { names: [] as readonly string[], atMs: askedMs };
-  return () => {
-    const atMs = clock.monotonicMs();
-    if (atMs - askedMs >= 1_000) {
-      askedMs = atMs;
-      earlierServers(store, ownName)
-        .then((names) => {
-          known = { names, atMs };
-        })
-        .catch(() => undefined);
-    }
-    return atMs - known.atMs < 10_000 ? known.names : 'unknown';
-  };
 }
 
 function parse(kv: KeyValue): ServerRecord {

@@ -5,7 +5,6 @@ import { ExtensionObjects } from '../aggregation/extension-objects.ts';
 import { NamespaceSweeps } from '../aggregation/namespace-sweeps.ts';
 import { ChangeRecorder } from '../audit/change-recorder.ts';
 import { apiServerAddresses, serverList } from '../cluster/server-list.ts';
-import { recentEarlierServers } from '../cluster/server-records.ts';
 import { catchUp } from '../loops/cache-barrier.ts';
 import type { EventReport } from '../loops/event-recorder.ts';
 import type { ApiServers, NodeSessions } from '../loops/loop-ports.ts';
@@ -14,6 +13,7 @@ import { whileLeader } from '../loops/while-leader.ts';
 import { type SchedulerConfig, standardSchedulers } from '../scheduling/placement-engine.ts';
 import { type SchedulingEvent, startScheduling } from '../scheduling/scheduling-loop.ts';
 import type { ServerTimings } from '../server-options.ts';
+import { recentEarlierServers } from '../upgrade/server-features.ts';
 import { AdapterMetrics } from '../usage/adapter-metrics.ts';
 import { CustomMetrics } from '../usage/custom-metrics.ts';
 import type { UsageDirectory } from '../usage/usage-directory.ts';
@@ -33,7 +33,7 @@ export interface CoreLoopPorts {
   readonly agentsExpectedFromMs?: number;
   /** The endpoints of the Service `kubernetes`. Default: the members of the store. */
   readonly apiServers?: ApiServers;
-  /** The servers that ignore the shares of canaries. Default: by the records of the members. */
+  /** The servers that lack a feature. Default: by the records of the members. */
   earlierServers?(): readonly string[];
   /** Replaces the controllers, for tests of the simulation. */
   readonly controllers?: readonly Controller[];
@@ -79,7 +79,7 @@ export function startCoreLoops(core: Core, ports: CoreLoopPorts): AsyncDisposabl
         readings,
         proxyDemand: loops.use(usage.traffic.openDemand()),
         canaries: {
-          earlierServers: ports.earlierServers ?? recentEarlierServers(store, self.name, world.clock),
+          earlierServers: ports.earlierServers ?? recentEarlierServers(store, self.name, world),
           revisionTraffic: (replicaSet) => revisions.of(replicaSet),
         },
         extensionContent: (namespace) => sweeps.contentOf(namespace),

@@ -29,20 +29,19 @@ import { drillAdmission } from '../drill/drill-admission.ts';
 import { AdmissionFailures } from '../health/admission-failures.ts';
 import { healthReportTimes } from '../health/health-report-times.ts';
 import { type Outbound, refusingOutbound } from '../http/outbound-port.ts';
-import { entranceAdmission } from '../ingress/entrance-admission.ts';
 import { routeAdmission } from '../ingress/route-admission.ts';
 import type { ClusterSettings } from '../join/join-messages.ts';
 import { createEventRecorder, type EventRecorder } from '../loops/event-recorder.ts';
 import { loopMetrics as createLoopMetrics, type LoopMetrics } from '../loops/loop-metrics.ts';
 import { policyAdmission } from '../policy/policy-admission.ts';
 import { PolicyWarnings } from '../policy/policy-warnings.ts';
-import { publicSettingsAdmission } from '../public-dns/server-support.ts';
 import { reviewKinds } from '../rest/objects/review-handlers.ts';
 import { nodeCapacity } from '../scheduling/binding-reservations.ts';
 import { deviceTaints } from '../scheduling/device-taints.ts';
 import { PodFailures } from '../scheduling/pod-failures.ts';
 import { volumeBinding } from '../scheduling/volume-admission.ts';
 import { settingsAdmission } from '../settings/config-maps.ts';
+import { featureAdmission } from '../upgrade/server-features.ts';
 import type { Signer } from './signer-port.ts';
 
 export interface CorePorts {
@@ -127,8 +126,7 @@ export function openCore(store: Store, world: World, ports: CorePorts): Core & A
       serviceAddressOwners({ cache, newest, authorize, servers: () => serverList(store, self), podCidr, serviceCidr }),
       balancerAdmission(cache, authorize),
       settingsAdmission(clusterDomain),
-      entranceAdmission(store, self.name),
-      publicSettingsAdmission(store, self.name),
+      featureAdmission(store, self.name, world),
       routeAdmission(cache),
       policyAdmission(cache),
       policyWarnings,

@@ -1,7 +1,8 @@
 import { existsSync } from 'node:fs';
 import { mkdir, readdir, rm } from 'node:fs/promises';
 import { join, resolve } from 'node:path';
-import { clusterHealth, formatTime, networkSettingsKey, parseTime, resources } from '@berth/api';
+import { clusterHealth, formatTime, parseTime, resources } from '@berth/api';
+import { lostFeatures } from '@berth/controllers';
 import { saveSnapshot } from '@berth/store';
 import {
   BuildDirectory,
@@ -14,7 +15,6 @@ import {
 } from '@berth/upgrade';
 import { serverIdentityError } from '../authn/grpc-credentials.ts';
 import { serverList } from '../cluster/server-list.ts';
-import { publicSettings } from '../public-dns/server-support.ts';
 import { clusterMachines } from '../upgrade/cluster-machines.ts';
 import { assertSupported, UpgradeRecord } from '../upgrade/upgrade-record.ts';
 import type { UpgradeContext } from '../upgrade/upgrade-routes.ts';
@@ -41,7 +41,8 @@ export async function openUpgrades(
     world,
     directory: new BuildDirectory(options.dataDir),
     machines: async () => clusterMachines(sources, (await monitor.check()).servers),
-    async planFacts() {
+    async planFacts(target) {
+      await state.newest();
       const controlPlane = await monitor.check();
       const nowMs = world.clock.wallMs();
       const { problems } = clusterHealth((kind) => cache.of(kind).list(), controlPlane, nowMs);
@@ -59,8 +60,7 @@ export async function openUpgrades(
         })),
         backupAgeMs: backupTimes.length === 0 ? undefined : nowMs - Math.max(...backupTimes),
         hasSnapshots: group !== undefined,
-        hasPublicSettings: publicSettings(cache.of(resources.configMaps).get(networkSettingsKey)).length > 0,
-        hasEntrances: cache.of(resources.entrances).list().length > 0,
+        lostFeatures: target === undefined ? [] : lostFeatures(cache, target.version),
       };
     },
     async saveSnapshot() {

@@ -224,7 +224,7 @@ export class AgentGateway implements AsyncDisposable {
       understandsImpairment: hello.hasSession !== undefined,
       cache,
       servers: () => this.#roster.current,
-      feeds: this.feeds.forSession(hello),
+      feeds: this.feeds.forSession(hello, node),
       confirmedRevision: () => confirmed,
     });
     this.#begin(session);

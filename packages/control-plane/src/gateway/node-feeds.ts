@@ -1,4 +1,4 @@
-import { sectionReportBytesMax } from '@berth/api';
+import { type Node, sectionReportBytesMax } from '@berth/api';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
 import type { agentV1, sectionV1, serverV1 } from '@berth/wire';
 import { onSharedTick, type World } from '@berth/world';
@@ -80,8 +80,8 @@ export class NodeFeeds implements Disposable {
     for (const part of [this.#refreshing, this.#sharing, this.#network, ...this.#sections]) part?.[Symbol.dispose]();
   }
 
-  forSession(hello: agentV1.Hello): SessionFeeds {
-    return new SessionFeeds(hello, this.#network, this.#sections);
+  forSession(hello: agentV1.Hello, node?: Node): SessionFeeds {
+    return new SessionFeeds(hello, node, this.#network, this.#sections);
   }
 
   consider(change: ObjectChange): void {

@@ -1,4 +1,7 @@
 import {
+  agentLabelsAnnotation,
+  buildVersionAnnotation,
+  featureMarkers,
   hostnameLabel,
   type Node,
   offlineStartLabel,
@@ -10,9 +13,6 @@ import {
 } from '@berth/api';
 
 type StringMap = Readonly<Record<string, string>>;
-
-/** Records the labels that the agent last reported, to distinguish a user's edits from the agent's changes. */
-const agentLabelsAnnotation = 'berth.dev/labels-of-agent';
 
 /**
  * The labels under kubernetes.io and k8s.io that a node may set on itself, as in the NodeRestriction admission plugin.
@@ -65,8 +65,10 @@ export function withLabelsOfAgent(
     ([key, value]) => key === offlineStartLabel || (before[key] !== value && !isChosen(key)),
   );
   const sorted = Object.fromEntries(Object.entries(reported).sort(([left], [right]) => (left < right ? -1 : 1)));
-  // An agent that no longer has the flag must not be removed.
-  const { [removeAfterAnnotation]: _removeAfter, ...annotations } = metadata.annotations ?? {};
+  // These describe the running agent, so they must not outlast a downgrade or the removal of a flag.
+  const ofAgent = [removeAfterAnnotation, buildVersionAnnotation, ...Object.keys(featureMarkers(''))];
+  const others = Object.entries(metadata.annotations ?? {}).filter(([key]) => !ofAgent.includes(key));
+  const annotations = Object.fromEntries(others);
   return {
     labels: { ...kept, ...Object.fromEntries(changed) },
     annotations: { ...annotations, ...reportedAnnotations, [agentLabelsAnnotation]: JSON.stringify(sorted) },

@@ -1,3 +1,4 @@
+import { agentVersion, type Node, supports } from '@berth/api';
 import type { agentV1, sectionV1 } from '@berth/wire';
 import type { SerializedEntries } from '../sections/entry-difference.ts';
 import type { SectionFeed } from '../sections/section-feed.ts';
@@ -31,10 +32,10 @@ export class SessionFeeds {
   #sentTable: agentV1.NetworkTable | undefined;
   #appliedTableVersion = 0;
 
-  constructor(hello: agentV1.Hello, network: NetworkFeed, sections: readonly SectionFeed[]) {
+  constructor(hello: agentV1.Hello, node: Node | undefined, network: NetworkFeed, sections: readonly SectionFeed[]) {
     this.#nodeName = hello.nodeName;
     this.#network = network;
-    this.#detail = hello.features && (hello.features.appliesItemChanges === true ? 'items' : 'services');
+    this.#detail = hello.features && (supports(agentVersion(node), 'itemChanges') ? 'items' : 'services');
     this.#sections = new Map(
       sections
         .filter(({ name }) => hello.features?.sections.includes(name))

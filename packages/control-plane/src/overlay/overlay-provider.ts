@@ -1,6 +1,7 @@
 import { isIPv4 } from 'node:net';
 import { isDeepStrictEqual } from 'node:util';
 import {
+  agentVersion,
   type Node,
   networkFactsOf,
   networkSettings,
@@ -8,10 +9,10 @@ import {
   type OverlayNode,
   type OverlaySettings,
   overlaySection,
-  overlayVersionAnnotation,
   publicAddressAnnotation,
   resources,
   rotateKeysAnnotation,
+  supports,
 } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 import { nodeRoute } from '../gateway/network-table.ts';
@@ -86,7 +87,7 @@ function overlayNode(node: Node): OverlayNode | undefined {
     address: route.nodeIp,
     ...(isIPv4(publicAddress) ? { publicAddress } : {}),
     podCidr: route.podCidr,
-    supportsOverlay: annotations[overlayVersionAnnotation] !== undefined,
+    supportsOverlay: supports(agentVersion(node), 'overlay'),
     ...(facts === undefined ? {} : { facts }),
     ...(rotationRequest === undefined ? {} : { rotationRequest: rotationRequest.slice(0, 64) }),
   };

@@ -1,4 +1,4 @@
-import { buildVersionAnnotation, resources, type ServerHealth, zoneLabel } from '@berth/api';
+import { agentVersion, resources, type ServerHealth, zoneLabel } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 import type { Store } from '@berth/store';
 import { type Machine, machineReportOf, upgradeSection } from '@berth/upgrade';
@@ -39,7 +39,7 @@ export async function clusterMachines(
       hostsServer: servers.some(
         (server) => server.name === name || addresses.some((address) => server.apiAddress.startsWith(address)),
       ),
-      version: report?.build.version ?? metadata.annotations?.[buildVersionAnnotation]?.slice(0, 100),
+      version: report?.build.version ?? agentVersion({ metadata })?.slice(0, 100),
       report,
     };
   });

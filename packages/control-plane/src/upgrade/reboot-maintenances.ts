@@ -12,7 +12,7 @@ import {
 } from '@berth/api';
 import { slotObstacle } from '@berth/controllers';
 import type { ObjectCache, Registry, WriteContext } from '@berth/registry';
-import { leavesCordon, type MaintenanceFacts, type Reboot, type UpgradeState } from '@berth/upgrade';
+import { hasOwnCordon, leavesCordon, type MaintenanceFacts, type Reboot, type UpgradeState } from '@berth/upgrade';
 import type { Logger } from 'pino';
 import { maintenanceApi } from '../coordination/maintenance-api.ts';
 
@@ -88,11 +88,6 @@ function maintenanceOf(reboot: Reboot, slots: number): Pick<NodeMaintenance, 'me
     metadata: { name: nameOf(reboot) },
     spec: { nodeName: reboot.node, requester: 'Reboot', action: 'Drain', drain, ...(waits && { slots }) },
   };
-}
-
-/** A leader of an earlier release has cordoned the node directly, which looks like the cordon of a user. */
-function hasOwnCordon({ hasMaintenance, wasCordoned }: Reboot): boolean {
-  return hasMaintenance !== true && wasCordoned !== true;
 }
 
 async function setUserCordon(

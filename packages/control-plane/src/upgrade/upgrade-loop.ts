@@ -1,7 +1,8 @@
 import { resources } from '@berth/api';
+import { lostFeatures } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
 import type { Fence, Store } from '@berth/store';
-import { holdsSlot, isUnfinished, type Machine, nextState, upgradeSection } from '@berth/upgrade';
+import { featureFindings, holdsSlot, isUnfinished, type Machine, nextState, upgradeSection } from '@berth/upgrade';
 import type { World } from '@berth/world';
 import { groups } from '../pki/identity.ts';
 import type { NodeReports } from '../sections/node-reports.ts';
@@ -48,7 +49,10 @@ export function startUpgradeLoop(options: UpgradeLoopOptions): AsyncDisposable {
     const { reboots, upgrade } = await record.change(cause, async (state) => {
       await syncMaintenances(options, state, { requester, cause, fence });
       const machines = await options.machines();
-      return nextState(state, { ...maintenanceFacts(options, state), machines, nowMs: world.clock.wallMs() });
+      // An object may have begun to use a feature since the plan was checked.
+      const lost = state.upgrade?.phase === 'running' ? lostFeatures(cache, state.upgrade.build.version) : [];
+      const obstacle = featureFindings(lost).find(({ level }) => level === 'error')?.message;
+      return nextState(state, { ...maintenanceFacts(options, state), machines, obstacle, nowMs: world.clock.wallMs() });
     });
     const isBusy = isUnfinished(upgrade) || reboots.some((each) => holdsSlot(each) || each.phase === 'waiting');
     return isBusy ? busyPollMs : idlePollMs;

@@ -56,6 +56,11 @@ export class UpgradeRecord extends SharedRecord<UpgradeState> {
   }
 }
 
+/** A new cluster has no earlier format to keep, so it starts at the highest cluster version. */
+export function newClusterState(): Record<string, UpgradeState> {
+  return { [`${prefix}state`]: { ...initialUpgradeState, clusterVersion: ownBuild().clusterVersionMax } };
+}
+
 /** Throws if this build is too old or too new for the cluster. */
 export function assertSupported(clusterVersion: number): void {
   const { clusterVersionMax, clusterVersionMin, version } = ownBuild();

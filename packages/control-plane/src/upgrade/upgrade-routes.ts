@@ -31,7 +31,7 @@ export interface UpgradeContext {
   readonly directory: BuildDirectory;
   readonly world: World;
   machines(): Promise<readonly Machine[]>;
-  planFacts(): Promise<PlanFacts>;
+  planFacts(target: Build | undefined): Promise<PlanFacts>;
   /** Resolves to the server and the path of the snapshot; to undefined with etcd. */
   saveSnapshot(): Promise<string | undefined>;
 }
@@ -101,10 +101,12 @@ export function upgradeRoutes(app: FastifyInstance, context: UpgradeContext): vo
       }
       snapshot ??= context.saveSnapshot();
       const progress = { waiting: checked.waves.flat(), active: [], activeSinceMs: 0, done: [], failures: {} };
+      const servers = (await context.machines()).filter(({ role }) => role === 'server');
+      const from = servers.flatMap(({ version }) => version ?? []);
       const id = world.random.uuid();
       return {
         ...state,
-        upgrade: { id, build, digest, healthSeconds, snapshot: await snapshot, phase: 'running', ...progress },
+        upgrade: { id, build, from, digest, healthSeconds, snapshot: await snapshot, phase: 'running', ...progress },
       };
     });
   });
@@ -136,7 +138,7 @@ export function upgradeRoutes(app: FastifyInstance, context: UpgradeContext): vo
 }
 
 async function plan(context: UpgradeContext, state: UpgradeState, target: Build | undefined): Promise<UpgradePlan> {
-  return planUpgrade({ ...state, ...(await context.planFacts()), target });
+  return planUpgrade({ ...state, ...(await context.planFacts(target)), target });
 }
 
 function rebootableNodes(names: unknown, machines: readonly Machine[]): readonly string[] {

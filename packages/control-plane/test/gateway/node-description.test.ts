@@ -1,7 +1,7 @@
-import type { Node, NodeStatus } from '@berth/api';
+import { agentLacks, featureMarkers, type Node, type NodeStatus } from '@berth/api';
 import { expect, test } from 'vitest';
 import { mergedNodeStatus } from '../../src/gateway/node-description.ts';
-import { isOwnLabel } from '../../src/gateway/node-labels.ts';
+import { isOwnLabel, withLabelsOfAgent } from '../../src/gateway/node-labels.ts';
 
 const [earlier, now] = ['2026-05-02T10:00:00Z', '2026-05-02T11:00:00Z'];
 const nodeWith = (status: NodeStatus): Node => ({
@@ -64,4 +64,11 @@ test.each([
   ['node.k8s.io/trusted', false],
 ])('a node may give itself the label %s: %s', (key, may) => {
   expect(isOwnLabel(key)).toBe(may);
+});
+
+test.each([{}, { 'berth.dev/version': '0.1.0+e44af5d' }])('a downgrade to an agent with %j leaves no marker', (own) => {
+  const annotations = { ...featureMarkers('0.3.0'), 'berth.dev/version': '0.3.0', team: 'a' };
+  const metadata = withLabelsOfAgent({ annotations }, { labels: {}, annotations: own });
+  expect(metadata.annotations).toEqual({ ...own, team: 'a', 'berth.dev/labels-of-agent': '{}' });
+  expect(agentLacks({ ...nodeWith({}), metadata }, 'captures')).toBe(true);
 });

@@ -8,7 +8,7 @@ import { pino } from 'pino';
 import { expect, test } from 'vitest';
 import { NetworkFeed } from '../../src/gateway/network-feed.ts';
 import { ReportCheck } from '../../src/gateway/report-check.ts';
-import { publicSettingsAdmission } from '../../src/public-dns/server-support.ts';
+import { featureAdmission } from '../../src/upgrade/server-features.ts';
 
 const { configMaps, nodes, services } = resources;
 const context = { requester: { user: 'admin', groups: [] }, cause: 'user:admin' };
@@ -20,7 +20,7 @@ async function openCluster(stack: AsyncDisposableStack) {
   const addresses = { apiAddress: '', gatewayAddress: '', peerAddress: '' };
   const members = ['s1', 's2'].map((name) => ({ ...addresses, name, memberId: name, role: 'voter' as const }));
   const store = stack.use(memoryStore(world, { members }));
-  const registry = createRegistry({ store, world, admission: [publicSettingsAdmission(store, 's1')] });
+  const registry = createRegistry({ store, world, admission: [featureAdmission(store, 's1', world)] });
   const cache = stack.use(openObjectCache({ store, world }));
   await registry.create(resources.namespaces, undefined, { metadata: { name: 'kube-system' } }, context);
   await registry.create(configMaps, 'kube-system', { metadata: settings, data: newClusterNetworkSettings }, context);
@@ -38,7 +38,7 @@ test('public addresses and a zone can only be turned off while a server has an e
   const set = (data: Record<string, string>) =>
     registry.modify(configMaps, settings, 'object', (each) => ({ ...each, data: { ...each.data, ...data } }), context);
   await set({ dnsZone: 'apps.test' });
-  const value = Buffer.from(JSON.stringify({ name: 's2', build: { ...ownBuild(), clusterVersionMax: 2 } }));
+  const value = Buffer.from(JSON.stringify({ name: 's2', build: { ...ownBuild(), version: '0.1.0+e44af5d' } }));
   await store.txn({ compare: [], success: [{ kind: 'put', key: '/berth/servers/s2', value }], cause: 'test' });
   await set({ publicAddresses: 'off' });
   await expect(set({ publicAddresses: 'on' })).rejects.toThrow('data[publicAddresses]');

@@ -3,8 +3,10 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { downloadPackage, ownBuild, packagesPath, type UpgradeStatus } from '@berth/upgrade';
 import { afterAll, expect, test } from 'vitest';
-import { setAsideDifferingHome } from '../../src/composition/server-data-directory.ts';
+import { openConfiguredStore } from '../../src/composition/configured-store.ts';
+import { setAsideDifferingHome, writeDirectoryVersion } from '../../src/composition/server-data-directory.ts';
 import { joinCluster } from '../../src/join/join-client.ts';
+import { UpgradeRecord } from '../../src/upgrade/upgrade-record.ts';
 import { ScriptedAgent } from '../gateway/scripted-agent.ts';
 import { ApiClient, freePorts, startTestServer, temporaryDirectory } from './running-server.ts';
 
@@ -17,7 +19,13 @@ afterAll(async () => {
   await running.disposeAsync();
   await directory[Symbol.asyncDispose]();
 });
-const server = running.use(await startTestServer(own));
+const record = Promise.withResolvers<UpgradeRecord>();
+const openStore: typeof openConfiguredStore = async (context) => {
+  const opened = await openConfiguredStore(context);
+  record.resolve(new UpgradeRecord(opened.store, context.world));
+  return opened;
+};
+const server = running.use(await startTestServer({ ...own, openStore }));
 await server.ready();
 const admin = await ApiClient.admin(server);
 const post = (path: string, body: object = {}) => admin.send(path, { method: 'POST', body });
@@ -44,6 +52,17 @@ async function nextTask(kind: string): Promise<{ readonly id: string }> {
 const content = Buffer.alloc(5_000_000, 'package');
 const digest = createHash('sha256').update(content).digest('hex');
 const upload = { method: 'PUT', body: content, headers: { 'content-type': 'application/octet-stream' } };
+
+test('a new cluster has the highest cluster version, and can return to 0.2.0', async () => {
+  await expect.poll(() => readServerFile().version).toBe(3);
+  const previous = { ...build, version: '0.2.0+bcc77c2', clusterVersionMax: 3 };
+  const { body } = await post('/berth/v1/upgrade/plan', { build: previous });
+  expect(JSON.stringify(body)).toContain('is older than');
+  expect(JSON.stringify(body)).not.toMatch(/cluster version|lacks|apart/);
+  // The other tests need a cluster that was never finalized.
+  await (await record.promise).change('test', (state) => ({ ...state, clusterVersion: 1 }));
+  await writeDirectoryVersion(directory.path, 1);
+});
 
 test('an administrator uploads a package with the right digest, and a node can only download it', async () => {
   const node = new ApiClient(server.url, identity);
@@ -90,14 +109,16 @@ test('a node is cordoned and drained before it gets its reboot task, and is unco
 });
 
 test('while public addresses are on, a release without them cannot be applied', async () => {
-  const earlier = { build: { ...build, clusterVersionMax: 2 }, digest, force: true };
-  expect((await post('/berth/v1/upgrade/apply', earlier)).body.message).toContain('publicAddresses=off');
+  const earlier = { build: { ...build, version: '0.1.0+e44af5d' }, digest, force: true };
+  expect((await post('/berth/v1/upgrade/apply', earlier)).body.message).toContain('lacks public addresses');
 });
 
 test('while an Entrance exists, a release that would ignore it cannot be applied', async () => {
   expect((await post('/apis/berth.dev/v1/entrances', { metadata: { name: 'lan' } })).status).toBe(201);
-  const earlier = { build: { ...build, clusterVersionMax: 2 }, digest, force: true };
-  expect((await post('/berth/v1/upgrade/apply', earlier)).body.message).toContain('ignores Entrances');
+  const earlier = { build: { ...build, version: '0.1.0+e44af5d' }, digest, force: true };
+  expect((await post('/berth/v1/upgrade/apply', earlier)).body.message).toContain(
+    'removes a protection: first remove that feature from Entrance lan',
+  );
 });
 
 test('finalize raises the version of the data directory, and keeps earlier servers from joining', async () => {

@@ -115,7 +115,7 @@ function sleepOf(autoscaler: Autoscaler, target: ScaleTarget, view: View, now: N
   const wakeable = wakeableOf(view, autoscaler);
   if (wakeable === undefined) return undefined;
   // The answer is known only while it is asked for regularly.
-  const servers = target.replicas === 0 ? [] : (view.earlierServers?.() ?? []);
+  const servers = target.replicas === 0 ? [] : (view.earlierServers?.('scaleToZero') ?? []);
   return {
     need: needOf(wakeable, () => podsOf(target, autoscaler.metadata.namespace, view), view, now),
     obstacle: () => sleepObstacle(servers, view, now),

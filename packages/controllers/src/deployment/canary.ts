@@ -1,5 +1,5 @@
 import {
-  buildVersionAnnotation,
+  agentLacks,
   type CanaryState,
   type CanaryStep,
   canaryPromotedAnnotation,
@@ -11,7 +11,6 @@ import {
   resources,
   type Stored,
   stepElapsedMs,
-  weightsVersionAnnotation,
 } from '@berth/api';
 import type { Now, View } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';
@@ -100,7 +99,8 @@ function started(state: DeploymentState, canary: CanaryState, step: CanaryStep, 
   const { percent } = step;
   const pods = podsFor(percent, state);
   if (guaranteedAvailable(state.current) < pods) return canary;
-  if (percent > 0 && (view.earlierServers?.() === 'unknown' || outdatedMachines(view).length > 0)) return canary;
+  if (percent > 0 && (view.earlierServers?.('canaries') === 'unknown' || outdatedMachines(view).length > 0))
+    return canary;
   // At 100%, the stable revision gets no requests, so its earlier ones remain the baseline.
   const baseline = percent === 100 ? canary.traffic.map((path) => ({ ...path, fresh: noRequests })) : [];
   return { ...canary, percent, pods, timer: { elapsedMs: 0 }, traffic: baseline, countedUntilMs: now.wallMs };
@@ -113,7 +113,7 @@ function weighted(state: DeploymentState, canary: CanaryState, view: View, now: 
   const pods = Math.min(podsFor(percent, state), Math.max(canary.pods, ready));
   const isIgnored = percent > 0 && outdatedMachines(view).length > 0;
   // A new leader must not raise the share before it knows the other servers.
-  const weightMax = view.earlierServers?.() === 'unknown' ? Math.min(percent, canary.weight ?? 0) : percent;
+  const weightMax = view.earlierServers?.('canaries') === 'unknown' ? Math.min(percent, canary.weight ?? 0) : percent;
   const weight = isIgnored ? 0 : Math.min(weightMax, Math.floor((100 * percent * ready) / Math.max(1, pods)) / 100);
   const next = { ...(isCountDue(canary, now) ? counted(state, canary, view, now) : canary), pods, weight };
   if (timer === undefined) return next;
@@ -130,17 +130,11 @@ function finished(state: DeploymentState, canary: CanaryState): CanaryState {
 
 /** The servers and nodes that would divide the traffic by the number of pods. */
 export function outdatedMachines(view: View): readonly string[] {
-  const servers = view.earlierServers?.() ?? [];
-  const nodes = view
-    .of(resources.nodes)
-    .list()
-    .filter(
-      ({ metadata: { annotations = {} } }) =>
-        annotations[weightsVersionAnnotation] !== annotations[buildVersionAnnotation],
-    );
+  const servers = view.earlierServers?.('canaries') ?? [];
+  const nodes = view.of(resources.nodes).list();
   return [
     ...(servers === 'unknown' ? [] : servers.map((name) => `server ${name}`)),
-    ...nodes.map(({ metadata }) => `node ${metadata.name}`),
+    ...nodes.filter((node) => agentLacks(node, 'canaries')).map(({ metadata }) => `node ${metadata.name}`),
   ];
 }
 

@@ -1,5 +1,5 @@
 import {
-  captureVersionAnnotation,
+  agentVersion,
   copyLocations,
   isNodeReady,
   labelSelectorTerms,
@@ -13,6 +13,7 @@ import {
   resources,
   type Stored,
   selectsNode,
+  supports,
   tolerates,
   volumeCopiesOf,
   zoneOfNode,
@@ -101,8 +102,8 @@ function capacityObstacle(users: readonly Stored<Pod>[], node: Stored<Node>, vie
 
 export type NodeChoice = { readonly nodeName: string } | { readonly obstacle: string };
 
-export function supportsCaptures({ metadata }: Node): boolean {
-  return metadata.annotations?.[captureVersionAnnotation] !== undefined;
+export function supportsCaptures(node: Node): boolean {
+  return supports(agentVersion(node), 'captures');
 }
 
 /**

@@ -33,8 +33,9 @@ function annotate(cluster: RouteCluster, resource: string, key: string, annotati
   change(cluster, resource, key, { metadata: { ...cluster.at(resource, key).metadata, annotations } });
 }
 
-function setProxy(cluster: RouteCluster, status: object): void {
+function setProxy(cluster: RouteCluster, status: object, version = '0.2.0'): void {
   annotate(cluster, 'nodes', 'n1', {
+    'berth.dev/version': version,
     [proxyStatusAnnotation]: JSON.stringify({ state: 'ready', ports: [], challenges: [], ...status }),
   });
 }
@@ -189,7 +190,7 @@ test('a target port that the pods do not declare is only a warning', () => {
 
 test('an old agent is a problem only for the routes that it refuses', () => {
   const cluster = site();
-  setProxy(cluster, {});
+  setProxy(cluster, {}, '0.1.0+e44af5d');
   expect(stateOf(cluster)).toBe('Served');
   cluster.add('Secret', 'a/users', { data: { auth: btoa('ada:{SHA}qUqP5cyxm6YcTAhz05Hph5gvu9M=') } });
   annotate(cluster, ingresses, 'a/web', {

@@ -1,5 +1,5 @@
 import type { Node } from '../../core/v1/node.ts';
-import { drillCordonAnnotation } from './drill.ts';
+import { drillCordonAnnotation, withDrillCordon } from '../../earlier-releases/node-annotations.ts';
 
 /** Lists the holders of a node's cordon. It is written together with the cordon, so that neither can be lost alone. */
 export const cordonHoldersAnnotation = 'berth.dev/cordoned-by';
@@ -14,14 +14,8 @@ export function cordonHoldersOf({ metadata: { annotations }, spec }: Node): read
 
 /** The node is cordoned if there is a holder. */
 export function withCordonHolders<T extends Node>(node: T, holders: readonly string[]): T {
-  const {
-    [cordonHoldersAnnotation]: _listed,
-    [drillCordonAnnotation]: drill,
-    ...annotations
-  }: Record<string, string> = node.metadata.annotations ?? {};
+  const { [cordonHoldersAnnotation]: _, ...annotations } = withDrillCordon(node.metadata.annotations ?? {}, holders);
   if (holders.some((holder) => holder !== userCordonHolder)) annotations[cordonHoldersAnnotation] = holders.join(',');
-  // A server of an earlier release, which runs the drill, uncordons the node by this annotation.
-  if (holders.length === 1 && holders[0] === drill && drill !== undefined) annotations[drillCordonAnnotation] = drill;
   const { unschedulable: _unschedulable, ...spec } = node.spec;
   return {
     ...node,

@@ -27,9 +27,6 @@ export interface DrillAgentReport {
 /** A node's faults, by their id. */
 export const drillSection: Section<DrillFault, DrillAgentReport> = { name: 'drill' };
 
-/** Marks a node that a drill has cordoned. Its value is the UID of the drill. */
-export const drillCordonAnnotation = 'berth.dev/cordoned-by-drill';
-
 export interface DrillEffect {
   readonly number: number;
   readonly atMs?: number;

@@ -10,10 +10,5 @@ export const offlineStartMinutesMin = 5;
 
 /** On a Node: the version and the commit of its agent. `kubeletVersion` is the Kubernetes version. */
 export const buildVersionAnnotation = 'berth.dev/version';
-/** On a Node whose agent takes captures, and can receive the standby copies that are made from them. */
-export const captureVersionAnnotation = 'berth.dev/capture-version';
-/**
- * On a Node whose agent applies the shares of canaries. It repeats the agent's version, because an annotation stays when
- * an earlier agent is installed again.
- */
-export const weightsVersionAnnotation = 'berth.dev/weights-version';
+/** Records the labels that the agent last reported, to distinguish a user's edits from the agent's changes. */
+export const agentLabelsAnnotation = 'berth.dev/labels-of-agent';

@@ -1,4 +1,11 @@
-import { proxiesWithoutHolding, proxyNodes, resources, type ServicePortReference, servingProxyOf } from '@berth/api';
+import {
+  agentLacks,
+  proxiesWithoutHolding,
+  proxyNodes,
+  resources,
+  type ServicePortReference,
+  servingProxyOf,
+} from '@berth/api';
 import { needsNewAgent, tlsFailure } from '@berth/proxy';
 import type { View } from '../../controller.ts';
 import type { ProxyAddresses } from '../../proxy/proxy-addresses.ts';
@@ -29,13 +36,14 @@ export class RouteProblems {
   readonly #backends = new Map<string, readonly RouteProblem[]>();
 
   constructor(view: Pick<View, 'of'>, nowMs: number) {
-    const proxies = proxyNodes(view.of(resources.nodes).list()).flatMap((node) => servingProxyOf(node) ?? []);
+    const nodes = proxyNodes(view.of(resources.nodes).list());
+    const proxies = nodes.flatMap((node) => servingProxyOf(node) ?? []);
     this.#view = view;
     this.#entries = compileRoutes(view).entries;
     this.#nowMs = nowMs;
     this.#access = new ProxyAccess(view);
     this.#faults = new Map(proxies.flatMap(({ faults = {} }) => Object.entries(faults)));
-    this.#hasOldAgent = proxies.some(({ faults }) => faults === undefined);
+    this.#hasOldAgent = nodes.some((node) => servingProxyOf(node) !== undefined && agentLacks(node, 'routeFilters'));
     this.#isStale = proxies.some(({ stale }) => stale !== undefined);
     const holds = proxiesWithoutHolding(view.of(resources.nodes).list()).length === 0;
     this.identity = `${this.#hasOldAgent} ${holds} ${this.#isStale} ${this.#access.identity}`;

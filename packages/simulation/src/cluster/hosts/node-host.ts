@@ -174,6 +174,7 @@ export class NodeHost implements ClusterHost {
     return {
       name,
       labels: { [api.hostnameLabel]: name, [api.zoneLabel]: zone },
+      annotations: { [api.buildVersionAnnotation]: '0.3.0' },
       taints: [],
       addresses: [ip],
       capacity,

@@ -1,0 +1,13 @@
+/** Servers of e44af5d and 0.2.0 read these annotations of a Node instead of its agent's version. */
+export function featureMarkers(version: string): Record<string, string> {
+  return { 'berth.dev/capture-version': '1', 'berth.dev/overlay-version': '1', 'berth.dev/weights-version': version };
+}
+
+/** A server of e44af5d marks the cordon of a drill with the drill's UID, and uncordons the node by this annotation. */
+export const drillCordonAnnotation = 'berth.dev/cordoned-by-drill';
+
+/** The annotation stays only while its drill is the only holder of the cordon. */
+export function withDrillCordon(annotations: Record<string, string>, holders: readonly string[]): typeof annotations {
+  const { [drillCordonAnnotation]: drill, ...others } = annotations;
+  return holders.length === 1 && holders[0] === drill ? annotations : others;
+}

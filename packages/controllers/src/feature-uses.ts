@@ -1,0 +1,106 @@
+import {
+  type ApiObject,
+  awaitsClone,
+  type ConfigMap,
+  canaryStateOf,
+  dnsZoneOf,
+  type Feature,
+  features,
+  type Kind,
+  networkSettings,
+  networkSettingsKey,
+  type RouteSource,
+  resources,
+  snapshotResources,
+  supports,
+  wakesOnRequest,
+} from '@berth/api';
+import { needsNewAgent } from '@berth/proxy';
+import type { View } from './controller.ts';
+import { compileRoutes } from './routes/table/route-compiler.ts';
+
+type Objects = Pick<View, 'of'>;
+
+interface StoredUse {
+  readonly kind: Pick<Kind, 'kind' | 'resource'>;
+  /** Truthy if the object uses the feature. */
+  value(object: ApiObject): unknown;
+  /** With a field, admission rejects a new value while a server lacks the feature. */
+  readonly field?: string | undefined;
+}
+
+const { configMaps, entrances, horizontalPodAutoscalers, ingressClasses, persistentVolumes, replicaSets } = resources;
+
+/** The objects that use each feature: by their own content, or by the routes that they compile to. */
+export const usedBy: Readonly<Record<Feature, readonly (StoredUse | ((view: Objects) => readonly string[]))[]>> = {
+  overlay: [setting((settings) => networkSettings(settings).overlay !== 'off')],
+  policies: [use(resources.networkPolicies, () => true)],
+  entrances: [
+    routesAtEntrances,
+    use(entrances, () => true, 'spec'),
+    use(ingressClasses, ({ spec }) => spec?.parameters?.kind === entrances.kind, 'spec.parameters'),
+  ],
+  routeFilters: [filteredRoutes, use(resources.routeMiddlewares, () => true)],
+  canaries: [use(replicaSets, (set) => canaryStateOf(set)?.phase === 'steps')],
+  scaleToZero: [use(horizontalPodAutoscalers, wakesOnRequest)],
+  publicAddresses: [setting((settings) => networkSettings(settings).publicAddresses === 'on', 'data[publicAddresses]')],
+  publicDns: [setting(dnsZoneOf, 'data[dnsZone]')],
+  snapshots: [
+    { kind: { kind: 'VolumeSnapshot', resource: snapshotResources.snapshots }, value: () => true },
+    use(persistentVolumes, awaitsClone),
+  ],
+  captures: [],
+  nodeTasks: [],
+  itemChanges: [],
+};
+
+/** The features in use that a version lacks, each with the names of its objects. */
+export function lostFeatures(view: Objects, version: string): readonly (readonly [Feature, readonly string[]])[] {
+  return (Object.keys(features) as Feature[]).flatMap((feature) => {
+    if (supports(version, feature)) return [];
+    const names = usedBy[feature].flatMap((each) => {
+      if (typeof each === 'function') return each(view);
+      const objects = view.of(each.kind.resource).list().filter(each.value);
+      return objects.map(({ metadata }) => nameOf(each.kind.kind, metadata));
+    });
+    return names.length === 0 ? [] : [[feature, [...new Set(names)].sort()] as const];
+  });
+}
+
+function use<T extends ApiObject>(kind: Kind<T>, value: (object: T) => unknown, field?: string): StoredUse {
+  return { kind, value, field };
+}
+
+function setting(value: (settings: ConfigMap) => unknown, field?: string): StoredUse {
+  const isSettings = ({ metadata }: ConfigMap) => `${metadata.namespace}/${metadata.name}` === networkSettingsKey;
+  return use(configMaps, (object) => isSettings(object) && value(object), field);
+}
+
+function nameOf(kind: string, { name, namespace }: Partial<RouteSource>): string {
+  return `${kind} ${namespace ? `${namespace}/` : ''}${name}`;
+}
+
+function routesAtEntrances(view: Objects): readonly string[] {
+  const { gateways, ingresses } = compileRoutes(view);
+  return [...gateways, ...ingresses.reports.map(({ source }) => source)]
+    .filter(({ entrance }) => view.of(entrances).get(entrance.name) !== undefined)
+    .map((each) => ('ingress' in each ? nameOf('Ingress', each.ingress.metadata) : `Gateway ${each.key}`));
+}
+
+/** e44af5d ignores rate limits, and may serve an Ingress that is now refused, such as one whose Entrance is missing. */
+function filteredRoutes(view: Objects): readonly string[] {
+  const { entries, ingresses } = compileRoutes(view);
+  const routes = [...entries.values()]
+    .filter((entry) => entry.kind === 'route')
+    .filter(
+      (route) => needsNewAgent(route) || route.filters?.some(({ type }) => /^(rate|concurrency)Limit$/.test(type)),
+    );
+  const others = ingresses.reports.filter(
+    ({ errors, ingress }) =>
+      errors.length > 0 || ingress.metadata.annotations?.['traefik.ingress.kubernetes.io/router.middlewares'],
+  );
+  return [
+    ...routes.map(({ source }) => nameOf(source.kind, source)),
+    ...others.map(({ ingress }) => nameOf('Ingress', ingress.metadata)),
+  ];
+}
