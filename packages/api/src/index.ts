@@ -527,7 +527,7 @@ export {
   subjectText,
   worstState,
 } from './health/health-problem.ts';
-export { isNodeReady, nodeProblems, zoneOfNode } from './health/node-health.ts';
+export { agentWorkReasons, isNodeReady, nodeProblems, zoneOfNode } from './health/node-health.ts';
 export { isPodReady, standalonePodProblems } from './health/pod-health.ts';
 export { inspectStandbys } from './health/standby-health.ts';
 export { type ChangeRecord, requestsDeletion } from './history/change-record.ts';

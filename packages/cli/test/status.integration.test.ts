@@ -2,7 +2,8 @@ import { writeFile } from 'node:fs/promises';
 import { type HealthResponse, type ProblemCode, problemCodes } from '@berth/api';
 import { joinCluster } from '@berth/control-plane';
 import { StoreError } from '@berth/store';
-import { realWorld, type World } from '@berth/world';
+import { FakeWorld } from '@berth/testing';
+import { realWorld, WorkStatus, type World, withFailureRegistry } from '@berth/world';
 import { expect, test } from 'vitest';
 import { progressWrite } from '../../control-plane/src/audit/history-writers.ts';
 import { ApiClient as TestClient } from '../../control-plane/test/server/running-server.ts';
@@ -17,6 +18,9 @@ import { ObservingNode } from './isolation/observing-node.ts';
 /** A cluster of one server whose clock, disk, heap and store report what the test sets. */
 interface Fixture extends ClusterFixture {
   readonly machine: Machine;
+  /** Its time decides when the server's failures are lasting. */
+  readonly workTime: FakeWorld;
+  readonly world: World;
   create(path: string, body: object): Promise<Named>;
   setStatus(path: string, status: object): Promise<unknown>;
 }
@@ -42,10 +46,12 @@ function shiftedWorld(aheadMs: () => number): World {
 
 async function openFixture(): Promise<Fixture> {
   const machine: Machine = { aheadMs: 0, freeBytes: 50 * gibibyte, heapUsedBytes: 0, damage: [] };
+  const workTime = new FakeWorld();
+  const world = { ...shiftedWorld(() => machine.aheadMs), failures: withFailureRegistry(workTime).failures };
   const cluster = await openCluster({
     // Nodes without an agent keep the status that the test gives them.
     moreFlags: ['--new-leader-grace', '24h'],
-    world: shiftedWorld(() => machine.aheadMs),
+    world,
     resources: {
       disk: async () => ({ freeBytes: machine.freeBytes, totalBytes: 100 * gibibyte }),
       heap: () => ({ usedBytes: machine.heapUsedBytes, limitBytes: gibibyte }),
@@ -57,6 +63,8 @@ async function openFixture(): Promise<Fixture> {
   return {
     ...cluster,
     machine,
+    workTime,
+    world,
     create: (path, body) => client.json({ method: 'POST', path, body }),
     setStatus: (path, status) =>
       client.json({ method: 'PATCH', path: `${path}/status`, contentType, body: { status } }),
@@ -204,6 +212,22 @@ const provocations = {
   NodeNotReady: [
     /^! Warning node n1: the node is not ready: /,
     (fixture) => fixture.create('/api/v1/nodes', { metadata: { name: 'n1' } }),
+  ],
+  NodeNetworkUnavailable: [
+    /^! Critical node n1: NetworkUnavailable: nft: ended by SIGSEGV/,
+    async (fixture) => {
+      await fixture.create('/api/v1/nodes', { metadata: { name: 'n1' } });
+      const conditions = [{ type: 'NetworkUnavailable', status: 'True', message: 'nft: ended by SIGSEGV' }];
+      await fixture.setStatus('/api/v1/nodes/n1', { conditions });
+    },
+  ],
+  ServerDegraded: [
+    /^! Warning server \S+: .*cannot write the audit log: ENOSPC/,
+    async ({ workTime, world }) => {
+      const audit = new WorkStatus('auditLog', { world });
+      using _writes = workTime.timers.every(5_000, () => audit.failed('ENOSPC'));
+      await workTime.advance(15_000);
+    },
   ],
   NodeCondition: [
     /^! Warning node n1: DiskPressure: 2 % free \(for /,

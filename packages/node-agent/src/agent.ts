@@ -1,5 +1,5 @@
 import { addressOfUrl, candidateAddresses, splitAddress } from '@berth/api';
-import { realWorld, type World } from '@berth/world';
+import { realWorld, type World, withFailureRegistry } from '@berth/world';
 import type { AgentOptions } from './agent-options.ts';
 import { serveVolumeTask } from './backup/task-endpoint.ts';
 import { messageOf } from './engine/engine-error.ts';
@@ -63,7 +63,7 @@ export interface Agent extends AsyncDisposable {
  * has started and rejects.
  */
 export async function startAgent(options: AgentOptions): Promise<Agent> {
-  const world = options.world ?? realWorld;
+  const world = withFailureRegistry(options.world ?? realWorld);
   const log = processLog({ level: options.logLevel, nodeName: options.name });
   await using stack = new AsyncDisposableStack();
   const stop = new AbortController();

@@ -1,7 +1,7 @@
 import type { Node, Pod, PodStatus } from '@berth/api';
 import { type AgentNetworkStatus, type Cidr, overlaySection, parseCidr, poolAddressSection } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
-import type { World } from '@berth/world';
+import { RetryLoop, type World } from '@berth/world';
 import { ClusterZone } from './dns/cluster-zone.ts';
 import { DnsServer } from './dns/dns-server.ts';
 import { nodeResponder } from './dns/node-responder.ts';
@@ -30,7 +30,6 @@ import { PolicyEnforcer } from './policy/policy-enforcer.ts';
 import { PoolAddresses } from './pool/pool-addresses.ts';
 import type { NodeSections } from './session/node-sections.ts';
 
-const retryMs = 1000;
 const loggedNodesMax = 10;
 
 export interface NodeNetworkOptions extends Required<Pick<ClusterNetworkOptions, 'reservedAddresses'>> {
@@ -75,7 +74,8 @@ export class NodeNetwork implements AsyncDisposable {
   /** The addresses at which agents serve DNS, from the same network table as the zone. */
   #nameServers: ReadonlySet<string> = new Set();
   #healthChecks: HealthCheckPorts | undefined;
-  #opening: Promise<void> | undefined;
+  #setup: RetryLoop | undefined;
+  readonly #dnsSetup: RetryLoop;
   #dns: DnsServer | undefined;
 
   constructor(options: NodeNetworkOptions) {
@@ -163,6 +163,7 @@ export class NodeNetwork implements AsyncDisposable {
         this.#pool.configure(entries);
       }),
     );
+    this.#dnsSetup = new RetryLoop('clusterDns', () => this.#openDns(), { world, log });
     this.#checks = new NetworkChecks({
       ...{ commands, nft, world, log },
       verify: (tables, changes) => this.#verify(tables, changes),
@@ -172,11 +173,11 @@ export class NodeNetwork implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop.abort();
-    this.#firstTable.resolve();
     this.#checks[Symbol.dispose]();
     this.cluster[Symbol.dispose]();
     this.#subscriptions.dispose();
-    await this.#opening;
+    await Promise.all([this.#setup?.[Symbol.asyncDispose](), this.#dnsSetup[Symbol.asyncDispose]()]);
+    this.pods[Symbol.dispose]();
     await this.policies[Symbol.asyncDispose]();
     await this.ipv6[Symbol.asyncDispose]();
     await Promise.all([this.#overlay[Symbol.asyncDispose](), this.#pool[Symbol.asyncDispose]()]);
@@ -234,32 +235,34 @@ export class NodeNetwork implements AsyncDisposable {
   /** Sets up the network once the Node has a pod CIDR. Later changes are ignored. */
   nodeChanged(node: Node): void {
     const range = rangeOf(node);
-    if (range !== undefined) this.#opening ??= this.#open(range);
+    if (range === undefined || this.#setup !== undefined || this.#stop.signal.aborted) return;
+    this.#setup = new RetryLoop('networkSetup', () => this.#open(range), this.#options);
+    this.#setup.request();
   }
 
   async #open(range: Cidr): Promise<void> {
-    const { log, world } = this.#options;
-    while (!this.#stop.signal.aborted) {
-      try {
-        await this.policies.open(range);
-        await this.pods.open(range);
-        this.#podCidr.resolve(range);
-        this.#overlay.open();
-        await this.#openHealthChecks();
-        await this.#openDns();
-        return;
-      } catch (error) {
-        log.error({ error: messageOf(error) }, "the node's network could not be set up; trying again");
-        await world.timers.sleep(retryMs, this.#stop.signal).catch(() => undefined);
-      }
-    }
+    await this.policies.open(range);
+    await this.pods.open(range);
+    this.#podCidr.resolve(range);
+    this.#overlay.open();
+    await this.#openHealthChecks();
+    // Without a table, this agent would deny the names that the temporary server still knows.
+    if (hasTemporaryDnsServer(this.#options.runtimeDir))
+      void this.#firstTable.promise.then(() => this.#dnsSetup.request());
+    else this.#dnsSetup.request();
   }
 
   async #openHealthChecks(): Promise<void> {
-    const { log, host, nodeIp, scope } = this.#options;
+    const { log, host, nodeIp, scope, world } = this.#options;
     // Nodes that share a machine each answer at their own address.
     const listenIp = (await hostAddresses(host.commands)).isCreatedByBerth(nodeIp) ? nodeIp : '0.0.0.0';
-    this.#healthChecks ??= new HealthCheckPorts({ nodeName: scope.nodeName, host: listenIp, reach: this.#reach, log });
+    this.#healthChecks ??= new HealthCheckPorts({
+      nodeName: scope.nodeName,
+      host: listenIp,
+      reach: this.#reach,
+      world,
+      log,
+    });
     this.#updateHealthChecks();
   }
 
@@ -269,9 +272,6 @@ export class NodeNetwork implements AsyncDisposable {
 
   async #openDns(): Promise<void> {
     const { host, runtimeDir, world, log } = this.#options;
-    // Without a table, this agent would deny the names that the temporary server still knows.
-    if (hasTemporaryDnsServer(runtimeDir)) await this.#firstTable.promise;
-    if (this.#stop.signal.aborted) return;
     const responder = nodeResponder({
       filePrefix: host.commands.filePrefix,
       world,
@@ -279,7 +279,7 @@ export class NodeNetwork implements AsyncDisposable {
       settings: () => this.cluster.current?.dns,
       isAgent: (ip) => ip === this.pods.gateway || this.#nameServers.has(ip),
     });
-    this.#dns = await DnsServer.open({ address: this.pods.gateway, port: dnsPort, responder, world, log });
+    this.#dns ??= await DnsServer.open({ address: this.pods.gateway, port: dnsPort, responder, world, log });
     stopTemporaryDnsServer(runtimeDir);
   }
 

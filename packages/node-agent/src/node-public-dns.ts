@@ -11,12 +11,12 @@ export function openNodePublicDns(
   { network, sections }: { readonly network: NodeNetwork; readonly sections: NodeSections },
 ): AsyncDisposable {
   const stack = new AsyncDisposableStack();
-  const firewall = new FirewallOpenings(host.commands, publicDnsOpenings(scope), log);
+  const firewall = new FirewallOpenings(host.commands, publicDnsOpenings(scope), { world, log });
   network.firewallResetListeners.add(() => firewall.restore());
   // Another program that takes the port must not find it open.
   stack.defer(() => {
     firewall.set('closed');
-    return firewall.idle();
+    return firewall[Symbol.asyncDispose]();
   });
   const server = stack.use(
     new PublicNameServer({

@@ -55,13 +55,14 @@ export async function runProcess(program: string, args: readonly string[], optio
   const text = (name: keyof typeof chunks): string => Buffer.concat(chunks[name]).toString();
   const fail = (failure: Omit<ProcessFailure, 'stdout'>): void =>
     reject(new ProcessError([program, ...args].join(' '), { ...failure, stdout: text('stdout') }));
+  const interrupted = (how: string): void => fail({ detail: [how, text('stderr').trim()].filter(Boolean).join(': ') });
   child.on('error', (cause) => fail({ detail: cause.message, cause }));
   // A process that could not start may have no streams.
   if (child.pid === undefined) return await promise;
   child.on('close', (code, killedBy) => {
     if (code === 0) return resolve(text('stdout'));
-    const ending = code === null ? `ended by ${killedBy}` : `exit code ${code}`;
-    fail({ detail: text('stderr').trim() || text('stdout').trim() || ending, exitCode: code ?? undefined });
+    if (code === null) return interrupted(`ended by ${killedBy}`);
+    fail({ detail: text('stderr').trim() || text('stdout').trim() || `exit code ${code}`, exitCode: code });
   });
   let bytes = 0;
   for (const name of ['stdout', 'stderr'] as const)
@@ -79,7 +80,7 @@ export async function runProcess(program: string, args: readonly string[], optio
     .pipe(child.stdin);
   const abort = (): void => reject(signal?.reason);
   signal?.addEventListener('abort', abort);
-  const timer = setTimeout(() => fail({ detail: `did not finish within ${timeoutMs / 1000} s` }), timeoutMs);
+  const timer = setTimeout(() => interrupted(`did not finish within ${timeoutMs / 1000} s`), timeoutMs);
   try {
     return await promise;
   } finally {

@@ -51,10 +51,12 @@ export type ProblemCode =
   | 'ClockSkew'
   | 'ServerFlagsDiffer'
   | 'ServerMemoryHigh'
+  | 'ServerDegraded'
   | 'HistoryShortened'
   | 'APIServiceUnavailable'
   | 'ZoneDown'
   | 'NodeNotReady'
+  | 'NodeNetworkUnavailable'
   | 'NodeCondition'
   | 'WorkloadUnavailable'
   | 'WakeFailed'
@@ -142,6 +144,10 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
     'A server uses more than 85 % of its heap limit.',
     'Give the machine more memory, or delete objects that are no longer needed.',
   ),
+  ServerDegraded: warning(
+    'Work of a server keeps failing, such as the audit log, a renewal or a controller.',
+    'Remove the cause in the message. The server retries by itself.',
+  ),
   HistoryShortened: warning(
     'The size limit has shortened the history below its retention time.',
     'Reduce the size or the rate of the writes that the message names.',
@@ -157,6 +163,10 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   NodeNotReady: warning(
     'A node is not ready.',
     'Check the machine, its agent, its container engine and its connection to the servers.',
+  ),
+  NodeNetworkUnavailable: critical(
+    'A node cannot apply its network rules, so its pods may be unreachable or unprotected. It gets no new pods.',
+    'Remove the cause in the message on that machine. The agent retries by itself.',
   ),
   NodeCondition: warning(
     'A node reports a problem condition, such as DiskPressure, MemoryPressure or ClockSkew.',

@@ -2,6 +2,9 @@ import type { Node } from '../core/v1/node.ts';
 import { zoneLabel } from '../core/v1/topology-labels.ts';
 import { type HealthProblem, healthProblem } from './health-problem.ts';
 
+/** The reasons of the conditions in which an agent reports its own work. */
+export const agentWorkReasons = { healthy: 'NoAgentWorkFailing', failing: 'AgentWorkFailing' } as const;
+
 export function zoneOfNode({ metadata }: Node): string {
   return metadata.labels?.[zoneLabel] ?? '';
 }
@@ -30,7 +33,12 @@ function ownProblems(node: Node): readonly HealthProblem[] {
   const conditions = (node.status?.conditions ?? [])
     .filter(({ status, type }) => type !== 'Ready' && status === 'True')
     .map(({ lastTransitionTime, message, reason, type }) =>
-      healthProblem('NodeCondition', subject, `${type}: ${message ?? reason ?? 'no details'}`, lastTransitionTime),
+      healthProblem(
+        type === 'NetworkUnavailable' ? 'NodeNetworkUnavailable' : 'NodeCondition',
+        subject,
+        `${type}: ${message ?? reason ?? 'no details'}`,
+        lastTransitionTime,
+      ),
     );
   if (ready === undefined) {
     const message = 'the node is not ready: its agent has never reported';

@@ -1,10 +1,10 @@
 import { existsSync, mkdirSync, renameSync, rmSync, statSync } from 'node:fs';
 import { dirname } from 'node:path';
-import type { Timers } from '@berth/world';
-import { type Logger, pino } from 'pino';
+import { type Timers, type WorkOptions, WorkStatus } from '@berth/world';
+import { pino } from 'pino';
 import type { AuditSettings } from './audit-settings.ts';
 
-/** The buffer limit for a slow disk. Beyond it, new events are dropped and the server logs an error. */
+/** The buffer limit for a slow disk. Beyond it, new events are dropped and the server reports that. */
 const waitingBytesMax = 16 * 1024 * 1024;
 /** Events are batched by time and size, because one write per event would cost more than creating the event. */
 const batchMs = 10;
@@ -22,20 +22,17 @@ export class AuditFile implements Disposable {
   #batch = '';
   #due: Disposable | undefined;
 
-  constructor(settings: Omit<AuditSettings, 'policy'>, timers: Timers, log: Pick<Logger, 'error'>) {
-    this.#timers = timers;
+  constructor(settings: Omit<AuditSettings, 'policy'>, options: WorkOptions) {
+    this.#timers = options.world.timers;
     this.#settings = settings;
     const { path } = settings;
     mkdirSync(dirname(path), { recursive: true, mode: 0o700 });
     this.#bytes = statSync(path, { throwIfNoEntry: false })?.size ?? 0;
     this.#file = pino.destination({ dest: path, sync: false, mode: 0o600, maxLength: waitingBytesMax });
-    let isReported = false;
-    const reportOnce = (err: unknown, what: string): void => {
-      if (!isReported) log.error({ err, path }, what);
-      isReported = true;
-    };
-    this.#file.on('drop', () => reportOnce(undefined, 'dropping audit events because the disk is too slow'));
-    this.#file.on('error', (error) => reportOnce(error, 'failed to write the audit log'));
+    const status = new WorkStatus('auditLog', { ...options, subject: path });
+    this.#file.on('drop', () => status.failed(status.error ?? 'events are dropped, because the disk is too slow'));
+    this.#file.on('error', (error) => status.failed(error));
+    this.#file.on('drain', () => status.succeeded());
   }
 
   write(event: object): void {

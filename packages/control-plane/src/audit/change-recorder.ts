@@ -10,7 +10,7 @@ import {
   type StoreEvent,
   type Transaction,
 } from '@berth/store';
-import type { World } from '@berth/world';
+import { RetryLoop, type World } from '@berth/world';
 import type { Logger } from 'pino';
 import {
   allRecordsBytesMax,
@@ -28,7 +28,7 @@ import { addWriter, type HistoryWriter, progressWrite, readProgress } from './hi
 export interface ChangeRecorderOptions {
   readonly store: Store;
   readonly fence: Fence;
-  readonly world: Pick<World, 'clock' | 'timers'>;
+  readonly world: Pick<World, 'clock' | 'failures' | 'timers'>;
   readonly log: Pick<Logger, 'warn'>;
 }
 
@@ -64,17 +64,22 @@ export class ChangeRecorder implements AsyncDisposable {
   readonly #following = new DisposableStack();
   #unreadBytes = 0;
   #dueBytes = roundBytesMin;
-  #running: Promise<void> | undefined;
+  readonly #loop: RetryLoop;
 
   constructor(options: ChangeRecorderOptions) {
     this.#options = options;
-    this.#following.use(options.world.timers.every(roundEveryMs, () => this.#begin()));
+    this.#loop = new RetryLoop('changeRecords', () => this.#round(), {
+      ...options,
+      overdueMs: 60_000,
+      retryMsMax: 30_000,
+    });
+    this.#following.use(options.world.timers.every(roundEveryMs, () => this.#loop.request()));
     this.#follow();
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#following.dispose();
-    await this.#running;
+    await this.#loop[Symbol.asyncDispose]();
   }
 
   #follow(): void {
@@ -82,7 +87,7 @@ export class ChangeRecorder implements AsyncDisposable {
     const watch = store.watch(prefixRange('/'), {
       events: (events) => {
         for (const event of events) this.#unreadBytes += historyBytesOf(event);
-        if (this.#unreadBytes >= this.#dueBytes) this.#begin();
+        if (this.#unreadBytes >= this.#dueBytes && this.#loop.running === undefined) this.#loop.request();
         return true;
       },
       end: ({ kind }) => {
@@ -93,20 +98,8 @@ export class ChangeRecorder implements AsyncDisposable {
     this.#following.use(watch);
   }
 
-  #begin(): void {
-    if (this.#running !== undefined || this.#following.disposed) return;
-    this.#unreadBytes = 0;
-    this.#running = this.#round()
-      .catch((error: unknown) =>
-        this.#options.log.warn({ err: error }, 'the change records were not updated; the next round tries again'),
-      )
-      .finally(() => {
-        this.#running = undefined;
-        if (this.#unreadBytes >= this.#dueBytes) this.#begin();
-      });
-  }
-
   async #round(): Promise<void> {
+    this.#unreadBytes = 0;
     const { store, world } = this.#options;
     const progress = await readProgress(store, 'linearizable');
     const found = await this.#read(progress.through);
@@ -116,8 +109,11 @@ export class ChangeRecorder implements AsyncDisposable {
     this.#dueBytes = Math.max(roundBytesMin, writtenBytes / writtenShareMax);
     if (found.bytes >= roundBytesMax) this.#unreadBytes = this.#dueBytes;
     // Avoid writes in an idle cluster.
-    if (found.writers.size === 0) return;
-    await this.#write(progressWrite(progress, { through: found.through, nowMs, writers: [...found.writers.values()] }));
+    if (found.writers.size > 0)
+      await this.#write(
+        progressWrite(progress, { through: found.through, nowMs, writers: [...found.writers.values()] }),
+      );
+    if (this.#unreadBytes >= this.#dueBytes) this.#loop.request();
   }
 
   async #read(after: number): Promise<Findings> {

@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { join } from 'node:path';
 import { readYaml } from '@berth/api';
-import type { World } from '@berth/world';
+import { WorkStatus, type World } from '@berth/world';
 import type { CertificateAuthority } from '../pki/certificate-authority.ts';
 import { adminIdentity, type Identity, identityOf, requesterOf } from '../pki/identity.ts';
 import { printKubeconfig } from '../pki/kubeconfig.ts';
@@ -67,13 +67,18 @@ class ManagedKubeconfig implements AdminKubeconfig {
   readonly #report: (error: unknown) => void;
   readonly #closing = new AbortController();
   readonly #following = new DisposableStack();
+  readonly #status: WorkStatus;
   #present: Contents | undefined;
   #working: Promise<void> = Promise.resolve();
 
   constructor(options: AdminKubeconfigOptions, report: (error: unknown) => void) {
     this.path = adminKubeconfigPath(options.dataDir);
     this.#options = options;
-    this.#report = report;
+    this.#status = new WorkStatus('adminKubeconfig', { world: options.world });
+    this.#report = (error) => {
+      this.#status.failed(error);
+      report(error);
+    };
   }
 
   begin(): void {
@@ -135,6 +140,7 @@ class ManagedKubeconfig implements AdminKubeconfig {
     this.#then(async () => {
       await this.renewIfDue();
       await this.#record();
+      this.#status.succeeded();
     });
   }
 

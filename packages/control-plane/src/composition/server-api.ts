@@ -74,13 +74,13 @@ export async function openApi(
 }
 
 function openAudit(
-  { log, options: { audit: settings }, world: { clock, timers } }: ServerContext,
+  { log, options: { audit: settings }, world }: ServerContext,
   { registry: { kinds } }: ServerState,
   starting: AsyncDisposableStack,
 ): Pick<ApiServerOptions, 'audit'> {
   if (settings === undefined) return {};
-  const file = starting.use(new AuditFile(settings, timers, log));
-  return { audit: new AuditTrail({ policy: settings.policy, file, kinds, clock }) };
+  const file = starting.use(new AuditFile(settings, { world, log }));
+  return { audit: new AuditTrail({ policy: settings.policy, file, kinds, clock: world.clock }) };
 }
 
 /** The routes that need certificates, files, other servers or agents. Forks do not have them. */

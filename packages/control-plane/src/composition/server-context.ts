@@ -1,5 +1,5 @@
 import type { MemberAddress } from '@berth/store';
-import { realWorld, type World } from '@berth/world';
+import { realWorld, WorkStatus, type World, withFailureRegistry } from '@berth/world';
 import type { DestinationStream, Logger } from 'pino';
 import type { Registry as MetricsRegistry } from 'prom-client';
 import type { RunOnNode } from '../backup/node-tasks.ts';
@@ -56,7 +56,8 @@ export async function openServerContext(
   environment: ServerEnvironment,
   starting: AsyncDisposableStack,
 ): Promise<ServerContext> {
-  const { world = realWorld, resources = hostResources, logDestination: destination } = environment;
+  const { resources = hostResources, logDestination: destination } = environment;
+  const world = withFailureRegistry(environment.world ?? realWorld);
   const { dataDir, logLevel, name, settings } = options;
   const log = openLog({ level: logLevel, serverName: name, ...(destination === undefined ? {} : { destination }) });
   const addresses = ownAddresses(options);
@@ -81,6 +82,7 @@ export async function openServerContext(
     log.error(
       'the CA certificate is not valid yet, so clients will not trust this server: check the clock of this machine',
     );
+  const renewal = new WorkStatus('certificate', { world, log });
   const certificate = starting.use(
     await openServerCertificate({
       world,
@@ -93,11 +95,12 @@ export async function openServerContext(
       report({ kind, detail }) {
         if (kind === 'renewed') log.info({ detail }, 'certificate renewed');
         else if (kind === 'repaired') log.warn({ detail }, 'a damaged file was replaced');
-        else log.error({ err: detail }, 'failed to renew the certificate');
+        else renewal.failed(detail);
       },
     }),
   );
   starting.use(trust.onChange(() => certificate.follow()));
+  starting.use(certificate.onChange(() => renewal.succeeded()));
   const metrics = createMetrics(world);
   return {
     options,

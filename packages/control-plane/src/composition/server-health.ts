@@ -11,6 +11,7 @@ import {
   memoryCheck,
   readinessCheck,
   storeCheck,
+  workCheck,
 } from '../health/server-checks.ts';
 import type { ServerContext } from './server-context.ts';
 import type { ServerState } from './server-state.ts';
@@ -34,6 +35,7 @@ export function openHealth(
     readinessCheck(readiness),
     diskCheck(resources, options.dataDir),
     memoryCheck(resources),
+    workCheck(world),
     historyCheck(store, world.clock),
     certificateCheck(() => ({ server: certificate.current.certificate, ca: trust.issuer.certificate }), world.clock),
     ...(faults === undefined ? [] : [storeCheck(faults)]),

@@ -129,6 +129,6 @@ export function startUpgrades(
   stack.use(record);
   stack.use(tasks);
   stack.defer(() => closing.abort());
-  record.follow(step, (err) => log.debug({ err }, 'cannot follow the upgrade; retrying'));
+  record.follow('upgrade', step);
   return stack;
 }

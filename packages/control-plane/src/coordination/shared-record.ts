@@ -1,9 +1,9 @@
 import { type KeyValue, prefixRange, type Store, type WatchEnd } from '@berth/store';
-import type { World } from '@berth/world';
+import { RetryLoop, type WorkName, type WorkOptions, type World } from '@berth/world';
 
 export interface SharedRecordOptions {
   readonly store: Pick<Store, 'range' | 'txn' | 'watch'>;
-  readonly world: Pick<World, 'timers'>;
+  readonly world: Pick<World, 'failures' | 'timers'>;
   readonly serverName: string;
   /** Names of all servers of the cluster. */
   servers(): readonly string[];
@@ -15,6 +15,8 @@ export interface FoundRecord<T> {
 }
 
 const pollMs = 250;
+/** One step may re-encrypt all Secrets or install a package. */
+const overdueMs = 300_000;
 
 /**
  * Coordinates a multi-step procedure across all servers. The record with the current step and each server's progress
@@ -26,8 +28,7 @@ export class SharedRecord<T> implements AsyncDisposable {
   readonly #recordKey: string;
   readonly #closing = new AbortController();
   #watch: Disposable | undefined;
-  #running: Promise<void> = Promise.resolve();
-  #wake = Promise.withResolvers<void>();
+  #loop: RetryLoop | undefined;
 
   constructor(options: SharedRecordOptions, prefix: string, name: string) {
     this.#options = options;
@@ -38,22 +39,35 @@ export class SharedRecord<T> implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closing.abort(new Error('the server is shutting down'));
     this.#watch?.[Symbol.dispose]();
-    this.#wake.resolve();
-    await this.#running;
+    await this.#loop?.[Symbol.asyncDispose]();
   }
 
   /**
    * Runs `step` now and after every change. It returns when to run again without a change: `soon`, a delay in
    * milliseconds, or `settled` for never. A failed step is retried soon.
    */
-  follow(step: () => Promise<'soon' | 'settled' | number>, failed: (error: unknown) => void): void {
+  follow(name: WorkName, step: () => Promise<'soon' | 'settled' | number>, log?: WorkOptions['log']): void {
+    const attempt = async (): Promise<void> => {
+      const next = await step();
+      if (typeof next === 'number') this.#loop?.requestAfter(next);
+      if (next !== 'soon') return;
+      // The step's own writes must not shorten this pause.
+      await this.#options.world.timers.sleep(pollMs, this.#closing.signal).catch(() => undefined);
+      this.wake();
+    };
     this.#open();
-    this.#running = this.#run(step, failed);
+    this.#loop = new RetryLoop(name, attempt, {
+      world: this.#options.world,
+      log,
+      overdueMs,
+      retryMsMax: pollMs,
+      defers: true,
+    });
+    this.wake();
   }
 
   wake(): void {
-    this.#wake.resolve();
-    this.#wake = Promise.withResolvers();
+    this.#loop?.request();
   }
 
   async read(kind: 'linearizable' | 'local'): Promise<FoundRecord<T>> {
@@ -100,26 +114,6 @@ export class SharedRecord<T> implements AsyncDisposable {
 
   get #reachedPrefix(): string {
     return `${this.#prefix}reached/`;
-  }
-
-  async #run(step: () => Promise<'soon' | 'settled' | number>, failed: (error: unknown) => void): Promise<void> {
-    const { timers } = this.#options.world;
-    const { signal } = this.#closing;
-    while (!signal.aborted) {
-      const wake = this.#wake.promise;
-      const next = await step().catch((error: unknown) => {
-        if (!signal.aborted) failed(error);
-        return 'soon' as const;
-      });
-      if (next === 'settled') await wake;
-      else if (next === 'soon') await timers.sleep(pollMs, signal).catch(() => undefined);
-      else {
-        const waiting = new AbortController();
-        const ended = AbortSignal.any([signal, waiting.signal]);
-        await Promise.race([wake, timers.sleep(next, ended).catch(() => undefined)]);
-        waiting.abort();
-      }
-    }
   }
 
   #open(): void {

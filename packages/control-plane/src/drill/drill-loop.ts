@@ -1,5 +1,5 @@
 import { type Drill, type DrillStatus, isDrillFinished, resources, type Stored } from '@berth/api';
-import { messageOf } from '@berth/world';
+import { messageOf, RetryLoop } from '@berth/world';
 import type { DrillPorts } from './cluster-driver.ts';
 import { runDrill } from './drill-run.ts';
 import { type DrillCore, finished, writeStatus } from './drill-writes.ts';
@@ -22,16 +22,16 @@ export class DrillLoop implements AsyncDisposable {
   #run: { readonly drill: Stored<Drill>; readonly ended: Promise<void> } | undefined;
   /** The last version of a drill that runs on another server, and when this leader first saw it. */
   #remote = { version: '', seenMs: 0 };
-  #timer: Disposable | undefined;
-  #passes: Promise<void> = Promise.resolve();
+  readonly #loop: RetryLoop;
 
   constructor(core: DrillCore, ports: DrillPorts) {
     this.#core = core;
     this.#ports = ports;
-    this.#following.use(core.store.onLeadership(() => this.#schedule(0)));
+    this.#loop = new RetryLoop('drills', () => this.#reconcile(), { world: core.world, log: core.log, defers: true });
+    this.#following.use(core.store.onLeadership(() => this.#loop.request()));
     this.#following.use(
       core.cache.onChange(({ resource }) => {
-        if (resource === drills.resource) this.#schedule(0);
+        if (resource === drills.resource) this.#loop.request();
       }),
     );
   }
@@ -39,23 +39,8 @@ export class DrillLoop implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop.abort('the server is stopping');
     this.#following.dispose();
-    this.#timer?.[Symbol.dispose]();
-    await this.#passes;
+    await this.#loop[Symbol.asyncDispose]();
     await this.#run?.ended;
-  }
-
-  #schedule(delayMs: number): void {
-    if (this.#stop.signal.aborted || (delayMs > 0 && this.#timer !== undefined)) return;
-    this.#timer?.[Symbol.dispose]();
-    this.#timer = this.#core.world.timers.after(delayMs, () => {
-      this.#timer = undefined;
-      this.#passes = this.#passes.then(() => this.#reconcile()).catch((error: unknown) => this.#retry(error));
-    });
-  }
-
-  #retry(error: unknown): void {
-    this.#core.log.warn({ error: messageOf(error) }, 'cannot update a drill');
-    this.#schedule(retryMs);
   }
 
   async #reconcile(): Promise<void> {
@@ -63,7 +48,7 @@ export class DrillLoop implements AsyncDisposable {
     const { cache, store, world } = core;
     const { leadership, revision } = store.status();
     if (leadership.kind !== 'leader' || this.#stop.signal.aborted) return;
-    if (!cache.synced) return this.#schedule(retryMs);
+    if (!cache.synced) return this.#loop.requestAfter(retryMs);
     await cache.waitFor(revision, this.#stop.signal);
     const open = cache
       .of(drills)
@@ -97,16 +82,16 @@ export class DrillLoop implements AsyncDisposable {
     if (this.#remote.version !== metadata.resourceVersion)
       this.#remote = { version: metadata.resourceVersion, seenMs: nowMs };
     if (nowMs - this.#remote.seenMs > runnerSilenceMsMax) return `its runner ${status.runner} does not respond`;
-    this.#schedule(retryMs);
+    this.#loop.requestAfter(retryMs);
     return undefined;
   }
 
   #start(drill: Stored<Drill>): void {
     const ended = runDrill(this.#core, this.#ports, drill, this.#stop.signal)
-      .catch((error: unknown) => this.#retry(error))
+      .catch((error: unknown) => this.#core.log.warn({ error: messageOf(error) }, 'cannot update a drill'))
       .finally(() => {
         this.#run = undefined;
-        this.#schedule(retryMs);
+        this.#loop.requestAfter(retryMs);
       });
     this.#run = { drill, ended };
   }

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { hostnameLabel, type Node, type NodeCondition, type NodeStatus } from '@berth/api';
+import { agentWorkReasons, hostnameLabel, type Node, type NodeCondition, type NodeStatus } from '@berth/api';
 import { withLabelsOfAgent } from './node-labels.ts';
 
 /** An agent's description of its node, from its hello and later messages. */
@@ -45,7 +45,10 @@ export function mergedNode<T extends Node>(current: T, report: NodeReport): T | 
 export function mergedNodeStatus<T extends Node>(current: T, report: NodeReport, wallTime: string): T | undefined {
   const { conditions: reported = [], ...fields } = { ...report.node.status, ...report.status };
   const wanted = reported.some((condition) => condition.type === 'Ready') ? reported : [...reported, agentReady];
-  const stored = current.status?.conditions ?? [];
+  // After a downgrade, the agent no longer reports these conditions, and nothing else would clear them.
+  const isLeftBehind = ({ reason, type }: NodeCondition): boolean =>
+    Object.values(agentWorkReasons).some((own) => own === reason) && !reported.some((each) => each.type === type);
+  const stored = (current.status?.conditions ?? []).filter((condition) => !isLeftBehind(condition));
   const observed = (report.observed ?? []).filter(
     ({ status, type }) => status === 'True' || stored.some((condition) => condition.type === type),
   );

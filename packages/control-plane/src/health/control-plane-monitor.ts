@@ -88,8 +88,10 @@ export class ControlPlaneMonitor {
       const ready = !own.some(({ code }) => code === 'ServerUnreachable' || code === 'ServerNotReady');
       return { name, state: worstState(own), ready, role, zone, apiAddress, version };
     });
-    // Without a leader no server is ready, which the single NoLeader problem already covers.
-    const reported = reports.flat().filter(({ code }) => leader !== false || code !== 'ServerNotReady');
+    // Without a leader no server is ready or can write, which the single NoLeader problem already covers.
+    const reported = reports
+      .flat()
+      .filter(({ code }) => leader !== false || (code !== 'ServerNotReady' && code !== 'ServerDegraded'));
     const distinct = new Map(reported.map((each) => [`${each.subject.name} ${each.code} ${each.message}`, each]));
     const problems = [...writeProblems, ...(leader === false ? [] : quorumProblems(servers)), ...distinct.values()];
     if (leader !== false) problems.push(...this.#clusterChecks.flatMap((check) => check()));

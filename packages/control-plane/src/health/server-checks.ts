@@ -1,7 +1,7 @@
 import { X509Certificate } from 'node:crypto';
 import { formatDuration, type ProblemCode } from '@berth/api';
 import type { Store } from '@berth/store';
-import type { Clock } from '@berth/world';
+import type { Clock, World } from '@berth/world';
 import { historyShortening } from '../audit/history-writers.ts';
 import type { ServerClocks } from '../cluster/server-clocks.ts';
 import { offsetText } from '../gateway/clock-skew.ts';
@@ -50,6 +50,13 @@ export function memoryCheck(resources: HostResources): ServerCheck {
     const { limitBytes, usedBytes } = resources.heap();
     if (usedBytes < limitBytes * heapHighShare) return [];
     return [{ code: 'ServerMemoryHigh', message: `the heap uses ${mebibytes(usedBytes)} of ${mebibytes(limitBytes)}` }];
+  };
+}
+
+export function workCheck({ failures }: Pick<World, 'failures'>): ServerCheck {
+  return () => {
+    const message = failures?.summary('warning');
+    return message === undefined ? [] : [{ code: 'ServerDegraded', message }];
   };
 }
 

@@ -11,7 +11,7 @@ import {
 } from '@berth/controllers';
 import { controllerCause, type ObjectChange, type Trigger, type WriteContext } from '@berth/registry';
 import type { Fence } from '@berth/store';
-import type { StallDetector, World } from '@berth/world';
+import { type StallDetector, WorkStatus, type World } from '@berth/world';
 import type { Logger } from 'pino';
 import { untilSeen } from './cache-barrier.ts';
 import type { LoopMetrics, ReconcileResult } from './loop-metrics.ts';
@@ -91,6 +91,8 @@ export class ControlLoop implements AsyncDisposable {
   readonly #reasons = new WakeReasons();
   readonly #watches = new Map<string, KeysOf[]>();
   readonly #inProgress = new Set<Promise<void>>();
+  /** The keys for which the controller throws. */
+  readonly #faults = new Map<string, WorkStatus>();
   readonly #onArrival: () => void;
   #reportedDepth = 0;
   /** The number of keys in progress whose writes are slow. */
@@ -150,6 +152,7 @@ export class ControlLoop implements AsyncDisposable {
   /** Stops taking keys, and resolves when the writes in progress have finished. */
   async [Symbol.asyncDispose](): Promise<void> {
     this.#queue[Symbol.dispose]();
+    for (const status of this.#faults.values()) status[Symbol.dispose]();
     await Promise.all(this.#inProgress);
     this.#reportDepth();
   }
@@ -213,9 +216,16 @@ export class ControlLoop implements AsyncDisposable {
   /** Returns undefined if the controller throws. That is a bug, and must not stop the other loops. */
   #plan(key: string): Plan | undefined {
     try {
-      return this.#controller.reconcile(this.#leadership.view, key, this.#now());
+      const plan = this.#controller.reconcile(this.#leadership.view, key, this.#now());
+      this.#faults.get(key)?.succeeded();
+      this.#faults.delete(key);
+      return plan;
     } catch (error) {
       this.#leadership.log.error({ loop: this.name, key, err: error }, 'a controller failed');
+      const { world } = this.#leadership;
+      const status = this.#faults.get(key) ?? new WorkStatus('controller', { world, subject: `${this.name} ${key}` });
+      this.#faults.set(key, status);
+      status.failed(error);
       return undefined;
     }
   }

@@ -48,10 +48,7 @@ export class CaRotation implements AsyncDisposable {
   constructor(options: CaRotationOptions) {
     this.#options = options;
     this.#shared = new SharedRecord(options, '/berth/authority/', 'rotation');
-    this.#shared.follow(
-      () => this.#step(),
-      (error) => options.log.debug({ err: error }, 'a step of the CA rotation failed and will be retried'),
-    );
+    this.#shared.follow('caRotation', () => this.#step());
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -1,7 +1,7 @@
 import type { Pod } from '@berth/api';
 import type { Registry, WriteContext } from '@berth/registry';
 import type { Fence } from '@berth/store';
-import type { World } from '@berth/world';
+import { WorkStatus, type World } from '@berth/world';
 import type { Logger } from 'pino';
 import type { Registry as MetricsRegistry } from 'prom-client';
 import { type BindingResult, BindingWriter } from './binding-writer.ts';
@@ -148,13 +148,15 @@ class SchedulingLoop {
   /** A scheduler that fails is restarted and given the full state. In-flight bindings are not affected. */
   async #run(): Promise<void> {
     const { log, world } = this.#options;
+    using status = new WorkStatus('scheduler', { world });
     await this.#catchUp();
     while (!this.#isStopping) {
       try {
         await using engine = this.#startEngine();
-        await this.#drive(engine);
+        await this.#drive(engine, status);
       } catch (error) {
         log.error({ err: error }, 'the scheduler failed and will be restarted');
+        status.failed(error);
         await world.timers.sleep(restartMs);
       }
       if (this.#isStopping) return;
@@ -180,7 +182,7 @@ class SchedulingLoop {
     return this.#needsThread;
   }
 
-  async #drive(engine: PlacementEngine): Promise<void> {
+  async #drive(engine: PlacementEngine, status: WorkStatus): Promise<void> {
     const { engine: kind, world } = this.#options;
     const isOnMainThread = kind === 'on-demand' && !this.#needsThread;
     this.#hasWork = false;
@@ -194,6 +196,7 @@ class SchedulingLoop {
       this.#apply(answer);
       this.#reviewLater(answer);
       this.#measure(answer);
+      if (!answer.hasWork && this.#feed.isEmpty) status.succeeded();
     }
   }
 

@@ -62,15 +62,7 @@ export class KeyRotation implements AsyncDisposable {
   constructor(options: KeyRotationOptions) {
     this.#options = options;
     this.#shared = new SharedRecord(options, '/berth/secret-keys/', 'rotation');
-    let last = '';
-    this.#shared.follow(
-      () => this.#step(),
-      (error) => {
-        if (String(error) !== last)
-          options.log.warn({ err: error }, 'a step of the Secret key rotation failed and will be retried');
-        last = String(error);
-      },
-    );
+    this.#shared.follow('keyRotation', () => this.#step(), options.log);
     this.#following = options.store.onLeadership(() => this.#shared.wake());
   }
 

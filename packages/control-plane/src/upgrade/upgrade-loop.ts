@@ -23,8 +23,6 @@ const cause = 'controller:upgrade';
 const requester = { user: 'system:berth:upgrade', groups: [groups.masters, groups.authenticated] };
 const busyPollMs = 1_000;
 const idlePollMs = 60_000;
-/** A failed step is retried several times a second. Failures within this time after a warning are not logged. */
-const warningIntervalMs = 10_000;
 
 /** Advances the upgrade and the reboots on the leader. It keeps no state, so another leader can continue at any step. */
 export function startUpgradeLoop(options: UpgradeLoopOptions): AsyncDisposable {
@@ -61,12 +59,6 @@ export function startUpgradeLoop(options: UpgradeLoopOptions): AsyncDisposable {
   stack.use(record);
   stack.use(reports.onChange(upgradeSection, (nodeName) => void (wantsReboot(nodeName) && record.wake())));
   stack.use(cache.onChange(({ resource }) => void (resource === resources.nodeMaintenances.resource && record.wake())));
-  let warnedMs = Number.NEGATIVE_INFINITY;
-  record.follow(step, (err) => {
-    const nowMs = world.clock.monotonicMs();
-    if (nowMs - warnedMs < warningIntervalMs) return;
-    warnedMs = nowMs;
-    log.warn({ err }, 'cannot advance the upgrade or the reboots; retrying');
-  });
+  record.follow('upgrade', step, log);
   return stack;
 }

@@ -17,7 +17,7 @@ export function upgradeProvider(store: Store): OpenSectionProvider {
       return 'settled' as const;
     };
     // A read fails without a leader, and is then repeated.
-    record.follow(read, () => undefined);
+    record.follow('upgrade', read);
     return {
       section: upgradeSection,
       concerns: () => false,

@@ -72,3 +72,11 @@ test.each([{}, { 'berth.dev/version': '0.1.0+e44af5d' }])('a downgrade to an age
   expect(metadata.annotations).toEqual({ ...own, team: 'a', 'berth.dev/labels-of-agent': '{}' });
   expect(agentLacks({ ...nodeWith({}), metadata }, 'captures')).toBe(true);
 });
+
+test.each([
+  ['AgentWorkFailing', ['Ready']],
+  ['NoRouteCreated', ['NetworkUnavailable', 'Ready']],
+])('after a downgrade of the agent, a condition with the reason %s leaves %j', (reason, types) => {
+  const conditions = [{ type: 'NetworkUnavailable', status: 'True', reason }];
+  expect(merged({ conditions }, {})?.conditions?.map(({ type }) => type)).toEqual(types);
+});

@@ -1,8 +1,8 @@
 import { type FSWatcher, watch } from 'node:fs';
 import { dirname } from 'node:path';
-import type { World } from '@berth/world';
+import { WorkStatus, type World } from '@berth/world';
 import type { StartLimiter } from '../concurrency/start-limiter.ts';
-import { isNotFound, messageOf } from '../engine/engine-error.ts';
+import { isNotFound } from '../engine/engine-error.ts';
 import { LogFiles } from '../engine/log-files.ts';
 import type { EngineLogFile } from '../engine/log-format.ts';
 import type { Log } from '../logging/log.ts';
@@ -39,10 +39,11 @@ export class LogFollower implements AsyncDisposable {
   #source: LogFiles | undefined;
   #changed = Promise.withResolvers<void>();
   #hasEnded = false;
-  #lastError = '';
+  readonly #status: WorkStatus;
 
   constructor(options: LogFollowerOptions) {
     this.#options = options;
+    this.#status = new WorkStatus('logFile', options);
     this.done = this.#run();
   }
 
@@ -66,17 +67,15 @@ export class LogFollower implements AsyncDisposable {
   }
 
   async #run(): Promise<void> {
-    const { log, world } = this.#options;
+    const { world } = this.#options;
+    using status = this.#status;
     const { signal } = this.#stop;
     while (!signal.aborted) {
       try {
         if ((await this.#follow()) === 'finished') break;
       } catch (error) {
         if (isNotFound(error)) break;
-        const message = messageOf(error);
-        if (message !== this.#lastError)
-          log.warn({ error: message }, 'cannot write the log file of a container; retrying');
-        this.#lastError = message;
+        status.failed(error);
         this.#opened.resolve();
         await world.timers.sleep(retryMs, signal).catch(() => undefined);
       }
@@ -102,7 +101,8 @@ export class LogFollower implements AsyncDisposable {
       const isLast = this.#hasEnded;
       this.#changed = Promise.withResolvers();
       await source.scan();
-      while (!signal.aborted && (await limiter.run(() => copy.step()))) this.#lastError = '';
+      while (!signal.aborted && (await limiter.run(() => copy.step()))) this.#status.succeeded();
+      this.#status.succeeded();
       if (isLast || source.hasGap) break;
       await this.#changed.promise;
       if (!this.#hasEnded) await world.timers.sleep(gatherMs, signal).catch(() => undefined);

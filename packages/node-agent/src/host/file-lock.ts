@@ -4,6 +4,7 @@ import { closeSync, fstatSync, openSync, statSync } from 'node:fs';
 
 /** The exit code of `flock` when another process holds the lock. */
 const takenCode = 1;
+const timeoutMs = 30_000;
 
 /**
  * Locks a file exclusively. Returns undefined if another process holds the lock. The lock belongs to the open file
@@ -24,10 +25,17 @@ export async function lockFile(path: string): Promise<Disposable | undefined> {
 }
 
 async function isTaken(fd: number): Promise<boolean> {
-  const child = spawn('flock', ['-n', '3'], { stdio: ['ignore', 'ignore', 'ignore', fd] });
-  const [code] = (await once(child, 'close')) as [number | null];
-  if (code !== 0 && code !== takenCode) throw new Error(`flock exited with ${code ?? 'a signal'}`);
-  return code === takenCode;
+  const child = spawn('flock', ['-n', '3'], { stdio: ['ignore', 'ignore', 'pipe', fd] });
+  let errors = '';
+  child.stderr?.on('data', (chunk: Buffer) => {
+    errors += chunk;
+  });
+  const timer = setTimeout(() => child.kill('SIGKILL'), timeoutMs);
+  const [code, signal] = await once(child, 'close').finally(() => clearTimeout(timer));
+  if (code === 0 || code === takenCode) return code === takenCode;
+  const ending = code === null ? `ended by ${signal}` : `exit code ${code}`;
+  const how = child.killed ? `did not finish within ${timeoutMs / 1000} s` : ending;
+  throw new Error(['flock', how, errors.trim()].filter(Boolean).join(': '));
 }
 
 /** Cleanup removes the file, and a lock on a removed file excludes no other process. */

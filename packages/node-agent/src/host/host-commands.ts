@@ -15,6 +15,11 @@ export class CommandError extends Error {
   }
 }
 
+/** Whether a program is installed, but crashed, hung or could not start. That says nothing about the host's state. */
+export function isProgramBroken(error: unknown): boolean {
+  return error instanceof CommandError && error.exitCode === undefined && !error.message.endsWith('ENOENT');
+}
+
 const timeoutMs = 30_000;
 /** The sbin directories are not on every user's PATH. */
 const searchPath = [process.env['PATH'] ?? '/usr/bin:/bin', '/usr/sbin', '/sbin'].join(':');

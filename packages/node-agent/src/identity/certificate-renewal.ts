@@ -1,7 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { nextBackoffDelay, serverEntries } from '@berth/api';
-import type { World } from '@berth/world';
-import { messageOf } from '../engine/engine-error.ts';
+import { WorkStatus, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
 import { certificateRequest, newPrivateKey } from './certificate-request.ts';
 import { clusterRequest, JoinError } from './cluster-request.ts';
@@ -38,11 +37,12 @@ export interface RenewalOptions {
 export async function keepCertificateFresh(options: RenewalOptions): Promise<void> {
   const { world, log, signal } = options;
   let pauseMs = 0;
+  using status = new WorkStatus('certificate', { world, log });
   while (!signal.aborted) {
     const changed = options.caBundleChanged();
     const wakeUp = new AbortController();
     const isDue = await Promise.race([
-      sleepUntilDue(options, pauseMs, AbortSignal.any([signal, wakeUp.signal])).then(() => true),
+      sleepUntilDue(options, status, pauseMs, AbortSignal.any([signal, wakeUp.signal])).then(() => true),
       changed.then(() => false),
     ]);
     wakeUp.abort();
@@ -52,8 +52,7 @@ export async function keepCertificateFresh(options: RenewalOptions): Promise<voi
       continue;
     }
     const longerPauseMs = pauseMs === 0 ? retryMsMin : nextBackoffDelay(pauseMs, retryMsMax);
-    try {
-      await renewOrRejoin(options);
+    if (await status.attempt(() => renewOrRejoin(options))) {
       log.info({}, 'certificate renewed');
       pauseMs = isBeforeRenewalTime(options.identity(), world) ? 0 : longerPauseMs;
       if (pauseMs > 0)
@@ -61,10 +60,7 @@ export async function keepCertificateFresh(options: RenewalOptions): Promise<voi
           { againInMs: pauseMs },
           "the new certificate is already due for renewal: this node's clock differs from the server's",
         );
-    } catch (error) {
-      pauseMs = longerPauseMs;
-      log.warn({ error: messageOf(error), againInMs: pauseMs }, 'the certificate could not be renewed');
-    }
+    } else pauseMs = longerPauseMs;
   }
 }
 
@@ -171,7 +167,12 @@ async function atFirstServer<T>(
 }
 
 /** A certificate that is not valid yet is due too: it was issued by a server whose clock was ahead. */
-async function sleepUntilDue({ identity, world }: RenewalOptions, pauseMs: number, signal: AbortSignal): Promise<void> {
+async function sleepUntilDue(
+  { identity, world }: RenewalOptions,
+  status: WorkStatus,
+  pauseMs: number,
+  signal: AbortSignal,
+): Promise<void> {
   const sleep = (delayMs: number) => world.timers.sleep(delayMs, signal).catch(() => undefined);
   if (pauseMs > 0) await sleep(pauseMs);
   const dueMs = renewalTimeMs(identity(), world);
@@ -179,6 +180,8 @@ async function sleepUntilDue({ identity, world }: RenewalOptions, pauseMs: numbe
   while (!signal.aborted) {
     const nowMs = world.clock.wallMs();
     if (nowMs >= dueMs || nowMs < validFromMs) return;
+    // The discovery of servers also renews the certificate.
+    if (dueMs - nowMs > spreadMs) status.succeeded();
     await sleep(Math.min(dueMs - nowMs, sleepMsMax));
   }
 }

@@ -1,5 +1,5 @@
 import { imageNamespace } from '@berth/api';
-import type { World } from '@berth/world';
+import { RetryLoop, type World } from '@berth/world';
 import type { Engine } from '../engine/engine.ts';
 import { EngineError, messageOf } from '../engine/engine-error.ts';
 import { registryNames } from '../engine/image-digest.ts';
@@ -39,28 +39,26 @@ export interface ImageCleanerOptions extends ImageCleaningOptions {
 export class ImageCleaner implements AsyncDisposable {
   readonly #options: ImageCleanerOptions;
   readonly #timer: Disposable;
-  #scanning: Promise<void> = Promise.resolve();
+  readonly #loop: RetryLoop;
   #isClosed = false;
 
   constructor(options: ImageCleanerOptions) {
     this.#options = options;
+    const times = { overdueMs: scanIntervalMs, retryMsMax: 30_000 };
+    this.#loop = new RetryLoop('imageCollection', () => this.#clean(), { ...options, ...times });
     this.#timer = options.world.timers.every(scanIntervalMs, () => void this.scan());
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#isClosed = true;
     this.#timer[Symbol.dispose]();
-    await this.#scanning;
+    await this.#loop[Symbol.asyncDispose]();
   }
 
   /** Resolves when enough space is free or no more images can be removed. */
-  scan(): Promise<void> {
-    this.#scanning = this.#scanning.then(() =>
-      this.#clean().catch((error: unknown) => {
-        this.#options.log.warn({ error: messageOf(error) }, 'image garbage collection failed');
-      }),
-    );
-    return this.#scanning;
+  async scan(): Promise<void> {
+    this.#loop.request();
+    await this.#loop.running;
   }
 
   /** Removes unused images of a namespace that is near its limit, as a full disk would. */

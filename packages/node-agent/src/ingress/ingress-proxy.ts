@@ -1,4 +1,4 @@
-import { backoffDelay, type ProxyReport, type ProxyStatus } from '@berth/api';
+import type { ProxyReport, ProxyStatus } from '@berth/api';
 import {
   ConnectionFailures,
   deletionCommands,
@@ -15,7 +15,7 @@ import {
   serverCommands,
   TrafficCounter,
 } from '@berth/proxy';
-import { messageOf, onSharedTick, type World } from '@berth/world';
+import { messageOf, onSharedTick, RetryLoop, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
 import { changesChoice } from '../network/endpoint-choice.ts';
 import type { ReachSource } from '../network/node-reach.ts';
@@ -42,6 +42,7 @@ export interface IngressProxyOptions extends MachineOptions {
 
 /** Changes of routes within this time after a reload share the next one. */
 const reloadGapMs = 500;
+const firstRetryMs = 250;
 const livenessIntervalMs = 1000;
 /** Every so many liveness checks also read the traffic counters. */
 const measureEvery = 5;
@@ -80,9 +81,8 @@ export class IngressProxy implements AsyncDisposable {
   readonly #rejected = new Map<string, { readonly content: string; readonly reason: string }>();
   /** Runs one operation on HAProxy at a time. */
   #queue: Promise<unknown> = Promise.resolve();
-  #isScheduled = false;
   #isChecking = false;
-  #retry: Disposable | undefined;
+  readonly #loop: RetryLoop;
   #failures = 0;
   #checks = 0;
   #needsConnecting = true;
@@ -92,6 +92,7 @@ export class IngressProxy implements AsyncDisposable {
 
   constructor(options: IngressProxyOptions) {
     this.#options = options;
+    this.#loop = new RetryLoop('ingressProxy', () => this.#attempt(), { ...options, defers: true, retryMsMax: 10_000 });
     this.#haproxy = new HaproxyProcess(options);
     this.#passwords = new PasswordChecks(this.#haproxy.emptyDirectory + passwordSocket, options.world);
     this.#meter = new TrafficMeter(options.metrics, options.world.clock);
@@ -103,7 +104,7 @@ export class IngressProxy implements AsyncDisposable {
     });
     this.#timer = onSharedTick(options.world.timers, livenessIntervalMs, () => void this.#check());
     this.#subscription = options.reach.subscribe((before, after) => {
-      if (this.#offers.values().some((offer) => changesChoice(offer, before, after))) this.#schedule();
+      if (this.#offers.values().some((offer) => changesChoice(offer, before, after))) this.#loop.request();
     });
   }
 
@@ -112,7 +113,7 @@ export class IngressProxy implements AsyncDisposable {
     this.#stop.abort();
     this.#subscription[Symbol.dispose]();
     this.#timer[Symbol.dispose]();
-    this.#retry?.[Symbol.dispose]();
+    this.#loop[Symbol.dispose]();
     await this.#queue;
     this.#passwords[Symbol.dispose]();
     this.#notices[Symbol.dispose]();
@@ -123,7 +124,11 @@ export class IngressProxy implements AsyncDisposable {
     if (isNeeded(entries)) await this.#options.network;
     this.#entries = entries;
     this.#offers = proxyOffers(entries);
-    await this.#enqueue(() => this.#sync());
+    await this.#enqueue(() => this.#sync()).finally(() => {
+      // The loop retries and reports a failure, and only its own attempt clears the report.
+      if (this.#failures > 0) this.#loop.requestAfter(firstRetryMs);
+      else if (this.#loop.status.error !== undefined) this.#loop.request();
+    });
     this.#stop.signal.throwIfAborted();
   }
 
@@ -157,7 +162,7 @@ export class IngressProxy implements AsyncDisposable {
       const rows = await this.#count(running);
       this.#report();
       await this.#deleteServers(running, rows);
-    }).catch(() => this.#schedule());
+    }).catch(() => this.#loop.request());
   }
 
   async #deleteServers({ plan, refusedDeletions }: Running, rows: readonly StatRow[]): Promise<void> {
@@ -182,33 +187,24 @@ export class IngressProxy implements AsyncDisposable {
     else if (this.#demand.isHolding) this.#report();
     if (this.#checks % fullCheckEvery === 0 || !(await this.#haproxy.isRunning())) {
       this.#needsConnecting = true;
-      this.#schedule();
+      this.#loop.request();
     }
     this.#isChecking = false;
   }
 
-  #schedule(): void {
-    if (this.#isScheduled) return;
-    this.#isScheduled = true;
-    // A failure is logged and retried by `#sync`.
-    this.#enqueue(() => {
-      this.#isScheduled = false;
-      return this.#sync();
-    }).catch(() => undefined);
+  async #attempt(): Promise<void> {
+    await this.#enqueue(() => this.#sync());
+    if (this.#status?.state === 'failed') throw new Error(this.#status.message);
   }
 
   /** Rejects if the proxy may still route requests by earlier entries. */
   async #sync(): Promise<void> {
-    const { log, world } = this.#options;
-    this.#retry?.[Symbol.dispose]();
     try {
       this.#status = await this.#update(this.#entries);
       this.#failures = 0;
     } catch (error) {
       if (this.#stop.signal.aborted) throw error;
       const message = messageOf(error).slice(0, 500);
-      if (this.#failures === 0) log.error({ error: message }, 'cannot apply the routes to the ingress proxy; retrying');
-      this.#retry = world.timers.after(backoffDelay(this.#failures, 250, 10_000), () => this.#schedule());
       this.#failures += 1;
       const isRunning = (await this.#haproxy.masterPid()) !== undefined;
       // It stays in service: the same fault may affect every node, and earlier routes are better than none.

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 import { mkdir, rm } from 'node:fs/promises';
 import { isDeepStrictEqual } from 'node:util';
-import { messageOf, type World } from '@berth/world';
+import { messageOf, RetryLoop, type World } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { Log } from '../logging/log.ts';
 import { joinFirewalld, leaveFirewalld } from '../network/firewalld.ts';
@@ -11,7 +11,6 @@ import { listeningPorts } from '../network/listening-ports.ts';
 import type { NetworkChanges } from '../network/network-checks.ts';
 import type { CheckedTable } from '../network/network-table-check.ts';
 import type { NftTool } from '../network/nft-tool.ts';
-import { ReconcileLoop } from '../network/reconcile-loop.ts';
 import { type Ruleset, rulesetReplacement } from '../network/ruleset.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';
 import { Ipv6Forwarding, ipv6Problem } from './host-ipv6.ts';
@@ -35,7 +34,7 @@ export interface Ipv6IngressOptions extends Ipv6Host {
 /** Passes connections to the node's IPv6 address on to its ingress proxy. A failure here leaves IPv4 in service. */
 export class Ipv6Ingress implements AsyncDisposable {
   readonly #options: Ipv6IngressOptions;
-  readonly #loop: ReconcileLoop;
+  readonly #loop: RetryLoop;
   readonly #problems = { link: [] as readonly string[], host: [] as readonly string[] };
   /** Undefined until the first table arrives. The rules of the previous agent stay until then. */
   #ports: readonly ProxyPort[] | undefined;
@@ -48,7 +47,7 @@ export class Ipv6Ingress implements AsyncDisposable {
     this.#options = options;
     const { address, world, log } = options;
     const reconcile = () => (address === undefined ? removeIpv6Ingress(options) : this.#reconcile(address));
-    this.#loop = new ReconcileLoop({ reconcile, failure: 'cannot apply the IPv6 rules', world, log });
+    this.#loop = new RetryLoop('ipv6', reconcile, { world, log, defers: true });
     this.#loop.request();
   }
 
@@ -62,7 +61,7 @@ export class Ipv6Ingress implements AsyncDisposable {
   }
 
   get problems(): readonly string[] {
-    return [...Object.values(this.#problems), this.#loop.problem ?? []].flat();
+    return [...Object.values(this.#problems), this.#loop.status.problem ?? []].flat();
   }
 
   update(checked: CheckedTable): void {

@@ -6,7 +6,7 @@ import type { AddressInfo, Socket } from 'node:net';
 import type { TLSSocket } from 'node:tls';
 import { nextBackoffDelay } from '@berth/api';
 import { aeadCipherSuites } from '@berth/wire';
-import type { World } from '@berth/world';
+import { WorkStatus, type World } from '@berth/world';
 import { SharedSlots } from '../concurrency/shared-slots.ts';
 import { messageOf } from '../engine/engine-error.ts';
 import { certificateRequest, newPrivateKey } from '../identity/certificate-request.ts';
@@ -92,6 +92,7 @@ export class KubeletPort implements AsyncDisposable {
     const { host, log, onListening, port, world } = this.#options;
     const { signal } = this.#stop;
     let lastError = '';
+    using status = new WorkStatus('kubeletPort', { world });
     for (let pauseMs = retryMsMin; !signal.aborted; pauseMs = nextBackoffDelay(pauseMs, retryMsMax)) {
       try {
         await this.#renewCertificate();
@@ -100,8 +101,10 @@ export class KubeletPort implements AsyncDisposable {
           onListening((this.#server.address() as AddressInfo).port);
         }
         lastError = '';
+        status.succeeded();
       } catch (error) {
         // The first attempts come before the agent has a session.
+        if (this.#certificate !== undefined) status.failed(error);
         const isStarting = this.#certificate === undefined && pauseMs < retryMsMax;
         if (!isStarting && messageOf(error) !== lastError) {
           lastError = messageOf(error);

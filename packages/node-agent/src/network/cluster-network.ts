@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Cidr, formatCidr, parseCidr } from '@berth/api';
 import { agentV1 } from '@berth/wire';
-import type { World } from '@berth/world';
+import { messageOf, RetryLoop, WorkStatus, type World } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { Log } from '../logging/log.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';
@@ -25,7 +25,6 @@ import type { Protocol } from './service-targets.ts';
 import { SharedDirectory } from './shared-directory.ts';
 import { dropUntranslatedFlows, servedUdpPorts, type UdpPort } from './untranslated-flows.ts';
 
-const retryMs = 1000;
 /** A follower waits this long for the owner to receive a table itself before it forwards its own copy. */
 const handOverMs = 1500;
 const loggedErrorsMax = 10;
@@ -95,16 +94,21 @@ export class ClusterNetwork implements Disposable {
   /** The ports of this machine that the current rules depend on. */
   #checkedPorts: CheckedPort[] = [];
   #areRoutesInDoubt = false;
-  #dirty = false;
-  #working: Promise<void> | undefined;
+  readonly #loop: RetryLoop;
+  /** On a follower: the failures that the owner reports, and its delay if it is frozen or too old to report them. */
+  readonly #ownerFailure: WorkStatus;
+  readonly #ownerDelay: WorkStatus;
+  #ownerVersion = 0;
   #handOver: Disposable | undefined;
-  #closed = false;
 
   constructor(options: ClusterNetworkOptions) {
     this.#options = options;
     const { scope, world, log } = options;
     this.#table = serviceTableName(scope.clusterId);
-    this.#apiChanges = options.apiAddresses?.onChange(() => this.#apply());
+    this.#loop = new RetryLoop('serviceRules', () => this.#attempt(), { world, log });
+    this.#ownerFailure = new WorkStatus('serviceRules', { world, log });
+    this.#ownerDelay = new WorkStatus('networkOwner', { world });
+    this.#apiChanges = options.apiAddresses?.onChange(() => this.#loop.request());
     this.#ownership = new NetworkOwnership({
       directory: SharedDirectory.of(scope.clusterId, options.commands.filePrefix),
       nodeName: scope.nodeName,
@@ -113,17 +117,19 @@ export class ClusterNetwork implements Disposable {
       onOwner: () => this.#becomeOwner(),
       onNodes: (nodes) => this.#shareWith(nodes),
       onApplied: (version) => this.#onOwnerApplied(version),
+      onFailed: (error) => this.#ownerFailure.failed(error),
       onTable: (encoded) => this.#take(agentV1.NetworkTable.decode(Buffer.from(encoded, 'base64'))),
     });
     this.#subscription = options.reach.subscribe((before, after) => {
       const services = this.#wanted?.services ?? [];
-      if (services.some((service) => service.clusterIp !== '' && changesService(service, before, after))) this.#apply();
+      if (services.some((service) => service.clusterIp !== '' && changesService(service, before, after)))
+        this.#loop.request();
     });
   }
 
   /** Leaves the kernel state in place, so that pods and services keep working without the agent. */
   [Symbol.dispose](): void {
-    this.#closed = true;
+    for (const work of [this.#loop, this.#ownerFailure, this.#ownerDelay]) work[Symbol.dispose]();
     this.#subscription[Symbol.dispose]();
     this.#apiChanges?.[Symbol.dispose]();
     this.#handOver?.[Symbol.dispose]();
@@ -159,7 +165,7 @@ export class ClusterNetwork implements Disposable {
   servePoolAddresses(addresses: ReadonlySet<string>): void {
     if (addresses.symmetricDifference(this.#poolAddresses).size === 0) return;
     this.#poolAddresses = addresses;
-    this.#apply();
+    this.#loop.request();
   }
 
   /**
@@ -168,12 +174,14 @@ export class ClusterNetwork implements Disposable {
    */
   async verify(tables: KernelTables, changes: NetworkChanges): Promise<void> {
     this.#areRoutesInDoubt ||= changes.has('routing');
+    if (this.#ownerVersion < (this.#wanted?.version ?? 0) && this.#ownerFailure.error === undefined)
+      this.#ownerDelay.failed('another agent on this host manages them, and has not applied the last change');
     const applied = this.#applied;
     if (!this.#ownership.isOwner || applied === undefined) return;
     if (!tables.has(this.#table)) return this.#renew();
     const lacksRoutes = this.#areRoutesInDoubt && (await areRoutesMissing(this.#options.commands, applied.routes));
     this.#areRoutesInDoubt = false;
-    if (lacksRoutes || (await this.#haveListenersChanged())) this.#apply();
+    if (lacksRoutes || (await this.#haveListenersChanged())) this.#loop.request();
   }
 
   /** Like `verify`, but also picks up changes of the host's and the servers' addresses. */
@@ -182,16 +190,16 @@ export class ClusterNetwork implements Disposable {
     const applied = this.#applied;
     if (!this.#ownership.isOwner) return;
     // A replacement that is under way may have read the addresses before they changed.
-    if (applied === undefined) return this.#apply();
+    if (applied === undefined) return this.#loop.request();
     if (changes.has('tables') && !(await nft.hasChain(this.#table, dropInvalidChain))) return this.#renew();
     if (changes.has('routing') || !isDeepStrictEqual(reservedAddresses?.() ?? [], applied.servers))
-      return this.#apply();
+      return this.#loop.request();
     await openLoopback(applied.devices);
   }
 
   #renew(): void {
     this.#applied = undefined;
-    this.#apply();
+    this.#loop.request();
   }
 
   #take(received: agentV1.NetworkTable): void {
@@ -203,7 +211,7 @@ export class ClusterNetwork implements Disposable {
     const hasSameRoutes = table.routes === this.#wanted?.routes;
     this.#wanted = table;
     if (!hasSameRoutes) this.#options.reach.routesChanged(table.routes);
-    this.#apply();
+    this.#loop.request();
   }
 
   /** Logs each error once, for as long as it lasts. */
@@ -216,6 +224,7 @@ export class ClusterNetwork implements Disposable {
   }
 
   #becomeOwner(): void {
+    for (const status of [this.#ownerFailure, this.#ownerDelay]) status[Symbol.dispose]();
     this.#options.log.info({ table: this.#table }, "this agent now manages the host's service table");
     this.#renew();
   }
@@ -223,10 +232,12 @@ export class ClusterNetwork implements Disposable {
   #shareWith(nodes: readonly string[]): void {
     this.#nodes = nodes;
     this.#options.onSharing();
-    this.#apply();
+    this.#loop.request();
   }
 
   #onOwnerApplied(version: number): void {
+    this.#ownerVersion = version;
+    for (const status of [this.#ownerFailure, this.#ownerDelay]) status.succeeded();
     if (this.#wanted === undefined || version < this.#wanted.version) return;
     this.#handOver?.[Symbol.dispose]();
     this.#confirm(this.#wanted);
@@ -236,26 +247,15 @@ export class ClusterNetwork implements Disposable {
     this.#options.onApplied(table);
   }
 
-  #apply(): void {
-    this.#dirty = true;
-    this.#working ??= this.#work().finally(() => {
-      this.#working = undefined;
-      if (this.#dirty && this.#ownership.isOwner && this.#wanted !== undefined && !this.#closed) this.#apply();
-    });
-  }
-
-  async #work(): Promise<void> {
-    // Updates that arrive during an apply are coalesced into one.
-    while (this.#dirty && this.#wanted !== undefined && this.#ownership?.isOwner && !this.#closed) {
-      this.#dirty = false;
-      try {
-        await this.#sync(this.#wanted);
-      } catch (error) {
-        this.#options.log.error({ error }, 'cannot apply the service table; retrying with a full replacement');
-        this.#applied = undefined;
-        this.#dirty = true;
-        await this.#options.world.timers.sleep(retryMs);
-      }
+  async #attempt(): Promise<void> {
+    if (this.#wanted === undefined || !this.#ownership.isOwner) return;
+    try {
+      await this.#sync(this.#wanted);
+    } catch (error) {
+      // The kernel's state is unknown, so the next attempt replaces the whole table.
+      this.#applied = undefined;
+      this.#ownership.notifyFailed(messageOf(error));
+      throw error;
     }
   }
 

@@ -1,11 +1,13 @@
 import { publicDnsPort } from '@berth/api';
-import { messageOf } from '@berth/world';
+import { RetryLoop, type WorkOptions } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
-import type { Log } from '../logging/log.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';
 import { setFirewalldOpenings } from './firewalld.ts';
 import { allowOpenings, type NodeOpenings, withdrawOpenings } from './forward-rules.ts';
 import { nodeTag } from './interface-names.ts';
+
+/** An attempt calls firewalld many times, and each call can take seconds. */
+export const firewallTimes = { overdueMs: 60_000, retryMsMax: 30_000 } as const;
 
 export function publicDnsOpenings(scope: NodeScope): NodeOpenings {
   return { comment: `berth-dns-${nodeTag(scope)}`, udpPorts: [], publicPort: publicDnsPort };
@@ -17,49 +19,33 @@ export async function closeOpenings(commands: HostCommands, openings: NodeOpenin
 }
 
 /** Keeps ports open in iptables and firewalld. Callers do not wait, because firewalld takes seconds. */
-export class FirewallOpenings {
-  readonly #commands: HostCommands;
-  readonly #openings: NodeOpenings;
-  readonly #log: Log;
-  #isOpen = false;
-  #hasFailed = false;
-  #working: Promise<void> = Promise.resolve();
+export class FirewallOpenings implements AsyncDisposable {
+  readonly #loop: RetryLoop;
+  #wanted: 'open' | 'closed' = 'closed';
 
-  constructor(commands: HostCommands, openings: NodeOpenings, log: Log) {
-    this.#commands = commands;
-    this.#openings = openings;
-    this.#log = log;
+  constructor(commands: HostCommands, openings: NodeOpenings, options: WorkOptions) {
+    const apply = async (): Promise<void> => {
+      if (this.#wanted === 'closed') return await closeOpenings(commands, openings);
+      await allowOpenings(commands, openings);
+      await setFirewalldOpenings(commands, openings, 'add');
+    };
+    this.#loop = new RetryLoop('firewall', apply, { ...options, ...firewallTimes });
   }
 
-  /** Also repeats a change that has failed. */
+  /** Finishes the requested change, and leaves the firewall in that state. */
+  async [Symbol.asyncDispose](): Promise<void> {
+    await this.#loop.running;
+    await this.#loop[Symbol.asyncDispose]();
+  }
+
   set(wanted: 'open' | 'closed'): void {
-    if (this.#isOpen === (wanted === 'open') && !this.#hasFailed) return;
-    this.#hasFailed = false;
-    this.#isOpen = wanted === 'open';
-    this.#queue(() => (wanted === 'open' ? this.#open() : closeOpenings(this.#commands, this.#openings)));
+    if (this.#wanted === wanted) return;
+    this.#wanted = wanted;
+    this.#loop.request();
   }
 
   /** Call when a firewall may have been reloaded. */
   restore(): void {
-    if (this.#isOpen) this.#queue(() => this.#open());
-  }
-
-  idle(): Promise<void> {
-    return this.#working;
-  }
-
-  async #open(): Promise<void> {
-    await allowOpenings(this.#commands, this.#openings);
-    await setFirewalldOpenings(this.#commands, this.#openings, 'add');
-  }
-
-  #queue(change: () => Promise<void>): void {
-    this.#working = this.#working.then(change).catch((error: unknown) => {
-      this.#hasFailed = true;
-      this.#log.warn(
-        { udpPorts: this.#openings.udpPorts, publicPort: this.#openings.publicPort, error: messageOf(error) },
-        "cannot change the host's firewall",
-      );
-    });
+    if (this.#wanted === 'open') this.#loop.request();
   }
 }

@@ -1,4 +1,4 @@
-import { CommandError, type HostCommands } from '../host/host-commands.ts';
+import { CommandError, type HostCommands, isProgramBroken } from '../host/host-commands.ts';
 import type { NodeOpenings } from './forward-rules.ts';
 
 /** The zone for node bridges. The rest of the firewalld configuration is left unchanged. */
@@ -22,6 +22,7 @@ export async function joinFirewalld(commands: HostCommands, bridge: string): Pro
   try {
     if ((await call(commands, '--get-zone-of-interface', bridge)) === zone) return false;
   } catch (error) {
+    if (isProgramBroken(error)) throw error;
     const code = error instanceof CommandError ? error.exitCode : undefined;
     // Not installed, or not running; any other code means that the bridge is in no zone.
     if (code === undefined || [notFoundCode, notRunningCode, noBusCode].includes(code)) return false;
@@ -36,7 +37,7 @@ export async function joinFirewalld(commands: HostCommands, bridge: string): Pro
 
 /** The zone is removed with its last bridge. Tolerates concurrent removal by other agents on the host. */
 export async function leaveFirewalld(commands: HostCommands, bridge: string): Promise<void> {
-  if (!(await isRunning(commands)) || !(await names(commands, '--get-zones')).has(zone)) return;
+  if (!(await isRunning(commands).catch(() => false)) || !(await names(commands, '--get-zones')).has(zone)) return;
   const known = { unless: unknownNameCodes };
   await callUnless(known, commands, '--permanent', '--zone', zone, '--remove-interface', bridge);
   await call(commands, '--zone', zone, '--remove-interface', bridge).catch(() => undefined);
@@ -71,7 +72,7 @@ export async function setFirewalldOpenings(
 async function isRunning(commands: HostCommands): Promise<boolean> {
   return call(commands, '--state').then(
     (state) => state === 'running',
-    () => false,
+    (error: unknown) => (isProgramBroken(error) ? Promise.reject(error) : false),
   );
 }
 

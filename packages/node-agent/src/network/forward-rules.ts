@@ -1,4 +1,4 @@
-import { CommandError, type HostCommands } from '../host/host-commands.ts';
+import { CommandError, type HostCommands, isProgramBroken } from '../host/host-commands.ts';
 
 /**
  * Allows bridge and service traffic on hosts with restrictive iptables rules. Docker sets the FORWARD policy to DROP
@@ -20,7 +20,10 @@ export async function isForwardingLost(commands: HostCommands, bridge: string): 
   const isMissing = (chain: string, [rule = []]: Rules): Promise<boolean> =>
     commands.run('iptables', ['-w', '-C', chain, ...rule]).then(
       () => false,
-      (error: unknown) => error instanceof CommandError && error.exitCode === missingRuleCode,
+      (error: unknown) => {
+        if (isProgramBroken(error)) throw error;
+        return error instanceof CommandError && error.exitCode === missingRuleCode;
+      },
     );
   if (await isMissing('INPUT', inputRules(bridge))) return true;
   const forwarding = forwardingRules(bridge);
@@ -151,6 +154,7 @@ async function forwardingChain(commands: HostCommands): Promise<string | undefin
     await commands.run('iptables', ['-w', '-n', '-L', 'DOCKER-USER']);
     return 'DOCKER-USER';
   } catch (error) {
+    if (isProgramBroken(error)) throw error;
     return error instanceof CommandError && error.exitCode !== undefined ? 'FORWARD' : undefined;
   }
 }

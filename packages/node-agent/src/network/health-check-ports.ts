@@ -1,6 +1,6 @@
 import { createServer, type Server } from 'node:http';
 import type { agentV1 } from '@berth/wire';
-import { messageOf } from '../engine/engine-error.ts';
+import { WorkStatus, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
 import { reachableEndpoints } from './endpoint-choice.ts';
 import type { ReachSource } from './node-reach.ts';
@@ -14,6 +14,7 @@ export interface HealthCheckPortsOptions {
   /** The address to listen on. */
   readonly host: string;
   readonly reach: ReachSource;
+  readonly world: World;
   readonly log: Log;
 }
 
@@ -24,8 +25,7 @@ export interface HealthCheckPortsOptions {
 export class HealthCheckPorts implements Disposable {
   readonly #options: HealthCheckPortsOptions;
   readonly #servers = new Map<number, Server>();
-  /** Ports that could not be opened; each is logged once. */
-  readonly #failed = new Set<number>();
+  readonly #statuses = new Map<number, WorkStatus>();
   #services: ReadonlyMap<number, agentV1.ServiceEntry> = new Map();
 
   constructor(options: HealthCheckPortsOptions) {
@@ -41,16 +41,20 @@ export class HealthCheckPorts implements Disposable {
     this.#services = new Map(
       services.flatMap((service) => (service.healthCheckNodePort ? [[service.healthCheckNodePort, service]] : [])),
     );
-    for (const [port, server] of this.#servers) {
+    for (const [port, status] of this.#statuses) {
       if (this.#services.has(port)) continue;
-      server.close().closeAllConnections();
+      status[Symbol.dispose]();
+      this.#statuses.delete(port);
+      this.#servers.get(port)?.close().closeAllConnections();
       this.#servers.delete(port);
     }
     for (const port of this.#services.keys()) if (!this.#servers.has(port)) this.#open(port);
   }
 
   #open(port: number): void {
-    const { host, log, reach } = this.#options;
+    const { host, reach } = this.#options;
+    const status = this.#statuses.get(port) ?? new WorkStatus('healthCheckPorts', this.#options);
+    this.#statuses.set(port, status);
     const server = createServer({ requestTimeout: requestTimeoutMs }, (_request, response) => {
       const { name, namespace, ports = [], publishNotReadyAddresses } = this.#services.get(port) ?? {};
       const localEndpoints = this.#readyHere(
@@ -69,12 +73,10 @@ export class HealthCheckPorts implements Disposable {
     server.on('error', (error) => {
       if (server.listening) return;
       if (this.#servers.get(port) === server) this.#servers.delete(port);
-      if (!this.#failed.has(port))
-        log.warn({ port, error: messageOf(error) }, 'cannot open the health check node port of a Service; retrying');
-      this.#failed.add(port);
+      status.failed(error);
     });
     this.#servers.set(port, server);
-    server.listen(port, host, () => this.#failed.delete(port));
+    server.listen(port, host, () => status.succeeded());
   }
 
   #readyHere(endpoints: readonly agentV1.Endpoint[]): number {

@@ -1,6 +1,6 @@
 import type { Pod } from '@berth/api';
 import { type Cidr, formatCidr } from '@berth/api';
-import type { World } from '@berth/world';
+import { RetryLoop, type World } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { Log } from '../logging/log.ts';
@@ -10,6 +10,7 @@ import { type AddressReservation, type EventSink, type PodNetwork, PodStepError 
 import { AddressPool, type AddressPoolOptions, gatewayOf } from './address-pool.ts';
 import { attachedVeths, reattachVeths } from './bridge-veths.ts';
 import { dropPolicyChains } from './drop-policy-chains.ts';
+import { firewallTimes } from './firewall-openings.ts';
 import { joinFirewalld } from './firewalld.ts';
 import { allowForwarding, isForwardingLost } from './forward-rules.ts';
 import { hostMtu } from './host-mtu.ts';
@@ -47,7 +48,7 @@ export interface HostPodNetworkOptions extends Pick<AddressPoolOptions, 'previou
 }
 
 /** The pod network on a real host: the node's bridge, an address and a veth pair per sandbox, and host ports. */
-export class HostPodNetwork implements PodNetwork {
+export class HostPodNetwork implements PodNetwork, Disposable {
   readonly #options: HostPodNetworkOptions;
   readonly #bridge: string;
   readonly #nodeTable: NodeTable;
@@ -55,15 +56,21 @@ export class HostPodNetwork implements PodNetwork {
   #range: Cidr | undefined;
   #pool: AddressPool | undefined;
   #mtu = 1500;
-  #joining: Promise<void> | undefined;
+  readonly #firewalld: RetryLoop;
+  #whyClosed = 'the node has no pod CIDR (spec.podCIDR) yet';
   /** The names of the attached veths. Read from the kernel once, then tracked in memory. */
   #attached = new Set<string>();
 
   constructor(options: HostPodNetworkOptions) {
     this.#options = options;
     this.#bridge = bridgeName(options.scope);
-    const { commands, nft, scope, hostPortIps: nodeIps, containers: sandboxes } = options;
+    const { commands, nft, scope, hostPortIps: nodeIps, containers: sandboxes, world, log } = options;
     this.#nodeTable = new NodeTable({ commands, nft, scope, nodeIps, sandboxes });
+    this.#firewalld = new RetryLoop('firewall', () => this.#joinFirewalld(), { world, log, ...firewallTimes });
+  }
+
+  [Symbol.dispose](): void {
+    this.#firewalld[Symbol.dispose]();
   }
 
   /** Address of the bridge; empty until the node has a range. */
@@ -74,6 +81,7 @@ export class HostPodNetwork implements PodNetwork {
   /** Sets up the network for the node's pod CIDR, which never changes. If it rejects, call it again. */
   async open(range: Cidr): Promise<void> {
     const { commands, containers, policies, previous } = this.#options;
+    this.#whyClosed = "the node's network is not set up: see the node's condition NetworkUnavailable";
     await this.#configureNetworkd();
     await ensureBridge(commands, this.#bridge, range);
     await this.#openFirewalls();
@@ -138,7 +146,7 @@ export class HostPodNetwork implements PodNetwork {
   async #opened(): Promise<void> {
     const late = Promise.withResolvers<never>();
     using _limit = this.#options.world.timers.after(rangeLimitMs, () => {
-      late.reject(new PodStepError('FailedCreatePodSandBox', 'the node has no pod CIDR (spec.podCIDR) yet'));
+      late.reject(new PodStepError('FailedCreatePodSandBox', this.#whyClosed));
     });
     await Promise.race([this.#ready.promise, late.promise]);
   }
@@ -190,23 +198,21 @@ export class HostPodNetwork implements PodNetwork {
   }
 
   async #openFirewalls(): Promise<void> {
-    const { commands, log } = this.#options;
-    await allowForwarding(commands, this.#bridge);
+    await allowForwarding(this.#options.commands, this.#bridge);
     // The first call takes seconds, so pods do not wait for it.
-    this.#joining ??= joinFirewalld(commands, this.#bridge)
-      .then(async (isReloaded) => {
-        if (!isReloaded) return;
-        await allowForwarding(commands, this.#bridge);
-        this.#options.onFirewallReset?.();
-      })
-      .catch((error: unknown) => {
-        // firewalld before 0.9 has no policies.
-        const message = `cannot configure firewalld, which may block pod traffic: add ${this.#bridge} to its zone \`trusted\`, and add the pod CIDRs of other nodes as sources`;
-        log.warn({ error: messageOf(error) }, message);
-      })
-      .finally(() => {
-        this.#joining = undefined;
-      });
+    this.#firewalld.request();
+  }
+
+  async #joinFirewalld(): Promise<void> {
+    const { commands, onFirewallReset } = this.#options;
+    const isReloaded = await joinFirewalld(commands, this.#bridge).catch((cause: unknown) => {
+      // firewalld before 0.9 has no policies.
+      const remedy = `If firewalld blocks pod traffic, add ${this.#bridge} to its zone \`trusted\`, and add the pod CIDRs of other nodes as sources`;
+      throw new Error(`${messageOf(cause)}. ${remedy}`, { cause });
+    });
+    if (!isReloaded) return;
+    await allowForwarding(commands, this.#bridge);
+    onFirewallReset?.();
   }
 
   async #warnOfDropPolicies(): Promise<void> {

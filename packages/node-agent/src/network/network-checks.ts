@@ -1,4 +1,4 @@
-import { messageOf, onSharedTick, type World } from '@berth/world';
+import { onSharedTick, WorkStatus, type World } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
 import { readKernelFile } from '../host/kernel-files.ts';
 import type { Log } from '../logging/log.ts';
@@ -26,7 +26,7 @@ export interface NetworkChecksOptions {
   readonly verifyAll: (changes: NetworkChanges) => Promise<void>;
   /** The text of `/proc/net/ip_tables_names`. Default: the file is read. */
   readonly readLegacyTables?: () => Promise<string>;
-  readonly world: Pick<World, 'timers'>;
+  readonly world: Pick<World, 'failures' | 'timers'>;
   readonly log: Log;
 }
 
@@ -45,11 +45,15 @@ export class NetworkChecks implements Disposable {
   #seconds = 0;
   /** When each kind of check last began, in `#seconds`. */
   readonly #last = { check: 0, changed: 0, full: 0, lastResort: 0 };
+  readonly #status: WorkStatus;
+  /** Stays set until a full check succeeds, so that a shorter check cannot clear its failure. */
+  #isFullDue = false;
   #isChecking = false;
   #isClosed = false;
 
   constructor(options: NetworkChecksOptions) {
     this.#options = options;
+    this.#status = new WorkStatus('networkChecks', options);
     const onChange = (parts: readonly NetworkPart[]) => this.#changed(parts);
     const openReader = () => foreignChangeReader((family, table) => this.#altered(family, table));
     this.#monitors = [
@@ -62,6 +66,7 @@ export class NetworkChecks implements Disposable {
 
   [Symbol.dispose](): void {
     this.#isClosed = true;
+    this.#status[Symbol.dispose]();
     this.#timer[Symbol.dispose]();
     for (const monitor of this.#monitors) monitor[Symbol.dispose]();
   }
@@ -88,16 +93,15 @@ export class NetworkChecks implements Disposable {
     this.#isChecking = true;
     this.#last.check = this.#seconds;
     if (isFull) this.#beginFullCheck();
-    this.#check(isFull)
-      .catch((error: unknown) => {
-        this.#options.log.error({ error: messageOf(error) }, "cannot verify the node's network");
-      })
+    void this.#status
+      .attempt(() => this.#check())
       .finally(() => {
         this.#isChecking = false;
       });
   }
 
   #beginFullCheck(): void {
+    this.#isFullDue = true;
     this.#last.full = this.#seconds;
     const isLastResort = this.#seconds - this.#last.lastResort >= lastResortSeconds;
     for (const monitor of this.#monitors) if (monitor.hasListened || isLastResort) monitor.start();
@@ -107,7 +111,7 @@ export class NetworkChecks implements Disposable {
     this.#changed(allParts);
   }
 
-  async #check(isFull: boolean): Promise<void> {
+  async #check(): Promise<void> {
     const { nft, verify, verifyAll } = this.#options;
     for (const monitor of this.#monitors) await monitor.reportGap();
     if (await this.#usesLegacyIptables()) this.#changed(['firewall']);
@@ -117,7 +121,8 @@ export class NetworkChecks implements Disposable {
       if (changes.has('tables')) this.#tables = await nft.tables();
       if (!this.#isClosed) await verify(this.#tables, changes);
     });
-    if (isFull && !this.#isClosed) await consume(this.#changesOfMinute, verifyAll);
+    if (this.#isFullDue && !this.#isClosed) await consume(this.#changesOfMinute, verifyAll);
+    this.#isFullDue = false;
   }
 
   /** Its changes cause no events. The kernel lists a legacy table as soon as any program has used it. */

@@ -1,14 +1,12 @@
 import { rm } from 'node:fs/promises';
 import { connect, createServer, type Server, type Socket } from 'node:net';
-import type { World } from '@berth/world';
+import { RetryLoop, type World } from '@berth/world';
 import { jsonLines } from '../engine/json-lines.ts';
 import { lockFile } from '../host/file-lock.ts';
 import type { Log } from '../logging/log.ts';
 import type { SharedDirectory } from './shared-directory.ts';
 
 const retryMs = 20;
-/** The retry delay when the shared directory cannot be used. */
-const errorRetryMs = 1000;
 /** A line is one network table at most. */
 const pendingBytesMax = 64 * 2 ** 20;
 
@@ -23,6 +21,8 @@ export interface OwnershipOptions {
   readonly onNodes: (nodeNames: readonly string[]) => void;
   /** Called on a follower when the owner has applied this version. */
   readonly onApplied: (version: number) => void;
+  /** Called on a follower after each failed attempt of the owner. */
+  readonly onFailed?: (error: string) => void;
   /** Called on the owner when a follower forwards a newer table (a berth.agent.v1.NetworkTable in base64). */
   readonly onTable: (encoded: string) => void;
 }
@@ -30,6 +30,7 @@ export interface OwnershipOptions {
 interface Line {
   readonly node?: unknown;
   readonly applied?: unknown;
+  readonly failed?: unknown;
   readonly table?: unknown;
 }
 
@@ -46,16 +47,17 @@ export class NetworkOwnership implements Disposable {
   #owner: Socket | undefined;
   #closed = false;
   #applied = 0;
-  #retry: Disposable | undefined;
+  readonly #election: RetryLoop;
 
   constructor(options: OwnershipOptions) {
     this.#options = options;
-    this.#tryAcquire();
+    this.#election = new RetryLoop('networkElection', () => this.#elect(), options);
+    this.#election.request();
   }
 
   [Symbol.dispose](): void {
     this.#closed = true;
-    this.#retry?.[Symbol.dispose]();
+    this.#election[Symbol.dispose]();
     this.#owner?.destroy();
     for (const follower of this.#followers.keys()) follower.destroy();
     // Close the server first: that removes the socket file, which must happen before the next owner creates it.
@@ -74,20 +76,15 @@ export class NetworkOwnership implements Disposable {
     for (const follower of this.#followers.keys()) send(follower, { applied: version });
   }
 
+  /** Followers of release 0.2.0 ignore this. */
+  notifyFailed(error: string): void {
+    const failed = `in the agent of ${this.#options.nodeName}: ${error}`;
+    for (const follower of this.#followers.keys()) send(follower, { failed });
+  }
+
   /** Forwards a table from a follower to an owner that seems not to have it. */
   offerTable(encoded: string): void {
     if (this.#owner !== undefined) send(this.#owner, { table: encoded });
-  }
-
-  #tryAcquire(): void {
-    this.#elect().catch((error: unknown) => {
-      this.#options.log.error({ error }, "cannot elect the agent that manages this host's service table; retrying");
-      this.#tryAcquireAfter(errorRetryMs);
-    });
-  }
-
-  #tryAcquireAfter(delayMs: number): void {
-    if (!this.#closed) this.#retry = this.#options.world.timers.after(delayMs, () => this.#tryAcquire());
   }
 
   async #elect(): Promise<void> {
@@ -130,9 +127,10 @@ export class NetworkOwnership implements Disposable {
     socket.on('error', () => undefined);
     socket.once('close', () => {
       this.#owner = undefined;
-      this.#tryAcquireAfter(retryMs);
+      this.#election.requestAfter(retryMs);
     });
-    this.#read(socket, ({ applied }) => {
+    this.#read(socket, ({ applied, failed }) => {
+      if (typeof failed === 'string') this.#options.onFailed?.(failed);
       if (typeof applied === 'number') this.#options.onApplied(applied);
     });
   }

@@ -1,4 +1,5 @@
 import {
+  agentWorkReasons,
   hostnameLabel,
   type Node,
   type NodeCondition,
@@ -45,6 +46,11 @@ const healthyConditions = {
     reason: 'HasCgroupControllers',
     message: 'the container engine supports requests and limits',
   },
+  NetworkUnavailable: {
+    reason: agentWorkReasons.healthy as string,
+    message: "no work on the node's network keeps failing",
+  },
+  AgentDegraded: { reason: agentWorkReasons.healthy as string, message: 'no other work of the agent keeps failing' },
 } as const;
 
 export type NodeProblems = { readonly [Type in keyof typeof healthyConditions]?: NodeProblem | undefined };

@@ -1,3 +1,4 @@
+import { agentWorkReasons } from '@berth/api';
 import { onSharedTick, type World } from '@berth/world';
 import type { CgroupFeature, Engine } from '../engine/engine.ts';
 import { missingControllersRemedy, missingControllersText } from './missing-controllers.ts';
@@ -24,7 +25,7 @@ export interface DiskFindings {
 
 export interface NodeWatchOptions {
   readonly engine: Pick<Engine, 'listImages'>;
-  readonly world: Pick<World, 'timers'>;
+  readonly world: Pick<World, 'failures' | 'timers'>;
   readonly disks: { check(): Promise<DiskFindings> };
   /** Undefined when the kernel does not report it. */
   readonly memoryAvailableBytes: () => Promise<number | undefined>;
@@ -53,6 +54,8 @@ export class NodeWatch implements Disposable {
     this.#options = options;
     this.#timers.use(onSharedTick(options.world.timers, checkEveryMs, () => void this.#check()));
     this.#timers.use(onSharedTick(options.world.timers, askEngineEveryMs, () => void this.#askEngine()));
+    const reportWork = () => this.#change({ problems: { ...this.#health.problems, ...this.#workProblems() } });
+    this.#timers.use(options.world.failures?.onChange(reportWork));
   }
 
   [Symbol.dispose](): void {
@@ -113,8 +116,19 @@ export class NodeWatch implements Disposable {
       FileSystemUnresponsive: unresponsiveProblem([...unresponsive, ...unresponsiveVolumes()]),
       CgroupControllersMissing: controllerProblem(this.#options.unenforced ?? []),
       ...(await volumeProblems()),
+      ...this.#workProblems(),
     };
     this.#change({ problems, ipv6Address });
+  }
+
+  #workProblems(): NodeProblems {
+    const { failures } = this.#options.world;
+    const problem = (message?: string) =>
+      message === undefined ? undefined : { reason: agentWorkReasons.failing, message };
+    return {
+      NetworkUnavailable: problem(failures?.summary('network')),
+      AgentDegraded: problem(failures?.summary('warning')),
+    };
   }
 
   #change(change: Partial<NodeHealth>): void {

@@ -1,4 +1,4 @@
-import { messageOf, type World } from '@berth/world';
+import { messageOf, WorkStatus, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
 import { encodeGeneration, type Generation } from './generation.ts';
 import type { GenerationDisk } from './generation-file.ts';
@@ -15,7 +15,7 @@ export interface GenerationWriterOptions {
   readonly current: () => Generation | undefined;
   /** Called when `isRevoked` may have become false for a pod. */
   readonly onSaved: () => void;
-  readonly world: Pick<World, 'timers'>;
+  readonly world: Pick<World, 'failures' | 'timers'>;
   readonly log: Log;
 }
 
@@ -45,9 +45,11 @@ export class GenerationWriter implements AsyncDisposable {
   #working: Promise<void> | undefined;
   #progress = Promise.withResolvers<void>();
   #failure: string | undefined;
+  readonly #status: WorkStatus;
 
   constructor(options: GenerationWriterOptions) {
     this.#options = options;
+    this.#status = new WorkStatus('offlineState', { world: options.world });
     this.#onDisk = [permissionsOf(options.found)];
   }
 
@@ -135,6 +137,7 @@ export class GenerationWriter implements AsyncDisposable {
         this.#setOnDisk([next]);
       }
       this.#failure = undefined;
+      this.#status.succeeded();
     } catch (error) {
       this.#isChanged = true;
       const isErased = await this.#erase().then(
@@ -146,6 +149,7 @@ export class GenerationWriter implements AsyncDisposable {
         : 'cannot save or erase the state for an offline start, so the end of its pods is not reported';
       if (failure !== this.#failure) log.error({ error: messageOf(error) }, failure);
       this.#failure = failure;
+      this.#status.failed(error);
     }
   }
 

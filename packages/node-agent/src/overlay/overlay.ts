@@ -9,7 +9,7 @@ import {
   type OverlaySettings,
   type SectionEntries,
 } from '@berth/api';
-import type { World } from '@berth/world';
+import { RetryLoop, WorkStatus, type World } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { Log } from '../logging/log.ts';
 import type { MeasuredReach } from '../network/endpoint-choice.ts';
@@ -19,7 +19,6 @@ import { hostMtu } from '../network/host-mtu.ts';
 import { bridgeName } from '../network/interface-names.ts';
 import type { NetworkChanges } from '../network/network-checks.ts';
 import type { KernelTables, NftTool } from '../network/nft-tool.ts';
-import { ReconcileLoop } from '../network/reconcile-loop.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';
 import { assignRelaySlots, deviceMtu, kernelPlan, linkOfPath } from './kernel-plan.ts';
 import { reportedKeys, rotatedKeys } from './key-rotation.ts';
@@ -74,7 +73,8 @@ export class Overlay implements AsyncDisposable {
   readonly #kernel: OverlayKernel;
   readonly #prober: PathProber;
   readonly #firewall: FirewallOpenings;
-  readonly #loop: ReconcileLoop;
+  readonly #loop: RetryLoop;
+  readonly #tunnels: WorkStatus;
   readonly #endpoints = new LearnedEndpoints((address) => this.#machine?.addresses.isOwn(address) === true);
   #settings: OverlaySettings | undefined;
   #nodes: readonly OverlayNode[] = [];
@@ -96,13 +96,9 @@ export class Overlay implements AsyncDisposable {
     this.#names = overlayNames(scope);
     this.#file = new OverlayStateFile(dataDir);
     this.#kernel = new OverlayKernel({ commands, nft, names: this.#names });
-    this.#firewall = new FirewallOpenings(commands, overlayOpenings(this.#names), log);
-    this.#loop = new ReconcileLoop({
-      reconcile: () => this.#reconcile(),
-      failure: 'cannot set up the overlay',
-      world,
-      log,
-    });
+    this.#firewall = new FirewallOpenings(commands, overlayOpenings(this.#names), { world, log });
+    this.#tunnels = new WorkStatus('tunnels', { world });
+    this.#loop = new RetryLoop('overlay', () => this.#reconcile(), { world, log, defers: true });
     this.#prober = new PathProber({
       world,
       linkOf: (path) => {
@@ -129,7 +125,7 @@ export class Overlay implements AsyncDisposable {
     await this.#loop[Symbol.asyncDispose]();
     this.#keyTimer?.[Symbol.dispose]();
     this.#prober[Symbol.dispose]();
-    await this.#firewall.idle();
+    await this.#firewall[Symbol.asyncDispose]();
   }
 
   /** Call once the node's bridge has its address. */
@@ -184,7 +180,7 @@ export class Overlay implements AsyncDisposable {
       this.#nodes
         .filter(({ name }) => name !== this.#options.scope.nodeName)
         .map(({ name }) => ({ node: name, path: 'plain', encrypted: false }) as const);
-    const problems = [...this.#problems(), this.#loop.problem ?? []].flat();
+    const problems = [...this.#problems(), this.#loop.status.problem ?? []].flat();
     return { ...(wireGuard === undefined ? {} : { wireGuard }), problems, peers };
   }
 
@@ -219,6 +215,9 @@ export class Overlay implements AsyncDisposable {
     const problems = this.#problems();
     for (const problem of problems) if (!this.#logged.has(problem)) this.#options.log.warn({}, problem);
     this.#logged = new Set(problems);
+    const failures = problems.filter((problem) => !this.#topology?.problems.includes(problem));
+    if (failures.length === 0) this.#tunnels.succeeded();
+    else this.#tunnels.failed(failures.join('; '));
   }
 
   #update(change: (state: OverlayState) => Partial<OverlayState>): OverlayState {

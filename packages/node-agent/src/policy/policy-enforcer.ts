@@ -10,8 +10,7 @@ import {
   policySectionText,
   proxyAddressOf,
 } from '@berth/api';
-import type { World } from '@berth/world';
-import { messageOf } from '../engine/engine-error.ts';
+import { RetryLoop, type World } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { Log } from '../logging/log.ts';
 import { gatewayOf } from '../network/address-pool.ts';
@@ -25,7 +24,6 @@ import { frameRuleset } from './frame-ruleset.ts';
 import { policyRuleset } from './policy-ruleset.ts';
 import { type PolicyCounters, type PolicyRulesets, PolicyTables } from './policy-tables.ts';
 
-const retryMs = 1000;
 /** How long a sandbox waits for its rules. After that it is discarded with an event, and the pod gets a new one. */
 const admissionLimitMs = 20_000;
 const noFrameFilter =
@@ -70,14 +68,13 @@ export class PolicyEnforcer implements AsyncDisposable {
   #appliedUpdates = 0;
   /** An earlier agent left rules. If not, and no server has ever sent a section, there are no policies to wait for. */
   #foundRules = true;
-  #failure: string | undefined;
   #progress = Promise.withResolvers<void>();
-  #isDirty = false;
-  #working: Promise<void> | undefined;
+  readonly #loop: RetryLoop;
 
   constructor(options: PolicyEnforcerOptions) {
     const { commands, nft, runtimeDir, scope, world } = options;
     this.#options = options;
+    this.#loop = new RetryLoop('policies', () => this.#attempt(), options);
     this.#tables = new PolicyTables(policyTableName(scope), commands, nft);
     this.#holds = new AddressHolds(join(runtimeDir, 'held-addresses'), world.clock);
   }
@@ -85,7 +82,7 @@ export class PolicyEnforcer implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stop.abort();
     this.#notify();
-    await this.#working;
+    await this.#loop[Symbol.asyncDispose]();
     await this.#holds.saved();
   }
 
@@ -99,21 +96,21 @@ export class PolicyEnforcer implements AsyncDisposable {
     await this.#holds.load();
     this.#foundRules = (await this.#options.nft.tables()).has(policyTableName(this.#options.scope));
     this.#range = range;
-    this.#schedule();
+    this.#loop.request();
   }
 
   /** Resolves when the kernel has this section or a later one. */
   async update(section: PolicySection): Promise<void> {
     this.#section = section;
     const update = ++this.#updates;
-    this.#schedule();
+    this.#loop.request();
     this.#notify();
     while (this.#appliedUpdates < update && !this.#stop.signal.aborted) await this.#progress.promise;
   }
 
   /** The rules of a new sandbox are applied while the engine starts it. */
   containersChanged(): void {
-    if (this.mode !== undefined && this.#trackSandboxes()) this.#schedule();
+    if (this.mode !== undefined && this.#trackSandboxes()) this.#loop.request();
   }
 
   /** Resolves when the sandbox may be connected. */
@@ -132,7 +129,7 @@ export class PolicyEnforcer implements AsyncDisposable {
       });
       while (!isAdmitted()) {
         if (isLate) {
-          const why = this.#failure ?? 'no server has sent them';
+          const why = this.#loop.status.error ?? 'no server has sent them';
           throw new PodStepError('FailedCreatePodSandBox', `the pod's network policies are not applied: ${why}`);
         }
         await this.#progress.promise;
@@ -150,7 +147,7 @@ export class PolicyEnforcer implements AsyncDisposable {
 
   /** Restores tables that another program removed. */
   verify(tables: KernelTables): void {
-    if (this.#working === undefined && this.#tables.areLost(tables)) this.#schedule();
+    if (this.#loop.running === undefined && this.#tables.areLost(tables)) this.#loop.request();
   }
 
   counters(): Promise<PolicyCounters> {
@@ -161,7 +158,7 @@ export class PolicyEnforcer implements AsyncDisposable {
     const section = this.#applied?.section;
     const digest = section === undefined ? '' : createHash('sha256').update(policySectionText(section)).digest('hex');
     const problem =
-      this.#failure ?? (this.#tables.filtersFrames || this.mode === undefined ? undefined : noFrameFilter);
+      this.#loop.status.error ?? (this.#tables.filtersFrames || this.mode === undefined ? undefined : noFrameFilter);
     return { digest, ...(problem === undefined ? {} : { problem }), denied: await this.#tables.deniedFlows() };
   }
 
@@ -189,34 +186,12 @@ export class PolicyEnforcer implements AsyncDisposable {
     this.#progress = Promise.withResolvers();
   }
 
-  #schedule(): void {
-    this.#isDirty = true;
-    if (this.#working !== undefined || this.#stop.signal.aborted) return;
+  async #attempt(): Promise<void> {
     if (this.#section === undefined || this.#range === undefined) return;
-    this.#working = this.#work(this.#range).finally(() => {
-      this.#working = undefined;
-      if (this.#isDirty) this.#schedule();
-    });
-  }
-
-  /** Changes that arrive during an apply are coalesced into the next one. */
-  async #work(range: Cidr): Promise<void> {
-    const { log, world } = this.#options;
-    while (this.#isDirty && this.#section !== undefined && !this.#stop.signal.aborted) {
-      this.#isDirty = false;
-      try {
-        const updates = this.#updates;
-        await this.#sync(this.#section, range);
-        this.#appliedUpdates = updates;
-        this.#failure = undefined;
-        this.#notify();
-      } catch (error) {
-        this.#failure = messageOf(error);
-        log.error({ error: this.#failure }, 'cannot apply the network policies; retrying with a full replacement');
-        this.#isDirty = true;
-        await world.timers.sleep(retryMs, this.#stop.signal).catch(() => undefined);
-      }
-    }
+    const updates = this.#updates;
+    await this.#sync(this.#section, this.#range);
+    this.#appliedUpdates = updates;
+    this.#notify();
   }
 
   async #sync(section: PolicySection, range: Cidr): Promise<void> {

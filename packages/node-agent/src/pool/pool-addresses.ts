@@ -7,7 +7,7 @@ import {
   type PoolAddress,
   type SectionEntries,
 } from '@berth/api';
-import { onSharedTick, type World } from '@berth/world';
+import { onSharedTick, RetryLoop, type World } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { Log } from '../logging/log.ts';
 import { FirewallOpenings } from '../network/firewall-openings.ts';
@@ -15,7 +15,6 @@ import { hostAddresses } from '../network/host-addresses.ts';
 import { bridgeName } from '../network/interface-names.ts';
 import type { NetworkChanges } from '../network/network-checks.ts';
 import type { KernelTables, NftTool } from '../network/nft-tool.ts';
-import { ReconcileLoop } from '../network/reconcile-loop.ts';
 import { type Ruleset, rulesetChange, rulesetReplacement } from '../network/ruleset.ts';
 import { bindUdp } from '../network/udp-socket.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';
@@ -61,7 +60,7 @@ export class PoolAddresses implements AsyncDisposable {
   readonly #announcer: AddressAnnouncer;
   readonly #firewall: FirewallOpenings;
   readonly #link: LinkCheck;
-  readonly #loop: ReconcileLoop;
+  readonly #loop: RetryLoop;
   #entries: SectionEntries<PoolAddress> = new Map();
   #isConfigured = true;
   #served = new Map<string, ServedAddress>();
@@ -78,11 +77,10 @@ export class PoolAddresses implements AsyncDisposable {
   constructor(options: PoolAddressesOptions) {
     const { commands, scope, world, log } = options;
     this.#options = options;
-    this.#firewall = new FirewallOpenings(commands, poolOpenings(scope), log);
+    this.#firewall = new FirewallOpenings(commands, poolOpenings(scope), { world, log });
     this.#link = new LinkCheck(commands);
     this.#announcer = new AddressAnnouncer({ commandDirectory, ...options, nodeName: scope.nodeName });
-    const failure = 'cannot set up load balancer addresses';
-    this.#loop = new ReconcileLoop({ reconcile: () => this.#reconcile(), failure, world, log });
+    this.#loop = new RetryLoop('poolAddresses', () => this.#reconcile(), { world, log, defers: true });
     this.#election = new AddressElection(scope.nodeName, {
       send: (to, claim) => this.#outbox.set(to, [...(this.#outbox.get(to) ?? []), claim]),
       announce: (address) => {
@@ -101,7 +99,7 @@ export class PoolAddresses implements AsyncDisposable {
     await this.#loop[Symbol.asyncDispose]();
     this.#stopHeartbeats();
     this.#announcer[Symbol.dispose]();
-    await this.#firewall.idle();
+    await this.#firewall[Symbol.asyncDispose]();
   }
 
   configure(entries: SectionEntries<PoolAddress>): void {
@@ -130,7 +128,7 @@ export class PoolAddresses implements AsyncDisposable {
         ...this.#problems,
         ...this.#announcer.problems(),
         ...this.#link.problems(),
-        this.#loop.problem ?? [],
+        this.#loop.status.problem ?? [],
       ].flat(),
     };
   }

@@ -1,6 +1,6 @@
-import { backoffDelay, type Section, type SectionEntries } from '@berth/api';
+import type { Section, SectionEntries } from '@berth/api';
 import type { sectionV1 } from '@berth/wire';
-import { messageOf, type World } from '@berth/world';
+import { RetryLoop, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
 import type { ReportQueue } from './report-queue.ts';
 
@@ -26,15 +26,11 @@ interface Subscription {
   readonly pending: PendingEffects | undefined;
   /** Defined while a confirmation waits. */
   confirming?: Promise<unknown> | undefined;
-  readonly stop: AbortController;
+  readonly loop: RetryLoop;
   content: Content | undefined;
   /** The entries after the parts of an update that is not complete yet. */
   partial?: Map<string, unknown> | undefined;
-  isApplying: boolean;
 }
-
-const retryMsMin = 200;
-const retryMsMax = 10_000;
 
 /** The sections that servers send to this node. Components subscribe before the agent opens its first session. */
 export class NodeSections {
@@ -59,15 +55,16 @@ export class NodeSections {
     apply: ApplySection<Entry>,
     pending?: PendingEffects,
   ): Disposable {
-    const stop = new AbortController();
-    this.#subscriptions.set(name, {
-      apply: apply as ApplySection<unknown>,
-      pending,
-      stop,
-      content: undefined,
-      isApplying: false,
+    const { log, world } = this.#options;
+    const loop: RetryLoop = new RetryLoop('section', () => this.#apply(name, subscription), {
+      world,
+      log,
+      subject: name,
     });
-    return { [Symbol.dispose]: () => stop.abort() };
+    const subscription: Subscription = { apply: apply as ApplySection<unknown>, pending, loop, content: undefined };
+    this.#subscriptions.set(name, subscription);
+    // An asynchronous stack would otherwise wait for the attempt, which may wait for the network.
+    return { [Symbol.dispose]: () => loop[Symbol.dispose]() };
   }
 
   /** Replaces this node's report for a section that it has subscribed to. */
@@ -105,7 +102,7 @@ export class NodeSections {
     const subscription = this.#subscriptions.get(name);
     if (subscription === undefined) return;
     subscription.content = content;
-    if (!subscription.isApplying) void this.#apply(name, subscription);
+    subscription.loop.request();
   }
 
   /** Versions are confirmed in their order. */
@@ -123,24 +120,9 @@ export class NodeSections {
   }
 
   async #apply(name: string, subscription: Subscription): Promise<void> {
-    const { log, world } = this.#options;
-    const { signal } = subscription.stop;
-    subscription.isApplying = true;
-    let applied: Content | undefined;
-    for (
-      let failures = 0;
-      subscription.content !== undefined && subscription.content !== applied && !signal.aborted;
-    ) {
-      const { content } = subscription;
-      try {
-        await subscription.apply(content.entries, content.version);
-        this.#confirm(name, subscription, content.version);
-        [applied, failures] = [content, 0];
-      } catch (error) {
-        log.error({ section: name, error: messageOf(error) }, "cannot apply a section of the node's state; retrying");
-        await world.timers.sleep(backoffDelay(failures++, retryMsMin, retryMsMax), signal).catch(() => undefined);
-      }
-    }
-    subscription.isApplying = false;
+    const { content } = subscription;
+    if (content === undefined) return;
+    await subscription.apply(content.entries, content.version);
+    this.#confirm(name, subscription, content.version);
   }
 }

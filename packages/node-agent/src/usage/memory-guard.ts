@@ -1,5 +1,5 @@
 import { formatBytes, isFinalPhase, type Pod, type PodStatus, podAmounts, qosClass } from '@berth/api';
-import { messageOf, onSharedTick, type World } from '@berth/world';
+import { onSharedTick, RetryLoop, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
 
 const checkEveryMs = 1_000;
@@ -24,7 +24,7 @@ export interface MemoryGuardOptions {
   readonly evict: (uid: string, message: string) => void;
   /** Excludes the other agents of this machine. Undefined while one of them holds the lock. */
   readonly lock: () => Promise<Disposable | undefined>;
-  readonly world: Pick<World, 'clock' | 'timers'>;
+  readonly world: Pick<World, 'clock' | 'failures' | 'timers'>;
   readonly log: Log;
 }
 
@@ -40,29 +40,20 @@ export class MemoryGuard implements Disposable {
   readonly #closing = new AbortController();
   readonly #timer: Disposable;
   #lowSinceMs: number | undefined;
-  #isChecking = false;
+  readonly #loop: RetryLoop;
 
   constructor(options: MemoryGuardOptions) {
     this.#options = options;
-    this.#timer = onSharedTick(options.world.timers, checkEveryMs, () => void this.#tick());
+    this.#loop = new RetryLoop('memoryChecks', () => this.#check(), options);
+    this.#timer = onSharedTick(options.world.timers, checkEveryMs, () => {
+      if (this.#loop.running === undefined) this.#loop.request();
+    });
   }
 
   [Symbol.dispose](): void {
     this.#timer[Symbol.dispose]();
     this.#closing.abort();
-  }
-
-  async #tick(): Promise<void> {
-    if (this.#isChecking) return;
-    this.#isChecking = true;
-    try {
-      await this.#check();
-    } catch (error) {
-      if (!this.#closing.signal.aborted)
-        this.#options.log.warn({ error: messageOf(error) }, 'cannot check for memory pressure');
-    } finally {
-      this.#isChecking = false;
-    }
+    this.#loop[Symbol.dispose]();
   }
 
   async #check(): Promise<void> {

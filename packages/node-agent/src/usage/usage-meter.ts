@@ -1,5 +1,5 @@
 import type { agentV1 } from '@berth/wire';
-import { onSharedTick, type World } from '@berth/world';
+import { onSharedTick, WorkStatus, type World } from '@berth/world';
 import type { UsageReading, UsageSource } from '../cgroup/usage-source.ts';
 import type { Log } from '../logging/log.ts';
 import { isMember, isRunningMember, type ObservedContainer } from '../pod-model/observed-container.ts';
@@ -36,6 +36,7 @@ export class UsageMeter implements Disposable {
   readonly #options: UsageMeterOptions;
   readonly #timer: Disposable;
   #points = new Map<string, Point>();
+  readonly #status: WorkStatus;
   #isMeasuring = false;
   #isReading = false;
   #measured: Omit<agentV1.NodeUsage, 'series'> | undefined;
@@ -43,6 +44,7 @@ export class UsageMeter implements Disposable {
 
   constructor(options: UsageMeterOptions) {
     this.#options = options;
+    this.#status = new WorkStatus('usage', options);
     const scan = (): void => {
       void this.scan();
       void this.#read();
@@ -53,6 +55,7 @@ export class UsageMeter implements Disposable {
 
   [Symbol.dispose](): void {
     this.#timer[Symbol.dispose]();
+    this.#status[Symbol.dispose]();
   }
 
   /** The averages that were measured last; undefined before the first measurement. */
@@ -64,13 +67,8 @@ export class UsageMeter implements Disposable {
     // Skip this round if the previous measurement is still running.
     if (this.#isMeasuring) return;
     this.#isMeasuring = true;
-    try {
-      await this.#scan();
-    } catch (error) {
-      this.#options.log.warn({ error }, "cannot measure the node's resource usage");
-    } finally {
-      this.#isMeasuring = false;
-    }
+    await this.#status.attempt(() => this.#scan());
+    this.#isMeasuring = false;
   }
 
   async #scan(): Promise<void> {

@@ -3,6 +3,7 @@ import { type AddressInfo, createServer } from 'node:net';
 import { setImmediate as turn } from 'node:timers/promises';
 import type { Pod } from '@berth/api';
 import { freePort } from '@berth/testing';
+import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
 import { silentLog } from '../../src/logging/log.ts';
 import { HealthCheckPorts } from '../../src/network/health-check-ports.ts';
@@ -16,7 +17,7 @@ test('a health check node port reports the ready endpoints of this node, once th
   const warned = Promise.withResolvers<void>();
   const log = { ...silentLog, warn: () => warned.resolve() };
   const reach = new NodeReach('n1');
-  using ports = new HealthCheckPorts({ nodeName: 'n1', host: '127.0.0.1', reach, log });
+  using ports = new HealthCheckPorts({ nodeName: 'n1', host: '127.0.0.1', reach, world: realWorld, log });
   const others = [endpoint('10.244.2.2', { nodeName: 'n2' }), endpoint('10.244.1.3', { ready: false })];
   const all = [...others, endpoint('10.244.1.2')];
   const services = [service([port(all), port(all, { port: 443 })], { healthCheckNodePort })];

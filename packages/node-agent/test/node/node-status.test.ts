@@ -17,6 +17,8 @@ const types = [
   'VolumesUnavailable',
   'OrphanedVolumes',
   'CgroupControllersMissing',
+  'NetworkUnavailable',
+  'AgentDegraded',
 ];
 
 test('a healthy node reports every problem condition as False, which clears earlier reports', () => {

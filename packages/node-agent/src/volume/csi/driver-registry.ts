@@ -3,7 +3,7 @@ import { mkdir, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type agentV1, registrationV1 } from '@berth/wire';
 import type * as csiV1 from '@berth/wire/csi';
-import { onDemand, type World } from '@berth/world';
+import { onDemand, RetryLoop, type World } from '@berth/world';
 import { messageOf } from '../../engine/engine-error.ts';
 import { undefinedIfMissing } from '../../host/missing-file.ts';
 import type { Log } from '../../logging/log.ts';
@@ -30,7 +30,7 @@ export interface DriverRegistryOptions {
   readonly kubeletDir: string;
   /** Maps a host path to the path at which the agent reaches it. */
   readonly own: (path: string) => string;
-  readonly world: Pick<World, 'timers'>;
+  readonly world: Pick<World, 'failures' | 'timers'>;
   readonly log: Log;
   /** Called when a driver is registered or deregistered. */
   readonly onChange: (drivers: readonly StorageDriver[]) => void;
@@ -42,11 +42,12 @@ export class DriverRegistry implements Disposable {
   /** By socket identity. Undefined while registration is in progress, or if the plugin is not a CSI driver. */
   readonly #known = new Map<string, StorageDriver | undefined>();
   readonly #closing = new AbortController();
-  #scanning: Promise<void> = Promise.resolve();
+  readonly #scans: RetryLoop;
   #watcher: FSWatcher | undefined;
 
   constructor(options: DriverRegistryOptions) {
     this.#options = options;
+    this.#scans = new RetryLoop('storageDrivers', () => this.#scan(), options);
   }
 
   /** Never rejects: a node without CSI support can still run other pods. */
@@ -55,7 +56,7 @@ export class DriverRegistry implements Disposable {
     const directory = join(kubeletDir, socketsDirectory);
     try {
       for (const name of expectedDirectories) await mkdir(own(join(kubeletDir, name)), { recursive: true });
-      this.#watcher = watch(own(directory), () => this.#queueScan());
+      this.#watcher = watch(own(directory), () => this.#scans.request());
     } catch (error) {
       log.warn(
         { folder: directory, error: messageOf(error) },
@@ -63,11 +64,12 @@ export class DriverRegistry implements Disposable {
       );
       return;
     }
-    this.#queueScan();
+    this.#scans.request();
   }
 
   [Symbol.dispose](): void {
     this.#closing.abort();
+    this.#scans[Symbol.dispose]();
     this.#watcher?.close();
     for (const driver of this.#known.values()) driver?.node.close();
     this.#known.clear();
@@ -79,24 +81,6 @@ export class DriverRegistry implements Disposable {
 
   #drivers(): readonly StorageDriver[] {
     return [...this.#known.values()].filter((driver) => driver !== undefined);
-  }
-
-  #queueScan(): void {
-    this.#scanning = this.#scanning.then(() => this.#scanWithRetry());
-  }
-
-  /** Retries a failed scan, because no further event may arrive to trigger one. */
-  async #scanWithRetry(): Promise<void> {
-    const { log, world } = this.#options;
-    const { signal } = this.#closing;
-    while (!signal.aborted) {
-      try {
-        return await this.#scan();
-      } catch (error) {
-        log.warn({ error: messageOf(error) }, 'cannot scan for CSI driver sockets; retrying');
-        await world.timers.sleep(retryMs, signal).catch(() => undefined);
-      }
-    }
   }
 
   async #scan(): Promise<void> {
