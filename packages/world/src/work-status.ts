@@ -72,7 +72,7 @@ export class WorkStatus implements Disposable {
   failed(cause: unknown): void {
     if (this.#isClosed) return;
     const { log, world } = this.#options;
-    const error = errorText(cause);
+    const error = failureText(cause);
     // Process ids and the names of temporary files must not cause a log line and a write for each attempt.
     if (error.replace(/\d+/g, '') !== this.#error?.replace(/\d+/g, '')) {
       this.#error = error;
@@ -88,7 +88,7 @@ export class WorkStatus implements Disposable {
 }
 
 /** One line, with the exit code if a program has failed. */
-function errorText(error: unknown): string {
+export function failureText(error: unknown): string {
   const text = messageOf(error).replace(/\s+/g, ' ').slice(0, errorLengthMax);
   const code = error instanceof Error && 'exitCode' in error ? error.exitCode : undefined;
   return code === undefined || text.endsWith(`exit code ${code}`) ? text : `${text} (exit code ${code})`;

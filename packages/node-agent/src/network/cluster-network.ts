@@ -1,7 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import { type Cidr, formatCidr, parseCidr } from '@berth/api';
 import { agentV1 } from '@berth/wire';
-import { messageOf, RetryLoop, WorkStatus, type World } from '@berth/world';
+import { failureText, RetryLoop, WorkStatus, type World } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { Log } from '../logging/log.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';
@@ -254,7 +254,7 @@ export class ClusterNetwork implements Disposable {
     } catch (error) {
       // The kernel's state is unknown, so the next attempt replaces the whole table.
       this.#applied = undefined;
-      this.#ownership.notifyFailed(messageOf(error));
+      this.#ownership.notifyFailed(failureText(error));
       throw error;
     }
   }
