@@ -976,6 +976,7 @@ export {
   isSnapshotDirectory,
   type SnapshotTask,
   snapshotDirectory,
+  type TaskOwner,
   withCloneRecord,
 } from './storage/v1/clone-record.ts';
 export type * from './storage/v1/csi-driver.ts';
@@ -1002,7 +1003,7 @@ export {
 } from './storage/v1/task-source.ts';
 export type * from './storage/v1/volume-attachment.ts';
 export type * from './storage/v1/volume-attributes-class.ts';
-export { missingDirectoriesText, volumeFaultOf, volumeFaultOn } from './storage/v1/volume-faults.ts';
+export { missingDirectoriesText, spaceRefusalText, volumeFaultOf, volumeFaultOn } from './storage/v1/volume-faults.ts';
 export { attachmentName, volumeReferences } from './storage/v1/volume-references.ts';
 export {
   type CheckTask,

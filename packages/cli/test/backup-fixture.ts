@@ -19,7 +19,7 @@ import { VolumeTasks } from '../../node-agent/src/backup/volume-tasks.ts';
 import { joinAt } from '../../node-agent/src/identity/join-cluster.ts';
 import type { KnownServer } from '../../node-agent/src/identity/node-identity.ts';
 import { PodDirectories } from '../../node-agent/src/volume/pod-directories.ts';
-import { type TestPod, testCaptures } from '../../node-agent/test/support/capture-fixture.ts';
+import { type TestPod, testCaptures, testSpace } from '../../node-agent/test/support/capture-fixture.ts';
 import type { ApiClient } from '../src/client/api-client.ts';
 import { createToken } from '../src/client/token.ts';
 import type { EmbeddedServers } from './embedded-servers.ts';
@@ -140,6 +140,7 @@ export class BackupNodes implements AsyncDisposable {
     const tasks =
       this.#tasks.get(node) ??
       new VolumeTasks({
+        space: testSpace(dataDir),
         captures: testCaptures(dataDir, (names) =>
           this.running.filter((each) => names?.some((name) => this.#mounts(each, name)) ?? true),
         ),

@@ -13,7 +13,7 @@ import { realWorld, VirtualWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { VolumeTasks } from '../../node-agent/src/backup/volume-tasks.ts';
 import { PodDirectories } from '../../node-agent/src/volume/pod-directories.ts';
-import { type TestPod, testCaptures } from '../../node-agent/test/support/capture-fixture.ts';
+import { type TestPod, testCaptures, testSpace } from '../../node-agent/test/support/capture-fixture.ts';
 import { mountLoopDisk } from '../../node-agent/test/support/loop-disk.ts';
 import { run } from './backup-fixture.ts';
 import { useCheapKeys } from './cheap-restic-keys.ts';
@@ -43,6 +43,7 @@ afterAll(() => stack.disposeAsync());
 function tasksFor(pods: readonly TestPod[]): VolumeTasks {
   const done = async (): Promise<void> => undefined;
   return new VolumeTasks({
+    space: testSpace(dataDir),
     captures: testCaptures(dataDir, () => pods, { world }),
     directories: new PodDirectories({ root: '', dataDir, runtimeDir: dataDir }),
     ...{ disk: { mark: done, require: done }, sync: done, applyQuota: done, runningPods: () => [] },

@@ -9,7 +9,7 @@ import { VolumeWorker } from '../../node-agent/src/volume/files/volume-worker.ts
 import { LocalVolumes } from '../../node-agent/src/volume/local-volumes.ts';
 import { PodDirectories } from '../../node-agent/src/volume/pod-directories.ts';
 import { VolumeDisk } from '../../node-agent/src/volume/volume-disk.ts';
-import { type TestPod, testCaptures } from '../../node-agent/test/support/capture-fixture.ts';
+import { type TestPod, testCaptures, testSpace } from '../../node-agent/test/support/capture-fixture.ts';
 
 export interface VolumeNode extends AsyncDisposable {
   readonly volumes: LocalVolumes;
@@ -45,7 +45,14 @@ export async function openVolumeNode(agent: ScriptedAgent, dataDir: string): Pro
   const pods: TestPod[] = [];
   const captures = stack.use(testCaptures(dataDir, () => pods));
   const engine = { containers: { subscribe: () => undefined }, podManager: { pods: () => [] } };
-  const work = { ...engine, captures, host, runtimeDir: dataDir, sections, storage };
+  const work = {
+    ...engine,
+    captures,
+    host,
+    runtimeDir: dataDir,
+    sections,
+    storage: { ...storage, space: testSpace(dataDir) },
+  };
   stack.use(await openVolumeCopies({ work, session: {}, world, log } as unknown as VolumeCopiesOptions));
   const capacity = { cpu: '4', memory: '8Gi', pods: '110' };
   agent.hello(

@@ -52,6 +52,7 @@ export const usedBy: Readonly<Record<Feature, readonly (StoredUse | ((view: Obje
   captures: [],
   nodeTasks: [],
   itemChanges: [],
+  claimLimits: [],
 };
 
 /** The features in use that a version lacks, each with the names of its objects. */

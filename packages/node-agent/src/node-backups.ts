@@ -19,6 +19,7 @@ export function openVolumeTasks(options: AgentOptions, work: NodeWork, world: Wo
   };
   return new VolumeTasks({
     captures: work.captures,
+    space: work.storage.space,
     directories,
     disk: work.storage.disk,
     runningPods: () => runningPods(work),

@@ -45,6 +45,7 @@ export function createNodeCaptures(
     commands,
     directories,
     suspension,
+    space: storage.space,
     async usersOf(names) {
       const mounting = await Promise.all(names.map((name) => podsMounting(commands, directories, name)));
       const uids = [...new Set(mounting.flat())];

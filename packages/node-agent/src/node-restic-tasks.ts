@@ -2,7 +2,6 @@ import {
   isResticTask,
   type NodeTask,
   nodeTaskPath,
-  type ResticTask,
   resticSupportId,
   type SnapshotTask,
   type VolumeTask,
@@ -36,14 +35,10 @@ export function withResticTasks(
       isResticTask(task)
         ? await options.volumeTasks.run(await fetchTask(options, context, copies.timers), context)
         : await copies.run(task, context),
-    resourceOf: (task) => (isResticTask(task) ? queueOf(task) : copies.resourceOf(task)),
+    // `VolumeTasks` orders its own tasks.
+    resourceOf: (task) => (isResticTask(task) ? JSON.stringify(task) : copies.resourceOf(task)),
     report: (reports) => copies.report({ ...reports, [resticSupportId]: { state: 'done' } }),
   };
-}
-
-/** The claims of a namespace are staged in turn, so that each sees the space that is left. `VolumeTasks` orders the rest. */
-function queueOf(task: ResticTask): string {
-  return task.kind === 'stage' ? `stage ${task.repository.namespace}` : JSON.stringify(task);
 }
 
 /** A server confirms that the task is still assigned, so an outdated checkpoint never changes a volume. */

@@ -11,6 +11,8 @@ import { DirectoryQuota } from './volume/directory-quota.ts';
 import { VolumeWorker } from './volume/files/volume-worker.ts';
 import { ImageVolumes } from './volume/image-volumes.ts';
 import { LocalVolumes } from './volume/local-volumes.ts';
+import { hostSpace } from './volume/space/host-space.ts';
+import type { VolumeSpace } from './volume/space/volume-space.ts';
 import { VolumeDisk } from './volume/volume-disk.ts';
 import { VolumeMounter } from './volume/volume-mounter.ts';
 
@@ -32,6 +34,7 @@ export interface NodeStorageOptions extends Pick<DriverMounterOptions, 'onDue' |
 export interface NodeStorage extends Disposable {
   readonly access: VolumeWorker;
   readonly disk: VolumeDisk;
+  readonly space: VolumeSpace;
   readonly imageVolumes: ImageVolumes;
   readonly localVolumes: LocalVolumes;
   readonly drivers: DriverMounter;
@@ -43,6 +46,7 @@ export interface NodeStorage extends Disposable {
 export function createNodeStorage(options: NodeStorageOptions): NodeStorage {
   const { config, events, kubeletDir, log, host, onDrivers, onDue, reports, tokens, world } = options;
   const { directories, mounts } = host;
+  const space = hostSpace({ ...host, world, log });
   const access = new VolumeWorker({ world });
   const disk = new VolumeDisk(directories, world.timers);
   const localVolumes = new LocalVolumes({
@@ -75,6 +79,7 @@ export function createNodeStorage(options: NodeStorageOptions): NodeStorage {
   return {
     access,
     disk,
+    space,
     imageVolumes: new ImageVolumes({ ...host, labels: options.labels }),
     localVolumes,
     drivers,

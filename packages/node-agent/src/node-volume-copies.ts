@@ -54,6 +54,7 @@ export async function openVolumeCopies(options: VolumeCopiesOptions): Promise<Vo
     disk: storage.disk,
     access: storage.access,
     quota: new DirectoryQuota(host.commands),
+    space: storage.space,
     connect: (request, signal) => connectToSource(options, request, signal),
     timers,
     log,
@@ -109,9 +110,9 @@ export async function openVolumeCopies(options: VolumeCopiesOptions): Promise<Vo
   };
 }
 
-function createClones({ captures, host, storage: { access, disk } }: NodeWork): VolumeClones {
+function createClones({ captures, host, storage: { access, disk, space } }: NodeWork): VolumeClones {
   const quota = new DirectoryQuota(host.commands);
-  return new VolumeClones({ ...host, captures, disk, quota, removeTree: (path) => access.run('remove', path) });
+  return new VolumeClones({ ...host, captures, disk, quota, space, removeTree: (path) => access.run('remove', path) });
 }
 
 function podControl({ containers, podManager }: NodeWork): Pick<VolumeFenceOptions, 'containersOf' | 'evict' | 'pods'> {

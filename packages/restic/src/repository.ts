@@ -138,9 +138,14 @@ export class Repository {
     return copy;
   }
 
+  /** Otherwise a restore writes zeros for the holes of sparse files. */
+  restoresHoles(): Promise<boolean> {
+    return this.#isAtLeast(15);
+  }
+
   /** Restores into `path`, then reads the files again and compares them with the snapshot. */
   async restore(snapshot: string, path: string, onWritten?: (bytes: number) => void): Promise<void> {
-    const sparse = (await this.#isAtLeast(15)) ? ['--sparse'] : [];
+    const sparse = (await this.restoresHoles()) ? ['--sparse'] : [];
     using polling = new DisposableStack();
     // restic 0.14 reports no progress of a restore.
     const poll = async (pid: number): Promise<void> => {

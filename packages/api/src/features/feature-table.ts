@@ -25,6 +25,7 @@ const rows = {
   captures: { title: 'volume captures', since: '0.2.0', needs: 'nodes', earlier: 'harmless' },
   nodeTasks: { title: 'backups as node tasks', since: '0.2.0', needs: 'both', earlier: 'harmless' },
   itemChanges: { title: 'updates of single endpoints', since: '0.2.0', needs: 'nodes', earlier: 'harmless' },
+  claimLimits: { title: 'copies within the size of a claim', since: '0.3.0', needs: 'both', earlier: 'harmless' },
 } as const;
 
 export type Feature = keyof typeof rows;

@@ -1,7 +1,10 @@
 import {
   type ApiObject,
   type AssignedTask,
+  type Backup,
   type ResticTask,
+  type Restore,
+  restoreTaskOf,
   restoreTaskSource,
   type Stored,
   type TaskSource,
@@ -18,9 +21,30 @@ export interface ResticTaskSource<T extends ApiObject = ApiObject> {
    * status, which a role in the namespace may allow users to write.
    */
   check(object: Stored<T>, assigned: AssignedTask<ResticTask>, context: BackupContext): void;
+  /** The claim whose files a task restores. */
+  claimOf(
+    object: T,
+    assigned: AssignedTask<ResticTask>,
+  ): { readonly namespace: string; readonly claim: string } | undefined;
 }
 
-export const resticTaskSources: readonly ResticTaskSource[] = [
-  { source: backupTaskSource, check: checkBackupTask },
-  { source: restoreTaskSource, check: checkRestoreTask },
-];
+const backups: ResticTaskSource<Backup> = {
+  source: backupTaskSource,
+  check: checkBackupTask,
+  claimOf: ({ status }, { task }) =>
+    status?.volumes?.find(
+      ({ namespace, snapshot }) =>
+        task.kind === 'verify' && namespace === task.repository.namespace && snapshot === task.snapshot,
+    ),
+};
+
+const restores: ResticTaskSource<Restore> = {
+  source: restoreTaskSource,
+  check: checkRestoreTask,
+  claimOf(restore, { id }) {
+    const found = restore.status?.claims?.find((each) => restoreTaskOf(restore, each)?.id === id);
+    return found && { namespace: restore.metadata.namespace ?? '', claim: found.name };
+  },
+};
+
+export const resticTaskSources: readonly ResticTaskSource[] = [backups, restores];

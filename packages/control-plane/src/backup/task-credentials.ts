@@ -8,13 +8,14 @@ import { identityOf } from '../pki/identity.ts';
 import type { BackupContext } from './backup-context.ts';
 import { findTarget } from './opened-target.ts';
 import { resticTaskSources } from './restic-task-sources.ts';
+import { taskOwner } from './task-owner.ts';
 
 /** Rejects with `Conflict` unless the task is assigned to the node now, and its source allows it. */
 export async function taskWithCredentials(context: BackupContext, nodeName: string, id: string): Promise<VolumeTask> {
   const { cache, catchUp } = context.dependencies;
   // A restarted agent finds tasks in its checkpoint that may have been withdrawn since.
   await catchUp();
-  for (const { check, source } of resticTaskSources)
+  for (const { check, claimOf, source } of resticTaskSources)
     for (const object of cache.of(source.kind.resource).list()) {
       const assigned = source.tasks(object).find((each) => each.id === id && each.nodeName === nodeName);
       if (assigned === undefined) continue;
@@ -23,7 +24,10 @@ export async function taskWithCredentials(context: BackupContext, nodeName: stri
         const { task } = assigned;
         if (!('repository' in task)) return task;
         const target = context.open(findTarget(cache, task.repository.target), AbortSignal.abort());
-        return { ...task, repository: target.nodeAccess(task.repository.namespace) };
+        const repository = target.nodeAccess(task.repository.namespace);
+        if (task.kind === 'backup') return { ...task, repository };
+        const { claim = '', namespace = '' } = claimOf(object, assigned) ?? {};
+        return { ...task, repository, owner: taskOwner(context, namespace, claim) };
       } catch (error) {
         throw new ApiError('Conflict', messageOf(error));
       }

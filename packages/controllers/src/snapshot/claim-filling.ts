@@ -114,7 +114,8 @@ function volumeCreation(claim: Claim, storageClass: StorageClass, view: View): W
   const name = localVolumeName(claim);
   // With this annotation, no agent creates an empty directory, even if a server of an earlier release binds the volume.
   const annotations = { ...metadata.annotations, [directoryCreatedAnnotation]: claim.metadata.creationTimestamp };
-  const record = { id: `clone-${name}-${claim.metadata.resourceVersion}`, ...cloneOf(source, name) };
+  const owner = { namespace: claim.metadata.namespace ?? '', claimBytes: resourceAmount('storage', requested) };
+  const record = { id: `clone-${name}-${claim.metadata.resourceVersion}`, ...cloneOf(source, name, owner) };
   const { apiVersion, kind, resource } = persistentVolumes;
   const object = withCloneRecord({ ...volume, apiVersion, kind, metadata: { ...metadata, name, annotations } }, record);
   return { kind: 'create', resource, object };

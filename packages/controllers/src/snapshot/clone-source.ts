@@ -8,6 +8,7 @@ import {
   resources,
   restoringAnnotation,
   snapshotResources,
+  type TaskOwner,
   volumeLock,
 } from '@berth/api';
 import type { View } from '../controller.ts';
@@ -63,9 +64,13 @@ export function snapshotSource(namespace: string | undefined, name: string, view
   return { nodeName, directory: task.directory, pauseSeconds: 0, sizeBytes: content.status.restoreSize ?? 0 };
 }
 
-export function cloneOf(from: CloneSource, directory: string): Pick<CloneRecord, 'nodeName' | 'task'> {
+export function cloneOf(
+  from: CloneSource,
+  directory: string,
+  owner: TaskOwner,
+): Pick<CloneRecord, 'nodeName' | 'task'> {
   const source = { directory: from.directory, pauseSeconds: from.pauseSeconds };
-  return { nodeName: from.nodeName, task: { kind: 'clone', directory, source } };
+  return { nodeName: from.nodeName, task: { kind: 'clone', directory, source, owner } };
 }
 
 /** The directory that a running task reads. */

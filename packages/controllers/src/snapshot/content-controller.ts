@@ -88,7 +88,10 @@ function start(content: Content, snapshot: Snapshot | undefined, view: View, now
     undefined,
     now,
   );
-  return writes.length > 0 ? { writes } : assign(content, cloneOf(source, snapshotDirectory(content.metadata.uid)));
+  const owner = { namespace: snapshot?.metadata.namespace ?? '', claimBytes: source.sizeBytes };
+  return writes.length > 0
+    ? { writes }
+    : assign(content, cloneOf(source, snapshotDirectory(content.metadata.uid), owner));
 }
 
 function follow(content: Content, record: CloneRecord, snapshot: Snapshot | undefined, view: View, now: Now): Plan {

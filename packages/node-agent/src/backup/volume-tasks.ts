@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs';
-import { mkdir, rename, statfs, writeFile } from 'node:fs/promises';
+import { mkdir, rename, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { backupPauseSecondsOf, checkDnsSubdomain, formatBytes, type Pod, podClaims, unreachable } from '@berth/api';
 import { type CopiedVolume, Repository, type ResticHost, type VolumeTask } from '@berth/restic';
@@ -7,6 +7,7 @@ import { KeyedMutex } from '@berth/world';
 import { undefinedIfMissing } from '../host/missing-file.ts';
 import { type Capture, capturablePath, type VolumeCaptures } from '../volume/capture/volume-captures.ts';
 import type { PodDirectories } from '../volume/pod-directories.ts';
+import type { VolumeSpace } from '../volume/space/volume-space.ts';
 import type { VolumeDisk } from '../volume/volume-disk.ts';
 
 /** A pod of this node with running containers. */
@@ -16,6 +17,7 @@ export interface RunningPod {
 
 export interface VolumeTasksOptions {
   readonly captures: Pick<VolumeCaptures, 'take'>;
+  readonly space: Pick<VolumeSpace, 'write'>;
   readonly runningPods: () => readonly RunningPod[];
   readonly directories: PodDirectories;
   readonly disk: Pick<VolumeDisk, 'mark' | 'require'>;
@@ -37,8 +39,6 @@ export interface TaskContext {
 
 /** No volume has a name that begins with a dot. */
 const verificationName = '.verify-backup';
-/** A restore that would leave less space on the disk is refused. */
-const spareBytes = 64 * 2 ** 20;
 
 /** Copies the local volumes of this node to and from restic repositories. */
 export class VolumeTasks {
@@ -170,22 +170,28 @@ export class VolumeTasks {
   async #restoreInto(path: string, task: Task<'stage' | 'verify'>, context: TaskContext): Promise<void> {
     const own = this.#options.directories.own(path);
     await this.#remove(path);
-    try {
+    const { claimBytes, namespace } = task.owner ?? {};
+    // `task.bytes` includes the holes of sparse files.
+    const mayBeSmaller =
+      claimBytes !== undefined && task.bytes > claimBytes && (await this.#repository(task, context).restoresHoles());
+    const request = {
+      title: task.kind === 'verify' ? 'the verification' : 'the restore',
+      bytes: mayBeSmaller ? claimBytes : task.bytes,
+      files: { path, claimBytes },
+      // A node runs only one verification at a time.
+      ...(task.kind === 'stage' && { turn: { namespace, kind: 'restore' } as const }),
+      retryKey: task.snapshot,
+      discard: () => this.#remove(path),
+      signal: context.signal,
+    };
+    await this.#options.space.write(request, async ({ signal }) => {
       await mkdir(own, { recursive: true, mode: 0o700 });
-      const { bavail, bsize } = await statfs(own);
-      if (bavail * bsize < task.bytes + spareBytes)
-        throw new Error(
-          `the files need ${formatBytes(task.bytes)}, but the node has only ${formatBytes(bavail * bsize)} free`,
-        );
-      await this.#repository(task, context).restore(task.snapshot, join(path, 'files'), (bytes) =>
+      await this.#repository(task, { ...context, signal }).restore(task.snapshot, join(path, 'files'), (bytes) =>
         context.progress(`${formatBytes(Math.min(bytes, task.bytes))} of ${formatBytes(task.bytes)}`),
       );
       if (!existsSync(join(own, 'files', checked(task.saved))))
         throw new Error(`the snapshot has no directory ${task.saved}`);
-    } catch (error) {
-      await this.#remove(path);
-      throw error;
-    }
+    });
   }
 
   #repository({ repository }: Task<'backup' | 'probe' | 'stage' | 'verify'>, { signal }: TaskContext): Repository {

@@ -7,6 +7,8 @@ import { HostCommands } from '../../src/host/host-commands.ts';
 import { PodSuspension, type PodSuspensionOptions } from '../../src/suspension/pod-suspension.ts';
 import { VolumeCaptures } from '../../src/volume/capture/volume-captures.ts';
 import { PodDirectories } from '../../src/volume/pod-directories.ts';
+import { hostSpace } from '../../src/volume/space/host-space.ts';
+import type { VolumeSpace } from '../../src/volume/space/volume-space.ts';
 
 export interface TestPod {
   readonly pod: Pod;
@@ -53,6 +55,12 @@ export function testSuspension(
   });
 }
 
+/** Measures the real disk of `dataDir/volumes`. */
+export function testSpace(dataDir: string): VolumeSpace {
+  const directories = new PodDirectories({ root: '', dataDir, runtimeDir: dataDir });
+  return hostSpace({ commands: new HostCommands(undefined), directories, world: realWorld, log });
+}
+
 /** Real captures of `dataDir/volumes`. `pods` returns the pods that mount the directories, or without them all pods. */
 export function testCaptures(
   dataDir: string,
@@ -63,6 +71,7 @@ export function testCaptures(
     commands: new HostCommands(undefined),
     directories: new PodDirectories({ root: '', dataDir, runtimeDir: dataDir }),
     suspension: testSuspension(dataDir, pods, options),
+    space: testSpace(dataDir),
     usersOf: async (names) => ({
       uids: pods(names).map(uidOf),
       fingerprint: pods(names)

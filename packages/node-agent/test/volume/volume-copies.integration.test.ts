@@ -20,7 +20,7 @@ import { removeTree } from '../../src/volume/files/remove-tree.ts';
 import type { VolumeAccess } from '../../src/volume/files/volume-operations.ts';
 import { PodDirectories } from '../../src/volume/pod-directories.ts';
 import { VolumeDisk } from '../../src/volume/volume-disk.ts';
-import { localEngine, testCaptures } from '../support/capture-fixture.ts';
+import { localEngine, testCaptures, testSpace } from '../support/capture-fixture.ts';
 
 const { timers } = realWorld;
 const log = { debug() {}, info() {}, warn() {}, error() {} } as unknown as Log;
@@ -77,7 +77,13 @@ class TwoNodes {
   #node(name: string) {
     const directories = new PodDirectories({ root: '', dataDir: join(this.root, name), runtimeDir: '/run/test' });
     mkdirSync(directories.persistent, { recursive: true });
-    return { directories, disk: new VolumeDisk(directories, timers), timers, log };
+    return {
+      directories,
+      disk: new VolumeDisk(directories, timers),
+      space: testSpace(join(this.root, name)),
+      timers,
+      log,
+    };
   }
 
   newSender(): CopySender {

@@ -5,12 +5,19 @@ import { recordedState } from '../../text/recorded-state.ts';
 /** A `CloneRecord` as JSON, on a VolumeSnapshotContent or a PersistentVolume. A team can write neither. */
 const cloneAnnotation = 'folder.berth.dev/clone';
 
+/** The claim that a task writes files for. Servers of 0.2.0 omit it. */
+export interface TaskOwner {
+  readonly namespace: string;
+  readonly claimBytes: number;
+}
+
 /** Creates `directory` from a consistent capture of `source` on the same node, unless it exists. */
 export interface CloneTask {
   readonly kind: 'clone';
   readonly directory: string;
   /** If absent, the task only confirms that `directory` exists. */
   readonly source?: { readonly directory: string; readonly pauseSeconds: number };
+  readonly owner?: TaskOwner;
 }
 
 export interface SnapshotRemovalTask {

@@ -2,7 +2,7 @@ import type { TaskReport } from '../../berth/v1/task-report.ts';
 import type { ApiObject } from '../../kind/api-object.ts';
 import type { Kind } from '../../kind/kind.ts';
 import type { Section } from '../../section/section.ts';
-import type { SnapshotTask } from './clone-record.ts';
+import type { SnapshotTask, TaskOwner } from './clone-record.ts';
 import { type VolumeTask, volumeTasksSection } from './volume-tasks.ts';
 
 /** The repository of a namespace's volumes in a BackupTarget. The agent gets its credentials when it starts the task. */
@@ -17,6 +17,8 @@ interface SavedDirectory<Repository> {
   /** The name of the directory in the snapshot. */
   readonly saved: string;
   readonly bytes: number;
+  /** A server adds it together with the credentials. */
+  readonly owner?: TaskOwner;
 }
 
 export type ResticTask<Repository = RepositoryName> =

@@ -36,3 +36,6 @@ export function volumeFaultOn({ status }: Node, directory: string): Exclude<Volu
 export function volumeFaultOf({ status }: PersistentVolumeClaim): PersistentVolumeClaimCondition | undefined {
   return status?.conditions?.find(({ reason, type }) => type === 'Waiting' && faults.some((each) => each === reason));
 }
+
+/** Part of every message with which a node refuses to write a copy. The health model finds refusals by it. */
+export const spaceRefusalText = 'does not fit:';

@@ -32,6 +32,8 @@ export interface CopyTask {
    */
   readonly mode: 'first' | 'final' | 'standby';
   readonly sizeBytes: number;
+  /** Of the claim. Servers of 0.2.0 omit it. */
+  readonly namespace?: string;
   /** For `standby`: the containers may be paused this long for the capture. */
   readonly pauseSeconds?: number;
   /** For `standby`: the volumes that the capture includes. */
@@ -91,6 +93,7 @@ export function volumeTasks(volume: PersistentVolume): readonly AssignedVolumeTa
       volume: volume.metadata.name ?? '',
       directory: to.directory,
       sizeBytes,
+      namespace: volume.spec?.claimRef?.namespace ?? '',
       ...how,
       ...(attempt.refresh && { refresh: attempt.refresh }),
     } as const;

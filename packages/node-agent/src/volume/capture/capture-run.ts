@@ -1,6 +1,7 @@
 import { addAbortListener } from 'node:events';
 import { messageOf, type World } from '@berth/world';
 import type { PodSuspension, Suspension, SuspensionRequest } from '../../suspension/pod-suspension.ts';
+import { SpaceRefusal, type VolumeSpace } from '../space/volume-space.ts';
 import { timestampMarginMs } from './capture-scripts.ts';
 import type { LocalCopy, Scan, Step } from './local-copy.ts';
 
@@ -48,10 +49,7 @@ export interface CaptureRunOptions {
   readonly copy: LocalCopy;
   readonly suspension: Pick<PodSuspension, 'during' | 'hasHooks' | 'hasPostHooks'>;
   users(): Promise<VolumeUsers>;
-  /** Reserves disk space during a pass, or rejects. */
-  reserve(bytes: number): Promise<Disposable>;
-  /** The free space beyond the share that is left to the pods. It can be negative. */
-  usableBytes(): Promise<number>;
+  readonly space: Pick<VolumeSpace, 'usableBytes' | 'write'>;
   /** Removes the copy, so that the next pass begins a new one. */
   discard(): Promise<void>;
   readonly world: Pick<World, 'clock' | 'timers'>;
@@ -121,14 +119,12 @@ export class CaptureRun {
    * fail before that, so it runs once more without the copy if space was short.
    */
   async #suspend(request: SuspensionRequest, work: (held: Suspension) => Promise<void>): Promise<void> {
-    const { copy, suspension, usableBytes, world } = this.#options;
-    // A copy that has failed is of no use.
-    if (this.#failure !== undefined) await this.#discard();
+    const { copy, space, suspension, world } = this.#options;
     const stagedBytes = this.#stagedBytes;
     if (!request.hooks || copy.method !== 'Staging' || stagedBytes === 0) return await suspension.during(request, work);
     let [hasBegun, isDiscarded] = [false, false];
     const discardUnlessFree = async (bytes: number): Promise<void> => {
-      if (isDiscarded || (await usableBytes()) >= bytes) return;
+      if (isDiscarded || (await space.usableBytes()) >= bytes) return;
       isDiscarded = true;
       await this.#discard();
     };
@@ -180,9 +176,10 @@ export class CaptureRun {
 
   async #attempt(signal: AbortSignal, work: () => Promise<void>): Promise<void> {
     if (this.#failure !== undefined) return;
-    await work().catch((error: unknown) => {
+    await work().catch(async (error: unknown) => {
       signal.throwIfAborted();
       this.#failure = messageOf(error);
+      await this.#discard();
     });
   }
 
@@ -277,28 +274,29 @@ export class CaptureRun {
     else this.#inconsistency ??= 'files changed during the copy';
   }
 
-  async #pass(step: Step): Promise<void> {
-    const { copy, world } = this.#options;
-    const growthBytes = this.#scan.totalBytes - this.#stagedBytes;
-    using _space = copy.method === 'Staging' && growthBytes > 0 ? await this.#reserve(growthBytes, step) : undefined;
-    this.#takenAtMs = world.clock.wallMs();
-    await copy.pass(step);
-    this.#stagedBytes = this.#scan.totalBytes;
-  }
-
-  async #reserve(bytes: number, { mode, signal }: Step): Promise<Disposable> {
-    const { request, reserve } = this.#options;
+  /** A capture takes no turn: the task that it belongs to has one, possibly on another node. */
+  async #pass({ mode, signal }: Step): Promise<void> {
+    const { copy, request, space, world } = this.#options;
+    const bytes = copy.method === 'Staging' ? Math.max(0, this.#scan.totalBytes - this.#stagedBytes) : 0;
+    const isUrgent = mode !== 'background';
+    let hasBegun = false;
+    const pass = (): Promise<void> =>
+      space.write({ title: 'the capture', bytes, isUrgent, signal }, (grant) => {
+        hasBegun = true;
+        this.#takenAtMs = world.clock.wallMs();
+        return copy.pass({ mode, signal: grant.signal });
+      });
     try {
-      return await reserve(bytes);
+      await pass();
     } catch (error) {
-      if (mode !== 'background' || request.otherCaptures === undefined) throw error;
+      if (!(error instanceof SpaceRefusal) || hasBegun || isUrgent || request.otherCaptures === undefined) throw error;
       request.progress?.('waiting for the space that a backup to another target uses');
       const ended = Promise.withResolvers<unknown>();
       using _listener = addAbortListener(signal, ended.resolve);
       await Promise.race([request.otherCaptures, ended.promise]);
-      signal.throwIfAborted();
-      return await reserve(bytes);
+      await pass();
     }
+    this.#stagedBytes = this.#scan.totalBytes;
   }
 }
 

@@ -1,9 +1,8 @@
 import { join } from 'node:path';
-import { formatBytes, isSnapshotDirectory } from '@berth/api';
+import { isSnapshotDirectory } from '@berth/api';
 import { messageOf } from '@berth/world';
 import type { HostCommands } from '../../host/host-commands.ts';
 import type { Log } from '../../logging/log.ts';
-import { diskSpace } from '../../node/host-facts.ts';
 import { checkedPath } from '../copy/copy-records.ts';
 import { listNames } from '../files/agent-files.ts';
 import type { PodDirectories } from '../pod-directories.ts';
@@ -22,7 +21,7 @@ export interface Capture extends CaptureResult, AsyncDisposable {
   pathOf(directory: string): string;
 }
 
-export interface VolumeCapturesOptions extends Pick<CaptureRunOptions, 'suspension' | 'world'> {
+export interface VolumeCapturesOptions extends Pick<CaptureRunOptions, 'space' | 'suspension' | 'world'> {
   readonly commands: Pick<HostCommands, 'startOnHost'>;
   readonly directories: PodDirectories;
   usersOf(directories: readonly string[]): Promise<VolumeUsers>;
@@ -31,8 +30,6 @@ export interface VolumeCapturesOptions extends Pick<CaptureRunOptions, 'suspensi
   readonly log: Pick<Log, 'warn'>;
 }
 
-/** A staging copy is not made if it would leave less of the disk free for the pods. */
-const spareShare = 0.05;
 /** A stopping agent waits this long for hooks, and then leaves them to the watchdog. */
 const closingMs = 5_000;
 /** No volume has a name that begins with a dot. */
@@ -51,7 +48,6 @@ export class VolumeCaptures implements AsyncDisposable {
   readonly #closing = new AbortController();
   readonly #running = new Set<Promise<unknown>>();
   readonly #workDirectories = new Set<string>();
-  #reservedBytes = 0;
 
   /** Removes the captures of an earlier agent. */
   constructor(options: VolumeCapturesOptions) {
@@ -93,8 +89,6 @@ export class VolumeCaptures implements AsyncDisposable {
       request,
       copy: await LocalCopy.open(commands, places, request.signal),
       users: () => usersOf(request.directories),
-      reserve: (bytes) => this.#reserve(bytes),
-      usableBytes: () => this.#usableBytes(),
       discard: async () => {
         for (const { workDirectory } of places) await this.#remove(workDirectory);
       },
@@ -123,27 +117,6 @@ export class VolumeCaptures implements AsyncDisposable {
       });
       return path;
     }
-  }
-
-  async #usableBytes(): Promise<number> {
-    const { directories } = this.#options;
-    const { freeBytes, totalBytes } = await diskSpace(directories.own(directories.persistent));
-    return freeBytes - totalBytes * spareShare;
-  }
-
-  async #reserve(bytes: number): Promise<Disposable> {
-    const { directories } = this.#options;
-    const usableBytes = Math.max(0, (await this.#usableBytes()) - this.#reservedBytes);
-    if (bytes > usableBytes)
-      throw new Error(
-        `it needs ${formatBytes(bytes)}, but only ${formatBytes(Math.floor(usableBytes))} can be used in ${directories.persistent}: free some space, or use XFS for that directory`,
-      );
-    this.#reservedBytes += bytes;
-    return {
-      [Symbol.dispose]: () => {
-        this.#reservedBytes -= bytes;
-      },
-    };
   }
 
   async #remove(path: string): Promise<void> {

@@ -7,7 +7,7 @@ import { ignoring, OpenPath } from '../files/open-path.ts';
 import type { VolumeDisk } from '../volume-disk.ts';
 import { capturablePath, type VolumeCaptures, type VolumeCapturesOptions } from './volume-captures.ts';
 
-export interface VolumeClonesOptions extends Pick<VolumeCapturesOptions, 'directories' | 'removeTree'> {
+export interface VolumeClonesOptions extends Pick<VolumeCapturesOptions, 'directories' | 'removeTree' | 'space'> {
   readonly captures: Pick<VolumeCaptures, 'take'>;
   readonly commands: Pick<HostCommands, 'startOnHost'>;
   readonly disk: Pick<VolumeDisk, 'require'>;
@@ -28,8 +28,8 @@ export class VolumeClones {
     return task.kind === 'clone' ? await this.#clone(task, signal) : await this.#remove(task.directory);
   }
 
-  async #clone({ directory, source }: CloneTask, signal: AbortSignal): Promise<number> {
-    const { commands, directories, quota } = this.#options;
+  async #clone({ directory, owner, source }: CloneTask, signal: AbortSignal): Promise<number> {
+    const { captures, commands, directories, quota, space } = this.#options;
     const path = capturablePath(directories, directory);
     // A repeated task changes nothing, because a pod may be using the directory by now.
     await using existing = await OpenPath.trusted(directories.own(path)).catch(ignoring('ENOENT'));
@@ -38,12 +38,23 @@ export class VolumeClones {
       return (await existing.stat()).ctimeMs;
     }
     if (source === undefined) throw new Error(`the directory ${path} is missing`);
-    await using capture = await this.#options.captures.take({
+    const request = {
+      title: isSnapshotDirectory(directory) ? 'the snapshot' : 'the clone',
+      // The capture asks for the space of its passes.
+      bytes: 0,
+      files: { path: capturablePath(directories, source.directory), claimBytes: owner?.claimBytes },
+      turn: { namespace: owner?.namespace, kind: 'clone' },
+      signal,
+    } as const;
+    const wanted = {
       directories: [source.directory],
       pauseSeconds: source.pauseSeconds,
       pauseSetting: 'berth.dev/backup-pause-seconds on the pod',
-      signal,
-    });
+    };
+    await using stack = new AsyncDisposableStack();
+    const capture = await space.write(request, async (grant) =>
+      stack.use(await captures.take({ ...wanted, signal: grant.signal })),
+    );
     const { consistency } = capture;
     if (!consistency.isConsistent) throw new Error(`there is no consistent copy, because ${consistency.reason}`);
     const copy = capture.pathOf(source.directory);

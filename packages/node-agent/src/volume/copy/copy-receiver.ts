@@ -9,6 +9,7 @@ import { listNames, makeDirectory } from '../files/agent-files.ts';
 import { ignoring, OpenPath } from '../files/open-path.ts';
 import type { VolumeAccess } from '../files/volume-operations.ts';
 import type { PodDirectories } from '../pod-directories.ts';
+import type { SpaceGrant, SpaceRequest, VolumeSpace } from '../space/volume-space.ts';
 import type { VolumeDisk } from '../volume-disk.ts';
 import {
   type CopyResult,
@@ -52,10 +53,24 @@ export interface CopyReceiverOptions {
   readonly disk: Pick<VolumeDisk, 'forgetClaim' | 'mark' | 'require'>;
   readonly access: VolumeAccess;
   readonly quota: Pick<DirectoryQuota, 'limit'>;
+  readonly space: Pick<VolumeSpace, 'write'>;
   /** Connects to the volume's node. Rejects unless the task is the volume's current one. */
   connect(request: SourceRequest, signal: AbortSignal): Promise<ChannelEnd>;
   readonly timers: Timers;
   readonly log: Log;
+}
+
+/** The size of a volume is known only on its own node, so a copy has no estimate. */
+export function copySpaceRequest(task: CopyTask, path: string): Omit<SpaceRequest, 'discard' | 'signal'> {
+  const { mode, namespace, refresh, sizeBytes } = task;
+  return {
+    title: mode === 'standby' ? 'the standby copy' : 'the moved volume',
+    files: { path, claimBytes: sizeBytes },
+    turn: { namespace, kind: mode === 'standby' ? 'standby' : 'move', group: refresh?.id },
+    isUrgent: mode === 'final',
+    isResumable: true,
+    retryKey: path,
+  };
 }
 
 /** Writes and removes this node's copies of volumes. */
@@ -78,15 +93,24 @@ export class CopyReceiver {
       previous?.isTrusted === true && (previous.result.isConsistent || task.pauseSeconds === undefined);
     const isNew = (await listNames(directories.own(path))).length === 0;
     const comparison = task.mode !== 'standby' || isReliable || isNew ? 'update' : 'verify';
-    const result = await this.#passes(task, context, comparison, previous?.result.capturedMs);
+    const request = { ...copySpaceRequest(task, path), discard: () => this.#discard(task), signal: context.signal };
+    const result = await this.#options.space.write(request, (grant) =>
+      this.#passes(task, { ...context, ...grant }, comparison, previous?.result.capturedMs),
+    );
     await flush(commands, path, context.signal);
     await recordFinished(directories, task.directory, context.id, result);
     return result;
   }
 
+  /** A copy that was refused before its first pass can still be complete. */
+  async #discard({ directory }: CopyTask): Promise<void> {
+    if ((await copyStateOf(this.#options.directories, directory)) === 'incomplete')
+      await this.#remove({ kind: 'remove', directory, wasValid: false });
+  }
+
   async #passes(
     task: CopyTask,
-    context: TaskContext,
+    context: TaskContext & SpaceGrant,
     comparison: 'update' | 'verify',
     capturedMs: number | undefined,
   ): Promise<CopyResult> {
@@ -107,6 +131,7 @@ export class CopyReceiver {
         isFirst,
         isSparse: isSparse || kind === 'create',
         recheckSince,
+        checkSpace: context.check,
       });
     };
     const isCaptured = task.pauseSeconds !== undefined && task.refresh !== undefined;

@@ -63,6 +63,7 @@ const passArguments: Readonly<Record<PassOptions['kind'], readonly string[]>> = 
 /** The exit codes for files that could not be read, and that disappeared, during the transfer. */
 const partialTransfer = 23;
 const vanishedFiles = 24;
+const spaceCheckBytes = 2 ** 20;
 const errorLengthMax = 2_000;
 
 export interface RsyncPlace {
@@ -84,6 +85,8 @@ export interface PassOptions {
   readonly isSparse: boolean;
   readonly signal: AbortSignal;
   progress(progress: TaskProgress): void;
+  /** The transfer waits for it after each `spaceCheckBytes`. */
+  checkSpace(): Promise<void>;
 }
 
 export interface PassResult {
@@ -140,7 +143,7 @@ export async function receiveVolume(place: RsyncPlace, peer: ChannelEnd, options
     description = text;
   };
   void forward(connection, peer, channel.input).catch(() => undefined);
-  void deliver(peer, connection, describe).catch((error: unknown) => {
+  void deliver(peer, connection, { describe, checkSpace: options.checkSpace }).catch((error: unknown) => {
     peerError = error;
     connection.end();
   });
@@ -200,7 +203,12 @@ async function forward(from: Readable, peer: ChannelEnd, number: number): Promis
 }
 
 /** Rejects when the peer reports an error or disconnects without a status. */
-async function deliver(peer: ChannelEnd, to: Writable, describe?: (text: string) => void): Promise<void> {
+async function deliver(
+  peer: ChannelEnd,
+  to: Writable,
+  receiver?: Pick<PassOptions, 'checkSpace'> & { describe(text: string): void },
+): Promise<void> {
+  let uncheckedBytes = 0;
   for await (const { bytes, channel: number } of peer.messages) {
     if (number === channel.status) {
       const { message, status } = JSON.parse(bytes.toString()) as {
@@ -211,8 +219,12 @@ async function deliver(peer: ChannelEnd, to: Writable, describe?: (text: string)
       to.end();
       return;
     }
-    if (number === channel.errorOutput) describe?.(bytes.toString());
+    if (number === channel.errorOutput) receiver?.describe(bytes.toString());
     else if (bytes.length > 0 && to.writable && !to.write(bytes)) await drained(to as Duplex);
+    uncheckedBytes += bytes.length;
+    if (uncheckedBytes < spaceCheckBytes) continue;
+    uncheckedBytes = 0;
+    await receiver?.checkSpace();
   }
   throw new Error('the connection to the other node was interrupted');
 }

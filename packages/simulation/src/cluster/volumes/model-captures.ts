@@ -1,6 +1,6 @@
 import { agentParts } from '@berth/node-agent';
 import { recordDirectories } from './node-disk.ts';
-import type { VolumeAgentPorts } from './volume-agent.ts';
+import type { VolumeAgent, VolumeAgentPorts } from './volume-agent.ts';
 import { type Content, copyDelay } from './volume-world.ts';
 
 export interface ModelCapture extends agentParts.Capture {
@@ -12,8 +12,7 @@ const watchdogAttemptsMax = 60;
 
 /** Runs the product's passes. Each pass copies one directory after the other, so only a pause makes them match. */
 export async function takeCapture(
-  { containers, disk, process }: VolumeAgentPorts,
-  suspension: agentParts.PodSuspension,
+  { ports: { containers, disk, process }, space, suspension }: VolumeAgent,
   request: agentParts.CaptureRequest,
 ): Promise<ModelCapture> {
   const { directories } = request;
@@ -36,7 +35,7 @@ export async function takeCapture(
     },
   };
   const result = await new agentParts.CaptureRun({
-    ...{ request, suspension, world },
+    ...{ request, space, suspension, world },
     copy: copy as agentParts.LocalCopy,
     async users() {
       const uids = disk.podsMounting(...directories);
@@ -45,8 +44,6 @@ export async function takeCapture(
       const states = members.map(({ id, state }) => id + JSON.stringify(state));
       return { uids, fingerprint: isStarting ? undefined : states.toSorted().join() };
     },
-    reserve: async () => new DisposableStack(),
-    usableBytes: async () => Number.POSITIVE_INFINITY,
     discard: async () => contents.clear(),
   }).run();
   if (result.method === 'Live') for (const name of directories) contents.set(name, disk.read(name));

@@ -4,6 +4,7 @@ import type { SimProcess } from '../machine/host.ts';
 import { type ModelCapture, modelWatchdog, takeCapture } from './model-captures.ts';
 import { confirmTask, ModelRestic } from './model-restic.ts';
 import { receiveCopy, removeCopy } from './model-rsync.ts';
+import { modelSpace } from './model-space.ts';
 import { type NodeDisk, recordDirectories } from './node-disk.ts';
 
 export interface VolumeAgentPorts {
@@ -25,6 +26,7 @@ type SourceOptions = agentParts.FailoverSourceOptions;
 export class VolumeAgent {
   readonly ports: VolumeAgentPorts;
   readonly suspension: agentParts.PodSuspension;
+  readonly space: agentParts.VolumeSpace;
   readonly refreshes: agentParts.RefreshCaptures;
   readonly restic: ModelRestic = new ModelRestic(this);
   readonly #fence: agentParts.VolumeFence;
@@ -36,6 +38,7 @@ export class VolumeAgent {
     const files = disk.recordsOf(process);
     const membersOf = (uid: string) => containers.ofPod(uid).filter(agentParts.isMember);
     this.ports = ports;
+    this.space = modelSpace(ports);
     this.suspension = new agentParts.PodSuspension({
       ...{ engine, files, world, log },
       podOf: (uid) => pods().find(uid)?.pod,
@@ -72,7 +75,7 @@ export class VolumeAgent {
   }
 
   take(request: agentParts.CaptureRequest): Promise<ModelCapture> {
-    return takeCapture(this.ports, this.suspension, request);
+    return takeCapture(this, request);
   }
 
   /** Call before the first session opens. */
