@@ -47,6 +47,14 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
   ],
   'change a writer': [
     {
+      name: 'epochs',
+      code: {
+        'wire/src/epoch.ts': { except: ['parseEpoch'] },
+        'node-agent/src/earlier-releases/unstated-epoch.ts': {},
+      },
+      tests: ['node-agent/test/session/node-epoch.test.ts'],
+    },
+    {
       name: 'failover',
       code: { 'controllers/src/volume-copy/failover.ts': { except: ['seconds'] } },
       tests: [

@@ -50,6 +50,11 @@ export class EmbeddedServers implements AsyncDisposable {
     return server;
   }
 
+  /** The next start uses other ports. */
+  async move(name: string): Promise<void> {
+    this.#ports.set(name, await freePorts(3));
+  }
+
   async stop(name: string): Promise<void> {
     const server = this.#running.get(name);
     this.#running.delete(name);

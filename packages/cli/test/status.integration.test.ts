@@ -610,7 +610,13 @@ test('berth status reports a route whose ready pods fail requests, until those p
 });
 
 test('every problem of the health model is provoked by a test', () => {
-  const provoked = [...Object.keys(provocations), ...Object.keys(onSeveralServers), 'RequestsFailing'];
+  // recovery.integration.test.ts provokes the first.
+  const provoked = [
+    'AbandonedServer',
+    ...Object.keys(provocations),
+    ...Object.keys(onSeveralServers),
+    'RequestsFailing',
+  ];
   expect(provoked.toSorted()).toEqual(Object.keys(problemCodes).toSorted());
 });
 

@@ -51,6 +51,7 @@ export const usedBy: Readonly<Record<Feature, readonly (StoredUse | ((view: Obje
   ],
   captures: [],
   nodeTasks: [],
+  epochs: [],
   itemChanges: [],
   claimLimits: [],
 };

@@ -36,6 +36,7 @@ import { ensureSandboxImage } from './sandbox/sandbox-image.ts';
 import { openServerLink } from './server-link.ts';
 import { Checkpoint } from './session/checkpoint.ts';
 import { KnownServers } from './session/known-servers.ts';
+import { NodeEpoch } from './session/node-epoch.ts';
 import { ReportQueue } from './session/report-queue.ts';
 import { ServerDiscovery } from './session/server-discovery.ts';
 import { tlsHandshake } from './session/server-handshake.ts';
@@ -81,6 +82,12 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const plainHost = await openHost(options, world, log, stop.signal);
   const { nodeName, clusterId } = identityRef.current;
   const scope = { clusterId, nodeName };
+  const epoch = new NodeEpoch({
+    saved: await files.loadEpoch(clusterId),
+    save: (later) => files.saveEpoch(clusterId, later),
+    members: () => servers.list.current,
+    clock: world.clock,
+  });
   const facts = await prepareNode(options, plainHost, scope, identityRef.current);
   const sandboxImage = await ensureSandboxImage(plainHost.engine, plainHost.engineFacts.fixed.architecture);
   const instruments = agentInstruments();
@@ -106,6 +113,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   const reports = new ReportQueue(flush, offline?.saved);
   const session: SessionClient = new SessionClient({
     identity: () => identityRef.current,
+    epoch,
     servers,
     onFailure: (address) => servers.failed(address),
     reports,
@@ -139,7 +147,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     { ...work.gauges, connected: () => session.connected, reportsWaiting: () => reports.depth },
     instruments,
   );
-  const identityManager = stack.use(startIdentityManager(options, { identityRef, files, servers, world, log }));
+  const identityManager = stack.use(startIdentityManager(options, { epoch, identityRef, files, servers, world, log }));
   const onUnreachable = () => identityManager.discovery.begin();
   const onRemoved = () => {
     void pool[Symbol.asyncDispose]();
@@ -178,7 +186,13 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   });
   const linked = { identity: () => identityRef.current, work, world, log };
   const { sender } = stack.use(
-    await openVolumeCopies({ ...linked, session, volumeTasks, servers: () => servers.list.current }),
+    await openVolumeCopies({
+      ...linked,
+      session,
+      volumeTasks,
+      admit: epoch.admit,
+      servers: () => servers.list.current,
+    }),
   );
   const identity = () => identityRef.current;
   const prepareRestart = () => work.network.prepareRestart();
@@ -286,6 +300,7 @@ async function ownAddress({ dataDir, servers: urls }: AgentOptions, identity: No
 
 interface IdentityDependencies {
   readonly identityRef: IdentityRef;
+  readonly epoch: NodeEpoch;
   readonly files: IdentityFiles;
   readonly servers: ServerLocator;
   readonly world: World;
@@ -304,7 +319,7 @@ interface IdentityManager extends AsyncDisposable {
  */
 function startIdentityManager(
   options: AgentOptions,
-  { identityRef, files, servers, world, log }: IdentityDependencies,
+  { epoch, identityRef, files, servers, world, log }: IdentityDependencies,
 ): IdentityManager {
   const stop = new AbortController();
   let caBundleChange = Promise.withResolvers<void>();
@@ -314,6 +329,7 @@ function startIdentityManager(
       identityRef.current = renewed;
     },
     onServers: (known: readonly KnownServer[]) => servers.learn(known),
+    admit: epoch.admit,
     caBundleChanged: () => caBundleChange.promise,
     files,
     world,

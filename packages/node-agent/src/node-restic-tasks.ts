@@ -10,7 +10,7 @@ import type { VolumeTask as TaskWithCredentials } from '@berth/restic';
 import { messageOf, type Timers } from '@berth/world';
 import type { VolumeTasks } from './backup/volume-tasks.ts';
 import type { TaskContext, TaskRunnerOptions } from './concurrency/task-runner.ts';
-import { clusterRequest, JoinError } from './identity/cluster-request.ts';
+import { type AdmitServer, clusterRequest, JoinError } from './identity/cluster-request.ts';
 import type { KnownServer, NodeIdentity } from './identity/node-identity.ts';
 import { checkServerCertificate } from './identity/server-certificate.ts';
 
@@ -20,6 +20,7 @@ const fetchAttemptsMax = 30;
 
 export interface ResticTaskOptions {
   readonly volumeTasks: Pick<VolumeTasks, 'run'>;
+  readonly admit?: AdmitServer;
   readonly identity: () => NodeIdentity;
   readonly servers: () => readonly KnownServer[];
 }
@@ -43,7 +44,7 @@ export function withResticTasks(
 
 /** A server confirms that the task is still assigned, so an outdated checkpoint never changes a volume. */
 async function fetchTask(
-  { identity, servers }: ResticTaskOptions,
+  { admit, identity, servers }: ResticTaskOptions,
   { id, signal }: TaskContext,
   timers: Timers,
 ): Promise<TaskWithCredentials> {
@@ -56,6 +57,7 @@ async function fetchTask(
           server: `https://${apiAddress}`,
           path: nodeTaskPath + encodeURIComponent(id),
           method: 'GET',
+          admit,
           trust: { ca, cert, key, checkServerIdentity: (_host, peer) => checkServerCertificate(peer) },
           signal,
         });

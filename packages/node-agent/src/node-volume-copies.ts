@@ -6,6 +6,7 @@ import type { ChannelEnd } from '@berth/wire';
 import { onSharedTick, type World } from '@berth/world';
 import { TaskRunner, type TaskRunnerOptions } from './concurrency/task-runner.ts';
 import { containerProcesses, killProcess } from './host/container-processes.ts';
+import type { AdmitServer } from './identity/cluster-request.ts';
 import type { KnownServer, NodeIdentity } from './identity/node-identity.ts';
 import type { Log } from './logging/log.ts';
 import { type ResticTaskOptions, withResticTasks } from './node-restic-tasks.ts';
@@ -27,6 +28,7 @@ export interface VolumeCopiesOptions extends ResticTaskOptions {
   readonly work: NodeWork;
   readonly identity: () => NodeIdentity;
   readonly servers: () => readonly KnownServer[];
+  readonly admit: AdmitServer;
   readonly session: Pick<SessionClient, 'healthyAddress' | 'needsShortTimeout'>;
   readonly world: World;
   readonly log: Log;

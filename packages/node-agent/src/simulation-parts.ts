@@ -35,6 +35,7 @@ export { type LinkedMachine, openServerLink } from './server-link.ts';
 export type { CheckpointStore } from './session/checkpoint.ts';
 export { EndpointDrain } from './session/endpoint-drain.ts';
 export { KnownServers } from './session/known-servers.ts';
+export { NodeEpoch } from './session/node-epoch.ts';
 export { NodeSections } from './session/node-sections.ts';
 export { ReportQueue } from './session/report-queue.ts';
 export { SessionClient } from './session/session-client.ts';

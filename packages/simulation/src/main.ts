@@ -20,6 +20,7 @@ usage: npm run sim -- --cluster [OPTION]
   --keep-going      continue the search after a failure
   --short           draw short scenarios, as the tests do
   --operations      add a database and overlapping operations to each scenario
+  --recoveries      like --operations, and end with recoveries and restores of the cluster
   --canaries        add a Deployment with canary and zone steps, and a release that fails
   --wakes           add a workload that scales to zero, and requests for it
   --hashes FILE     write the hash of every seed to this file
@@ -75,7 +76,8 @@ async function runCluster(values: ReturnType<typeof parse>['values'], from: numb
   const options = {
     traces: values.trace === true,
     isShort: values.short === true,
-    hasOperations: values.operations === true,
+    hasOperations: values.operations === true || values.recoveries === true,
+    hasRecoveries: values.recoveries === true,
     hasCanaries: values.canaries === true,
     hasWakes: values.wakes === true,
   };
@@ -116,6 +118,7 @@ function parse() {
         verify: { type: 'string' },
         replay: { type: 'string', multiple: true },
         operations: { type: 'boolean' },
+        recoveries: { type: 'boolean' },
         canaries: { type: 'boolean' },
         wakes: { type: 'boolean' },
         short: { type: 'boolean' },

@@ -1,6 +1,7 @@
 export { channelOptions } from './channel-options.ts';
 export { aeadCipherSuites, withAeadCipherSuites } from './cipher-suites.ts';
 export { ConnectionAttempts } from './connection-attempts.ts';
+export { abandonmentMessage, epochHeader, isAbandoned, parseEpoch } from './epoch.ts';
 export * as agentV1 from './generated/berth/agent/v1/agent.ts';
 export * as sectionV1 from './generated/berth/agent/v1/section.ts';
 export * as consensusV1 from './generated/berth/consensus/v1/consensus.ts';

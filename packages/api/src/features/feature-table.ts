@@ -24,6 +24,7 @@ const rows = {
   snapshots: { title: 'volume snapshots and clones', since: '0.2.0', needs: 'both', earlier: 'stops serving' },
   captures: { title: 'volume captures', since: '0.2.0', needs: 'nodes', earlier: 'harmless' },
   nodeTasks: { title: 'backups as node tasks', since: '0.2.0', needs: 'both', earlier: 'harmless' },
+  epochs: { title: 'the refusal of abandoned servers', since: '0.3.0', needs: 'both', earlier: 'harmless' },
   itemChanges: { title: 'updates of single endpoints', since: '0.2.0', needs: 'nodes', earlier: 'harmless' },
   claimLimits: { title: 'copies within the size of a claim', since: '0.3.0', needs: 'both', earlier: 'harmless' },
 } as const;

@@ -49,6 +49,7 @@ export type ProblemCode =
   | 'SnapshotOverdue'
   | 'CertificateExpiring'
   | 'ClockSkew'
+  | 'AbandonedServer'
   | 'ServerFlagsDiffer'
   | 'ServerMemoryHigh'
   | 'ServerDegraded'
@@ -135,6 +136,10 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   ClockSkew: warning(
     "A server's clock differs from those of most other servers by 5 seconds or more.",
     'Run a time synchronization service, such as chrony, on every machine.',
+  ),
+  AbandonedServer: critical(
+    'A server has the state from before a recovery or restore. Nodes refuse it, but it may accept writes.',
+    'Stop that server, move its data directory aside, and add it again with `berth member add`.',
   ),
   ServerFlagsDiffer: warning(
     'Servers have different values for a flag that must be equal.',

@@ -1,10 +1,11 @@
-import type { Command } from 'commander';
+import { type Command, InvalidArgumentError } from 'commander';
 import type { ObjectCommands } from './object-commands.ts';
 
 interface Flags {
   readonly dataDir?: readonly string[];
   readonly yes?: boolean;
   readonly acceptLoss?: boolean;
+  readonly afterRevision?: number;
 }
 
 /** `berth recover`. */
@@ -17,9 +18,19 @@ export function recoverCommand(recover: Command, { terminal, withClient, world }
     )
     .option('--yes', 'do not ask for confirmation')
     .option('--accept-loss', 'recover even if the server has lost entries that it had acknowledged')
+    .option(
+      '--after-revision <revision>',
+      'with --data-dir: start the new epoch above this revision, which a refusing node names',
+      parseRevision,
+    )
     .action(async ({ dataDir, ...flags }: Flags) => {
       const { lookForSurvivors, recover: recoverStopped } = await import('./recover.ts');
       if (dataDir === undefined) await withClient((client) => lookForSurvivors(client, terminal));
       else process.exitCode = await recoverStopped(terminal, world, { ...flags, dataDir });
     });
+}
+
+function parseRevision(text: string): number {
+  if (!/^\d{1,15}$/.test(text)) throw new InvalidArgumentError('It must be a whole number of at most 15 digits.');
+  return Number(text);
 }

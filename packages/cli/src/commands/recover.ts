@@ -15,8 +15,11 @@ const answerTimeoutMs = 3_000;
  * Changes nothing. Exit code 0 if a server can be recommended.
  */
 export async function lookForSurvivors(client: ApiClient, terminal: Terminal): Promise<number> {
-  const { items } = await readMembers(client);
-  const answers = await Promise.all(items.map((member) => askSurvivor(client, member)));
+  const own = await readMembers(client);
+  const { items } = own;
+  // A stored address may be outdated, or belong to another server by now.
+  const responses = [own, ...(await Promise.all(items.map((member) => askSurvivor(client, member))))];
+  const answers = items.map(({ name }) => responses.find((each) => each?.servedBy === name && each.log !== undefined));
   const rows = items.map((member, at) => {
     const log = answers[at]?.log;
     return log === undefined
@@ -36,6 +39,10 @@ export async function lookForSurvivors(client: ApiClient, terminal: Terminal): P
   terminal.line(
     `${alive} of ${items.length} servers respond; ${Math.floor(voters / 2) + 1} voters are needed for a quorum.`,
   );
+  if (alive < items.length)
+    terminal.line(
+      'If the servers have new addresses, run this command on each, and use the one with the latest entry (highest term, then index).',
+    );
   terminal.line(
     `If possible, restart the other servers with their disks, so that no data is lost. If they are permanently lost:`,
   );
@@ -50,6 +57,7 @@ export async function lookForSurvivors(client: ApiClient, terminal: Terminal): P
   terminal.line(
     `  Start ${recommended}. Then empty the data directories of the other servers and join them again ("berth member add").`,
   );
+  terminal.line(`  If ${recommended} has a new address, set it as --server of each agent, and restart the agents.`);
   return 0;
 }
 
@@ -75,6 +83,7 @@ export interface RecoverFlags {
   readonly dataDir: readonly string[];
   readonly yes?: boolean;
   readonly acceptLoss?: boolean;
+  readonly afterRevision?: number;
 }
 
 /**
@@ -110,6 +119,7 @@ export async function recover(terminal: Terminal, world: World, flags: RecoverFl
     world,
     dataDirectory: storeFolder(chosen),
     acceptLoss: flags.acceptLoss === true,
+    afterRevision: flags.afterRevision,
   });
   terminal.line(
     `recovered at revision ${revision}; the recovery is recorded in the cluster state. Start the server now.`,

@@ -7,6 +7,7 @@ import type { AgentGateway } from '../gateway/agent-gateway.ts';
 import { callerOf } from '../gateway/rpc-caller.ts';
 import { OpenConnections } from '../http/open-connections.ts';
 import type { RpcAuthenticator } from './rpc-authenticator.ts';
+import type { ServerEpoch } from './server-epoch.ts';
 import type { ServerService } from './server-service.ts';
 
 export interface RpcListenerOptions {
@@ -17,6 +18,7 @@ export interface RpcListenerOptions {
   readonly credentials: ServerCredentials;
   /** Authenticates every call. */
   readonly authenticator: Pick<RpcAuthenticator, 'stream' | 'unary'>;
+  readonly epoch?: Pick<ServerEpoch, 'stating'>;
   readonly gateway: Pick<AgentGateway, 'session' | 'tunnel'>;
   readonly issuePodToken: handleUnaryCall<agentV1.PodTokenRequest, agentV1.PodToken>;
   readonly requestPodCertificate: handleUnaryCall<agentV1.PodKeyProof, agentV1.RequestedPodCertificate>;
@@ -50,8 +52,9 @@ export async function openRpcListener(options: RpcListenerOptions): Promise<RpcL
   const { address, credentials, authenticator, gateway, issuePodToken, requestPodCertificate, servers, world } =
     options;
   const server = (options.rpc ?? grpcNetwork).createServer(serverOptions);
+  const stating = options.epoch?.stating(authenticator) ?? authenticator;
   server.addService(sharedAgentGateway(), {
-    session: authenticator.stream(gateway.session),
+    session: stating.stream(gateway.session),
     tunnel: authenticator.stream(gateway.tunnel),
     issuePodToken: authenticator.unary(issuePodToken),
     requestPodCertificate: authenticator.unary(requestPodCertificate),
@@ -61,7 +64,7 @@ export async function openRpcListener(options: RpcListenerOptions): Promise<RpcL
   server.addService(serverV1.ServerServiceService, {
     reportSessions: authenticator.stream(servers.reportSessions),
     findRivals: authenticator.unary(servers.findRivals),
-    readClock: authenticator.unary(servers.readClock),
+    readClock: stating.unary(servers.readClock),
     locateNode: authenticator.unary(servers.locateNode),
     askNode: authenticator.unary(servers.askNode),
     shareUsage: authenticator.unary(servers.shareUsage),

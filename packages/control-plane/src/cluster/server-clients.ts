@@ -32,10 +32,15 @@ export class ServerClients implements Disposable {
     let client = this.#clients.get(gatewayAddress);
     if (client === undefined || this.#attempts.hasStalled(client)) {
       client?.close();
-      client = this.#rpc.connect(serverV1.ServerServiceClient, gatewayAddress, () => this.#credentials, serverChannel);
+      client = this.connect(gatewayAddress);
       this.#clients.set(gatewayAddress, client);
     }
     return client;
+  }
+
+  /** A separate connection, which the caller closes. */
+  connect(gatewayAddress: string): serverV1.ServerServiceClient {
+    return this.#rpc.connect(serverV1.ServerServiceClient, gatewayAddress, () => this.#credentials, serverChannel);
   }
 
   /**

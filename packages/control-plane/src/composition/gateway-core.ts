@@ -11,6 +11,7 @@ import { peerQueries } from '../cluster/peer-queries.ts';
 import { openRpcListener, type RpcListenerOptions } from '../cluster/rpc-listener.ts';
 import type { ServerClients } from '../cluster/server-clients.ts';
 import { ServerClocks } from '../cluster/server-clocks.ts';
+import { ServerEpoch } from '../cluster/server-epoch.ts';
 import { serverList, successorsAmong } from '../cluster/server-list.ts';
 import { ServerService } from '../cluster/server-service.ts';
 import { SessionDirectory } from '../cluster/session-directory.ts';
@@ -53,6 +54,7 @@ export interface GatewayCore {
   /** Resource usage of all nodes and pods, regardless of which server their agents are connected to. */
   readonly usage: UsageDirectory;
   readonly clocks: ServerClocks;
+  readonly epoch: ServerEpoch;
   /** `host:port` of the other servers' gateways. */
   otherGateways(): readonly string[];
 }
@@ -95,6 +97,7 @@ export async function openGatewayCore(
   const sharing = starting.use(new UsageSharing({ clients, world, otherGateways }));
   const scale = { heartbeatFactor: () => heartbeatFactor(cache.of(resources.nodes).list().length) };
   const contact = starting.use(new LeaderContact({ store, cache, world, ...scale }));
+  const epoch = new ServerEpoch({ store, clients, serverName: self.name, clock: world.clock });
   const gateway = new AgentGateway({
     registry,
     cache,
@@ -108,6 +111,7 @@ export async function openGatewayCore(
     servers: () => serverList(store, self),
     authorities: options.authorities,
     removal: options.removal,
+    checkEpoch: (hello) => epoch.takeHello(hello),
     otherServers: () => peers().map(({ findRivals }) => findRivals),
     impairment: () => contact.impairment,
     sections: [...sectionProviders, upgradeProvider(store)],
@@ -121,7 +125,7 @@ export async function openGatewayCore(
   starting.use(startProxyStatusWriter({ cache, registry, reports: gateway.feeds.reports, hasSession, world, log }));
   const directory = new SessionDirectory(world.clock, () => transferLeadership(options));
   const servers = starting.use(new ServerService({ store, gateway, directory, usage, world, ...scale }));
-  starting.use(await openRpcListener({ ...options.listener, gateway, servers, world }));
+  starting.use(await openRpcListener({ ...options.listener, epoch, gateway, servers, world }));
   starting.use(
     startSessionReporter({
       store,
@@ -140,5 +144,5 @@ export async function openGatewayCore(
   );
   // Closed before the listener, so that agents can still be asked to reconnect elsewhere.
   starting.use(gateway);
-  return { gateway, directory, usage, clocks, otherGateways };
+  return { gateway, directory, usage, clocks, epoch, otherGateways };
 }

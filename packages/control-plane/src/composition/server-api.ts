@@ -1,4 +1,5 @@
 import { resources } from '@berth/api';
+import { epochHeader } from '@berth/wire';
 import { AuditFile } from '../audit/audit-file.ts';
 import { AuditTrail } from '../audit/audit-trail.ts';
 import { createApiAuthenticator } from '../authn/authentication.ts';
@@ -87,7 +88,7 @@ function openAudit(
 function serverOnlyRoutes(
   { dataDirectory, trust, world }: ServerContext,
   state: ServerState,
-  { exchange, openStream }: ServerNodes,
+  { epoch, exchange, openStream }: ServerNodes,
   {
     authenticate,
     backups,
@@ -111,10 +112,18 @@ function serverOnlyRoutes(
   });
   return {
     open(app) {
-      joinRoutes(app, { self, service, servingCa: () => trust.servingCa });
+      // Agents act on the responses of these routes, so they need to know which history they come from.
+      void app.register(async (stating) => {
+        stating.addHook('onSend', async (_request, reply, payload) => {
+          const own = await epoch.read();
+          if (own !== undefined) void reply.header(epochHeader, JSON.stringify(own));
+          return payload;
+        });
+        joinRoutes(stating, { self, service, servingCa: () => trust.servingCa });
+        nodeTaskRoute(stating, backups, authenticate);
+      });
       streamRoute(app, { authenticate, exchange });
       packageRoute(app, upgrades, authenticate);
-      nodeTaskRoute(app, backups, authenticate);
       volumeCopyRoute(app, { authenticate, openStream, store });
     },
     guarded(app, server) {

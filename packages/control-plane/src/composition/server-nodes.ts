@@ -5,6 +5,7 @@ import { logRouter } from '../cluster/log-router.ts';
 import { RpcAuthenticator } from '../cluster/rpc-authenticator.ts';
 import type { RpcListenerOptions } from '../cluster/rpc-listener.ts';
 import { ServerClients } from '../cluster/server-clients.ts';
+import type { ServerEpoch } from '../cluster/server-epoch.ts';
 import { hostAndPort, serverList } from '../cluster/server-list.ts';
 import type { SessionDirectory } from '../cluster/session-directory.ts';
 import { streamRouter } from '../cluster/stream-router.ts';
@@ -46,6 +47,7 @@ export interface ServerNodes {
   /** Pairs the streams that agents open with the clients of this server. */
   readonly exchange: StreamExchange;
   readonly monitor: ControlPlaneMonitor;
+  readonly epoch: ServerEpoch;
 }
 
 /** Starts the gRPC services for agents and other servers. */
@@ -63,7 +65,7 @@ export async function openNodes(
   const monitor = openHealth(context, state, clients, () => traffic?.rows() ?? [], starting);
   // The listener accepts calls before the history exists.
   let recovery: HistoryRecovery | undefined;
-  const { gateway, directory, usage, clocks, otherGateways } = await openGatewayCore(
+  const { gateway, directory, usage, clocks, epoch, otherGateways } = await openGatewayCore(
     {
       store,
       members: state.group?.members,
@@ -96,6 +98,7 @@ export async function openNodes(
   ({ recovery } = recording);
   ({ traffic } = usage);
   monitor.add(clockCheck(clocks));
+  monitor.addObserver(() => epoch.problems());
   monitor.addForCluster(() => publicDnsProblems({ cache, reports: gateway.feeds.reports }));
   const isConnected = (nodeName: string) => gateway.hasSession(nodeName);
   starting.use(writeNetworkFacts({ cache, registry, reports: gateway.feeds.reports, isConnected, world, log }));
@@ -113,6 +116,7 @@ export async function openNodes(
     feeds: gateway.feeds,
     exchange,
     monitor,
+    epoch,
     openTunnel: logRouter(openStream, tunnelRouter({ gateway, clients, world, otherGateways })),
     openStream,
   };

@@ -38,6 +38,8 @@ export interface AgentGatewayOptions extends NodeFeedsOptions {
   removal?(): string | undefined;
   /** Why agents should prefer another server for now; undefined while this one is healthy. */
   impairment?(): string | undefined;
+  /** Gets the hello of each authenticated agent. Returns the reason if its node has left this server's epoch. */
+  checkEpoch?(hello: agentV1.Hello): string | undefined;
   /** One function for each other server that queries its sessions. */
   otherServers?(): readonly RivalSource[];
   /** Called with a node's resource usage every few seconds. */
@@ -202,6 +204,8 @@ export class AgentGateway implements AsyncDisposable {
     const { cache, clusterDomain, log, serverName, store, world } = this.#options;
     const admission = await admitAgent(call, { cache, world, helloMs: this.#limits.helloMs });
     if (admission.kind === 'rejected') return this.#reject(call, admission);
+    const abandonment = this.#options.checkEpoch?.(admission.hello);
+    if (abandonment !== undefined) return endWithStatus(call, status.FAILED_PRECONDITION, abandonment);
     const duplicate = await this.duplicates.rejectionOf(admission.process, admission.hello);
     if (duplicate !== undefined) return this.#reject(call, duplicate);
     if (call.cancelled || call.destroyed) return;

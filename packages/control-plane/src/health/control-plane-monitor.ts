@@ -32,6 +32,7 @@ export class ControlPlaneMonitor {
   readonly #options: ControlPlaneMonitorOptions;
   readonly #checks: ServerCheck[] = [];
   readonly #clusterChecks: (() => readonly HealthProblem[])[] = [];
+  readonly #observers: (() => Promise<readonly HealthProblem[]>)[] = [];
   readonly #ownSince = new FirstSeen();
   readonly #clusterSince = new FirstSeen();
   #running: Promise<ControlPlaneHealth> | undefined;
@@ -50,14 +51,24 @@ export class ControlPlaneMonitor {
     this.#clusterChecks.push(check);
   }
 
+  /** Adds a check of other components, whose result only this server knows. */
+  addObserver(check: () => Promise<readonly HealthProblem[]>): void {
+    this.#observers.push(check);
+  }
+
   /** The problems of this server, for itself and for the others. */
   async ownProblems(): Promise<readonly HealthProblem[]> {
     const { observedProblems, self, world } = this.#options;
     const subject = { kind: 'Server', name: self.name };
-    const results = await Promise.allSettled(this.#checks.map(async (check) => await check()));
+    const results = await Promise.allSettled([
+      ...this.#checks.map(async (check) =>
+        (await check()).map(({ code, message }) => healthProblem(code, subject, message)),
+      ),
+      ...this.#observers.map((check) => check()),
+    ]);
     const problems = results.flatMap((result) =>
       result.status === 'fulfilled'
-        ? result.value.map(({ code, message }) => healthProblem(code, subject, message))
+        ? result.value
         : [healthProblem('ServerNotReady', subject, `a health check failed: ${messageOf(result.reason)}`)],
     );
     return this.#ownSince.dated([...problems, ...observedProblems()], world.clock.wallMs());

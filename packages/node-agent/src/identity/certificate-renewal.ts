@@ -3,7 +3,7 @@ import { nextBackoffDelay, serverEntries } from '@berth/api';
 import { WorkStatus, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
 import { certificateRequest, newPrivateKey } from './certificate-request.ts';
-import { clusterRequest, JoinError } from './cluster-request.ts';
+import { type AdmitServer, clusterRequest, JoinError } from './cluster-request.ts';
 import { joinAt } from './join-cluster.ts';
 import type { IdentityFiles, KnownServer, NodeIdentity } from './node-identity.ts';
 import { checkServerCertificate } from './server-certificate.ts';
@@ -27,6 +27,7 @@ export interface RenewalOptions {
   readonly caBundleChanged: () => Promise<void>;
   /** The join token that the agent was started with. */
   readonly token?: string | undefined;
+  readonly admit?: AdmitServer;
   readonly files: IdentityFiles;
   readonly world: World;
   readonly log: Log;
@@ -77,7 +78,7 @@ async function renewOrRejoin(options: RenewalOptions): Promise<void> {
       });
     const { clusterId, nodeName, privateKey } = identity();
     const joined = await atFirstServer(options.servers(), options.signal, (server) =>
-      joinAt(server, { nodeName, privateKey, token }),
+      joinAt(server, { nodeName, privateKey, token }, options.admit),
     );
     if (joined.clusterId !== clusterId)
       throw new Error(`the token is for cluster ${joined.clusterId}, but this node belongs to cluster ${clusterId}`);
@@ -109,7 +110,7 @@ export function renewalTimeMs(
   return validFromDate.getTime() + lifeMs * (2 / 3 + spread);
 }
 
-type RenewalDependencies = Pick<RenewalOptions, 'identity' | 'files' | 'onRenewed' | 'onServers' | 'signal'>;
+type RenewalDependencies = Pick<RenewalOptions, 'admit' | 'identity' | 'files' | 'onRenewed' | 'onServers' | 'signal'>;
 
 /** Renews with a new key, at the first of `servers` that responds. */
 export async function renew(dependencies: RenewalDependencies, servers: readonly string[]): Promise<void> {
@@ -121,6 +122,7 @@ export async function renew(dependencies: RenewalDependencies, servers: readonly
       server,
       path: '/berth/v1/certificates/renew',
       method: 'POST',
+      admit: dependencies.admit,
       signal,
       body: { certificateRequest: certificateRequest(privateKey, current.nodeName) },
       trust: {

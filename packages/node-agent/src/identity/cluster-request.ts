@@ -1,5 +1,7 @@
 import { request } from 'node:https';
 import type { PeerCertificate } from 'node:tls';
+import { addressOfUrl } from '@berth/api';
+import { epochHeader } from '@berth/wire';
 
 /** Joining or renewing failed. The message is meant for the user. */
 export class JoinError extends Error {
@@ -19,6 +21,15 @@ export class JoinError extends Error {
   }
 }
 
+/** Rejects unless the node may act on a response from this `host:port` with this epoch header. */
+export type AdmitServer = (address: string, header: string | undefined) => Promise<void>;
+
+interface RawResponse {
+  readonly status: number;
+  readonly text: string;
+  readonly epoch: string | undefined;
+}
+
 export interface ClusterRequest {
   /** `https://host:port`. */
   readonly server: string;
@@ -26,6 +37,8 @@ export interface ClusterRequest {
   readonly method: 'GET' | 'POST';
   readonly body?: object;
   readonly trust: ClusterTrust;
+  /** Absent before the node has joined. */
+  readonly admit?: AdmitServer | undefined;
   /** Cancels the request. */
   readonly signal?: AbortSignal;
 }
@@ -45,12 +58,17 @@ const responseBytesMax = 2 ** 20;
 /** Sends one request on a new connection, so that its trust settings always apply. Rejects with a `JoinError`. */
 export async function clusterRequest(asked: ClusterRequest): Promise<Readonly<Record<string, unknown>>> {
   const url = serverUrl(asked.server);
-  const { status, text } = await exchange(new URL(asked.path, url), asked);
+  const { epoch, status, text } = await exchange(new URL(asked.path, url), asked);
+  const retry = status === 429 || status >= 500;
+  if (!retry)
+    await asked.admit?.(addressOfUrl(url), epoch).catch((cause: Error) => {
+      throw new JoinError(cause.message, { retry: true, cause });
+    });
   const body = parseObject(text);
   if (status === 200 && body !== undefined) return body;
   const message =
     typeof body?.['message'] === 'string' ? body['message'] : `${url.host} responded with status ${status}`;
-  throw new JoinError(message, { retry: status === 429 || status >= 500, status });
+  throw new JoinError(message, { retry, status });
 }
 
 function serverUrl(text: string): URL {
@@ -60,11 +78,8 @@ function serverUrl(text: string): URL {
   throw new JoinError(message, { retry: false });
 }
 
-function exchange(
-  url: URL,
-  { method, body, trust, signal }: ClusterRequest,
-): Promise<{ status: number; text: string }> {
-  const { promise, resolve, reject } = Promise.withResolvers<{ status: number; text: string }>();
+function exchange(url: URL, { method, body, trust, signal }: ClusterRequest): Promise<RawResponse> {
+  const { promise, resolve, reject } = Promise.withResolvers<RawResponse>();
   const fail = (error: Error) => {
     reject(new JoinError(`cannot reach ${url.host}: ${error.message}`, { retry: true, cause: error }));
   };
@@ -82,7 +97,11 @@ function exchange(
     });
     response.on('error', fail);
     response.on('end', () =>
-      resolve({ status: response.statusCode ?? 0, text: Buffer.concat(chunks).toString('utf8') }),
+      resolve({
+        status: response.statusCode ?? 0,
+        text: Buffer.concat(chunks).toString('utf8'),
+        epoch: response.headers[epochHeader]?.toString(),
+      }),
     );
   });
   call.on('error', fail);

@@ -3,7 +3,7 @@ import { nextBackoffDelay, serverEntries } from '@berth/api';
 import { jitteredDelayMs, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
 import { certificateRequest, newPrivateKey } from './certificate-request.ts';
-import { clusterRequest, JoinError } from './cluster-request.ts';
+import { type AdmitServer, clusterRequest, JoinError } from './cluster-request.ts';
 import { parseJoinToken } from './join-token.ts';
 import type { ClusterSettings, IdentityFiles, NodeIdentity } from './node-identity.ts';
 import { checkServerCertificate } from './server-certificate.ts';
@@ -62,6 +62,7 @@ function caHashOf(text: string): string {
 export async function joinAt(
   server: string,
   { nodeName, token, privateKey }: { nodeName: string; token: string; privateKey: string },
+  admit?: AdmitServer,
 ): Promise<NodeIdentity> {
   // This request is unauthenticated and carries no secret. The CA is trusted only if it matches the token's hash.
   const first = await clusterRequest({
@@ -74,6 +75,7 @@ export async function joinAt(
   const response = await clusterRequest({
     server,
     path: '/berth/v1/join',
+    admit,
     method: 'POST',
     body: { token: token.trim(), name: nodeName, certificateRequest: certificateRequest(privateKey, nodeName) },
     trust: { ca, checkServerIdentity: (_host, certificate) => checkServerCertificate(certificate) },

@@ -3,6 +3,7 @@ import { existsSync } from 'node:fs';
 import { chmod, mkdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { type ServerEntry, serverEntries } from '@berth/api';
+import { type agentV1, parseEpoch } from '@berth/wire';
 import { writeFileAtomically } from '@berth/world';
 
 export type KnownServer = ServerEntry;
@@ -50,6 +51,7 @@ export interface Removal {
 
 const identityDirectory = 'identity';
 const identityFile = 'identity.json';
+const epochFile = 'epoch.json';
 const removalFile = 'removed.json';
 
 /** Whether the node with this data directory has joined and was not removed since: then it needs no token. */
@@ -132,6 +134,22 @@ export class IdentityFiles {
 
   async saveServers(list: ServerList): Promise<void> {
     await this.#write('servers.json', `${JSON.stringify(list, undefined, 2)}\n`);
+  }
+
+  /** Undefined unless the node has seen a recovery or restore of this cluster. Throws when the file is damaged. */
+  async loadEpoch(clusterId: string): Promise<agentV1.Epoch | undefined> {
+    const text = await this.#read(epochFile);
+    if (text === undefined) return undefined;
+    const epoch = parseEpoch(text);
+    if (epoch === undefined)
+      throw new Error(
+        `${join(this.#directory, epochFile)} is damaged: copy it from another node. Or delete it, if no server from before a recovery or restore is running`,
+      );
+    return (JSON.parse(text) as Partial<NodeIdentity>).clusterId === clusterId ? epoch : undefined;
+  }
+
+  async saveEpoch(clusterId: string, epoch: agentV1.Epoch): Promise<void> {
+    await this.#write(epochFile, `${JSON.stringify({ clusterId, ...epoch })}\n`);
   }
 
   /** Saved before joining, so that the request can be repeated with the same key if the response is lost. */

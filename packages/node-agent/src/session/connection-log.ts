@@ -17,7 +17,8 @@ export class ConnectionLog {
   failed(server: string, reason: string): void {
     // With a large clock skew no session can be established, so the server cannot measure and report the skew.
     const isOutOfDate = /certificate (has expired|is not yet valid)/.test(reason);
-    const key = `${server} ${isOutOfDate}`;
+    // A refusal has a remedy, which an earlier connection error must not hide.
+    const key = `${server} ${isOutOfDate} ${reason.includes('epoch')}`;
     const nowMs = this.#clock.monotonicMs();
     if (nowMs - (this.#loggedMs.get(key) ?? Number.NEGATIVE_INFINITY) < repeatMs) return;
     this.#loggedMs.set(key, nowMs);

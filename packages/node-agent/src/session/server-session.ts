@@ -1,20 +1,31 @@
-import { agentV1, channelOptions, grpcNetwork, type RpcNetwork } from '@berth/wire';
+import { agentV1, channelOptions, epochHeader, grpcNetwork, type RpcNetwork } from '@berth/wire';
 import { responseTimeout, type World } from '@berth/world';
-import { type ClientDuplexStream, connectivityState, credentials, type ServiceError, status } from '@grpc/grpc-js';
+import {
+  type ClientDuplexStream,
+  connectivityState,
+  credentials,
+  type Metadata,
+  type ServiceError,
+  status,
+} from '@grpc/grpc-js';
 import type { NodeIdentity } from '../identity/node-identity.ts';
 import { checkServerCertificate } from '../identity/server-certificate.ts';
+import type { NodeEpoch } from './node-epoch.ts';
 
 /** The size limit for messages in either direction. A network table of 10,000 services is well below it. */
 const messageBytesMax = 64 * 2 ** 20;
 /** The timeout from the connection to `welcome`. */
 const welcomeMs = 3000;
+/** The timeout from `welcome` to `synced`, if the messages are held until then. */
+const heldMs = 30_000;
 /** The session is closed after this long without a message. The server acknowledges every heartbeat. */
 const heartbeatTimeoutMs = 1200;
 
 export type ServerPayload = NonNullable<agentV1.ServerMessage['message']>;
 export type AgentPayload = NonNullable<agentV1.AgentMessage['message']>;
 export type SessionEnd =
-  | { readonly kind: 'lost'; readonly reason: string }
+  /** With `laterEpoch`, the node may connect again once it has entered that epoch. */
+  | { readonly kind: 'lost'; readonly reason: string; readonly laterEpoch?: agentV1.Epoch }
   | { readonly kind: 'rejected'; readonly reason: string }
   /** An older agent has the identity of this node. */
   | { readonly kind: 'duplicate'; readonly reason: string }
@@ -26,6 +37,7 @@ export interface ServerSessionOptions {
   readonly address: string;
   readonly identity: NodeIdentity;
   readonly hello: agentV1.Hello;
+  readonly epoch: NodeEpoch;
   /** The connection timeout. */
   readonly connectMs: number;
   /** Multiplies the timeouts until the welcome. Default: 1. */
@@ -53,6 +65,11 @@ export class ServerSession {
   readonly #ended = Promise.withResolvers<SessionEnd>();
   #welcomed = false;
   #over = false;
+  #epochHeader: string | undefined;
+  /** The node's epoch when the server was accepted. */
+  #acceptedIn: agentV1.Epoch | undefined;
+  /** What a server that states no epoch has sent before `synced`, whose revision shows its history. */
+  #held: { readonly welcome: agentV1.Welcome; readonly messages: ServerPayload[] } | undefined;
   #full = false;
   #lastMessageMs: number;
   #sequence = 0;
@@ -71,12 +88,15 @@ export class ServerSession {
       sessionChannel,
     );
     this.#call = this.client.session();
+    this.#call.on('metadata', (headers: Metadata) => {
+      this.#epochHeader = headers.get(epochHeader)[0]?.toString();
+    });
     this.#call.on('data', (message: agentV1.ServerMessage) => this.#receive(message));
     this.#call.on('drain', () => {
       this.#full = false;
       options.onDrain();
     });
-    this.#call.on('error', (error: ServiceError) => this.#end(endOf(error)));
+    this.#call.on('error', (error: ServiceError) => this.#failed(endOf(error)));
     this.#call.on('end', () => this.#end({ kind: 'lost', reason: 'the server has closed the session' }));
     const connectMs = options.connectMs * (options.timeoutFactor ?? 1);
     this.#timers.push(
@@ -84,7 +104,7 @@ export class ServerSession {
     );
     this.#watchConnection();
     this.#welcome.promise.catch(() => undefined);
-    this.send({ $case: 'hello', value: options.hello });
+    this.send({ $case: 'hello', value: { ...options.hello, ...options.epoch.report() } });
   }
 
   /** Rejects if the session closes first. */
@@ -135,11 +155,20 @@ export class ServerSession {
   #receive({ message }: agentV1.ServerMessage): void {
     this.#lastMessageMs = this.#options.world.clock.monotonicMs();
     if (message === undefined) return;
-    if (this.#welcomed) {
-      if (message.$case === 'heartbeatAck') this.#intervalFactor = message.value.intervalFactor || 1;
-      else this.#options.onMessage(message, this);
-      return;
+    if (this.#acceptedIn === undefined && this.#over) return;
+    if (this.#acceptedIn !== undefined && this.#acceptedIn !== this.#options.epoch.current)
+      this.#giveUp('the node has entered a later epoch');
+    else if (!this.#welcomed) this.#takeFirst(message);
+    else if (message.$case === 'heartbeatAck') this.#intervalFactor = message.value.intervalFactor || 1;
+    else if (this.#held === undefined) this.#options.onMessage(message, this);
+    else if (message.$case === 'impairment') this.#giveUp(`the server is impaired: ${message.value.reason}`);
+    else {
+      this.#held.messages.push(message);
+      if (message.$case === 'synced') this.#accept(this.#held.welcome, this.#held.messages, message.value.revision);
     }
+  }
+
+  #takeFirst(message: ServerPayload): void {
     if (message.$case !== 'welcome') {
       this.#giveUp(`the server's first message was ${message.$case}, not welcome`);
       return;
@@ -147,8 +176,41 @@ export class ServerSession {
     this.#welcomed = true;
     this.#stopTimers();
     this.#beat(message.value.heartbeatIntervalMs || 300);
-    this.#options.onWelcome(message.value, this);
-    this.#welcome.resolve(message.value);
+    const { epoch, world } = this.#options;
+    if (this.#epochHeader !== undefined || epoch.isFirst) this.#accept(message.value, []);
+    else {
+      this.#held = { welcome: message.value, messages: [] };
+      this.#timers.push(
+        world.timers.after(heldMs, () => this.#held && this.#giveUp('the server has not confirmed its state')),
+      );
+    }
+  }
+
+  #accept(welcome: agentV1.Welcome, held: readonly ServerPayload[], syncedRevision?: number): void {
+    const refusal = this.#refusal(syncedRevision);
+    if (refusal !== undefined) {
+      this.#end(refusal);
+      return;
+    }
+    this.#held = undefined;
+    this.#acceptedIn = this.#options.epoch.current;
+    this.#options.onWelcome(welcome, this);
+    this.#welcome.resolve(welcome);
+    for (const message of held) this.#options.onMessage(message, this);
+  }
+
+  /** A rejection can stop the node's pods, so it counts only if it comes from the node's epoch. */
+  #failed(end: SessionEnd): void {
+    const hasResponded = end.kind !== 'lost' || this.#epochHeader !== undefined;
+    const needsCheck = hasResponded && !this.#over && this.#acceptedIn !== this.#options.epoch.current;
+    this.#end((needsCheck ? this.#refusal() : undefined) ?? end);
+  }
+
+  #refusal(syncedRevision?: number): SessionEnd | undefined {
+    const verdict = this.#options.epoch.check({ address: this.address, header: this.#epochHeader, syncedRevision });
+    if (verdict.kind === 'later')
+      return { kind: 'lost', reason: 'the server has a later epoch', laterEpoch: verdict.epoch };
+    return verdict.kind === 'refused' ? { kind: 'lost', reason: verdict.reason } : undefined;
   }
 
   #beat(intervalMs: number): void {

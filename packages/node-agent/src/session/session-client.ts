@@ -1,15 +1,12 @@
 import { once } from 'node:events';
 import { backoffDelay, nextBackoffDelay } from '@berth/api';
-import type { agentV1, RpcNetwork } from '@berth/wire';
-import { jitteredDelayMs, type World } from '@berth/world';
+import type { agentV1 } from '@berth/wire';
+import { jitteredDelayMs, messageOf } from '@berth/world';
 import { type CallOptions, Metadata, type ServiceError, status } from '@grpc/grpc-js';
-import type { NodeIdentity } from '../identity/node-identity.ts';
-import type { Log } from '../logging/log.ts';
 import { ConnectionLog } from './connection-log.ts';
-import type { KnownServers } from './known-servers.ts';
-import type { ReportQueue } from './report-queue.ts';
 import { ServerRotation } from './server-rotation.ts';
 import { type AgentPayload, type ServerPayload, ServerSession, type SessionEnd } from './server-session.ts';
+import type { SessionClientOptions, SessionHandlers } from './session-ports.ts';
 
 /** The backoff after every known server has failed once. */
 const pauseMsMin = 50;
@@ -47,38 +44,6 @@ interface CurrentSession {
 }
 
 const noServer: SessionEnd = { kind: 'lost', reason: 'no other server is known' };
-
-export interface SessionClientOptions {
-  readonly identity: () => NodeIdentity;
-  readonly servers: Pick<KnownServers, 'list' | 'learn'>;
-  /** Called with the address of each attempt that has failed. */
-  readonly onFailure?: (address: string) => void;
-  /** Default: gRPC over TCP. */
-  readonly rpc?: RpcNetwork;
-  readonly world: World;
-  readonly log: Log;
-  readonly reports: ReportQueue;
-}
-
-export interface SessionHandlers {
-  readonly hello: () => agentV1.Hello;
-  /** Called when a session begins. The messages from here to `synced` are the full state. */
-  readonly onWelcome: (welcome: agentV1.Welcome) => void;
-  readonly onMessage: (payload: ServerPayload, session: ServerSession) => void;
-  /** Called when the session's server becomes impaired, and when it recovers. */
-  readonly onImpairment?: () => void;
-  /** Called when every known server has failed. */
-  readonly onUnreachable: () => void;
-  /** Called with the new CA bundle in PEM. Its first CA signs node certificates. */
-  readonly onCaBundle: (authorities: string) => void;
-  /**
-   * Called when this node was removed from the cluster and must stop its pods. Called once until a server accepts it
-   * again.
-   */
-  readonly onRemoved: (reason: string) => void;
-  /** An older agent has the identity of this node. Called once: this process never gets a session again. */
-  readonly onDuplicate?: () => void;
-}
 
 /**
  * Maintains a session with one of the servers. If it breaks, the next server is tried at once. Exponential backoff with
@@ -272,10 +237,11 @@ export class SessionClient implements AsyncDisposable {
 
   /** Resolves to undefined once the server has sent `welcome`, or to the reason for the failure. */
   async #open(address: string, hasSession: boolean, handlers: SessionHandlers): Promise<SessionEnd | undefined> {
-    const { identity, rpc, world } = this.#options;
+    const { epoch, identity, rpc, world } = this.#options;
     const session = new ServerSession({
       address,
       identity: identity(),
+      epoch,
       hello: {
         ...handlers.hello(),
         hasSession,
@@ -297,10 +263,18 @@ export class SessionClient implements AsyncDisposable {
       needsShortTimeout: () => this.needsShortTimeout,
     });
     this.#opening = session;
-    return await session.welcome.then(
+    const end = await session.welcome.then(
       () => undefined,
       () => session.ended,
     );
+    if (end?.kind !== 'lost' || end.laterEpoch === undefined) return end;
+    try {
+      await epoch.enter(end.laterEpoch);
+    } catch (error) {
+      return { kind: 'lost', reason: messageOf(error) };
+    }
+    this.#options.log.info({ address, revision: epoch.current.revision }, 'the cluster was recovered or restored');
+    return this.#stop.signal.aborted ? end : await this.#open(address, false, handlers);
   }
 
   #rejected(reason: string, handlers: SessionHandlers): void {

@@ -9,6 +9,7 @@ import { ReportQueue } from '../../src/session/report-queue.ts';
 import { tlsHandshake } from '../../src/session/server-handshake.ts';
 import type { ServerPayload } from '../../src/session/server-session.ts';
 import { SessionClient } from '../../src/session/session-client.ts';
+import { memoryEpoch } from '../support/memory-epoch.ts';
 import { identityFor, json, podReport, ScriptedServer } from '../support/scripted-server.ts';
 import { TestCa } from '../support/test-authority.ts';
 
@@ -28,6 +29,7 @@ async function clientFor(ca: TestCa, joinedAt: readonly ScriptedServer[], world 
   const client: SessionClient = new SessionClient({
     identity: () => identity,
     servers,
+    epoch: memoryEpoch(),
     world,
     log: silentLog,
     reports,

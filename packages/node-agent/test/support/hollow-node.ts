@@ -4,9 +4,11 @@ import { realWorld } from '@berth/world';
 import type { NodeIdentity } from '../../src/identity/node-identity.ts';
 import { type Log, silentLog } from '../../src/logging/log.ts';
 import { KnownServers } from '../../src/session/known-servers.ts';
+import type { NodeEpoch } from '../../src/session/node-epoch.ts';
 import { ReportQueue } from '../../src/session/report-queue.ts';
 import type { ServerPayload } from '../../src/session/server-session.ts';
 import { SessionClient } from '../../src/session/session-client.ts';
+import { memoryEpoch } from './memory-epoch.ts';
 
 export interface HollowNodeOptions {
   readonly identity: NodeIdentity;
@@ -16,6 +18,7 @@ export interface HollowNodeOptions {
   readonly onRemoved: (reason: string) => void;
   /** Lets the node take part in the cluster's network: it confirms tables and sections, and waits for barriers. */
   readonly network?: HollowNetwork;
+  readonly epoch?: NodeEpoch;
   readonly rpc?: RpcNetwork;
   readonly onSession?: () => void;
   /** Of the session client. Default: none. */
@@ -54,6 +57,7 @@ export async function openHollowNode(options: HollowNodeOptions): Promise<Hollow
   const client: SessionClient = new SessionClient({
     identity: () => identity,
     servers,
+    epoch: options.epoch ?? memoryEpoch(),
     world: realWorld,
     log: options.log ?? silentLog,
     reports,

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import type { ApiObject, ConfigKind, ConfigMap, Node, Pod, PodStatus, Secret } from '@berth/api';
-import { agentV1 } from '@berth/wire';
-import { Server, ServerCredentials, type ServerDuplexStream, type StatusObject, status } from '@grpc/grpc-js';
+import { agentV1, epochHeader } from '@berth/wire';
+import { Metadata, Server, ServerCredentials, type ServerDuplexStream, type StatusObject, status } from '@grpc/grpc-js';
 import type { ClusterSettings, KnownServer, NodeIdentity } from '../../src/identity/node-identity.ts';
 import type { Issued, TestCa } from './test-authority.ts';
 
@@ -25,6 +25,8 @@ export class ScriptedServer implements AsyncDisposable {
   readonly history: { readonly name: string; readonly status: PodStatus }[] = [];
   readonly events: agentV1.AgentEvent[] = [];
   readonly nodeStatuses: unknown[] = [];
+  /** Without one, it is a server of 0.2.0. */
+  epoch: agentV1.Epoch | undefined;
   heartbeats = 0;
   heartbeatIntervalMs = 100;
   /** Added to each acknowledgement of a heartbeat. */
@@ -183,6 +185,7 @@ export class ScriptedServer implements AsyncDisposable {
   }
 
   #serve(call: Session): void {
+    if (this.epoch) call.sendMetadata(Metadata.fromHttp2Headers({ [epochHeader]: JSON.stringify(this.epoch) }));
     call.on('error', () => undefined);
     call.on('data', ({ message }: agentV1.AgentMessage) => {
       if (this.#rejection !== undefined) {

@@ -9,6 +9,7 @@ import type { ObservedMember } from '../../src/pod-model/observed-container.ts';
 import { ServerSession } from '../../src/session/server-session.ts';
 import { TunnelHandler, tunnelsMax } from '../../src/tunnel/tunnel-handler.ts';
 import { aPod } from '../support/fake-node.ts';
+import { memoryEpoch } from '../support/memory-epoch.ts';
 import { identityFor, json, ScriptedServer } from '../support/scripted-server.ts';
 import { TestCa } from '../support/test-authority.ts';
 
@@ -46,6 +47,7 @@ async function openHandler() {
     address: server.address,
     identity: identityFor(ca, 'n1', 'c1', [server]),
     hello: { nodeName: 'n1', processId: 'p', protocolVersion: 1, agentVersion: 'v', node: json({}) },
+    epoch: memoryEpoch(),
     connectMs: 10_000,
     world: realWorld,
     onWelcome: () => undefined,

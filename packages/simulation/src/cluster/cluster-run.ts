@@ -18,6 +18,7 @@ import type { Problem, Violation } from './invariants/violation.ts';
 import { VolumeChecks } from './invariants/volume-checks.ts';
 import { startWakeChecks } from './invariants/wake-checks.ts';
 import { Network } from './machine/network.ts';
+import { Recoveries } from './recoveries.ts';
 import { type Fault, hasDatabase, namespaces, plainSettings, type Scenario } from './scenario/scenario.ts';
 import { User } from './user.ts';
 import { isRefresh } from './volumes/database.ts';
@@ -59,6 +60,7 @@ export async function runScenario(
   if (scenario.settings.isCompared && observer.violation === undefined && run.outcome !== undefined) {
     const reference = new ClusterRun(withoutFaults(scenario), false);
     await reference.execute();
+    observer.recoveries = 0;
     const { violation } = reference.observer;
     if (violation !== undefined) observer.fail(violation.invariant, `without faults, ${violation.message}`);
     else if (reference.outcome !== undefined && reference.outcome !== run.outcome)
@@ -91,6 +93,7 @@ class ClusterRun {
   readonly #cluster: Cluster;
   readonly #user: User;
   readonly #faults: FaultInjector;
+  readonly #recoveries: Recoveries;
   #lastWriteMs = 0;
   /** The state at rest, apart from names, placement and history. Undefined if it depends on the placement. */
   outcome: string | undefined;
@@ -107,6 +110,10 @@ class ClusterRun {
     this.#cluster = new Cluster({ virtual, network, scenario, observer, volumes });
     this.#user = new User(this.#cluster, observer);
     this.#faults = new FaultInjector(this.#cluster, observer);
+    this.#recoveries = new Recoveries(this.#cluster, observer, {
+      runFor: (durationMs) => this.#runFor(durationMs),
+      until: (when, problems) => this.#until(when, problems),
+    });
     observer.watch(this.#cluster);
     observer.onCommit((changes) => {
       if (!changes.every(isRefresh)) this.#lastWriteMs = virtual.nowMs;
@@ -138,6 +145,14 @@ class ClusterRun {
     ]);
     await this.#rest();
     this.outcome = this.#describeOutcome();
+    await (this.#recoveries.arePlanned ? this.#recoveries.run() : this.#tearDown(keys));
+    // Node.js keeps every signal from `AbortSignal.any` that has a listener, and with it the whole run.
+    for (const node of this.#cluster.nodes) node.kill();
+    await this.#runFor(0);
+  }
+
+  async #tearDown(keys: ReadonlySet<string>): Promise<void> {
+    const { observer } = this;
     observer.objects.isTearingDown = true;
     this.#user.deleteNamespaces();
     createConcurrently(this.#cluster, observer, 'open');
@@ -145,9 +160,6 @@ class ClusterRun {
     const offlineTimers = this.#scenario.settings.startsOffline ? 1 : 0;
     const before = { namespaces, keys, agentTimers: idleAgentTimers + fenceTimers + offlineTimers };
     await this.#until('after the deletion of the namespaces', () => leftovers(this.#expectation, before));
-    // Node.js keeps every signal from `AbortSignal.any` that has a listener, and with it the whole run.
-    for (const node of this.#cluster.nodes) node.kill();
-    await this.#runFor(0);
   }
 
   get #expectation(): Expectation {
@@ -187,6 +199,7 @@ class ClusterRun {
       await this.#runFor(Math.max(0, observer.startMs + step.atMs - virtual.nowMs));
       if (observer.violation !== undefined) return;
       if ('change' in step) this.#user.make(step.change);
+      else if ('recovery' in step) this.#recoveries.plan(step.recovery);
       else await this.#injectDuringWrites(step.fault, step.forMs);
     }
     while (this.#faults.temporary > 0 && observer.violation === undefined) await this.#runFor(pollMs);

@@ -16,6 +16,7 @@ export interface ClusterOptions {
   readonly hasOperations: boolean;
   readonly hasCanaries: boolean;
   readonly hasWakes: boolean;
+  readonly hasRecoveries: boolean;
 }
 
 export interface ClusterSearch extends ClusterOptions {
@@ -43,6 +44,7 @@ export async function searchCluster({
   from,
   hasCanaries,
   hasWakes,
+  hasRecoveries,
   hasOperations,
   isShort,
   keepsGoing,
@@ -57,18 +59,20 @@ export async function searchCluster({
   if (hashFile !== undefined) await writeFile(hashFile, '');
   while (count < seeds && performance.now() < endMs && (failures === 0 || keepsGoing)) {
     const seed = from + count++;
-    const result = await runScenario(generateScenario(seed, { hasCanaries, hasOperations, hasWakes, isShort }));
+    const result = await runScenario(
+      generateScenario(seed, { hasCanaries, hasOperations, hasRecoveries, hasWakes, isShort }),
+    );
     simulatedMs += result.simulatedMs;
     if (hashFile !== undefined)
       await appendFile(
         hashFile,
-        `${seed} ${isShort ? 'short' : 'full'}${hasOperations ? '+operations' : ''}${hasCanaries ? '+canaries' : ''}${hasWakes ? '+wakes' : ''} ${result.hash}\n`,
+        `${seed} ${isShort ? 'short' : 'full'}${hasOperations ? '+operations' : ''}${hasCanaries ? '+canaries' : ''}${hasWakes ? '+wakes' : ''}${hasRecoveries ? '+recoveries' : ''} ${result.hash}\n`,
       );
     if (result.violation !== undefined) {
       failures++;
       print(`seed ${seed} violates ${describe(result.violation)}`);
       printProgress(
-        `To minimize it: npm run -s sim -- --cluster ${isShort ? '--short ' : ''}${hasOperations ? '--operations ' : ''}${hasCanaries ? '--canaries ' : ''}${hasWakes ? '--wakes ' : ''}--shrink ${seed} > scenario.json`,
+        `To minimize it: npm run -s sim -- --cluster ${isShort ? '--short ' : ''}${hasOperations ? '--operations ' : ''}${hasCanaries ? '--canaries ' : ''}${hasWakes ? '--wakes ' : ''}${hasRecoveries ? '--recoveries ' : ''}--shrink ${seed} > scenario.json`,
       );
     }
     if (count % progressSeeds === 0) printProgress(summary());
@@ -89,9 +93,17 @@ export async function verifyHashes(file: string): Promise<number> {
   let [count, differences, escapes] = [0, 0, 0];
   const summary = (): string =>
     `${counted(count, 'seed')} repeated, ${counted(differences, 'difference')}, ${counted(escapes, 'escape')} in ${Math.round(cpuSeconds())} CPU seconds`;
-  for (const { hash: expected, hasCanaries, hasOperations, hasWakes, isShort, seed } of entries.toReversed()) {
+  for (const {
+    hash: expected,
+    hasCanaries,
+    hasOperations,
+    hasRecoveries,
+    hasWakes,
+    isShort,
+    seed,
+  } of entries.toReversed()) {
     const { hash, violation } = await runScenario(
-      generateScenario(seed, { hasCanaries, hasOperations, hasWakes, isShort }),
+      generateScenario(seed, { hasCanaries, hasOperations, hasRecoveries, hasWakes, isShort }),
     );
     if (hash !== expected) {
       differences++;
@@ -113,6 +125,7 @@ interface HashEntry {
   readonly hasOperations: boolean;
   readonly hasCanaries: boolean;
   readonly hasWakes: boolean;
+  readonly hasRecoveries: boolean;
   readonly hash: string;
 }
 
@@ -121,8 +134,8 @@ function parseHashes(text: string): HashEntry[] {
     .trimEnd()
     .split('\n')
     .map((line, index) => {
-      const [, seed, length, operations, canaries, wakes, hash] =
-        /^(\d+) (short|full)(\+operations)?(\+canaries)?(\+wakes)? ([0-9a-f]{16})$/.exec(line) ?? [];
+      const [, seed, length, operations, canaries, wakes, recoveries, hash] =
+        /^(\d+) (short|full)(\+operations)?(\+canaries)?(\+wakes)?(\+recoveries)? ([0-9a-f]{16})$/.exec(line) ?? [];
       if (hash === undefined)
         throw new Error(`line ${index + 1} must have a seed, "short" or "full", and a hash, got "${line}"`);
       return {
@@ -131,6 +144,7 @@ function parseHashes(text: string): HashEntry[] {
         hasOperations: operations !== undefined,
         hasCanaries: canaries !== undefined,
         hasWakes: wakes !== undefined,
+        hasRecoveries: recoveries !== undefined,
         hash,
       };
     });
@@ -139,9 +153,9 @@ function parseHashes(text: string): HashEntry[] {
 /** Runs a seed twice, and compares the hashes. */
 export async function runClusterSeed(
   seed: number,
-  { hasCanaries, hasOperations, hasWakes, isShort, traces }: ClusterOptions,
+  { hasCanaries, hasOperations, hasRecoveries, hasWakes, isShort, traces }: ClusterOptions,
 ): Promise<number> {
-  const scenario = generateScenario(seed, { hasCanaries, hasOperations, hasWakes, isShort });
+  const scenario = generateScenario(seed, { hasCanaries, hasOperations, hasRecoveries, hasWakes, isShort });
   print(formatScenario(scenario));
   const first = await runScenario(scenario, { traces });
   const code = report(`seed ${seed}`, first);

@@ -145,6 +145,20 @@ const wakeBugs: readonly Mutant[] = [
   ]),
 ].map((each) => ({ ...each, needsWakes: true }));
 
+const recoveryBugs: readonly Mutant[] = [
+  mutant(
+    'E1',
+    'nodes obey the servers from before a recovery',
+    ['wire/src/epoch.ts', 'return stated.id !== seen.id &&', 'return false &&'],
+    ['node-agent/src/session/node-epoch.ts', 'return epoch.id === seen.id ?', 'return true ?'],
+  ),
+  mutant('E2', 'a node forgets its epoch when it reboots', [
+    'node-agent/src/session/node-epoch.ts',
+    'options.saved ??',
+    '',
+  ]),
+].map((each) => ({ ...each, needsRecoveries: true }));
+
 /** The bugs that the simulation of the whole cluster must find. */
 export const clusterMutants: readonly Mutant[] = [
   ...datastoreMutants,
@@ -156,4 +170,5 @@ export const clusterMutants: readonly Mutant[] = [
   ...operationBugs,
   ...canaryBugs,
   ...wakeBugs,
+  ...recoveryBugs,
 ];

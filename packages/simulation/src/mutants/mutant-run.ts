@@ -72,6 +72,7 @@ export async function runClusterMutants({
       '--cluster',
       ...(mutant.needsOperations ? ['--operations'] : []),
       ...(mutant.needsCanaries ? ['--canaries'] : []),
+      ...(mutant.needsRecoveries ? ['--recoveries'] : []),
       ...(mutant.needsWakes ? ['--wakes'] : []),
       '--from',
       String(from),

@@ -21,6 +21,8 @@ export interface Mutant {
   readonly needsCanaries?: true;
   /** Likewise for `--wakes`. */
   readonly needsWakes?: true;
+  /** Likewise for `--recoveries`. */
+  readonly needsRecoveries?: true;
   readonly patches: readonly Patch[];
 }
 

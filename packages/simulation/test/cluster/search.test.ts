@@ -40,6 +40,11 @@ test.concurrent('overlapping operations keep all invariants', { timeout }, async
   expect(search).toEqual({ code: 0, output: expect.stringContaining('2 seeds from 1, 0 failures') });
 });
 
+test.concurrent('recoveries and restores keep all invariants', { timeout }, async () => {
+  const search = await simulate('--short', '--recoveries', '--search', '1');
+  expect(search).toEqual({ code: 0, output: expect.stringContaining('from 1, 0 failures') });
+});
+
 test.concurrent('a failing canary keeps all invariants', { timeout }, async () => {
   const search = await simulate('--short', '--canaries', '--search', '1');
   expect(search).toEqual({ code: 0, output: expect.stringContaining('from 1, 0 failures') });

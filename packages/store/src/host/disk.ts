@@ -20,7 +20,7 @@ export interface DiskFile {
 
 /**
  * The files and databases of a running member. The cluster simulation replaces it. The file methods are those of
- * `node:fs/promises`. Code that copies or repairs LevelDB's own files, and the offline commands, use the real disk.
+ * `node:fs/promises`. Code that copies or repairs LevelDB's own files uses the real disk.
  */
 export interface Disk {
   open(path: string, flags: 'r' | 'r+' | 'w' | 'w+', mode?: number): Promise<DiskFile>;

@@ -1,8 +1,9 @@
 import { indexAfter, type LogBase } from '@berth/raft';
 import type { World } from '@berth/world';
 import { PromiseFile } from '../consensus/promise-file.ts';
+import type { Disk } from '../host/disk.ts';
 import type { MemberAddress } from '../store.ts';
-import { applyAtRaisedRevision } from './revision-raise.ts';
+import { startEpoch } from './epoch-start.ts';
 import { soloBase } from './solo-configuration.ts';
 import {
   closeStopped,
@@ -12,6 +13,7 @@ import {
   replay,
   type StoppedMember,
 } from './stopped-member.ts';
+import { recoveryPrefix } from './stored-epoch.ts';
 
 export interface RecoverOptions {
   readonly world: World;
@@ -23,6 +25,10 @@ export interface RecoverOptions {
   readonly member?: Omit<MemberAddress, 'memberId'>;
   /** Proceeds even if this member has lost acknowledged data. */
   readonly acceptLoss?: boolean;
+  /** The new epoch starts above this revision, whatever the clock says. */
+  readonly afterRevision?: number | undefined;
+  /** Default: the real disk. */
+  readonly disk?: Disk;
 }
 
 /**
@@ -32,7 +38,7 @@ export interface RecoverOptions {
  */
 export async function recoverMember(options: RecoverOptions): Promise<MemberInspection> {
   const { world, dataDirectory } = options;
-  const opened = await openStopped(world, dataDirectory);
+  const opened = await openStopped(world, dataDirectory, options.disk);
   try {
     const inspection = inspectionOf(opened);
     if (inspection.storage.verdict === 'quarantined' && options.acceptLoss !== true)
@@ -46,7 +52,7 @@ export async function recoverMember(options: RecoverOptions): Promise<MemberInsp
     if (member === undefined)
       throw new Error("the log does not contain this member's name and addresses: specify them");
     const survivor = { memberId: identity.memberId, directory: identity.directory, member };
-    const base = soloBase(await recorded(opened, inspection, world.clock.wallMs()), survivor);
+    const base = soloBase(await recorded(opened, inspection, options), survivor);
     opened.state.position = base;
     opened.state.persist();
     await opened.state.writer.sync();
@@ -57,15 +63,15 @@ export async function recoverMember(options: RecoverOptions): Promise<MemberInsp
   }
 }
 
-/** Where recoveries are recorded; the value of each is the JSON of a `MemberInspection`, its key ends with the wall time. */
-export const recoveryPrefix = '/berth/recoveries/';
-
 /** Records the recovery as a transaction, at the log index after the last entry. */
-async function recorded({ state }: StoppedMember, inspection: MemberInspection, wallMs: number): Promise<LogBase> {
-  const key = `${recoveryPrefix}${String(wallMs).padStart(15, '0')}`;
+async function recorded(
+  { state }: StoppedMember,
+  inspection: MemberInspection,
+  { afterRevision, world }: RecoverOptions,
+): Promise<LogBase> {
+  const key = `${recoveryPrefix}${String(world.clock.wallMs()).padStart(15, '0')}`;
   const value = Buffer.from(JSON.stringify(inspection));
-  const request = { compare: [], success: [{ kind: 'put', key, value } as const], cause: 'operator:recover' };
-  await applyAtRaisedRevision(state, request, wallMs);
+  await startEpoch(state, world, { changes: [{ kind: 'put', key, value }], cause: 'operator:recover', afterRevision });
   return { ...state.position, index: indexAfter(state.position.index) };
 }
 
@@ -81,13 +87,17 @@ async function startNewGroup(
   batch.base({ base, chain: 0, generation: storedBase.generation + 1, stateFolder: log.stateFolder });
   batch.hardState({ seq: hardStateSeq + 1, hardState });
   await batch.commit();
-  const file = await PromiseFile.open(directory.path, {
-    ...promises,
-    identity: { ...promises.identity, groupId },
-    hardState,
-    hardStateSeq: hardStateSeq + 1,
-    watermark: { index: base.index, chain: 0 },
-    stateFolder: log.stateFolder,
-  });
+  const file = await PromiseFile.open(
+    directory.path,
+    {
+      ...promises,
+      identity: { ...promises.identity, groupId },
+      hardState,
+      hardStateSeq: hardStateSeq + 1,
+      watermark: { index: base.index, chain: 0 },
+      stateFolder: log.stateFolder,
+    },
+    directory.disk,
+  );
   await file.close();
 }

@@ -4,19 +4,23 @@ import { DataDirectory, dataDirectoryId, firstStateDirectory } from '../consensu
 import { writeFirstLog, writeFirstPromises } from '../consensus/initialization.ts';
 import { PromiseFile } from '../consensus/promise-file.ts';
 import { AppliedState } from '../embedded/applied-state.ts';
+import type { Disk } from '../host/disk.ts';
 import { boundedRange } from '../key-range.ts';
 import type { Revision } from '../revision.ts';
 import { importSnapshot } from '../snapshot/snapshot-import.ts';
 import { snapshotFile } from '../snapshot/snapshot-reading.ts';
 import { startOf } from '../state/state-writer.ts';
 import type { KeyRange, KeyValue, MemberAddress, Operation } from '../store.ts';
-import { applyAtRaisedRevision } from './revision-raise.ts';
+import { startEpoch } from './epoch-start.ts';
 import { soloBase } from './solo-configuration.ts';
+import { lastRestoreKey } from './stored-epoch.ts';
 
 export interface RestoreOptions {
   readonly world: World;
-  /** A snapshot file. */
-  readonly snapshot: string;
+  /** A snapshot file, or its content. */
+  readonly snapshot: string | AsyncIterable<Uint8Array>;
+  /** Default: the real disk. */
+  readonly disk?: Disk;
   /** An empty directory. */
   readonly dataDirectory: string;
   /** The server that will run on it. */
@@ -32,24 +36,22 @@ export interface Restored {
   valuesIn(range: KeyRange): readonly KeyValue[];
 }
 
-/** Holds the revision and the time of the snapshot that was restored last. */
-const lastRestoreKey = '/berth/last-restore';
-
 /**
  * Creates a data directory from a snapshot: the only member of a new cluster with the old cluster ID, which other
  * members then join. A new group ID keeps members of the old cluster out. Errors are worded for the operator.
  */
 export async function restoreSnapshot(options: RestoreOptions): Promise<Restored> {
-  const { world, member } = options;
-  const directory = new DataDirectory(options.dataDirectory);
+  const { disk, member, snapshot, world } = options;
+  const directory = new DataDirectory(options.dataDirectory, disk);
   await directory.make();
-  const { promises, damaged } = await PromiseFile.read(directory.path);
+  const { promises, damaged } = await PromiseFile.read(directory.path, disk);
   if (promises !== undefined || damaged > 0)
     throw new Error(`${directory.path} already contains a member: restore the snapshot into an empty directory`);
-  const imported = await importSnapshot(snapshotFile(options.snapshot), directory.state(firstStateDirectory));
+  const pieces = typeof snapshot === 'string' ? snapshotFile(snapshot) : snapshot;
+  const imported = await importSnapshot(pieces, directory.state(firstStateDirectory), disk);
   const { database, machine, meta } = imported;
   const memberId = meta.base.configuration.nextMemberId;
-  const id = await dataDirectoryId(directory.path, world.random);
+  const id = await dataDirectoryId(directory.path, world.random, disk);
   const base = soloBase(meta.base, { memberId, directory: id, member });
   const start = { ...startOf(imported), base };
   const state = new AppliedState(world.timers, meta.clusterId, machine, database, start, (error) => {
@@ -58,16 +60,23 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
   const valuesIn = (range: KeyRange): readonly KeyValue[] =>
     machine.space.present.slice(boundedRange(range), Number.POSITIVE_INFINITY);
   const record = Buffer.from(JSON.stringify({ revision: meta.revision, wallMs: meta.wallMs }));
-  const success: Operation[] = [
+  const changes: Operation[] = [
     { kind: 'put', key: lastRestoreKey, value: record },
     ...(options.amend?.(valuesIn) ?? []),
   ];
-  await applyAtRaisedRevision(state, { compare: [], success, cause: 'operator:restore' }, world.clock.wallMs());
+  await startEpoch(state, world, { changes, cause: 'operator:restore' });
   state.persist();
   await state.close();
-  await writeFirstLog(directory.log, base, firstStateDirectory);
+  await writeFirstLog(directory.log, base, firstStateDirectory, disk);
   const identity = { clusterId: meta.clusterId, groupId: world.random.uuid(), memberId, directory: id };
   const hardState = { ...initialHardState, term: base.term };
-  await writeFirstPromises(directory.path, identity, { index: base.index, chain: 0 }, hardState, firstStateDirectory);
+  await writeFirstPromises(
+    directory.path,
+    identity,
+    { index: base.index, chain: 0 },
+    hardState,
+    firstStateDirectory,
+    disk,
+  );
   return { revision: meta.revision, valuesIn };
 }

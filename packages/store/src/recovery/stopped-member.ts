@@ -5,6 +5,7 @@ import { PromiseFile, type Promises } from '../consensus/promise-file.ts';
 import { type StartedLog, startLog } from '../consensus/start-log.ts';
 import type { AppliedState } from '../embedded/applied-state.ts';
 import { Replica } from '../embedded/replica.ts';
+import type { Disk } from '../host/disk.ts';
 import { boundedRange } from '../key-range.ts';
 import { StorageFindings, type StorageReport } from '../link/storage-report.ts';
 import { memberAddress } from '../member-record.ts';
@@ -35,19 +36,25 @@ export interface StoppedMember {
   readonly state: AppliedState;
 }
 
-export async function openStopped(world: World, dataDirectory: string): Promise<StoppedMember> {
-  const directory = new DataDirectory(dataDirectory);
-  const { promises } = await PromiseFile.read(directory.path);
+export async function openStopped(world: World, dataDirectory: string, disk?: Disk): Promise<StoppedMember> {
+  const directory = new DataDirectory(dataDirectory, disk);
+  const { promises } = await PromiseFile.read(directory.path, disk);
   if (promises === undefined) throw new Error(`${dataDirectory} does not contain readable member data`);
   const findings = new StorageFindings();
-  const replica = new Replica(world, dataDirectory, {
-    applied: () => undefined,
-    outcome: () => undefined,
-    stateReplaced: () => undefined,
-    failed: (error) => {
-      throw error;
+  const replica = new Replica(
+    world,
+    dataDirectory,
+    {
+      applied: () => undefined,
+      outcome: () => undefined,
+      stateReplaced: () => undefined,
+      failed: (error) => {
+        throw error;
+      },
     },
-  });
+    undefined,
+    disk,
+  );
   const openState = (directory: string): ReturnType<Replica['openState']> => replica.openState(directory);
   const log = await startLog({ directory, promises, findings, wallMs: world.clock.wallMs(), openState });
   replica.start(promises.identity.clusterId, log.stored.base);

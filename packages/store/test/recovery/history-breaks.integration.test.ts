@@ -7,6 +7,7 @@ import {
   openEmbeddedStore,
   prefixRange,
   type Revision,
+  readEpoch,
   restoreSnapshot,
   revision,
   type Store,
@@ -88,6 +89,22 @@ test('no revision is used twice, however often a snapshot is restored, and watch
   await using second = await restore(snapshot, 'second');
   expect(second.status().revision).toBeGreaterThan(afterFirst);
   expect(await watchAfter(second, afterFirst)).toBe('compacted');
+});
+
+test('each restore starts a later epoch, also one by the command of 0.2.0', async () => {
+  await put(cluster.at(0), 'saved');
+  const snapshot = await save(cluster.at(0), 'first');
+  wallMs += dayMs;
+  expect(await readEpoch(cluster.at(0))).toEqual({ id: '', revision: 0, ancestors: [] });
+  await using first = await restore(snapshot, 'first');
+  const lost = await put(first, 'lost');
+  await using second = await restore(snapshot, 'second');
+  const epoch = await readEpoch(second);
+  expect(epoch?.revision).toBeGreaterThan(lost);
+  expect(epoch?.id).not.toBe((await readEpoch(first))?.id);
+  const record = { kind: 'put', key: '/berth/last-restore', value: Buffer.from('{}') } as const;
+  const { revision } = await second.txn({ compare: [], success: [record] });
+  expect(await readEpoch(second)).toEqual({ id: `revision-${revision}`, revision, ancestors: [epoch?.id, ''] });
 });
 
 test('the history on both sides of a restore can be read, saved, restored again and compacted', async () => {

@@ -32,7 +32,9 @@ export class Cluster {
       const leadership = running?.store.status().leadership;
       return leadership?.kind === 'leader' ? Number(leadership.fence.token) : 0;
     };
-    return this.servers.filter((server) => termOf(server) > 0).sort((a, b) => termOf(b) - termOf(a))[0];
+    return this.servers
+      .filter((server) => !server.isAbandoned && termOf(server) > 0)
+      .sort((a, b) => termOf(b) - termOf(a))[0];
   }
 
   /** Bootstraps the first server and joins the others. The agents start once all servers vote. */

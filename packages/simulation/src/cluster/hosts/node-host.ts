@@ -38,6 +38,7 @@ export class NodeHost implements ClusterHost {
   readonly #generations = new ModelGenerationFile();
   readonly #environment: Environment;
   readonly #identity: agentParts.NodeIdentity;
+  #savedEpoch: agentParts.NodeEpoch['current'] | undefined;
   #starts = 0;
   process: SimProcess | undefined;
   /** Undefined while the agent is down or starting. */
@@ -97,7 +98,24 @@ export class NodeHost implements ClusterHost {
       : undefined;
     const reports: agentParts.ReportQueue = new agentParts.ReportQueue(() => session.flush(), offline?.saved);
     const rpc = simulatedRpc(this.#environment.network, process);
-    const session = new agentParts.SessionClient({ identity: () => identity, servers, reports, rpc, world, log });
+    const epoch = new agentParts.NodeEpoch({
+      saved: this.#savedEpoch,
+      save: (later) =>
+        process.later(this.#environment.scenario.settings.syncMs, () => {
+          this.#savedEpoch = later;
+        }),
+      members: () => servers.list.current,
+      clock: world.clock,
+    });
+    const session = new agentParts.SessionClient({
+      identity: () => identity,
+      epoch,
+      servers,
+      reports,
+      rpc,
+      world,
+      log,
+    });
     const config = new agentParts.ConfigStore();
     const network = new ModelNetwork(containers, offline);
     const reach = new agentParts.NodeReach(scope.nodeName);

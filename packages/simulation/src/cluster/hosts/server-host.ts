@@ -15,6 +15,9 @@ import {
   type OpenCoreLink,
   openEmbeddedStore,
   PeerCredentials,
+  type RestoreOptions,
+  recoverMember,
+  restoreSnapshot,
   runCore,
 } from '@berth/store';
 import type { RpcNetwork } from '@berth/wire';
@@ -54,6 +57,8 @@ export class ServerHost implements ClusterHost {
   readonly #random: SeededRandom;
   #starts = 0;
   #hasRun = false;
+  /** A recovery has replaced its history, so the invariants do not follow its store. */
+  isAbandoned = false;
   process: SimProcess | undefined;
   /** Undefined while the server is down or starting. */
   running: RunningServer | undefined;
@@ -99,6 +104,22 @@ export class ServerHost implements ClusterHost {
     this.disk.losePower();
   }
 
+  /** Runs `berth recover` on the stopped server. */
+  async recover(): Promise<void> {
+    const process = this.#newProcess();
+    await recoverMember({ world: process.world, disk: this.disk.openedBy(process), dataDirectory });
+    process.kill();
+  }
+
+  /** Replaces the store of the stopped server. */
+  async restore(source: Pick<RestoreOptions, 'snapshot' | 'amend'>): Promise<void> {
+    const process = this.#newProcess();
+    const disk = this.disk.openedBy(process);
+    await disk.rm(dataDirectory, { recursive: true, force: true });
+    await restoreSnapshot({ ...source, world: process.world, disk, dataDirectory, member: this.addresses });
+    process.kill();
+  }
+
   #newProcess(): SimProcess {
     const { virtual } = this.#environment;
     return new SimProcess(virtual, this.host, virtual.randomOf(`${this.host.name} ${this.#starts++}`));
@@ -109,8 +130,10 @@ export class ServerHost implements ClusterHost {
     const { world } = process;
     const rpc = simulatedRpc(network, process);
     const embedded = await this.#openStore(process, rpc);
-    observer.storeOpened(this.host.name, embedded);
-    const store = faultyStore(embedded, this.storeFaults, { ...this.#environment, process, random: this.#random });
+    if (!this.isAbandoned) observer.storeOpened(this.host.name, embedded);
+    const store = this.isAbandoned
+      ? embedded
+      : faultyStore(embedded, this.storeFaults, { ...this.#environment, process, random: this.#random });
     const self = { memberId: embedded.memberId, ...this.addresses };
     const log = logOf(self.name, observer) as unknown as GatewayCoreOptions['log'];
     const core = openCore(store, world, { self, settings: clusterSettings, signer: placeholderSigner(caBundle), log });
@@ -127,7 +150,7 @@ export class ServerHost implements ClusterHost {
       },
       new AsyncDisposableStack(),
     );
-    if (volumes !== undefined) startServerTasks(volumes, process, core, gateway.feeds.reports);
+    if (volumes !== undefined && !this.isAbandoned) startServerTasks(volumes, process, core, gateway.feeds.reports);
     startCoreLoops(core, {
       sessions: directory,
       usage,

@@ -2,7 +2,14 @@ import { inspect } from 'node:util';
 import { type Node, resources } from '@berth/api';
 import type { agentParts } from '@berth/node-agent';
 import type { ObjectChange } from '@berth/registry';
-import type { Revision, Store, StoreEvent, TxnRequest, TxnResponse } from '@berth/store';
+import {
+  prefixRange,
+  type Revision,
+  type Store,
+  type StoreEvent,
+  type TxnRequest,
+  type TxnResponse,
+} from '@berth/store';
 import type { VirtualWorld } from '@berth/world';
 import { TraceHash } from '../../world/trace-hash.ts';
 import type { Cluster } from '../hosts/cluster.ts';
@@ -13,7 +20,7 @@ import { FaultHistory } from './fault-history.ts';
 import { ObjectChecks } from './object-checks.ts';
 import { StoreChecks } from './store-checks.ts';
 import { conditionOf, type StoredPod, StoredState } from './stored-state.ts';
-import type { Fail, Violation } from './violation.ts';
+import { type Fail, spansRecoveries, type Violation } from './violation.ts';
 
 const sampleMs = 250;
 
@@ -26,7 +33,7 @@ export class Observer implements HostObserver {
   /** The UIDs of the pods that their agent has evicted for a failover. */
   readonly fencedPods: Set<string> = new Set();
   readonly #virtual: VirtualWorld;
-  readonly #store: StoreChecks;
+  #store: StoreChecks;
   readonly #listeners = new Set<(changes: readonly ObjectChange[]) => void>();
   readonly #containers: ContainerChecks;
   /** Lines are rendered at the end, when the causes of the writes are known. */
@@ -35,6 +42,9 @@ export class Observer implements HostObserver {
   #termBeforeOutage: string | undefined;
   /** The virtual time of the first step. */
   startMs = 0;
+  /** The number of recoveries and restores of the cluster that have begun. */
+  recoveries = 0;
+  #followedRecoveries = 0;
   violation: Violation | undefined;
 
   constructor(virtual: VirtualWorld, settings: Settings, { traces }: { readonly traces: boolean }) {
@@ -58,6 +68,7 @@ export class Observer implements HostObserver {
   }
 
   readonly fail: Fail = (invariant, message) => {
+    if (this.recoveries > 0 && !spansRecoveries(invariant)) return;
     this.violation ??= { invariant, message, atMs: Math.round(this.#virtual.nowMs - this.startMs) };
   };
 
@@ -82,8 +93,8 @@ export class Observer implements HostObserver {
     this.#cluster = cluster;
     this.#virtual.timers.every(sampleMs, () => {
       this.#store.checkAcknowledged();
-      for (const { host, running } of cluster.servers) {
-        if (running === undefined) continue;
+      for (const { host, isAbandoned, running } of cluster.servers) {
+        if (running === undefined || isAbandoned) continue;
         this.#store.checkCache(host.name, running.core.cache);
         this.#store.checkResumption(host.name, running.store);
       }
@@ -94,7 +105,16 @@ export class Observer implements HostObserver {
   }
 
   storeOpened(server: string, store: Store): void {
-    this.#store.follow(server, store);
+    if (this.#followedRecoveries === this.recoveries) {
+      this.#store.follow(server, store);
+      return;
+    }
+    this.#followedRecoveries = this.recoveries;
+    this.#store = new StoreChecks(this.state, this.fail, (...commit) => this.#committed(...commit));
+    void store.range({ ...prefixRange('/'), consistency: { kind: 'local' } }).then(({ kvs, revision }) => {
+      this.state.replace(kvs, revision);
+      this.#store.follow(server, store);
+    });
   }
 
   proposed(request: TxnRequest): void {

@@ -104,9 +104,9 @@ export class StoreChecks {
 
   /** Starts a watch at one of the latest revisions, as a client that resumes does, and checks its first event. */
   checkResumption(server: string, store: Store): void {
-    const { compactRevision, revision } = store.status();
+    const { compactRevision, gaps, revision } = store.status();
     const start = revision - (revision % 3);
-    if (start <= Math.max(compactRevision, 1) || this.#resumedAt.get(store) === revision) return;
+    if (start <= Math.max(compactRevision, gaps?.at(-1)?.to ?? 1) || this.#resumedAt.get(store) === revision) return;
     this.#resumedAt.set(store, revision);
     let isFirst = true;
     const events = (_events: unknown, at: Revision): boolean => {

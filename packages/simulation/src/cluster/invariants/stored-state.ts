@@ -1,7 +1,7 @@
 import { type ApiObject, isFinalPhase, type Kind, type Pod, parseQuantity, resources, type Stored } from '@berth/api';
 import type { KindCache } from '@berth/registry';
 import { decodeStored, type ObjectChange, ObjectIndex, objectKey, parseStorageKey } from '@berth/registry';
-import type { Revision, StoreEvent } from '@berth/store';
+import type { KeyValue, Revision, StoreEvent } from '@berth/store';
 import { sleeperName } from '../scenario/scenario.ts';
 
 export type StoredPod = Stored<Pod>;
@@ -54,6 +54,16 @@ export class StoredState {
       else index.put(key, after);
       return [{ resource: name.resource, key, revision, ...(before && { before }), ...(after && { after }) }];
     });
+  }
+
+  /** Continues with the state of a recovered or restored server. */
+  replace(kvs: readonly KeyValue[], revision: Revision): void {
+    this.#indexes.clear();
+    this.internalKeys.clear();
+    this.apply(
+      kvs.map((kv) => ({ kind: 'put', kv, previous: undefined })),
+      revision,
+    );
   }
 
   #indexOf(resource: string): ObjectIndex {

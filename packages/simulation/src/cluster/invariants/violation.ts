@@ -26,9 +26,15 @@ export const invariantNames = {
   23: 'traffic goes to reachable endpoints',
   24: 'a failed revision never exceeds its step or leaves its zone',
   25: 'a held request leads to a replica',
+  26: 'no node obeys two histories',
 } as const;
 
 export type Invariant = keyof typeof invariantNames;
+
+/** Whether an invariant is checked after a recovery. The others assume that the stored state never goes back. */
+export function spansRecoveries(invariant: Invariant): boolean {
+  return [0, 1, 2, 10].includes(invariant) || invariant >= 26;
+}
 
 export interface Problem {
   readonly invariant: Invariant;

@@ -70,6 +70,7 @@ class ClientCall extends Duplex {
     this.#socket = socket;
     socket.send(0, () => {
       this.#remote = startCall(socket.peer, this.#path, {
+        metadata: (headers) => void (this.#isOver || this.emit('metadata', headers)),
         message: (bytes) => void (this.#isOver || this.push(this.#deserialize(bytes))),
         status: (final) => this.finish(final),
       });

@@ -1,6 +1,6 @@
 import { Duplex } from 'node:stream';
 import type { RpcServer } from '@berth/wire';
-import { type ChannelOptions, type MethodDefinition, status } from '@grpc/grpc-js';
+import { type ChannelOptions, type Metadata, type MethodDefinition, status } from '@grpc/grpc-js';
 import type { Host, SimProcess } from './host.ts';
 import type { Network, Socket } from './network.ts';
 
@@ -11,6 +11,7 @@ export interface CallStatus {
 
 /** The client's side of a call. Its methods run in the client's process. */
 export interface ClientEnd {
+  metadata(headers: Metadata): void;
   message(bytes: Buffer): void;
   status(status: CallStatus): void;
 }
@@ -28,6 +29,7 @@ export class ServerCall extends Duplex {
   readonly #method: Method;
   readonly #client: ClientEnd;
   #status: CallStatus = { code: status.OK, details: 'OK' };
+  #headers: Metadata | undefined;
   cancelled = false;
   /** The request of a unary call. */
   request: unknown;
@@ -57,6 +59,17 @@ export class ServerCall extends Duplex {
     return { sslPeerCertificate: { subject: { O: `system:${role}s`, CN: `system:${role}:${name}` } } };
   }
 
+  /** The headers travel with the first message, or with the status. */
+  sendMetadata(headers: Metadata): void {
+    this.#headers = headers;
+  }
+
+  #afterHeaders(): ClientEnd {
+    if (this.#headers !== undefined) this.#client.metadata(this.#headers);
+    this.#headers = undefined;
+    return this.#client;
+  }
+
   receive(bytes: Buffer): void {
     const { definition, handler } = this.#method;
     if (this.destroyed) return;
@@ -80,12 +93,12 @@ export class ServerCall extends Duplex {
 
   override _write(message: unknown, _encoding: string, written: () => void): void {
     const bytes = this.#method.definition.responseSerialize(message);
-    this.#socket.send(bytes.length, () => this.#client.message(bytes), written);
+    this.#socket.send(bytes.length, () => this.#afterHeaders().message(bytes), written);
   }
 
   override _final(done: () => void): void {
     const final = this.#status;
-    this.#socket.send(0, () => this.#client.status(final));
+    this.#socket.send(0, () => this.#afterHeaders().status(final));
     done();
     process.nextTick(() => this.cancel());
   }

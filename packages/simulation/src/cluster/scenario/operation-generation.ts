@@ -90,3 +90,17 @@ export function drawDatabase(seed: number, { nodes }: Settings, durationMs: numb
   }
   return steps;
 }
+
+/** Draws up to three recoveries and restores of the cluster. */
+export function drawRecoveries(seed: number, { nodes }: Settings, durationMs: number): Step[] {
+  const random = new SeededRandom(seed, 'recoveries');
+  return Array.from({ length: random.pick([1, 1, 2, 3]) }, () => ({
+    atMs: random.between(2_000, protectedMs + durationMs),
+    recovery: {
+      kind: random.pick(['recover', 'restore', 'restore-keeping-nodes'] as const),
+      pick: random.between(0, 99),
+      downMs: random.between(2_000, 8_000),
+      reboots: hostNames('node', nodes).filter(() => random.chance(0.3)),
+    },
+  }));
+}

@@ -1,6 +1,6 @@
 import { SeededRandom } from '@berth/world';
 import { drawCanary } from './canary-generation.ts';
-import { drawDatabase, drawOperations } from './operation-generation.ts';
+import { drawDatabase, drawOperations, drawRecoveries } from './operation-generation.ts';
 import {
   type Fault,
   gatewayPort,
@@ -20,6 +20,7 @@ export interface ScenarioOptions {
   readonly hasOperations?: boolean;
   readonly hasCanaries?: boolean;
   readonly hasWakes?: boolean;
+  readonly hasRecoveries?: boolean;
 }
 
 /**
@@ -31,7 +32,13 @@ export interface ScenarioOptions {
  */
 export function generateScenario(
   seed: number,
-  { hasCanaries = false, hasOperations = false, hasWakes = false, isShort = false }: ScenarioOptions = {},
+  {
+    hasCanaries = false,
+    hasOperations = false,
+    hasRecoveries = false,
+    hasWakes = false,
+    isShort = false,
+  }: ScenarioOptions = {},
 ): Scenario {
   const random = new SeededRandom(seed, 'cluster scenario');
   const isBusy = random.chance(0.4);
@@ -46,6 +53,7 @@ export function generateScenario(
     ...(random.chance(isBusy ? 0.55 : 0.15) ? drawStoreFaults(random, settings, durationMs) : []),
     ...(hasOperations ? drawOperations(seed, settings, durationMs) : []),
     ...(hasOperations ? drawDatabase(seed, settings, durationMs) : []),
+    ...(hasRecoveries ? drawRecoveries(seed, settings, durationMs) : []),
     ...(hasCanaries ? drawCanary(seed, durationMs) : []),
     ...(hasWakes ? drawWakes(seed, settings, durationMs) : []),
   ];

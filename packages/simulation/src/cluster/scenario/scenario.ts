@@ -187,7 +187,21 @@ export type Fault =
   | { readonly kind: 'kill-container' | 'crash-loop' | 'fail-probe'; readonly pick: number }
   | { readonly kind: 'transfer-leadership' };
 
+/** All servers stop, and one of them starts a new epoch. The others return later with their old disks. */
+export interface Recovery {
+  /** After `restore`, the nodes boot with their old disks and join again. */
+  readonly kind: 'recover' | 'restore' | 'restore-keeping-nodes';
+  /** Selects the server. */
+  readonly pick: number;
+  /** The recovered server is down for this long after the others have returned. */
+  readonly downMs: number;
+  /** The nodes that reboot meanwhile. */
+  readonly reboots: readonly string[];
+}
+
 export type Step =
+  /** The state is saved at `atMs`. Recoveries run once the cluster is at rest, that of the latest state first. */
+  | { readonly atMs: number; readonly recovery: Recovery }
   | { readonly atMs: number; readonly change: Change }
   /** Without `forMs`, the fault lasts until the cluster has shown progress in spite of it. */
   | { readonly atMs: number; readonly fault: Fault; readonly forMs?: number };
@@ -222,8 +236,10 @@ export function parseScenario(text: string): Scenario {
   if (!Number.isSafeInteger(seed) || seed === undefined) throw new Error(`seed must be an integer, got ${seed}`);
   if (!Array.isArray(steps)) throw new Error(`steps must be a list, got ${JSON.stringify(steps)}`);
   for (const [index, step] of (steps as readonly Partial<Step>[]).entries()) {
-    if (typeof step.atMs !== 'number' || 'change' in step === 'fault' in step)
-      throw new Error(`steps[${index}] must have atMs and either change or fault, got ${JSON.stringify(step)}`);
+    if (typeof step.atMs !== 'number' || ['change', 'fault', 'recovery'].filter((key) => key in step).length !== 1)
+      throw new Error(
+        `steps[${index}] must have atMs and either change or fault or recovery, got ${JSON.stringify(step)}`,
+      );
   }
   return { seed, settings: { ...plainSettings, ...settings }, steps };
 }

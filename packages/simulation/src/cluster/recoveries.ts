@@ -1,0 +1,178 @@
+import { resources } from '@berth/api';
+import { restoredClusterChanges } from '@berth/control-plane';
+import type { Cluster } from './hosts/cluster.ts';
+import type { NodeHost } from './hosts/node-host.ts';
+import type { ServerHost } from './hosts/server-host.ts';
+import type { Observer } from './invariants/observer.ts';
+import { conditionOf } from './invariants/stored-state.ts';
+import type { Problem } from './invariants/violation.ts';
+import type { Recovery } from './scenario/scenario.ts';
+import { consistentCopies } from './volumes/database.ts';
+import { signature } from './volumes/server-tasks.ts';
+
+type ClusterRestore = Parameters<typeof restoredClusterChanges>[0];
+
+/** These advance the virtual time, and end at the first violation. */
+interface Waits {
+  runFor(durationMs: number): Promise<void>;
+  until(when: string, problems: () => Iterable<Problem>): Promise<void>;
+}
+
+interface Planned extends Recovery {
+  /** Absent if no server could save one, which leaves only `berth recover`. */
+  snapshot?: readonly Uint8Array[];
+}
+
+const sampleMs = 50;
+/** The time that the controllers and the nodes get to act on a state. */
+const settleMs = 8_000;
+
+/** Carries out the recoveries and restores of a scenario, and checks that no node returns to an earlier history. */
+export class Recoveries {
+  readonly #cluster: Cluster;
+  readonly #observer: Observer;
+  readonly #waits: Waits;
+  readonly #planned: Planned[] = [];
+  /** The number of the recovery that a server's state comes from, or the highest that a node has obeyed. */
+  readonly #histories = new Map<ServerHost | NodeHost, number>();
+
+  constructor(cluster: Cluster, observer: Observer, waits: Waits) {
+    this.#cluster = cluster;
+    this.#observer = observer;
+    this.#waits = waits;
+  }
+
+  get arePlanned(): boolean {
+    return this.#planned.length > 0;
+  }
+
+  /** Saves the present state for a restore. */
+  plan(recovery: Recovery): void {
+    const planned: Planned = { ...recovery };
+    this.#planned.unshift(planned);
+    const { process, running } = this.#cluster.leader ?? {};
+    if (running === undefined || recovery.kind === 'recover') return;
+    process
+      ?.later(0, async () => {
+        const pieces: Uint8Array[] = [];
+        for await (const piece of running.store.snapshot('local')) pieces.push(Buffer.from(piece));
+        planned.snapshot = pieces;
+      })
+      .catch((error: unknown) => this.#observer.note(() => `the snapshot failed: ${error}`));
+  }
+
+  async run(): Promise<void> {
+    using _checks = this.#cluster.environment.virtual.timers.every(sampleMs, () => this.#checkSessions());
+    const backup = this.#backup();
+    for (const planned of this.#planned) {
+      if (this.#observer.violation !== undefined) return;
+      const candidates = this.#cluster.servers.filter(
+        ({ isAbandoned }) => planned.snapshot !== undefined || !isAbandoned,
+      );
+      const server = candidates[planned.pick % candidates.length] as ServerHost;
+      await this.#recover(server, planned, backup);
+      if (this.#observer.violation === undefined) await this.#returnOthers(server, planned);
+    }
+  }
+
+  async #recover(server: ServerHost, { kind, snapshot }: Planned, backup: ClusterRestore): Promise<void> {
+    const { nodes, servers } = this.#cluster;
+    const observer = this.#observer;
+    const keepsNodes = snapshot === undefined || kind !== 'restore';
+    const lostNodes = keepsNodes ? [] : nodes;
+    observer.note(() => `RECOVERY ${snapshot === undefined ? 'recover' : kind} on ${server.host.name}`);
+    observer.recoveries++;
+    cutPower([...servers, ...lostNodes]);
+    await this.#waits.until('after the loss of the servers', () =>
+      nodes.flatMap(({ host, running }) => (running?.session.connected ? [problem(`${host.name} has a session`)] : [])),
+    );
+    for (const each of servers) each.isAbandoned = each !== server;
+    this.#histories.set(server, observer.recoveries);
+    const recovered =
+      snapshot === undefined
+        ? server.recover()
+        : server.restore({
+            snapshot: streamOf(snapshot),
+            // Without their revocations, the nodes register as if they had joined with a new token.
+            amend: (values) =>
+              restoredClusterChanges({ ...backup, keepsNodes }, values).filter(
+                (change) => change.kind !== 'put' || change.key.startsWith('/registry/'),
+              ),
+          });
+    recovered.then(
+      () => {
+        for (const each of [server, ...lostNodes]) each.start();
+      },
+      (error: unknown) => observer.crashed('the recovery', error),
+    );
+    await this.#settle('after the recovery', server);
+  }
+
+  async #returnOthers(server: ServerHost, { downMs, reboots }: Planned): Promise<void> {
+    const { nodes, servers } = this.#cluster;
+    const rebooted = nodes.filter(({ host }) => reboots.includes(host.name));
+    this.#observer.note(() => `RECOVERY the old servers return, and [${[server.host.name, ...reboots]}] reboot`);
+    cutPower([server, ...rebooted]);
+    for (const each of [...servers, ...rebooted]) if (each !== server) each.start();
+    await this.#waits.runFor(downMs);
+    server.start();
+    await this.#settle('after the return of the old servers', server);
+  }
+
+  async #settle(when: string, server: ServerHost): Promise<void> {
+    const isReady = ({ host, running }: NodeHost): boolean =>
+      running?.session.healthyAddress === server.addresses.gatewayAddress &&
+      conditionOf(this.#observer.state.of(resources.nodes).get(host.name), 'Ready')?.status === 'True';
+    await this.#waits.until(when, () =>
+      this.#cluster.nodes.flatMap((node) =>
+        isReady(node) ? [] : [problem(`${node.host.name} is not ready on ${server.host.name}`)],
+      ),
+    );
+    await this.#waits.runFor(settleMs);
+  }
+
+  #checkSessions(): void {
+    for (const node of this.#cluster.nodes) {
+      const server = this.#cluster.servers.find(
+        ({ addresses }) => addresses.gatewayAddress === node.running?.session.server,
+      );
+      if (server === undefined) continue;
+      const [obeyed = 0, history = 0] = [node, server].map((each) => this.#histories.get(each));
+      if (history < obeyed)
+        this.#observer.fail(26, `${node.host.name} has returned to the abandoned ${server.host.name}`);
+      this.#histories.set(node, history);
+    }
+  }
+
+  /** The volumes come from the first backup of the database. Only the parts that a restore reads are modelled. */
+  #backup(): ClusterRestore {
+    const observer = this.#observer;
+    const { virtual } = this.#cluster.environment;
+    const backup = observer.state
+      .of(resources.backups)
+      .list()
+      .find((each) => consistentCopies(each).length > 0);
+    return {
+      target: { access: { url: '/backups' }, named: (name: string) => ({ name, signature: () => signature }) },
+      entry: backup?.metadata ?? {},
+      manifest: { volumes: backup === undefined ? [] : consistentCopies(backup), namespaces: {} },
+      world: { clock: virtual.clock, random: virtual.randomOf('restores') },
+      note: (text: string) => observer.note(() => `RECOVERY ${text}`),
+    } as unknown as ClusterRestore;
+  }
+}
+
+function problem(message: string): Problem {
+  return { invariant: 26, message };
+}
+
+function cutPower(hosts: readonly (ServerHost | NodeHost)[]): void {
+  for (const host of hosts) {
+    host.kill();
+    host.losePower();
+  }
+}
+
+async function* streamOf(pieces: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
+  yield* pieces;
+}
