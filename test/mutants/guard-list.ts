@@ -14,7 +14,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
   'delete data': [
     {
       name: 'retention',
-      code: { 'controllers/src/backup/backup-retention.ts': {} },
+      code: { 'controllers/src/backup/backup-retention.ts': {}, 'controllers/src/backup/backup-rotation.ts': {} },
       tests: ['controllers/test/backup-retention.test.ts', 'control-plane/test/backup-expiry.test.ts'],
     },
     {
@@ -38,6 +38,11 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'controllers/test/volume-snapshots.test.ts',
         'controllers/test/volume-copy-guards.test.ts',
       ],
+    },
+    {
+      name: 'free space',
+      code: { 'node-agent/src/volume/space/space-limits.ts': {}, 'node-agent/src/volume/space/turn-queue.ts': {} },
+      tests: ['node-agent/test/volume/volume-space.test.ts'],
     },
     {
       name: 'pruning',

@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { backupProblems } from '../src/health/backup-health.ts';
 import type { ListObjects } from '../src/health/health-problem.ts';
+import { refusedCopies } from '../src/health/space-health.ts';
 import { targetLocation } from '../src/index.ts';
 
 function problemsAt(time: string, spec: object, lastSuccessfulTime?: string): readonly string[] {
@@ -44,4 +45,17 @@ test('a target is a directory, SFTP or S3, and cannot carry options for ssh or a
     's3:https://u:p@h/b',
   ];
   expect(rejected.filter((url) => targetLocation(url) !== undefined)).toEqual([]);
+});
+
+test('a schedule that can never run is reported', () => {
+  expect(problemsAt('2026-03-02T00:00:00Z', { schedule: '0 3 30 2 *' })).toEqual([
+    'BackupOverdue: spec.schedule "0 3 30 2 *" matches no date',
+  ]);
+});
+
+test('a copy that does not fit is reported at once, with the message of its claim', () => {
+  const messages = ['the first copy is not complete', 'the standby copy does not fit: it needs more than 90 MiB'];
+  const claims = messages.map((message) => ({ metadata: { name: 'data' }, status: { conditions: [{ message }] } }));
+  const list = (({ kind }: { kind: string }) => (kind === 'Event' ? [] : claims)) as unknown as ListObjects;
+  expect(refusedCopies(list, 0)).toMatchObject([{ code: 'VolumeCopyRefused', message: messages[1] }]);
 });

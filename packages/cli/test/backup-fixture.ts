@@ -109,11 +109,17 @@ export class BackupNodes implements AsyncDisposable {
   }
 
   /** A new claim whose volume has one file, `rows`. Returns the volume's directory. */
-  async claimWithData(client: ApiClient, namespace: string, name: string, rows: string): Promise<string> {
+  async claimWithData(
+    client: ApiClient,
+    namespace: string,
+    name: string,
+    rows: string,
+    storage = '1Gi',
+  ): Promise<string> {
     const spec = {
       accessModes: ['ReadWriteOnce'],
       storageClassName: 'standard',
-      resources: { requests: { storage: '1Gi' } },
+      resources: { requests: { storage } },
     };
     await client.json({
       method: 'POST',

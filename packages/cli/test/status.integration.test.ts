@@ -461,6 +461,16 @@ const provocations = {
         claim({ 'berth.dev/restore-error': 'the repository is damaged' }),
       ),
   ],
+  VolumeCopyRefused: [
+    /^! Warning volumesnapshot default\/daily.*the snapshot does not fit/,
+    (fixture) =>
+      fixture.create(`${core}/events`, {
+        metadata: { name: 'refusal' },
+        involvedObject: { kind: 'VolumeSnapshot', namespace: 'default', name: 'daily' },
+        message: 'the snapshot does not fit: it needs 1 GiB',
+        lastTimestamp: new Date().toISOString().replace(/\.\d+/, ''),
+      }),
+  ],
   StandbyInconsistent: [
     /^! Warning persistentvolumeclaim default\/data.*has no consistent standby copy/,
     (fixture) => claimsWithOneStandby(fixture, ['data']),

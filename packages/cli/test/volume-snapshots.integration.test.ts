@@ -39,13 +39,13 @@ async function create(path: string, name: string, fields: object = {}, headers =
   expect(answer.status, answer.body.message).toBe(201);
 }
 
-function snapshot(name: string): Promise<void> {
-  const spec = { source: { persistentVolumeClaimName: 'data' } };
+function snapshot(name: string, claim = 'data'): Promise<void> {
+  const spec = { source: { persistentVolumeClaimName: claim } };
   return create(snapshots, name, { apiVersion, kind: 'VolumeSnapshot', spec }, editor);
 }
 
-async function claimWithPod(name: string, dataSource?: object, nodeName?: string): Promise<void> {
-  const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } }, dataSource };
+async function claimWithPod(name: string, dataSource?: object, nodeName?: string, storage = '1Gi'): Promise<void> {
+  const spec = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage } }, dataSource };
   await create(`${core}/persistentvolumeclaims`, name, { spec });
   const volumes = [{ name: 'v', persistentVolumeClaim: { claimName: name } }];
   await create(`${core}/pods`, name, { spec: { nodeName, volumes, containers: [{ name: 'c', image: 'i' }] } });
@@ -135,6 +135,19 @@ test('an inconsistent capture is reported and not kept', async () => {
   const message = expect.stringContaining('there is no consistent copy, because files changed');
   await shown(`${snapshots}/busy`).toMatchObject({ status: { readyToUse: false, error: { message } } });
   expect(directories()).toHaveLength(4);
+});
+
+test('a snapshot of more than its claim is refused, and is a problem', async () => {
+  await admin.send('/api/v1/persistentvolumes/free', { method: 'DELETE' });
+  await shown('/api/v1/persistentvolumes/free').toMatchObject({ code: 404 });
+  await claimWithPod('small', undefined, undefined, '1Mi');
+  writeFileSync(join(await mount('small'), 'rows'), Buffer.alloc(3 * 2 ** 20, 1));
+  await snapshot('large', 'small');
+  const message = expect.stringMatching(/the snapshot does not fit: .* but the claim has 1/);
+  await shown(`${snapshots}/large`).toMatchObject({ status: { readyToUse: false, error: { message } } });
+  const problem = expect.objectContaining({ code: 'VolumeCopyRefused', message });
+  await shown('/berth/v1/health').toMatchObject({ problems: expect.arrayContaining([problem]) });
+  expect(directories()).toHaveLength(5);
 });
 
 test('the deletion of the namespace leaves no directory', async () => {

@@ -13,7 +13,13 @@ interface Saved {
 }
 
 /** Applies `--keep-last 1` after the last of these backups, and returns the indexes of those that stay. */
-async function kept(saved: readonly Saved[], claim: object | null = {}, spec: object = {}): Promise<readonly number[]> {
+async function kept(
+  saved: readonly Saved[],
+  claim: object | null = {},
+  spec: object = {},
+  namespaceBackupsMax = 50,
+  occasion: 'stored' | 'overdue' = 'stored',
+): Promise<readonly number[]> {
   const series = { namespace: 'shop', scope: 'Namespace', schedule: 'nightly', complete: 'true', volumes: '1' };
   let stored = saved.map(({ tags }, index): Snapshot => {
     const id = String(index);
@@ -35,7 +41,10 @@ async function kept(saved: readonly Saved[], claim: object | null = {}, spec: ob
   };
   const of = ({ resource }: Kind) => ({
     list: () => objects[resource] ?? [],
-    get: (key: string) => objects[resource]?.find(({ metadata }) => `shop/${metadata.name}` === key),
+    get: (key: string) =>
+      resource === resources.backupTargets.resource
+        ? { spec: { namespaceBackupsMax } }
+        : objects[resource]?.find(({ metadata }) => `shop/${metadata.name}` === key),
   });
   const catalog = {
     access: {},
@@ -50,12 +59,15 @@ async function kept(saved: readonly Saved[], claim: object | null = {}, spec: ob
     },
   };
   const volumes = () => ({ access: {}, snapshots: async () => [], remove: async () => undefined });
-  await expireBackups({
-    backup: backups.at(-1),
-    context: { dependencies: { cache: { of } }, exclusively: (_url: string, work: () => unknown) => work() },
-    target: { name: 'default', catalog, volumes, entries: async () => entriesOf(stored, 'default') },
-    writer: { delete: async () => undefined },
-  } as unknown as BackupWork);
+  await expireBackups(
+    {
+      backup: backups.at(-1),
+      context: { dependencies: { cache: { of } }, exclusively: (_url: string, work: () => unknown) => work() },
+      target: { name: 'default', catalog, volumes, entries: async () => entriesOf(stored, 'default') },
+      writer: { delete: async () => undefined },
+    } as unknown as BackupWork,
+    occasion,
+  );
   return stored.map(({ id }) => Number(id));
 }
 
@@ -107,4 +119,29 @@ test('a backup stays while a claim waits for its data', async () => {
 
 test('an interim snapshot is removed with its backup', async () => {
   expect(await kept([{ tags: { uid: '1', volumes: '0' } }, {}, {}])).toEqual([2]);
+});
+
+const many = { keep: { last: 99 } };
+const partial = { tags: { complete: 'false' } };
+const manual = { tags: { schedule: '' } };
+
+test.each<[string, readonly Saved[], readonly number[]]>([
+  ['the oldest goes', [{}, {}, {}], [1, 2]],
+  ['a partial backup displaces only partial ones', [{}, {}, partial, partial], [0, 1, 3]],
+  ['the last good copy stays', [{}, { copy: { bytes: 0 } }, { copy: { bytes: 0 } }], [0, 2]],
+  ['manual backups count and stay', [manual, manual, {}, {}], [0, 1, 3]],
+  [
+    'those of an earlier namespace do not count',
+    [{ tags: { schedule: '', 'namespace-uid': 'earlier' } }, {}, {}],
+    [0, 1, 2],
+  ],
+  ['a backup that was not stored displaces none', [{}, {}, {}, { tags: { backup: undefined } }], [0, 1, 2, 3]],
+])('at a limit of 2, %s', async (_title, saved, indexes) => {
+  expect(await kept(saved, {}, many, 2)).toEqual(indexes);
+});
+
+test('far above a lowered limit, a schedule removes only as many as it must to run again', async () => {
+  expect(await kept(Array(20).fill({}), {}, many, 2, 'overdue')).toHaveLength(11);
+  expect(await kept(Array(20).fill({}), {}, many, 0, 'overdue')).toHaveLength(20);
+  expect(await kept([...Array(17).fill(manual), {}, {}, {}], {}, many, 2, 'overdue')).toHaveLength(20);
 });

@@ -93,3 +93,12 @@ test('a backup is in use while a claim waits for its data', () => {
   const claim = { metadata: { annotations: { 'berth.dev/restore-from': JSON.stringify(source) } } };
   expect([...backupsInUse(cacheWith(resources.persistentVolumeClaims, [claim, { metadata: {} }]))]).toEqual(['needed']);
 });
+
+test('a Restore needs its backup also while it waits for its turn', () => {
+  const texts = ['id', 'target', 'backup', 'namespace', 'snapshot', 'directory', 'replaces', 'signature'];
+  const restores = ['Pending', 'Completed'].map((phase) => {
+    const source = JSON.stringify({ ...Object.fromEntries(texts.map((key) => [key, ''])), bytes: 1, backupUid: phase });
+    return { spec: { claims: [{ source }] }, status: { phase } };
+  });
+  expect([...backupsInUse(cacheWith(resources.restores, restores))]).toEqual(['Pending']);
+});

@@ -1,9 +1,10 @@
 export { allControllers, backupControllers } from './all-controllers.ts';
 export { reconcileWithoutMetrics } from './autoscaler/autoscaler-controller.ts';
 export { firstBatch, nextBatch, verificationBatch } from './backup/backup-batches.ts';
-export { claimsToBackUp, isInPlace } from './backup/backup-claims.ts';
+export { awaitedSource, claimsToBackUp, expectedVolumes, isInPlace, unfilledReason } from './backup/backup-claims.ts';
 export { backupTaskSource } from './backup/backup-node-tasks.ts';
 export { expiredBackups, lastGoodBackups, type RetainedCopy } from './backup/backup-retention.ts';
+export { rotationMargin, rotationOrder, seriesLengthMax } from './backup/backup-rotation.ts';
 export { targetQueueOf } from './backup/backup-slots.ts';
 export { namespacesInProgress, withVerification } from './backup/backup-status.ts';
 export { type TargetResult, type TargetTask, targetTasks, withTargetResult } from './backup/backup-target-tasks.ts';

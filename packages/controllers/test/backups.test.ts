@@ -312,3 +312,14 @@ test('a status that names another namespace gives no task', () => {
   const backup: Backup = { ...first(), status: { phase: 'Running', step: 'Copying', volumes } };
   expect([...backupTaskSource.tasks(backup), ...targetTasks(backup)]).toEqual([]);
 });
+
+test('a schedule continues after the correction of a clock that was a year ahead', () => {
+  const { wallMs } = cluster.now;
+  cluster.now = { ...cluster.now, wallMs: wallMs + 365 * 86_400_000 };
+  create('shop', 'hourly', { schedule: '@hourly', keep: { last: 1 } }, schedules);
+  pass(3_600_000);
+  cluster.now = { ...cluster.now, wallMs };
+  loops = new Loops(cluster, backupControllers);
+  for (const ms of [60_000, 60_000, 3_600_000]) pass(ms);
+  expect(all().filter(({ metadata }) => metadata.name.startsWith('hourly-2026'))).toHaveLength(2);
+});

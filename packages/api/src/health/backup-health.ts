@@ -60,7 +60,11 @@ function overdue(schedule: BackupSchedule, nowMs: number): readonly HealthProble
   if (schedule.spec.suspend === true) return [];
   const last = schedule.status?.lastSuccessfulTime;
   const firstMs = nextBackupTime(schedule, parseTime(last ?? schedule.metadata.creationTimestamp ?? '') ?? nowMs);
-  const secondMs = firstMs === undefined ? undefined : nextBackupTime(schedule, firstMs);
+  if (firstMs === undefined) {
+    const message = `spec.schedule ${JSON.stringify(schedule.spec.schedule)} matches no date`;
+    return [healthProblem('BackupOverdue', subjectOf('BackupSchedule', schedule), message)];
+  }
+  const secondMs = nextBackupTime(schedule, firstMs);
   if (secondMs === undefined || nowMs < secondMs + overdueMarginMs) return [];
   const isInconsistent = schedule.status?.conditions?.some(({ reason }) => reason === 'Inconsistent') === true;
   const [none, quality] = isInconsistent ? ['no consistent backup', 'consistent'] : ['no backup', 'complete'];

@@ -18,6 +18,7 @@ import {
 } from './health-problem.ts';
 import { networkHealthKinds, networkProblems, trafficProblems } from './network-health.ts';
 import { isNodeReady, nodeProblems, zoneOfNode } from './node-health.ts';
+import { refusedCopies } from './space-health.ts';
 import { inspectStandbys, type StandbyHealth } from './standby-health.ts';
 import { inspectWorkloads, type WorkloadReplicas } from './workload-health.ts';
 
@@ -119,6 +120,7 @@ export function clusterHealth(
     ...unavailableVolumes(list),
     ...backupProblems(list, nowMs),
     ...staleStandbys,
+    ...refusedCopies(list, nowMs),
     ...list(resources.healthReports).flatMap((report) => reportProblems(report, nowMs)),
   ]);
   const bySubject = Map.groupBy(problems, ({ subject }) => subjectText(subject));

@@ -81,6 +81,7 @@ export type ProblemCode =
   | 'ClaimLost'
   | 'VolumeUnavailable'
   | 'VolumeRestoreFailed'
+  | 'VolumeCopyRefused'
   | 'BackupFailed'
   | 'BackupInconsistent'
   | 'BackupOverdue'
@@ -261,6 +262,10 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   VolumeRestoreFailed: warning(
     'The data of a claim could not be restored from a backup.',
     'Remove the cause, or restore another backup. If the claim kept its data, remove its annotation berth.dev/restore-error.',
+  ),
+  VolumeCopyRefused: warning(
+    'A move, standby copy, clone or snapshot does not fit on the disk of its node, or into its claim.',
+    'Free space on the node or expand the claim, as the message says. Create a snapshot or a clone again.',
   ),
   BackupFailed: warning(
     'The newest backup of the cluster or of a namespace failed, is incomplete, or failed its verification.',

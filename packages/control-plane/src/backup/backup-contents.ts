@@ -8,6 +8,7 @@ import {
   podClaims,
   type RestoreSource,
   resources,
+  restoreFromAnnotation,
   type Secret,
 } from '@berth/api';
 import { claimsToBackUp } from '@berth/controllers';
@@ -19,15 +20,18 @@ import {
   contentDirectory,
   contentFiles,
   type Manifest,
+  type MissingVolume,
   type SavedObjects,
   type SavedVolume,
 } from './backup-catalog.ts';
 import type { BackupContext } from './backup-context.ts';
+import { followReferences, savedClaims } from './backup-references.ts';
 import type { OpenedTarget } from './opened-target.ts';
 
 export interface ContentsRequest {
   readonly context: BackupContext;
   readonly target: OpenedTarget;
+  readonly signal: AbortSignal;
   readonly entry: CatalogEntry;
   readonly manifest: Manifest;
   readonly namespace: string;
@@ -52,6 +56,7 @@ export async function backupContents(request: ContentsRequest): Promise<BackupCo
   const saved = JSON.parse(await target.catalog.read(entry.snapshot, file)) as SavedObjects;
   const isWanted = (volume: Pick<SavedVolume, 'claim' | 'namespace'>): boolean =>
     volume.namespace === namespace && (claim?.from ?? volume.claim) === volume.claim;
+  const lost = await dropLostSources(request, saved);
   const volumes = manifest.volumes.filter(isWanted);
   const repository = target.volumes(namespace);
   if (volumes.length > 0)
@@ -76,8 +81,21 @@ export async function backupContents(request: ContentsRequest): Promise<BackupCo
     ...(await readableObjects(request, saved.objects)),
     sources: Object.fromEntries(sources),
     caveats: Object.fromEntries(volumes.map((volume) => [volume.claim, caveatsOf(volume, usedWith(volume))])),
-    failed: Object.fromEntries(manifest.failed.filter(isWanted).map((volume) => [volume.claim, volume.reason])),
+    failed: Object.fromEntries(
+      [...manifest.failed, ...lost].filter(isWanted).map((volume) => [volume.claim, volume.reason]),
+    ),
   };
+}
+
+/** Changes the saved claims that wait for a deleted backup, because they would wait forever. */
+async function dropLostSources(request: ContentsRequest, saved: SavedObjects): Promise<readonly MissingVolume[]> {
+  const { manifest, namespace } = request;
+  const claims = savedClaims(saved);
+  const lost = (await followReferences(request, manifest, namespace, claims)).filter(({ isLost }) => isLost);
+  for (const { metadata } of claims)
+    if (lost.some(({ claim }) => claim === metadata.name))
+      Reflect.deleteProperty(metadata.annotations ?? {}, restoreFromAnnotation);
+  return lost.map(({ claim, reason }) => ({ namespace, claim, reason }));
 }
 
 /** The pods in the backup count too, because a database is often scaled down or deleted before its restore. */

@@ -1,29 +1,107 @@
 import { type BackupStatus, backupExcludeAnnotation, isBackupFinished, resources } from '@berth/api';
-import { expiredBackups, lastGoodBackups, namespacesInProgress, type RetainedCopy } from '@berth/controllers';
+import {
+  expiredBackups,
+  lastGoodBackups,
+  namespacesInProgress,
+  type RetainedCopy,
+  rotationMargin,
+  rotationOrder,
+  seriesLengthMax,
+} from '@berth/controllers';
 import { type CatalogEntry, readManifest } from './backup-catalog.ts';
 import { backupsInUse, removeBackups } from './backup-removal.ts';
-import { type BackupWork, seriesOf } from './backup-storage.ts';
+import {
+  BackupLimitError,
+  type BackupWork,
+  countedBackups,
+  openCatalog,
+  scheduleOf,
+  seriesOf,
+} from './backup-storage.ts';
+import { findTarget } from './opened-target.ts';
 
-/** Removes the backups that the schedule of this backup no longer keeps. */
-export async function expireBackups(work: BackupWork): Promise<void> {
+/** Earlier removals may have been interrupted, or the limit lowered. A schedule then catches up, or it would never run again. */
+export async function openWithRoom(work: BackupWork): Promise<void> {
+  try {
+    await openCatalog(work);
+  } catch (error) {
+    if (!(error instanceof BackupLimitError) || scheduleOf(work) === undefined) throw error;
+    await expireBackups(work, 'overdue');
+    await openCatalog(work);
+  }
+}
+
+/**
+ * Removes the backups that the schedule of this backup no longer keeps, or that exceed the limit of its namespace.
+ * Resolves with a note on the latter.
+ */
+export async function expireBackups(
+  work: BackupWork,
+  occasion: 'stored' | 'overdue' = 'stored',
+): Promise<string | undefined> {
   const { backup, context, target, writer } = work;
   const { cache } = context.dependencies;
   const series = seriesOf(work);
-  const schedule = cache.of(resources.backupSchedules).get(`${series.namespace}/${series.schedule}`);
-  if (schedule?.spec.scope !== series.scope || schedule.spec.target !== target.name) return;
+  const keep = scheduleOf(work)?.spec.keep;
+  if (keep === undefined) return undefined;
   const objects = () => cache.of(resources.backups).list();
   const running = new Set(objects().flatMap((each) => (isBackupFinished(each) ? [] : each.metadata.uid)));
-  const own = (await context.exclusively(target.catalog.access.url, () => target.entries()))
+  const all = await context.exclusively(target.catalog.access.url, () => target.entries());
+  const own = all
     .filter((entry) => Object.entries(series).every(([key, value]) => entry[key as keyof CatalogEntry] === value))
     .filter(({ uid }) => uid === backup.metadata.uid || !running.has(uid))
     .map((entry) => ({ ...entry, isComplete: entry.isComplete && !hasFailedVerification(statusOf(work, entry)) }));
-  const expired = expiredBackups(own, schedule.spec.keep);
-  if (expired.length === 0) return;
-  const lastGood = await lastGoodUids(work, own, expired);
-  const needed = backupsInUse(cache).union(lastGood).add(backup.metadata.uid);
-  const removed = expired.filter(({ uid }) => !needed.has(uid));
+  const expired = await removable(work, own, expiredBackups(own, keep), own.length);
+  const added = own.find(({ uid }) => uid === backup.metadata.uid);
+  const candidates = rotationOrder(own, keep)
+    .filter((entry) => !expired.includes(entry))
+    .filter((entry) => occasion === 'overdue' || (added !== undefined && (added.isComplete || !entry.isComplete)));
+  const excess = own.length - expired.length - lengthMax(work, all, occasion);
+  // A catch-up that cannot make room removes nothing early.
+  const found = await removable(work, own, candidates, excess);
+  const rotated = occasion === 'overdue' && found.length < excess ? [] : found;
   const busy = () => namespacesInProgress(objects().filter(({ spec }) => spec.target === target.name));
+  const inUse = backupsInUse(cache);
+  const removed = [...expired, ...rotated].filter(({ uid }) => !inUse.has(uid));
   await removeBackups(context, writer, target, removed, (namespace) => busy().has(namespace));
+  return rotated.length === 0
+    ? undefined
+    : `removed ${rotated.length} of the schedule's backups early, because of spec.namespaceBackupsMax of the target`;
+}
+
+/** How many backups the schedule may keep. */
+function lengthMax(work: BackupWork, entries: readonly CatalogEntry[], occasion: 'stored' | 'overdue'): number {
+  const { cache } = work.context.dependencies;
+  const { namespace, schedule, scope } = seriesOf(work);
+  const backupsMax = findTarget(cache, work.target.name).spec.namespaceBackupsMax;
+  // A limit of 0 forbids new backups, so nothing makes room for them.
+  if (scope === 'Cluster' || backupsMax === 0) return Number.POSITIVE_INFINITY;
+  const others = countedBackups(work, entries).filter((entry) => entry.schedule !== schedule);
+  if (occasion === 'overdue') return backupsMax + rotationMargin - 1 - others.length;
+  const rotating = others.filter((entry) => {
+    const spec = cache.of(resources.backupSchedules).get(`${namespace}/${entry.schedule}`)?.spec;
+    return spec?.target === work.target.name && spec.suspend !== true;
+  });
+  const otherSeries = [...Map.groupBy(rotating, (entry) => entry.schedule).values()].map(({ length }) => length);
+  return seriesLengthMax({ backupsMax, fixed: others.length - rotating.length, otherSeries });
+}
+
+/** The first `count` candidates that no claim waits for, and that have no last good copy. */
+async function removable(
+  work: BackupWork,
+  entries: readonly CatalogEntry[],
+  candidates: readonly CatalogEntry[],
+  count: number,
+): Promise<readonly CatalogEntry[]> {
+  const needed = backupsInUse(work.context.dependencies.cache).add(work.backup.metadata.uid);
+  const untried = candidates.filter(({ uid }) => !needed.has(uid));
+  const found: CatalogEntry[] = [];
+  while (found.length < count && untried.length > 0) {
+    const next = untried.splice(0, count - found.length);
+    const lastGood = await lastGoodUids(work, entries, next);
+    found.push(...next.filter(({ uid }) => !lastGood.has(uid)));
+  }
+  return found;
 }
 
 async function lastGoodUids(

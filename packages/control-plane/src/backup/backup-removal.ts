@@ -1,4 +1,4 @@
-import { isBackupFinished, resources, restoreFromAnnotation, restoreSourceOf } from '@berth/api';
+import { isBackupFinished, isRestoreFinished, resources, restoreFromAnnotation, restoreSourceOf } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 import { type CatalogEntry, readManifest } from './backup-catalog.ts';
 import type { BackupContext, ObjectWriter } from './backup-context.ts';
@@ -7,12 +7,18 @@ import type { OpenedTarget } from './opened-target.ts';
 /** Copies without a backup are left by interruptions. Younger ones may belong to a backup that is still running. */
 const abandonedAfterMs = 7 * 86_400_000;
 
-/** The UIDs of the backups that claims still wait for. */
+/** The UIDs of the backups that claims and Restores still wait for. */
 export function backupsInUse(cache: Pick<ObjectCache, 'of'>): Set<string> {
   const claims = cache.of(resources.persistentVolumeClaims).list();
-  return new Set(
-    claims.flatMap(({ metadata }) => restoreSourceOf(metadata.annotations?.[restoreFromAnnotation])?.backupUid ?? []),
-  );
+  const restores = cache
+    .of(resources.restores)
+    .list()
+    .filter((each) => !isRestoreFinished(each));
+  const sources = [
+    ...claims.map(({ metadata }) => metadata.annotations?.[restoreFromAnnotation]),
+    ...restores.flatMap(({ spec }) => spec.claims.map(({ source }) => source)),
+  ];
+  return new Set(sources.flatMap((text) => restoreSourceOf(text)?.backupUid ?? []));
 }
 
 /**

@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 import {
   type Backup,
+  type BackupSchedule,
   type BackupVolume,
   formatBytes,
   lastBackupAnnotation,
@@ -12,7 +13,7 @@ import {
   resources,
   type Stored,
 } from '@berth/api';
-import { nextBatch, type TargetResult } from '@berth/controllers';
+import { nextBatch, rotationMargin, type TargetResult, unfilledReason } from '@berth/controllers';
 import { messageOf } from '@berth/world';
 import { type CatalogEntry, contentFiles, isOfCluster, type Manifest, readManifest, tagsOf } from './backup-catalog.ts';
 import type { BackupContext, ObjectWriter } from './backup-context.ts';
@@ -32,6 +33,9 @@ export interface BackupWork {
 /** A longer reason is shortened, because it is stored. */
 export const reasonLengthMax = 1_024;
 
+/** The namespace has as many backups as the target allows. */
+export class BackupLimitError extends Error {}
+
 /** Opens or creates the catalog. Rejects unless it is intact and accepts the backup. */
 export async function openCatalog(work: BackupWork): Promise<void> {
   const { context, target, writer } = work;
@@ -49,15 +53,34 @@ export async function openCatalog(work: BackupWork): Promise<void> {
   });
 }
 
-function checkRoom({ backup: { metadata, spec }, context }: BackupWork, entries: readonly CatalogEntry[]): void {
+/** The schedule whose retention applies to the backup. */
+export function scheduleOf({ backup: { metadata, spec }, context, target }: BackupWork): BackupSchedule | undefined {
+  const found = context.dependencies.cache
+    .of(resources.backupSchedules)
+    .get(`${metadata.namespace}/${spec.schedule ?? ''}`);
+  return found?.spec.scope === spec.scope && found.spec.target === target.name ? found : undefined;
+}
+
+/** The backups that count against the limit. A team cannot delete those of an earlier namespace with its name. */
+export function countedBackups(work: BackupWork, entries: readonly CatalogEntry[]): readonly CatalogEntry[] {
+  const { namespace, namespaceUid } = seriesOf(work);
+  return entries.filter(
+    (each) => each.namespace === namespace && each.namespaceUid === namespaceUid && !isOfCluster(each),
+  );
+}
+
+function checkRoom(work: BackupWork, entries: readonly CatalogEntry[]): void {
+  const { metadata, spec } = work.backup;
   const others = entries.filter(({ uid }) => uid !== metadata.uid);
   const own = others.filter((entry) => entry.namespace === metadata.namespace && !isOfCluster(entry));
   if ([...own, ...others.filter(isOfCluster)].some(({ name }) => name === metadata.name))
     throw new Error(`the target already has a backup named ${metadata.name}: use another name`);
-  const { namespaceBackupsMax } = findTarget(context.dependencies.cache, spec.target).spec;
-  if (spec.scope !== 'Cluster' && own.length >= namespaceBackupsMax)
-    throw new Error(
-      `the namespace has ${own.length} backups in the target, which is its limit: remove some with "berth backup delete"`,
+  const { namespaceBackupsMax } = findTarget(work.context.dependencies.cache, spec.target).spec;
+  const margin = namespaceBackupsMax > 0 && scheduleOf(work) !== undefined ? rotationMargin : 0;
+  const { length } = countedBackups(work, others);
+  if (spec.scope !== 'Cluster' && length >= namespaceBackupsMax + margin)
+    throw new BackupLimitError(
+      `the namespace has ${length} backups in the target, and its limit is ${namespaceBackupsMax}: remove some with "berth backup delete"`,
     );
 }
 
@@ -74,8 +97,11 @@ export async function storeBackup(work: BackupWork, files: ObjectFiles): Promise
   for (const [namespace, own] of Map.groupBy(others, (volume) => volume.namespace))
     volumes.push(...(await confirmed(work, namespace, own)));
   const manifest = manifestOf(files, volumes);
+  const hasFailures = manifest.failed.some(
+    (each) => unfilledReason(work.context.dependencies.cache, each) === undefined,
+  );
   // A backup of a namespace is worth little without any of its data. That of the cluster still has the state and keys.
-  const isUseless = spec.scope !== 'Cluster' && manifest.failed.length > 0 && manifest.volumes.length === 0;
+  const isUseless = spec.scope !== 'Cluster' && hasFailures && manifest.volumes.length === 0;
   const stored = isUseless && batches === undefined ? {} : { stored: await writeEntry(work, files, manifest) };
   const settled = volumes.filter(({ state }) => state === 'Stored' || state === 'Failed');
   const saved = new Set(files.volumes.map(({ claimUid }) => claimUid)).difference(earlier);

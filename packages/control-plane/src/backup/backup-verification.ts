@@ -1,11 +1,21 @@
 import { existsSync } from 'node:fs';
+import { readFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { formatBytes, isNodeReady, resources, type VerificationEvent } from '@berth/api';
+import { formatBytes, isNodeReady, type PersistentVolumeClaim, resources, type VerificationEvent } from '@berth/api';
 import { verifySnapshot } from '@berth/store';
 import { messageOf } from '@berth/world';
-import { type CatalogEntry, contentDirectory, contentFiles, readManifest, type SavedVolume } from './backup-catalog.ts';
+import {
+  type CatalogEntry,
+  contentDirectory,
+  contentFiles,
+  readManifest,
+  type SavedObjects,
+  type SavedVolume,
+} from './backup-catalog.ts';
 import type { BackupContext } from './backup-context.ts';
+import { followReferences, savedClaims } from './backup-references.ts';
 import type { OpenedTarget } from './opened-target.ts';
+import { taskOwner } from './task-owner.ts';
 
 export interface Verification {
   readonly context: BackupContext;
@@ -33,35 +43,56 @@ export async function verifyBackup(verification: Verification): Promise<readonly
     }
   };
   const manifest = await readManifest(target.catalog, entry);
-  if (namespace === undefined) await step('the state, the keys and the objects', () => verifyObjects(verification));
+  const claims = new Map<string, readonly PersistentVolumeClaim[]>();
+  const readClaims = async (read: (file: string) => Promise<string>): Promise<void> => {
+    for (const name of namespace === undefined ? Object.keys(manifest.namespaces) : [namespace])
+      claims.set(name, savedClaims(JSON.parse(await read(contentFiles.objects(name))) as SavedObjects));
+  };
+  if (namespace === undefined)
+    await step('the state, the keys and the objects', () => verifyObjects(verification, readClaims));
   else
     await step('the objects', () =>
-      target.catalog.read(entry.snapshot, `/${contentDirectory}/${contentFiles.objects(namespace)}`),
+      readClaims((file) => target.catalog.read(entry.snapshot, `/${contentDirectory}/${file}`)),
     );
   const isCovered = (volume: { readonly namespace: string }): boolean =>
     (namespace ?? volume.namespace) === volume.namespace;
   for (const volume of manifest.volumes.filter(isCovered)) {
     const { bytes, directory: saved, files, snapshot } = volume;
-    const task = { kind: 'verify', repository: target.nodeAccess(volume.namespace), snapshot, saved, bytes } as const;
+    const claim = claims.get(volume.namespace)?.find(({ metadata }) => metadata.name === volume.claim);
+    const owner = taskOwner(context, volume.namespace, volume.claim, claim);
+    const task = {
+      kind: 'verify',
+      repository: target.nodeAccess(volume.namespace),
+      snapshot,
+      saved,
+      bytes,
+      owner,
+    } as const;
     await step(`claim ${volume.namespace}/${volume.claim} (${files} files, ${formatBytes(bytes)})`, (progress) =>
       context.dependencies.runOnNode(nodeFor(context, volume), task, signal, progress),
     );
   }
-  for (const { claim, namespace: own, reason } of manifest.failed.filter(isCovered))
-    await step(`claim ${own}/${claim}`, () => Promise.reject(new Error(`it is not in the backup: ${reason}`)));
+  const missing = new Map(
+    manifest.failed.filter(isCovered).map((each) => [`${each.namespace}/${each.claim}`, each.reason]),
+  );
+  for (const [name, own] of claims)
+    for (const { claim, reason } of await followReferences(verification, manifest, name, own))
+      missing.set(`${name}/${claim}`, reason);
+  for (const [claim, reason] of missing)
+    await step(`claim ${claim}`, () => Promise.reject(new Error(`it is not in the backup: ${reason}`)));
   return failures;
 }
 
-export async function verifyObjects({
-  context,
-  entry,
-  target,
-}: Pick<Verification, 'context' | 'entry' | 'target'>): Promise<void> {
+export async function verifyObjects(
+  { context, entry, target }: Pick<Verification, 'context' | 'entry' | 'target'>,
+  inspect?: (read: (file: string) => Promise<string>) => Promise<void>,
+): Promise<void> {
   await using temporary = await context.temporaryDirectory();
   await target.catalog.restore(entry.snapshot, temporary.path);
   const state = join(temporary.path, contentDirectory, contentFiles.state);
   // Backups of a namespace, and of a cluster with etcd, have no such file.
   if (existsSync(state)) await verifySnapshot(state);
+  await inspect?.((file) => readFile(join(temporary.path, contentDirectory, file), 'utf8'));
 }
 
 /** Prefers the node that had the data, so that no other one learns the password of the namespace. */

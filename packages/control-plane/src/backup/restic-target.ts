@@ -1,8 +1,8 @@
-import { type Backup, type Stored, unreachable } from '@berth/api';
+import { type Backup, given, type Stored, unreachable } from '@berth/api';
 import { firstBatch, type TargetResult, type TargetTask, verificationBatch } from '@berth/controllers';
 import type { BackupContext, ObjectWriter } from './backup-context.ts';
-import { expireBackups } from './backup-expiry.ts';
-import { type BackupWork, openCatalog, recordedResults, storeBackup } from './backup-storage.ts';
+import { expireBackups, openWithRoom } from './backup-expiry.ts';
+import { type BackupWork, recordedResults, storeBackup } from './backup-storage.ts';
 import { verifyObjects } from './backup-verification.ts';
 import { findWritableTarget } from './opened-target.ts';
 import { type ObjectFiles, saveObjects } from './saved-objects.ts';
@@ -39,8 +39,7 @@ export class ResticTarget implements TargetPort {
       case 'verify':
         return await verify(work);
       case 'expire':
-        await expireBackups(work);
-        return {};
+        return given({ rotation: await expireBackups(work) });
       default:
         return unreachable(task);
     }
@@ -51,7 +50,7 @@ export class ResticTarget implements TargetPort {
   }
 
   async #open(work: BackupWork): Promise<ObjectFiles> {
-    await openCatalog(work);
+    await openWithRoom(work);
     const files = await saveObjects(this.#context, work.backup);
     await using _earlier = this.#files;
     this.#files = files;

@@ -1,4 +1,3 @@
-import { timingSafeEqual } from 'node:crypto';
 import {
   type AssignedTask,
   localVolumeLocation,
@@ -13,6 +12,7 @@ import {
   volumeLock,
 } from '@berth/api';
 import type { BackupContext } from './backup-context.ts';
+import { isSigned } from './backup-references.ts';
 import { findTarget } from './opened-target.ts';
 
 /** A node works only on the volume of the Restore's own claim, and only with data that a server signed for it. */
@@ -46,9 +46,7 @@ export function checkRestoreTask(
   if (task.kind !== 'stage') return;
   const target = context.open(findTarget(cache, source.target), AbortSignal.abort());
   const namespaceUid = cache.of(resources.namespaces).get(namespace)?.metadata.uid ?? '';
-  const expected = Buffer.from(target.signature(source, namespaceUid, name));
-  const given = Buffer.from(source.signature);
-  if (given.length !== expected.length || !timingSafeEqual(given, expected))
+  if (!isSigned(target, source, namespaceUid, name))
     throw new Error(
       'the source was not issued for this claim, or the target has another password now: run "berth backup restore" again',
     );

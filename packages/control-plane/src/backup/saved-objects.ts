@@ -1,7 +1,7 @@
 import { cp, mkdir, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 import { type Backup, type BackupVolume, resources } from '@berth/api';
-import { claimsToBackUp } from '@berth/controllers';
+import { expectedVolumes } from '@berth/controllers';
 import { contentDirectory, contentFiles, type Manifest, type SavedObjects } from './backup-catalog.ts';
 import type { BackupContext, BackupDependencies } from './backup-context.ts';
 
@@ -25,8 +25,7 @@ export async function saveObjects(context: BackupContext, { metadata, spec }: Ba
     const { name, uid } = namespace.metadata;
     if (spec.scope !== 'Cluster' && name !== metadata.namespace) continue;
     namespaces[name] = uid;
-    for (const { claim } of claimsToBackUp(dependencies.cache, name))
-      volumes.push({ namespace: name, claim: claim.metadata.name, claimUid: claim.metadata.uid, state: 'Waiting' });
+    volumes.push(...expectedVolumes(dependencies.cache, name));
     await writeJson(join(directory, contentFiles.objects(name)), { namespace, objects: objectsIn(dependencies, name) });
   }
   const kept = cleanup.move();

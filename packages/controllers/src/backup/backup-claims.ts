@@ -9,7 +9,10 @@ import {
   type PersistentVolume,
   type PersistentVolumeClaim,
   podClaims,
+  type RestoreSource,
   resources,
+  restoreFromAnnotation,
+  restoreSourceOf,
   type Stored,
 } from '@berth/api';
 import type { View } from '../controller.ts';
@@ -28,15 +31,47 @@ function localClaim(view: Objects, claim: Stored<PersistentVolumeClaim>): LocalC
   return location && volume.spec?.claimRef?.uid === claim.metadata.uid ? { ...location, claim, volume } : undefined;
 }
 
-/** The claims of a namespace whose data belongs in a backup. */
+function isCovered({
+  metadata: { annotations, deletionTimestamp, ownerReferences = [] },
+}: PersistentVolumeClaim): boolean {
+  const isEphemeral = ownerReferences.some(({ controller, kind }) => kind === 'Pod' && controller === true);
+  return !isEphemeral && deletionTimestamp === undefined && annotations?.[backupExcludeAnnotation] !== 'true';
+}
+
+/** The data in another backup that a claim waits for, unless backups leave the claim out. */
+export function awaitedSource(claim: PersistentVolumeClaim): RestoreSource | undefined {
+  return isCovered(claim) ? restoreSourceOf(claim.metadata.annotations?.[restoreFromAnnotation]) : undefined;
+}
+
+/** The claims without whose data a backup of the namespace is not complete. */
+export function expectedVolumes(view: Objects, namespace: string): readonly BackupVolume[] {
+  const local = new Set(claimsToBackUp(view, namespace).map(({ claim }) => claim.metadata.uid));
+  return view
+    .of(resources.persistentVolumeClaims)
+    .list(namespace)
+    .filter((claim) => local.has(claim.metadata.uid) || awaitedSource(claim) !== undefined)
+    .map(({ metadata }) => ({ namespace, claim: metadata.name, claimUid: metadata.uid, state: 'Waiting' }));
+}
+
+/** Why a restored claim that has had no pod yet cannot be copied. Undefined for other claims. */
+export function unfilledReason(
+  view: Objects,
+  { claim, namespace }: Pick<BackupVolume, 'claim' | 'namespace'>,
+): string | undefined {
+  const found = view.of(resources.persistentVolumeClaims).get(`${namespace}/${claim}`);
+  const source = found && localClaim(view, found) === undefined ? awaitedSource(found) : undefined;
+  return (
+    source &&
+    `its data is only in the backup ${source.backup.slice(0, 253)}: start a pod that mounts the claim, which restores it`
+  );
+}
+
+/** The claims of a namespace whose volumes a backup copies. */
 export function claimsToBackUp(view: Objects, namespace: string): readonly LocalClaim[] {
   return view
     .of(resources.persistentVolumeClaims)
     .list(namespace)
-    .filter(({ metadata: { annotations, deletionTimestamp, ownerReferences = [] } }) => {
-      const isEphemeral = ownerReferences.some(({ controller, kind }) => kind === 'Pod' && controller === true);
-      return !isEphemeral && deletionTimestamp === undefined && annotations?.[backupExcludeAnnotation] !== 'true';
-    })
+    .filter(isCovered)
     .flatMap((claim) => localClaim(view, claim) ?? [])
     .filter(({ volume }) => volume.metadata.annotations?.[directoryCreatedAnnotation] !== undefined);
 }

@@ -21,6 +21,8 @@ const { backups, backupSchedules } = resources;
 const failedObjectsKept = 3;
 /** A correction of the clock is noticed after this time. */
 const recheckMaxMs = 60_000;
+/** A time that is further ahead came from a wrong clock, and would stop the schedule until then. */
+const aheadMaxMs = 5 * 60_000;
 
 /** Creates the Backups of schedules. Times that were missed, for example during an outage, result in one backup. */
 export const backupScheduleController: Controller = {
@@ -44,8 +46,15 @@ export const backupScheduleController: Controller = {
       .list(namespace)
       .filter(({ spec }) => spec.schedule === name)
       .toSorted(compareAge);
-    const status = statusOf(schedule, own, now);
-    const dueMs = nextBackupTime(schedule, parseTime(status.lastScheduleTime ?? creationTimestamp) ?? 0);
+    const status = statusOf(
+      schedule,
+      own.filter(({ metadata }) => unlessAhead(metadata.creationTimestamp, now) !== undefined),
+      now,
+    );
+    const dueMs = nextBackupTime(
+      schedule,
+      parseTime(status.lastScheduleTime ?? unlessAhead(creationTimestamp, now) ?? '') ?? 0,
+    );
     const writes = [...statusWrites(backupSchedules, schedule, status), ...oldFailures(own)];
     if (dueMs === undefined || schedule.spec.suspend === true || own.some(blocksSuccessors)) return { writes };
     return dueMs <= now.wallMs
@@ -66,10 +75,17 @@ function statusOf(
     .filter(isBackupFinished);
   const newest = ended.at(-1);
   return given({
-    lastScheduleTime: later(status.lastScheduleTime, scheduled?.metadata.creationTimestamp),
-    lastSuccessfulTime: later(status.lastSuccessfulTime, ended.findLast(hasSucceeded)?.status?.startedAt),
+    lastScheduleTime: later(unlessAhead(status.lastScheduleTime, now), scheduled?.metadata.creationTimestamp),
+    lastSuccessfulTime: later(
+      unlessAhead(status.lastSuccessfulTime, now),
+      ended.findLast(hasSucceeded)?.status?.startedAt,
+    ),
     conditions: newest === undefined ? status.conditions : withCondition(status.conditions, resultOf(newest, now)),
   });
+}
+
+function unlessAhead(time: string | undefined, now: Now): string | undefined {
+  return (parseTime(time ?? '') ?? 0) > now.wallMs + aheadMaxMs ? undefined : time;
 }
 
 function later(recorded: string | undefined, found: string | undefined): string | undefined {

@@ -42,6 +42,8 @@ export interface TargetResult {
   readonly batches?: BackupBatches;
   /** What is now in the catalog. It is absent if no volume of a namespace's backup could be stored. */
   readonly stored?: string;
+  /** Says that backups were removed earlier than their schedule asks. */
+  readonly rotation?: string;
 }
 
 export function targetTasks(backup: Backup): readonly TargetTask[] {
@@ -99,7 +101,8 @@ function statusAfter(backup: Backup, task: TargetTask, result: TargetResult, now
     }
     case 'expire': {
       const warning = `expired backups could not be removed: ${error}`;
-      return finished(error === undefined ? status : { warning, ...status }, nowMs);
+      const noted = result.rotation ? { ...status, message: `${status.message}; ${result.rotation}` } : status;
+      return finished(error === undefined ? noted : { warning, ...status }, nowMs);
     }
     default:
       return unreachable(task);

@@ -1,7 +1,7 @@
 import { awaitsRestore, type Backup, type BackupVolume, formatTime } from '@berth/api';
 import type { Now, View } from '../controller.ts';
 import { compareAge } from '../object-key.ts';
-import { isInPlace, presentClaim, sharingPods } from './backup-claims.ts';
+import { isInPlace, presentClaim, sharingPods, unfilledReason } from './backup-claims.ts';
 import { freeSlots } from './backup-slots.ts';
 import { inState, isInProgress, namespacesInProgress, volumesOf, withState } from './backup-status.ts';
 import { withRepeats, withWait } from './moving-volumes.ts';
@@ -62,7 +62,8 @@ function withNextCopy(view: View, before: readonly BackupVolume[], now: Now): re
         : withState(each, 'Failed', 'the volume was moved, restored or deleted during the copy');
     if (each.state !== 'Prepared') return each;
     const local = presentClaim(view, each);
-    if (local === undefined) return withState(each, 'Failed', 'it was deleted during the backup');
+    if (local === undefined)
+      return withState(each, 'Failed', unfilledReason(view, each) ?? 'it was deleted during the backup');
     return awaitsRestore(local.volume) ? withState(each, 'Failed', 'it is being restored') : withWait(view, each, now);
   });
   // All claims wait, because those of one pod are switched one after another.

@@ -4,6 +4,7 @@ import {
   resources,
   snapshotGroup,
   snapshotResources,
+  spaceRefusalText,
   type VolumeSnapshotClass,
 } from '@berth/api';
 import type { Controller, Now, Plan, View, Write } from '../controller.ts';
@@ -135,5 +136,9 @@ export function snapshotStatusWrites(
   const { error: old, ...rest } = before.status ?? {};
   const error = message === old?.message ? old : { message, time: formatTime(wallMs) };
   const object = { ...before, status: { ...rest, ...fields, ...(message !== undefined && { error }) } };
-  return sameValue(before.status, object.status) ? [] : [{ kind: 'updateStatus', resource, object }];
+  if (sameValue(before.status, object.status)) return [];
+  // The health model reads events, but no custom resources.
+  const isRefused = resource === snapshots && message?.includes(spaceRefusalText) === true;
+  const event = { about: before, type: 'Warning', reason: 'SnapshotRefused', message: message ?? '' } as const;
+  return [{ kind: 'updateStatus', resource, object, ...(isRefused && { event }) }];
 }

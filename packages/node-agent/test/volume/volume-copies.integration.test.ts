@@ -339,3 +339,24 @@ describe('copying a volume with rsync', () => {
     await expect(nodes.run({ mode: 'first' })).rejects.toThrow('rsync is not installed: install the package rsync');
   });
 });
+
+test('a copy that does not fit leaves space on the disk, is removed, and is not made again', async () => {
+  const nodes = new TwoNodes();
+  const { persistent } = nodes.target.directories;
+  shell(persistent, 'mount -t tmpfs -o size=16m tmpfs "$PWD"');
+  using _disk = { [Symbol.dispose]: () => void execFileSync('umount', ['--lazy', persistent]) };
+  shell(nodes.data, 'head -c 20M /dev/urandom >rows');
+  await expect(nodes.run({ mode: 'standby' })).rejects.toThrow('the standby copy does not fit');
+  expect(Number.parseInt(shell(persistent, 'du -sk'), 10)).toBeLessThan(100);
+  nodes.onConnect = () => expect.unreachable();
+  await expect(nodes.run({ mode: 'standby' })).rejects.toThrow(/it needs more than 1\d.* MiB/);
+});
+
+test('a copy must fit into its claim, in which holes and further hard links do not count', async () => {
+  const nodes = new TwoNodes();
+  shell(nodes.data, 'head -c 3M /dev/urandom >rows; ln rows link; truncate -s 16M sparse');
+  await expect(nodes.run({ sizeBytes: 2 ** 20 })).rejects.toThrow('raise spec.resources.requests.storage');
+  expect(existsSync(nodes.copy)).toBe(false);
+  await nodes.run({ sizeBytes: 3 * 2 ** 20 });
+  expect(fingerprint(nodes.copy)).toBe(fingerprint(nodes.data));
+});

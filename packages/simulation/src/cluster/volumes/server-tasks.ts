@@ -8,7 +8,7 @@ import {
   taskWithCredentials,
   whileLeader,
 } from '@berth/control-plane';
-import { claimsToBackUp, type TargetResult, type TargetTask } from '@berth/controllers';
+import { expectedVolumes, type TargetResult, type TargetTask } from '@berth/controllers';
 import type { SimProcess } from '../machine/host.ts';
 import { copyDelay, type VolumeWorld } from './volume-world.ts';
 
@@ -57,10 +57,7 @@ function targetResult(
   { metadata: { namespace = '' }, status }: Backup,
   { kind }: TargetTask,
 ): TargetResult {
-  if (kind === 'open') {
-    const claims = claimsToBackUp(cache, namespace).map(({ claim }) => claim.metadata);
-    return { volumes: claims.map(({ name, uid }) => ({ namespace, claim: name, claimUid: uid, state: 'Waiting' })) };
-  }
+  if (kind === 'open') return { volumes: expectedVolumes(cache, namespace) };
   if (kind !== 'store') return {};
   const copied = (status?.volumes ?? []).filter(({ state }) => state === 'Copied');
   return { stored: `${copied.length} volumes`, volumes: copied.map((each) => ({ ...each, state: 'Stored' })) };
