@@ -319,7 +319,7 @@ test('a schedule continues after the correction of a clock that was a year ahead
   create('shop', 'hourly', { schedule: '@hourly', keep: { last: 1 } }, schedules);
   pass(3_600_000);
   cluster.now = { ...cluster.now, wallMs };
-  loops = new Loops(cluster, backupControllers);
+  loops.restart();
   for (const ms of [60_000, 60_000, 3_600_000]) pass(ms);
   expect(all().filter(({ metadata }) => metadata.name.startsWith('hourly-2026'))).toHaveLength(2);
 });

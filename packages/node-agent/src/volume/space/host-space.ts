@@ -27,9 +27,11 @@ export function hostSpace({ commands, directories, log, world }: HostSpaceOption
   return new VolumeSpace({
     path: directories.persistent,
     async measure() {
-      const found = await diskSpace(own);
       // The directory is created with the first volume.
-      return found.totalBytes === 0 ? await diskSpace(dirname(own)) : found;
+      for (let path = own; ; path = dirname(path)) {
+        const found = await diskSpace(path);
+        if (found.totalBytes > 0 || path === dirname(path)) return found;
+      }
     },
     async sizeOf(path, signal) {
       const child = commands.startOnHost('sh', ['-c', sizeScript, 'sh', path]);
