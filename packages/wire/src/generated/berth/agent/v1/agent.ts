@@ -5,26 +5,26 @@
 // source: berth/agent/v1/agent.proto
 
 /* eslint-disable */
-import { BinaryReader, BinaryWriter } from '@bufbuild/protobuf/wire';
+import { BinaryReader, BinaryWriter } from "@bufbuild/protobuf/wire";
 import {
   type CallOptions,
   type ChannelCredentials,
-  type Client,
+  Client,
   type ClientDuplexStream,
   type ClientOptions,
   type ClientUnaryCall,
   type handleBidiStreamingCall,
   type handleUnaryCall,
-  type Metadata,
   makeGenericClientConstructor,
+  type Metadata,
   type ServiceError,
   type UntypedServiceImplementation,
-} from '@grpc/grpc-js';
-import { NetworkBarrier, SectionApplied, SectionReport, SectionUpdate } from './section.ts';
+} from "@grpc/grpc-js";
+import { NetworkBarrier, SectionApplied, SectionReport, SectionUpdate } from "./section.ts";
 
-export const protobufPackage = 'berth.agent.v1';
+export const protobufPackage = "berth.agent.v1";
 
-export const protobufFileName = 'berth/agent/v1/agent.proto';
+export const protobufFileName = "berth/agent/v1/agent.proto";
 
 /**
  * The protocol between a node's agent and the servers. The agent opens one outbound connection, so it works behind NAT;
@@ -85,19 +85,19 @@ export interface RequestedPodCertificate {
 
 export interface AgentMessage {
   message?:
-    | { $case: 'hello'; value: Hello }
-    | { $case: 'heartbeat'; value: Heartbeat }
-    | { $case: 'nodeStatus'; value: NodeStatus }
-    | { $case: 'podStatus'; value: PodStatus }
-    | { $case: 'event'; value: AgentEvent }
-    | { $case: 'networkApplied'; value: NetworkApplied }
-    | { $case: 'usage'; value: NodeUsage }
-    | { $case: 'folder'; value: FolderReport }
-    | { $case: 'drivers'; value: NodeDrivers }
-    | { $case: 'expansion'; value: ExpansionReport }
-    | { $case: 'sectionApplied'; value: SectionApplied }
-    | { $case: 'sectionReport'; value: SectionReport }
-    | { $case: 'barrier'; value: NetworkBarrier }
+    | { $case: "hello"; value: Hello }
+    | { $case: "heartbeat"; value: Heartbeat }
+    | { $case: "nodeStatus"; value: NodeStatus }
+    | { $case: "podStatus"; value: PodStatus }
+    | { $case: "event"; value: AgentEvent }
+    | { $case: "networkApplied"; value: NetworkApplied }
+    | { $case: "usage"; value: NodeUsage }
+    | { $case: "folder"; value: FolderReport }
+    | { $case: "drivers"; value: NodeDrivers }
+    | { $case: "expansion"; value: ExpansionReport }
+    | { $case: "sectionApplied"; value: SectionApplied }
+    | { $case: "sectionReport"; value: SectionReport }
+    | { $case: "barrier"; value: NetworkBarrier }
     | undefined;
 }
 
@@ -113,35 +113,51 @@ export interface Hello {
   /** core/v1 Node as the agent describes itself: labels, taints to register with, addresses, capacity, allocatable, nodeInfo. */
   node: Buffer;
   /** The agent supports `OpenTunnel` requests with a `server_address`. Other agents are never sent one. */
-  opensStreams?: boolean | undefined;
+  opensStreams?:
+    | boolean
+    | undefined;
   /**
    * The agent also supports a `server_address` with `logs`, and sends the output on channels 1 and 2. Otherwise logs
    * use a `Tunnel`.
    */
-  streamsLogs?: boolean | undefined;
+  streamsLogs?:
+    | boolean
+    | undefined;
   /**
    * True if the agent has a session with an impaired server and is looking for a healthy one. A server that is also
    * impaired returns UNAVAILABLE. An agent that sets this field to either value supports `Impairment`; other agents are
    * sent `Goodbye` instead.
    */
-  hasSession?: boolean | undefined;
+  hasSession?:
+    | boolean
+    | undefined;
   /** How long the agent process has run. Of two live processes with one identity, the younger is rejected. */
-  processAgeMs?: number | undefined;
+  processAgeMs?:
+    | number
+    | undefined;
   /** This process has had a session before, so the server need not check the other servers for duplicates first. */
-  wasWelcomed?: boolean | undefined;
+  wasWelcomed?:
+    | boolean
+    | undefined;
   /**
    * This process was rejected as a duplicate. It is rejected again, and connects only to keep the node's
    * `DuplicateAgent` condition true. An agent that sets this field to either value is rejected with ALREADY_EXISTS, and
    * any other with FAILED_PRECONDITION.
    */
-  isDuplicate?: boolean | undefined;
+  isDuplicate?:
+    | boolean
+    | undefined;
   /** Absent from older agents. They get no sections, and only complete network tables. */
-  features?: AgentFeatures | undefined;
+  features?:
+    | AgentFeatures
+    | undefined;
   /**
    * The id of a drill's fault that silences the agent. The server returns UNAVAILABLE while that fault is active, so an
    * aborted drill ends the silence. The agent omits the field after the fault's deadline.
    */
-  silencedBy?: string | undefined;
+  silencedBy?:
+    | string
+    | undefined;
   /**
    * The latest epoch that the node has seen. A server of an earlier one returns FAILED_PRECONDITION. Servers up to 0.2.0
    * ignore this field and the next.
@@ -225,7 +241,9 @@ export interface NodeUsage {
   /** Milliseconds since the Unix epoch, by the clock of the node. */
   takenAtMs: number;
   /** The whole machine, including processes outside Berth's containers. */
-  node?: Usage | undefined;
+  node?:
+    | Usage
+    | undefined;
   /** Pods all of whose running containers could be measured. */
   pods: PodUsage[];
   /** Pods with the annotation `prometheus.io/scrape` that were scraped successfully. */
@@ -239,7 +257,9 @@ export interface Activity {
   cpuNanocores: number;
   /** Absent until there are two readings of the same counters, and for a pod in the network of its node. */
   receiveBytesPerSecond?: number | undefined;
-  transmitBytesPerSecond?: number | undefined;
+  transmitBytesPerSecond?:
+    | number
+    | undefined;
   /** The claims of a pod, measured about once a minute. The server ignores a claim that the pod does not use. */
   volumes: ClaimUsage[];
 }
@@ -282,7 +302,9 @@ export interface PodUsage {
 
 export interface ContainerUsage {
   name: string;
-  usage?: Usage | undefined;
+  usage?:
+    | Usage
+    | undefined;
   /** Absent before the first successful probe, and from older agents. Rollouts then do not evaluate probe latency. */
   probe?: ProbeTimes | undefined;
 }
@@ -355,24 +377,24 @@ export interface ExpansionReport {
 
 export interface ServerMessage {
   message?:
-    | { $case: 'welcome'; value: Welcome }
-    | { $case: 'pod'; value: Pod }
-    | { $case: 'podGone'; value: PodGone }
-    | { $case: 'config'; value: ConfigObject }
-    | { $case: 'configGone'; value: ConfigGone }
-    | { $case: 'synced'; value: Synced }
-    | { $case: 'node'; value: NodeObject }
-    | { $case: 'network'; value: NetworkTable }
-    | { $case: 'openTunnel'; value: OpenTunnel }
-    | { $case: 'heartbeatAck'; value: HeartbeatAck }
-    | { $case: 'goodbye'; value: Goodbye }
-    | { $case: 'servers'; value: Servers }
-    | { $case: 'reportPod'; value: ReportPod }
-    | { $case: 'removeFolder'; value: RemoveFolder }
-    | { $case: 'impairment'; value: Impairment }
-    | { $case: 'volumes'; value: NodeVolumes }
-    | { $case: 'section'; value: SectionUpdate }
-    | { $case: 'barrier'; value: NetworkBarrier }
+    | { $case: "welcome"; value: Welcome }
+    | { $case: "pod"; value: Pod }
+    | { $case: "podGone"; value: PodGone }
+    | { $case: "config"; value: ConfigObject }
+    | { $case: "configGone"; value: ConfigGone }
+    | { $case: "synced"; value: Synced }
+    | { $case: "node"; value: NodeObject }
+    | { $case: "network"; value: NetworkTable }
+    | { $case: "openTunnel"; value: OpenTunnel }
+    | { $case: "heartbeatAck"; value: HeartbeatAck }
+    | { $case: "goodbye"; value: Goodbye }
+    | { $case: "servers"; value: Servers }
+    | { $case: "reportPod"; value: ReportPod }
+    | { $case: "removeFolder"; value: RemoveFolder }
+    | { $case: "impairment"; value: Impairment }
+    | { $case: "volumes"; value: NodeVolumes }
+    | { $case: "section"; value: SectionUpdate }
+    | { $case: "barrier"; value: NetworkBarrier }
     | undefined;
 }
 
@@ -513,7 +535,9 @@ export interface NetworkTable {
   services: ServiceEntry[];
   routes: NodeRoute[];
   /** Absent when nothing is configured. Agents that do not know this field ask the machine's name servers. */
-  dns?: DnsSettings | undefined;
+  dns?:
+    | DnsSettings
+    | undefined;
   /** If present, `services` has only the entries that changed since the previous table of this session. */
   difference?: TableDifference | undefined;
 }
@@ -583,12 +607,16 @@ export interface ServiceEntry {
   /** The client CIDRs that may connect to `balancer_ips`; empty allows all. */
   sourceRanges: string[];
   /** Where each node reports by HTTP whether it has a ready endpoint. Agents that do not know this field do not listen there. */
-  healthCheckNodePort?: number | undefined;
+  healthCheckNodePort?:
+    | number
+    | undefined;
   /**
    * The creation time, in milliseconds since the Unix epoch, of a Service with external IPs or a load balancer. If two
    * request the same address and port, the older gets it.
    */
-  createdAtMs?: number | undefined;
+  createdAtMs?:
+    | number
+    | undefined;
   /** More DNS names within the namespace, separated by commas. Agents that do not know this field do not answer them. */
   aliases?: string | undefined;
 }
@@ -624,7 +652,9 @@ export interface Endpoint {
    * During a canary: the Deployment of the pod. Older agents ignore this field and the next, so the share stays 0, and
    * the new endpoints unready, while the cluster has one.
    */
-  group?: string | undefined;
+  group?:
+    | string
+    | undefined;
   /** Only on the new revision: the percentage of the group's traffic that its endpoints get together. */
   share?: number | undefined;
 }
@@ -636,7 +666,9 @@ export interface NodeRoute {
   podCidr: string;
   zone: string;
   /** Decides which zones are near while no round trips are measured. Older servers omit it, and older agents ignore it. */
-  region?: string | undefined;
+  region?:
+    | string
+    | undefined;
   /** The node serves this address too where `balancer_ips` has it. Older agents serve only `node_ip`. */
   publicIp?: string | undefined;
 }
@@ -644,11 +676,11 @@ export interface NodeRoute {
 export interface OpenTunnel {
   tunnelId: string;
   request?:
-    | { $case: 'logs'; value: LogsRequest }
-    | { $case: 'exec'; value: ExecRequest }
-    | { $case: 'attach'; value: AttachRequest }
-    | { $case: 'connect'; value: ConnectRequest }
-    | { $case: 'volume'; value: VolumeRequest }
+    | { $case: "logs"; value: LogsRequest }
+    | { $case: "exec"; value: ExecRequest }
+    | { $case: "attach"; value: AttachRequest }
+    | { $case: "connect"; value: ConnectRequest }
+    | { $case: "volume"; value: VolumeRequest }
     | undefined;
   /**
    * The API `host:port` of the server that the client is connected to, which need not hold the session. If it is
@@ -734,7 +766,9 @@ export interface LogsRequest {
   previous: boolean;
   timestamps: boolean;
   /** Lines from the end; absent = all. */
-  tailLines?: number | undefined;
+  tailLines?:
+    | number
+    | undefined;
   /** Seconds since the Unix epoch with fraction, as RFC 3339; absent = from the start. */
   sinceTime?: string | undefined;
   limitBytes?: number | undefined;
@@ -743,7 +777,7 @@ export interface LogsRequest {
 export interface TunnelFrame {
   /** In the first frame of the agent only. */
   tunnelId: string;
-  frame?: { $case: 'data'; value: TunnelData } | { $case: 'end'; value: TunnelEnd } | undefined;
+  frame?: { $case: "data"; value: TunnelData } | { $case: "end"; value: TunnelEnd } | undefined;
 }
 
 export interface TunnelData {
@@ -773,12 +807,12 @@ export interface Goodbye {
 }
 
 function createBaseServingCertificateRequest(): ServingCertificateRequest {
-  return { request: '' };
+  return { request: "" };
 }
 
 export const ServingCertificateRequest: MessageFns<ServingCertificateRequest> = {
   encode(message: ServingCertificateRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.request !== '') {
+    if (message.request !== "") {
       writer.uint32(10).string(message.request);
     }
     return writer;
@@ -788,7 +822,7 @@ export const ServingCertificateRequest: MessageFns<ServingCertificateRequest> = 
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -819,12 +853,12 @@ export const ServingCertificateRequest: MessageFns<ServingCertificateRequest> = 
 };
 
 function createBaseServingCertificate(): ServingCertificate {
-  return { certificate: '' };
+  return { certificate: "" };
 }
 
 export const ServingCertificate: MessageFns<ServingCertificate> = {
   encode(message: ServingCertificate, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.certificate !== '') {
+    if (message.certificate !== "") {
       writer.uint32(10).string(message.certificate);
     }
     return writer;
@@ -834,7 +868,7 @@ export const ServingCertificate: MessageFns<ServingCertificate> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -865,12 +899,12 @@ export const ServingCertificate: MessageFns<ServingCertificate> = {
 };
 
 function createBaseKubeletRequest(): KubeletRequest {
-  return { authorization: '', certificate: Buffer.alloc(0), subresources: [] };
+  return { authorization: "", certificate: Buffer.alloc(0), subresources: [] };
 }
 
 export const KubeletRequest: MessageFns<KubeletRequest> = {
   encode(message: KubeletRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.authorization !== '') {
+    if (message.authorization !== "") {
       writer.uint32(10).string(message.authorization);
     }
     if (message.certificate.length !== 0) {
@@ -886,7 +920,7 @@ export const KubeletRequest: MessageFns<KubeletRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -933,12 +967,12 @@ export const KubeletRequest: MessageFns<KubeletRequest> = {
 };
 
 function createBaseKubeletRequestReview(): KubeletRequestReview {
-  return { user: '', allowed: false };
+  return { user: "", allowed: false };
 }
 
 export const KubeletRequestReview: MessageFns<KubeletRequestReview> = {
   encode(message: KubeletRequestReview, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.user !== '') {
+    if (message.user !== "") {
       writer.uint32(10).string(message.user);
     }
     if (message.allowed !== false) {
@@ -951,7 +985,7 @@ export const KubeletRequestReview: MessageFns<KubeletRequestReview> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -990,15 +1024,15 @@ export const KubeletRequestReview: MessageFns<KubeletRequestReview> = {
 };
 
 function createBasePodTokenRequest(): PodTokenRequest {
-  return { podUid: '', audience: '', expirationSeconds: 0 };
+  return { podUid: "", audience: "", expirationSeconds: 0 };
 }
 
 export const PodTokenRequest: MessageFns<PodTokenRequest> = {
   encode(message: PodTokenRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.podUid !== '') {
+    if (message.podUid !== "") {
       writer.uint32(10).string(message.podUid);
     }
-    if (message.audience !== '') {
+    if (message.audience !== "") {
       writer.uint32(18).string(message.audience);
     }
     if (message.expirationSeconds !== 0) {
@@ -1011,7 +1045,7 @@ export const PodTokenRequest: MessageFns<PodTokenRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1058,12 +1092,12 @@ export const PodTokenRequest: MessageFns<PodTokenRequest> = {
 };
 
 function createBasePodToken(): PodToken {
-  return { token: '' };
+  return { token: "" };
 }
 
 export const PodToken: MessageFns<PodToken> = {
   encode(message: PodToken, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.token !== '') {
+    if (message.token !== "") {
       writer.uint32(10).string(message.token);
     }
     return writer;
@@ -1073,7 +1107,7 @@ export const PodToken: MessageFns<PodToken> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1104,15 +1138,15 @@ export const PodToken: MessageFns<PodToken> = {
 };
 
 function createBasePodKeyProof(): PodKeyProof {
-  return { podUid: '', volume: '', source: 0, request: Buffer.alloc(0) };
+  return { podUid: "", volume: "", source: 0, request: Buffer.alloc(0) };
 }
 
 export const PodKeyProof: MessageFns<PodKeyProof> = {
   encode(message: PodKeyProof, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.podUid !== '') {
+    if (message.podUid !== "") {
       writer.uint32(10).string(message.podUid);
     }
-    if (message.volume !== '') {
+    if (message.volume !== "") {
       writer.uint32(18).string(message.volume);
     }
     if (message.source !== 0) {
@@ -1128,7 +1162,7 @@ export const PodKeyProof: MessageFns<PodKeyProof> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1183,12 +1217,12 @@ export const PodKeyProof: MessageFns<PodKeyProof> = {
 };
 
 function createBaseRequestedPodCertificate(): RequestedPodCertificate {
-  return { name: '' };
+  return { name: "" };
 }
 
 export const RequestedPodCertificate: MessageFns<RequestedPodCertificate> = {
   encode(message: RequestedPodCertificate, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.name !== '') {
+    if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
     return writer;
@@ -1198,7 +1232,7 @@ export const RequestedPodCertificate: MessageFns<RequestedPodCertificate> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1235,43 +1269,43 @@ function createBaseAgentMessage(): AgentMessage {
 export const AgentMessage: MessageFns<AgentMessage> = {
   encode(message: AgentMessage, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     switch (message.message?.$case) {
-      case 'hello':
+      case "hello":
         Hello.encode(message.message.value, writer.uint32(10).fork()).join();
         break;
-      case 'heartbeat':
+      case "heartbeat":
         Heartbeat.encode(message.message.value, writer.uint32(18).fork()).join();
         break;
-      case 'nodeStatus':
+      case "nodeStatus":
         NodeStatus.encode(message.message.value, writer.uint32(26).fork()).join();
         break;
-      case 'podStatus':
+      case "podStatus":
         PodStatus.encode(message.message.value, writer.uint32(34).fork()).join();
         break;
-      case 'event':
+      case "event":
         AgentEvent.encode(message.message.value, writer.uint32(42).fork()).join();
         break;
-      case 'networkApplied':
+      case "networkApplied":
         NetworkApplied.encode(message.message.value, writer.uint32(50).fork()).join();
         break;
-      case 'usage':
+      case "usage":
         NodeUsage.encode(message.message.value, writer.uint32(58).fork()).join();
         break;
-      case 'folder':
+      case "folder":
         FolderReport.encode(message.message.value, writer.uint32(66).fork()).join();
         break;
-      case 'drivers':
+      case "drivers":
         NodeDrivers.encode(message.message.value, writer.uint32(74).fork()).join();
         break;
-      case 'expansion':
+      case "expansion":
         ExpansionReport.encode(message.message.value, writer.uint32(82).fork()).join();
         break;
-      case 'sectionApplied':
+      case "sectionApplied":
         SectionApplied.encode(message.message.value, writer.uint32(162).fork()).join();
         break;
-      case 'sectionReport':
+      case "sectionReport":
         SectionReport.encode(message.message.value, writer.uint32(170).fork()).join();
         break;
-      case 'barrier':
+      case "barrier":
         NetworkBarrier.encode(message.message.value, writer.uint32(178).fork()).join();
         break;
     }
@@ -1282,7 +1316,7 @@ export const AgentMessage: MessageFns<AgentMessage> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1296,7 +1330,7 @@ export const AgentMessage: MessageFns<AgentMessage> = {
               break;
             }
 
-            message.message = { $case: 'hello', value: Hello.decode(reader, reader.uint32()) };
+            message.message = { $case: "hello", value: Hello.decode(reader, reader.uint32()) };
             continue;
           }
           case 2: {
@@ -1304,7 +1338,7 @@ export const AgentMessage: MessageFns<AgentMessage> = {
               break;
             }
 
-            message.message = { $case: 'heartbeat', value: Heartbeat.decode(reader, reader.uint32()) };
+            message.message = { $case: "heartbeat", value: Heartbeat.decode(reader, reader.uint32()) };
             continue;
           }
           case 3: {
@@ -1312,7 +1346,7 @@ export const AgentMessage: MessageFns<AgentMessage> = {
               break;
             }
 
-            message.message = { $case: 'nodeStatus', value: NodeStatus.decode(reader, reader.uint32()) };
+            message.message = { $case: "nodeStatus", value: NodeStatus.decode(reader, reader.uint32()) };
             continue;
           }
           case 4: {
@@ -1320,7 +1354,7 @@ export const AgentMessage: MessageFns<AgentMessage> = {
               break;
             }
 
-            message.message = { $case: 'podStatus', value: PodStatus.decode(reader, reader.uint32()) };
+            message.message = { $case: "podStatus", value: PodStatus.decode(reader, reader.uint32()) };
             continue;
           }
           case 5: {
@@ -1328,7 +1362,7 @@ export const AgentMessage: MessageFns<AgentMessage> = {
               break;
             }
 
-            message.message = { $case: 'event', value: AgentEvent.decode(reader, reader.uint32()) };
+            message.message = { $case: "event", value: AgentEvent.decode(reader, reader.uint32()) };
             continue;
           }
           case 6: {
@@ -1336,7 +1370,7 @@ export const AgentMessage: MessageFns<AgentMessage> = {
               break;
             }
 
-            message.message = { $case: 'networkApplied', value: NetworkApplied.decode(reader, reader.uint32()) };
+            message.message = { $case: "networkApplied", value: NetworkApplied.decode(reader, reader.uint32()) };
             continue;
           }
           case 7: {
@@ -1344,7 +1378,7 @@ export const AgentMessage: MessageFns<AgentMessage> = {
               break;
             }
 
-            message.message = { $case: 'usage', value: NodeUsage.decode(reader, reader.uint32()) };
+            message.message = { $case: "usage", value: NodeUsage.decode(reader, reader.uint32()) };
             continue;
           }
           case 8: {
@@ -1352,7 +1386,7 @@ export const AgentMessage: MessageFns<AgentMessage> = {
               break;
             }
 
-            message.message = { $case: 'folder', value: FolderReport.decode(reader, reader.uint32()) };
+            message.message = { $case: "folder", value: FolderReport.decode(reader, reader.uint32()) };
             continue;
           }
           case 9: {
@@ -1360,7 +1394,7 @@ export const AgentMessage: MessageFns<AgentMessage> = {
               break;
             }
 
-            message.message = { $case: 'drivers', value: NodeDrivers.decode(reader, reader.uint32()) };
+            message.message = { $case: "drivers", value: NodeDrivers.decode(reader, reader.uint32()) };
             continue;
           }
           case 10: {
@@ -1368,7 +1402,7 @@ export const AgentMessage: MessageFns<AgentMessage> = {
               break;
             }
 
-            message.message = { $case: 'expansion', value: ExpansionReport.decode(reader, reader.uint32()) };
+            message.message = { $case: "expansion", value: ExpansionReport.decode(reader, reader.uint32()) };
             continue;
           }
           case 20: {
@@ -1376,7 +1410,7 @@ export const AgentMessage: MessageFns<AgentMessage> = {
               break;
             }
 
-            message.message = { $case: 'sectionApplied', value: SectionApplied.decode(reader, reader.uint32()) };
+            message.message = { $case: "sectionApplied", value: SectionApplied.decode(reader, reader.uint32()) };
             continue;
           }
           case 21: {
@@ -1384,7 +1418,7 @@ export const AgentMessage: MessageFns<AgentMessage> = {
               break;
             }
 
-            message.message = { $case: 'sectionReport', value: SectionReport.decode(reader, reader.uint32()) };
+            message.message = { $case: "sectionReport", value: SectionReport.decode(reader, reader.uint32()) };
             continue;
           }
           case 22: {
@@ -1392,7 +1426,7 @@ export const AgentMessage: MessageFns<AgentMessage> = {
               break;
             }
 
-            message.message = { $case: 'barrier', value: NetworkBarrier.decode(reader, reader.uint32()) };
+            message.message = { $case: "barrier", value: NetworkBarrier.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -1410,10 +1444,10 @@ export const AgentMessage: MessageFns<AgentMessage> = {
 
 function createBaseHello(): Hello {
   return {
-    nodeName: '',
-    processId: '',
+    nodeName: "",
+    processId: "",
     protocolVersion: 0,
-    agentVersion: '',
+    agentVersion: "",
     node: Buffer.alloc(0),
     opensStreams: undefined,
     streamsLogs: undefined,
@@ -1430,16 +1464,16 @@ function createBaseHello(): Hello {
 
 export const Hello: MessageFns<Hello> = {
   encode(message: Hello, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.nodeName !== '') {
+    if (message.nodeName !== "") {
       writer.uint32(10).string(message.nodeName);
     }
-    if (message.processId !== '') {
+    if (message.processId !== "") {
       writer.uint32(18).string(message.processId);
     }
     if (message.protocolVersion !== 0) {
       writer.uint32(24).uint32(message.protocolVersion);
     }
-    if (message.agentVersion !== '') {
+    if (message.agentVersion !== "") {
       writer.uint32(34).string(message.agentVersion);
     }
     if (message.node.length !== 0) {
@@ -1482,7 +1516,7 @@ export const Hello: MessageFns<Hello> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1625,12 +1659,12 @@ export const Hello: MessageFns<Hello> = {
 };
 
 function createBaseEpoch(): Epoch {
-  return { id: '', revision: 0, ancestors: [] };
+  return { id: "", revision: 0, ancestors: [] };
 }
 
 export const Epoch: MessageFns<Epoch> = {
   encode(message: Epoch, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.id !== '') {
+    if (message.id !== "") {
       writer.uint32(10).string(message.id);
     }
     if (message.revision !== 0) {
@@ -1646,7 +1680,7 @@ export const Epoch: MessageFns<Epoch> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1708,7 +1742,7 @@ export const RefusedServers: MessageFns<RefusedServers> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1742,12 +1776,12 @@ export const RefusedServers: MessageFns<RefusedServers> = {
 };
 
 function createBaseRefusedServers_AgeMsEntry(): RefusedServers_AgeMsEntry {
-  return { key: '', value: 0 };
+  return { key: "", value: 0 };
 }
 
 export const RefusedServers_AgeMsEntry: MessageFns<RefusedServers_AgeMsEntry> = {
   encode(message: RefusedServers_AgeMsEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.key !== '') {
+    if (message.key !== "") {
       writer.uint32(10).string(message.key);
     }
     if (message.value !== 0) {
@@ -1760,7 +1794,7 @@ export const RefusedServers_AgeMsEntry: MessageFns<RefusedServers_AgeMsEntry> = 
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1817,7 +1851,7 @@ export const AgentFeatures: MessageFns<AgentFeatures> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1874,7 +1908,7 @@ export const Heartbeat: MessageFns<Heartbeat> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1928,7 +1962,7 @@ export const NodeStatus: MessageFns<NodeStatus> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -1959,18 +1993,18 @@ export const NodeStatus: MessageFns<NodeStatus> = {
 };
 
 function createBasePodStatus(): PodStatus {
-  return { namespace: '', name: '', uid: '', status: Buffer.alloc(0), gone: false };
+  return { namespace: "", name: "", uid: "", status: Buffer.alloc(0), gone: false };
 }
 
 export const PodStatus: MessageFns<PodStatus> = {
   encode(message: PodStatus, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.namespace !== '') {
+    if (message.namespace !== "") {
       writer.uint32(10).string(message.namespace);
     }
-    if (message.name !== '') {
+    if (message.name !== "") {
       writer.uint32(18).string(message.name);
     }
-    if (message.uid !== '') {
+    if (message.uid !== "") {
       writer.uint32(26).string(message.uid);
     }
     if (message.status.length !== 0) {
@@ -1986,7 +2020,7 @@ export const PodStatus: MessageFns<PodStatus> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2049,30 +2083,30 @@ export const PodStatus: MessageFns<PodStatus> = {
 };
 
 function createBaseAgentEvent(): AgentEvent {
-  return { namespace: '', podName: '', podUid: '', fieldPath: '', type: '', reason: '', message: '' };
+  return { namespace: "", podName: "", podUid: "", fieldPath: "", type: "", reason: "", message: "" };
 }
 
 export const AgentEvent: MessageFns<AgentEvent> = {
   encode(message: AgentEvent, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.namespace !== '') {
+    if (message.namespace !== "") {
       writer.uint32(10).string(message.namespace);
     }
-    if (message.podName !== '') {
+    if (message.podName !== "") {
       writer.uint32(18).string(message.podName);
     }
-    if (message.podUid !== '') {
+    if (message.podUid !== "") {
       writer.uint32(26).string(message.podUid);
     }
-    if (message.fieldPath !== '') {
+    if (message.fieldPath !== "") {
       writer.uint32(34).string(message.fieldPath);
     }
-    if (message.type !== '') {
+    if (message.type !== "") {
       writer.uint32(42).string(message.type);
     }
-    if (message.reason !== '') {
+    if (message.reason !== "") {
       writer.uint32(50).string(message.reason);
     }
-    if (message.message !== '') {
+    if (message.message !== "") {
       writer.uint32(58).string(message.message);
     }
     return writer;
@@ -2082,7 +2116,7 @@ export const AgentEvent: MessageFns<AgentEvent> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2176,7 +2210,7 @@ export const NetworkApplied: MessageFns<NetworkApplied> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2234,7 +2268,7 @@ export const NodeUsage: MessageFns<NodeUsage> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2321,7 +2355,7 @@ export const Activity: MessageFns<Activity> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2376,12 +2410,12 @@ export const Activity: MessageFns<Activity> = {
 };
 
 function createBaseClaimUsage(): ClaimUsage {
-  return { claim: '', usedBytes: 0, capacityBytes: 0 };
+  return { claim: "", usedBytes: 0, capacityBytes: 0 };
 }
 
 export const ClaimUsage: MessageFns<ClaimUsage> = {
   encode(message: ClaimUsage, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.claim !== '') {
+    if (message.claim !== "") {
       writer.uint32(10).string(message.claim);
     }
     if (message.usedBytes !== 0) {
@@ -2397,7 +2431,7 @@ export const ClaimUsage: MessageFns<ClaimUsage> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2444,12 +2478,12 @@ export const ClaimUsage: MessageFns<ClaimUsage> = {
 };
 
 function createBasePodSeries(): PodSeries {
-  return { uid: '', series: [] };
+  return { uid: "", series: [] };
 }
 
 export const PodSeries: MessageFns<PodSeries> = {
   encode(message: PodSeries, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.uid !== '') {
+    if (message.uid !== "") {
       writer.uint32(10).string(message.uid);
     }
     for (const v of message.series) {
@@ -2462,7 +2496,7 @@ export const PodSeries: MessageFns<PodSeries> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2501,12 +2535,12 @@ export const PodSeries: MessageFns<PodSeries> = {
 };
 
 function createBaseSeries(): Series {
-  return { name: '', labels: {}, value: 0 };
+  return { name: "", labels: {}, value: 0 };
 }
 
 export const Series: MessageFns<Series> = {
   encode(message: Series, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.name !== '') {
+    if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
     globalThis.Object.entries(message.labels).forEach(([key, value]: [string, string]) => {
@@ -2522,7 +2556,7 @@ export const Series: MessageFns<Series> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2572,15 +2606,15 @@ export const Series: MessageFns<Series> = {
 };
 
 function createBaseSeries_LabelsEntry(): Series_LabelsEntry {
-  return { key: '', value: '' };
+  return { key: "", value: "" };
 }
 
 export const Series_LabelsEntry: MessageFns<Series_LabelsEntry> = {
   encode(message: Series_LabelsEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.key !== '') {
+    if (message.key !== "") {
       writer.uint32(10).string(message.key);
     }
-    if (message.value !== '') {
+    if (message.value !== "") {
       writer.uint32(18).string(message.value);
     }
     return writer;
@@ -2590,7 +2624,7 @@ export const Series_LabelsEntry: MessageFns<Series_LabelsEntry> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2629,12 +2663,12 @@ export const Series_LabelsEntry: MessageFns<Series_LabelsEntry> = {
 };
 
 function createBasePodUsage(): PodUsage {
-  return { uid: '', containers: [], activity: undefined };
+  return { uid: "", containers: [], activity: undefined };
 }
 
 export const PodUsage: MessageFns<PodUsage> = {
   encode(message: PodUsage, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.uid !== '') {
+    if (message.uid !== "") {
       writer.uint32(10).string(message.uid);
     }
     for (const v of message.containers) {
@@ -2650,7 +2684,7 @@ export const PodUsage: MessageFns<PodUsage> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2697,12 +2731,12 @@ export const PodUsage: MessageFns<PodUsage> = {
 };
 
 function createBaseContainerUsage(): ContainerUsage {
-  return { name: '', usage: undefined, probe: undefined };
+  return { name: "", usage: undefined, probe: undefined };
 }
 
 export const ContainerUsage: MessageFns<ContainerUsage> = {
   encode(message: ContainerUsage, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.name !== '') {
+    if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
     if (message.usage !== undefined) {
@@ -2718,7 +2752,7 @@ export const ContainerUsage: MessageFns<ContainerUsage> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2789,7 +2823,7 @@ export const ProbeTimes: MessageFns<ProbeTimes> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2865,7 +2899,7 @@ export const Usage: MessageFns<Usage> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2927,7 +2961,7 @@ export const NodeDrivers: MessageFns<NodeDrivers> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -2958,15 +2992,15 @@ export const NodeDrivers: MessageFns<NodeDrivers> = {
 };
 
 function createBaseStorageDriver(): StorageDriver {
-  return { name: '', nodeId: '', volumesMax: 0, topology: {} };
+  return { name: "", nodeId: "", volumesMax: 0, topology: {} };
 }
 
 export const StorageDriver: MessageFns<StorageDriver> = {
   encode(message: StorageDriver, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.name !== '') {
+    if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
-    if (message.nodeId !== '') {
+    if (message.nodeId !== "") {
       writer.uint32(18).string(message.nodeId);
     }
     if (message.volumesMax !== 0) {
@@ -2982,7 +3016,7 @@ export const StorageDriver: MessageFns<StorageDriver> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3040,15 +3074,15 @@ export const StorageDriver: MessageFns<StorageDriver> = {
 };
 
 function createBaseStorageDriver_TopologyEntry(): StorageDriver_TopologyEntry {
-  return { key: '', value: '' };
+  return { key: "", value: "" };
 }
 
 export const StorageDriver_TopologyEntry: MessageFns<StorageDriver_TopologyEntry> = {
   encode(message: StorageDriver_TopologyEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.key !== '') {
+    if (message.key !== "") {
       writer.uint32(10).string(message.key);
     }
-    if (message.value !== '') {
+    if (message.value !== "") {
       writer.uint32(18).string(message.value);
     }
     return writer;
@@ -3058,7 +3092,7 @@ export const StorageDriver_TopologyEntry: MessageFns<StorageDriver_TopologyEntry
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3097,15 +3131,15 @@ export const StorageDriver_TopologyEntry: MessageFns<StorageDriver_TopologyEntry
 };
 
 function createBaseFolderReport(): FolderReport {
-  return { name: '', uid: '', gone: false };
+  return { name: "", uid: "", gone: false };
 }
 
 export const FolderReport: MessageFns<FolderReport> = {
   encode(message: FolderReport, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.name !== '') {
+    if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
-    if (message.uid !== '') {
+    if (message.uid !== "") {
       writer.uint32(18).string(message.uid);
     }
     if (message.gone !== false) {
@@ -3118,7 +3152,7 @@ export const FolderReport: MessageFns<FolderReport> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3165,24 +3199,24 @@ export const FolderReport: MessageFns<FolderReport> = {
 };
 
 function createBaseExpansionReport(): ExpansionReport {
-  return { namespace: '', name: '', uid: '', size: '', error: '', infeasible: false };
+  return { namespace: "", name: "", uid: "", size: "", error: "", infeasible: false };
 }
 
 export const ExpansionReport: MessageFns<ExpansionReport> = {
   encode(message: ExpansionReport, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.namespace !== '') {
+    if (message.namespace !== "") {
       writer.uint32(10).string(message.namespace);
     }
-    if (message.name !== '') {
+    if (message.name !== "") {
       writer.uint32(18).string(message.name);
     }
-    if (message.uid !== '') {
+    if (message.uid !== "") {
       writer.uint32(26).string(message.uid);
     }
-    if (message.size !== '') {
+    if (message.size !== "") {
       writer.uint32(34).string(message.size);
     }
-    if (message.error !== '') {
+    if (message.error !== "") {
       writer.uint32(42).string(message.error);
     }
     if (message.infeasible !== false) {
@@ -3195,7 +3229,7 @@ export const ExpansionReport: MessageFns<ExpansionReport> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3272,58 +3306,58 @@ function createBaseServerMessage(): ServerMessage {
 export const ServerMessage: MessageFns<ServerMessage> = {
   encode(message: ServerMessage, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
     switch (message.message?.$case) {
-      case 'welcome':
+      case "welcome":
         Welcome.encode(message.message.value, writer.uint32(10).fork()).join();
         break;
-      case 'pod':
+      case "pod":
         Pod.encode(message.message.value, writer.uint32(18).fork()).join();
         break;
-      case 'podGone':
+      case "podGone":
         PodGone.encode(message.message.value, writer.uint32(26).fork()).join();
         break;
-      case 'config':
+      case "config":
         ConfigObject.encode(message.message.value, writer.uint32(34).fork()).join();
         break;
-      case 'configGone':
+      case "configGone":
         ConfigGone.encode(message.message.value, writer.uint32(42).fork()).join();
         break;
-      case 'synced':
+      case "synced":
         Synced.encode(message.message.value, writer.uint32(50).fork()).join();
         break;
-      case 'node':
+      case "node":
         NodeObject.encode(message.message.value, writer.uint32(58).fork()).join();
         break;
-      case 'network':
+      case "network":
         NetworkTable.encode(message.message.value, writer.uint32(66).fork()).join();
         break;
-      case 'openTunnel':
+      case "openTunnel":
         OpenTunnel.encode(message.message.value, writer.uint32(74).fork()).join();
         break;
-      case 'heartbeatAck':
+      case "heartbeatAck":
         HeartbeatAck.encode(message.message.value, writer.uint32(82).fork()).join();
         break;
-      case 'goodbye':
+      case "goodbye":
         Goodbye.encode(message.message.value, writer.uint32(90).fork()).join();
         break;
-      case 'servers':
+      case "servers":
         Servers.encode(message.message.value, writer.uint32(98).fork()).join();
         break;
-      case 'reportPod':
+      case "reportPod":
         ReportPod.encode(message.message.value, writer.uint32(106).fork()).join();
         break;
-      case 'removeFolder':
+      case "removeFolder":
         RemoveFolder.encode(message.message.value, writer.uint32(114).fork()).join();
         break;
-      case 'impairment':
+      case "impairment":
         Impairment.encode(message.message.value, writer.uint32(122).fork()).join();
         break;
-      case 'volumes':
+      case "volumes":
         NodeVolumes.encode(message.message.value, writer.uint32(130).fork()).join();
         break;
-      case 'section':
+      case "section":
         SectionUpdate.encode(message.message.value, writer.uint32(162).fork()).join();
         break;
-      case 'barrier':
+      case "barrier":
         NetworkBarrier.encode(message.message.value, writer.uint32(170).fork()).join();
         break;
     }
@@ -3334,7 +3368,7 @@ export const ServerMessage: MessageFns<ServerMessage> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3348,7 +3382,7 @@ export const ServerMessage: MessageFns<ServerMessage> = {
               break;
             }
 
-            message.message = { $case: 'welcome', value: Welcome.decode(reader, reader.uint32()) };
+            message.message = { $case: "welcome", value: Welcome.decode(reader, reader.uint32()) };
             continue;
           }
           case 2: {
@@ -3356,7 +3390,7 @@ export const ServerMessage: MessageFns<ServerMessage> = {
               break;
             }
 
-            message.message = { $case: 'pod', value: Pod.decode(reader, reader.uint32()) };
+            message.message = { $case: "pod", value: Pod.decode(reader, reader.uint32()) };
             continue;
           }
           case 3: {
@@ -3364,7 +3398,7 @@ export const ServerMessage: MessageFns<ServerMessage> = {
               break;
             }
 
-            message.message = { $case: 'podGone', value: PodGone.decode(reader, reader.uint32()) };
+            message.message = { $case: "podGone", value: PodGone.decode(reader, reader.uint32()) };
             continue;
           }
           case 4: {
@@ -3372,7 +3406,7 @@ export const ServerMessage: MessageFns<ServerMessage> = {
               break;
             }
 
-            message.message = { $case: 'config', value: ConfigObject.decode(reader, reader.uint32()) };
+            message.message = { $case: "config", value: ConfigObject.decode(reader, reader.uint32()) };
             continue;
           }
           case 5: {
@@ -3380,7 +3414,7 @@ export const ServerMessage: MessageFns<ServerMessage> = {
               break;
             }
 
-            message.message = { $case: 'configGone', value: ConfigGone.decode(reader, reader.uint32()) };
+            message.message = { $case: "configGone", value: ConfigGone.decode(reader, reader.uint32()) };
             continue;
           }
           case 6: {
@@ -3388,7 +3422,7 @@ export const ServerMessage: MessageFns<ServerMessage> = {
               break;
             }
 
-            message.message = { $case: 'synced', value: Synced.decode(reader, reader.uint32()) };
+            message.message = { $case: "synced", value: Synced.decode(reader, reader.uint32()) };
             continue;
           }
           case 7: {
@@ -3396,7 +3430,7 @@ export const ServerMessage: MessageFns<ServerMessage> = {
               break;
             }
 
-            message.message = { $case: 'node', value: NodeObject.decode(reader, reader.uint32()) };
+            message.message = { $case: "node", value: NodeObject.decode(reader, reader.uint32()) };
             continue;
           }
           case 8: {
@@ -3404,7 +3438,7 @@ export const ServerMessage: MessageFns<ServerMessage> = {
               break;
             }
 
-            message.message = { $case: 'network', value: NetworkTable.decode(reader, reader.uint32()) };
+            message.message = { $case: "network", value: NetworkTable.decode(reader, reader.uint32()) };
             continue;
           }
           case 9: {
@@ -3412,7 +3446,7 @@ export const ServerMessage: MessageFns<ServerMessage> = {
               break;
             }
 
-            message.message = { $case: 'openTunnel', value: OpenTunnel.decode(reader, reader.uint32()) };
+            message.message = { $case: "openTunnel", value: OpenTunnel.decode(reader, reader.uint32()) };
             continue;
           }
           case 10: {
@@ -3420,7 +3454,7 @@ export const ServerMessage: MessageFns<ServerMessage> = {
               break;
             }
 
-            message.message = { $case: 'heartbeatAck', value: HeartbeatAck.decode(reader, reader.uint32()) };
+            message.message = { $case: "heartbeatAck", value: HeartbeatAck.decode(reader, reader.uint32()) };
             continue;
           }
           case 11: {
@@ -3428,7 +3462,7 @@ export const ServerMessage: MessageFns<ServerMessage> = {
               break;
             }
 
-            message.message = { $case: 'goodbye', value: Goodbye.decode(reader, reader.uint32()) };
+            message.message = { $case: "goodbye", value: Goodbye.decode(reader, reader.uint32()) };
             continue;
           }
           case 12: {
@@ -3436,7 +3470,7 @@ export const ServerMessage: MessageFns<ServerMessage> = {
               break;
             }
 
-            message.message = { $case: 'servers', value: Servers.decode(reader, reader.uint32()) };
+            message.message = { $case: "servers", value: Servers.decode(reader, reader.uint32()) };
             continue;
           }
           case 13: {
@@ -3444,7 +3478,7 @@ export const ServerMessage: MessageFns<ServerMessage> = {
               break;
             }
 
-            message.message = { $case: 'reportPod', value: ReportPod.decode(reader, reader.uint32()) };
+            message.message = { $case: "reportPod", value: ReportPod.decode(reader, reader.uint32()) };
             continue;
           }
           case 14: {
@@ -3452,7 +3486,7 @@ export const ServerMessage: MessageFns<ServerMessage> = {
               break;
             }
 
-            message.message = { $case: 'removeFolder', value: RemoveFolder.decode(reader, reader.uint32()) };
+            message.message = { $case: "removeFolder", value: RemoveFolder.decode(reader, reader.uint32()) };
             continue;
           }
           case 15: {
@@ -3460,7 +3494,7 @@ export const ServerMessage: MessageFns<ServerMessage> = {
               break;
             }
 
-            message.message = { $case: 'impairment', value: Impairment.decode(reader, reader.uint32()) };
+            message.message = { $case: "impairment", value: Impairment.decode(reader, reader.uint32()) };
             continue;
           }
           case 16: {
@@ -3468,7 +3502,7 @@ export const ServerMessage: MessageFns<ServerMessage> = {
               break;
             }
 
-            message.message = { $case: 'volumes', value: NodeVolumes.decode(reader, reader.uint32()) };
+            message.message = { $case: "volumes", value: NodeVolumes.decode(reader, reader.uint32()) };
             continue;
           }
           case 20: {
@@ -3476,7 +3510,7 @@ export const ServerMessage: MessageFns<ServerMessage> = {
               break;
             }
 
-            message.message = { $case: 'section', value: SectionUpdate.decode(reader, reader.uint32()) };
+            message.message = { $case: "section", value: SectionUpdate.decode(reader, reader.uint32()) };
             continue;
           }
           case 21: {
@@ -3484,7 +3518,7 @@ export const ServerMessage: MessageFns<ServerMessage> = {
               break;
             }
 
-            message.message = { $case: 'barrier', value: NetworkBarrier.decode(reader, reader.uint32()) };
+            message.message = { $case: "barrier", value: NetworkBarrier.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -3502,30 +3536,30 @@ export const ServerMessage: MessageFns<ServerMessage> = {
 
 function createBaseWelcome(): Welcome {
   return {
-    clusterId: '',
-    serverName: '',
+    clusterId: "",
+    serverName: "",
     heartbeatIntervalMs: 0,
-    clusterDomain: '',
-    clusterDns: '',
+    clusterDomain: "",
+    clusterDns: "",
     confirmsBarriers: undefined,
   };
 }
 
 export const Welcome: MessageFns<Welcome> = {
   encode(message: Welcome, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.clusterId !== '') {
+    if (message.clusterId !== "") {
       writer.uint32(10).string(message.clusterId);
     }
-    if (message.serverName !== '') {
+    if (message.serverName !== "") {
       writer.uint32(18).string(message.serverName);
     }
     if (message.heartbeatIntervalMs !== 0) {
       writer.uint32(32).uint32(message.heartbeatIntervalMs);
     }
-    if (message.clusterDomain !== '') {
+    if (message.clusterDomain !== "") {
       writer.uint32(42).string(message.clusterDomain);
     }
-    if (message.clusterDns !== '') {
+    if (message.clusterDns !== "") {
       writer.uint32(50).string(message.clusterDns);
     }
     if (message.confirmsBarriers !== undefined) {
@@ -3538,7 +3572,7 @@ export const Welcome: MessageFns<Welcome> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3609,7 +3643,7 @@ export const Welcome: MessageFns<Welcome> = {
 };
 
 function createBaseServers(): Servers {
-  return { servers: [], authorities: '' };
+  return { servers: [], authorities: "" };
 }
 
 export const Servers: MessageFns<Servers> = {
@@ -3617,7 +3651,7 @@ export const Servers: MessageFns<Servers> = {
     for (const v of message.servers) {
       ServerAddress.encode(v!, writer.uint32(10).fork()).join();
     }
-    if (message.authorities !== '') {
+    if (message.authorities !== "") {
       writer.uint32(18).string(message.authorities);
     }
     return writer;
@@ -3627,7 +3661,7 @@ export const Servers: MessageFns<Servers> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3666,18 +3700,18 @@ export const Servers: MessageFns<Servers> = {
 };
 
 function createBaseServerAddress(): ServerAddress {
-  return { name: '', apiAddress: '', gatewayAddress: '', publicApiAddress: undefined, publicGatewayAddress: undefined };
+  return { name: "", apiAddress: "", gatewayAddress: "", publicApiAddress: undefined, publicGatewayAddress: undefined };
 }
 
 export const ServerAddress: MessageFns<ServerAddress> = {
   encode(message: ServerAddress, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.name !== '') {
+    if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
-    if (message.apiAddress !== '') {
+    if (message.apiAddress !== "") {
       writer.uint32(18).string(message.apiAddress);
     }
-    if (message.gatewayAddress !== '') {
+    if (message.gatewayAddress !== "") {
       writer.uint32(26).string(message.gatewayAddress);
     }
     if (message.publicApiAddress !== undefined) {
@@ -3693,7 +3727,7 @@ export const ServerAddress: MessageFns<ServerAddress> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3771,7 +3805,7 @@ export const Pod: MessageFns<Pod> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3802,12 +3836,12 @@ export const Pod: MessageFns<Pod> = {
 };
 
 function createBasePodGone(): PodGone {
-  return { uid: '' };
+  return { uid: "" };
 }
 
 export const PodGone: MessageFns<PodGone> = {
   encode(message: PodGone, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.uid !== '') {
+    if (message.uid !== "") {
       writer.uint32(10).string(message.uid);
     }
     return writer;
@@ -3817,7 +3851,7 @@ export const PodGone: MessageFns<PodGone> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3848,12 +3882,12 @@ export const PodGone: MessageFns<PodGone> = {
 };
 
 function createBaseReportPod(): ReportPod {
-  return { uid: '' };
+  return { uid: "" };
 }
 
 export const ReportPod: MessageFns<ReportPod> = {
   encode(message: ReportPod, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.uid !== '') {
+    if (message.uid !== "") {
       writer.uint32(10).string(message.uid);
     }
     return writer;
@@ -3863,7 +3897,7 @@ export const ReportPod: MessageFns<ReportPod> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3894,18 +3928,18 @@ export const ReportPod: MessageFns<ReportPod> = {
 };
 
 function createBaseRemoveFolder(): RemoveFolder {
-  return { name: '', uid: '', folder: '' };
+  return { name: "", uid: "", folder: "" };
 }
 
 export const RemoveFolder: MessageFns<RemoveFolder> = {
   encode(message: RemoveFolder, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.name !== '') {
+    if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
-    if (message.uid !== '') {
+    if (message.uid !== "") {
       writer.uint32(18).string(message.uid);
     }
-    if (message.folder !== '') {
+    if (message.folder !== "") {
       writer.uint32(26).string(message.folder);
     }
     return writer;
@@ -3915,7 +3949,7 @@ export const RemoveFolder: MessageFns<RemoveFolder> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -3977,7 +4011,7 @@ export const NodeVolumes: MessageFns<NodeVolumes> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4008,24 +4042,24 @@ export const NodeVolumes: MessageFns<NodeVolumes> = {
 };
 
 function createBaseNodeVolume(): NodeVolume {
-  return { name: '', uid: '', folder: '', claimNamespace: '', claimName: '', made: false, removing: false };
+  return { name: "", uid: "", folder: "", claimNamespace: "", claimName: "", made: false, removing: false };
 }
 
 export const NodeVolume: MessageFns<NodeVolume> = {
   encode(message: NodeVolume, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.name !== '') {
+    if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
-    if (message.uid !== '') {
+    if (message.uid !== "") {
       writer.uint32(18).string(message.uid);
     }
-    if (message.folder !== '') {
+    if (message.folder !== "") {
       writer.uint32(26).string(message.folder);
     }
-    if (message.claimNamespace !== '') {
+    if (message.claimNamespace !== "") {
       writer.uint32(34).string(message.claimNamespace);
     }
-    if (message.claimName !== '') {
+    if (message.claimName !== "") {
       writer.uint32(42).string(message.claimName);
     }
     if (message.made !== false) {
@@ -4041,7 +4075,7 @@ export const NodeVolume: MessageFns<NodeVolume> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4120,12 +4154,12 @@ export const NodeVolume: MessageFns<NodeVolume> = {
 };
 
 function createBaseConfigObject(): ConfigObject {
-  return { kind: '', object: Buffer.alloc(0) };
+  return { kind: "", object: Buffer.alloc(0) };
 }
 
 export const ConfigObject: MessageFns<ConfigObject> = {
   encode(message: ConfigObject, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.kind !== '') {
+    if (message.kind !== "") {
       writer.uint32(10).string(message.kind);
     }
     if (message.object.length !== 0) {
@@ -4138,7 +4172,7 @@ export const ConfigObject: MessageFns<ConfigObject> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4177,18 +4211,18 @@ export const ConfigObject: MessageFns<ConfigObject> = {
 };
 
 function createBaseConfigGone(): ConfigGone {
-  return { kind: '', namespace: '', name: '' };
+  return { kind: "", namespace: "", name: "" };
 }
 
 export const ConfigGone: MessageFns<ConfigGone> = {
   encode(message: ConfigGone, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.kind !== '') {
+    if (message.kind !== "") {
       writer.uint32(10).string(message.kind);
     }
-    if (message.namespace !== '') {
+    if (message.namespace !== "") {
       writer.uint32(18).string(message.namespace);
     }
-    if (message.name !== '') {
+    if (message.name !== "") {
       writer.uint32(26).string(message.name);
     }
     return writer;
@@ -4198,7 +4232,7 @@ export const ConfigGone: MessageFns<ConfigGone> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4260,7 +4294,7 @@ export const Synced: MessageFns<Synced> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4306,7 +4340,7 @@ export const NodeObject: MessageFns<NodeObject> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4355,7 +4389,7 @@ export const HeartbeatAck: MessageFns<HeartbeatAck> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4421,7 +4455,7 @@ export const NetworkTable: MessageFns<NetworkTable> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4505,7 +4539,7 @@ export const TableDifference: MessageFns<TableDifference> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4573,7 +4607,7 @@ export const ItemChanges: MessageFns<ItemChanges> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4620,12 +4654,12 @@ export const ItemChanges: MessageFns<ItemChanges> = {
 };
 
 function createBaseEndpointChanges(): EndpointChanges {
-  return { service: '', portIndex: 0, changed: [], removed: [] };
+  return { service: "", portIndex: 0, changed: [], removed: [] };
 }
 
 export const EndpointChanges: MessageFns<EndpointChanges> = {
   encode(message: EndpointChanges, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.service !== '') {
+    if (message.service !== "") {
       writer.uint32(10).string(message.service);
     }
     if (message.portIndex !== 0) {
@@ -4644,7 +4678,7 @@ export const EndpointChanges: MessageFns<EndpointChanges> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4717,7 +4751,7 @@ export const DnsSettings: MessageFns<DnsSettings> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4756,12 +4790,12 @@ export const DnsSettings: MessageFns<DnsSettings> = {
 };
 
 function createBaseStubDomain(): StubDomain {
-  return { domain: '', servers: [] };
+  return { domain: "", servers: [] };
 }
 
 export const StubDomain: MessageFns<StubDomain> = {
   encode(message: StubDomain, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.domain !== '') {
+    if (message.domain !== "") {
       writer.uint32(10).string(message.domain);
     }
     for (const v of message.servers) {
@@ -4774,7 +4808,7 @@ export const StubDomain: MessageFns<StubDomain> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -4814,16 +4848,16 @@ export const StubDomain: MessageFns<StubDomain> = {
 
 function createBaseServiceEntry(): ServiceEntry {
   return {
-    namespace: '',
-    name: '',
-    clusterIp: '',
+    namespace: "",
+    name: "",
+    clusterIp: "",
     ports: [],
     affinitySeconds: 0,
-    externalName: '',
+    externalName: "",
     publishNotReadyAddresses: false,
     externalIps: [],
-    externalTrafficPolicy: '',
-    internalTrafficPolicy: '',
+    externalTrafficPolicy: "",
+    internalTrafficPolicy: "",
     sourceRanges: [],
     healthCheckNodePort: undefined,
     createdAtMs: undefined,
@@ -4833,13 +4867,13 @@ function createBaseServiceEntry(): ServiceEntry {
 
 export const ServiceEntry: MessageFns<ServiceEntry> = {
   encode(message: ServiceEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.namespace !== '') {
+    if (message.namespace !== "") {
       writer.uint32(10).string(message.namespace);
     }
-    if (message.name !== '') {
+    if (message.name !== "") {
       writer.uint32(18).string(message.name);
     }
-    if (message.clusterIp !== '') {
+    if (message.clusterIp !== "") {
       writer.uint32(26).string(message.clusterIp);
     }
     for (const v of message.ports) {
@@ -4848,7 +4882,7 @@ export const ServiceEntry: MessageFns<ServiceEntry> = {
     if (message.affinitySeconds !== 0) {
       writer.uint32(40).uint32(message.affinitySeconds);
     }
-    if (message.externalName !== '') {
+    if (message.externalName !== "") {
       writer.uint32(50).string(message.externalName);
     }
     if (message.publishNotReadyAddresses !== false) {
@@ -4857,10 +4891,10 @@ export const ServiceEntry: MessageFns<ServiceEntry> = {
     for (const v of message.externalIps) {
       writer.uint32(66).string(v!);
     }
-    if (message.externalTrafficPolicy !== '') {
+    if (message.externalTrafficPolicy !== "") {
       writer.uint32(74).string(message.externalTrafficPolicy);
     }
-    if (message.internalTrafficPolicy !== '') {
+    if (message.internalTrafficPolicy !== "") {
       writer.uint32(82).string(message.internalTrafficPolicy);
     }
     for (const v of message.sourceRanges) {
@@ -4882,7 +4916,7 @@ export const ServiceEntry: MessageFns<ServiceEntry> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5017,15 +5051,15 @@ export const ServiceEntry: MessageFns<ServiceEntry> = {
 };
 
 function createBaseServicePort(): ServicePort {
-  return { name: '', protocol: '', port: 0, nodePort: 0, endpoints: [], balancerIps: [] };
+  return { name: "", protocol: "", port: 0, nodePort: 0, endpoints: [], balancerIps: [] };
 }
 
 export const ServicePort: MessageFns<ServicePort> = {
   encode(message: ServicePort, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.name !== '') {
+    if (message.name !== "") {
       writer.uint32(10).string(message.name);
     }
-    if (message.protocol !== '') {
+    if (message.protocol !== "") {
       writer.uint32(18).string(message.protocol);
     }
     if (message.port !== 0) {
@@ -5047,7 +5081,7 @@ export const ServicePort: MessageFns<ServicePort> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5119,14 +5153,14 @@ export const ServicePort: MessageFns<ServicePort> = {
 
 function createBaseEndpoint(): Endpoint {
   return {
-    ip: '',
+    ip: "",
     port: 0,
     ready: false,
     serving: false,
     terminating: false,
-    nodeName: '',
-    hostname: '',
-    zone: '',
+    nodeName: "",
+    hostname: "",
+    zone: "",
     forZones: [],
     forNodes: [],
     group: undefined,
@@ -5136,7 +5170,7 @@ function createBaseEndpoint(): Endpoint {
 
 export const Endpoint: MessageFns<Endpoint> = {
   encode(message: Endpoint, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.ip !== '') {
+    if (message.ip !== "") {
       writer.uint32(10).string(message.ip);
     }
     if (message.port !== 0) {
@@ -5151,13 +5185,13 @@ export const Endpoint: MessageFns<Endpoint> = {
     if (message.terminating !== false) {
       writer.uint32(40).bool(message.terminating);
     }
-    if (message.nodeName !== '') {
+    if (message.nodeName !== "") {
       writer.uint32(50).string(message.nodeName);
     }
-    if (message.hostname !== '') {
+    if (message.hostname !== "") {
       writer.uint32(58).string(message.hostname);
     }
-    if (message.zone !== '') {
+    if (message.zone !== "") {
       writer.uint32(66).string(message.zone);
     }
     for (const v of message.forZones) {
@@ -5179,7 +5213,7 @@ export const Endpoint: MessageFns<Endpoint> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5298,21 +5332,21 @@ export const Endpoint: MessageFns<Endpoint> = {
 };
 
 function createBaseNodeRoute(): NodeRoute {
-  return { nodeName: '', nodeIp: '', podCidr: '', zone: '', region: undefined, publicIp: undefined };
+  return { nodeName: "", nodeIp: "", podCidr: "", zone: "", region: undefined, publicIp: undefined };
 }
 
 export const NodeRoute: MessageFns<NodeRoute> = {
   encode(message: NodeRoute, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.nodeName !== '') {
+    if (message.nodeName !== "") {
       writer.uint32(10).string(message.nodeName);
     }
-    if (message.nodeIp !== '') {
+    if (message.nodeIp !== "") {
       writer.uint32(18).string(message.nodeIp);
     }
-    if (message.podCidr !== '') {
+    if (message.podCidr !== "") {
       writer.uint32(26).string(message.podCidr);
     }
-    if (message.zone !== '') {
+    if (message.zone !== "") {
       writer.uint32(34).string(message.zone);
     }
     if (message.region !== undefined) {
@@ -5328,7 +5362,7 @@ export const NodeRoute: MessageFns<NodeRoute> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5399,28 +5433,28 @@ export const NodeRoute: MessageFns<NodeRoute> = {
 };
 
 function createBaseOpenTunnel(): OpenTunnel {
-  return { tunnelId: '', request: undefined, serverAddress: undefined };
+  return { tunnelId: "", request: undefined, serverAddress: undefined };
 }
 
 export const OpenTunnel: MessageFns<OpenTunnel> = {
   encode(message: OpenTunnel, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.tunnelId !== '') {
+    if (message.tunnelId !== "") {
       writer.uint32(10).string(message.tunnelId);
     }
     switch (message.request?.$case) {
-      case 'logs':
+      case "logs":
         LogsRequest.encode(message.request.value, writer.uint32(18).fork()).join();
         break;
-      case 'exec':
+      case "exec":
         ExecRequest.encode(message.request.value, writer.uint32(34).fork()).join();
         break;
-      case 'attach':
+      case "attach":
         AttachRequest.encode(message.request.value, writer.uint32(42).fork()).join();
         break;
-      case 'connect':
+      case "connect":
         ConnectRequest.encode(message.request.value, writer.uint32(50).fork()).join();
         break;
-      case 'volume':
+      case "volume":
         VolumeRequest.encode(message.request.value, writer.uint32(642).fork()).join();
         break;
     }
@@ -5434,7 +5468,7 @@ export const OpenTunnel: MessageFns<OpenTunnel> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5456,7 +5490,7 @@ export const OpenTunnel: MessageFns<OpenTunnel> = {
               break;
             }
 
-            message.request = { $case: 'logs', value: LogsRequest.decode(reader, reader.uint32()) };
+            message.request = { $case: "logs", value: LogsRequest.decode(reader, reader.uint32()) };
             continue;
           }
           case 4: {
@@ -5464,7 +5498,7 @@ export const OpenTunnel: MessageFns<OpenTunnel> = {
               break;
             }
 
-            message.request = { $case: 'exec', value: ExecRequest.decode(reader, reader.uint32()) };
+            message.request = { $case: "exec", value: ExecRequest.decode(reader, reader.uint32()) };
             continue;
           }
           case 5: {
@@ -5472,7 +5506,7 @@ export const OpenTunnel: MessageFns<OpenTunnel> = {
               break;
             }
 
-            message.request = { $case: 'attach', value: AttachRequest.decode(reader, reader.uint32()) };
+            message.request = { $case: "attach", value: AttachRequest.decode(reader, reader.uint32()) };
             continue;
           }
           case 6: {
@@ -5480,7 +5514,7 @@ export const OpenTunnel: MessageFns<OpenTunnel> = {
               break;
             }
 
-            message.request = { $case: 'connect', value: ConnectRequest.decode(reader, reader.uint32()) };
+            message.request = { $case: "connect", value: ConnectRequest.decode(reader, reader.uint32()) };
             continue;
           }
           case 80: {
@@ -5488,7 +5522,7 @@ export const OpenTunnel: MessageFns<OpenTunnel> = {
               break;
             }
 
-            message.request = { $case: 'volume', value: VolumeRequest.decode(reader, reader.uint32()) };
+            message.request = { $case: "volume", value: VolumeRequest.decode(reader, reader.uint32()) };
             continue;
           }
           case 3: {
@@ -5513,15 +5547,15 @@ export const OpenTunnel: MessageFns<OpenTunnel> = {
 };
 
 function createBaseExecRequest(): ExecRequest {
-  return { podUid: '', container: '', command: [], stdin: false, stdout: false, stderr: false, tty: false };
+  return { podUid: "", container: "", command: [], stdin: false, stdout: false, stderr: false, tty: false };
 }
 
 export const ExecRequest: MessageFns<ExecRequest> = {
   encode(message: ExecRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.podUid !== '') {
+    if (message.podUid !== "") {
       writer.uint32(10).string(message.podUid);
     }
-    if (message.container !== '') {
+    if (message.container !== "") {
       writer.uint32(18).string(message.container);
     }
     for (const v of message.command) {
@@ -5546,7 +5580,7 @@ export const ExecRequest: MessageFns<ExecRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5625,15 +5659,15 @@ export const ExecRequest: MessageFns<ExecRequest> = {
 };
 
 function createBaseAttachRequest(): AttachRequest {
-  return { podUid: '', container: '', stdin: false, stdout: false, stderr: false };
+  return { podUid: "", container: "", stdin: false, stdout: false, stderr: false };
 }
 
 export const AttachRequest: MessageFns<AttachRequest> = {
   encode(message: AttachRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.podUid !== '') {
+    if (message.podUid !== "") {
       writer.uint32(10).string(message.podUid);
     }
-    if (message.container !== '') {
+    if (message.container !== "") {
       writer.uint32(18).string(message.container);
     }
     if (message.stdin !== false) {
@@ -5652,7 +5686,7 @@ export const AttachRequest: MessageFns<AttachRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5715,12 +5749,12 @@ export const AttachRequest: MessageFns<AttachRequest> = {
 };
 
 function createBaseConnectRequest(): ConnectRequest {
-  return { podUid: '', port: 0 };
+  return { podUid: "", port: 0 };
 }
 
 export const ConnectRequest: MessageFns<ConnectRequest> = {
   encode(message: ConnectRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.podUid !== '') {
+    if (message.podUid !== "") {
       writer.uint32(10).string(message.podUid);
     }
     if (message.port !== 0) {
@@ -5733,7 +5767,7 @@ export const ConnectRequest: MessageFns<ConnectRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5772,12 +5806,12 @@ export const ConnectRequest: MessageFns<ConnectRequest> = {
 };
 
 function createBaseVolumeRequest(): VolumeRequest {
-  return { directory: '', isFinal: false, pauseSeconds: 0, capture: undefined };
+  return { directory: "", isFinal: false, pauseSeconds: 0, capture: undefined };
 }
 
 export const VolumeRequest: MessageFns<VolumeRequest> = {
   encode(message: VolumeRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.directory !== '') {
+    if (message.directory !== "") {
       writer.uint32(10).string(message.directory);
     }
     if (message.isFinal !== false) {
@@ -5796,7 +5830,7 @@ export const VolumeRequest: MessageFns<VolumeRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5851,12 +5885,12 @@ export const VolumeRequest: MessageFns<VolumeRequest> = {
 };
 
 function createBaseVolumeCapture(): VolumeCapture {
-  return { refreshId: '', directories: [], pauseSeconds: 0, isLast: false };
+  return { refreshId: "", directories: [], pauseSeconds: 0, isLast: false };
 }
 
 export const VolumeCapture: MessageFns<VolumeCapture> = {
   encode(message: VolumeCapture, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.refreshId !== '') {
+    if (message.refreshId !== "") {
       writer.uint32(10).string(message.refreshId);
     }
     for (const v of message.directories) {
@@ -5875,7 +5909,7 @@ export const VolumeCapture: MessageFns<VolumeCapture> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -5931,8 +5965,8 @@ export const VolumeCapture: MessageFns<VolumeCapture> = {
 
 function createBaseLogsRequest(): LogsRequest {
   return {
-    podUid: '',
-    container: '',
+    podUid: "",
+    container: "",
     follow: false,
     previous: false,
     timestamps: false,
@@ -5944,10 +5978,10 @@ function createBaseLogsRequest(): LogsRequest {
 
 export const LogsRequest: MessageFns<LogsRequest> = {
   encode(message: LogsRequest, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.podUid !== '') {
+    if (message.podUid !== "") {
       writer.uint32(10).string(message.podUid);
     }
-    if (message.container !== '') {
+    if (message.container !== "") {
       writer.uint32(18).string(message.container);
     }
     if (message.follow !== false) {
@@ -5975,7 +6009,7 @@ export const LogsRequest: MessageFns<LogsRequest> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -6062,19 +6096,19 @@ export const LogsRequest: MessageFns<LogsRequest> = {
 };
 
 function createBaseTunnelFrame(): TunnelFrame {
-  return { tunnelId: '', frame: undefined };
+  return { tunnelId: "", frame: undefined };
 }
 
 export const TunnelFrame: MessageFns<TunnelFrame> = {
   encode(message: TunnelFrame, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.tunnelId !== '') {
+    if (message.tunnelId !== "") {
       writer.uint32(10).string(message.tunnelId);
     }
     switch (message.frame?.$case) {
-      case 'data':
+      case "data":
         TunnelData.encode(message.frame.value, writer.uint32(18).fork()).join();
         break;
-      case 'end':
+      case "end":
         TunnelEnd.encode(message.frame.value, writer.uint32(26).fork()).join();
         break;
     }
@@ -6085,7 +6119,7 @@ export const TunnelFrame: MessageFns<TunnelFrame> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -6107,7 +6141,7 @@ export const TunnelFrame: MessageFns<TunnelFrame> = {
               break;
             }
 
-            message.frame = { $case: 'data', value: TunnelData.decode(reader, reader.uint32()) };
+            message.frame = { $case: "data", value: TunnelData.decode(reader, reader.uint32()) };
             continue;
           }
           case 3: {
@@ -6115,7 +6149,7 @@ export const TunnelFrame: MessageFns<TunnelFrame> = {
               break;
             }
 
-            message.frame = { $case: 'end', value: TunnelEnd.decode(reader, reader.uint32()) };
+            message.frame = { $case: "end", value: TunnelEnd.decode(reader, reader.uint32()) };
             continue;
           }
         }
@@ -6150,7 +6184,7 @@ export const TunnelData: MessageFns<TunnelData> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -6204,7 +6238,7 @@ export const TunnelEnd: MessageFns<TunnelEnd> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -6235,12 +6269,12 @@ export const TunnelEnd: MessageFns<TunnelEnd> = {
 };
 
 function createBaseImpairment(): Impairment {
-  return { reason: '' };
+  return { reason: "" };
 }
 
 export const Impairment: MessageFns<Impairment> = {
   encode(message: Impairment, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.reason !== '') {
+    if (message.reason !== "") {
       writer.uint32(10).string(message.reason);
     }
     return writer;
@@ -6250,7 +6284,7 @@ export const Impairment: MessageFns<Impairment> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -6281,12 +6315,12 @@ export const Impairment: MessageFns<Impairment> = {
 };
 
 function createBaseGoodbye(): Goodbye {
-  return { reason: '' };
+  return { reason: "" };
 }
 
 export const Goodbye: MessageFns<Goodbye> = {
   encode(message: Goodbye, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.reason !== '') {
+    if (message.reason !== "") {
       writer.uint32(10).string(message.reason);
     }
     return writer;
@@ -6296,7 +6330,7 @@ export const Goodbye: MessageFns<Goodbye> = {
     const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
     const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
     if (previousRecursionDepth >= 100) {
-      throw new globalThis.Error('protobuf decode recursion limit exceeded');
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
     }
     (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
     try {
@@ -6336,7 +6370,7 @@ export const AgentGatewayService = {
    * server. The response header `berth-epoch` has the server's `Epoch` as JSON, also if the call fails.
    */
   session: {
-    path: '/berth.agent.v1.AgentGateway/Session' as const,
+    path: "/berth.agent.v1.AgentGateway/Session" as const,
     requestStream: true as const,
     responseStream: true as const,
     requestSerialize: (value: AgentMessage): Buffer => Buffer.from(AgentMessage.encode(value).finish()),
@@ -6350,7 +6384,7 @@ export const AgentGatewayService = {
    * agent closes its direction with `end`. The server cancels the call when the client disconnects.
    */
   tunnel: {
-    path: '/berth.agent.v1.AgentGateway/Tunnel' as const,
+    path: "/berth.agent.v1.AgentGateway/Tunnel" as const,
     requestStream: true as const,
     responseStream: true as const,
     requestSerialize: (value: TunnelFrame): Buffer => Buffer.from(TunnelFrame.encode(value).finish()),
@@ -6364,7 +6398,7 @@ export const AgentGatewayService = {
    * volume then waits for a newer server.
    */
   issuePodToken: {
-    path: '/berth.agent.v1.AgentGateway/IssuePodToken' as const,
+    path: "/berth.agent.v1.AgentGateway/IssuePodToken" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: PodTokenRequest): Buffer => Buffer.from(PodTokenRequest.encode(value).finish()),
@@ -6377,7 +6411,7 @@ export const AgentGatewayService = {
    * arrives as a `ConfigObject`. Older servers return UNIMPLEMENTED.
    */
   requestPodCertificate: {
-    path: '/berth.agent.v1.AgentGateway/RequestPodCertificate' as const,
+    path: "/berth.agent.v1.AgentGateway/RequestPodCertificate" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: PodKeyProof): Buffer => Buffer.from(PodKeyProof.encode(value).finish()),
@@ -6391,7 +6425,7 @@ export const AgentGatewayService = {
    * the port then stays closed.
    */
   issueServingCertificate: {
-    path: '/berth.agent.v1.AgentGateway/IssueServingCertificate' as const,
+    path: "/berth.agent.v1.AgentGateway/IssueServingCertificate" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: ServingCertificateRequest): Buffer =>
@@ -6402,7 +6436,7 @@ export const AgentGatewayService = {
   },
   /** Authenticates a client of the caller's kubelet port, and checks that it may `get` a subresource of the caller's Node. */
   reviewKubeletRequest: {
-    path: '/berth.agent.v1.AgentGateway/ReviewKubeletRequest' as const,
+    path: "/berth.agent.v1.AgentGateway/ReviewKubeletRequest" as const,
     requestStream: false as const,
     responseStream: false as const,
     requestSerialize: (value: KubeletRequest): Buffer => Buffer.from(KubeletRequest.encode(value).finish()),
@@ -6545,7 +6579,7 @@ export interface AgentGatewayClient extends Client {
 
 export const AgentGatewayClient = makeGenericClientConstructor(
   AgentGatewayService,
-  'berth.agent.v1.AgentGateway',
+  "berth.agent.v1.AgentGateway",
 ) as unknown as {
   new (address: string, credentials: ChannelCredentials, options?: Partial<ClientOptions>): AgentGatewayClient;
   service: typeof AgentGatewayService;
@@ -6555,10 +6589,10 @@ export const AgentGatewayClient = makeGenericClientConstructor(
 function longToNumber(int64: { toString(): string }): number {
   const num = globalThis.Number(int64.toString());
   if (num > globalThis.Number.MAX_SAFE_INTEGER) {
-    throw new globalThis.Error('Value is larger than Number.MAX_SAFE_INTEGER');
+    throw new globalThis.Error("Value is larger than Number.MAX_SAFE_INTEGER");
   }
   if (num < globalThis.Number.MIN_SAFE_INTEGER) {
-    throw new globalThis.Error('Value is smaller than Number.MIN_SAFE_INTEGER');
+    throw new globalThis.Error("Value is smaller than Number.MIN_SAFE_INTEGER");
   }
   return num;
 }
