@@ -9,6 +9,8 @@
 x-berth: &berth # server-1 builds this image. No registry can exist below .invalid, which matters to Compose 1: it ignores pull_policy.
   image: berth.invalid/berth:local
   pull_policy: never
+  # Otherwise Compose 1 may look for the image before it has built it.
+  depends_on: [server-1]
   restart: unless-stopped
 
 x-server: &server
@@ -35,6 +37,7 @@ x-agent: &agent
 services:
   server-1:
     <<: *server
+    depends_on: []
     # Only one service builds, because the containerd image store rejects concurrent builds of one tag.
     build:
       context: .
@@ -77,7 +80,6 @@ services:
         done
     networks: [servers]
     volumes: ["server-1:/data:ro", "join:/join"]
-    depends_on: [server-1]
 
   node-1:
     <<: *agent
@@ -127,6 +129,7 @@ services:
   cleanup:
     <<: *agent
     profiles: [cleanup]
+    depends_on: []
     restart: "no"
     entrypoint: ["/bin/sh", "-ec"]
     command:
