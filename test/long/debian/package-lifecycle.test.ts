@@ -15,7 +15,7 @@ import { bootNamespaceMachine, type NamespaceMachine } from './namespace-machine
 import { currentPackage, releasedPackage } from './packages.ts';
 
 // The tests are the steps in the life of one cluster. `first` has the server and an agent, and the others have an agent.
-const release = 'e44af5d';
+const release = 'bcc77c2';
 const withinMs = 300_000;
 const resources = new AsyncDisposableStack();
 const machines: NamespaceMachine[] = [];
@@ -165,13 +165,13 @@ test('the released package forms a cluster of two machines whose Ingress answers
     berth node add debian@${second.address} --package /srv/released.deb`);
   await apply(deployment(2), service, ingress);
   await untilAllAnswer(first, second);
-  expect(await versions()).toEqual(Array(3).fill(`0.1.0+${release}`));
+  expect(await versions()).toEqual(Array(3).fill(`0.2.0+${release}`));
 });
 
 test('apt upgrades the first machine under traffic: no request fails and no container restarts', async () => {
   await withoutDisruption(async () => {
     await first.shell(`${aptGet} install --reinstall /srv/current.deb`);
-    await untilVersions([currentVersion, currentVersion, `0.1.0+${release}`]);
+    await untilVersions([currentVersion, currentVersion, `0.2.0+${release}`]);
     await untilAllAnswer(first, second);
   });
 });

@@ -10,7 +10,7 @@ import { currentPackage, releasedPackage } from './packages.ts';
 
 test('the released command upgrades its server to the current package and back', async () => {
   await using directory = await temporaryDirectory('released-upgrade');
-  const [released, current] = [await releasedPackage('e44af5d'), await currentPackage(directory.path)];
+  const [released, current] = [await releasedPackage('bcc77c2'), await currentPackage(directory.path)];
   const installed = join(directory.path, 'installed');
   await run('dpkg-deb', ['--extract', released, installed]);
   await using server = await startPackageServer(join(installed, 'usr/bin/berth'), join(directory.path, 'server'));
