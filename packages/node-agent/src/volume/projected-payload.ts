@@ -31,12 +31,12 @@ const modeDefault = 0o644;
 export function volumePayload(pod: Pod, volume: Volume, sources: PayloadSources): Payload | undefined {
   const { name, configMap, secret, downwardAPI, projected } = volume;
   if (configMap !== undefined) {
-    return configMapPayload(pod, name, configMap, configMap.defaultMode ?? modeDefault, sources);
+    return objectPayload('ConfigMap', pod, name, configMap, configMap.defaultMode ?? modeDefault, sources);
   }
   if (secret !== undefined) {
     const { secretName, ...rest } = secret;
     const reference = { ...rest, ...(secretName === undefined ? {} : { name: secretName }) };
-    return secretPayload(pod, name, reference, secret.defaultMode ?? modeDefault, sources);
+    return objectPayload('Secret', pod, name, reference, secret.defaultMode ?? modeDefault, sources);
   }
   if (downwardAPI !== undefined) {
     return downwardPayload(pod, name, downwardAPI.items ?? [], downwardAPI.defaultMode ?? modeDefault, sources);
@@ -53,8 +53,8 @@ function projection(
   mode: number,
   sources: PayloadSources,
 ): Payload {
-  if (configMap !== undefined) return configMapPayload(pod, volume, configMap, mode, sources);
-  if (secret !== undefined) return secretPayload(pod, volume, secret, mode, sources);
+  if (configMap !== undefined) return objectPayload('ConfigMap', pod, volume, configMap, mode, sources);
+  if (secret !== undefined) return objectPayload('Secret', pod, volume, secret, mode, sources);
   if (downwardAPI !== undefined) return downwardPayload(pod, volume, downwardAPI.items ?? [], mode, sources);
   if (clusterTrustBundle !== undefined) return bundlePayload(volume, clusterTrustBundle, mode, sources);
   if (podCertificate !== undefined) return certificatePayload(volume, podCertificate, mode, sources);
@@ -103,34 +103,18 @@ interface ObjectSource {
   readonly optional?: boolean;
 }
 
-function configMapPayload(
+function objectPayload(
+  kind: 'ConfigMap' | 'Secret',
   pod: Pod,
   volume: string,
   source: ObjectSource,
   mode: number,
   { config }: PayloadSources,
 ): Payload {
-  const found = config.get('ConfigMap', pod.metadata.namespace ?? '', source.name ?? '');
+  const found = config.get(kind, pod.metadata.namespace ?? '', source.name ?? '');
   return keyedPayload(volume, {
-    what: `configmap "${source.name}"`,
-    data: found === undefined ? undefined : configMapData(found),
-    items: source.items,
-    optional: source.optional === true,
-    defaultMode: mode,
-  });
-}
-
-function secretPayload(
-  pod: Pod,
-  volume: string,
-  source: ObjectSource,
-  mode: number,
-  { config }: PayloadSources,
-): Payload {
-  const found = config.get('Secret', pod.metadata.namespace ?? '', source.name ?? '');
-  return keyedPayload(volume, {
-    what: `secret "${source.name}"`,
-    data: found === undefined ? undefined : secretData(found),
+    what: `${kind.toLowerCase()} "${source.name}"`,
+    data: found && (kind === 'Secret' ? secretData(found) : configMapData(found)),
     items: source.items,
     optional: source.optional === true,
     defaultMode: mode,

@@ -52,11 +52,6 @@ export class ByteReader {
     return this.raw(this.uint32());
   }
 
-  /** Like `block`, but copies the bytes so that they can outlive the buffer. */
-  ownBlock(): Uint8Array {
-    return new Uint8Array(this.block());
-  }
-
   text(): string {
     return decoder.decode(this.block());
   }

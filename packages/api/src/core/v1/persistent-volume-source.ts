@@ -5,6 +5,7 @@ import { type Message, message } from '../../schema/message.ts';
 import { driverName, pathWithoutBacksteps } from '../../schema/text-formats.ts';
 import { checkDnsLabel, checkDnsSubdomain } from '../../text/name-format.ts';
 import { type SecretReference, secretReference } from './secret-reference.ts';
+import type { ISCSIVolumeSource } from './volume-network.ts';
 
 export interface LocalVolumeSource {
   readonly path: string;
@@ -66,18 +67,8 @@ export const csiPersistentVolumeSource: Message<CSIPersistentVolumeSource> = mes
   },
 });
 
-export interface ISCSIPersistentVolumeSource {
-  readonly targetPortal: string;
-  readonly iqn: string;
-  readonly lun: number;
-  readonly iscsiInterface?: string;
-  readonly fsType?: string;
-  readonly readOnly?: boolean;
-  readonly portals?: readonly string[];
-  readonly chapAuthDiscovery?: boolean;
-  readonly chapAuthSession?: boolean;
+export interface ISCSIPersistentVolumeSource extends Omit<ISCSIVolumeSource, 'secretRef'> {
   readonly secretRef?: SecretReference;
-  readonly initiatorName?: string;
 }
 
 export const iscsiPersistentVolumeSource: Message<ISCSIPersistentVolumeSource> = message({

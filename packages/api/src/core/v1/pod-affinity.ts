@@ -73,28 +73,12 @@ const podAffinity: Message<PodAffinity> = message({
   },
 });
 
-export interface PodAntiAffinity {
-  readonly requiredDuringSchedulingIgnoredDuringExecution?: readonly PodAffinityTerm[];
-  readonly preferredDuringSchedulingIgnoredDuringExecution?: readonly WeightedPodAffinityTerm[];
-}
+export type PodAntiAffinity = PodAffinity;
 
 const podAntiAffinity: Message<PodAntiAffinity> = message({
   name: 'core.v1.PodAntiAffinity',
   description: 'Keeps a pod out of the topology domains of other pods.',
-  fields: {
-    requiredDuringSchedulingIgnoredDuringExecution: list(
-      1,
-      'Terms that must all be satisfied when the pod is scheduled.',
-      podAffinityTerm,
-      atomicList,
-    ),
-    preferredDuringSchedulingIgnoredDuringExecution: list(
-      2,
-      'Weighted terms that the scheduler tries to satisfy.',
-      weightedPodAffinityTerm,
-      atomicList,
-    ),
-  },
+  fields: podAffinity.fields,
 });
 
 export interface Affinity {
