@@ -46,7 +46,7 @@ export async function apiResponse(
   path: string,
   { accept = 'application/json', body, contentType, method = 'GET', signal }: RequestOptions = {},
 ): Promise<Response> {
-  const response = await send(path, {
+  const response = await send(method === 'GET' || method === 'DELETE' ? path : withFieldManager(path), {
     method,
     headers: {
       accept,
@@ -58,6 +58,16 @@ export async function apiResponse(
   if (response.ok) return response;
   if (response.status === 401) for (const leave of sessionListeners) leave();
   throw new ApiError(response.status, statusIn(await textOf(response)));
+}
+
+export const fieldManager = 'berth-dashboard';
+
+/** Without a field manager, the server attributes a write to the browser's User-Agent. */
+function withFieldManager(path: string): string {
+  const url = new URL(path, location.origin);
+  if (!/^\/apis?\//.test(url.pathname) || url.searchParams.has('fieldManager')) return path;
+  url.searchParams.set('fieldManager', fieldManager);
+  return url.href;
 }
 
 export async function bodyOf<T>(response: Response): Promise<T> {

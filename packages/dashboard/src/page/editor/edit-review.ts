@@ -1,5 +1,6 @@
 import { deepEqual, objectDifference } from '@berth/api';
 import { ApiFailure, found, type JsonClient, type Manifest, type ManifestObject } from '@berth/client';
+import { fieldManager } from '../cluster/api-request.ts';
 import { jsonClient } from '../cluster/json-client.ts';
 import { type ApiKind, objectPath } from '../model/api-kind.ts';
 import type { ChangeList } from '../model/change.ts';
@@ -17,7 +18,6 @@ export interface Edit {
   readonly text: string;
 }
 
-const fieldManager = 'berth-dashboard';
 /** Writes that lose the race against another writer are merged again this often. */
 const attemptsMax = 10;
 const fieldsMax = 20;
@@ -129,7 +129,7 @@ async function writeEdit(client: JsonClient, { base, kind }: Edit, { choices, dr
     const { conflicts, merged } = mergeConcurrent(versions, choices);
     if (conflicts.length > 0 || (uid !== undefined && uid !== metadataField(live, 'uid')))
       return { live, merged, conflicts, after: undefined };
-    const query = { fieldManager, fieldValidation: 'Strict', dryRun };
+    const query = { fieldValidation: 'Strict', dryRun };
     try {
       const after = await client.json<ManifestObject>({
         method: 'PUT',

@@ -1,4 +1,4 @@
-import { type ChangeRecord, requestsDeletion } from '@berth/api';
+import { type ChangeRecord, type FieldDifference, requestsDeletion } from '@berth/api';
 import type { ReactElement } from 'react';
 import { FieldChanges } from '../shell/field-changes.tsx';
 
@@ -21,9 +21,20 @@ export function ChangeSummary({ change }: { readonly change: ChangeRecord }): Re
         {object.namespace === undefined ? null : <small> in {object.namespace}</small>}
         {change.valuesDropped === true ? <small> (the values are no longer kept)</small> : null}
       </p>
-      <FieldChanges fields={shown} more={more} />
+      <FieldChanges
+        fields={shown.map((each) =>
+          by.kind === 'user' && !each.field.startsWith('status.') ? each : withoutJson(each),
+        )}
+        more={more}
+      />
     </>
   );
+}
+
+/** A list or an object arrives as a piece of JSON, which is too short to be read. Its diff is in the object's history. */
+function withoutJson(difference: FieldDifference): FieldDifference {
+  const { after = '', before = '', field } = difference;
+  return [before, after].some((value) => /^[[{…]/.test(value)) ? { field } : difference;
 }
 
 const clock = new Intl.DateTimeFormat(undefined, {
