@@ -2,6 +2,7 @@ import { appendFile, chmod, mkdir, mkdtemp, readFile, rename, rm, writeFile } fr
 import { dirname, join } from 'node:path';
 import { build } from 'vite';
 import { builtDirectory, sourceDirectory, sourcesHash, stampName } from './built-page.ts';
+import { loaderPlugin } from './loader-plugin.ts';
 
 // Builds the browser bundle. It runs as a separate program: on the first dashboard request in a checkout, and when a
 // package or image is built. Always use React's smaller production build, whatever the caller's NODE_ENV is.
@@ -18,6 +19,7 @@ await build({
   base: '/dashboard/',
   configFile: false,
   logLevel: 'warn',
+  plugins: [loaderPlugin()],
   build: {
     outDir: fresh,
     emptyOutDir: true,
@@ -28,6 +30,8 @@ await build({
     license: { fileName: licencesName },
     // The page needs only a few functions of Berth's other packages, so tree-shake the rest.
     rolldownOptions: {
+      // Vite's preload helper has `import.meta` in a branch that the page never runs.
+      checks: { emptyImportMeta: false },
       treeshake: { moduleSideEffects: (id) => !/\/packages\/(?:api|client|compose|scenario)\//.test(id) },
     },
   },

@@ -30,7 +30,7 @@ export async function sourcesHash(): Promise<string> {
   const entries = await readdir(sourceDirectory, { recursive: true, withFileTypes: true });
   const paths = entries.filter((entry) => entry.isFile()).map(({ name, parentPath }) => join(parentPath, name));
   const hash = createHash('sha256');
-  for (const path of [...paths.sort(), join(directory, 'package.json')])
+  for (const path of [...paths.sort(), join(directory, 'package.json'), join(directory, 'src/loader-plugin.ts')])
     hash
       .update(path.slice(directory.length))
       .update('\0')

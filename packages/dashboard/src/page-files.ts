@@ -1,3 +1,4 @@
+import { hash } from 'node:crypto';
 import { readdir, readFile } from 'node:fs/promises';
 import { extname, join, relative } from 'node:path';
 import { gzipSync } from 'node:zlib';
@@ -11,6 +12,8 @@ export interface PageFile {
   readonly zipped: Buffer;
   /** Whether the file name contains a content hash. */
   readonly isNamedByContent: boolean;
+  /** The sources with which a Content Security Policy allows the file's inline scripts. */
+  readonly scriptHashes: readonly string[];
 }
 
 const contentTypes: Readonly<Record<string, string>> = {
@@ -47,7 +50,13 @@ async function readPage(): Promise<ReadonlyMap<string, PageFile>> {
       if (contentType === undefined) return [];
       const bytes = await readFile(path);
       const isNamedByContent = name.startsWith('assets/');
-      return [[name, { contentType, bytes, zipped: gzipSync(bytes, { level: 9 }), isNamedByContent }] as const];
+      const scripts = name.endsWith('.html')
+        ? [...bytes.toString().matchAll(/<script type="module">(.*?)<\/script>/gs)]
+        : [];
+      const scriptHashes = scripts.map(([, code = '']) => `'sha256-${hash('sha256', code, 'base64')}'`);
+      return [
+        [name, { contentType, bytes, zipped: gzipSync(bytes, { level: 9 }), isNamedByContent, scriptHashes }] as const,
+      ];
     }),
   );
   return new Map(files.flat());

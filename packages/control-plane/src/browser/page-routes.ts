@@ -1,24 +1,24 @@
 import { ApiError, routeNotFound } from '@berth/api';
-import type { PageFiles } from '@berth/dashboard';
+import type { PageFile, PageFiles } from '@berth/dashboard';
 import { messageOf } from '@berth/world';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 
-/** Forbids external resources, inline code and framing. */
-const contentSecurityPolicy = [
-  "default-src 'none'",
-  "script-src 'self'",
-  "style-src 'self'",
-  "font-src 'self'",
-  "img-src 'self'",
-  "connect-src 'self'",
-  "base-uri 'none'",
-  "form-action 'none'",
-  "frame-ancestors 'none'",
-  "require-trusted-types-for 'script'",
-].join('; ');
+/** Forbids external resources, framing, and inline code other than the page's loader. */
+const contentSecurityPolicy = ({ scriptHashes }: PageFile): string =>
+  [
+    "default-src 'none'",
+    ["script-src 'self'", ...scriptHashes].join(' '),
+    "style-src 'self'",
+    "font-src 'self'",
+    "img-src 'self'",
+    "connect-src 'self'",
+    "base-uri 'none'",
+    "form-action 'none'",
+    "frame-ancestors 'none'",
+    "require-trusted-types-for 'script'",
+  ].join('; ');
 
 const headers = {
-  'content-security-policy': contentSecurityPolicy,
   'cross-origin-opener-policy': 'same-origin',
   'cross-origin-resource-policy': 'same-origin',
   'permissions-policy': 'camera=(), geolocation=(), microphone=()',
@@ -39,6 +39,7 @@ export function pageRoutes(app: FastifyInstance, files: PageFiles): void {
       .headers(headers)
       .headers({
         'cache-control': file.isNamedByContent ? 'public, max-age=31536000, immutable' : 'no-cache',
+        'content-security-policy': contentSecurityPolicy(file),
         'content-type': file.contentType,
         vary: 'accept-encoding',
         ...(isZipped ? { 'content-encoding': 'gzip' } : {}),

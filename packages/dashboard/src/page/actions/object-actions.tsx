@@ -1,19 +1,20 @@
 import type { CronJob, Job, Stored } from '@berth/api';
-import { lazy, type ReactElement, Suspense, useState } from 'react';
+import { type ReactElement, useState } from 'react';
 import { apiRequest } from '../cluster/api-request.ts';
 import { usePermissions } from '../cluster/permissions.ts';
 import { useViewing } from '../cluster/viewing.ts';
 import { collectionPath, objectPath, objectRoute } from '../model/api-kind.ts';
 import { ActionButton } from '../shell/action-button.tsx';
+import { onDemand } from '../shell/on-demand.tsx';
 import type { ActionSubject } from './action-subject.ts';
 import '../style/actions.css';
 
 const dialogs = {
-  Scale: lazy(async () => ({ default: (await import('./workload-dialogs.tsx')).ScaleDialog })),
-  Restart: lazy(async () => ({ default: (await import('./workload-dialogs.tsx')).RestartDialog })),
-  'Roll back': lazy(async () => ({ default: (await import('./workload-dialogs.tsx')).RollbackDialog })),
-  Drain: lazy(async () => ({ default: (await import('./drain-dialog.tsx')).DrainDialog })),
-  Delete: lazy(async () => ({ default: (await import('./delete-dialog.tsx')).DeleteDialog })),
+  Scale: onDemand('the dialog', async () => (await import('./workload-dialogs.tsx')).ScaleDialog),
+  Restart: onDemand('the dialog', async () => (await import('./workload-dialogs.tsx')).RestartDialog),
+  'Roll back': onDemand('the dialog', async () => (await import('./workload-dialogs.tsx')).RollbackDialog),
+  Drain: onDemand('the dialog', async () => (await import('./drain-dialog.tsx')).DrainDialog),
+  Delete: onDemand('the dialog', async () => (await import('./delete-dialog.tsx')).DeleteDialog),
 };
 
 const rolledKinds: readonly string[] = ['deployments.apps', 'statefulsets.apps', 'daemonsets.apps'];
@@ -91,11 +92,7 @@ function Actions(subject: ActionSubject): ReactElement | null {
           .
         </p>
       )}
-      {OpenDialog !== undefined && (
-        <Suspense>
-          <OpenDialog {...subject} onClose={() => setOpen(undefined)} />
-        </Suspense>
-      )}
+      {OpenDialog !== undefined && <OpenDialog {...subject} onClose={() => setOpen(undefined)} />}
     </div>
   );
 }

@@ -19,14 +19,16 @@ import {
 } from '../model/applications.ts';
 import { EventList } from '../resources/event-list.tsx';
 import { Part } from '../shell/data-table.tsx';
+import { onDemand } from '../shell/on-demand.tsx';
 import type { Routing } from '../shell/routing.ts';
 import { AddressSection } from './address-section.tsx';
 import { AutoscalerSection } from './autoscaler-section.tsx';
 import { HealthSection } from './health-section.tsx';
 import { LogPanel } from './log-panel.tsx';
 import { ReplicaTable } from './replica-table.tsx';
-import { ShellPanel } from './shell-panel.tsx';
 import { VolumeSection } from './volume-section.tsx';
+
+const ShellPanel = onDemand('the shell', async () => (await import('./shell-panel.tsx')).ShellPanel);
 
 interface ApplicationDetailProps {
   /** With summaries of its pods. */

@@ -1,4 +1,5 @@
 import { type ReactElement, useEffect, useRef, useState } from 'react';
+import { openTerminal } from './terminal.ts';
 
 interface ShellPanelProps {
   readonly namespace: string;
@@ -11,14 +12,13 @@ export function ShellPanel({ namespace, onClose, pod }: ShellPanelProps): ReactE
   const place = useRef<HTMLDivElement>(null);
   const [end, setEnd] = useState<string>();
   useEffect(() => {
+    if (place.current === null) return undefined;
     const cleanup = new AbortController();
-    void import('./terminal.ts').then(({ openTerminal }) => {
-      if (cleanup.signal.aborted || place.current === null) return;
-      const terminal = openTerminal(place.current, { namespace, pod, container: undefined }, (message) => {
-        if (!cleanup.signal.aborted) setEnd(message === '' ? 'The shell has exited.' : message);
-      });
-      cleanup.signal.addEventListener('abort', () => terminal[Symbol.dispose]());
+    const terminal = openTerminal(place.current, { namespace, pod, container: undefined }, (message) => {
+      if (!cleanup.signal.aborted) setEnd(message === '' ? 'The shell has exited.' : message);
     });
+    cleanup.signal.addEventListener('abort', () => terminal[Symbol.dispose]());
+    place.current.parentElement?.scrollIntoView({ block: 'nearest' });
     return () => cleanup.abort();
   }, [namespace, pod]);
   return (
@@ -29,8 +29,8 @@ export function ShellPanel({ namespace, onClose, pod }: ShellPanelProps): ReactE
           Close
         </button>
       </header>
-      <div className="terminal" ref={place} />
       <p role="status">{end}</p>
+      <div className="shell-screen" ref={place} />
     </section>
   );
 }

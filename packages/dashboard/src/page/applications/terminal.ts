@@ -1,6 +1,7 @@
 import { FitAddon } from '@xterm/addon-fit';
 import { Terminal } from '@xterm/xterm';
 import { openShell, type ShellTarget } from '../cluster/shell-connection.ts';
+import '@xterm/xterm/css/xterm.css';
 
 /** Opens a shell that fills an element. This module is loaded on demand. */
 export function openTerminal(place: HTMLElement, target: ShellTarget, onEnd: (message: string) => void): Disposable {

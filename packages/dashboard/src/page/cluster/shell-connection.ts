@@ -7,6 +7,11 @@ const channel = { input: 0, output: 1, errorOutput: 2, status: 3, size: 4 } as c
 /** Starts bash if the container has it, otherwise sh. */
 const command = ['/bin/sh', '-c', 'export TERM=xterm-256color; command -v bash >/dev/null && exec bash || exec sh'];
 
+/** The error of runc or crun. Docker sends it as the only output, in place of the shell's. */
+const missingShell = /OCI runtime.*\/bin\/sh.*(?:no such file|not found)/i;
+/** Later output is not searched for that error. */
+const startLengthMax = 512;
+
 export interface ShellTarget {
   readonly namespace: string;
   readonly pod: string;
@@ -44,15 +49,19 @@ export function openShell({ container, namespace, pod }: ShellTarget, events: Sh
     else if (socket.readyState === WebSocket.CONNECTING) waiting.push(message);
   };
   let outcome = 'The connection to the container was lost, or you do not have permission to open a shell there.';
+  let start = '';
   socket.addEventListener('open', () => {
     for (const message of waiting.splice(0)) socket.send(message);
   });
   socket.addEventListener('message', ({ data }: MessageEvent<ArrayBuffer>) => {
     const bytes = new Uint8Array(data);
+    if (start.length < startLengthMax) start += new TextDecoder().decode(bytes.subarray(1, startLengthMax));
     if (bytes[0] === channel.status) outcome = outcomeOf(new TextDecoder().decode(bytes.subarray(1)));
     else if (bytes.length > 1) events.onOutput(bytes.subarray(1));
   });
-  socket.addEventListener('close', () => events.onEnd(outcome));
+  const debug = `kubectl debug -it -n ${namespace} ${pod} --image=busybox`;
+  const noShell = `This container's image has no shell (/bin/sh). Add a container that has one:\n${debug}`;
+  socket.addEventListener('close', () => events.onEnd(missingShell.test(start) ? noShell : outcome));
   return {
     write: (text) => send(channel.input, text),
     resize: (columns, rows) => send(channel.size, `${JSON.stringify({ Width: columns, Height: rows })}\n`),

@@ -10,8 +10,12 @@ export interface Draft {
 const drafts = new Map<string, Draft>();
 
 addEventListener('beforeunload', (event) => {
-  if (drafts.size > 0) event.preventDefault();
+  if (hasDrafts()) event.preventDefault();
 });
+
+export function hasDrafts(): boolean {
+  return drafts.size > 0;
+}
 
 /** `key` names the user and the object. */
 export function draftAt(key: string): Draft | undefined {

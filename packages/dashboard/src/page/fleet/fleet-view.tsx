@@ -1,4 +1,4 @@
-import { lazy, type ReactElement, Suspense, useMemo, useState } from 'react';
+import { type ReactElement, useMemo, useState } from 'react';
 import { useApiQuery } from '../cluster/use-api-query.ts';
 import { useObjects, useViewing } from '../cluster/viewing.ts';
 import { type Fleet, type FleetNode, fleetOf, shareInUse, shareOf } from '../model/fleet.ts';
@@ -6,10 +6,11 @@ import { type Health, healths } from '../model/health.ts';
 import { type NodeUsageList, type Usage, usageOf } from '../model/usage.ts';
 import { Mark } from '../shell/mark.tsx';
 import { Empty, noticeOf } from '../shell/notice.tsx';
+import { onDemand } from '../shell/on-demand.tsx';
 import type { Routing } from '../shell/routing.ts';
 import { SiteChart, type Size } from './site-chart.tsx';
 
-const NodeDetail = lazy(async () => ({ default: (await import('./node-detail.tsx')).NodeDetail }));
+const NodeDetail = onDemand('the node', async () => (await import('./node-detail.tsx')).NodeDetail);
 
 /** Shows all nodes and their pods. Colour and shape show health; size shows utilization. */
 export function FleetView({ routing }: { readonly routing: Routing }): ReactElement {
@@ -68,7 +69,7 @@ export function FleetView({ routing }: { readonly routing: Routing }): ReactElem
           />
         ))}
       </div>
-      <Suspense>{chosen === undefined ? null : <NodeDetail node={chosen} routing={routing} />}</Suspense>
+      {chosen === undefined ? null : <NodeDetail node={chosen} routing={routing} />}
     </div>
   );
 }

@@ -1,18 +1,12 @@
-import { lazy, type ReactElement, Suspense } from 'react';
+import type { ComponentType } from 'react';
 import type { Subject } from '../model/charts.ts';
-import { Loading } from '../shell/notice.tsx';
-
-const UsagePanel = lazy(async () => ({ default: (await import('./history-panels.tsx')).UsagePanel }));
-const RoutePanel = lazy(async () => ({ default: (await import('./history-panels.tsx')).RoutePanel }));
+import { onDemand } from '../shell/on-demand.tsx';
 
 /** The last hour of CPU, memory, network, volume use and restarts. The chart library loads on demand. */
-export function UsageGraphs({ subject }: { readonly subject: Subject }): ReactElement {
-  return (
-    <Suspense fallback={<Loading what="the graphs" />}>
-      <UsagePanel subject={subject} />
-    </Suspense>
-  );
-}
+export const UsageGraphs: ComponentType<{ readonly subject: Subject }> = onDemand(
+  'the graphs',
+  async () => (await import('./history-panels.tsx')).UsagePanel,
+);
 
 export interface RouteGraphsProps {
   readonly namespace: string;
@@ -21,10 +15,7 @@ export interface RouteGraphsProps {
 }
 
 /** The last hour of requests, errors and latency, with a line for each route. */
-export function RouteGraphs(props: RouteGraphsProps): ReactElement {
-  return (
-    <Suspense fallback={<Loading what="the graphs" />}>
-      <RoutePanel {...props} />
-    </Suspense>
-  );
-}
+export const RouteGraphs: ComponentType<RouteGraphsProps> = onDemand(
+  'the graphs',
+  async () => (await import('./history-panels.tsx')).RoutePanel,
+);

@@ -21,6 +21,8 @@ export const allPathsSitesMax = 4;
 
 /** Two columns of sites need this width. */
 const widthMin = 280;
+/** In a narrower picture, the labels of the paths would cover each other. */
+const labelledWidthMin = 640;
 
 /** The sites, and the paths between them. The tables below it have the same facts. */
 export function SitePicture({ chosen, origin, paths, routing, sites }: SitePictureProps): ReactElement {
@@ -62,7 +64,7 @@ export function SitePicture({ chosen, origin, paths, routing, sites }: SitePictu
         {drawn.map(({ curve, isFaint, key, path }) => (
           <path key={key} className="path" d={curve.d} data-state={path.state} data-faint={isFaint} />
         ))}
-        {(showsAll ? drawn : []).map(({ curve, key, path }) => (
+        {(showsAll && width >= labelledWidthMin ? drawn : []).map(({ curve, key, path }) => (
           // With four sites, two paths cross in the middle.
           <text key={key} className="path-label" {...curve.at(sites.length === 4 ? 0.36 : 0.5)}>
             {pathText(path)}

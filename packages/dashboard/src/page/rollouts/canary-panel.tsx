@@ -1,12 +1,13 @@
 import { type CanaryStatus, canaryStepText, type RolloutStatus, revisionCells, revisionColumns } from '@berth/api';
 import { actOnRollout, type DeploymentName, type RolloutAction } from '@berth/client';
-import { lazy, type ReactElement, Suspense } from 'react';
+import type { ReactElement } from 'react';
 import { jsonClient } from '../cluster/json-client.ts';
 import { useCan } from '../cluster/permissions.ts';
 import { ActionButton } from '../shell/action-button.tsx';
-import { Loading } from '../shell/notice.tsx';
+import { onDemand } from '../shell/on-demand.tsx';
+import { Wide } from '../shell/wide.tsx';
 
-const RevisionPanel = lazy(async () => ({ default: (await import('../graphs/history-panels.tsx')).RevisionPanel }));
+const RevisionPanel = onDemand('the graphs', async () => (await import('../graphs/history-panels.tsx')).RevisionPanel);
 
 interface CanaryPanelProps extends DeploymentName {
   readonly status: RolloutStatus;
@@ -30,30 +31,30 @@ export function CanaryPanel(props: CanaryPanelProps): ReactElement {
       </ol>
       {/* An open question must not outlive the revision that it asks about. */}
       <Actions key={status.revision} {...props} />
-      <table aria-label="Requests in this step">
-        <thead>
-          <tr>
-            {revisionColumns.map((title) => (
-              <th key={title} scope="col">
-                {title}
-              </th>
-            ))}
-          </tr>
-        </thead>
-        <tbody>
-          {revisions.map((revision) => (
-            <tr key={revision.name}>
-              {revisionCells(revision).map((cell, at) => (
-                <td key={revisionColumns[at]}>{cell}</td>
+      <Wide>
+        <table aria-label="Requests in this step">
+          <thead>
+            <tr>
+              {revisionColumns.map((title) => (
+                <th key={title} scope="col">
+                  {title}
+                </th>
               ))}
             </tr>
-          ))}
-        </tbody>
-      </table>
+          </thead>
+          <tbody>
+            {revisions.map((revision) => (
+              <tr key={revision.name}>
+                {revisionCells(revision).map((cell, at) => (
+                  <td key={revisionColumns[at]}>{cell}</td>
+                ))}
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </Wide>
       {isInSteps && shortage !== undefined && <p>There is {shortage}.</p>}
-      <Suspense fallback={<Loading what="the graphs" />}>
-        <RevisionPanel namespace={namespace} revisions={revisions} />
-      </Suspense>
+      <RevisionPanel namespace={namespace} revisions={revisions} />
     </section>
   );
 }

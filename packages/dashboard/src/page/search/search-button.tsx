@@ -1,9 +1,10 @@
-import { lazy, type ReactElement, Suspense, useEffect, useState } from 'react';
+import { type ReactElement, useEffect, useState } from 'react';
+import { onDemand } from '../shell/on-demand.tsx';
 import type { Routing } from '../shell/routing.ts';
 import '../style/search-button.css';
 
 const loadDialog = () => import('./search-dialog.tsx');
-const SearchDialog = lazy(async () => ({ default: (await loadDialog()).SearchDialog }));
+const SearchDialog = onDemand('the search', async () => (await loadDialog()).SearchDialog);
 
 /** The dialog is loaded this long after the first paint, so that it opens before the user types the next key. */
 const preloadMs = 1_000;
@@ -38,7 +39,7 @@ export function SearchButton({ routing }: { readonly routing: Routing }): ReactE
         </svg>
         <span>Search</span>
       </button>
-      <Suspense>{isOpen ? <SearchDialog routing={routing} onClose={() => setOpen(false)} /> : null}</Suspense>
+      {isOpen ? <SearchDialog routing={routing} onClose={() => setOpen(false)} /> : null}
     </>
   );
 }

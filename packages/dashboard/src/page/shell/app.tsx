@@ -1,10 +1,11 @@
-import { type ReactElement, Suspense, useCallback, useEffect, useMemo, useState } from 'react';
+import { type ReactElement, useCallback, useEffect, useMemo, useState } from 'react';
 import { messageOf, onSessionExpired } from '../cluster/api-request.ts';
 import { Cluster, type Moment } from '../cluster/cluster.ts';
 import { parseMoment, printMoment } from '../cluster/moment.ts';
 import { type SessionUser, signIn, signOut, takeLinkCode, whoAmI } from '../cluster/session.ts';
 import { type Viewing, ViewingProvider } from '../cluster/viewing.ts';
 import { TimeSlider } from '../timeline/time-slider.tsx';
+import { ErrorBoundary } from './error-boundary.tsx';
 import { Loading } from './notice.tsx';
 import { PageFrame } from './page-frame.tsx';
 import { useRouting } from './routing.ts';
@@ -91,9 +92,9 @@ function SignedIn({ onSignOut, sessionUser }: { readonly sessionUser: SessionUse
   return (
     <ViewingProvider value={viewing}>
       <PageFrame routing={routing} sessionUser={sessionUser} onSignOut={onSignOut}>
-        <Suspense fallback={<Loading what="this view" />}>
+        <ErrorBoundary what="this view">
           <View routing={routing} />
-        </Suspense>
+        </ErrorBoundary>
       </PageFrame>
       <TimeSlider
         onDrag={(atMs) => setDragged(momentAt(atMs))}

@@ -1,7 +1,8 @@
-import { type ComponentType, lazy } from 'react';
+import type { ComponentType } from 'react';
 import { FleetView } from '../fleet/fleet-view.tsx';
 import type { Permission } from '../model/permission.ts';
 import type { ViewName } from '../model/route.ts';
+import { onDemand } from './on-demand.tsx';
 import type { Routing } from './routing.ts';
 
 type ViewComponent = ComponentType<{ readonly routing: Routing }>;
@@ -22,51 +23,54 @@ export const views: Readonly<Partial<Record<ViewName, View>>> & { readonly fleet
 
   map: {
     title: 'Map',
-    Component: later(async () => (await import('../map/map-view.tsx')).MapView),
+    Component: onDemand('this view', async () => (await import('../map/map-view.tsx')).MapView),
     needs: [listNodes],
   },
 
   applications: {
     title: 'Applications',
-    Component: later(async () => (await import('../applications/applications-view.tsx')).ApplicationsView),
+    Component: onDemand(
+      'this view',
+      async () => (await import('../applications/applications-view.tsx')).ApplicationsView,
+    ),
   },
 
   rollouts: {
     title: 'Rollouts',
-    Component: later(async () => (await import('../rollouts/rollouts-view.tsx')).RolloutsView),
+    Component: onDemand('this view', async () => (await import('../rollouts/rollouts-view.tsx')).RolloutsView),
   },
 
   resources: {
     title: 'Resources',
-    Component: later(async () => (await import('../resources/resources-view.tsx')).ResourcesView),
+    Component: onDemand('this view', async () => (await import('../resources/resources-view.tsx')).ResourcesView),
   },
 
   metrics: {
     title: 'Metrics',
-    Component: later(async () => (await import('../graphs/metrics-view.tsx')).MetricsView),
+    Component: onDemand('this view', async () => (await import('../graphs/metrics-view.tsx')).MetricsView),
     needs: [{ verb: 'list', group: 'metrics.k8s.io', resource: 'pods' }],
   },
 
   network: {
     title: 'Network',
-    Component: later(async () => (await import('../network/network-view.tsx')).NetworkView),
+    Component: onDemand('this view', async () => (await import('../network/network-view.tsx')).NetworkView),
   },
 
   backups: {
     title: 'Backups',
-    Component: later(async () => (await import('../backups/backups-view.tsx')).BackupsView),
+    Component: onDemand('this view', async () => (await import('../backups/backups-view.tsx')).BackupsView),
   },
 
-  why: { title: 'Why', Component: later(async () => (await import('../why/why-view.tsx')).WhyView) },
+  why: { title: 'Why', Component: onDemand('this view', async () => (await import('../why/why-view.tsx')).WhyView) },
 
   timeline: {
     title: 'Timeline',
-    Component: later(async () => (await import('../timeline/timeline-view.tsx')).TimelineView),
+    Component: onDemand('this view', async () => (await import('../timeline/timeline-view.tsx')).TimelineView),
   },
 
   editor: {
     title: 'Deploy',
-    Component: later(async () => (await import('../editor/editor-view.tsx')).EditorView),
+    Component: onDemand('this view', async () => (await import('../editor/editor-view.tsx')).EditorView),
     needs: [
       { verb: 'create', group: 'apps', resource: 'deployments' },
       { verb: 'create', group: '', resource: 'configmaps' },
@@ -74,7 +78,3 @@ export const views: Readonly<Partial<Record<ViewName, View>>> & { readonly fleet
     ],
   },
 };
-
-function later(load: () => Promise<ViewComponent>): ViewComponent {
-  return lazy(async () => ({ default: await load() }));
-}
