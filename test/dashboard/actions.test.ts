@@ -3,6 +3,7 @@
 import type { Deployment, Job, Node, ObjectList } from '@berth/api';
 import type { Page } from 'playwright-core';
 import { expect, test } from 'vitest';
+import { expectLayout } from './support/layout.ts';
 import { expectAccessible, simulatedDashboard } from './support/simulated-dashboard.ts';
 
 const dashboard = simulatedDashboard();
@@ -72,6 +73,7 @@ test('a drain waits for a disruption budget and can be stopped, and deleting a c
   await expectAccessible(page, 'drain');
   await press(page, 'Drain');
   await shows(page, /shop\/solo: .*disruption budget/);
+  await expectLayout(page, 'draining');
   await press(page, 'Stop draining');
   await press(page, 'Done');
   await get(`${pods}/solo`);
@@ -136,6 +138,8 @@ test('an edit user runs a CronJob, and scales, restarts and rolls back a Deploym
   const confirm = async (action: string, prepare?: () => Promise<void>): Promise<Deployment['spec']> => {
     await press(page, action);
     await prepare?.();
+    await page.getByRole('dialog').getByRole('button', { name: action }).click({ trial: true });
+    await expectLayout(page, action);
     await page.getByRole('dialog').getByRole('button', { name: action }).click();
     await page.getByRole('dialog').waitFor({ state: 'detached' });
     return (await get<Deployment>(`${deployments}/worker`)).spec;

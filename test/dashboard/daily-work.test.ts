@@ -3,6 +3,7 @@
 import type { Deployment } from '@berth/api';
 import type { Page } from 'playwright-core';
 import { expect, test } from 'vitest';
+import { expectLayout } from './support/layout.ts';
 import { expectAccessible, simulatedDashboard } from './support/simulated-dashboard.ts';
 import { replaceInYaml, reviewAndApply, setYaml } from './support/yaml-editor.ts';
 
@@ -47,6 +48,7 @@ test.each([
     const health = page.getByRole('region', { name: 'Health' });
     await setYaml(page, manifestOf(name));
     await reviewAndApply(page);
+    await expectLayout(page, 'applied');
     await page.getByRole('link', { name: `Open application ${name}` }).click();
     await health.getByText('Unhealthy').waitFor();
     await health.getByText(new RegExp(`${name}-setings.* not found`)).waitFor();

@@ -3,6 +3,7 @@
 import type { Deployment, Secret } from '@berth/api';
 import type { Page } from 'playwright-core';
 import { expect, test } from 'vitest';
+import { expectLayout } from './support/layout.ts';
 import { expectAccessible, simulatedDashboard } from './support/simulated-dashboard.ts';
 import { readYaml, replaceInYaml, reviewAndApply, setYaml } from './support/yaml-editor.ts';
 
@@ -67,6 +68,7 @@ test(
     await press(page, 'Review');
     await shows(page, /No check failed\. Checked: .*routes/);
     await shows(page, /placement is not judged/);
+    await expectLayout(page, 'plan');
     await press(page, 'Apply');
     await page.getByRole('link', { name: 'Open application blog' }).click();
     await page.waitForURL(/applications\/deployments\/shop\/blog/);

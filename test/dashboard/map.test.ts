@@ -6,6 +6,7 @@ import type { Page } from 'playwright-core';
 import { expect, test } from 'vitest';
 import { createCertificateAuthority } from '../../packages/control-plane/src/pki/certificate-authority.ts';
 import { generateKeyPair } from '../../packages/control-plane/src/pki/x509.ts';
+import { expectLayout } from './support/layout.ts';
 import { expectAccessible, simulatedDashboard } from './support/simulated-dashboard.ts';
 
 const dashboard = simulatedDashboard();
@@ -97,6 +98,7 @@ test("a namespace's user sees its routes and certificates, and which policy deci
     .getByText(/canary/)
     .first()
     .waitFor();
+  await expectLayout(page, 'route');
   expect(pageErrors.filter((error) => !error.includes('403'))).toEqual([]);
 });
 
@@ -128,6 +130,7 @@ test('the map simulates the loss of the selected zone, and a check of every zone
   await page.keyboard.press('ArrowRight');
   expect(await page.evaluate('document.activeElement.title')).toBe('dc-2');
   await sites.getByRole('link', { name: zone }).press('Enter');
+  await expectLayout(page, 'map-site');
   await page.getByRole('button', { name: `Simulate the loss of ${zone}` }).click();
   const report = page.getByRole('dialog', { name: `If zone ${zone} is lost` });
   await report.getByRole('row', { name: /statefulset\/shop\/db.*never/ }).waitFor();

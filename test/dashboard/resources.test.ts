@@ -2,6 +2,7 @@
 
 import type { Page } from 'playwright-core';
 import { expect, test } from 'vitest';
+import { expectLayout } from './support/layout.ts';
 import { expectAccessible, simulatedDashboard } from './support/simulated-dashboard.ts';
 
 const dashboard = simulatedDashboard({ dataCenters: 1 });
@@ -96,6 +97,7 @@ test('the search leads to a Deployment, and its links lead to a pod and its node
   await expectAccessible(page, 'pod-narrow');
   await related.getByRole('listitem').filter({ hasText: /^Node/ }).getByRole('link').click();
   await page.getByRole('region', { name: 'Capacity' }).waitFor();
+  await expectLayout(page, 'node');
   expect(pageErrors).toEqual([]);
 });
 
@@ -121,6 +123,7 @@ test('the values of a Secret are not fetched for its table, and are hidden until
     expect(await page.content()).not.toMatch(values);
     await page.getByLabel('Show Secret values').check();
     await page.getByText(`password: ${btoa('marlin')}`).waitFor();
+    await expectLayout(page, `secret-${tab}`);
   }
 });
 

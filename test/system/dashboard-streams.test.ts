@@ -5,6 +5,7 @@ import type { Browser, Page } from 'playwright-core';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { afterFailure } from '../after-failure.ts';
 import { accessibilityViolations, keepPages, openBrowser, openPage } from '../dashboard/support/dashboard-page.ts';
+import { expectLayout } from '../dashboard/support/layout.ts';
 import { openDashboardHost, token } from './support/dashboard-host.ts';
 
 let host: Awaited<ReturnType<typeof openDashboardHost>>;
@@ -64,8 +65,17 @@ test('a shell opens in the page, whose content security policy allows only its o
   const shell = page.getByRole('region', { name: 'Shell in box' });
   await shell.getByRole('textbox', { name: 'Terminal input' }).pressSequentially(coloured);
   await shell.getByText('42 sails').first().waitFor();
+  await expectLayout(page, 'shell');
   expect(await accessibilityViolations(page)).toEqual([]);
   await shell.getByRole('textbox', { name: 'Terminal input' }).pressSequentially('exit\n');
   await shell.getByText('The shell has exited.').waitFor();
   expect(pageErrors()).toEqual([]);
+});
+
+test('for an image without a shell, the page says so and names kubectl debug', async () => {
+  using _removed = host.removeShell();
+  const { page } = await visitPod();
+  await page.getByRole('button', { name: 'Shell' }).click();
+  await page.getByText(/image has no shell.*kubectl debug -it -n default box/s).waitFor();
+  await expectLayout(page, 'no-shell');
 });

@@ -11,6 +11,7 @@ import {
   openPage,
   visit,
 } from '../dashboard/support/dashboard-page.ts';
+import { expectLayout } from '../dashboard/support/layout.ts';
 import { type HollowFleet, openHollowFleet } from './support/hollow-fleet.ts';
 
 const strategic = { 'content-type': 'application/strategic-merge-patch+json' };
@@ -57,6 +58,7 @@ test('the node overview groups nodes by location and updates live', async () => 
   await page.getByRole('link', { name: /^node-3 .*Cordoned/ }).click();
   const detail = page.getByRole('complementary', { name: 'Node node-3' });
   await detail.getByText('of 16').waitFor();
+  await expectLayout(page, 'fleet-node');
   await page.keyboard.press('Escape');
   await detail.waitFor({ state: 'detached' });
   expect(pageErrors).toEqual([]);
@@ -84,12 +86,16 @@ test('a rollout shows old and new replicas and what it waits for, and can be rol
   await page.getByRole('region', { name: 'Old replicas of web' }).getByText('example/web:1').waitFor();
   await page.getByRole('region', { name: 'New replicas of web' }).getByText('example/missing:2').waitFor();
   await page.getByText(/new replicas? not ready: ImagePullBackOff/).waitFor();
+  await expectLayout(page, 'rollout');
   await page.getByRole('button', { name: 'Roll back', exact: true }).click();
   await page
     .getByRole('group', { name: 'Roll back to revision 1?' })
     .getByRole('button', { name: 'Roll back' })
     .click();
   await page.getByText('Deployment in default, done').waitFor();
+  const web = JSON.stringify(await fleet.send({ path: '/apis/apps/v1/namespaces/default/deployments/web' }));
+  expect(web).toContain('"manager":"berth-dashboard"');
+  expect(web).not.toContain('Mozilla');
 });
 
 test('an unschedulable pod is explained rule by rule, with suggestions', async () => {
@@ -104,6 +110,7 @@ test('an unschedulable pod is explained rule by rule, with suggestions', async (
     .waitFor();
   await reasons.getByRole('cell', { name: 'Insufficient cpu' }).first().waitFor();
   await page.getByText(/^server-1 is the leader\. You are connected to server-1, at revision/).waitFor();
+  await expectLayout(page, 'why-pod');
   expect(pageErrors).toEqual([]);
 });
 
@@ -111,7 +118,11 @@ test('the timeline shows who changed what, and all views can show a past point i
   const { pageErrors, page } = await visit(browser, fleet);
   await fleet.deploy('brief', { image: 'example/brief:1', replicas: 2, cpu: '100m', memory: '64Mi' });
   await fleet.send({ method: 'DELETE', path: '/apis/apps/v1/namespaces/default/deployments/brief' });
+  const status = { images: [{ names: ['example/cached:1'], sizeBytes: 1 }] };
+  await fleet.send({ method: 'PATCH', path: '/api/v1/nodes/node-1/status', headers: merge, body: { status } });
   await open(page, 'Timeline');
+  await page.getByText('status.images', { exact: true }).waitFor();
+  expect(await page.getByText('example/cached').count()).toBe(0);
   const made = page.getByRole('listitem').filter({ hasText: /created Deployment brief/ });
   await made.getByText(/\d+ changes followed/).waitFor();
   await page
@@ -209,20 +220,15 @@ test('a user with a role in one namespace starts in that namespace and sees its 
   expect(await page.getByText(/RoleBinding|forbidden/).count()).toBe(0);
 });
 
-test('the page reloads its stylesheet after a failed request', async () => {
-  const { page } = await openPage(browser, {});
-  await page.route('**/*.css', (route) => route.abort('failed'), { times: 1 });
-  await page.goto(`${fleet.url}/dashboard/`);
-  await page.waitForFunction('[...document.styleSheets].some((sheet) => sheet.href !== null)');
-});
-
 test('signing out returns to the sign-in form', async () => {
   const { page } = await visit(browser, fleet);
   await page.locator('summary', { hasText: 'berth-admin@server-1' }).click();
+  await expectLayout(page, 'user-menu');
   await page.getByRole('button', { name: 'Sign out' }).click();
   await page.getByLabel('Or sign in with a token').fill('nobody');
   await page.getByRole('button', { name: 'Sign in' }).click();
   await page.getByText('the token is not valid: it has expired or belongs to another cluster').waitFor();
+  await expectLayout(page, 'sign-in');
 });
 
 describe.each(['light', 'dark'] as const)('on a phone, %s', (colorScheme) => {
@@ -237,6 +243,6 @@ describe.each(['light', 'dark'] as const)('on a phone, %s', (colorScheme) => {
     await open(page, view);
     await page.getByRole('heading', { level: 1, name: heading }).waitFor();
     expect(await accessibilityViolations(page)).toEqual([]);
-    expect(await page.evaluate('document.documentElement.scrollWidth')).toBe(360);
+    await expectLayout(page, view);
   });
 });

@@ -1,4 +1,4 @@
-import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdtempSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { type Fork, loadForks, type SimulatedTopology, serverPlanner } from '@berth/rehearsal';
@@ -8,6 +8,7 @@ import { loadKubeconfig } from '../../../packages/cli/src/client/kubeconfig.ts';
 import { afterFailure } from '../../after-failure.ts';
 import { ApiClient, type ApiRequest } from '../../system/support/api-client.ts';
 import { accessibilityViolations, closePages, keepPages, openBrowser, openPage, type Visit } from './dashboard-page.ts';
+import { expectLayout } from './layout.ts';
 
 /** `edit` and `view` are service accounts with the role of that name in the namespace `shop`. */
 export type Role = 'admin' | 'edit' | 'view';
@@ -99,19 +100,10 @@ export function simulatedDashboard(topology: Partial<SimulatedTopology> = {}): (
   return () => dashboard ?? expect.unreachable('the cluster has not started');
 }
 
-/**
- * Expects no accessibility violation and no sideways scrolling. If `SCREENSHOTS` names a directory, the page is also
- * saved there as `NAME.png`.
- */
+/** Expects a correct layout at both widths, and no accessibility violation. */
 export async function expectAccessible(page: Page, name: string): Promise<void> {
-  const directory = process.env['SCREENSHOTS'];
-  if (directory !== undefined) {
-    mkdirSync(directory, { recursive: true });
-    await page.screenshot({ path: join(directory, `${name}.png`), fullPage: true });
-  }
   expect(await accessibilityViolations(page), name).toEqual([]);
-  const overflow = await page.evaluate<number>('document.documentElement.scrollWidth - innerWidth');
-  expect(overflow, `${name} scrolls sideways`).toBeLessThanOrEqual(0);
+  await expectLayout(page, name);
 }
 
 function clientOf(url: string, kubeconfig: string, identity: 'admin' | 'anonymous' = 'admin'): ApiClient {

@@ -20,7 +20,7 @@ export const token = 'the-token-of-jane';
 export async function openDashboardHost(
   log: string,
   previousLog: string,
-): Promise<AsyncDisposable & { readonly url: string }> {
+): Promise<AsyncDisposable & { readonly url: string; removeShell(): Disposable }> {
   const opening = new AsyncDisposableStack();
   const known: ApiAuthenticator = {
     authenticate: async ({ authorization }) =>
@@ -34,11 +34,21 @@ export async function openDashboardHost(
   const authenticator = opening.use(
     createBrowserAuthenticator({ authenticator: known, sessionStore, limiter, world: realWorld }),
   );
+  let hasShell = true;
+  const removeShell = (): Disposable => {
+    hasShell = false;
+    return {
+      [Symbol.dispose]() {
+        hasShell = true;
+      },
+    };
+  };
   const node = new LocalNode();
   const { address, server } = opening.use(
     await openTlsServer({
       authenticate: authenticator.authenticate,
-      openStream: (name, request, signal) => node.openStream(name, atTerminal(request), signal),
+      openStream: (name, request, signal) =>
+        node.openStream(name, (hasShell ? atTerminal : withoutShell)(request), signal),
       openTunnel: async (_node, request, signal) =>
         request.kind === 'logs' && request.previous
           ? written(previousLog)
@@ -78,7 +88,7 @@ export async function openDashboardHost(
   const headers = { authorization: `Bearer ${token}`, 'content-type': 'application/merge-patch+json' };
   const { code, text } = await server.call('PATCH', '/api/v1/namespaces/default/pods/box/status', { status }, headers);
   if (code !== 200) throw new Error(text);
-  return { url: `https://127.0.0.1:${address.port}`, [Symbol.asyncDispose]: () => opening.disposeAsync() };
+  return { url: `https://127.0.0.1:${address.port}`, removeShell, [Symbol.asyncDispose]: () => opening.disposeAsync() };
 }
 
 const self = { memberId: '1', name: 'server-1', apiAddress: '127.0.0.1:1', gatewayAddress: '', peerAddress: '' };
@@ -87,6 +97,13 @@ const self = { memberId: '1', name: 'server-1', apiAddress: '127.0.0.1:1', gatew
 function atTerminal(request: StreamRequest): StreamRequest {
   if (request.kind !== 'exec') return request;
   return { ...request, command: ['script', '-qfec', request.command.at(-1) ?? '', '/dev/null'] };
+}
+
+/** Docker reports a missing program in the output of the exec, and with an exit code. */
+function withoutShell(request: StreamRequest): StreamRequest {
+  if (request.kind !== 'exec') return request;
+  const error = 'OCI runtime exec failed: exec: "/bin/sh": stat /bin/sh: no such file or directory: unknown';
+  return { ...request, command: ['sh', '-c', `echo '${error}'; exit 126`] };
 }
 
 /** Yields the log. With a signal, it then stays open like the followed log of a running container. */
