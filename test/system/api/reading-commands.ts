@@ -91,7 +91,7 @@ export function readingCommands(versions: readonly Version[]): void {
       expect(await kubectl.run('describe', 'deployment', 'web')).toMatch(
         /Replicas: +2 desired \| 2 updated \| 2 total \| 2 available \| 0 unavailable/,
       );
-      expect(await kubectl.run('describe', 'pods', '-l', 'app=web')).toMatch(/Normal +Started/);
+      expect(await kubectl.run('describe', 'pods', '-l', 'app=web', '--show-events')).toMatch(/Normal +Started/);
       expect(await kubectl.run('describe', 'replicasets')).toMatch(/Controlled By: +Deployment\/web/);
       expect(await kubectl.run('describe', 'namespace', slug)).toMatch(/Status: +Active/);
       expect(await kubectl.run('describe', 'nodes', 'node-1')).toMatch(/Ready +True/);
