@@ -3,7 +3,7 @@ import type { Selection } from './instrumentation.ts';
 /** Paths are relative to `packages`. */
 export interface GuardGroup {
   readonly name: string;
-  /** A selection leaves out the code that only words a message, reports progress or schedules work. */
+  /** A selection leaves out the code that does not make this decision, such as messages and watches. */
   readonly code: Readonly<Record<string, Selection>>;
   /** Unit tests, the most specific first: a later file gets only the mutants that are left. */
   readonly tests: readonly string[];
@@ -14,8 +14,16 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
   'delete data': [
     {
       name: 'retention',
-      code: { 'controllers/src/backup/backup-retention.ts': {} },
-      tests: ['controllers/test/backup-retention.test.ts', 'control-plane/test/backup-expiry.test.ts'],
+      code: {
+        'controllers/src/backup/backup-retention.ts': {},
+        'control-plane/src/backup/backup-expiry.ts': {},
+        'control-plane/src/backup/backup-removal.ts': {},
+      },
+      tests: [
+        'controllers/test/backup-retention.test.ts',
+        'control-plane/test/backup-expiry.test.ts',
+        'control-plane/test/backup-removal.test.ts',
+      ],
     },
     {
       name: 'restores',
@@ -23,7 +31,11 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'controllers/src/restore/restore-member.ts': {},
         'controllers/src/restore/restore-steps.ts': { except: ['warningsOf', 'report', 'progressOf', 'results'] },
       },
-      tests: ['controllers/test/restore.test.ts', 'controllers/test/restore-with-copies.test.ts'],
+      tests: [
+        'controllers/test/guards/restore-steps.test.ts',
+        'controllers/test/restore.test.ts',
+        'controllers/test/restore-with-copies.test.ts',
+      ],
     },
     {
       name: 'volume reclaim',
@@ -34,26 +46,53 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'controllers/src/volume-copy/copy-cleanup-controller.ts': { only: ['reconcile'] },
       },
       tests: [
+        'controllers/test/guards/volume-reclaim.test.ts',
         'controllers/test/persistent-volumes.test.ts',
         'controllers/test/volume-snapshots.test.ts',
         'controllers/test/volume-copy-guards.test.ts',
       ],
     },
     {
+      name: 'claim retention',
+      code: { 'controllers/src/stateful-set/stateful-claims.ts': {} },
+      tests: [
+        'controllers/test/guards/claim-owners.test.ts',
+        'controllers/test/claim-retention.test.ts',
+        'controllers/test/stateful-set.test.ts',
+      ],
+    },
+    {
       name: 'pruning',
       code: { 'client/src/apply-set.ts': { except: ['place'] }, 'compose/src/deploy/stack-pruning.ts': {} },
-      tests: [],
+      tests: ['client/test/apply-set.test.ts', 'compose/test/stack-pruning.test.ts'],
     },
   ],
   'change a writer': [
     {
       name: 'failover',
-      code: { 'controllers/src/volume-copy/failover.ts': { except: ['seconds'] } },
+      code: {
+        'controllers/src/volume-copy/failover.ts': { except: ['seconds'] },
+        'controllers/src/volume-copy/standby-group.ts': {
+          only: ['missingCopy', 'predatesRestore', 'automaticSeconds', 'fencedAfterSeconds'],
+        },
+        'controllers/src/volume-copy/volume-checks.ts': { only: ['isFailoverRequested', 'recentChecks'] },
+      },
       tests: [
+        'controllers/test/guards/failover.test.ts',
         'controllers/test/volume-copy-guards.test.ts',
         'controllers/test/standby-groups.test.ts',
         'controllers/test/volume-copies.test.ts',
       ],
+    },
+    {
+      name: 'moves',
+      code: {
+        'controllers/src/volume-copy/move-steps.ts': {
+          only: ['moveStep', 'lockedStep', 'commitWrites', 'runningUsers', 'unreachableNode'],
+          except: ['verifying'],
+        },
+      },
+      tests: ['controllers/test/guards/volume-move.test.ts', 'controllers/test/volume-copy-guards.test.ts'],
     },
   ],
   'finish a drain': [
@@ -64,7 +103,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'controllers/src/maintenance/drain-evictions.ts': {},
         'controllers/src/maintenance/drain-moves.ts': { except: ['isWaiting', 'why'] },
       },
-      tests: ['controllers/test/drain-moves.test.ts'],
+      tests: ['controllers/test/guards/drain.test.ts', 'controllers/test/drain-moves.test.ts'],
     },
   ],
   'give a revision traffic': [
@@ -75,7 +114,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'controllers/src/endpoints/canary-endpoints.ts': { except: ['canaryWatches'] },
         'api/src/rollout/canary-state.ts': { only: ['canaryWeight'] },
       },
-      tests: ['rehearsal/test/canary.test.ts'],
+      tests: ['controllers/test/guards/canary.test.ts'],
     },
   ],
   'assign a host': [
@@ -85,11 +124,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'controllers/src/routes/inputs/host-claims.ts': {},
         'controllers/src/routes/inputs/host-patterns.ts': {},
       },
-      tests: [
-        'controllers/test/routes/ingress.test.ts',
-        'controllers/test/routes/wildcard-certificates.test.ts',
-        'controllers/test/routes/gateway.test.ts',
-      ],
+      tests: ['controllers/test/guards/host-ownership.test.ts'],
     },
   ],
   'grant access': [
@@ -104,11 +139,24 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'control-plane/src/authz/role-grants.ts': {},
       },
       tests: [
+        'control-plane/test/guards/rbac.test.ts',
         'api/test/rbac/rule-cover.test.ts',
-        'control-plane/test/security/roles.test.ts',
         'control-plane/test/security/role-escalation.test.ts',
-        'control-plane/test/security/recorded-grants.test.ts',
       ],
+    },
+    {
+      name: 'node authorization',
+      code: {
+        'control-plane/src/pki/identity.ts': { only: ['identityOf', 'hasPrivilegedGroup', 'requesterOf'] },
+        'control-plane/src/gateway/session-admission.ts': { only: ['admitAgent'] },
+        'control-plane/src/gateway/node-call.ts': {},
+        'control-plane/src/gateway/pod-tokens.ts': {},
+        'control-plane/src/gateway/node-assignment.ts': {
+          only: ['removal', 'pod', 'config', 'refer', 'dropReference', 'furtherReferences'],
+        },
+        'control-plane/src/gateway/local-volume-reports.ts': { only: ['mustRemove', 'changed'] },
+      },
+      tests: ['control-plane/test/guards/node-authorization.test.ts'],
     },
   ],
 };

@@ -1,6 +1,6 @@
-import { type Kind, resources } from '@berth/api';
+import { backupExcludeAnnotation, type Kind, resources } from '@berth/api';
 import type { Snapshot } from '@berth/restic';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { entriesOf } from '../src/backup/backup-catalog.ts';
 import { expireBackups } from '../src/backup/backup-expiry.ts';
 import type { BackupWork } from '../src/backup/backup-storage.ts';
@@ -10,18 +10,24 @@ interface Saved {
   readonly copy?: object | null;
   readonly tags?: object;
   readonly status?: object;
+  readonly target?: string;
 }
 
 /** Applies `--keep-last 1` after the last of these backups, and returns the indexes of those that stay. */
-async function kept(saved: readonly Saved[], claim: object | null = {}, spec: object = {}): Promise<readonly number[]> {
+async function kept(
+  saved: readonly Saved[],
+  claim: object | null = {},
+  spec: object = {},
+  removeData: () => void = () => undefined,
+): Promise<readonly number[]> {
   const series = { namespace: 'shop', scope: 'Namespace', schedule: 'nightly', complete: 'true', volumes: '1' };
   let stored = saved.map(({ tags }, index): Snapshot => {
     const id = String(index);
     return { id, timeMs: index, tags: { ...series, backup: id, uid: id, started: id, ...tags } };
   });
-  const backups = saved.map(({ status }, index) => ({
+  const backups = saved.map(({ status, target }, index) => ({
     metadata: { namespace: 'shop', name: String(index), uid: String(index) },
-    spec: series,
+    spec: { ...series, target },
     status: { phase: 'Completed', ...status },
   }));
   const schedule = {
@@ -49,7 +55,7 @@ async function kept(saved: readonly Saved[], claim: object | null = {}, spec: ob
       stored = stored.filter(({ id }) => !ids.includes(id));
     },
   };
-  const volumes = () => ({ access: {}, snapshots: async () => [], remove: async () => undefined });
+  const volumes = () => ({ access: {}, snapshots: async () => [], remove: removeData });
   await expireBackups({
     backup: backups.at(-1),
     context: { dependencies: { cache: { of } }, exclusively: (_url: string, work: () => unknown) => work() },
@@ -107,4 +113,55 @@ test('a backup stays while a claim waits for its data', async () => {
 
 test('an interim snapshot is removed with its backup', async () => {
   expect(await kept([{ tags: { uid: '1', volumes: '0' } }, {}, {}])).toEqual([2]);
+});
+
+test('the newest copy of a claim stays even if it is empty', async () => {
+  expect(await kept([{}, { copy: { bytes: 0 } }, { copy: null }])).toEqual([0, 1, 2]);
+});
+
+test('the last copy of an excluded claim expires', async () => {
+  expect(await kept([{}, { copy: null }], { annotations: { [backupExcludeAnnotation]: 'true' } })).toEqual([1]);
+});
+
+test('the new backup counts although it is still running', async () => {
+  expect(await kept([{}, { status: { phase: 'Running' } }])).toEqual([1]);
+});
+
+test('of backups with the same time, the one that was stored later is newer', async () => {
+  const tags = { started: '0', complete: 'false' };
+  expect(await kept([{ tags }, { tags }, { tags }])).toEqual([2]);
+  expect(await kept([{}, { tags }, { tags, copy: null }])).toEqual([0, 1, 2]);
+});
+
+const unverified = { conditions: [{ type: 'Verified', status: 'False' }] };
+
+test.each<Saved>([
+  { status: { conditions: [{ type: 'Verified', status: 'True' }] } },
+  { status: { conditions: [{ type: 'Consistent', status: 'False' }] } },
+  { status: unverified, tags: { uid: 'earlier' } },
+])('a backup with %j has not failed its own verification', async (saved) => {
+  expect(await kept([{}, saved])).toEqual([1]);
+});
+
+test.each([
+  ['Verified', 'VerificationFailed', [1]],
+  ['VerificationFailed', 'Verified', [0, 1]],
+  ['Verified', 'Verified', [0, 1]],
+])('a copy in a damaged backup is good only if the damage is in another: %s, %s', async (own, other, expected) => {
+  const volumes = [
+    { claimUid: 'own', state: own },
+    { claimUid: 'other', state: other },
+  ];
+  const damaged = { copy: { claimUid: 'own' }, status: { ...unverified, volumes } };
+  expect(await kept([{ tags: { complete: 'false' } }, damaged])).toEqual(expected);
+});
+
+test.each([
+  ['default', 0],
+  ['other', 1],
+])('no data is removed from a repository while a backup writes to it: target %s', async (target, removals) => {
+  const status = { phase: 'Running', step: 'Copying', volumes: [{ namespace: 'shop', state: 'Copying' }] };
+  const remove = vi.fn();
+  await kept([{}, { status, target }, {}], {}, {}, remove);
+  expect(remove).toHaveBeenCalledTimes(removals);
 });

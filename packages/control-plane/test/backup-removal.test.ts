@@ -42,11 +42,17 @@ function scene() {
     other: 30,
     running: 30,
     foreign: 30,
-    young: 6,
+    young: 7,
     abandoned: 8,
     failed: 1,
   });
-  const phases = { removed: 'Completed', other: 'Completed', running: 'Running', failed: 'Failed' };
+  const phases = {
+    removed: 'Completed',
+    other: 'Completed',
+    running: 'Running',
+    failed: 'Failed',
+    abandoned: 'Completed',
+  };
   const backups = Object.entries(phases).map(([uid, phase]) => ({ metadata: { uid }, spec: {}, status: { phase } }));
   const context = {
     dependencies: { cache: cacheWith(resources.backups, backups), world: { clock: { wallMs: () => nowMs } } },
@@ -58,8 +64,8 @@ function scene() {
   };
   const entries = async () => entriesOf(catalog.stored, 'default');
   const target = { catalog, entries, volumes: () => volumes } as unknown as OpenedTarget;
-  const remove = async () => removeBackups(context, writer as ObjectWriter, target, (await entries()).slice(0, 1));
-  return { catalog, deleted, remove, copies: () => volumes.stored.map(({ id }) => id) };
+  const remove = async (count = 1) => removeBackups(context, writer as ObjectWriter, target, (await entries()).slice(0, count));
+  return { catalog, deleted, remove, volumes, copies: () => volumes.stored.map(({ id }) => id) };
 }
 
 test.each([
@@ -92,4 +98,16 @@ test('a backup is in use while a claim waits for its data', () => {
   const source = { ...Object.fromEntries(texts.map((key) => [key, ''])), bytes: 1, backupUid: 'needed' };
   const claim = { metadata: { annotations: { 'berth.dev/restore-from': JSON.stringify(source) } } };
   expect([...backupsInUse(cacheWith(resources.persistentVolumeClaims, [claim, { metadata: {} }]))]).toEqual(['needed']);
+});
+
+test('a failure to remove the data is reported', async () => {
+  const { remove, volumes } = scene();
+  volumes.failure = new Error('locked');
+  await expect(remove()).rejects.toThrow('locked');
+});
+
+test('the catalog is not pruned if there is nothing to remove', async () => {
+  const { catalog, remove } = scene();
+  catalog.failure = new Error('locked');
+  await expect(remove(0)).resolves.toBeUndefined();
 });

@@ -13,3 +13,8 @@ test.each(recorded<Question, { readonly missing: readonly PolicyRule[] }>('rbac'
     expect(missingRules(owner, servant)).toEqual(out.missing);
   },
 );
+
+test.each(['resources', 'resourceNames', 'nonResourceURLs'])('a rule covers each of its %s, and no other', (field) => {
+  const rule = (...values: string[]) => ({ verbs: ['get'], apiGroups: [''], resources: ['pods'], [field]: values });
+  expect(missingRules([rule('a', 'b/c/d')], [rule('a', 'b/c/d', 'e')])).toMatchObject([{ [field]: ['e'] }]);
+});

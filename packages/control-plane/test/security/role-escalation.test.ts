@@ -51,3 +51,49 @@ test.each<[string, string, object, string | undefined]>([
     }
   },
 );
+
+/** The Roles `pods` and `secrets`. The user may bind the Role `lent`, and only in this namespace. */
+async function withRoles() {
+  const authorize: Authorize = async (_requester, { resource, verb }) =>
+    verb === 'bind' && resource?.name === 'lent' && resource.namespace === 'default'
+      ? { allowed: true }
+      : { allowed: false };
+  const engine = await openTestRegistry({ admission: () => [roleEscalation(cache, authorize)] });
+  for (const name of ['pods', 'secrets'])
+    await engine.registry.create(`roles.${apiGroup}`, 'default', { metadata: { name }, rules: reading(name) }, admin);
+  return engine;
+}
+
+const ann = { ...admin, requester: { user: 'ann', groups: [] } };
+
+test('an update cannot add a permission, but the finalizers of any role may change, and it may be deleted', async () => {
+  await using engine = await withRoles();
+  const ref = (name: string) => ({ resource: `roles.${apiGroup}`, namespace: 'default', name });
+  const update = (name: string) =>
+    engine.registry.update(
+      ref(name),
+      { metadata: { name, finalizers: ['example.com/a'] }, rules: reading('secrets') },
+      ann,
+    );
+  await expect(update('pods')).rejects.toThrow('not currently held');
+  await expect(update('secrets')).resolves.toBeDefined();
+  await expect(engine.registry.delete(ref('secrets'), {}, ann)).resolves.toBeDefined();
+  await expect(
+    engine.registry.create('configmaps', 'default', { metadata: { name: 'a' } }, ann),
+  ).resolves.toBeDefined();
+});
+
+test('a binding to a Role is judged by the Role and the permissions in its namespace', async () => {
+  await using engine = await withRoles();
+  const bind = (name: string) =>
+    engine.registry.create(
+      `rolebindings.${apiGroup}`,
+      'default',
+      { metadata: { name }, roleRef: { apiGroup, kind: 'Role', name } },
+      ann,
+    );
+  await expect(bind('pods')).resolves.toBeDefined();
+  await expect(bind('lent')).resolves.toBeDefined();
+  await expect(bind('secrets')).rejects.toThrow('not currently held');
+  await expect(bind('future')).rejects.toThrow('not found');
+});

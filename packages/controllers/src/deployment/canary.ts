@@ -111,7 +111,7 @@ function weighted(state: DeploymentState, canary: CanaryState, view: View, now: 
   const { percent, timer } = canary;
   const ready = readyPods(state.current);
   const pods = Math.min(podsFor(percent, state), Math.max(canary.pods, ready));
-  const isIgnored = percent > 0 && outdatedMachines(view).length > 0;
+  const isIgnored = outdatedMachines(view).length > 0;
   // A new leader must not raise the share before it knows the other servers.
   const weightMax = view.earlierServers?.('canaries') === 'unknown' ? Math.min(percent, canary.weight ?? 0) : percent;
   const weight = isIgnored ? 0 : Math.min(weightMax, Math.floor((100 * percent * ready) / Math.max(1, pods)) / 100);

@@ -1,0 +1,82 @@
+import { kindOfName } from '@berth/api';
+import type { JsonRequest } from '@berth/client';
+import { expect, test } from 'vitest';
+import { serviceLabel, stackLabel } from '../src/convert/object-parts.ts';
+import type { Stack } from '../src/convert/stack.ts';
+import type { DeployContext } from '../src/deploy/deploy-context.ts';
+import { releaseExternal, removals } from '../src/deploy/stack-pruning.ts';
+
+function object(kind: string, name: string, labels: object = {}) {
+  return {
+    apiVersion: kindOfName(kind)?.apiVersion,
+    kind,
+    metadata: { name, labels: { [stackLabel]: 'shop', ...labels } },
+  };
+}
+
+/** What a deploy of the stack `shop` does to these objects. */
+async function deployed(live: readonly ReturnType<typeof object>[], file: object = {}) {
+  const released: string[] = [];
+  const json = async ({ method, path, query }: JsonRequest): Promise<unknown> => {
+    if (method === 'POST') return { status: { allowed: true } };
+    const [plural, name = ''] = path.replace(/.*\/default\//, '').split('/');
+    if (method === 'PATCH') return released.push(name);
+    const all = live.filter(({ kind }) => kindOfName(kind)?.plural === plural);
+    if (name !== '') return all.find(({ metadata }) => metadata.name === name);
+    const selector = query?.['labelSelector'];
+    return {
+      items: all.filter(({ metadata }) => !selector || selector === `${stackLabel}=${metadata.labels[stackLabel]}`),
+    };
+  };
+  const context = {
+    client: { json },
+    terminal: { line() {} },
+    namespace: 'default',
+    stack: 'shop',
+  } as unknown as DeployContext;
+  const stack = { shared: [], services: [], external: [], inactive: new Set(), ...file } as unknown as Stack;
+  await releaseExternal(context, stack);
+  return {
+    released,
+    removed: (await removals(context, stack)).map(({ kind, metadata }) => `${kind}/${metadata.name}`),
+  };
+}
+
+const foreign = { [stackLabel]: 'other' };
+
+test('a deploy removes what the file no longer has, except volumes, versions and services of other profiles', async () => {
+  const wanted = object('Service', 'web');
+  const live = [
+    wanted,
+    object('Service', 'old'),
+    object('Secret', 'old'),
+    object('Service', 'other', foreign),
+    object('Service', 'debug', { [serviceLabel]: 'debug' }),
+    object('Secret', 'old-1', { 'berth.dev/version-of': 'old' }),
+    object('PersistentVolumeClaim', 'data'),
+  ];
+  const { removed } = await deployed(live, { shared: [wanted], inactive: new Set(['debug']) });
+  expect(removed).toEqual(['Service/old', 'Secret/old']);
+});
+
+test('an object that has become external is released and not removed', async () => {
+  const live = [object('Secret', 'a'), object('ConfigMap', 'a'), object('Secret', 'b', foreign), object('Secret', 'c')];
+  const external = [...['a', 'b'].map((name) => ({ kind: 'Secret', name })), { kind: 'Unknown', name: 'c' }];
+  expect(await deployed(live, { external })).toEqual({ released: ['a'], removed: ['ConfigMap/a', 'Secret/c'] });
+});
+
+const pod = { spec: { volumes: [{ name: 'key', secret: { secretName: 'key' } }] } };
+const workload = { spec: { template: pod } };
+
+test.each([
+  ['Deployment', workload],
+  ['DaemonSet', workload],
+  ['Job', workload],
+  ['ReplicaSet', workload],
+  ['ControllerRevision', { data: workload }],
+  ['Pod', pod],
+])('a Secret stays while a %s uses it', async (kind, fields) => {
+  expect((await deployed([object('Secret', 'key'), { ...object(kind, 'user', foreign), ...fields }])).removed).toEqual(
+    [],
+  );
+});
