@@ -11,7 +11,8 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'unusedContents: contents.length === 0 -> false': 'Only saves requests: the result is empty anyway.',
   },
   'control-plane/src/authz/role-escalation.ts': {
-"roleEscalation: operation === 'create' || operation === 'update' -> true": 'The only other operation on these kinds is a deletion, which changes no rule and passes.',
+    "roleEscalation: operation === 'create' || operation === 'update' -> true":
+      'The only other operation on these kinds is a deletion, which changes no rule and passes.',
     "rulesOfRole: 'aggregationRule' in role -> true": 'Narrows the type: the next operand implies it.',
     'rulesOfRole: role.aggregationRule !== undefined -> true': 'A decoded object has no undefined field.',
     'rulesOfReferred: namespace !== undefined -> true': 'An undefined namespace is read like a missing one.',

@@ -64,7 +64,8 @@ function scene() {
   };
   const entries = async () => entriesOf(catalog.stored, 'default');
   const target = { catalog, entries, volumes: () => volumes } as unknown as OpenedTarget;
-  const remove = async (count = 1) => removeBackups(context, writer as ObjectWriter, target, (await entries()).slice(0, count));
+  const remove = async (count = 1) =>
+    removeBackups(context, writer as ObjectWriter, target, (await entries()).slice(0, count));
   return { catalog, deleted, remove, volumes, copies: () => volumes.stored.map(({ id }) => id) };
 }
 

@@ -1,5 +1,6 @@
 import { PersistentMap } from '@berth/api';
 import { expect, test } from 'vitest';
+import type { View } from '../../src/controller.ts';
 import {
   changedHosts,
   type HostClaimant,
@@ -59,7 +60,7 @@ test('the recorded owners of a host are its own and that of its wildcard', () =>
   const cluster = new FakeCluster();
   const data = { [host]: 'shop', '_.example.com': 'bank', 'example.com': 'other' };
   cluster.create('configmaps', { metadata: { namespace: 'kube-system', name: hostClaimsName }, data });
-  expect([...recordedOwners(cluster, [host, 'constructor'])]).toEqual(['shop', 'bank']);
+  expect([...recordedOwners(cluster as View, [host, 'constructor'])]).toEqual(['shop', 'bank']);
 });
 
 test('the wildcard of an Ingress stands for one label, and that of a Gateway for several', () => {
