@@ -143,6 +143,11 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
   ],
   'grant access': [
     {
+      name: 'restored objects',
+      code: { 'api/src/restore/namespace-copy.ts': {}, 'api/src/restore/restored-owners.ts': {} },
+      tests: ['api/test/restore-rules.test.ts'],
+    },
+    {
       name: 'RBAC',
       code: {
         'api/src/rbac/access.ts': {},

@@ -246,6 +246,7 @@ export {
   restoreErrorAnnotation,
   restoreFromAnnotation,
   restoreIncompleteAnnotation,
+  restoreOwnersAnnotation,
   restoreProgressAnnotation,
   restoreSourceOf,
   restoringAnnotation,
@@ -437,6 +438,7 @@ export { customObjectSchema } from './custom/custom-object-schema.ts';
 export type * from './discovery/v1/endpoint-slice.ts';
 export { endpointSlice } from './discovery/v1/endpoint-slice.ts';
 export { drillCordonAnnotation, featureMarkers } from './earlier-releases/node-annotations.ts';
+export { earlierRestoreWarning, lacksObjectRestores } from './earlier-releases/object-restores.ts';
 export { ApiError } from './errors/api-error.ts';
 export { type FieldError, type FieldErrorKind, fieldErrorText, invalid } from './errors/field-error.ts';
 export { FieldErrorList } from './errors/field-error-list.ts';
@@ -876,23 +878,30 @@ export type { DeviceTaintRule, DeviceTaintRuleSpec } from './resource/v1/device-
 export * as resources from './resources.ts';
 export { claimRestoration } from './restore/claim-restoration.ts';
 export { jobRestoration, jobResultOf } from './restore/job-restoration.ts';
+export { configuresSource, copiedObject, sourceReference } from './restore/namespace-copy.ts';
 export {
+  annotationsOf,
   type ComparedObject,
-  desiredState,
   forCreation,
   forUpdate,
+  hasRestoredStatus,
+  isCustomResource,
+  isSameIncarnation,
   kindOf,
   managingOwner,
   ownersOf,
+  restoredState,
   specOf,
+  withMetadata,
   withSpec,
 } from './restore/restorable-object.ts';
-export { type Restoration, writeRestoration } from './restore/restoration.ts';
+export { type ObjectSource, type Restoration, writeRestoration } from './restore/restoration.ts';
 export { findObject, patchForRestore, type RestoreClient } from './restore/restore-client.ts';
 export { planRestoration, restoreObstacle } from './restore/restore-plan.ts';
 export { requestRestore, restoresPath } from './restore/restore-request.ts';
 export { replacementDirectory, restoreTaskOf, restoreTaskSource } from './restore/restore-tasks.ts';
 export { restoreWarnings } from './restore/restore-warnings.ts';
+export { awaitedOwners, mergedOwners, seededUid, withOwnerUids } from './restore/restored-owners.ts';
 export {
   type CanaryState,
   canaryPromotedAnnotation,

@@ -1,5 +1,6 @@
 import {
   type ApiObject,
+  awaitedOwners,
   awaitsClone,
   type ConfigMap,
   canaryStateOf,
@@ -52,6 +53,10 @@ export const usedBy: Readonly<Record<Feature, readonly (StoredUse | ((view: Obje
   captures: [],
   nodeTasks: [],
   epochs: [],
+  objectRestores: [resources.persistentVolumeClaims, resources.secrets, configMaps].map((kind) => ({
+    kind,
+    value: ({ metadata }: ApiObject) => awaitedOwners(metadata.annotations).length,
+  })),
   itemChanges: [],
   claimLimits: [],
 };

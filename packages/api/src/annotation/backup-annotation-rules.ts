@@ -16,6 +16,7 @@ import {
   restoreErrorAnnotation,
   restoreFromAnnotation,
   restoreIncompleteAnnotation,
+  restoreOwnersAnnotation,
   restoreProgressAnnotation,
   restoringAnnotation,
 } from '../core/v1/backup-annotations.ts';
@@ -75,6 +76,11 @@ export const backupRules: readonly AnnotationRule[] = [
     restoreIncompleteAnnotation,
     ['any kind'],
     'A restore has created the object, and completes it when it is repeated.',
+  ),
+  state(
+    restoreOwnersAnnotation,
+    ['any kind'],
+    'Owners that a restore has yet to create. Their absence deletes nothing.',
   ),
   state(restoringAnnotation, volume, 'No pod can mount the volume until it is filled from a backup.'),
   state(restoredAnnotation, volume, 'Identifies the last completed restore.'),

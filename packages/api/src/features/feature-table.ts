@@ -25,6 +25,12 @@ const rows = {
   captures: { title: 'volume captures', since: '0.2.0', needs: 'nodes', earlier: 'harmless' },
   nodeTasks: { title: 'backups as node tasks', since: '0.2.0', needs: 'both', earlier: 'harmless' },
   epochs: { title: 'the refusal of abandoned servers', since: '0.3.0', needs: 'both', earlier: 'harmless' },
+  objectRestores: {
+    title: 'restores of owners, field managers and status',
+    since: '0.3.0',
+    needs: 'servers',
+    earlier: 'removes a protection',
+  },
   itemChanges: { title: 'updates of single endpoints', since: '0.2.0', needs: 'nodes', earlier: 'harmless' },
   claimLimits: { title: 'copies within the size of a claim', since: '0.3.0', needs: 'both', earlier: 'harmless' },
 } as const;

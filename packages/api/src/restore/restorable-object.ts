@@ -6,7 +6,7 @@ export interface ComparedObject {
   readonly [field: string]: unknown;
 }
 
-interface OwnerReference {
+export interface OwnerReference {
   readonly apiVersion: string;
   readonly kind: string;
   readonly name: string;
@@ -60,14 +60,41 @@ export function kindOf(object: ComparedObject): string {
   return isBuiltIn ? String(object['kind']) : `${object['kind']}.${group}`;
 }
 
+/** The groups of the kinds that Berth serves without a definition. Its own controllers derive their status. */
+const builtInGroup =
+  /^(?:[^.]*|berth\.dev|(?:admissionregistration|apiextensions|apiregistration|authentication|(?:rbac\.)?authorization|certificates|coordination|discovery|events|flowcontrol\.apiserver|(?:gateway\.)?networking|node|resource|scheduling|(?:snapshot\.)?storage|storagemigration)\.k8s\.io)$/;
+
+export function isCustomResource({ apiVersion }: ComparedObject | { readonly apiVersion?: string }): boolean {
+  return !builtInGroup.test(String(apiVersion).replace(/\/.*/, ''));
+}
+
+/** An operator may keep facts in a status that it cannot derive again, such as which volume is the primary. */
+export function hasRestoredStatus(object: object): boolean {
+  return isCustomResource(object) && (object as Fields)['status'] !== undefined;
+}
+
+/** What the diff of a restore shows of an object. */
+export function restoredState(object: ComparedObject): ComparedObject {
+  return { ...desiredState(object), ...(hasRestoredStatus(object) && { status: object['status'] }) };
+}
+
+export function annotationsOf({ metadata }: ComparedObject): Readonly<Record<string, string>> {
+  return (metadata['annotations'] ?? {}) as Readonly<Record<string, string>>;
+}
+
+/** Sets fields of the metadata; an undefined or empty value removes one. */
+export function withMetadata(object: ComparedObject, fields: Fields): ComparedObject {
+  return { ...object, metadata: withFields(object.metadata, fields) };
+}
+
 /** The desired state of an object, without its status and the metadata that the server sets. */
 export function desiredState({ metadata, status: _status, ...rest }: ComparedObject): ComparedObject {
   return { ...rest, metadata: { ...without(metadata, (field) => serverMetadata.has(field)), name: metadata.name } };
 }
 
-/** The object to create in place of a deleted one. It has no owners: the garbage collector would delete it because of their old uids. */
+/** The object to create in place of a deleted one. Its owners are added when it is written, because their UIDs may change. */
 export function forCreation(past: ComparedObject): ComparedObject {
-  const { metadata, ...desired } = desiredState(past);
+  const { metadata, ...desired } = restoredState(past);
   const object = {
     ...desired,
     metadata: withFields(metadata, {
@@ -91,7 +118,7 @@ export function forCreation(past: ComparedObject): ComparedObject {
 
 /** The past desired state of an object that exists, with everything that binds the present incarnation taken from `present`. */
 export function forUpdate(past: ComparedObject, present: ComparedObject): ComparedObject {
-  const { metadata, ...desired } = desiredState(past);
+  const { metadata, ...desired } = restoredState({ ...past, status: past['status'] ?? present['status'] });
   const object = {
     ...desired,
     metadata: withFields(metadata, {
@@ -183,7 +210,6 @@ function without(map: unknown, isDropped: (key: string) => boolean): Fields {
   return Object.fromEntries(Object.entries((map ?? {}) as Fields).filter(([key]) => !isDropped(key)));
 }
 
-/** Sets fields of the metadata; an undefined or empty value removes one. */
 function withFields(metadata: ComparedObject['metadata'], fields: Fields): ComparedObject['metadata'] {
   const merged: Fields = { ...metadata, ...fields };
   const isEmpty = (value: unknown): boolean =>

@@ -1,6 +1,22 @@
 import { ApiFailure } from '../json-client.ts';
-import { type ComparedObject, kindOf, withoutAllocations } from './restorable-object.ts';
-import { patchForRestore, restoreQuery as query, type RestoreClient } from './restore-client.ts';
+import { deepEqual } from '../schema/deep-equal.ts';
+import {
+  type ComparedObject,
+  desiredState,
+  hasRestoredStatus,
+  isSameIncarnation,
+  kindOf,
+  ownersOf,
+  withMetadata,
+  withoutAllocations,
+} from './restorable-object.ts';
+import { findObject, type RestoreClient, restoreQuery } from './restore-client.ts';
+import { mergedOwners } from './restored-owners.ts';
+
+/** The query parameters that name where the server reads a status: in the history, or in a backup. */
+export type ObjectSource =
+  | { readonly restoreAt: string }
+  | Readonly<Record<'restoreTarget' | 'restoreBackup' | 'restoreSnapshot' | 'restoreNamespace', string>>;
 
 /** How one object is restored. */
 export interface Restoration {
@@ -17,33 +33,56 @@ export interface Restoration {
   complete?(written: ComparedObject): Promise<string | undefined>;
 }
 
-/** Writes the desired object. An object that changed since it was shown to the user is not overwritten. */
+/** Controllers write the status all the time, so a conflict that leaves the desired state as it was is retried this often. */
+const attemptsMax = 5;
+
+/**
+ * Writes the desired object with its past owners, field managers and status. The server omits owners that are gone.
+ * Without a source, it is an ordinary write (see `lacksObjectRestores`). An object that changed since it was shown to
+ * the user is not overwritten.
+ */
 export async function writeRestoration(
   client: RestoreClient,
-  { desired, path, present }: Restoration,
+  restoration: Restoration,
+  source: ObjectSource | undefined,
+  restoreSeed?: string,
 ): Promise<{ readonly written: ComparedObject; readonly outcome: string }> {
-  const { resourceVersion, uid } = present?.metadata ?? { name: '' };
-  const write = (object: ComparedObject): Promise<ComparedObject> =>
-    present === undefined
-      ? client.json({ method: 'POST', path: path.slice(0, path.lastIndexOf('/')), query, body: object })
-      : client.json({
-          method: 'PUT',
-          path,
-          query,
-          body: { ...object, metadata: { ...object.metadata, resourceVersion, uid } },
-        });
-  const outcome = present === undefined ? 'created again' : 'restored';
-  try {
-    return { written: await write(desired), outcome };
-  } catch (error) {
-    if (!(error instanceof ApiFailure)) throw error;
-    // The control plane creates this account as soon as the namespace exists.
-    if (error.reason === 'AlreadyExists' && kindOf(desired) === 'ServiceAccount' && desired.metadata.name === 'default')
-      return { written: await patchForRestore(client, path, desired), outcome };
-    if (!error.causes.some(({ field = '' }) => allocatedField.test(field))) throw error;
-    const written = await write(withoutAllocations(desired));
-    return { written, outcome: `${outcome}, with another address: ${error.message}` };
+  const { desired, past, path } = restoration;
+  const query = {
+    ...restoreQuery,
+    ...(source && { restore: true, restoreSeed, ...(hasRestoredStatus(past) && source) }),
+  };
+  const ownerReferences = mergedOwners(ownersOf(desired), ownersOf(past));
+  let object = source
+    ? withMetadata(desired, { ownerReferences, managedFields: past.metadata['managedFields'] })
+    : desired;
+  let { present } = restoration;
+  let outcome = present === undefined ? 'created again' : 'restored';
+  for (let attempt = 1; ; attempt += 1) {
+    const { resourceVersion, uid } = present?.metadata ?? { name: '' };
+    const body = withMetadata(object, { resourceVersion, uid });
+    const request = present
+      ? { method: 'PUT' as const, path }
+      : { method: 'POST' as const, path: path.replace(/\/[^/]*$/, '') };
+    try {
+      return { written: await client.json({ ...request, query, body }), outcome };
+    } catch (error) {
+      if (!(error instanceof ApiFailure) || attempt === attemptsMax) throw error;
+      if (error.causes.some(({ field = '' }) => allocatedField.test(field))) {
+        object = withoutAllocations(object);
+        outcome = `${outcome}, with another address: ${error.message}`;
+        continue;
+      }
+      present = error.code === 409 ? await findObject(client, path) : undefined;
+      if (present === undefined || !isAsShown(present, restoration.present)) throw error;
+    }
   }
+}
+
+function isAsShown(now: ComparedObject, shown: ComparedObject | undefined): boolean {
+  // The control plane creates this account as soon as the namespace exists.
+  if (shown === undefined) return kindOf(now) === 'ServiceAccount' && now.metadata.name === 'default';
+  return isSameIncarnation(now, shown) && deepEqual(desiredState(now), desiredState(shown));
 }
 
 const allocatedField = /^spec\.(?:clusterIPs?|healthCheckNodePort|ports\[\d+\]\.nodePort)/;

@@ -1,6 +1,14 @@
+import { deepEqual } from '../schema/deep-equal.ts';
 import { claimRestoration } from './claim-restoration.ts';
 import { jobRestoration } from './job-restoration.ts';
-import { type ComparedObject, forCreation, forUpdate, kindOf, managingOwner } from './restorable-object.ts';
+import {
+  type ComparedObject,
+  forCreation,
+  forUpdate,
+  hasRestoredStatus,
+  kindOf,
+  managingOwner,
+} from './restorable-object.ts';
 import type { Restoration } from './restoration.ts';
 import type { RestoreClient } from './restore-client.ts';
 
@@ -27,6 +35,11 @@ export async function planRestoration(
 ): Promise<Restoration> {
   const { past, present } = object;
   const plain = { ...object, desired: present === undefined ? forCreation(past) : forUpdate(past, present) };
+  if (present !== undefined && hasRestoredStatus(past) && !deepEqual(past['status'], present['status']))
+    return {
+      ...plain,
+      note: 'its status is restored too, but the volumes that it may describe keep their present data',
+    };
   if (kindOf(past) === 'PersistentVolumeClaim') return await claimRestoration(client, plain);
   return kindOf(past) === 'Job' && rerunJobs !== true ? await jobRestoration(client, plain) : plain;
 }

@@ -1,14 +1,21 @@
 import {
+  annotationsOf,
   type BackupContents,
   backupExcludeAnnotation,
   type ComparedObject,
   claimRestoration,
+  copiedObject,
+  earlierRestoreWarning,
   findObject,
   forCreation,
   forUpdate,
+  hasRestoredStatus,
+  isCustomResource,
   jobRestoration,
   jobResultOf,
   kindOf,
+  lacksObjectRestores,
+  type ObjectSource,
   type Restoration,
   type Restore,
   requestRestore,
@@ -16,25 +23,25 @@ import {
   restoreFromAnnotation,
   restoreWarnings,
   specOf,
+  withMetadata,
   withoutVolumeState,
   withSpec,
+  writeRestoration,
 } from '@berth/api';
-import { discover, type ResourceInfo, targetOf } from '@berth/client';
+import { discover, type ResourceInfo } from '@berth/client';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
-import { contentOf, type PastObject } from '../restore/namespace-content.ts';
-import { isIncomplete, resumptionNote, writeAll } from '../restore/object-writes.ts';
+import { isIncomplete, resumptionNote, withOrphans, writeAll } from '../restore/object-writes.ts';
 import { objectPath, type TargetRestoration, titleOf } from '../restore/restoration.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { storedPath } from './backups.ts';
-import { awaitData, awaitRestore } from './restore-progress.ts';
+import { awaitCommit, awaitData, awaitRestore } from './restore-progress.ts';
+import { type ContentFlags, savedContent } from './saved-content.ts';
 
-export interface NamespaceRestoreFlags {
+export interface NamespaceRestoreFlags extends ContentFlags {
   readonly namespace?: string;
   readonly target: string;
-  readonly claim?: string;
-  readonly as?: string;
   readonly into?: string;
   readonly replace?: boolean;
   readonly skipMissing?: boolean;
@@ -80,6 +87,14 @@ export async function restoreNamespace(
   const restored = [...planned.replaced.keys(), ...planned.filled].map(({ target }) => claim ?? target.name);
   for (const warning of restoreWarnings(new Map(restored.map((name) => [name, contents.caveats?.[name]]))))
     terminal.line(`Warning: ${warning}`);
+  const isEarlier = await lacksObjectRestores(client);
+  if (isEarlier) terminal.line(`Warning: ${earlierRestoreWarning}`);
+  const source = () => ({
+    restoreTarget: target,
+    restoreBackup: backup,
+    restoreSnapshot: contents.snapshot ?? '',
+    restoreNamespace: namespace,
+  });
   if (
     !(await confirmed(
       terminal,
@@ -89,13 +104,13 @@ export async function restoreNamespace(
   )
     return 1;
   if (isNew) {
-    await client.json({ method: 'POST', path: '/api/v1/namespaces', body: renamedNamespace(contents, into) });
+    await createNamespace(client, contents, into, isEarlier ? undefined : source());
     terminal.line(`namespace/${into} created`);
     // The sources are signed for the UID that the namespace has now.
     contents = await read();
     planned = await plan(client, known, contents, into, flags);
   }
-  return (await execute(client, terminal, world, planned, { ...flags, into })) ? 0 : 1;
+  return (await execute(client, terminal, world, planned, { ...flags, into, source: source() })) ? 0 : 1;
 }
 
 async function execute(
@@ -103,16 +118,32 @@ async function execute(
   terminal: Terminal,
   world: World,
   { filled, replaced, restorations, uids }: Plan,
-  { into, podWaitMs = podWaitMsDefault, wait }: NamespaceRestoreFlags & { readonly into: string },
+  {
+    into,
+    podWaitMs = podWaitMsDefault,
+    source,
+    wait,
+  }: NamespaceRestoreFlags & { readonly into: string; readonly source: ObjectSource },
 ): Promise<boolean> {
   let starting: Promise<Restore | undefined> | undefined;
   const start = () => (starting ??= replaceData(client, terminal, into, replaced));
   // A StatefulSet would create an empty claim in place of one that could not be written.
   const isRequired = ({ past }: Restoration): boolean => kindOf(past) === 'PersistentVolumeClaim';
-  const failures = await writeAll(client, terminal, restorations, uids, {
+  // A status describes the data, so it is written when the pods have stopped, and not at all if the data stays.
+  const hasStatus = replaced.size > 0 && restorations.some(({ past }) => hasRestoredStatus(past));
+  const followsData = ({ past }: Restoration): boolean => hasStatus && isCustomResource(past);
+  const ordered = restorations.toSorted((a, b) => Number(followsData(a)) - Number(followsData(b)));
+  let committing: Promise<boolean> | undefined;
+  const failures = await writeAll(client, terminal, ordered, uids, {
+    source,
     isRequired,
-    // Otherwise a pod could start with a new claim from the backup and another that still has its present data.
-    before: async (restoration) => filled.includes(restoration) && (await start()),
+    async before(restoration) {
+      // Otherwise a pod could start with a new claim from the backup and another that still has its present data.
+      if (filled.includes(restoration)) await start();
+      if (!followsData(restoration)) return undefined;
+      committing ??= start().then((restore) => restore === undefined || awaitCommit(client, terminal, world, restore));
+      return (await committing) ? undefined : 'the data of the claims was not replaced';
+    },
   });
   for (const failure of failures) terminal.error(`Not restored: ${failure}`);
   if (restorations.some((each) => isRequired(each) && !uids.has(each.past.metadata['uid']))) return false;
@@ -153,13 +184,23 @@ function checkData({ failed, sources }: BackupContents, { claim, skipMissing }: 
     );
 }
 
-function renamedNamespace({ namespace }: BackupContents, name: string): object {
-  const { annotations, labels } = namespace.metadata;
-  return {
-    apiVersion: 'v1',
-    kind: 'Namespace',
-    metadata: { name, annotations, labels: { ...labels, 'kubernetes.io/metadata.name': name } },
-  };
+async function createNamespace(
+  client: ApiClient,
+  { namespace }: BackupContents,
+  name: string,
+  source: ObjectSource | undefined,
+): Promise<void> {
+  const saved = namespace as unknown as ComparedObject;
+  const original = saved.metadata.name;
+  const past =
+    original === name ? saved : withMetadata(copiedObject(saved, original, name), { ownerReferences: undefined });
+  const labels = { ...(past.metadata['labels'] as object), 'kubernetes.io/metadata.name': name };
+  const desired = { apiVersion: 'v1', kind: 'Namespace', metadata: { name, annotations: annotationsOf(past), labels } };
+  await writeRestoration(
+    client,
+    { path: `/api/v1/namespaces/${encodeURIComponent(name)}`, past, present: undefined, desired },
+    source,
+  );
 }
 
 interface Plan {
@@ -180,19 +221,11 @@ async function plan(
   flags: NamespaceRestoreFlags,
 ): Promise<Plan> {
   const { claim, replace = false } = flags;
-  const saved = (contents.objects as readonly unknown[] as readonly ComparedObject[]).filter(
-    (object) => claim === undefined || (kindOf(object) === 'PersistentVolumeClaim' && object.metadata.name === claim),
-  );
-  if (claim !== undefined && saved.length === 0)
-    throw new Error(`the claim cannot be read from the backup: ${contents.withheld.join('; ')}`);
-  const objects = saved.map((object): PastObject => {
-    const past = moved(object, into, flags.as ?? object.metadata.name);
-    return { past, target: targetOf(known, past as Parameters<typeof targetOf>[1], { asked: into, usual: into }) };
-  });
+  const { lines, objects } = savedContent(known, contents, into, flags);
   const result: Plan = { restorations: [], replaced: new Map(), filled: [], uids: new Map(), lines: [] };
-  const resumed: TargetRestoration[] = [];
+  const found: Pick<TargetRestoration, 'past' | 'present' | 'target'>[] = [];
   let kept = 0;
-  for (const { past, target } of contentOf(objects).objects) {
+  for (const { past, target } of objects) {
     const title = titleOf(target);
     const path = objectPath(target);
     const present = await findObject(client, path);
@@ -206,25 +239,26 @@ async function plan(
     if (present !== undefined) result.uids.set(past.metadata['uid'], present.metadata['uid']);
     const hasFailed = Object.hasOwn(contents.failed, target.name);
     const creation = { past, path, present: undefined, desired: forCreation(past) };
-    if (present !== undefined && isIncomplete(past, present)) {
-      resumed.push({ ...(await planned(client, creation, source, hasFailed)), target, created: present });
-      result.lines.push(`${title} ${resumptionNote}`);
-      if (!replace) continue;
-    }
-    if (present !== undefined && !replace) {
+    const isResumed = present !== undefined && isIncomplete(past, present);
+    found.push({ past, present, target });
+    if (present === undefined || replace) {
+      const plain = present === undefined ? creation : { past, path, present, desired: forUpdate(past, present) };
+      add(result, { ...(await planned(client, plain, source, hasFailed)), target }, source);
+    } else if (!isResumed) {
       if (claim !== undefined)
         throw new Error(
           `${title} exists: pass --replace to overwrite its data, or --as NAME to restore it under another name`,
         );
       if (source === undefined) kept += 1;
       else result.lines.push(`${title} exists and keeps its present data`);
-      continue;
     }
-    const plain = present === undefined ? creation : { past, path, present, desired: forUpdate(past, present) };
-    add(result, { ...(await planned(client, plain, source, hasFailed)), target }, source);
+    if (!isResumed) continue;
+    result.restorations.push({ ...(await planned(client, creation, source, hasFailed)), target, created: present });
+    result.lines.push(`${title} ${resumptionNote}`);
   }
   if (kept > 0) result.lines.push(`${kept} other objects exist and stay as they are`);
-  return { ...result, restorations: [...result.restorations, ...resumed] };
+  const restorations = withOrphans(result.restorations, found, (line) => result.lines.push(line));
+  return { ...result, restorations, lines: [...result.lines, ...lines] };
 }
 
 function add(result: Plan, restoration: TargetRestoration, source: string | undefined): void {
@@ -248,9 +282,7 @@ async function planned(
   const { desired, past, present } = plain;
   if (kindOf(past) === 'Job') return jobResultOf(past) === undefined ? plain : await jobRestoration(client, plain);
   if (kindOf(past) !== 'PersistentVolumeClaim') return plain;
-  const annotationsOf = ({ metadata }: ComparedObject) =>
-    metadata['annotations'] as Readonly<Record<string, string>> | undefined;
-  const { [restoreErrorAnnotation]: _error, ...current } = annotationsOf(present ?? desired) ?? {};
+  const { [restoreErrorAnnotation]: _error, ...current } = annotationsOf(present ?? desired);
   const annotations = present === undefined ? withoutVolumeState(current) : current;
   const annotated = (object: ComparedObject, from: string | undefined): ComparedObject => ({
     ...object,
@@ -264,7 +296,7 @@ async function planned(
     return { ...plain, desired: annotated(present, source), ...(source === undefined ? {} : { note }) };
   }
   // A claim that still waited for an earlier restore must not start empty either.
-  const from = source ?? annotationsOf(past)?.[restoreFromAnnotation];
+  const from = source ?? annotationsOf(past)[restoreFromAnnotation];
   if (from === undefined && (hasFailed || annotations[backupExcludeAnnotation] === 'true')) {
     const start = specOf(past)['dataSourceRef'] === undefined ? 'starts empty' : 'is filled from its data source';
     const note = `it ${start}, because its data is not in the backup`;
@@ -275,28 +307,5 @@ async function planned(
     ...plain,
     desired: withSpec(annotated(desired, from), { volumeName: undefined }),
     note: 'its data will be restored',
-  };
-}
-
-/** The object as it is written to another namespace, or under another name. */
-function moved(object: ComparedObject, namespace: string, name: string): ComparedObject {
-  const subjects =
-    kindOf(object) === 'RoleBinding'
-      ? (object['subjects'] as readonly { readonly namespace?: string }[] | undefined)
-      : undefined;
-  const isRenamed = name !== object.metadata.name;
-  return {
-    ...object,
-    metadata: {
-      ...object.metadata,
-      namespace,
-      name,
-      ...(isRenamed ? { ownerReferences: undefined, labels: undefined } : {}),
-    },
-    ...(subjects && {
-      subjects: subjects.map((subject) =>
-        subject.namespace === object.metadata['namespace'] ? { ...subject, namespace } : subject,
-      ),
-    }),
   };
 }

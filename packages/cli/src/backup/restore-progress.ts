@@ -41,6 +41,33 @@ export async function awaitRestore(
   return true;
 }
 
+/** Short, because pods start again soon after the commit. */
+const commitPollMs = 100;
+
+/** Resolves with true once the Restore can no longer be aborted, and with false if the claims keep their data. */
+export async function awaitCommit(
+  client: ApiClient,
+  terminal: Terminal,
+  world: World,
+  { metadata: { name, namespace = '' } }: Restore,
+): Promise<boolean> {
+  terminal.line('Custom resources are restored together with the data. If you stop this command, run it again.');
+  const progress = progressLines(terminal, world);
+  for (;;) {
+    const restore = (await findObject(client.withRetries(world), `${restoresPath(namespace)}/${name}`)) as
+      | Restore
+      | undefined;
+    const { message, phase } = restore?.status ?? {};
+    if (phase === 'Committing' || phase === 'Completed') return true;
+    if (restore === undefined || isRestoreFinished(restore)) {
+      terminal.error(`restore/${name}: ${message ?? 'it was deleted'}`);
+      return false;
+    }
+    progress(message ?? 'waiting for the leader');
+    await world.timers.sleep(commitPollMs);
+  }
+}
+
 /** Resolves with false if a claim could not be filled. */
 export async function awaitData(
   client: ApiClient,

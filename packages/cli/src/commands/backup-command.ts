@@ -68,13 +68,17 @@ export function backupCommand(backup: Command, commands: ObjectCommands): void {
 }
 
 function restoreCommand(restore: Command, { terminal, withClient, world }: ObjectCommands): void {
-  const namespaceFlags = ['namespace', 'claim', 'as', 'into', 'skipMissing'];
+  const namespaceFlags = ['namespace', 'claim', 'as', 'into', 'includeSourceReferences', 'skipMissing'];
   restore
     .description('restore a namespace (-n), one claim (--claim), or the whole cluster on a new server (--from)')
     .option('-n, --namespace <name>', 'namespace to restore, or that of the claim')
     .option('--claim <name>', 'restore only this claim', single('omit --claim to restore the whole namespace'))
     .option('--as <name>', 'with --claim: restore it under another name')
     .option('--into <namespace>', 'restore into another namespace')
+    .option(
+      '--include-source-references',
+      'with --into: also restore the objects that could act on the source namespace',
+    )
     .option(
       '--replace',
       'overwrite existing objects and the data of existing claims; with --from, move the existing server data aside',

@@ -1,4 +1,12 @@
-import { type ComparedObject, kindOf, managingOwner, specOf, type VolumeSnapshot } from '@berth/api';
+import {
+  type ComparedObject,
+  isCustomResource,
+  kindOf,
+  managingOwner,
+  ownersOf,
+  specOf,
+  type VolumeSnapshot,
+} from '@berth/api';
 import { discover, noneIfForbidden, pathOf, type ResourceInfo, type Target } from '@berth/client';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 
@@ -54,12 +62,43 @@ export async function contentAt(client: ApiClient, at: string, namespace: string
 
 /** Orders the objects of a namespace, and separates those that are not restored. */
 export function contentOf(found: readonly PastObject[]): Omit<NamespaceContent, 'unreadable'> {
-  const all = found.toSorted((a, b) => rank(a.past) - rank(b.past));
-  const judged = all.map((object) => ({ ...object, reason: skipReason(object.past, all) }));
+  const depthOf = ownerDepths(found);
+  const reasons = new Map<unknown, string | undefined>();
+  const isRestored = (uid: string): boolean => reasons.has(uid) && reasons.get(uid) === undefined;
+  for (const { past } of found.toSorted((a, b) => depthOf(a) - depthOf(b)))
+    reasons.set(past.metadata['uid'], skipReason(past, found, isRestored));
+  const judged = inCreationOrder(found).map((object) => ({
+    ...object,
+    reason: reasons.get(object.past.metadata['uid']),
+  }));
   return {
     objects: judged.filter(({ reason }) => reason === undefined),
     skipped: judged.flatMap(({ reason, ...object }) => (reason === undefined ? [] : [{ ...object, reason }])),
   };
+}
+
+/** Within a group of kinds, dependents come before their owners. */
+export function inCreationOrder(found: readonly PastObject[]): readonly PastObject[] {
+  const depthOf = ownerDepths(found);
+  const rankOf = ({ past, target }: PastObject): number =>
+    target.namespace === undefined && !isCustomResource(past) ? -1 : rank(past);
+  return found.toSorted((a, b) => rankOf(a) - rankOf(b) || depthOf(b) - depthOf(a));
+}
+
+/** The length of the longest chain of owners above each object. */
+function ownerDepths(found: readonly PastObject[]): (object: PastObject) => number {
+  const byUid = new Map(found.map(({ past }) => [past.metadata['uid'], past]));
+  const depths = new Map<ComparedObject, number>();
+  const visit = (object: ComparedObject | undefined): number => {
+    if (object === undefined) return -1;
+    if (!depths.has(object)) {
+      // Owners may form a cycle.
+      depths.set(object, 0);
+      depths.set(object, Math.max(0, ...ownersOf(object).map(({ uid }) => visit(byUid.get(uid)) + 1)));
+    }
+    return depths.get(object) ?? 0;
+  };
+  return ({ past }) => visit(past);
 }
 
 function isStoredInNamespaces({ group, kind, namespaced }: ResourceInfo): boolean {
@@ -72,13 +111,19 @@ function rank(object: ComparedObject): number {
   return position === -1 ? 1.5 : position;
 }
 
-function skipReason(object: ComparedObject, all: readonly PastObject[]): string | undefined {
+function skipReason(
+  object: ComparedObject,
+  all: readonly PastObject[],
+  isRestored: (uid: string) => boolean,
+): string | undefined {
   const kind = kindOf(object);
   const { name } = object.metadata;
   const byControlPlane = 'the control plane creates it again';
   if (object.metadata['deletionTimestamp'] !== undefined) return 'it was being deleted at that time';
   if (kind === 'ConfigMap' && name === 'kube-root-ca.crt') return byControlPlane;
-  if (managingOwner(object) !== undefined && !dataKinds.has(kind)) return 'its controller creates it again if needed';
+  const owner = managingOwner(object);
+  if (owner !== undefined && !dataKinds.has(kind) && !(isCustomResource(object) && isRestored(owner.uid)))
+    return 'its controller creates it again if needed';
   if (kind === 'Lease') return 'its holder acquires it again';
   if (kind === 'Backup' || kind === 'Restore') return 'it would run again';
   if (kind === 'VolumeSnapshot' && isLocalSnapshot(object as ComparedObject & VolumeSnapshot))

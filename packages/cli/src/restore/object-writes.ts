@@ -1,18 +1,45 @@
+import { hash, randomUUID } from 'node:crypto';
 import {
+  annotationsOf,
+  awaitedOwners,
   type ComparedObject,
+  deepEqual,
+  isSameIncarnation,
+  lacksObjectRestores,
+  mergedOwners,
+  type ObjectSource,
   ownersOf,
   patchForRestore,
   restoreIncompleteAnnotation,
+  restoreOwnersAnnotation,
+  seededUid,
+  withMetadata,
+  withOwnerUids,
   writeRestoration,
 } from '@berth/api';
 import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { type TargetRestoration, titleOf } from './restoration.ts';
+import { objectPath, type TargetRestoration, titleOf } from './restoration.ts';
 
 export interface WriteOptions {
+  readonly source: ObjectSource;
   /** Nothing more is written after the failure of such an object. */
   readonly isRequired?: (restoration: TargetRestoration) => boolean;
-  readonly before?: (restoration: TargetRestoration) => Promise<unknown>;
+  /** Resolves with a reason if the object must not be written. */
+  readonly before?: (restoration: TargetRestoration) => Promise<string | undefined>;
+}
+
+/** The state of one run. Its keys are past UIDs. */
+interface Run {
+  readonly client: ApiClient;
+  readonly source: ObjectSource | undefined;
+  readonly seed: string;
+  /** The present UIDs of the objects that exist. */
+  readonly uids: Map<unknown, unknown>;
+  /** The future UIDs of the owners to which written objects refer. */
+  readonly seeded: Map<unknown, string>;
+  /** The objects that have yet to be created, with their namespaces. */
+  readonly missing: Map<unknown, string | undefined>;
 }
 
 export const resumptionNote = 'was created by an interrupted restore, and will be completed';
@@ -23,13 +50,37 @@ export function isIncomplete(past: ComparedObject, present: ComparedObject): boo
   return original !== undefined && original === past.metadata['uid'];
 }
 
-/** `uids` maps past uids to present ones, and is extended by what is created. Returns what could not be restored. */
+/**
+ * Adds the objects that are not written themselves, but have outlived an owner that is created again. They get their
+ * references first, because an operator ignores claims that its restored object does not own.
+ */
+export function withOrphans(
+  restorations: readonly TargetRestoration[],
+  found: readonly Pick<TargetRestoration, 'past' | 'present' | 'target'>[],
+  report: (line: string) => void,
+): TargetRestoration[] {
+  const byUid = new Map(restorations.map((each) => [each.past.metadata['uid'], each]));
+  const isCreated = ({ uid }: { readonly uid: string }): boolean =>
+    byUid.has(uid) && byUid.get(uid)?.present === undefined;
+  const orphans = found.flatMap(({ past, present, target }) =>
+    present && isSameIncarnation(past, present) && !byUid.has(past.metadata['uid']) && ownersOf(past).some(isCreated)
+      ? [{ past, present, target, path: objectPath(target), desired: present, created: present }]
+      : [],
+  );
+  for (const { target } of orphans) report(`${titleOf(target)} will belong to its restored owner again`);
+  return [...orphans, ...restorations];
+}
+
+/**
+ * Writes dependents before their owners, with references to the UIDs that the owners will get. `uids` maps past UIDs to
+ * present ones, and is extended by what is created. Returns what could not be restored.
+ */
 export async function writeAll(
   client: ApiClient,
   terminal: Terminal,
   restorations: readonly TargetRestoration[],
   uids: Map<unknown, unknown>,
-  { before, isRequired }: WriteOptions = {},
+  { before, isRequired, source }: WriteOptions,
 ): Promise<readonly string[]> {
   const failures: string[] = [];
   const attempt = async ({ target }: TargetRestoration, work: () => Promise<string | undefined>): Promise<void> => {
@@ -39,64 +90,102 @@ export async function writeAll(
     });
     if (failure !== undefined) failures.push(`${titleOf(target)}: ${failure}`);
   };
-  const known = new Set([...uids.keys(), ...restorations.map(({ past }) => past.metadata['uid'])]);
-  const incomplete = new Map<TargetRestoration, ComparedObject>();
+  const absent = restorations.filter(({ past }) => !uids.has(past.metadata['uid']));
+  const run: Run = {
+    client,
+    source: (await lacksObjectRestores(client)) ? undefined : source,
+    seed: randomUUID(),
+    uids,
+    seeded: new Map(),
+    missing: new Map(absent.map(({ past, target }) => [past.metadata['uid'], target.namespace])),
+  };
+  const blocked = new Map<unknown, string>();
+  const incomplete = new Map<string, TargetRestoration>();
   for (const restoration of restorations) {
-    const { created, past, target } = restoration;
-    await before?.(restoration);
+    const { past, path, target } = restoration;
+    const { uid } = past.metadata;
+    let isWritten = false;
     await attempt(restoration, async () => {
-      const { outcome, written } =
-        created === undefined
-          ? await writeRestoration(client, marked(restoration, known))
-          : { outcome: 'completed', written: created };
-      uids.set(past.metadata['uid'], written.metadata['uid']);
+      const obstacle = blocked.get(uid) ?? (await before?.(restoration));
+      if (obstacle !== undefined) return obstacle;
+      const { outcome, written } = await write(run, restoration);
+      isWritten = true;
+      uids.set(uid, written.metadata['uid']);
+      run.missing.delete(uid);
       terminal.line(`${titleOf(target)} ${outcome}`);
       const failure = await restoration.complete?.(written);
-      if (restoration.present === undefined && isIncomplete(past, written)) incomplete.set(restoration, written);
+      if (isIncomplete(past, written)) incomplete.set(path, restoration);
       return failure;
     });
-    if (isRequired?.(restoration) === true && !uids.has(past.metadata['uid']))
+    if (isRequired?.(restoration) === true && !uids.has(uid))
       return [...failures, 'the objects after it, which depend on it'];
+    // Its controller would create an empty claim or a new password.
+    if (!isWritten) for (const owner of ownersOf(past)) blocked.set(owner.uid, `it needs ${titleOf(target)}`);
   }
-  // Owners may be created after their dependents, so the references are set last.
-  for (const [restoration, written] of incomplete)
-    await attempt(restoration, async () => {
-      await patchForRestore(client, restoration.path, completion(restoration.past, written, known, uids));
-      return undefined;
-    });
+  for (const restoration of incomplete.values())
+    await attempt(restoration, async () => void (await updateOwners(run, restoration, { hasMoreSteps: false })));
   return failures;
 }
 
-/** Marks a new object that needs further writes, so that a second run can tell it from one that a user has created. */
-function marked(restoration: TargetRestoration, known: ReadonlySet<unknown>): TargetRestoration {
-  const { desired, past, present } = restoration;
-  const needsMore = restoration.complete !== undefined || ownersOf(past).some(({ uid }) => known.has(uid));
-  if (present !== undefined || !needsMore) return restoration;
-  const annotations = { ...annotationsOf(desired), [restoreIncompleteAnnotation]: past.metadata['uid'] };
-  return { ...restoration, desired: { ...desired, metadata: { ...desired.metadata, annotations } } };
-}
-
-/** Owners that the object has gained meanwhile stay. It remains marked while one of its owners could not be created. */
-function completion(
-  past: ComparedObject,
-  written: ComparedObject,
-  known: ReadonlySet<unknown>,
-  uids: ReadonlyMap<unknown, unknown>,
-): object {
-  const gained = ownersOf(written);
-  const restored = ownersOf(past)
-    .flatMap((owner) => (uids.has(owner.uid) ? [{ ...owner, uid: uids.get(owner.uid) }] : []))
-    .filter((owner) => !gained.some(({ controller, uid }) => uid === owner.uid || (controller && owner.controller)));
-  const isComplete = ownersOf(past).every(({ uid }) => uids.has(uid) || !known.has(uid));
-  return {
-    metadata: {
-      uid: written.metadata['uid'],
-      ...(restored.length > 0 && { ownerReferences: [...gained, ...restored] }),
-      ...(isComplete && { annotations: { [restoreIncompleteAnnotation]: null } }),
+async function write(run: Run, restoration: TargetRestoration): ReturnType<typeof writeRestoration> {
+  const { complete, created, desired, past, present } = restoration;
+  if (created !== undefined)
+    return { outcome: 'completed', written: await updateOwners(run, restoration, { hasMoreSteps: true }) };
+  const hasMoreSteps = present === undefined ? complete !== undefined : isIncomplete(past, present);
+  const { marks, ownerReferences, ownerUids } = ownership(run, past, desired, { hasMoreSteps });
+  const annotations = Object.fromEntries(
+    Object.entries({ ...annotationsOf(desired), ...marks }).filter(([, value]) => value !== null),
+  );
+  return await writeRestoration(
+    run.client,
+    {
+      ...restoration,
+      past: withOwnerUids(past, ownerUids),
+      desired: withMetadata(desired, { annotations, ownerReferences }),
     },
-  };
+    run.source,
+    run.seeded.has(past.metadata['uid']) ? run.seed : undefined,
+  );
 }
 
-function annotationsOf({ metadata }: ComparedObject): Readonly<Record<string, string>> {
-  return (metadata['annotations'] ?? {}) as Readonly<Record<string, string>>;
+/** Removes the marks once all owners exist. References change only after an interruption, or for an owner without a seeded UID. */
+async function updateOwners(
+  run: Run,
+  { past, path }: TargetRestoration,
+  steps: { readonly hasMoreSteps: boolean },
+): Promise<ComparedObject> {
+  const present = await run.client.json<ComparedObject>({ path });
+  const { marks, ownerReferences } = ownership(run, past, present, steps);
+  const changed = deepEqual(ownerReferences, ownersOf(present)) ? {} : { ownerReferences };
+  return await patchForRestore(run.client, path, {
+    metadata: { uid: run.uids.get(past.metadata['uid']), annotations: marks, ...changed },
+  });
+}
+
+/**
+ * The references that an object has at this point of the run; owners that it has gained stay. The marks, in which null
+ * removes one, hold off the garbage collector, and let a second run tell the object from one that a user has created.
+ */
+function ownership(
+  { missing, seed, seeded, source, uids }: Run,
+  past: ComparedObject,
+  object: ComparedObject,
+  { hasMoreSteps }: { readonly hasMoreSteps: boolean },
+) {
+  const later = ownersOf(past).filter(({ uid }) => missing.has(uid));
+  for (const owner of source === undefined ? [] : later) {
+    const future = seededUid(owner, missing.get(owner.uid), seed, (text) => hash('sha256', text));
+    if (future !== undefined) seeded.set(owner.uid, future);
+  }
+  const ownerUids = new Map(ownersOf(past).map(({ uid }) => [uid, uids.get(uid) ?? seeded.get(uid)]));
+  const restored = ownersOf(past).flatMap((owner) =>
+    ownerUids.get(owner.uid) ? { ...owner, uid: String(ownerUids.get(owner.uid)) } : [],
+  );
+  const outdated = [...awaitedOwners(annotationsOf(object)), ...later.map(({ uid }) => uid)];
+  const kept = ownersOf(object).filter(({ uid }) => !outdated.includes(uid));
+  const marks = {
+    [restoreIncompleteAnnotation]: hasMoreSteps || later.length > 0 ? past.metadata['uid'] : null,
+    [restoreOwnersAnnotation]: later.flatMap(({ uid }) => seeded.get(uid) ?? []).join(',') || null,
+  };
+  return { marks, ownerUids, ownerReferences: mergedOwners(kept, restored) };
 }

@@ -1,12 +1,22 @@
-import { type ComparedObject, desiredState, findObject, planRestoration, restoreObstacle } from '@berth/api';
+import {
+  type ComparedObject,
+  deepEqual,
+  earlierRestoreWarning,
+  findObject,
+  lacksObjectRestores,
+  ownersOf,
+  planRestoration,
+  restoredState,
+  restoreObstacle,
+} from '@berth/api';
 import { discover, selectionsOf, type Target } from '@berth/client';
 import { objectDiff, printDiff } from '../apply/object-difference.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import { localTime } from '../client/point-in-time.ts';
 import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
-import { contentAt, type NamespaceContent, type PastObject } from './namespace-content.ts';
-import { isIncomplete, resumptionNote, writeAll } from './object-writes.ts';
+import { contentAt, inCreationOrder, type NamespaceContent, type PastObject } from './namespace-content.ts';
+import { isIncomplete, resumptionNote, withOrphans, writeAll } from './object-writes.ts';
 import { objectPath, type TargetRestoration, titleOf } from './restoration.ts';
 
 export interface RestoreOptions {
@@ -33,33 +43,42 @@ export async function restore(
   args: readonly string[],
   options: RestoreOptions,
 ): Promise<number> {
-  const named = await namedObjects(client, args, options);
+  const named = inCreationOrder(await namedObjects(client, args, options));
   const contents: NamespaceContent[] = [];
   if (options.content === true)
     for (const { target } of named) contents.push(await contentAt(client, options.at, target.name));
   const failures = contents.flatMap(({ unreadable }) => unreadable);
   const restorations: TargetRestoration[] = [];
+  const found: TargetRestoration[] = [];
+  const blocked = new Map<unknown, string>();
   const uids = new Map<unknown, unknown>();
   for (const object of [...named, ...contents.flatMap(({ objects }) => objects)]) {
     const path = objectPath(object.target);
     const present = await findObject(client, path);
-    const obstacle = restoreObstacle(object.past, present, { isWithOwner: !named.includes(object) });
+    const obstacle =
+      blocked.get(object.past.metadata['uid']) ??
+      restoreObstacle(object.past, present, { isWithOwner: !named.includes(object) });
     if (obstacle !== undefined && named.includes(object)) throw new Error(`${titleOf(object.target)} ${obstacle}`);
-    if (obstacle !== undefined) failures.push(`${titleOf(object.target)} ${obstacle}`);
-    else {
+    if (obstacle !== undefined) {
+      failures.push(`${titleOf(object.target)} ${obstacle}`);
+      for (const { uid } of ownersOf(object.past)) blocked.set(uid, `needs ${titleOf(object.target)}`);
+    } else {
       if (present !== undefined) uids.set(object.past.metadata['uid'], present.metadata['uid']);
       const planned = await planRestoration(client, { path, past: object.past, present }, options);
       const restoration = { ...planned, target: object.target };
+      found.push(restoration);
       if (preview(terminal, restoration, options)) restorations.push(restoration);
       restorations.push(...(await resumption(client, terminal, restoration, options)));
     }
   }
+  const writes = withOrphans(restorations, found, (line) => terminal.line(line));
   printSkipped(terminal, contents);
   for (const failure of failures) terminal.line(`Cannot restore ${failure}`);
   if (restorations.length === 0) return failures.length === 0 ? 0 : 1;
-  const count = restorations.length === 1 ? 'This object' : `These ${restorations.length} objects`;
+  if (await lacksObjectRestores(client)) terminal.line(`Warning: ${earlierRestoreWarning}`);
+  const count = writes.length === 1 ? 'This object' : `These ${writes.length} objects`;
   if (!(await confirmed(terminal, `${count} will be restored as shown.`, options.yes === true))) return 1;
-  failures.push(...(await writeAll(client, terminal, restorations, uids)));
+  failures.push(...(await writeAll(client, terminal, writes, uids, { source: { restoreAt: options.at } })));
   if (failures.length > 0) terminal.error('Not restored:');
   for (const failure of failures) terminal.error(`  ${failure}`);
   return failures.length === 0 ? 0 : 1;
@@ -101,8 +120,9 @@ function preview(terminal: Terminal, restoration: TargetRestoration, { at, conte
   const { desired, note, present, target } = restoration;
   const title = titleOf(target);
   const label = /^\d+$/.test(at) ? `revision ${at}` : localTime(at);
-  const now = { label: present === undefined ? 'gone' : 'now', object: present && desiredState(present) };
-  const lines = objectDiff(title, now, { label, object: desired });
+  const now = { label: present === undefined ? 'gone' : 'now', object: present && restoredState(present) };
+  // The fields of an item of a list may be in another order.
+  const lines = deepEqual(now.object, desired) ? [] : objectDiff(title, now, { label, object: desired });
   if (content === true && present === undefined) terminal.line(`${title} will be created`);
   else if (lines.length === 0) terminal.line(`${title} is unchanged`);
   else printDiff(terminal, lines);

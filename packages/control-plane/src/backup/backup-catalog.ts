@@ -53,6 +53,8 @@ export interface Manifest {
 
 /** The content of `contentFiles.objects`. */
 export interface SavedObjects {
+  /** See `withStatusSignature`. Backups before 0.3.0 have none. */
+  readonly statusSignature?: string;
   readonly namespace: ApiObject;
   readonly objects: readonly ApiObject[];
 }

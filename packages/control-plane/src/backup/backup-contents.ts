@@ -27,6 +27,7 @@ import {
 import type { BackupContext } from './backup-context.ts';
 import { followReferences, savedClaims } from './backup-references.ts';
 import type { OpenedTarget } from './opened-target.ts';
+import { deniedStatuses } from './saved-status.ts';
 
 export interface ContentsRequest {
   readonly context: BackupContext;
@@ -75,10 +76,13 @@ export async function backupContents(request: ContentsRequest): Promise<BackupCo
       namespaceUid === undefined ? '' : signedSource(target, entry, volume, { ...destination, namespaceUid }, others),
     ];
   });
+  const readable = await readableObjects(request, saved.objects);
   return {
     time: entry.time,
+    snapshot: entry.snapshot,
     namespace: { ...saved.namespace, apiVersion: 'v1', kind: 'Namespace' },
-    ...(await readableObjects(request, saved.objects)),
+    ...readable,
+    deniedStatus: await deniedStatuses(request, saved, readable.objects),
     sources: Object.fromEntries(sources),
     caveats: Object.fromEntries(volumes.map((volume) => [volume.claim, caveatsOf(volume, usedWith(volume))])),
     failed: Object.fromEntries(

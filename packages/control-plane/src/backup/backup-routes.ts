@@ -49,6 +49,8 @@ interface Call extends BackupRoutesOptions {
   readonly signal: AbortSignal;
 }
 
+export type BackupView = Pick<Call, 'context' | 'isAdministrator' | 'namespace' | 'target'>;
+
 /** Each request runs restic. Further ones get 429, unless they come from an administrator. */
 const requestsPerNamespaceMax = 2;
 const requestsMax = 8;
@@ -125,7 +127,12 @@ async function callOf(options: BackupRoutesOptions, request: FastifyRequest, sig
 }
 
 /** A namespace sees its own backups and those of the cluster, but nothing of an earlier namespace with its name. */
-async function visibleEntries({ context, isAdministrator, namespace, target }: Call): Promise<readonly CatalogEntry[]> {
+export async function visibleEntries({
+  context,
+  isAdministrator,
+  namespace,
+  target,
+}: BackupView): Promise<readonly CatalogEntry[]> {
   const entries = await target.entries();
   if (namespace === undefined) return entries;
   const own = context.dependencies.cache.of(resources.namespaces).get(namespace)?.metadata;
@@ -155,8 +162,8 @@ async function findEntry(call: Call): Promise<CatalogEntry> {
   );
 }
 
-async function manifestFor(
-  { context, isAdministrator, namespace, target }: Call,
+export async function manifestFor(
+  { context, isAdministrator, namespace, target }: BackupView,
   entry: CatalogEntry,
 ): Promise<Manifest> {
   const manifest = await readManifest(target.catalog, entry);

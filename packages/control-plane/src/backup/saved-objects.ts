@@ -4,6 +4,7 @@ import { type Backup, type BackupVolume, resources } from '@berth/api';
 import { expectedVolumes } from '@berth/controllers';
 import { contentDirectory, contentFiles, type Manifest, type SavedObjects } from './backup-catalog.ts';
 import type { BackupContext, BackupDependencies } from './backup-context.ts';
+import { withStatusSignature } from './saved-status.ts';
 
 /** The objects of a running backup, in a temporary directory of the leader. */
 export interface ObjectFiles extends AsyncDisposable {
@@ -26,7 +27,10 @@ export async function saveObjects(context: BackupContext, { metadata, spec }: Ba
     if (spec.scope !== 'Cluster' && name !== metadata.namespace) continue;
     namespaces[name] = uid;
     volumes.push(...expectedVolumes(dependencies.cache, name));
-    await writeJson(join(directory, contentFiles.objects(name)), { namespace, objects: objectsIn(dependencies, name) });
+    await writeJson(
+      join(directory, contentFiles.objects(name)),
+      await withStatusSignature(dependencies, { namespace, objects: objectsIn(dependencies, name) }),
+    );
   }
   const kept = cleanup.move();
   return { directory, namespaces, volumes, [Symbol.asyncDispose]: () => kept.disposeAsync() };

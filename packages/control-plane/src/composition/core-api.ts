@@ -37,7 +37,16 @@ import type { Core } from './core.ts';
 export interface CoreApiPorts
   extends Pick<
     ApiServerOptions,
-    'reviewToken' | 'tokens' | 'tls' | 'openTunnel' | 'openStream' | 'readiness' | 'limits' | 'audit'
+    | 'reviewToken'
+    | 'tokens'
+    | 'tls'
+    | 'openTunnel'
+    | 'openStream'
+    | 'readiness'
+    | 'limits'
+    | 'audit'
+    | 'commonFeatures'
+    | 'savedObject'
   > {
   readonly authenticator: ApiAuthenticator;
   readonly usage: UsageDirectory;

@@ -7,6 +7,7 @@ import { FailureLimiter } from '../authn/failure-limiter.ts';
 import type { Authenticate } from '../authz/access.ts';
 import type { BackupContext } from '../backup/backup-context.ts';
 import { backupRoutes } from '../backup/backup-routes.ts';
+import { savedObjectReader } from '../backup/saved-object-reader.ts';
 import { nodeTaskRoute } from '../backup/task-credentials.ts';
 import { memberRoutes } from '../cluster/member-routes.ts';
 import { nodeRemovalRoutes } from '../cluster/node-removal-routes.ts';
@@ -22,6 +23,7 @@ import type { ApiServer } from '../rest/api-server.ts';
 import { caRoutes } from '../rest/ca-routes.ts';
 import type { ApiServerOptions, RouteExtension, TlsOptions } from '../rest/server-options.ts';
 import { secretKeyRoutes } from '../secrets/secret-key-routes.ts';
+import { commonFeatures } from '../upgrade/server-features.ts';
 import { packageRoute, type UpgradeContext, upgradeRoutes } from '../upgrade/upgrade-routes.ts';
 import { volumeCopyRoute } from '../volume-copy/volume-copy-route.ts';
 import { clusterDirectory } from './cluster-directory.ts';
@@ -65,6 +67,8 @@ export async function openApi(
       schedulers: options.schedulers,
       timings: options.timings,
       planner: context.planner,
+      commonFeatures: () => commonFeatures(state.store, state.self.name, world),
+      savedObject: savedObjectReader(contexts.backups, state.authorize),
       limits: namespaceWriteBytesPerHour === undefined ? {} : { namespaceWriteBytesPerHour },
       ...openAudit(context, state, starting),
       extend: (authenticate) => serverOnlyRoutes(context, state, nodes, { ...contexts, authenticate, rotation }),

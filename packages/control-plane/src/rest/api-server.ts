@@ -152,7 +152,7 @@ async function guardedRoutes(
   app.addHook('onSend', sendInChunks);
   const { extensions } = options;
   if (extensions !== undefined) proxyExtensionRequests(app, extensions, server.streams);
-  discoveryRoutes(app, kinds, options.clusterInfo.advertisedAddress, extensions);
+  discoveryRoutes(app, kinds, options.clusterInfo.advertisedAddress, extensions, options.commonFeatures);
   healthMetricsRoute(app, options.readiness);
   openApiRoutes(app, kinds, extensions);
   timelineRoutes(app, server);

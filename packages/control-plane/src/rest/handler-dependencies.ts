@@ -23,6 +23,7 @@ export interface HandlerDependencies
     | 'world'
     | 'log'
     | 'clusterInfo'
+    | 'savedObject'
   > {
   readonly limits: ServerLimits;
   readonly shares: UserShares;

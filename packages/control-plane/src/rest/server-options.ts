@@ -1,4 +1,5 @@
-import type { ObjectCache, Registry } from '@berth/registry';
+import type { ApiObject, Feature, Kind } from '@berth/api';
+import type { ObjectCache, Registry, Requester } from '@berth/registry';
 import type { Store } from '@berth/store';
 import type { World } from '@berth/world';
 import type { FastifyInstance } from 'fastify';
@@ -45,6 +46,23 @@ export interface ApiServerOptions {
   /** Adds further routes before the server listens. */
   readonly extend?: RouteExtension;
   readonly limits?: Partial<ServerLimits>;
+  /** The features that every server has. If absent, there are no other servers. */
+  readonly commonFeatures?: () => Promise<readonly Feature[]>;
+  /** Rejects unless the user may restore the object with its status. Forks have no backups. */
+  readonly savedObject?: (request: SavedObjectRequest) => Promise<ApiObject>;
+}
+
+/** A custom resource in a backup of `namespace`. */
+export interface SavedObjectRequest {
+  readonly requester: Requester;
+  readonly target: string;
+  readonly backup: string;
+  readonly snapshot: string;
+  readonly namespace: string;
+  readonly into: string;
+  readonly kind: Kind;
+  readonly name: string;
+  readonly signal: AbortSignal;
 }
 
 /**

@@ -23,6 +23,11 @@ async function earlierServers(store: Store, ownName: string, world: World): Prom
     });
 }
 
+export async function commonFeatures(store: Store, ownName: string, world: World): Promise<readonly Feature[]> {
+  const lacking = await earlierServers(store, ownName, world);
+  return (Object.keys(features) as Feature[]).filter((feature) => lacking(feature).length === 0);
+}
+
 /** For controllers, which cannot wait: uses the last result of `earlierServers` if it is recent, and reads it again. */
 export function recentEarlierServers(store: Store, ownName: string, world: World): NonNullable<View['earlierServers']> {
   let askedMs = Number.NEGATIVE_INFINITY;

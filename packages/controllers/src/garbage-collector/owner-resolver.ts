@@ -1,4 +1,4 @@
-import type { OwnerReference } from '@berth/api';
+import { awaitedOwners, type OwnerReference } from '@berth/api';
 import type { AnyObject, Dependent, OwnerKind, View } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
@@ -8,7 +8,7 @@ export const orphanFinalizer = 'orphan';
 
 /** The owners of an object, classified by their effect on its lifetime. */
 export interface OwnerClasses {
-  /** Existing owners, which keep the object alive. */
+  /** Owners that exist or that a restore will create, which keep the object alive. */
   readonly solid: readonly OwnerReference[];
   /** Owners that no longer exist. */
   readonly absent: readonly OwnerReference[];
@@ -46,6 +46,7 @@ export function ownerResolver(kinds: readonly OwnerKind[], ownKinds: readonly Ow
   };
   const classOf = (owner: OwnerReference, dependent: AnyObject, view: View): keyof OwnerClasses => {
     const found = find(owner, dependent, view);
+    if (found === undefined && awaitedOwners(dependent.metadata.annotations).includes(owner.uid)) return 'solid';
     if (found === undefined) return resolvable(owner, dependent) !== undefined && isServed(owner) ? 'absent' : 'solid';
     return waitsForDependents(found.object) ? 'waiting' : 'solid';
   };

@@ -37,6 +37,13 @@ export interface WriteContext {
   readonly fieldManager?: { readonly name: string; readonly subresource: string };
   readonly fence?: Fence;
   readonly dryRun?: boolean;
+  /** A restore keeps the field managers of the sent object. The caller has checked the other values. */
+  readonly restore?: {
+    /** For a new object. */
+    readonly uid?: string | undefined;
+    /** If set, the sent status is stored, and this is the generation that the object had with it. */
+    readonly statusGeneration?: number;
+  };
   /** For the dry run of a creation: quotas count as if this object of the same kind had been deleted. */
   readonly replaces?: ApiObject | undefined;
   /** Shared by the creations of equal pods that differ only in their generated names. */

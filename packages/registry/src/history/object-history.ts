@@ -6,6 +6,7 @@ import type { KindDirectory } from '../contract/kind-directory.ts';
 import { type ObjectName, Written } from '../contract/stored-object.ts';
 import { storageKey } from '../stored/resource-key.ts';
 import { toApiError } from '../stored/store-errors.ts';
+import { convertOne } from '../versions/convert-objects.ts';
 import { causeChain } from './cause-chain.ts';
 import { readChanges } from './change-history.ts';
 import { findMoment, oldestMoment } from './moment.ts';
@@ -18,7 +19,7 @@ export function openHistory(store: Store, world: World, kinds: KindDirectory): O
       withApiErrors(async () => {
         const found = await valueAt(store, storageKey(kind, name), at);
         if (found === undefined) throw missing(kind, name);
-        return new Written<T>(found);
+        return new Written<T>(await convertOne(kind, found));
       }),
     changes: (request) => withApiErrors(() => readChanges(store, request)),
     causes: (kind, name, bounds) =>

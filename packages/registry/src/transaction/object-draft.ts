@@ -26,3 +26,15 @@ export function rejectIfInvalid(kind: Kind, draft: ApiObject, errors: readonly F
 export function writerOf({ fieldValidation }: WriteContext): 'client' | 'server' {
   return fieldValidation === undefined ? 'server' : 'client';
 }
+
+/**
+ * Returns a function that gives a prepared draft the status of `sent` again, if the write restores it. The generation
+ * is raised too, or a later spec could reach the `observedGeneration` of that status.
+ */
+export function statusRestorer({ status }: ObjectDraft, { restore }: WriteContext): (prepared: ObjectDraft) => void {
+  return (prepared) => {
+    if (restore?.statusGeneration === undefined || status === undefined) return;
+    prepared['status'] = status;
+    prepared.metadata.generation = Math.max(prepared.metadata.generation ?? 1, restore.statusGeneration);
+  };
+}

@@ -23,7 +23,13 @@ import type { AdmissionRequest } from '../admission/admission-step.ts';
 import type { ChangedPart, Outcome, WriteContext } from '../contract/registry.ts';
 import type { ObjectName, StoredBytes, StoredObject } from '../contract/stored-object.ts';
 import { decodeStored } from '../contract/stored-object.ts';
-import { type ObjectDraft, rejectIfInvalid, reportWarnings, writerOf } from '../transaction/object-draft.ts';
+import {
+  type ObjectDraft,
+  rejectIfInvalid,
+  reportWarnings,
+  statusRestorer,
+  writerOf,
+} from '../transaction/object-draft.ts';
 import { convertOne } from '../versions/convert-objects.ts';
 import { draftOf, ownStatus, storage } from '../versions/request-object.ts';
 import type { SubresourceForm } from './admission-subject.ts';
@@ -133,9 +139,11 @@ async function changeWhole(
 ): Promise<Decision> {
   const { admission, dynamic, stored } = dependencies;
   const { kind, additionalOps, context } = request;
+  const restoreStatus = statusRestorer(sent, context);
   const prepare = (draft: ObjectDraft): void => {
     keepIdentity(draft, before);
     prepareForUpdate(kind, draft, before);
+    restoreStatus(draft);
   };
   const complete = async (draft: ObjectDraft): Promise<ObjectDraft> => {
     await admission.complete(draft, request);

@@ -18,7 +18,13 @@ import type { WriteContext } from '../contract/registry.ts';
 import type { Written } from '../contract/stored-object.ts';
 import { decodeStored } from '../contract/stored-object.ts';
 import { storageKey } from '../stored/resource-key.ts';
-import { type ObjectDraft, rejectIfInvalid, reportWarnings, writerOf } from '../transaction/object-draft.ts';
+import {
+  type ObjectDraft,
+  rejectIfInvalid,
+  reportWarnings,
+  statusRestorer,
+  writerOf,
+} from '../transaction/object-draft.ts';
 import { draftOf, storage } from '../versions/request-object.ts';
 import { createSibling, mayHaveSiblings } from './create-sibling.ts';
 import { DynamicAdmissionRun } from './dynamic-admission-run.ts';
@@ -134,10 +140,12 @@ async function insert<T extends ApiObject>(
   const { namespace, context } = creation;
   const kind: Kind = storage(creation.kind);
   const { admission, world } = dependencies;
-  const uid = world.random.uuid();
+  const uid = context.restore?.uid ?? world.random.uuid();
   draft.metadata.uid = uid;
   const warnings = context.warn === undefined ? [] : creationWarnings(kind, draft);
+  const restoreStatus = statusRestorer(draft, context);
   prepareForCreate(kind, draft);
+  restoreStatus(draft);
   const name = { ...(namespace === undefined ? {} : { namespace }), name: draft.metadata.name ?? '' };
   // Validate early if the name cannot be a key, or if admission cannot change the object.
   const requested = { operation: 'CREATE', kind: creation.kind as Kind, subresource: '', name, context } as const;
@@ -168,6 +176,7 @@ async function insert<T extends ApiObject>(
       await admission.complete(sent, request);
       const object = await dynamic.mutate(sent, undefined, async (changed) => {
         prepareForCreate(kind, changed);
+        restoreStatus(changed);
         await admission.complete(changed, request);
         return changed;
       });

@@ -14,10 +14,11 @@ export function updateManagedFields(
   kind: Kind,
   draft: ObjectDraft,
   before: StoredObject | undefined,
-  { fieldManager }: WriteContext,
+  { fieldManager, restore }: WriteContext,
 ): void {
   let managedFields = draft.metadata.managedFields ?? before?.metadata.managedFields;
   if (fieldManager === undefined && managedFields === undefined) return;
+  const { managedFields: _, ...metadata } = draft.metadata;
   if (fieldManager !== undefined) {
     const { name: manager, subresource } = fieldManager;
     const ignored = ignoredFields(kind, subresource === 'status' ? 'status' : 'object');
@@ -30,9 +31,9 @@ export function updateManagedFields(
       ignored,
       time,
     };
-    managedFields = managedFieldsAfterUpdate(writing, before, draft);
+    // A restore counts as a write that changes only the managers.
+    managedFields = managedFieldsAfterUpdate(writing, restore ? { ...draft, metadata } : before, draft);
   }
-  const { managedFields: _, ...metadata } = draft.metadata;
   if (managedFields !== undefined && managedFields.length > 0) Object.assign(metadata, { managedFields });
   draft.metadata = metadata;
 }

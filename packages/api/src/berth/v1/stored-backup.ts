@@ -43,6 +43,10 @@ export interface BackupContents {
   readonly time: string;
   readonly namespace: ApiObject;
   readonly objects: readonly ApiObject[];
+  /** The value for the parameter `restoreSnapshot`. Servers before 0.3.0 omit it. */
+  readonly snapshot?: string;
+  /** By UID: why the user may not restore the status of a custom resource. */
+  readonly deniedStatus?: Readonly<Record<string, string>>;
   /** For each kind or Secret that is left out, the reason. */
   readonly withheld: readonly string[];
   /** By claim: the value for `berth.dev/restore-from`. It is empty while the destination namespace does not exist. */

@@ -22,6 +22,8 @@ export const restoreProgressAnnotation = 'berth.dev/restore-progress';
 export const restoreErrorAnnotation = 'berth.dev/restore-error';
 /** On an object that a restore has created but not completed: the UID of the original. */
 export const restoreIncompleteAnnotation = 'berth.dev/restore-incomplete';
+/** On such an object: the UIDs of the owners that the restore has yet to create, separated by commas. */
+export const restoreOwnersAnnotation = 'berth.dev/restore-owners';
 /** On a volume: the `RestoreSource` that it is being filled from. No pod can mount it meanwhile. */
 export const restoringAnnotation = 'berth.dev/restoring';
 /** On a volume: the `id` of the last completed restore. */

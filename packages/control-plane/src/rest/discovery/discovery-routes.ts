@@ -1,5 +1,5 @@
-import { routeNotFound } from '@berth/api';
-import type { KindDirectory } from '@berth/registry';
+import { features, routeNotFound } from '@berth/api';
+import { type KindDirectory, type Query, queryFlag } from '@berth/registry';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
 import type { ExtensionApis } from '../../aggregation/extension-apis.ts';
 import { jsonBytes } from '../../http/api-response.ts';
@@ -27,6 +27,7 @@ export function discoveryRoutes(
   kinds: KindDirectory,
   serverAddress: string,
   extensions?: ExtensionApis,
+  commonFeatures: () => Promise<readonly string[]> = async () => Object.keys(features),
 ): void {
   const documents = kinds.derived((all) => discoveryDocuments(all, () => extensions?.all ?? []));
 
@@ -54,9 +55,10 @@ export function discoveryRoutes(
   app.get<{ Params: { version: string } }>('/api/:version', ({ params }, reply) =>
     json(reply, documents().resourceList('', params.version)),
   );
-  app.get<{ Params: { group: string } }>('/apis/:group', ({ params }, reply) =>
-    json(reply, documents().group(params.group)),
-  );
+  app.get<{ Params: { group: string } }>('/apis/:group', async ({ params, query }, reply) => {
+    const asksFeatures = params.group === 'berth.dev' && queryFlag(query as Query, 'features') === true;
+    return json(reply, asksFeatures ? { features: await commonFeatures() } : documents().group(params.group));
+  });
   app.get<{ Params: { group: string; version: string } }>('/apis/:group/:version', ({ params }, reply) =>
     json(reply, documents().resourceList(params.group, params.version)),
   );

@@ -36,6 +36,7 @@ import { permit } from '../request-hooks.ts';
 import { reserveResponse } from '../request-shares.ts';
 import { listResponse, objectResponse } from '../responses/object-response.ts';
 import { rejectForce } from './field-manager.ts';
+import { restoredObject } from './restored-object.ts';
 import { writeContext } from './write-context.ts';
 
 /**
@@ -74,9 +75,10 @@ export async function listObjects(call: ApiCall): Promise<ApiResponse> {
 
 export async function createObject(call: ApiCall): Promise<ApiResponse> {
   const { kind, path, server } = call;
-  const { value, ...text } = parsedBody(call, kind);
-  stateOf(call.request).sentName = (value as { readonly metadata?: ObjectMeta } | null)?.metadata?.name;
-  const context = { ...writeContext(call), ...text };
+  const { value: sent, ...text } = parsedBody(call, kind);
+  stateOf(call.request).sentName = (sent as { readonly metadata?: ObjectMeta } | null)?.metadata?.name;
+  const { value, ...restored } = await restoredObject(call, sent);
+  const context = { ...writeContext(call), ...text, ...restored };
   return createdResponse(call, await server.registry.create(kind, path.namespace, value, context));
 }
 
@@ -90,8 +92,9 @@ type SentPart = Exclude<ChangedPart, 'status'>;
 export function updateObject(part: SentPart) {
   return async (call: ApiCall): Promise<ApiResponse> => {
     const { kind, server } = call;
-    const { value, ...text } = parsedBody(call, kind);
-    const context = { ...writeContext(call), ...text };
+    const { value: sent, ...text } = parsedBody(call, kind);
+    const { value, ...restored } = await restoredObject(call, sent);
+    const context = { ...writeContext(call), ...text, ...restored };
     try {
       const wantsVersion = kind.isCustom === true ? part === 'object' : conditionalKinds.includes(kind);
       const make = (): unknown => (wantsVersion ? versioned(kind, nameOf(call), value) : value);

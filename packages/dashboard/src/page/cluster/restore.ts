@@ -1,9 +1,9 @@
 import {
   ApiFailure,
   type ComparedObject,
-  deepEqual,
-  desiredState,
+  earlierRestoreWarning,
   findObject,
+  lacksObjectRestores,
   planRestoration,
   type Restoration,
   type RestoreClient,
@@ -23,11 +23,10 @@ export async function planRestore(path: string, revision: number): Promise<Resto
   const present = await findObject(client, path);
   const obstacle = restoreObstacle(past, present);
   if (obstacle !== undefined) throw new Error(`${past.metadata.name} ${obstacle}.`);
-  return await planRestoration(client, { path, past, present });
+  const plan = await planRestoration(client, { path, past, present });
+  if (!(await lacksObjectRestores(client))) return plan;
+  return { ...plan, note: [plan.note ?? [], earlierRestoreWarning].flat().join('; ') };
 }
-
-/** Controllers write the status all the time, so a conflict that leaves the diff as it was is retried this often. */
-const attemptsMax = 5;
 
 export type RestoreResult =
   /** The outcome, such as `restored`, includes anything that could not be restored. */
@@ -36,17 +35,13 @@ export type RestoreResult =
   | { readonly kind: 'changed'; readonly plan: Restoration };
 
 export async function applyRestore(shown: Restoration, revision: number): Promise<RestoreResult> {
-  const basisOf = ({ present }: Restoration): unknown => present && [present.metadata['uid'], desiredState(present)];
-  let plan = shown;
-  for (let attempt = 1; ; attempt += 1) {
-    try {
-      const { outcome, written } = await writeRestoration(clientAt(), plan);
-      const rest = await plan.complete?.(written).catch((error: Error) => `not completely: ${error.message}`);
-      return { kind: 'written', outcome: rest === undefined ? outcome : `${outcome}, but ${rest}` };
-    } catch (error) {
-      if (!(error instanceof ApiFailure) || error.code !== 409 || attempt === attemptsMax) throw error;
-    }
-    plan = await planRestore(plan.path, revision);
-    if (!deepEqual(basisOf(plan), basisOf(shown))) return { kind: 'changed', plan };
+  const source = (await lacksObjectRestores(clientAt())) ? undefined : { restoreAt: String(revision) };
+  try {
+    const { outcome, written } = await writeRestoration(clientAt(), shown, source);
+    const rest = await shown.complete?.(written).catch((error: Error) => `not completely: ${error.message}`);
+    return { kind: 'written', outcome: rest === undefined ? outcome : `${outcome}, but ${rest}` };
+  } catch (error) {
+    if (!(error instanceof ApiFailure) || error.code !== 409) throw error;
+    return { kind: 'changed', plan: await planRestore(shown.path, revision) };
   }
 }

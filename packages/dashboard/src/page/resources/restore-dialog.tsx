@@ -1,4 +1,4 @@
-import { desiredState, type Restoration } from '@berth/api';
+import { type Restoration, restoredState } from '@berth/api';
 import { type ReactElement, useEffect, useState } from 'react';
 import { applyRestore, planRestore } from '../cluster/restore.ts';
 import { comparedYaml, isSecret } from '../model/object-yaml.ts';
@@ -42,7 +42,7 @@ export function RestoreDialog({ onClose, onRestored, path, title, version }: Res
     }
     setBusy(false);
   };
-  const texts = plan && comparedYaml(plan.present && desiredState(plan.present), plan.desired, { showSecrets });
+  const texts = plan && comparedYaml(plan.present && restoredState(plan.present), plan.desired, { showSecrets });
   const hasEffect = texts?.before !== texts?.after || plan?.complete !== undefined;
   return (
     <Dialog title={`Restore ${title}`} isWide onClose={onClose}>
@@ -52,7 +52,7 @@ export function RestoreDialog({ onClose, onRestored, path, title, version }: Res
           <p>
             {plan.present === undefined
               ? 'The object does not exist now, so it will be created again.'
-              : `This compares the present with the version of ${timeText(version.time)}. The status is not restored.`}
+              : `This compares the present with the version of ${timeText(version.time)}.`}
           </p>
           {plan.note === undefined ? null : <p className="object-notice">Note: {plan.note}.</p>}
           {isSecret(plan.past) ? (

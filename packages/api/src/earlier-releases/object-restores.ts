@@ -1,0 +1,14 @@
+import type { JsonClient } from '../json-client.ts';
+
+/**
+ * Servers of 0.2.0 ignore the parameter `restore`, and delete an object whose owner does not exist yet. While a cluster
+ * has one, objects are restored by ordinary writes, and get their owners afterwards.
+ */
+export async function lacksObjectRestores(client: JsonClient): Promise<boolean> {
+  const request = { path: '/apis/berth.dev', query: { features: true } };
+  const { features = [] } = await client.json<{ readonly features?: readonly string[] }>(request);
+  return !features.includes('objectRestores');
+}
+
+export const earlierRestoreWarning =
+  'a server is older than 0.3.0, so field managers and the status of custom resources are not restored; Helm and operators may need them';

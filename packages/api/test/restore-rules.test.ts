@@ -1,0 +1,129 @@
+import { hash } from 'node:crypto';
+import { expect, test } from 'vitest';
+import {
+  awaitedOwners,
+  type ComparedObject,
+  configuresSource,
+  copiedObject,
+  isCustomResource,
+  kinds,
+  mergedOwners,
+  seededUid,
+  sourceReference,
+  withOwnerUids,
+} from '../src/index.ts';
+
+const core = (kind: string, fields: object): ComparedObject => ({
+  apiVersion: 'v1',
+  kind,
+  metadata: { name: 'shop', namespace: 'shop' },
+  ...fields,
+});
+const custom = (fields: object) => core('Sync', { apiVersion: 'example.com/v1', ...fields });
+const selector = { namespaceSelector: { matchLabels: { 'kubernetes.io/metadata.name': 'shop' } } };
+
+test('no built-in kind is taken for a custom resource', () => {
+  expect(kinds.filter(isCustomResource).map(({ resource }) => resource)).toEqual([]);
+  expect(isCustomResource({ apiVersion: 'autoscaling.k8s.io/v1' })).toBe(true);
+});
+
+test.each([
+  ['spec.targetNamespace', custom({ spec: { targetNamespace: 'shop' } })],
+  ['spec.watchNamespaces', custom({ spec: { watchNamespaces: 'bank, shop' } })],
+  ['spec.namespaces', custom({ spec: { namespaces: { shop: {} } } })],
+  ['spec.namespaceSelector.matchLabels.kubernetes.io/metadata.name', custom({ spec: selector })],
+  ['spec.secret', custom({ spec: { secret: 'shop/key' } })],
+  ['spec.patch', custom({ spec: { patch: 'metadata:\n  namespace: "shop"\n' } })],
+  ['status.entries.0.id', custom({ status: { entries: [{ id: 'shop_web__Service' }] } })],
+  ['spec.externalName', core('Service', { spec: { externalName: 'db.shop.svc.cluster.local' } })],
+  [
+    'data',
+    core('ConfigMap', {
+      data: Object.fromEntries([
+        ['shop_web_apps_Deployment', ''],
+        ['other', ''],
+      ]),
+    }),
+  ],
+  ['data', core('ConfigMap', { metadata: { name: 'app', labels: { 'kapp.k14s.io/is-app': '' } } })],
+  ['data', core('Secret', { metadata: { name: 'sh.helm.release.v1.app.v1' } })],
+])('%s refers to the source of a copy', (field, object) => {
+  expect(sourceReference(object, 'shop')).toBe(field);
+});
+
+test.each([
+  custom({ spec: { name: 'shop', database: 'shop_db', image: 'shop/web', secret: 'bank/key', size: 1, none: null } }),
+  custom({ spec: { namespace: 'shop-2', patch: 'namespace: shop-2' } }),
+  custom({ status: { names: ['db.shop.svc'] } }),
+  core('NetworkPolicy', { spec: selector }),
+  core('Pod', { spec: { args: ['shop/main.py'] }, status: { namespace: 'shop' } }),
+  core('ConfigMap', { data: { namespace: 'shop' } }),
+])('%j does not act on the source', (object) => {
+  expect(sourceReference(object, 'shop')).toBeUndefined();
+});
+
+test('an address of the source is found in configuration', () => {
+  const url = 'postgres://db.shop.svc/app';
+  const objects = [
+    core('Secret', { data: { url: btoa(url), other: '' } }),
+    core('ConfigMap', { data: { url } }),
+    core('ConfigMap', { data: { url: 'db' } }),
+    core('Secret', {}),
+    custom({ data: { url } }),
+  ];
+  expect(objects.map((object) => configuresSource(object, 'shop'))).toEqual([true, true, false, false, false]);
+});
+
+test('no tool takes a copy for its original', () => {
+  const metadata = {
+    name: 'shop',
+    labels: { app: 'shop', 'kustomize.toolkit.fluxcd.io/name': 'all' },
+    annotations: { 'meta.helm.sh/release-namespace': 'shop', owner: 'shop/db', namespace: 'bank' },
+  };
+  const subjects = [{ namespace: 'shop' }, { namespace: 'bank' }];
+  const copy = (kind: string) => copiedObject(core(kind, { metadata, subjects }), 'shop', 'copy');
+  expect(copy('RoleBinding').metadata).toEqual({
+    name: 'shop',
+    namespace: 'copy',
+    labels: { app: 'shop' },
+    annotations: { 'meta.helm.sh/release-namespace': 'copy', owner: 'copy/db', namespace: 'bank' },
+  });
+  expect(copy('RoleBinding')['subjects']).toEqual([{ namespace: 'copy' }, { namespace: 'bank' }]);
+  expect(copy('Namespace')).toMatchObject({ metadata: { name: 'copy' }, subjects });
+});
+
+const owner = { apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'db', uid: 'old' };
+
+test('a seed gives each workload and custom resource its own UID, and other kinds none', () => {
+  const uid = (fields: object, namespace = 'shop', seed = '1') =>
+    seededUid({ ...owner, ...fields }, namespace, seed, (text) => hash('sha256', text));
+  const others = [{}, { name: 'b' }, { kind: 'B' }, { apiVersion: 'batch/v1' }, { apiVersion: 'example.com/v1' }];
+  const uids = new Set([...others.map((fields) => uid(fields)), uid({}, 'bank'), uid({}, 'shop', '2')]);
+  expect([...uids].map((each) => each?.length)).toEqual(Array(7).fill(36));
+  expect(uid({ apiVersion: 'v1', kind: 'PersistentVolumeClaim' })).toBeUndefined();
+  expect([awaitedOwners({ 'berth.dev/restore-owners': 'a,b' }), awaitedOwners(undefined)]).toEqual([['a', 'b'], []]);
+});
+
+test('a restored owner does not displace a present controller', () => {
+  const [present, past, plain] = [
+    { ...owner, uid: 'a', controller: true },
+    { ...owner, uid: 'b', controller: true },
+    { ...owner, uid: 'c' },
+  ];
+  expect(mergedOwners([present, owner], [past, owner, plain])).toEqual([present, owner, plain]);
+  expect(mergedOwners([owner], [past])).toEqual([owner, past]);
+});
+
+test('a manager keeps the reference to an owner that has a new UID', () => {
+  const object = (uid: string) => ({
+    metadata: {
+      name: 'a',
+      ownerReferences: [
+        { ...owner, uid },
+        { ...owner, uid: 'same' },
+      ],
+      managedFields: [{ fieldsV1: { [`k:{"uid":"${uid}"}`]: {} } }],
+    },
+  });
+  expect(withOwnerUids(object('old'), new Map([['old', 'new']]))).toEqual(object('new'));
+});

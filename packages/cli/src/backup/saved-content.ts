@@ -1,0 +1,73 @@
+import {
+  type BackupContents,
+  type ComparedObject,
+  configuresSource,
+  copiedObject,
+  kindOf,
+  ownersOf,
+  sourceReference,
+  withMetadata,
+} from '@berth/api';
+import { type ResourceInfo, targetOf } from '@berth/client';
+import { contentOf, type PastObject } from '../restore/namespace-content.ts';
+import { titleOf } from '../restore/restoration.ts';
+
+export interface ContentFlags {
+  readonly claim?: string;
+  readonly as?: string;
+  readonly includeSourceReferences?: boolean;
+}
+
+/** The objects of a backup as they are written to the namespace `into`, and a line for each that the user must know of. */
+export function savedContent(
+  known: readonly ResourceInfo[],
+  { deniedStatus = {}, namespace, objects, withheld }: BackupContents,
+  into: string,
+  { as, claim, includeSourceReferences }: ContentFlags,
+): { readonly objects: readonly PastObject[]; readonly lines: readonly string[] } {
+  const source = namespace.metadata.name ?? '';
+  const saved = (objects as readonly unknown[] as readonly ComparedObject[]).filter(
+    (object) => claim === undefined || (kindOf(object) === 'PersistentVolumeClaim' && object.metadata.name === claim),
+  );
+  if (claim !== undefined && saved.length === 0)
+    throw new Error(`the claim cannot be read from the backup: ${withheld.join('; ')}`);
+  const all = contentOf(
+    saved.map((object): PastObject => {
+      const past = renamed(source === into ? object : copiedObject(object, source, into), as ?? object.metadata.name);
+      return { past, target: targetOf(known, past as Parameters<typeof targetOf>[1], { asked: into, usual: into }) };
+    }),
+  ).objects;
+  const lines: string[] = [];
+  const isIncluded = ({ past, target }: PastObject): boolean => {
+    const title = titleOf(target);
+    if (configuresSource(past, source))
+      lines.push(`Warning: ${title} has the address of a Service in ${source}, so pods of the copy may connect to it`);
+    const field = sourceReference(past, source);
+    if (field === undefined) return true;
+    const reason = `${title} could act on the namespace ${source}, to which its ${field} refers`;
+    lines.push(
+      includeSourceReferences ? `Warning: ${reason}` : `Left out: ${reason} (--include-source-references restores it)`,
+    );
+    return includeSourceReferences === true;
+  };
+  const included = source === into ? all : all.filter(isIncluded);
+  const uids = new Set(included.map(({ past }) => past.metadata['uid']));
+  // An owner outside a copy would manage it as part of the source. An operator can rebuild a status only from claims without an owner.
+  const mayOwn = ({ uid }: { readonly uid: string }): boolean =>
+    (source === into || uids.has(uid)) && !Object.hasOwn(deniedStatus, uid);
+  const permitted = included.map(({ past, target }) => {
+    const denial = deniedStatus[String(past.metadata['uid'])];
+    if (denial !== undefined)
+      lines.push(`Warning: ${titleOf(target)} does not get its status and its dependents back: ${denial}`);
+    const object = denial === undefined ? past : { ...past, status: undefined };
+    return { target, past: withMetadata(object, { ownerReferences: ownersOf(past).filter(mayOwn) }) };
+  });
+  return { objects: permitted, lines };
+}
+
+/** With its labels, owners and managers, a claim under another name would be taken for the original. */
+function renamed(object: ComparedObject, name: string): ComparedObject {
+  if (name === object.metadata.name) return object;
+  const { labels: _labels, managedFields: _managers, ownerReferences: _owners, ...metadata } = object.metadata;
+  return { ...object, metadata: { ...metadata, name } };
+}

@@ -1,0 +1,130 @@
+// Requires: root, restic, rsync
+
+import { appendFile, mkdir, writeFile } from 'node:fs/promises';
+import { join } from 'node:path';
+import type { StoredBackup } from '@berth/api';
+import { eventually } from '@berth/testing';
+import { realWorld } from '@berth/world';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { create, storedPath } from '../src/backup/backups.ts';
+import { type NamespaceRestoreFlags, restoreNamespace } from '../src/backup/namespace-restore.ts';
+import { setTarget } from '../src/backup/targets.ts';
+import type { ApiClient } from '../src/client/api-client.ts';
+import { BackupNodes } from './backup-fixture.ts';
+import { useCheapKeys } from './cheap-restic-keys.ts';
+import { recordingTerminal } from './cluster-fixture.ts';
+import { EmbeddedServers } from './embedded-servers.ts';
+import { defineDatabases, OperatorNamespace } from './operator-fixture.ts';
+
+// One ordered scenario with a real server and real restic.
+
+const terminal = recordingTerminal();
+const common = { target: 'default', namespace: 'shop', wait: true };
+let servers: EmbeddedServers;
+let nodes: BackupNodes;
+let admin: ApiClient;
+let team: ApiClient;
+let shop: OperatorNamespace;
+let duringStaging: () => Promise<unknown>;
+
+const pathIn = (name: string): string => join(servers.directory, name);
+const statusIn = async (namespace: OperatorNamespace) => (await namespace.read(namespace.database)).status;
+
+async function restored(client: ApiClient, flags: Partial<NamespaceRestoreFlags>, backup = 'first'): Promise<string> {
+  terminal.take();
+  const code = await restoreNamespace(client, terminal, realWorld, backup, { ...common, yes: true, ...flags });
+  return [...Object.values(terminal.take()).flat(), `exit ${code}`].join('\n');
+}
+
+beforeAll(async () => {
+  servers = await EmbeddedServers.open();
+  nodes = new BackupNodes(pathIn('nodes'));
+  await nodes.startServer(servers, 's1', async (node, task, ...rest) => {
+    if (task.kind === 'stage') await duringStaging();
+    return await nodes.runOnNode(node, task, ...rest);
+  });
+  admin = servers.client('s1');
+  await eventually(() => admin.json({ path: '/apis/storage.k8s.io/v1/storageclasses/standard' }));
+  await defineDatabases(admin);
+  shop = new OperatorNamespace(admin, 'shop');
+  await shop.create();
+  await shop.apply('sync', { targetNamespace: 'shop' });
+  team = await shop.user(pathIn('s1/admin.kubeconfig'), 'team', ['*']);
+  await mkdir(pathIn('target'));
+  await writeFile(pathIn('password'), 'right\n');
+});
+
+afterAll(async () => {
+  for (const client of [admin, team]) client?.[Symbol.dispose]();
+  await nodes[Symbol.asyncDispose]();
+  await servers[Symbol.asyncDispose]();
+});
+
+test('a team gets the status and the managers of its backup back', async () => {
+  await setTarget(admin, terminal, pathIn('target'), { name: 'default', passwordFile: pathIn('password') });
+  await useCheapKeys(pathIn('target/cluster'), ['right']);
+  await create(admin, terminal, realWorld, 'first', common);
+  const { managedFields } = (await shop.read(shop.database)).metadata;
+  await shop.apply('db', { size: 1 });
+  await shop.setPrimary('db-1');
+  expect(await restored(team, { replace: true })).toContain('exit 0');
+  expect(await shop.read(shop.database)).toMatchObject({ metadata: { managedFields }, status: { primary: 'db-2' } });
+});
+
+test('a copy has status and owners, but what refers to the source only on request', async () => {
+  const copy = new OperatorNamespace(admin, 'copy');
+  expect(await restored(admin, { into: 'copy' })).toMatch(
+    /Left out: database.example.com\/sync .*spec.targetNamespace.*exit 0/s,
+  );
+  expect(await statusIn(copy)).toEqual({ primary: 'db-2' });
+  expect((await copy.read(copy.secret)).metadata.ownerReferences).toEqual(await copy.owners());
+  await expect(copy.read(`${copy.databases}/sync`)).rejects.toThrow('not found');
+  expect(await restored(admin, { into: 'copy', includeSourceReferences: true })).toContain('sync created again');
+});
+
+test('a team cannot move a status into another namespace, or read that of another team', async () => {
+  const other = new OperatorNamespace(admin, 'other');
+  await other.post('/api/v1/namespaces', { metadata: { name: 'other' } });
+  using both = await other.user(pathIn('s1/admin.kubeconfig'), 'team', ['*']);
+  using stranger = await other.user(pathIn('s1/admin.kubeconfig'), 'stranger', ['*']);
+  const { items } = await admin.json<{ items: StoredBackup[] }>({ path: storedPath('shop') });
+  const query = {
+    restore: true,
+    restoreBackup: 'first',
+    restoreSnapshot: items[0]?.snapshot,
+    restoreNamespace: 'shop',
+  };
+  const body = { apiVersion: 'example.com/v1', kind: 'Database', metadata: { name: 'db' } };
+  const request = { method: 'POST', path: other.databases, query, body } as const;
+  await expect(both.json(request)).rejects.toThrow('"databases/status" in other');
+  await expect(stranger.json(request)).rejects.toThrow('storedbackups/restore');
+  expect(await restored(both, { into: 'other' })).toMatch(
+    /Warning: database.example.com\/db does not get its status.*exit 0/s,
+  );
+  expect([await statusIn(other), (await other.read(other.secret)).metadata.ownerReferences]).toEqual([
+    undefined,
+    undefined,
+  ]);
+});
+
+test('a team gets no status from a backup that was signed with another key', async () => {
+  await appendFile(pathIn('s1/pki/ca.key'), '\n');
+  await shop.setPrimary('db-1');
+  expect(await restored(team, { replace: true })).toContain('a backup that this cluster has not signed');
+  expect(await statusIn(shop)).toEqual({ primary: 'db-1' });
+});
+
+test('the status stays if the data cannot be replaced', async () => {
+  await nodes.claimWithData(admin, 'shop', 'data', 'rows');
+  await create(admin, terminal, realWorld, 'second', common);
+  await shop.setPrimary('db-3');
+  duringStaging = () => Promise.reject(new Error('the repository is damaged'));
+  expect(await restored(admin, { replace: true }, 'second')).toMatch(/is damaged.*exit 1/s);
+  expect(await statusIn(shop)).toEqual({ primary: 'db-3' });
+});
+
+test('a status that the operator writes during the staging is replaced with the data', async () => {
+  duringStaging = () => shop.setPrimary('db-4');
+  expect(await restored(admin, { replace: true }, 'second')).toContain('exit 0');
+  expect(await statusIn(shop)).toEqual({ primary: 'db-1' });
+});
