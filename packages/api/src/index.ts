@@ -437,7 +437,7 @@ export { customObjectSchema } from './custom/custom-object-schema.ts';
 export type * from './discovery/v1/endpoint-slice.ts';
 export { endpointSlice } from './discovery/v1/endpoint-slice.ts';
 export { drillCordonAnnotation, featureMarkers } from './earlier-releases/node-annotations.ts';
-export { ApiError } from './errors/api-error.ts';
+export { ApiError, isClientError } from './errors/api-error.ts';
 export { type FieldError, type FieldErrorKind, fieldErrorText, invalid } from './errors/field-error.ts';
 export { FieldErrorList } from './errors/field-error-list.ts';
 export {

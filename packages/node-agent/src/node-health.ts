@@ -10,6 +10,7 @@ import type { NodeStorage } from './node-storage.ts';
 export function openNodeWatch(
   { facts, host, options, world }: Pick<NodeContext, 'facts' | 'host' | 'options' | 'world'>,
   storage: NodeStorage,
+  networkApplied: Promise<unknown>,
   onChange: NodeWatchOptions['onChange'],
 ): NodeWatch {
   const { engine, engineFacts, directories } = host;
@@ -34,6 +35,7 @@ export function openNodeWatch(
     ipv6Address: async () => (nodeIpv6 && (await ipv6Problem(nodeIpv6)) === undefined ? nodeIpv6 : undefined),
     readFacts: () => refreshFacts(options, host, facts),
     unenforced,
+    networkApplied,
     onChange,
   });
 }

@@ -69,6 +69,8 @@ export class NodeNetwork implements AsyncDisposable {
   readonly #checks: NetworkChecks;
   readonly #podCidr = Promise.withResolvers<Cidr>();
   readonly #firstTable = Promise.withResolvers<void>();
+  readonly #firstRules = Promise.withResolvers<void>();
+  readonly #dnsOpened = Promise.withResolvers<void>();
   #zone: ClusterZone;
   #zoneVersion = -1;
   /** The addresses at which agents serve DNS, from the same network table as the zone. */
@@ -137,6 +139,7 @@ export class NodeNetwork implements AsyncDisposable {
       apiAddresses: options.apiAddresses,
       onApplied: (table) => {
         this.#updateHealthChecks();
+        this.#firstRules.resolve();
         onApplied(table);
         void apiConnections.update(table.services);
       },
@@ -193,6 +196,16 @@ export class NodeNetwork implements AsyncDisposable {
   /** Resolves when the node's bridge is set up. */
   get podCidr(): Promise<Cidr> {
     return this.#podCidr.promise;
+  }
+
+  /** Resolves when this process has set up every part of the network that pods need. */
+  get firstApplied(): Promise<unknown> {
+    return Promise.all([
+      this.#firstRules.promise,
+      this.#dnsOpened.promise,
+      this.policies.firstApplied,
+      this.#overlay.firstApplied,
+    ]);
   }
 
   /** What this node knows by itself about reachable and near endpoints. */
@@ -281,6 +294,7 @@ export class NodeNetwork implements AsyncDisposable {
     });
     this.#dns ??= await DnsServer.open({ address: this.pods.gateway, port: dnsPort, responder, world, log });
     stopTemporaryDnsServer(runtimeDir);
+    this.#dnsOpened.resolve();
   }
 
   #reachChanged(before: Reach, after: Reach): void {

@@ -167,7 +167,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     }),
   });
   const { podManager, prober } = runtime;
-  const watch = openNodeWatch(context, storage, (health) =>
+  const watch = openNodeWatch(context, storage, network.firstApplied, (health) =>
     reports.nodeStatus({ status: Buffer.from(JSON.stringify(nodeStatus(context.facts, health))) }),
   );
   const imageCleaner = new ImageCleaner({

@@ -27,6 +27,6 @@ export { onSharedTick } from './shared-tick.ts';
 export { responseTimeout, StallDetector } from './stall-detector.ts';
 export type { Timers } from './timers.ts';
 export { timersOver, VirtualWorld, type VirtualWorldOptions } from './virtual-world.ts';
-export { failureText, type WorkOptions, WorkStatus } from './work-status.ts';
+export { failureText, KeyedWorkStatus, type WorkOptions, WorkStatus } from './work-status.ts';
 export type { WorkName } from './work-table.ts';
 export { type World, withFailureRegistry } from './world.ts';

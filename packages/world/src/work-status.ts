@@ -87,6 +87,41 @@ export class WorkStatus implements Disposable {
   }
 }
 
+/** One `WorkStatus` for each subject whose work is failing. */
+export class KeyedWorkStatus implements Disposable {
+  readonly #name: WorkName;
+  readonly #options: WorkOptions;
+  readonly #failing = new Map<string, WorkStatus>();
+  #isClosed = false;
+
+  constructor(name: WorkName, options: WorkOptions) {
+    this.#name = name;
+    this.#options = options;
+  }
+
+  [Symbol.dispose](): void {
+    this.#isClosed = true;
+    this.keepOnly(() => false);
+  }
+
+  succeeded(subject: string): void {
+    this.#failing.get(subject)?.succeeded();
+    this.#failing.delete(subject);
+  }
+
+  failed(subject: string, cause: unknown): void {
+    if (this.#isClosed) return;
+    const status = this.#failing.get(subject) ?? new WorkStatus(this.#name, { ...this.#options, subject });
+    this.#failing.set(subject, status);
+    status.failed(cause);
+  }
+
+  /** Clears the failures of work that is no longer wanted. */
+  keepOnly(isWanted: (subject: string) => boolean): void {
+    for (const subject of this.#failing.keys()) if (!isWanted(subject)) this.succeeded(subject);
+  }
+}
+
 /** One line, with the exit code if a program has failed. */
 export function failureText(error: unknown): string {
   const text = messageOf(error).replace(/\s+/g, ' ').slice(0, errorLengthMax);

@@ -32,3 +32,8 @@ export class ApiError extends Error {
     };
   }
 }
+
+/** Whether the API rejected this request, for example for a quota. That says nothing about the server's health. */
+export function isClientError(error: unknown): boolean {
+  return error instanceof ApiError && error.code < 500;
+}

@@ -5,12 +5,13 @@ import {
   acmeObjectNames,
   acmeSettingsOf,
   formatTime,
+  isClientError,
   resources,
   type Secret,
 } from '@berth/api';
 import { type CertificateRequest, certificateRequests, routeInputs } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
-import { messageOf, type World } from '@berth/world';
+import { KeyedWorkStatus, messageOf, WorkStatus, type World } from '@berth/world';
 import type { Logger } from 'pino';
 import type { Outbound } from '../http/outbound-port.ts';
 import type { RecordEvent } from '../loops/event-report.ts';
@@ -36,7 +37,7 @@ export interface CertificateManagerOptions extends Pick<AcmeObjectsOptions, 'reg
   readonly cache: Pick<ObjectCache, 'of' | 'onChange' | 'waitFor'>;
   readonly reports: Pick<NodeReports, 'get'>;
   readonly outbound: Pick<Outbound, 'connectToUrl'>;
-  readonly world: Pick<World, 'clock' | 'timers'>;
+  readonly world: Pick<World, 'clock' | 'failures' | 'timers'>;
   readonly log: Logger;
   readonly recordEvent: RecordEvent;
 }
@@ -60,6 +61,7 @@ const storeAttemptsMax = 6;
 const orderTimeoutMs = 300_000;
 /** A failure is critical if the present certificate expires within this time. */
 const criticalMs = 3 * 86_400_000;
+const cleanupSubject = 'challenges and reports';
 const inputs: ReadonlySet<string> = new Set(routeInputs);
 
 /** Orders and renews the certificates that Ingresses and Gateways request, during one leadership term. */
@@ -76,12 +78,16 @@ export class CertificateManager implements AsyncDisposable {
   readonly #advice: RenewalAdvice;
   /** The directory and contact with which this leader has updated the account. */
   #account: string | undefined;
+  readonly #accountStatus: WorkStatus;
+  readonly #writes: KeyedWorkStatus;
   #inquiry: Promise<void> | undefined;
   #cleanup: Promise<void> | undefined;
   #next: { readonly timer: Disposable; readonly atMs: number } | undefined;
 
   constructor(options: CertificateManagerOptions) {
     this.#options = options;
+    this.#accountStatus = new WorkStatus('acmeAccount', options);
+    this.#writes = new KeyedWorkStatus('acmeState', { world: options.world });
     this.#objects = new AcmeObjects({ ...options, signal: this.#stopping.signal });
     this.#challenges = new PendingChallenges(options, this.#objects);
     this.#advice = new RenewalAdvice(options.world.clock);
@@ -95,7 +101,7 @@ export class CertificateManager implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#stopping.abort(new Error('this server is no longer the leader'));
-    this.#listening[Symbol.dispose]();
+    for (const each of [this.#listening, this.#accountStatus, this.#writes]) each[Symbol.dispose]();
     this.#next?.timer[Symbol.dispose]();
     await Promise.all([...this.#orders.values(), this.#cleanup, this.#inquiry]);
   }
@@ -135,8 +141,13 @@ export class CertificateManager implements AsyncDisposable {
       else if (!this.#orders.has(namespace) && this.#orders.size < concurrentOrdersMax) this.#start(order);
     }
     if (settings !== undefined) this.#startInquiry(settings, issued);
+    else this.#accountStatus.succeeded();
+    this.#writes.keepOnly((subject) => subject === cleanupSubject || this.#orders.has(subject));
     if (this.#cleanup !== undefined) this.#checkAfter(settleMs);
-    this.#cleanup ??= this.#guarded(this.#cleanUp(reports).then(() => this.#reportRepeats(repeated))).finally(() => {
+    this.#cleanup ??= this.#guarded(
+      cleanupSubject,
+      this.#cleanUp(reports).then(() => this.#reportRepeats(repeated)),
+    ).finally(() => {
       this.#cleanup = undefined;
     });
   }
@@ -148,23 +159,25 @@ export class CertificateManager implements AsyncDisposable {
 
   /** Updates the account after a change of the settings, and asks for the renewal times of the issued certificates. */
   #startInquiry(settings: AcmeSettings, issued: ReadonlySet<string>): void {
-    const { log, world } = this.#options;
-    const { signal } = this.#stopping;
     const outdated = this.#advice.outdated(issued);
     const account = `${settings.directory} ${settings.email}`;
-    if (issued.size === 0 || (outdated.length === 0 && account === this.#account)) return;
+    if (issued.size === 0 || (outdated.length === 0 && account === this.#account)) {
+      this.#accountStatus.succeeded();
+      return;
+    }
     const inquire = async (): Promise<void> => {
       using scope = new DisposableStack();
       const { client } = await this.#connect(scope, settings);
       for (const id of outdated) await this.#advice.ask(client, id);
       if (account !== this.#account) await client.updateAccount();
       this.#account = account;
+      this.#accountStatus.succeeded();
     };
     this.#inquiry ??= inquire()
       .catch(async (error: unknown) => {
-        if (!signal.aborted) log.warn({ err: error }, 'cannot read renewal times or update the ACME account; retrying');
+        this.#accountStatus.failed(error);
         this.#checkAfter(settleMs);
-        await world.timers.sleep(checkIntervalMs, signal).catch(() => undefined);
+        await this.#options.world.timers.sleep(checkIntervalMs, this.#stopping.signal).catch(() => undefined);
       })
       .finally(() => {
         this.#inquiry = undefined;
@@ -222,7 +235,7 @@ export class CertificateManager implements AsyncDisposable {
     const hosts = [...order.hosts, ...(order.coveredHosts ?? [])];
     if (hosts.some((host) => this.#orderedHosts.has(host))) return;
     for (const host of hosts) this.#orderedHosts.add(host);
-    const work = this.#guarded(this.#attempt(order)).finally(() => {
+    const work = this.#guarded(order.namespace, this.#attempt(order)).finally(() => {
       for (const host of hosts) this.#orderedHosts.delete(host);
       this.#orders.delete(order.namespace);
       this.#checkAfter(settleMs);
@@ -230,13 +243,19 @@ export class CertificateManager implements AsyncDisposable {
     this.#orders.set(order.namespace, work);
   }
 
-  async #guarded(work: Promise<void>): Promise<void> {
+  async #guarded(subject: string, work: Promise<void>): Promise<void> {
     const { log, world } = this.#options;
     const { signal } = this.#stopping;
-    await work.catch(async (error: unknown) => {
+    try {
+      await work;
+      this.#writes.succeeded(subject);
+    } catch (error) {
       if (!signal.aborted) log.warn({ err: error }, 'cannot store the state of automatic HTTPS');
+      if (isClientError(error)) this.#writes.succeeded(subject);
+      else this.#writes.failed(subject, error);
       await world.timers.sleep(storeRetryMs, signal).catch(() => undefined);
-    });
+      this.#checkAfter(settleMs);
+    }
   }
 
   async #attempt(order: Order): Promise<void> {

@@ -1,5 +1,5 @@
 import type { Compare, KeyValue, Operation, Store } from '@berth/store';
-import type { World } from '@berth/world';
+import { WorkStatus, type World } from '@berth/world';
 import type { Identity } from '../pki/identity.ts';
 import {
   encoded,
@@ -97,16 +97,18 @@ export interface IdentityRegistrar {
 
 /** Retries a write until it succeeds, which may take as long as there is no quorum. */
 export async function untilWritten(
-  { timers }: Pick<World, 'timers'>,
+  world: Pick<World, 'failures' | 'timers'>,
   signal: AbortSignal,
   write: () => Promise<unknown>,
 ): Promise<void> {
+  using status = new WorkStatus('identityRecord', { world });
   while (!signal.aborted) {
     try {
       await write();
       return;
-    } catch {
-      await timers.sleep(retryMs, signal).catch(() => undefined);
+    } catch (error) {
+      status.failed(error);
+      await world.timers.sleep(retryMs, signal).catch(() => undefined);
     }
   }
 }

@@ -1,7 +1,7 @@
-import { type Backup, resources, type Stored } from '@berth/api';
+import { type Backup, isClientError, resources, type Stored } from '@berth/api';
 import { type TargetResult, type TargetTask, targetQueueOf, targetTasks, withTargetResult } from '@berth/controllers';
 import { objectKey } from '@berth/registry';
-import { messageOf, onSharedTick } from '@berth/world';
+import { KeyedWorkStatus, messageOf, onSharedTick } from '@berth/world';
 import type { BackupDependencies, ObjectWriter } from './backup-context.ts';
 import { reasonLengthMax } from './backup-storage.ts';
 
@@ -19,6 +19,7 @@ interface RunningBackup {
   readonly uid: string;
   readonly port: TargetPort;
   readonly tasks: Map<string, AbortController>;
+  readonly status: KeyedWorkStatus;
 }
 
 const tickMs = 1_000;
@@ -50,7 +51,7 @@ export class TargetTaskRunner implements AsyncDisposable {
   }
 
   #follow(): void {
-    const { cache, openPort } = this.#options;
+    const { cache, openPort, world } = this.#options;
     const all = this.#sources.disposed ? [] : cache.of(resources.backups).list();
     const backups = all.filter(({ status }) => status?.phase === 'Running');
     for (const backup of backups) {
@@ -61,12 +62,15 @@ export class TargetTaskRunner implements AsyncDisposable {
         spec.scope === 'Cluster'
           ? `cluster ${metadata.uid}`
           : `namespace ${metadata.namespace} ${targetQueueOf(cache, backup)}`;
-      if (!this.#running.has(key)) this.#running.set(key, { uid: metadata.uid, port: openPort(), tasks: new Map() });
+      if (this.#running.has(key)) continue;
+      const status = new KeyedWorkStatus('backupSteps', { world });
+      this.#running.set(key, { uid: metadata.uid, port: openPort(), tasks: new Map(), status });
     }
     for (const [key, running] of this.#running) {
       const backup = backups.find(({ metadata }) => metadata.uid === running.uid);
       const wanted = backup === undefined ? [] : targetTasks(backup);
       for (const [id, stop] of running.tasks) if (!wanted.some((task) => task.id === id)) stop.abort();
+      running.status.keepOnly((id) => wanted.some((task) => task.id === id));
       if (backup !== undefined) for (const task of wanted) this.#start(running, backup, task);
       else if (running.tasks.size === 0) {
         this.#running.delete(key);
@@ -75,7 +79,7 @@ export class TargetTaskRunner implements AsyncDisposable {
     }
   }
 
-  #start({ port, tasks }: RunningBackup, backup: Stored<Backup>, task: TargetTask): void {
+  #start({ port, status, tasks }: RunningBackup, backup: Stored<Backup>, task: TargetTask): void {
     const { cache, log, world } = this.#options;
     if (tasks.has(task.id) || !cache.synced) return;
     const stop = new AbortController();
@@ -83,6 +87,8 @@ export class TargetTaskRunner implements AsyncDisposable {
     const done = this.#run(port, backup, task, stop.signal).catch(async (error: unknown) => {
       if (stop.signal.aborted) return;
       log.warn({ err: error, task: task.id }, 'a step of a backup could not be recorded and will be tried again');
+      if (isClientError(error)) status.succeeded(task.id);
+      else status.failed(task.id, error);
       await world.timers.sleep(retryMs, stop.signal).catch(() => undefined);
     });
     this.#track(done.finally(() => tasks.delete(task.id)));

@@ -1,6 +1,6 @@
 import { type KeyValue, prefixRange, type Store } from '@berth/store';
 import type { Build } from '@berth/upgrade';
-import type { World } from '@berth/world';
+import { WorkStatus, type World } from '@berth/world';
 import type { Logger } from 'pino';
 import type { ClusterSettings } from '../join/join-messages.ts';
 import { settingsKey } from './stored-settings.ts';
@@ -45,6 +45,7 @@ export function announceServer({ initial, log, record, settings, store, world }:
   const closing = new AbortController();
   const announced = (async () => {
     const own = put([prefix + record.name, record]);
+    using status = new WorkStatus('serverRecord', { world });
     while (!closing.signal.aborted) {
       try {
         await store.txn({
@@ -56,6 +57,7 @@ export function announceServer({ initial, log, record, settings, store, world }:
         return;
       } catch (error) {
         log.debug({ err: error }, 'waiting for a quorum to write the server record');
+        status.failed(error);
         await world.timers.sleep(retryMs, closing.signal).catch(() => undefined);
       }
     }

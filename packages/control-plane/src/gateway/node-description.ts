@@ -46,8 +46,10 @@ export function mergedNodeStatus<T extends Node>(current: T, report: NodeReport,
   const { conditions: reported = [], ...fields } = { ...report.node.status, ...report.status };
   const wanted = reported.some((condition) => condition.type === 'Ready') ? reported : [...reported, agentReady];
   // After a downgrade, the agent no longer reports these conditions, and nothing else would clear them.
-  const isLeftBehind = ({ reason, type }: NodeCondition): boolean =>
-    Object.values(agentWorkReasons).some((own) => own === reason) && !reported.some((each) => each.type === type);
+  // A restarted agent omits only `NetworkUnavailable`, which stays until it has applied its rules.
+  const isAboutWork = ({ reason }: NodeCondition): boolean =>
+    Object.values(agentWorkReasons).some((own) => own === reason);
+  const isLeftBehind = (condition: NodeCondition): boolean => isAboutWork(condition) && !reported.some(isAboutWork);
   const stored = (current.status?.conditions ?? []).filter((condition) => !isLeftBehind(condition));
   const observed = (report.observed ?? []).filter(
     ({ status, type }) => status === 'True' || stored.some((condition) => condition.type === type),

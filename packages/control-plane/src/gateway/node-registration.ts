@@ -8,7 +8,7 @@ import {
   type Stored,
 } from '@berth/api';
 import type { ObjectCache, Registry, WriteContext } from '@berth/registry';
-import type { World } from '@berth/world';
+import { WorkStatus, type World } from '@berth/world';
 import type { Logger } from 'pino';
 import { mergedNode, mergedNodeStatus, type NodeReport, newNode } from './node-description.ts';
 import { mayRetry, retryPause } from './retry-pause.ts';
@@ -62,15 +62,18 @@ export class NodeRegistration {
 
   async #work(): Promise<void> {
     const { log, nodeName, signal, world } = this.#options;
+    using status = new WorkStatus('nodeReports', { world, subject: nodeName });
     let attempt = 0;
     while (this.#isDirty && !signal.aborted) {
       this.#isDirty = false;
       try {
         await this.#reconcile();
         attempt = 0;
+        status.succeeded();
       } catch (error) {
         log.warn({ node: nodeName, err: error }, 'the Node object could not be written');
         if (!mayRetry(error)) return;
+        status.failed(error);
         this.#isDirty = true;
         await retryPause(world.timers, attempt++, signal).catch(() => undefined);
       }

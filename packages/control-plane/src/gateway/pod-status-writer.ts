@@ -1,6 +1,6 @@
-import { ApiError, type Pod, type PodStatus, resources, type Stored } from '@berth/api';
+import { ApiError, isClientError, type Pod, type PodStatus, resources, type Stored } from '@berth/api';
 import type { Registry, WriteContext } from '@berth/registry';
-import type { World } from '@berth/world';
+import { WorkStatus, type World } from '@berth/world';
 import type { Logger } from 'pino';
 import { mergedPodStatus } from './pod-status-merge.ts';
 import { mayRetry, retryPause } from './retry-pause.ts';
@@ -94,10 +94,12 @@ export class PodStatusWriter {
     const { log, world } = this.#options;
     entry.isWorking = true;
     const { signal, nodeName } = entry.reporter;
+    using status = new WorkStatus('nodeReports', { world, subject: `${nodeName}, pod status` });
     for (let attempt = 0; entry.isWaiting && !signal.aborted; ) {
       entry.isWaiting = false;
       try {
         await this.#write(entry.reporter, entry.report);
+        status.succeeded();
       } catch (error) {
         log.warn(
           { node: nodeName, pod: entry.report.name, namespace: entry.report.namespace, err: error },
@@ -105,6 +107,7 @@ export class PodStatusWriter {
         );
         if (!mayRetry(error)) break;
         entry.isWaiting = true;
+        if (!isClientError(error)) status.failed(error);
         await retryPause(world.timers, attempt++, signal).catch(() => undefined);
       }
     }

@@ -1,6 +1,6 @@
 import { checkedProxyStatus, type Node, proxySection, proxyStatusAnnotation, resources, type Stored } from '@berth/api';
 import type { ObjectCache, Registry, WriteContext } from '@berth/registry';
-import { onSharedTick, type World } from '@berth/world';
+import { KeyedWorkStatus, onSharedTick, type World } from '@berth/world';
 import type { Logger } from 'pino';
 import { groups } from '../pki/identity.ts';
 import type { NodeReports } from '../sections/node-reports.ts';
@@ -23,6 +23,8 @@ const statusBytesMax = 100_000;
 /** Records the status of each node's proxy in its Node, where controllers see it, also after a change of leader. */
 export function startProxyStatusWriter(options: ProxyStatusWriterOptions): Disposable {
   const { cache, registry, reports, world, log } = options;
+  const stack = new DisposableStack();
+  const status = stack.use(new KeyedWorkStatus('nodeReports', { world, log }));
   const writing = new Set<string>();
   /** Undefined if the Node is up to date. */
   const updated = (node: Stored<Node>): Stored<Node> | undefined => {
@@ -43,17 +45,19 @@ export function startProxyStatusWriter(options: ProxyStatusWriterOptions): Dispo
     writing.add(name);
     try {
       await registry.modify(resources.nodes, { name }, 'object', updated, context);
+      status.succeeded(name);
     } catch (error) {
-      log.warn({ node: name, err: error }, "cannot record the status of a node's ingress proxy; retrying");
+      status.failed(name, error);
     } finally {
       writing.delete(name);
     }
   };
-  const stack = new DisposableStack();
   stack.use(reports.onChange(proxySection, (name) => void write(name)));
   stack.use(
     onSharedTick(world.timers, resyncMs, () => {
       for (const name of reports.all(proxySection).keys()) void write(name);
+      // A write that is still needed has just been started again.
+      status.keepOnly((name) => writing.has(name));
     }),
   );
   return stack;

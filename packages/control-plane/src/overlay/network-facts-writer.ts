@@ -1,6 +1,6 @@
 import { checkedNetworkFacts, networkFactsAnnotation, overlaySection, resources } from '@berth/api';
 import type { ObjectCache, Registry } from '@berth/registry';
-import { onSharedTick, type World } from '@berth/world';
+import { KeyedWorkStatus, onSharedTick, type World } from '@berth/world';
 import type { Logger } from 'pino';
 import { groups } from '../pki/identity.ts';
 import type { NodeReports } from '../sections/node-reports.ts';
@@ -20,6 +20,8 @@ export interface NetworkFactsWriterOptions {
 /** Stores what agents report about their networks in their Nodes, so that the keys of a stopped agent stay known. */
 export function writeNetworkFacts(options: NetworkFactsWriterOptions): Disposable {
   const { cache, registry, reports, isConnected, world, log } = options;
+  const stack = new DisposableStack();
+  const status = stack.use(new KeyedWorkStatus('nodeReports', { world, log }));
   const writing = new Set<string>();
   const texts = new WeakMap<object, string | undefined>();
   const write = (name: string): void => {
@@ -40,13 +42,19 @@ export function writeNetworkFacts(options: NetworkFactsWriterOptions): Disposabl
     writing.add(name);
     void registry
       .modify(resources.nodes, { name }, 'object', annotate, context)
-      .catch((error: unknown) =>
-        log.warn({ node: name, err: error }, "cannot store the node's network facts; retrying"),
+      .then(
+        () => status.succeeded(name),
+        (error: unknown) => status.failed(name, error),
       )
       .finally(() => writing.delete(name));
   };
-  const stack = new DisposableStack();
   stack.use(reports.onChange(overlaySection, write));
-  stack.use(onSharedTick(world.timers, checkIntervalMs, () => reports.all(overlaySection).keys().forEach(write)));
+  stack.use(
+    onSharedTick(world.timers, checkIntervalMs, () => {
+      reports.all(overlaySection).keys().forEach(write);
+      // A write that is still needed has just been started again.
+      status.keepOnly((name) => writing.has(name));
+    }),
+  );
   return stack;
 }

@@ -1,6 +1,7 @@
 import {
   type ApiObject,
   type AssignedTask,
+  isClientError,
   isResticTask,
   type NodeTask,
   nodeTasksSection,
@@ -17,7 +18,7 @@ import {
 import { cloneTaskSources } from '@berth/controllers';
 import type { ObjectCache, Registry } from '@berth/registry';
 import type { Store } from '@berth/store';
-import { onSharedTick, type World } from '@berth/world';
+import { KeyedWorkStatus, onSharedTick, type World } from '@berth/world';
 import type { Logger } from 'pino';
 import { resticTaskSources } from '../backup/restic-task-sources.ts';
 import type { DirectTasks } from '../earlier-releases/direct-tasks.ts';
@@ -85,7 +86,9 @@ export function recordVolumeTasks(options: VolumeTaskWriterOptions, reports: Nod
   const { cache, earlier, store, world } = options;
   const stack = new DisposableStack();
   const unreportedSinceMs = new Map<string, number>();
-  const write = reportWriter(options);
+  const status = stack.use(new KeyedWorkStatus('nodeReports', { world }));
+  const writing = new Set<string>();
+  const write = reportWriter(options, writing, status);
   let isLeader = false;
   let pending: Disposable | undefined;
   const stateOf = (assigned: AssignedTask, reported: TaskReport | undefined): TaskReport | undefined => {
@@ -109,6 +112,8 @@ export function recordVolumeTasks(options: VolumeTaskWriterOptions, reports: Nod
           });
           write(source, object, nodeName, new Map(states));
         }
+    // A write that is still needed has just been started again.
+    if (only === undefined) status.keepOnly((key) => writing.has(key));
     for (const id of unreportedSinceMs.keys()) if (!ids.has(id)) unreportedSinceMs.delete(id);
     earlier?.keepOnly(ids);
   };
@@ -134,8 +139,11 @@ export function recordVolumeTasks(options: VolumeTaskWriterOptions, reports: Nod
   return stack;
 }
 
-function reportWriter({ log, registry, world }: VolumeTaskWriterOptions) {
-  const writing = new Set<string>();
+function reportWriter(
+  { log, registry, world }: VolumeTaskWriterOptions,
+  writing: Set<string>,
+  status: KeyedWorkStatus,
+) {
   return (source: TaskSource, known: Stored<ApiObject>, nodeName: string, reports: ReadonlyMap<string, TaskReport>) => {
     const { name, uid } = known.metadata;
     const key = `${nodeName} ${uid}`;
@@ -156,8 +164,13 @@ function reportWriter({ log, registry, world }: VolumeTaskWriterOptions) {
         requester,
         cause: `node:${nodeName}`,
       })
-      .catch((error: unknown) =>
-        log.warn({ node: nodeName, resource, name, err: error }, "failed to write a node's report"),
+      .then(
+        () => status.succeeded(key),
+        (error: unknown) => {
+          log.warn({ node: nodeName, resource, name, err: error }, "failed to write a node's report");
+          if (isClientError(error)) status.succeeded(key);
+          else status.failed(key, error);
+        },
       )
       .finally(() => writing.delete(key));
   };

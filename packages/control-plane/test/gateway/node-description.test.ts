@@ -80,3 +80,9 @@ test.each([
   const conditions = [{ type: 'NetworkUnavailable', status: 'True', reason }];
   expect(merged({ conditions }, {})?.conditions?.map(({ type }) => type)).toEqual(types);
 });
+
+test('NetworkUnavailable stays while a restarted agent omits it', () => {
+  const stored = { type: 'NetworkUnavailable', status: 'True', reason: 'AgentWorkFailing' };
+  const conditions = [{ type: 'AgentDegraded', status: 'False', reason: 'NoAgentWorkFailing' }];
+  expect(merged({ conditions: [stored] }, { conditions })?.conditions).toContainEqual(stored);
+});

@@ -15,7 +15,7 @@ import {
   serverCommands,
   TrafficCounter,
 } from '@berth/proxy';
-import { messageOf, onSharedTick, RetryLoop, type World } from '@berth/world';
+import { failureText, onSharedTick, RetryLoop, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
 import { changesChoice } from '../network/endpoint-choice.ts';
 import type { ReachSource } from '../network/node-reach.ts';
@@ -204,7 +204,7 @@ export class IngressProxy implements AsyncDisposable {
       this.#failures = 0;
     } catch (error) {
       if (this.#stop.signal.aborted) throw error;
-      const message = messageOf(error).slice(0, 500);
+      const message = failureText(error).slice(0, 500);
       this.#failures += 1;
       const isRunning = (await this.#haproxy.masterPid()) !== undefined;
       // It stays in service: the same fault may affect every node, and earlier routes are better than none.

@@ -8,7 +8,7 @@ import type { NodeScope } from '../pod-model/container-identity.ts';
 import type { PortPredicate } from './address-owners.ts';
 import { gatewayOf } from './address-pool.ts';
 import { type ApiAddresses, withReachableApi } from './api-endpoints.ts';
-import { avoidedFlows, dropFlows, releaseFlows, staleFlows } from './connection-tracking.ts';
+import { avoidedFlows, dropFlows, releaseFlows, runCleanup, staleFlows } from './connection-tracking.ts';
 import { type HostAddresses, hostAddresses } from './host-addresses.ts';
 import { serviceTableName } from './interface-names.ts';
 import { listeningPorts } from './listening-ports.ts';
@@ -59,6 +59,8 @@ interface CheckedPort {
 
 interface AppliedNetwork {
   readonly ruleset: Ruleset;
+  readonly services: readonly agentV1.ServiceEntry[];
+  readonly reach: NodeReach['current'];
   readonly udpPorts: readonly UdpPort[];
   readonly routes: readonly Route[];
   /** The devices of these routes. */
@@ -89,6 +91,9 @@ export class ClusterNetwork implements Disposable {
   #conntrackServices: readonly agentV1.ServiceEntry[] = [];
   /** The keys of `avoidedFlows` at the last conntrack cleanup. */
   #avoided: ReadonlySet<string> = new Set();
+  /** The UDP ports at the last conntrack cleanup. */
+  #udpPorts: readonly UdpPort[] = [];
+  readonly #cleanup: RetryLoop;
   #faults: ReadonlySet<string> = new Set();
   #conflicts: ReadonlySet<string> = new Set();
   /** The ports of this machine that the current rules depend on. */
@@ -106,6 +111,7 @@ export class ClusterNetwork implements Disposable {
     const { scope, world, log } = options;
     this.#table = serviceTableName(scope.clusterId);
     this.#loop = new RetryLoop('serviceRules', () => this.#attempt(), { world, log });
+    this.#cleanup = new RetryLoop('flows', () => this.#cleanUpFlows(), { world, log, subject: 'Services' });
     this.#ownerFailure = new WorkStatus('serviceRules', { world, log });
     this.#ownerDelay = new WorkStatus('networkOwner', { world });
     this.#apiChanges = options.apiAddresses?.onChange(() => this.#loop.request());
@@ -129,7 +135,7 @@ export class ClusterNetwork implements Disposable {
 
   /** Leaves the kernel state in place, so that pods and services keep working without the agent. */
   [Symbol.dispose](): void {
-    for (const work of [this.#loop, this.#ownerFailure, this.#ownerDelay]) work[Symbol.dispose]();
+    for (const work of [this.#loop, this.#cleanup, this.#ownerFailure, this.#ownerDelay]) work[Symbol.dispose]();
     this.#subscription[Symbol.dispose]();
     this.#apiChanges?.[Symbol.dispose]();
     this.#handOver?.[Symbol.dispose]();
@@ -300,18 +306,27 @@ export class ClusterNetwork implements Disposable {
     const devices = routes.map(({ nodeIp }) => addresses.interfaceOf(nodeIp));
     await openLoopback(devices);
     const udpPorts = servedUdpPorts(table.services, localNodes, poolAddresses);
-    this.#applied = { ruleset, udpPorts, routes, devices, servers };
+    this.#applied = { ruleset, services: table.services, reach, udpPorts, routes, devices, servers };
     this.#ownership.notifyApplied(table.version);
     this.#confirm(table);
-    await dropFlows(commands, staleFlows(this.#conntrackServices, table.services));
-    this.#conntrackServices = table.services;
-    const avoided = avoidedFlows(table.services, reach);
+    if (before === undefined) this.#udpPorts = [];
+    await runCleanup(this.#cleanup);
+  }
+
+  async #cleanUpFlows(): Promise<void> {
+    if (this.#applied === undefined) return;
+    const { commands } = this.#options;
+    const { reach, services, udpPorts } = this.#applied;
+    await dropFlows(commands, staleFlows(this.#conntrackServices, services));
+    this.#conntrackServices = services;
+    const avoided = avoidedFlows(services, reach);
     await releaseFlows(
       commands,
       [...avoided].flatMap(([key, flow]) => (this.#avoided.has(key) ? [] : [flow])),
     );
     this.#avoided = new Set(avoided.keys());
-    await dropUntranslatedFlows(commands, before?.udpPorts ?? [], udpPorts);
+    await dropUntranslatedFlows(commands, this.#udpPorts, udpPorts);
+    this.#udpPorts = udpPorts;
   }
 
   /** Protects the ports of host processes, and those of servers and agents even while they are not listening. */

@@ -1,4 +1,5 @@
 import type { agentV1 } from '@berth/wire';
+import { messageOf, type RetryLoop } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
 import { type Reach, reachableOrAll, splitEndpoints } from './endpoint-choice.ts';
 import { perEntry } from './per-entry.ts';
@@ -92,13 +93,11 @@ export async function releaseFlows(commands: HostCommands, avoided: readonly Sta
   for (const [protocol, state] of Object.entries({ tcp: ['--state', 'SYN_SENT'], udp: [] })) {
     const flows = avoided.filter((flow) => flow.protocol === protocol);
     if (flows.length === 0) continue;
-    const listing = await commands
-      .run('conntrack', ['-L', '--proto', protocol, ...state, '--dst-nat'])
-      .catch(() => undefined);
-    const sources = new Set(listing?.match(/(?<=src=)\S+/g));
+    const listing = await commands.run('conntrack', ['-L', '--proto', protocol, ...state, '--dst-nat']);
+    const sources = new Set(listing.match(/(?<=src=)\S+/g));
     await dropFlows(
       commands,
-      flows.filter(({ ip }) => listing === undefined || sources.has(ip)),
+      flows.filter(({ ip }) => sources.has(ip)),
       state,
     );
   }
@@ -111,7 +110,19 @@ export async function dropFlows(
 ): Promise<void> {
   for (const { protocol, ip, port } of flows) {
     const filter = ['--proto', protocol, ...state, '--reply-src', ip, '--reply-port-src', String(port), '--dst-nat'];
-    // conntrack exits with 1 if there was nothing to delete.
-    await commands.run('conntrack', ['-D', ...filter]).catch(() => undefined);
+    await deleteFlows(commands, filter);
   }
+}
+
+/** conntrack exits with 1 both after an error and if nothing matches, so only its message tells them apart. */
+export async function deleteFlows(commands: HostCommands, filter: readonly string[]): Promise<void> {
+  await commands.run('conntrack', ['-D', ...filter]).catch((error: unknown) => {
+    if (!messageOf(error).includes(' 0 flow entries have been deleted')) throw error;
+  });
+}
+
+/** Keeps the cleanup in step with the rules, unless it is failing: new rules must not wait for a broken conntrack. */
+export async function runCleanup(loop: RetryLoop): Promise<void> {
+  loop.request();
+  if (loop.status.error === undefined) await loop.running;
 }

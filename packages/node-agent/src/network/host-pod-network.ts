@@ -65,12 +65,13 @@ export class HostPodNetwork implements PodNetwork, Disposable {
     this.#options = options;
     this.#bridge = bridgeName(options.scope);
     const { commands, nft, scope, hostPortIps: nodeIps, containers: sandboxes, world, log } = options;
-    this.#nodeTable = new NodeTable({ commands, nft, scope, nodeIps, sandboxes });
+    this.#nodeTable = new NodeTable({ commands, nft, scope, nodeIps, sandboxes, world, log });
     this.#firewalld = new RetryLoop('firewall', () => this.#joinFirewalld(), { world, log, ...firewallTimes });
   }
 
   [Symbol.dispose](): void {
     this.#firewalld[Symbol.dispose]();
+    this.#nodeTable[Symbol.dispose]();
   }
 
   /** Address of the bridge; empty until the node has a range. */

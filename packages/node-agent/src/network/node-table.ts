@@ -1,7 +1,8 @@
+import { RetryLoop, type WorkOptions } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';
 import type { ObservedContainer } from '../pod-model/observed-container.ts';
-import { dropFlows } from './connection-tracking.ts';
+import { dropFlows, runCleanup } from './connection-tracking.ts';
 import { parseHostPorts } from './host-ports.ts';
 import { bridgeName, nodeTableName } from './interface-names.ts';
 import type { KernelTables, NftTool } from './nft-tool.ts';
@@ -9,7 +10,7 @@ import { nodeRuleset, type OpenedPort } from './node-ruleset.ts';
 import { type Ruleset, rulesetChange, rulesetReplacement } from './ruleset.ts';
 import { dropUntranslatedFlows, type UdpPort } from './untranslated-flows.ts';
 
-export interface NodeTableOptions {
+export interface NodeTableOptions extends WorkOptions {
   readonly commands: HostCommands;
   readonly nft: NftTool;
   readonly scope: NodeScope;
@@ -19,17 +20,25 @@ export interface NodeTableOptions {
 }
 
 /** Maintains this node's nftables table, which is derived from the labels of the running sandboxes. */
-export class NodeTable {
+export class NodeTable implements Disposable {
   readonly #options: NodeTableOptions;
   readonly #name: string;
   #applied: { readonly ruleset: Ruleset; readonly ports: readonly OpenedPort[] } | undefined;
   /** Set after nft failed, which leaves the kernel's state unknown. */
   #isInDoubt = false;
+  /** The ports at the last conntrack cleanup. */
+  #cleaned: readonly OpenedPort[] = [];
+  readonly #cleanup: RetryLoop;
   #working: Promise<void> = Promise.resolve();
 
   constructor(options: NodeTableOptions) {
     this.#options = options;
     this.#name = nodeTableName(options.scope);
+    this.#cleanup = new RetryLoop('flows', () => this.#cleanUpFlows(), { ...options, subject: 'host ports' });
+  }
+
+  [Symbol.dispose](): void {
+    this.#cleanup[Symbol.dispose]();
   }
 
   /** Resolves when the table matches the current sandboxes. Rejects if nft fails. */
@@ -59,7 +68,7 @@ export class NodeTable {
   }
 
   async #sync(): Promise<void> {
-    const { commands, nft, nodeIps, scope } = this.#options;
+    const { nft, nodeIps, scope } = this.#options;
     const ports = this.#ports();
     const ruleset = nodeRuleset({ bridge: bridgeName(scope), openedPorts: ports, nodeIps: nodeIps() });
     const before = this.#applied;
@@ -73,13 +82,22 @@ export class NodeTable {
     });
     this.#isInDoubt = false;
     this.#applied = { ruleset, ports };
-    await dropUntranslatedFlows(commands, udpPorts(before?.ports ?? []), udpPorts(ports));
+    if (before === undefined) this.#cleaned = [];
+    await runCleanup(this.#cleanup);
+  }
+
+  async #cleanUpFlows(): Promise<void> {
+    if (this.#applied === undefined) return;
+    const { commands } = this.#options;
+    const { ports } = this.#applied;
+    await dropUntranslatedFlows(commands, udpPorts(this.#cleaned), udpPorts(ports));
     const open = new Set(ports.map((port) => JSON.stringify(port)));
-    const closed = (before?.ports ?? []).filter((port) => port.protocol === 'udp' && !open.has(JSON.stringify(port)));
+    const closed = this.#cleaned.filter((port) => port.protocol === 'udp' && !open.has(JSON.stringify(port)));
     await dropFlows(
       commands,
       closed.map(({ podIp, containerPort }) => ({ protocol: 'udp', ip: podIp, port: containerPort })),
     );
+    this.#cleaned = ports;
   }
 
   #ports(): readonly OpenedPort[] {

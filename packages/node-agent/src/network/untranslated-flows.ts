@@ -1,5 +1,6 @@
 import type { agentV1 } from '@berth/wire';
 import type { HostCommands } from '../host/host-commands.ts';
+import { deleteFlows } from './connection-tracking.ts';
 import { hostAddresses } from './host-addresses.ts';
 import { type LocalNode, serviceTargets } from './service-targets.ts';
 
@@ -44,8 +45,7 @@ export async function dropUntranslatedFlows(
   const known = new Set(before.map(portKey));
   const opened = new Set(after.map(portKey).filter((place) => !known.has(place)));
   if (opened.size === 0) return;
-  // If conntrack is missing or finds no flows, there is nothing to delete.
-  const listing = await commands.run('conntrack', ['-L', '-p', 'udp']).catch(() => '');
+  const listing = await commands.run('conntrack', ['-L', '-p', 'udp']);
   const candidates = untranslatedFlows(listing);
   if (candidates.length === 0) return;
   const { isOwn } = await hostAddresses(commands);
@@ -53,7 +53,7 @@ export async function dropUntranslatedFlows(
     const port = Number(toPort);
     if (!opened.has(portKey({ ip: to, port })) && !(isOwn(to) && opened.has(portKey({ ip: '', port })))) continue;
     const flow = ['-s', from, '-d', to, '--sport', fromPort, '--dport', toPort];
-    await commands.run('conntrack', ['-D', '-p', 'udp', ...flow]).catch(() => undefined);
+    await deleteFlows(commands, ['-p', 'udp', ...flow]);
   }
 }
 

@@ -62,6 +62,8 @@ export type ChangingFacts = Pick<NodeFacts, 'capacity' | 'allocatable' | 'system
 export interface NodeHealth {
   readonly engineResponds: boolean;
   readonly isShuttingDown?: boolean;
+  /** This process has not applied the network rules yet. */
+  readonly isNetworkPending?: boolean;
   readonly problems: NodeProblems;
   readonly images: readonly ImageRecord[];
   /** These replace the facts from the agent's start. */
@@ -116,10 +118,17 @@ function byName(a: string, b: string): number {
 }
 
 /** The servers set Ready while the session is up. The agent reports it only when the node cannot run pods. */
-function nodeConditions({ engineResponds, isShuttingDown, problems }: NodeHealth): readonly NodeCondition[] {
-  const conditions = Object.entries(healthyConditions).map(([type, healthy]): NodeCondition => {
+function nodeConditions({
+  engineResponds,
+  isNetworkPending,
+  isShuttingDown,
+  problems,
+}: NodeHealth): readonly NodeCondition[] {
+  const conditions = Object.entries(healthyConditions).flatMap(([type, healthy]): NodeCondition[] => {
     const problem = problems[type as keyof NodeProblems];
-    return { type, status: problem === undefined ? 'False' : 'True', ...(problem ?? healthy) };
+    // The servers keep an omitted condition, so a restart does not remove the taint.
+    if (type === 'NetworkUnavailable' && isNetworkPending && problem === undefined) return [];
+    return [{ type, status: problem === undefined ? 'False' : 'True', ...(problem ?? healthy) }];
   });
   if (isShuttingDown === true)
     return [

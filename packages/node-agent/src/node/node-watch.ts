@@ -39,6 +39,8 @@ export interface NodeWatchOptions {
   /** Called every minute, and whenever the engine responds again. */
   readonly readFacts?: () => Promise<ChangingFacts>;
   readonly unenforced?: readonly CgroupFeature[];
+  /** Resolves when this process has applied the network rules once. */
+  readonly networkApplied?: Promise<unknown>;
   /** Only called when something has changed. */
   readonly onChange: (health: NodeHealth) => void;
 }
@@ -56,6 +58,9 @@ export class NodeWatch implements Disposable {
     this.#timers.use(onSharedTick(options.world.timers, askEngineEveryMs, () => void this.#askEngine()));
     const reportWork = () => this.#change({ problems: { ...this.#health.problems, ...this.#workProblems() } });
     this.#timers.use(options.world.failures?.onChange(reportWork));
+    if (options.networkApplied === undefined) return;
+    this.#health = { ...this.#health, isNetworkPending: true };
+    void options.networkApplied.then(() => this.#change({ isNetworkPending: false }));
   }
 
   [Symbol.dispose](): void {

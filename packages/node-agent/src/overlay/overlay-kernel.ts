@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import { messageOf } from '@berth/world';
+import { failureText } from '@berth/world';
 import { type Commands, runBatch } from '../network/ip-batch.ts';
 import type { NftTool } from '../network/nft-tool.ts';
 import { type Ruleset, rulesetChange, rulesetReplacement } from '../network/ruleset.ts';
@@ -123,7 +123,7 @@ export class OverlayKernel {
     const devices = await syncDevices(commands, names, plan);
     const problems = [...devices.problems];
     const report = (tunnel: Tunnel) => (error: unknown) =>
-      void problems.push(`cannot configure the device ${names.devices[tunnel]}: ${messageOf(error)}`);
+      void problems.push(`cannot configure the device ${names.devices[tunnel]}: ${failureText(error)}`);
     for (const tunnel of this.#wireGuard.keys()) if (!devices.present.has(tunnel)) this.#wireGuard.delete(tunnel);
     for (const device of plan.wireGuard)
       if (devices.present.has(device.tunnel)) await this.#syncWireGuard(device, options).catch(report(device.tunnel));

@@ -76,6 +76,7 @@ export class Overlay implements AsyncDisposable {
   readonly #loop: RetryLoop;
   readonly #tunnels: WorkStatus;
   readonly #endpoints = new LearnedEndpoints((address) => this.#machine?.addresses.isOwn(address) === true);
+  readonly #firstApplied = Promise.withResolvers<void>();
   #settings: OverlaySettings | undefined;
   #nodes: readonly OverlayNode[] = [];
   #state: OverlayState | undefined;
@@ -128,6 +129,10 @@ export class Overlay implements AsyncDisposable {
     await this.#firewall[Symbol.asyncDispose]();
   }
 
+  get firstApplied(): Promise<void> {
+    return this.#firstApplied.promise;
+  }
+
   /** Call once the node's bridge has its address. */
   open(): void {
     this.#isOpen = true;
@@ -137,6 +142,7 @@ export class Overlay implements AsyncDisposable {
   /** Takes the overlay section. It is empty if the server is too old, and the kernel is then left as it is. */
   configure(entries: SectionEntries<OverlaySettings | OverlayNode>): void {
     this.#settings = entries.get('settings') as OverlaySettings | undefined;
+    if (this.#settings === undefined) this.#firstApplied.resolve();
     this.#nodes = [...entries].flatMap(([key, entry]) => (key.startsWith('node/') ? [entry as OverlayNode] : []));
     // Nodes that share a namespace have no tunnels, so other nodes do not concern them.
     if (!this.#isShared) this.#request('machine');
@@ -208,6 +214,7 @@ export class Overlay implements AsyncDisposable {
       else await this.#apply(this.#topology, machine, due);
       await this.#file.save(this.#state);
       this.#report(machine);
+      this.#firstApplied.resolve();
     } catch (error) {
       for (const each of due) this.#due.add(each);
       throw error;

@@ -10,10 +10,11 @@ import {
   policySectionText,
   proxyAddressOf,
 } from '@berth/api';
-import { RetryLoop, type World } from '@berth/world';
+import { messageOf, RetryLoop, type World } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { Log } from '../logging/log.ts';
 import { gatewayOf } from '../network/address-pool.ts';
+import { deleteFlows } from '../network/connection-tracking.ts';
 import { bridgeName, policyTableName, vethName } from '../network/interface-names.ts';
 import type { KernelTables, NftTool } from '../network/nft-tool.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';
@@ -68,6 +69,7 @@ export class PolicyEnforcer implements AsyncDisposable {
   #appliedUpdates = 0;
   /** An earlier agent left rules. If not, and no server has ever sent a section, there are no policies to wait for. */
   #foundRules = true;
+  readonly #firstApplied = Promise.withResolvers<void>();
   #progress = Promise.withResolvers<void>();
   readonly #loop: RetryLoop;
 
@@ -90,6 +92,10 @@ export class PolicyEnforcer implements AsyncDisposable {
   get mode(): PolicyMode | undefined {
     const entry = this.#section?.get('mode');
     return entry?.kind === 'mode' ? entry.mode : undefined;
+  }
+
+  get firstApplied(): Promise<void> {
+    return this.#firstApplied.promise;
   }
 
   async open(range: Cidr): Promise<void> {
@@ -137,8 +143,15 @@ export class PolicyEnforcer implements AsyncDisposable {
     }
     const sandbox = this.#sandboxes.get(sandboxId);
     if (this.mode !== 'enforce' || !sandbox?.entry?.ingress.length) return;
-    // Packets for the connections of the address's former pod would count as replies. Exits with 1 if there are none.
-    await commands.run('conntrack', ['-D', '--orig-src', sandbox.address]).catch(() => undefined);
+    // Packets for the connections of the address's former pod would count as replies.
+    await deleteFlows(commands, ['--orig-src', sandbox.address]).catch((error: unknown) => {
+      // Nodes without the program have always run isolated pods. The cleanup for Services reports that it is missing.
+      if (messageOf(error).endsWith('ENOENT')) return;
+      throw new PodStepError(
+        'FailedCreatePodSandBox',
+        `cannot delete the earlier connections of the pod's address: ${messageOf(error)}`,
+      );
+    });
   }
 
   heldAddresses(): readonly string[] {
@@ -191,6 +204,7 @@ export class PolicyEnforcer implements AsyncDisposable {
     const updates = this.#updates;
     await this.#sync(this.#section, this.#range);
     this.#appliedUpdates = updates;
+    this.#firstApplied.resolve();
     this.#notify();
   }
 

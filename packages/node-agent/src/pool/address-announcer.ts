@@ -1,5 +1,5 @@
 import { backoffDelay } from '@berth/api';
-import { messageOf, type World } from '@berth/world';
+import { KeyedWorkStatus, messageOf, type World } from '@berth/world';
 import { CommandError, type HostCommands } from '../host/host-commands.ts';
 import type { Log } from '../logging/log.ts';
 
@@ -27,6 +27,7 @@ interface Run {
   /** Another announcement was requested while this one was in progress. */
   isRepeated: boolean;
   readonly problems: Map<string, string>;
+  readonly status: KeyedWorkStatus;
 }
 
 /** Tells the network that this node has an address: by gratuitous ARP, and by the pool's command. */
@@ -55,12 +56,14 @@ export class AddressAnnouncer implements Disposable {
 
   cancel(address: string): void {
     this.#runs.get(address)?.stop.abort();
+    this.#runs.get(address)?.status[Symbol.dispose]();
     this.#runs.delete(address);
   }
 
   async #run({ address, device, command }: Announcement): Promise<void> {
-    const { commands, nodeName, commandDirectory: directory } = this.#options;
-    const run: Run = { stop: new AbortController(), isRepeated: true, problems: new Map() };
+    const { commands, nodeName, commandDirectory: directory, world } = this.#options;
+    using status = new KeyedWorkStatus('announcements', { world });
+    const run: Run = { stop: new AbortController(), isRepeated: true, problems: new Map(), status };
     this.#runs.set(address, run);
     const steps = new Map<string, () => Promise<unknown>>([['by ARP', () => sendArp(commands, address, device)]]);
     if (command !== undefined)
@@ -70,9 +73,7 @@ export class AddressAnnouncer implements Disposable {
     for (let failures = 0, due = [...steps]; !run.stop.signal.aborted; ) {
       if (run.isRepeated) due = [...steps];
       run.isRepeated = false;
-      await Promise.all(
-        due.map(([name, step]) => this.#attempt(run, `cannot announce ${address} ${name}`, name, step)),
-      );
+      await Promise.all(due.map(([name, step]) => this.#attempt(run, `${address} ${name}`, name, step)));
       due = due.filter(([name]) => run.problems.has(name));
       if (due.length === 0 && !run.isRepeated) break;
       const delayMs = due.length === 0 ? 0 : backoffDelay(failures++, retryMsMin, retryMsMax);
@@ -81,14 +82,21 @@ export class AddressAnnouncer implements Disposable {
     if (this.#runs.get(address) === run) this.#runs.delete(address);
   }
 
-  async #attempt({ problems }: Run, failure: string, name: string, step: () => Promise<unknown>): Promise<void> {
+  async #attempt(
+    { problems, status }: Run,
+    subject: string,
+    name: string,
+    step: () => Promise<unknown>,
+  ): Promise<void> {
     try {
       await step();
       problems.delete(name);
+      status.succeeded(subject);
     } catch (error) {
-      const problem = `${failure}: ${messageOf(error).slice(0, 500)}`;
+      const problem = `cannot announce ${subject}: ${messageOf(error).slice(0, 500)}`;
       if (problems.get(name) !== problem) this.#options.log.warn({}, problem);
       problems.set(name, problem);
+      status.failed(subject, error);
     }
   }
 }

@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util';
-import type { World } from '@berth/world';
+import { WorkStatus, type World } from '@berth/world';
 import type { ContainerRecord } from '../engine/container-record.ts';
 import type { ContainerSpec } from '../engine/container-spec.ts';
 import type { DockerEngine } from '../engine/docker-engine.ts';
@@ -49,6 +49,7 @@ export class SandboxPool implements AsyncDisposable {
   readonly #ready = new Set<string>();
   /** The sandboxes between the two steps. */
   readonly #claiming = new Set<string>();
+  readonly #status: WorkStatus;
   #operations = 0;
   #isClosed = false;
   /** Whether the pool may differ from what it should be. */
@@ -59,6 +60,7 @@ export class SandboxPool implements AsyncDisposable {
 
   constructor(options: SandboxPoolOptions) {
     this.#options = options;
+    this.#status = new WorkStatus('spareSandboxes', options);
     this.#schedule();
   }
 
@@ -70,6 +72,7 @@ export class SandboxPool implements AsyncDisposable {
   async [Symbol.asyncDispose](): Promise<void> {
     if (this.#isClosed) return;
     this.#isClosed = true;
+    this.#status[Symbol.dispose]();
     this.#ready.clear();
     this.#timer?.[Symbol.dispose]();
     const late = Promise.withResolvers<void>();
@@ -147,7 +150,7 @@ export class SandboxPool implements AsyncDisposable {
 
   /** One pass at a time. Never rejects. */
   #maintain(): Promise<void> {
-    const { isSuspended, log, size } = this.#options;
+    const { isSuspended, size } = this.#options;
     this.#maintaining = this.#maintaining.then(async () => {
       this.#isDue = false;
       try {
@@ -155,9 +158,11 @@ export class SandboxPool implements AsyncDisposable {
         if (wanted < size) this.#pause();
         await this.#review(wanted);
         while (this.#ready.size < wanted && this.#operations === 0 && !this.#isClosed) await this.#add();
+        this.#status.succeeded();
         if (this.#ready.size >= size) return;
       } catch (error) {
-        if (!isUnreachable(error)) log.warn({ error: messageOf(error) }, 'cannot maintain the spare sandboxes');
+        // The condition Ready reports an unreachable engine.
+        if (!isUnreachable(error)) this.#status.failed(error);
         this.#pause();
       }
       this.#isDue = true;

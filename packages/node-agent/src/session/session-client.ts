@@ -219,7 +219,7 @@ export class SessionClient implements AsyncDisposable {
         if (error === null) resolve(response);
         else if (error.code === status.UNIMPLEMENTED)
           reject(new Error("the server's version does not support this request"));
-        else reject(new Error(error.details));
+        else reject(new Error(error.details, { cause: error }));
       });
     return promise;
   }

@@ -1,6 +1,7 @@
 import { isFinalPhase, type Pod, type PodStatus } from '@berth/api';
-import { onSharedTick, type World } from '@berth/world';
+import { onSharedTick, WorkStatus, type World } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
+import { CommandError } from '../host/host-commands.ts';
 import type { Log } from '../logging/log.ts';
 import { type DiskUse, diskExcess, hasContainerLimit, hasVolumeLimit } from './disk-limits.ts';
 
@@ -21,6 +22,7 @@ export interface DiskGuardOptions {
 /** Evicts pods that exceed their ephemeral storage limits. */
 export class DiskGuard implements Disposable {
   readonly #options: DiskGuardOptions;
+  readonly #status: WorkStatus;
   readonly #timer: Disposable;
   /** The time until the next scan. It is infinite during a scan. */
   #pauseMs = scanIntervalMs;
@@ -28,6 +30,7 @@ export class DiskGuard implements Disposable {
 
   constructor(options: DiskGuardOptions) {
     this.#options = options;
+    this.#status = new WorkStatus('diskUsage', { world: options.world });
     this.#timer = onSharedTick(options.world.timers, tickMs, () => {
       this.#pauseMs -= tickMs;
       if (this.#pauseMs <= 0) void this.#scan();
@@ -36,6 +39,7 @@ export class DiskGuard implements Disposable {
 
   [Symbol.dispose](): void {
     this.#isClosed = true;
+    this.#status[Symbol.dispose]();
     this.#timer[Symbol.dispose]();
   }
 
@@ -43,6 +47,7 @@ export class DiskGuard implements Disposable {
     const { evict, log, measure, pods, world } = this.#options;
     this.#pauseMs = Number.POSITIVE_INFINITY;
     const beganMs = world.clock.monotonicMs();
+    let fault: CommandError | undefined;
     for (const { pod, status } of pods()) {
       const isOver = isFinalPhase(status.phase);
       if (this.#isClosed || isOver || !(hasVolumeLimit(pod) || hasContainerLimit(pod))) continue;
@@ -51,8 +56,12 @@ export class DiskGuard implements Disposable {
         if (excess !== undefined) evict(pod, excess);
       } catch (error) {
         log.warn({ error: messageOf(error), pod: pod.metadata.name }, 'cannot measure the disk usage of a pod');
+        // A pod can cause a timeout, or an error of the engine, with its own files.
+        if (error instanceof CommandError && !error.message.includes('did not finish')) fault = error;
       }
     }
+    if (fault === undefined) this.#status.succeeded();
+    else this.#status.failed(fault);
     this.#pauseMs = Math.max(scanIntervalMs, (world.clock.monotonicMs() - beganMs) * restPerWork);
   }
 }

@@ -13,8 +13,8 @@ export interface DiskUseSource {
   readonly directories: Pick<PodDirectories, 'volumeOnDisk'>;
 }
 
-/** Ignores errors, because files can disappear while they are counted. */
-const count = 'du -skx "$@" 2>/dev/null || true';
+/** Ignores the exit code 1, because files can disappear while they are counted. */
+const count = 'du -skx "$@" 2>/dev/null || { code=$?; [ $code = 1 ] || { echo "du failed" >&2; exit $code; }; }';
 
 /** Measures a pod's disk usage. Writable layers are slow to measure, so they are included only if a limit applies. */
 export async function diskUse(

@@ -1,6 +1,7 @@
 import { formatTime, type Pod, type ServiceAccountTokenProjection, type Volume } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
-import type { World } from '@berth/world';
+import { KeyedWorkStatus, type World } from '@berth/world';
+import { status } from '@grpc/grpc-js';
 import { messageOf } from '../engine/engine-error.ts';
 import { mountError } from './volume-payload.ts';
 
@@ -17,7 +18,7 @@ export interface LastTokens {
 export interface TokenManagerOptions {
   readonly ask: RequestToken;
   readonly saved?: LastTokens | undefined;
-  readonly world: Pick<World, 'clock' | 'timers' | 'random'>;
+  readonly world: Pick<World, 'clock' | 'failures' | 'timers' | 'random'>;
   /** A token of this pod is to be renewed: its volumes have to be prepared again. */
   readonly onDue: (podUid: string) => void;
 }
@@ -46,18 +47,29 @@ const dayMs = 24 * 3_600_000;
 /** A renewal of all tokens is spread over this time. */
 const spreadMs = 10_000;
 
+const podFaults: readonly unknown[] = [status.NOT_FOUND, status.PERMISSION_DENIED, status.FAILED_PRECONDITION];
+
+/** False if the server has refused this pod, for example for a deleted service account, or if there is no session. */
+function isServerFailure(error: unknown): boolean {
+  const cause = error instanceof Error ? error.cause : undefined;
+  return cause instanceof Object && 'code' in cause && !podFaults.includes(cause.code);
+}
+
 /** Caches the service account tokens of this node's pods in memory, and renews them at 80% of their lifetime. */
 export class TokenManager implements Disposable {
   readonly #options: TokenManagerOptions;
   readonly #tokens = new Map<string, CachedToken>();
+  readonly #renewals: KeyedWorkStatus;
 
   constructor(options: TokenManagerOptions) {
     this.#options = options;
+    this.#renewals = new KeyedWorkStatus('podTokens', options);
   }
 
   [Symbol.dispose](): void {
     for (const { timer } of this.#tokens.values()) timer[Symbol.dispose]();
     this.#tokens.clear();
+    this.#renewals[Symbol.dispose]();
   }
 
   /** Returns valid tokens for all projections of a volume. Rejects if one cannot be obtained. */
@@ -90,6 +102,7 @@ export class TokenManager implements Disposable {
       if (kept.podUid !== podUid) continue;
       kept.timer[Symbol.dispose]();
       this.#tokens.delete(key);
+      this.#renewals.succeeded(key);
     }
   }
 
@@ -113,8 +126,14 @@ export class TokenManager implements Disposable {
     const { ask, saved, world } = this.#options;
     const { expirationTimestamp, token } = saved?.lastToken(podUid, key) ?? {
       expirationTimestamp: formatTime(world.clock.wallMs() + lifeMs),
-      token: await ask({ podUid, audience, expirationSeconds }),
+      token: await ask({ podUid, audience, expirationSeconds }).catch((error: unknown) => {
+        // A pod that lacks its first token does not start, and is reported itself.
+        if (this.#tokens.has(key) && isServerFailure(error)) this.#renewals.failed(key, error);
+        else this.#renewals.succeeded(key);
+        throw error;
+      }),
     };
+    this.#renewals.succeeded(key);
     saved?.tokenIssued(podUid, key, { token, expirationTimestamp });
     this.#tokens.get(key)?.timer[Symbol.dispose]();
     const kept: CachedToken = {

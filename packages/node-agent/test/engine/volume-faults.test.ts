@@ -181,6 +181,7 @@ test.each(['docker', 'containerd', 'agent/volumes'])('a full disk at %s is repor
   using watch = openNodeWatch(
     { options, world: realWorld, host: parts as never, facts: {} as never },
     storage as never,
+    Promise.resolve(),
     () => undefined,
   );
   await watch.refresh();

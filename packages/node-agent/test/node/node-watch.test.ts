@@ -8,7 +8,7 @@ import { NodeWatch } from '../../src/node/node-watch.ts';
 
 const spacious = { totalBytes: 1000, freeBytes: 500, totalInodes: 1000, freeInodes: 500 };
 
-function openWatch() {
+function openWatch(options: { networkApplied?: Promise<void> } = {}) {
   const world = new FakeWorld();
   const machine = {
     engineDisk: Promise.resolve<DiskSpace>(spacious),
@@ -22,6 +22,7 @@ function openWatch() {
     { path: '/docker', holds: 'images' },
   ];
   const watch = new NodeWatch({
+    ...options,
     world,
     engine: { listImages: async () => [] },
     disks: new DiskWatch(disks, async (path) => (path === '/docker' ? machine.engineDisk : spacious), world.timers),
@@ -88,4 +89,19 @@ test('a node lists its IPv6 address only while an interface has it', async () =>
     const { addresses } = nodeStatus({ ...facts, system: {} as NodeSystemInfo }, watch.health);
     expect(addresses?.some(({ address }) => address === '2001:db8::1')).toBe(hasIpv6);
   }
+});
+
+test('an agent reports NetworkUnavailable=False only after it has applied its rules', async () => {
+  const applied = Promise.withResolvers<void>();
+  const { problemsAfter, watch } = openWatch({ networkApplied: applied.promise });
+  const facts = { name: 'n1', labels: {}, taints: [], addresses: [], capacity: {}, allocatable: {}, runtimes: [] };
+  const condition = () =>
+    nodeStatus({ ...facts, system: {} as NodeSystemInfo }, watch.health).conditions?.find(
+      ({ type }) => type === 'NetworkUnavailable',
+    );
+  await problemsAfter({});
+  expect(condition()).toBeUndefined();
+  applied.resolve();
+  await problemsAfter({}, 0);
+  expect(condition()?.status).toBe('False');
 });

@@ -1,4 +1,6 @@
 import { FakeWorld } from '@berth/testing';
+import { withFailureRegistry } from '@berth/world';
+import { status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
 import { TokenManager } from '../../src/volume/token-manager.ts';
 
@@ -32,4 +34,22 @@ test('a token is renewed within a day regardless of its lifetime, unless its pod
   manager.forget('gone');
   await world.advance(24 * 3_600_000);
   expect(due).toEqual(['there']);
+});
+
+test.each([
+  ['INTERNAL', expect.stringMatching(/cannot renew.*oops/)],
+  ['FAILED_PRECONDITION', undefined],
+] as const)('renewals that fail with %s degrade the node only if the pod is not the cause', async (code, problem) => {
+  const time = new FakeWorld();
+  const world = withFailureRegistry(time);
+  let fails = false;
+  const ask = async () => (fails ? Promise.reject(new Error('oops', { cause: { code: status[code] } })) : 'token');
+  using manager = new TokenManager({ ask, world, onDue: () => undefined });
+  const problems = [];
+  for (fails of [false, true, true, true, false]) {
+    await manager.forDriver('a', [{ expirationSeconds: 600 }]).catch(String);
+    problems.push(world.failures?.summary('warning'));
+    await time.advance(600_000);
+  }
+  expect(problems.slice(3)).toEqual([problem, undefined]);
 });

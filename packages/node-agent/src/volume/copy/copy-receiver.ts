@@ -161,6 +161,8 @@ export class CopyReceiver {
         commands,
         path: directories.persistentVolume(task.directory),
         mountPoint: copyRecordsPath(directories),
+        sizeBytes: task.sizeBytes,
+        timers: this.#options.timers,
       };
       return await receiveVolume(place, peer, { ...how, progress, signal });
     } finally {

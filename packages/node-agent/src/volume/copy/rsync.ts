@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import type { Duplex, Readable, Writable } from 'node:stream';
 import type { TaskProgress } from '@berth/api';
 import { type ChannelEnd, channel, drained } from '@berth/wire';
+import type { Timers } from '@berth/world';
 import type { HostCommands } from '../../host/host-commands.ts';
 
 /**
@@ -64,6 +65,9 @@ const passArguments: Readonly<Record<PassOptions['kind'], readonly string[]>> = 
 const partialTransfer = 23;
 const vanishedFiles = 24;
 const errorLengthMax = 2_000;
+/** A pass fails if it is silent for this long, plus the time to read the volume: rsync is silent during a checksum. */
+const silentMinutesMin = 60;
+const slowestBytesPerMinute = 600 * 2 ** 20;
 
 export interface RsyncPlace {
   readonly commands: Pick<HostCommands, 'startOnHost'>;
@@ -124,7 +128,11 @@ export async function sendVolume(place: RsyncPlace, peer: ChannelEnd, signal: Ab
 }
 
 /** Makes the directory equal to the volume that the other end of `peer` sends. */
-export async function receiveVolume(place: RsyncPlace, peer: ChannelEnd, options: PassOptions): Promise<PassResult> {
+export async function receiveVolume(
+  place: RsyncPlace & { readonly sizeBytes: number; readonly timers: Timers },
+  peer: ChannelEnd,
+  options: PassOptions,
+): Promise<PassResult> {
   const args = [...receiverArguments, ...passArguments[options.kind], ...(options.isSparse ? ['--sparse'] : [])];
   const child = start(
     place,
@@ -134,18 +142,29 @@ export async function receiveVolume(place: RsyncPlace, peer: ChannelEnd, options
   );
   const connection = child.stdio[3] as Duplex;
   child.once('exit', () => connection.destroy());
+  const stalled = new AbortController();
+  const silentMinutesMax = silentMinutesMin + Math.floor(place.sizeBytes / slowestBytesPerMinute);
+  let silentMinutes = 0;
+  using _watch = place.timers.every(60_000, () => {
+    if (++silentMinutes > silentMinutesMax)
+      stalled.abort(new Error(`rsync made no progress for ${silentMinutesMax} minutes: check the disks of both nodes`));
+  });
+  const onActivity = (): void => {
+    silentMinutes = 0;
+  };
+  child.stdout?.on('data', onActivity);
   let peerError: unknown;
   let description: string | undefined;
   const describe = (text: string): void => {
     description = text;
   };
   void forward(connection, peer, channel.input).catch(() => undefined);
-  void deliver(peer, connection, describe).catch((error: unknown) => {
+  void deliver(peer, connection, describe, onActivity).catch((error: unknown) => {
     peerError = error;
     connection.end();
   });
   const changes = countChanges(child.stdout as Readable, options.progress);
-  const { code, errors } = await exitOf(child, options.signal);
+  const { code, errors } = await exitOf(child, AbortSignal.any([options.signal, stalled.signal]));
   if (code !== 0 && code !== partialTransfer && code !== vanishedFiles) throw peerError ?? new Error(errors);
   return {
     changes: (await changes) + Number(code !== 0),
@@ -200,8 +219,14 @@ async function forward(from: Readable, peer: ChannelEnd, number: number): Promis
 }
 
 /** Rejects when the peer reports an error or disconnects without a status. */
-async function deliver(peer: ChannelEnd, to: Writable, describe?: (text: string) => void): Promise<void> {
+async function deliver(
+  peer: ChannelEnd,
+  to: Writable,
+  describe?: (text: string) => void,
+  onMessage?: () => void,
+): Promise<void> {
   for await (const { bytes, channel: number } of peer.messages) {
+    onMessage?.();
     if (number === channel.status) {
       const { message, status } = JSON.parse(bytes.toString()) as {
         readonly message?: string;
