@@ -94,7 +94,7 @@ function skewFindings({ clusterVersion, machines, target }: PlanInput): readonly
   const error = (message: string) => findings.push({ level: 'error', message });
   if (target.clusterVersionMax < clusterVersion)
     error(
-      `the cluster was finalized at cluster version ${clusterVersion}, and ${target.version} supports at most ${target.clusterVersionMax}: to go back, restore a snapshot from before`,
+      `the cluster was created or finalized at cluster version ${clusterVersion}, and ${target.version} supports at most ${target.clusterVersionMax}: only a snapshot from before "berth upgrade finalize" can go back`,
     );
   if (target.clusterVersionMin > clusterVersion)
     error(
@@ -105,9 +105,7 @@ function skewFindings({ clusterVersion, machines, target }: PlanInput): readonly
     const [ownMajor = 0, ownMinor = 0, ownPatch = 0] = numbersOf(version);
     const isNextMajor = major === ownMajor + 1 && minor === 0;
     if (!isNextMajor && (major !== ownMajor || Math.abs(minor - ownMinor) > 1))
-      error(
-        `${version} and ${target.version} are more than one minor version apart: upgrade one minor version at a time`,
-      );
+      error(`${version} and ${target.version} are more than one minor version apart: apply each minor version in turn`);
     else if ((major - ownMajor || minor - ownMinor || patch - ownPatch) < 0)
       findings.push({ level: 'warning', message: `${target.version} is older than ${version}` });
   }

@@ -79,7 +79,7 @@ describe('the plan', () => {
   const earlier = { report: undefined, version: undefined };
   test.each<[string, Parameters<typeof plan>[0], string]>([
     ['error', { target: { ...old, version: '0.3.0+c' } }, 'more than one minor version apart'],
-    ['error', { clusterVersion: 3 }, 'finalized at cluster version 3'],
+    ['error', { clusterVersion: 3 }, 'created or finalized at cluster version 3'],
     ['error', { target: { ...target, clusterVersionMin: 2 } }, 'run "berth upgrade finalize" first'],
     ['error', { machines: cluster({ b: earlier }) }, 'server/b runs a release that cannot be upgraded by command'],
     ['error', { machines: cluster({ b: { isReady: false } }) }, 'server/b is not ready'],

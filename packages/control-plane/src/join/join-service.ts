@@ -151,7 +151,7 @@ export class JoinService {
   async #clusterVersionError({ clusterVersionMax = 1, server }: JoinRequest): Promise<string | undefined> {
     const version = server === undefined ? 1 : ((await this.#options.clusterVersion?.()) ?? 1);
     if (version <= clusterVersionMax) return undefined;
-    return `the cluster was finalized at cluster version ${version}, and this version of Berth supports at most ${clusterVersionMax}: install the version of the other servers ("berth version" shows it)`;
+    return `the cluster was created or finalized at cluster version ${version}, and this version of Berth supports at most ${clusterVersionMax}: install the version of the other servers ("berth version" shows it)`;
   }
 
   async #admit(request: JoinRequest, publicKeyPem: string): Promise<JoinOutcome> {

@@ -131,7 +131,7 @@ test('finalize raises the version of the data directory, and keeps earlier serve
   expect([readServerFile().version, await joinError()]).toEqual([1, expect.stringContaining('certificateRequest')]);
   expect((await post('/berth/v1/upgrade/finalize')).body).toMatchObject({ clusterVersion: 3 });
   await expect.poll(() => readServerFile().version).toBe(3);
-  expect(await joinError({ clusterVersionMax: 2 })).toContain('finalized at cluster version 3');
+  expect(await joinError({ clusterVersionMax: 2 })).toContain('created or finalized at cluster version 3');
   expect(await joinError({ clusterVersionMax: 3 })).toContain('certificateRequest');
   const earlier = { build: { ...build, clusterVersionMax: 1 }, digest, force: true };
   expect((await post('/berth/v1/upgrade/apply', earlier)).body.message).toContain('supports at most 1');
