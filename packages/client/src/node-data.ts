@@ -20,7 +20,8 @@ export async function volumesOnlyOn(client: JsonClient, nodeName: string): Promi
     path: '/api/v1/persistentvolumes',
   });
   if (items.length === 0) return [];
-  const host = await hostnameOf(client, nodeName);
+  const node = await found<Node>(client, `/api/v1/nodes/${encodeURIComponent(nodeName)}`);
+  const host = node?.metadata.labels?.[hostnameLabel] ?? nodeName;
   return items
     .filter((volume) => volume.metadata.deletionTimestamp === undefined && isPinnedTo(volume, nodeName, host))
     .map(({ metadata, spec }) => {
@@ -43,16 +44,6 @@ export async function snapshotsOnlyOn(client: JsonClient, nodeName: string): Pro
     return snapshotsOn(list?.items ?? [], nodeName).map(snapshotText);
   } catch (error) {
     if (error instanceof ApiFailure && error.code === 403) return undefined;
-    throw error;
-  }
-}
-
-async function hostnameOf(client: JsonClient, nodeName: string): Promise<string> {
-  try {
-    const { metadata } = await client.json<Node>({ path: `/api/v1/nodes/${encodeURIComponent(nodeName)}` });
-    return metadata.labels?.[hostnameLabel] ?? nodeName;
-  } catch (error) {
-    if (error instanceof ApiFailure && error.code === 404) return nodeName;
     throw error;
   }
 }

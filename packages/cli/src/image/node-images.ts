@@ -9,6 +9,7 @@ import {
   nodeImages,
 } from '@berth/api';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
+import { retryForCluster } from '../earlier-releases/image-fallback.ts';
 
 /** `image`: an archive as `docker save` writes it. `files`: a tar archive that becomes the only layer of an image. */
 export type ArchiveContent = 'image' | 'files';
@@ -23,11 +24,6 @@ export interface NodeImages {
 
 export function isForbidden(error: unknown): error is ApiFailure {
   return error instanceof ApiFailure && error.code === 403;
-}
-
-/** Servers and agents of the first release answer 404 to the requests for a namespace. */
-function isUnknownRoute(error: unknown): boolean {
-  return error instanceof ApiFailure && error.code === 404;
 }
 
 const contentType = 'application/x-tar';
@@ -73,10 +69,7 @@ export class NamespaceImages implements NodeImages {
     try {
       return (await this.#client.json<{ readonly items: readonly ImageNode[] }>({ path: this.#path })).items;
     } catch (error) {
-      if (!isUnknownRoute(error) && !isForbidden(error)) throw error;
-      return await this.#cluster.nodes().catch((second: unknown) => {
-        throw isForbidden(second) && isForbidden(error) ? error : second;
-      });
+      return await retryForCluster(error, () => this.#cluster.nodes());
     }
   }
 
@@ -84,19 +77,9 @@ export class NamespaceImages implements NodeImages {
     try {
       return (await this.#client.json<{ readonly items: readonly ListedImage[] }>({ path: this.#at(node) })).items;
     } catch (error) {
-      if (!isUnknownRoute(error) && !isForbidden(error)) throw error;
+      await retryForCluster(error, () => this.#cluster.list(node), node);
       this.#outdated.add(node);
-      return await this.#cluster.list(node).then(
-        () => undefined,
-        (second: unknown) => {
-          if (!isForbidden(second)) throw second;
-          throw isForbidden(error)
-            ? error
-            : new Error(
-                `the agent of ${node} or the server is too old to load images for a namespace: upgrade it first`,
-              );
-        },
-      );
+      return undefined;
     }
   }
 

@@ -1,4 +1,3 @@
-import { ApiError } from '@berth/api';
 import { type ChannelEnd, channel } from '@berth/wire';
 import { statusError, unreachable } from '../gateway/tunnel-broker.ts';
 import type { OpenStream } from '../http/stream-port.ts';
@@ -6,17 +5,10 @@ import type { OpenTunnel } from '../http/tunnel-port.ts';
 
 /**
  * Streams logs over a direct connection from the agent to this server, which survives the loss of the server that holds
- * the node's session. Agents of earlier versions use a tunnel through that server.
+ * the node's session.
  */
-export function logRouter(openStream: OpenStream, openTunnel: OpenTunnel): OpenTunnel {
-  return async (nodeName, request, signal) => {
-    try {
-      return outputOf(nodeName, await openStream(nodeName, request, signal));
-    } catch (error) {
-      if (!(error instanceof ApiError) || error.reason !== 'NotImplemented') throw error;
-      return await openTunnel(nodeName, request, signal);
-    }
-  };
+export function logRouter(openStream: OpenStream): OpenTunnel {
+  return async (nodeName, request, signal) => outputOf(nodeName, await openStream(nodeName, request, signal));
 }
 
 async function* outputOf(nodeName: string, node: ChannelEnd): AsyncGenerator<Uint8Array> {

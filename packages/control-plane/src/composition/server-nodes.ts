@@ -9,6 +9,7 @@ import { hostAndPort, serverList } from '../cluster/server-list.ts';
 import type { SessionDirectory } from '../cluster/session-directory.ts';
 import { streamRouter } from '../cluster/stream-router.ts';
 import { tunnelRouter } from '../cluster/tunnel-router.ts';
+import { withLogTunnel } from '../earlier-releases/log-tunnel.ts';
 import { kubeletReviews, servingCertificates } from '../gateway/kubelet-access.ts';
 import type { NodeFeeds } from '../gateway/node-feeds.ts';
 import { podCertificateHandler } from '../gateway/pod-certificates.ts';
@@ -113,7 +114,7 @@ export async function openNodes(
     feeds: gateway.feeds,
     exchange,
     monitor,
-    openTunnel: logRouter(openStream, tunnelRouter({ gateway, clients, world, otherGateways })),
+    openTunnel: withLogTunnel(logRouter(openStream), tunnelRouter({ gateway, clients, world, otherGateways })),
     openStream,
   };
 }

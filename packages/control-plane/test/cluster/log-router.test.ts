@@ -4,6 +4,7 @@ import { notImplemented } from '@berth/api';
 import { ChannelSocket, channel } from '@berth/wire';
 import { expect, test } from 'vitest';
 import { logRouter } from '../../src/cluster/log-router.ts';
+import { withLogTunnel } from '../../src/earlier-releases/log-tunnel.ts';
 import type { OpenStream } from '../../src/http/stream-port.ts';
 import type { LogsTunnel, OpenTunnel } from '../../src/http/tunnel-port.ts';
 
@@ -27,7 +28,9 @@ function agentThat(speaks: (client: ChannelSocket) => void): OpenStream {
 }
 
 async function logFrom(openStream: OpenStream, openTunnel = noTunnel): Promise<string> {
-  return await text(await logRouter(openStream, openTunnel)('n1', request, new AbortController().signal));
+  return await text(
+    await withLogTunnel(logRouter(openStream), openTunnel)('n1', request, new AbortController().signal),
+  );
 }
 
 test('a log is streamed over a direct connection, with stdout and stderr in order', async () => {
@@ -50,7 +53,7 @@ test('a log without a final status is reported as interrupted, and a failed log 
   await expect(logFrom(agent)).rejects.toThrow('the file is gone');
 });
 
-test('an agent of an earlier version sends logs through the server that holds its session', async () => {
+test('an agent of eb41f69 sends logs through the server that holds its session', async () => {
   const openTunnel: OpenTunnel = async () =>
     (async function* () {
       yield Buffer.from('by way of another\n');

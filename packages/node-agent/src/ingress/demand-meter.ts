@@ -1,4 +1,4 @@
-import { type ProxyDemand, type RouteTraffic, type ServiceDemand, sectionReportBytesMax } from '@berth/api';
+import { type ProxyDemand, type ServiceDemand, sectionReportBytesMax } from '@berth/api';
 import { type HoldNotice, type HoldSubject, heldNoticeMs, openNoticeMs } from '@berth/proxy';
 import type { World } from '@berth/world';
 import { Gauge } from 'prom-client';
@@ -97,15 +97,4 @@ export class DemandMeter {
     const isPartial = services.length < all.length || nowMs < this.#partialUntilMs;
     return { services, ...(isPartial && { isPartial }) };
   }
-}
-
-/** The held requests as traffic. An autoscaler of an earlier release reads only that. */
-export function heldTraffic({ services }: ProxyDemand): RouteTraffic[] {
-  return services
-    .filter(({ held }) => held > 0)
-    .slice(0, 32)
-    .map(({ held, namespace, service, source }) => ({
-      ...{ kind: source.kind, namespace: source.namespace, route: source.name, serviceNamespace: namespace, service },
-      ...{ pod: '', revision: '', requests: held, errors: 0, responseMs: 0, windowMs },
-    }));
 }

@@ -16,10 +16,11 @@ import {
   TrafficCounter,
 } from '@berth/proxy';
 import { failureText, onSharedTick, RetryLoop, type World } from '@berth/world';
+import { heldTraffic } from '../earlier-releases/held-traffic.ts';
 import type { Log } from '../logging/log.ts';
 import { changesChoice } from '../network/endpoint-choice.ts';
 import type { ReachSource } from '../network/node-reach.ts';
-import { DemandMeter, heldTraffic } from './demand-meter.ts';
+import { DemandMeter } from './demand-meter.ts';
 import { HaproxyProcess, structureId, type Worker } from './haproxy-process.ts';
 import { keyFaults } from './key-faults.ts';
 import { type MachineOptions, machineSettings, noticeSocket, passwordSocket } from './machine-settings.ts';
