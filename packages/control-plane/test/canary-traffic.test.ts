@@ -109,11 +109,10 @@ test('at 100%, the earlier requests of the stable revision are the baseline', ()
   expect(status().message).toMatch(/^RequestErrors/);
 });
 
-test('a downgrade names a canary that waits for approval', () => {
-  const { cluster, send, status } = startCanary('5%:manual');
+test('a downgrade names the Deployment whose canary waits for approval', () => {
+  const { cluster, send } = startCanary('5%:manual');
   send(15, idle);
-  const name = `ReplicaSet default/${status().replicaSet?.metadata.name}`;
-  expect(lostFeatures(cluster, '0.1.0+e44af5d')).toEqual([['canaries', [name]]]);
+  expect(lostFeatures(cluster, '0.1.0+e44af5d')).toEqual([['canaries', ['Deployment default/web']]]);
 });
 
 test('no share is given before all servers are known to apply it', () => {

@@ -17,6 +17,7 @@ import {
 } from '@berth/api';
 import { needsNewAgent } from '@berth/proxy';
 import type { View } from './controller.ts';
+import { controllerOf } from './ownership.ts';
 import { compileRoutes } from './routes/table/route-compiler.ts';
 
 type Objects = Pick<View, 'of'>;
@@ -41,7 +42,7 @@ export const usedBy: Readonly<Record<Feature, readonly (StoredUse | ((view: Obje
     use(ingressClasses, ({ spec }) => spec?.parameters?.kind === entrances.kind, 'spec.parameters'),
   ],
   routeFilters: [filteredRoutes, use(resources.routeMiddlewares, () => true)],
-  canaries: [use(replicaSets, (set) => canaryStateOf(set)?.phase === 'steps')],
+  canaries: [runningCanaries],
   scaleToZero: [use(horizontalPodAutoscalers, wakesOnRequest)],
   publicAddresses: [setting((settings) => networkSettings(settings).publicAddresses === 'on', 'data[publicAddresses]')],
   publicDns: [setting(dnsZoneOf, 'data[dnsZone]')],
@@ -78,6 +79,14 @@ function setting(value: (settings: ConfigMap) => unknown, field?: string): Store
 
 function nameOf(kind: string, { name, namespace }: Partial<RouteSource>): string {
   return `${kind} ${namespace ? `${namespace}/` : ''}${name}`;
+}
+
+/** Names the Deployment, because `berth rollout promote` takes no ReplicaSet. */
+function runningCanaries(view: Objects): readonly string[] {
+  const sets = view.of(replicaSets).list();
+  return sets
+    .filter((set) => canaryStateOf(set)?.phase === 'steps')
+    .map((set) => nameOf(controllerOf(set)?.kind ?? 'ReplicaSet', { ...set.metadata, ...controllerOf(set) }));
 }
 
 function routesAtEntrances(view: Objects): readonly string[] {
