@@ -64,18 +64,23 @@ function canonicalHost(host: string, defaultRegistry: string): string {
 /** Normalizes an entry's address, which may be a URL with an API version, to `host[:port]/[path]`. */
 function scopeOf(address: string, defaultRegistry: string): string {
   const [host = '', ...path] = address.replace(/^https?:\/\//, '').split('/');
-  return `${canonicalHost(host, defaultRegistry)}/${path.join('/').replace(/^v[12](\/|$)/, '')}`;
+  return `${canonicalHost(host, defaultRegistry)}/${path.join('/').replace(/^v[12](\/|$)/, '')}`.replace(/\/+/g, '/');
 }
 
-/** `*` matches within one label of the host name, and not its port. A path matches as a prefix. */
+/**
+ * `*` matches within one label of the host name, and not its port. A path is a prefix of the image's path, either as
+ * written or as the kubelet normalizes it.
+ */
 function matchesRepository(scope: string, repository: string): boolean {
   const [host = '', ...path] = scope.split('/');
   const [wantedHost = '', ...wantedPath] = repository.split('/');
   const parts = wantedHost.split('.');
   const globs = host.split('.').map((part) => new RegExp(`^${part.split('*').map(RegExp.escape).join('[^:]*')}$`));
   const isSameHost = globs.length === parts.length && globs.every((glob, index) => glob.test(parts[index] ?? ''));
+  const written = wantedPath.join('/');
   if (wantedPath.length === 1 && /(^|\.)docker\.io$/.test(wantedHost)) wantedPath.unshift('library');
-  return isSameHost && `${wantedPath.join('/').replace(/[:@].*/, '')}/`.startsWith(path.join('/'));
+  const normalized = `${wantedPath.join('/').replace(/[:@].*/, '')}/`;
+  return isSameHost && [written, normalized].some((each) => each.startsWith(path.join('/')));
 }
 
 /** Reads a Secret of type `kubernetes.io/dockerconfigjson` or the older `kubernetes.io/dockercfg`. */

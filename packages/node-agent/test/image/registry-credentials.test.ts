@@ -15,6 +15,11 @@ test.each([
   ['https://images.test/v2/team/', 'images.test/team/web', true],
   ['docker.io/library', 'nginx:1', true],
   ['docker.io/library', 'team/web', false],
+  ['docker.io/nginx', 'nginx:1', true],
+  ['images.test/web:1', 'images.test/web:1', true],
+  ['images.test/web:1', 'images.test/web:2', false],
+  ['https://images.test//', 'images.test/web', true],
+  ['images.test//team', 'images.test/team/web', true],
   ['docker.io', 'Images/web', false],
 ])('the address %s applies to the image %s: %s', (address, image, applies) => {
   expect(users(image, login(address))).toEqual(applies ? [address] : []);
