@@ -182,8 +182,8 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
   );
   const identity = () => identityRef.current;
   const prepareRestart = () => work.network.prepareRestart();
-  const { sections } = work;
-  stack.use(openNodeUpgrades(options, { sections, servers, identity, notReady, prepareRestart, world, log }));
+  const { sections, watch } = work;
+  stack.use(openNodeUpgrades(options, { sections, servers, watch, identity, notReady, prepareRestart, world, log }));
   stack.use(openMemoryGuard(options, linked));
   const beforeCopy = (directory: string) => offline?.saved.beforeCopy(directory);
   const machine = stack.use(openHostLink({ ...linked, checkpoint, addresses: servers, beforeCopy, endpoints, sender }));

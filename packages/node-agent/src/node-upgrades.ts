@@ -12,12 +12,14 @@ import type { AgentOptions } from './agent-options.ts';
 import type { NodeIdentity } from './identity/node-identity.ts';
 import { checkServerCertificate } from './identity/server-certificate.ts';
 import type { Log } from './logging/log.ts';
+import type { NodeWatch } from './node/node-watch.ts';
 import type { KnownServers } from './session/known-servers.ts';
 import type { NodeSections } from './session/node-sections.ts';
 
 export interface NodeUpgradeOptions {
   readonly sections: NodeSections;
   readonly servers: Pick<KnownServers, 'list'>;
+  readonly watch: Pick<NodeWatch, 'health'>;
   readonly world: World;
   readonly log: Log;
   identity(): NodeIdentity;
@@ -28,13 +30,19 @@ export interface NodeUpgradeOptions {
 /** Reports the agent's build, and runs the upgrade and reboot tasks that the servers send. */
 export function openNodeUpgrades(
   options: AgentOptions,
-  { identity, log, notReady, prepareRestart, sections, servers, world }: NodeUpgradeOptions,
+  { identity, log, notReady, prepareRestart, sections, servers, watch, world }: NodeUpgradeOptions,
 ): Disposable {
   const stack = new DisposableStack();
   const directory = new BuildDirectory(options.dataDir);
   const own = ownProcess();
   const tasks = new MachineTasks({
-    ...{ role: 'agent', build: ownBuild(), directory, notReady, world },
+    ...{ role: 'agent', build: ownBuild(), directory, world },
+    // A node stays ready without its rules, but a build that cannot apply them must not reach the other nodes.
+    notReady() {
+      const { isNetworkPending, problems } = watch.health;
+      const pending = isNetworkPending === true ? ['the network rules are not applied yet'] : [];
+      return notReady().concat(problems.NetworkUnavailable?.message ?? pending);
+    },
     process: {
       ...own,
       isInContainer: own.isInContainer || options.machinePid !== undefined,
