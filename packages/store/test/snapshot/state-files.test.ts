@@ -1,8 +1,8 @@
 import { readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { until } from '@berth/testing';
-import { Level } from 'level';
 import fc from 'fast-check';
+import { Level } from 'level';
 import { expect, test } from 'vitest';
 import { SnapshotError, verifySnapshot } from '../../src/index.ts';
 import { readManifest } from '../../src/leveldb/manifest.ts';
