@@ -4,11 +4,8 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'covers: verbs.every -> some': 'A single permission has one verb.',
     'covers: resourceNames.every -> some': 'A single permission has at most one name, and none is handled before.',
   },
-  'client/src/apply-set.ts': {
-    'pruneApplySet: options.dryRun -> false': 'The write that follows would be a dry run too.',
-  },
-  'compose/src/deploy/stack-pruning.ts': {
-    'unusedContents: contents.length === 0 -> false': 'Only saves requests: the result is empty anyway.',
+  'control-plane/src/admission/pod-certificates.ts': {
+    'checkTimes: time === undefined -> false': 'Narrows the type: undefined does not parse as a time.',
   },
   'control-plane/src/authz/role-escalation.ts': {
     "roleEscalation: operation === 'create' || operation === 'update' -> true":
@@ -24,14 +21,24 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
   },
   'control-plane/src/backup/backup-expiry.ts': {
     'expireBackups: expired.length === 0 -> false': 'Only expired backups are removed.',
-    'lastGoodUids: !expired.includes(each) -> true': 'Reading a manifest twice selects the same backups.',
-    'lastGoodUids: kept().isDisjointFrom(new Set(expired.map(({ uid }) => uid))) -> false':
-      'Only saves reads: further copies cannot make a displaced one the newest.',
+  },
+  'control-plane/src/backup/backup-task-check.ts': {
+    'checkBackupTask: volume === undefined -> false': 'Narrows the type: the task is derived from these volumes.',
+  },
+  'control-plane/src/backup/restore-task-check.ts': {
+    'checkRestoreTask: source === undefined -> false': 'Narrows the type: a claim without a source has no task.',
+    "checkRestoreTask: 'directory' in task -> true": 'Narrows the type: every task of a restore has a directory.',
   },
   'control-plane/src/gateway/node-assignment.ts': {
-    'dropReference: config === undefined -> false': 'An entry exists while it has a user.',
     "furtherReferences: kind !== 'PersistentVolumeClaim' -> false": 'No other referenced kind has spec.volumeName.',
     'furtherReferences: volumeName === undefined -> false': 'A reference without a name finds no volume.',
+  },
+  'control-plane/src/gateway/pod-certificates.ts': {
+    'podCertificateHandler: maxExpirationSeconds === undefined -> false': 'An undefined field is not stored.',
+    'podCertificateHandler: userAnnotations === undefined -> false': 'An undefined field is not stored.',
+  },
+  'control-plane/src/gateway/report-check.ts': {
+    'podStatus: bytes.length === 0 -> false': 'An empty text does not parse, which gives the same result.',
   },
   'controllers/src/deployment/canary.ts': {
     'nextCanary: current === undefined -> false': 'Narrows the type: without a ReplicaSet there is no state.',
@@ -40,11 +47,26 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
   'controllers/src/endpoints/canary-endpoints.ts': {
     'canaryEndpoints: stable !== undefined -> true': 'Narrows the type: a revision without a state has no weight.',
   },
+  'controllers/src/garbage-collector/assumptions.ts': {
+    'ownersAreGone: kind === undefined -> false': 'Narrows the type: an owner of an unknown kind is never gone.',
+    'ownersAreGone: namespace !== undefined -> true':
+      'Narrows the type: only a namespaced object has a namespaced owner.',
+  },
+  'controllers/src/garbage-collector/owner-resolver.ts': {
+    'kindId: slash < 0 -> <=': 'The text before a leading slash is empty too.',
+  },
   'controllers/src/maintenance/drain-evictions.ts': {
     'evictions: rejected !== undefined -> true': 'Without a rejection, the delay counts from 1970 and has passed.',
   },
-  'controllers/src/restore/restore-steps.ts': {
-    'commit: !hasOwnLock(member) -> true': 'Setting the same lock again writes nothing.',
+  'controllers/src/namespace/namespace-content.ts': {
+    'contentOf: namespaced -> true': 'A cluster-scoped kind has no object in a namespace.',
+    'contentOf: left.resource < right.resource -> <=': 'No two stored kinds have the same resource.',
+  },
+  'controllers/src/namespace/namespace-controller.ts': {
+    "deletions: kind.resource === 'pods' -> true": 'Other kinds are deleted only when no pod is left to wait for.',
+  },
+  'controllers/src/pod-garbage-collector.ts': {
+    'beyondThreshold: excess <= 0 -> <': 'An excess of zero selects no pod.',
   },
   'controllers/src/routes/inputs/host-claims.ts': {
     'hostOwners: sharedWith.size > 0 -> >=': 'An empty set of guests admits no namespace.',
@@ -56,14 +78,20 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'newClaim: spec === undefined -> false': 'An undefined field is not stored.',
     'retentionWrites: prefixes.length === 0 -> false': 'Without a prefix, no claim has an ordinal.',
   },
-  'controllers/src/volume/volume-controller.ts': {
-    'discardedClone: record === undefined -> false': 'Narrows the type: a volume without a record awaits no clone.',
-  },
   'controllers/src/volume-copy/copy-cleanup-controller.ts': {
     'copyCleanupController: !hasCopies(volume) -> false': 'Without copies, the plan is empty anyway.',
   },
   'controllers/src/volume-copy/failover.ts': {
     'endWrites: copies.standby === undefined -> false':
       'Narrows the type: a volume that fails over has a standby copy.',
+  },
+  'controllers/src/volume/volume-controller.ts': {
+    'discardedClone: record === undefined -> false': 'Narrows the type: a volume without a record awaits no clone.',
+  },
+  'registry/src/admission/namespace-lifecycle.ts': {
+    'namespaceLifecycle: metadata.deletionTimestamp !== undefined -> false':
+      'A deletion sets the phase, and validation keeps it.',
+    "namespaceLifecycle: status?.phase === 'Terminating' -> false":
+      'Validation allows this phase only after a deletion.',
   },
 };

@@ -66,6 +66,37 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       code: { 'client/src/apply-set.ts': { except: ['place'] }, 'compose/src/deploy/stack-pruning.ts': {} },
       tests: ['client/test/apply-set.test.ts', 'compose/test/stack-pruning.test.ts'],
     },
+    {
+      name: 'garbage collection',
+      code: {
+        'controllers/src/garbage-collector/assumptions.ts': {},
+        'controllers/src/garbage-collector/garbage-collector.ts': { except: ['affectedKeys', 'hasGcFinalizer'] },
+        'controllers/src/garbage-collector/owner-resolver.ts': {},
+      },
+      tests: ['controllers/test/guards/garbage-collection.test.ts', 'controllers/test/garbage-collector.test.ts'],
+    },
+    {
+      name: 'pod garbage collection',
+      code: { 'controllers/src/pod-garbage-collector.ts': { except: ['watches', 'keysOfPod', 'podsOfGoneNode'] } },
+      tests: ['controllers/test/pod-garbage-collector.test.ts'],
+    },
+    {
+      name: 'namespace deletion',
+      code: {
+        'controllers/src/namespace/namespace-content.ts': {},
+        'controllers/src/namespace/namespace-controller.ts': { except: ['watches', 'terminatingNamespace'] },
+      },
+      tests: [
+        'controllers/test/namespace-extensions.test.ts',
+        'controllers/test/guards/garbage-collection.test.ts',
+        'controllers/test/namespace.test.ts',
+      ],
+    },
+    {
+      name: 'namespace lifecycle',
+      code: { 'registry/src/admission/namespace-lifecycle.ts': {}, 'registry/src/write/finalize-namespace.ts': {} },
+      tests: ['registry/test/namespaces-and-nodes.test.ts'],
+    },
   ],
   'change a writer': [
     {
@@ -157,6 +188,45 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'control-plane/src/gateway/local-volume-reports.ts': { only: ['mustRemove', 'changed'] },
       },
       tests: ['control-plane/test/guards/node-authorization.test.ts'],
+    },
+    {
+      name: 'pod certificates',
+      code: {
+        'control-plane/src/admission/pod-certificates.ts': {},
+        'control-plane/src/gateway/pod-certificates.ts': {},
+      },
+      tests: ['control-plane/test/security/signers.test.ts', 'control-plane/test/guards/node-authorization.test.ts'],
+    },
+    {
+      name: 'task credentials',
+      code: {
+        'control-plane/src/backup/task-credentials.ts': {},
+        'control-plane/src/backup/backup-task-check.ts': {},
+        'control-plane/src/backup/restore-task-check.ts': {},
+      },
+      tests: ['control-plane/test/guards/task-credentials.test.ts'],
+    },
+    {
+      name: 'pod reports',
+      code: {
+        'control-plane/src/gateway/report-check.ts': { only: ['podStatus', 'isPodAddress', 'isTooLong', 'hasAddress'] },
+        'control-plane/src/gateway/pod-status-merge.ts': { except: ['isMarkedLost'] },
+        'control-plane/src/gateway/pod-status-writer.ts': { only: ['write', 'writeStatus', 'isOf'] },
+      },
+      tests: ['control-plane/test/guards/pod-reports.test.ts', 'control-plane/test/gateway/report-check.test.ts'],
+    },
+    {
+      name: 'downgrades',
+      code: {
+        'api/src/features/feature-table.ts': {},
+        'controllers/src/feature-uses.ts': {},
+        'upgrade/src/upgrade-plan.ts': { only: ['featureFindings', 'isBlocked'] },
+      },
+      tests: [
+        'controllers/test/feature-uses.test.ts',
+        'api/test/feature-table.test.ts',
+        'upgrade/test/planner.test.ts',
+      ],
     },
   ],
 };

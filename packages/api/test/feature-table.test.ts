@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { supports } from '../src/index.ts';
+import { agentLabelsAnnotation, agentLacks, buildVersionAnnotation, type Node, supports } from '../src/index.ts';
 
 test.each([
   [undefined, false, false],
@@ -10,4 +10,17 @@ test.each([
   ['1.0.0', true, true],
 ])('the version %s supports the overlay: %s, and canaries: %s', (version, overlay, canaries) => {
   expect([supports(version, 'overlay'), supports(version, 'canaries')]).toEqual([overlay, canaries]);
+});
+
+test('a reported version that is not a string supports nothing', () => {
+  expect(supports(['0.2.0'] as never, 'overlay')).toBe(false);
+});
+
+test.each([
+  ['no agent yet', false, {}],
+  ['an agent without a version', true, { [agentLabelsAnnotation]: '' }],
+  ['an earlier agent', true, { [buildVersionAnnotation]: '0.1.0' }],
+  ['an agent of 0.2.0', false, { [buildVersionAnnotation]: '0.2.0' }],
+])('a node with %s lacks canaries: %s', (_what, lacks, annotations) => {
+  expect(agentLacks({ metadata: { annotations } } as Node, 'canaries')).toBe(lacks);
 });

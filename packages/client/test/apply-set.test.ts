@@ -168,3 +168,10 @@ test.each([
   const object = { apiVersion: 'v1', kind: 'Service', metadata: { name: 'web', labels } };
   expect(asMember((await pruned([])).set, object as never).metadata).toEqual({ name: 'web', labels: expected });
 });
+
+test('the pruning of a dry run does not conflict with another run that changes the parent', async () => {
+  const json = async ({ method }: JsonRequest) =>
+    method === undefined ? { items: [] } : Promise.reject(new ApiFailure(409, 'Conflict', ''));
+  const { set } = await pruned([]);
+  await expect(pruneApplySet({ json } as JsonClient, set, { dryRun: true, onDone() {} })).resolves.toBeUndefined();
+});

@@ -4,7 +4,7 @@ import { expect, test } from 'vitest';
 import { serviceLabel, stackLabel } from '../src/convert/object-parts.ts';
 import type { Stack } from '../src/convert/stack.ts';
 import type { DeployContext } from '../src/deploy/deploy-context.ts';
-import { releaseExternal, removals } from '../src/deploy/stack-pruning.ts';
+import { releaseExternal, removals, unusedContents } from '../src/deploy/stack-pruning.ts';
 
 function object(kind: string, name: string, labels: object = {}) {
   return {
@@ -79,4 +79,9 @@ test.each([
   expect((await deployed([object('Secret', 'key'), { ...object(kind, 'user', foreign), ...fields }])).removed).toEqual(
     [],
   );
+});
+
+test('without a Secret or ConfigMap to remove, no permission to list their users is needed', async () => {
+  const context = { client: { json: () => Promise.reject(new Error('forbidden')) } } as unknown as DeployContext;
+  expect(await unusedContents(context, [object('Service', 'old') as never])).toEqual([]);
 });

@@ -11,6 +11,7 @@ interface Saved {
   readonly tags?: object;
   readonly status?: object;
   readonly target?: string;
+  readonly onRead?: () => void;
 }
 
 /** Applies `--keep-last 1` after the last of these backups, and returns the indexes of those that stay. */
@@ -46,7 +47,8 @@ async function kept(
   const catalog = {
     access: {},
     async read(id: string) {
-      const { copy } = saved[Number(id)] ?? {};
+      const { copy, onRead } = saved[Number(id)] ?? {};
+      onRead?.();
       const volumes =
         copy === null ? [] : [{ namespace: 'shop', claim: 'data', bytes: 1, isConsistent: true, ...copy }];
       return JSON.stringify({ version: 1, volumes });
@@ -164,4 +166,15 @@ test.each([
   const remove = vi.fn();
   await kept([{}, { status, target }, {}], {}, {}, remove);
   expect(remove).toHaveBeenCalledTimes(removals);
+});
+
+test('an unreadable manifest does not stop the expiry if a newer backup has good copies', async () => {
+  const onRead = () => expect.unreachable('the manifest is damaged');
+  expect(await kept([{}, { onRead }, {}], {}, { keep: { last: 2 } })).toEqual([1, 2]);
+});
+
+test('the manifest of a last good backup is read once', async () => {
+  const onRead = vi.fn();
+  expect(await kept([{ onRead }, { copy: null }])).toEqual([0, 1]);
+  expect(onRead).toHaveBeenCalledOnce();
 });

@@ -1,5 +1,7 @@
+import { canaryStateAnnotation, resources, snapshotResources, withCloneRecord } from '@berth/api';
 import { expect, test } from 'vitest';
 import { lostFeatures } from '../src/index.ts';
+import { FakeCluster } from './fake-cluster.ts';
 import { RouteCluster } from './routes/route-cluster.ts';
 
 const [nginx, router] = ['nginx.ingress.kubernetes.io/', 'traefik.ingress.kubernetes.io/router.'];
@@ -43,4 +45,50 @@ test('a restricted route is still named after its Entrance is deleted', () => {
   const cluster = shop();
   cluster.delete('entrances.berth.dev', 'lan');
   expect(lost(cluster)['routeFilters']).toContain('Ingress shop/entry-point');
+});
+
+test('a Gateway at an Entrance is named', () => {
+  const cluster = shop();
+  const infrastructure = { parametersRef: { group: 'berth.dev', kind: 'Entrance', name: 'lan' } };
+  const listeners = [{ name: 'web', port: 80, protocol: 'HTTP' }];
+  cluster.add('Gateway', 'shop/internal', { spec: { gatewayClassName: 'berth', infrastructure, listeners } });
+  expect(lost(cluster)['entrances']).toContain('Gateway shop/internal');
+});
+
+const settings = (data: object, namespace = 'kube-system') => ({
+  metadata: { namespace, name: 'berth-network' },
+  data,
+});
+const progress = { stable: 'old', step: 1, percent: 5, pods: 1, beganMs: 0, countedUntilMs: 0, traffic: [] };
+const canary = (phase: string) => ({
+  metadata: { name: 'a', annotations: { [canaryStateAnnotation]: JSON.stringify({ ...progress, phase }) } },
+});
+const clone = withCloneRecord({ apiVersion: 'v1', kind: 'PersistentVolume', metadata: { name: 'a' } }, {
+  id: 'a',
+  nodeName: 'a',
+  task: {},
+} as never);
+const waking = {
+  minReplicas: 0,
+  scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment' },
+  metrics: [{ object: { metric: { name: 'berth_ingress_requests_per_second' } } }],
+};
+
+test.each<[string, readonly string[], object]>([
+  ['configmaps', [], settings({ overlay: 'off', publicAddresses: 'off' })],
+  ['configmaps', [], settings({ overlay: 'on' }, 'shop')],
+  ['configmaps', ['overlay'], settings({ overlay: 'on' })],
+  ['configmaps', ['publicAddresses'], settings({ publicAddresses: 'on' })],
+  ['configmaps', ['publicDns'], settings({ dnsZone: 'apps.example.com' })],
+  [resources.networkPolicies.resource, ['policies'], {}],
+  [resources.ingressClasses.resource, ['entrances'], { spec: { parameters: { kind: 'Entrance' } } }],
+  [resources.replicaSets.resource, ['canaries'], canary('steps')],
+  [resources.replicaSets.resource, [], canary('done')],
+  [resources.horizontalPodAutoscalers.resource, ['scaleToZero'], { spec: waking }],
+  [snapshotResources.snapshots, ['snapshots'], {}],
+  ['persistentvolumes', ['snapshots'], clone],
+])('object %# of %s uses %j', (resource, expected, object) => {
+  const cluster = new FakeCluster();
+  cluster.create(resource, { metadata: { name: 'a' }, ...object });
+  expect(lostFeatures(cluster, '0.0.1').map(([feature]) => feature)).toEqual(expected);
 });

@@ -84,15 +84,55 @@ test('a lost pod is kept while no node is connected, and for ten minutes after t
   expect(cluster.all('pods')).toEqual([]);
 });
 
-test('a lost pod that may be writing to an exclusive volume is kept until its node returns or is removed', () => {
-  const conditions = [{ type: 'berth.dev/Disconnected', status: 'True', reason: 'NodeLost' }];
-  const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
-  cluster.create('persistentvolumeclaims', claim('data'));
-  cluster.create('pods', pod('db', { spec: { nodeName: 'n1', volumes }, status: { phase: 'Running', conditions } }));
+function addLostPod(spec: object, metadata: object = {}): void {
+  const lost = { type: 'berth.dev/Disconnected', status: 'True', lastTransitionTime: formatTime(cluster.now.wallMs) };
+  cluster.create(
+    'pods',
+    pod('db', { metadata, spec: { nodeName: 'n1', ...spec }, status: { phase: 'Running', conditions: [lost] } }),
+  );
   cluster.advance(86_400_000);
-  expect(runTwice(cluster, controller, 'default/db').writes).toEqual([]);
+}
+
+const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
+
+test.each([
+  ['may be writing to an exclusive volume', { volumes }],
+  ['tolerates every failure', { tolerations: [{ operator: 'Exists' }] }],
+])('a lost pod that %s is kept until its node returns or is removed', (_what, spec) => {
+  cluster.create('persistentvolumeclaims', claim('data'));
+  addLostPod(spec);
+  expect(runTwice(cluster, controller, 'default/db')).toEqual({ writes: [] });
   cluster.delete('nodes', 'n1');
-  runTwice(cluster, controller, 'default/db');
+  expect(runTwice(cluster, controller, 'default/db').writes).toMatchObject([{ kind: 'delete' }]);
+  expect(cluster.all('pods')).toEqual([]);
+});
+
+test('a removed pod of a lost node has not failed while it may be writing to an exclusive volume', () => {
+  cluster.create('persistentvolumeclaims', claim('data'));
+  addLostPod(
+    { volumes },
+    { finalizers: ['example.com/hold'], deletionTimestamp: '2026-01-01T00:00:00Z', deletionGracePeriodSeconds: 0 },
+  );
+  expect(runTwice(cluster, controller, 'default/db').writes).toEqual([]);
+});
+
+test('an overdue lost pod waits for the eviction of its node, which has just failed again', () => {
+  addLostPod({});
+  const conditions = [{ type: 'Ready', status: 'Unknown', lastTransitionTime: formatTime(cluster.now.wallMs) }];
+  cluster.edit('nodes', 'n1', () => ({ status: { conditions } }));
+  expect(runTwice(cluster, controller, 'default/db')).toEqual({ writes: [], requeueAfterMs: 600_000 });
+});
+
+test('finished pods below the limit are kept, also those that never had a node', () => {
+  loops = new Loops(cluster, [podGarbageCollector({ ...settings, terminatedPodsMax: 3 })]);
+  for (const name of ['a', 'b']) cluster.create('pods', pod(name, { status: { phase: 'Failed' } }));
+  loops.settle();
+  expect(namesOf(cluster.all('pods'))).toEqual(['a', 'b']);
+});
+
+test('a grace period of zero alone does not count as a removal', () => {
+  cluster.create('pods', pod('stray', { spec: { nodeName: 'n9' }, metadata: { deletionGracePeriodSeconds: 0 } }));
+  loops.settle();
   expect(cluster.all('pods')).toEqual([]);
 });
 

@@ -69,6 +69,40 @@ describe('a namespace', () => {
     expect(await rejectionOf(registry.get(ref, newest))).toMatchObject({ code: 404 });
   });
 
+  test('that is active is not deleted by finalizing it, and a repetition writes nothing', async () => {
+    await finalize(await create(), []);
+    const finalized = await engine.registry.get(ref, newest);
+    await finalize(finalized, []);
+    expect(await engine.registry.get(ref, newest)).toEqual(finalized);
+  });
+
+  test('is kept by a finalizer in its metadata', async () => {
+    const metadata = { name: 'shop', finalizers: ['example.com/hold'] };
+    await engine.registry.create('namespaces', undefined, { metadata }, admin);
+    expect((await finalize((await engine.registry.delete(ref, {}, admin)) ?? {}, [])).kind).toBe('stored');
+  });
+
+  test('that does not exist accepts no object and cannot be finalized', async () => {
+    expect(await rejectionOf(engine.registry.create('configmaps', 'shop', configMap('a'), admin))).toMatchObject({
+      code: 404,
+    });
+    expect(await rejectionOf(finalize({ metadata: { name: 'shop' } }, []))).toMatchObject({ code: 404 });
+  });
+
+  test('gets a new version only with a quota, so that lagging servers admit their writes again', async () => {
+    const made = await create();
+    const version = async () => (await engine.registry.get(ref, newest)).metadata.resourceVersion;
+    await engine.registry.create('configmaps', 'shop', configMap('a'), admin);
+    expect(await version()).toBe(made.metadata.resourceVersion);
+    await engine.registry.create('resourcequotas', 'shop', { metadata: { name: 'a' }, spec: {} }, admin);
+    expect(await version()).not.toBe(made.metadata.resourceVersion);
+  });
+
+  test('is the only kind whose name default prevents a deletion', async () => {
+    await engine.registry.create('nodes', undefined, { metadata: { name: 'default' }, spec: {} }, admin);
+    expect(await engine.registry.delete({ resource: 'nodes', name: 'default' }, {}, admin)).toBeUndefined();
+  });
+
   test('keeps its finalizers through ordinary updates', async () => {
     const made = await create();
     const updated = await engine.registry.update(ref, { ...made, spec: { finalizers: [] } }, admin);

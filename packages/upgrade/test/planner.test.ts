@@ -98,6 +98,11 @@ describe('the plan', () => {
     expect([isBlocked(planned, false), isBlocked(planned, true)]).toEqual([level !== 'warning', level === 'error']);
   });
 
+  test('names up to 50 objects that use a lost feature', () => {
+    const { findings } = plan({ lostFeatures: [['canaries', Array(50).fill('x')]] });
+    expect(findings).toContainEqual({ level: 'error', message: expect.stringMatching(/from (x, ){49}x$/) });
+  });
+
   test('upgrades the previous release to this build, and back', () => {
     const current = ownBuild();
     const previous = { ...current, version: '0.2.0+bcc77c2', clusterVersionMin: 1, clusterVersionMax: 3 };

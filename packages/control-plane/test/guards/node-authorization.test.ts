@@ -1,10 +1,11 @@
 import { PassThrough } from 'node:stream';
-import { directoryCreatedAnnotation, localVolumeDriver, localVolumeFinalizer } from '@berth/api';
+import { ApiError, directoryCreatedAnnotation, localVolumeDriver, localVolumeFinalizer } from '@berth/api';
 import { realWorld } from '@berth/world';
 import { status } from '@grpc/grpc-js';
 import { describe, expect, test } from 'vitest';
 import { LocalVolumeReports } from '../../src/gateway/local-volume-reports.ts';
 import { NodeAssignment } from '../../src/gateway/node-assignment.ts';
+import { podCertificateHandler } from '../../src/gateway/pod-certificates.ts';
 import { podTokens } from '../../src/gateway/pod-tokens.ts';
 import { assignCaller } from '../../src/gateway/rpc-caller.ts';
 import { admitAgent } from '../../src/gateway/session-admission.ts';
@@ -21,7 +22,12 @@ const claimed = { name: 'data', persistentVolumeClaim: { claimName: 'data' } };
 const storage = {
   persistentVolumeClaims: [{ ...named('data'), spec: { volumeName: 'pv' } }],
   persistentVolumes: [
-    { metadata: { name: 'pv' }, spec: { csi: { driver: 'disk', nodeStageSecretRef: named('key').metadata } } },
+    {
+      metadata: { name: 'pv' },
+      spec: {
+        csi: { driver: 'disk', nodeStageSecretRef: named('key').metadata, nodePublishSecretRef: named('key').metadata },
+      },
+    },
   ],
 };
 
@@ -132,6 +138,51 @@ describe('tokens', () => {
   });
 });
 
+describe('a certificate request', () => {
+  const podCertificate = { signerName: 'example.com/mesh', maxExpirationSeconds: 3600, userAnnotations: { a: 'b' } };
+  const objects: GivenObjects = {
+    nodes: [{ metadata: { name: 'n1', uid: 'n1' } }],
+    serviceAccounts: [named('default')],
+    pods: [pod('web', [claimed, { name: 'tls', projected: { sources: [{ podCertificate }, { configMap: {} }] } }])],
+  };
+
+  /** The error, or the request that is created for node n1. */
+  function requested(asked: object, changes: GivenObjects = {}, failure?: Error): Promise<unknown> {
+    let created: object;
+    const create = async (_kind: unknown, _namespace: string, request: object, context: object) => {
+      if (failure !== undefined) throw failure;
+      created = { ...request, ...context };
+      return { object: () => request };
+    };
+    const handle = podCertificateHandler({
+      cache: givenCache({ ...objects, ...changes }),
+      registry: { create } as never,
+    });
+    const call = callBy(n1, { request: { podUid: 'web', volume: 'tls', source: 0, request: [], ...asked } });
+    return new Promise((resolve) => handle(call, (error) => resolve(error ?? created)));
+  }
+
+  test('has the settings of the volume, and is created as the node', async () => {
+    const { userAnnotations, ...settings } = podCertificate;
+    expect(await requested({})).toMatchObject({
+      spec: { ...settings, unverifiedUserAnnotations: userAnnotations, podUID: 'web', nodeUID: 'n1' },
+      requester: { user: 'system:node:n1', groups: ['system:nodes', 'system:authenticated'] },
+    });
+  });
+
+  test.each<[string, Parameters<typeof requested>, status]>([
+    ['for the pod of another node', [{}, { pods: [pod('web', [], 'n2')] }], status.NOT_FOUND],
+    ['for another volume', [{ volume: 'data' }], status.PERMISSION_DENIED],
+    ['for another source', [{ source: 1 }], status.PERMISSION_DENIED],
+    ['without the service account', [{}, { serviceAccounts: [] }], status.FAILED_PRECONDITION],
+    ['without the Node', [{}, { nodes: [] }], status.FAILED_PRECONDITION],
+    ['if admission rejects it', [{}, {}, new ApiError('Invalid', '')], status.FAILED_PRECONDITION],
+    ['if the store fails', [{}, {}, new Error()], status.INTERNAL],
+  ])('fails %s', async (_what, given, code) => {
+    expect(await requested(...given)).toMatchObject({ code });
+  });
+});
+
 describe('a Secret', () => {
   const mounted = [{ name: 'key', secret: { secretName: 'key' } }];
 
@@ -167,7 +218,7 @@ describe('a Secret', () => {
     { persistentVolumeClaims: [] },
     { persistentVolumeClaims: [named('data')] },
     { secrets: [] },
-  ])('of a volume is withdrawn once after %j', (changes) => {
+  ])('that a volume names twice is withdrawn once after %j', (changes) => {
     const after = assigned(pod('a', [claimed]));
     expect([after(), after(changes), after({ pods: [] })]).toEqual([['config'], ['configGone'], []]);
   });

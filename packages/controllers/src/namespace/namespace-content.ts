@@ -20,7 +20,6 @@ export function contentOf(namespace: string, view: View): readonly Remainder[] {
 /** Pods are deleted first, so that a running pod never outlives its configuration, Secrets and policies. */
 export function deletable(content: readonly Remainder[]): readonly Remainder[] {
   const pods = content.filter(({ kind }) => kind.resource === 'pods');
-  return (pods.length > 0 ? pods : content)
-    .map(({ kind, objects }) => ({ kind, objects: objects.filter((object) => !isDeleting(object)) }))
-    .filter(({ objects }) => objects.length > 0);
+  const due = pods.length > 0 ? pods : content;
+  return due.map(({ kind, objects }) => ({ kind, objects: objects.filter((object) => !isDeleting(object)) }));
 }

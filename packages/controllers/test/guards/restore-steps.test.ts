@@ -196,6 +196,14 @@ describe('a committing restore', () => {
       bothLocked,
       { steps: ['Committing', 'Committing'], requeueAfterMs: undefined },
     ],
+    [
+      'recognizes its lock by the ID, although the text differs',
+      {
+        ...bothLocked,
+        data: { ...locked, source: JSON.stringify({ id: 'own', replaces: 'data', bytes: 1, ...texts }) },
+      },
+      { steps: ['Committing', 'Committing'] },
+    ],
     ['first locks a volume that has lost its lock', { data: locked }, { locks: ['own', 'own'], steps: staged }],
     ['first stops a pod with a started container', { ...bothLocked, pod: started }, { stopsPod: true, steps: staged }],
     [

@@ -1,0 +1,126 @@
+import { localVolumeDriver, nodeTaskPath, restoringAnnotation, volumeCopiesAnnotation } from '@berth/api';
+import { fastify } from 'fastify';
+import { describe, expect, test } from 'vitest';
+import type { BackupContext } from '../../src/backup/backup-context.ts';
+import { nodeTaskRoute, taskWithCredentials } from '../../src/backup/task-credentials.ts';
+import { type GivenObjects, givenCache } from './given-cache.ts';
+
+const named = (name: string) => ({ namespace: 'shop', name, uid: name });
+const target = (spec: object = {}) => ({ backupTargets: [{ metadata: { name: 'default' }, spec }] });
+
+function volume(spec: object = {}, annotations: object = {}): GivenObjects {
+  const csi = { driver: localVolumeDriver, volumeHandle: 'pv', volumeAttributes: { node: 'n1' } };
+  return {
+    persistentVolumes: [{ metadata: { name: 'pv', annotations }, spec: { csi, claimRef: named('data'), ...spec } }],
+  };
+}
+
+/** The claim shop/data has the directory `pv` on node n1. The cache has `changes` only after it has caught up. */
+function contextWith(changes: GivenObjects): BackupContext {
+  const objects: GivenObjects = {
+    ...target(),
+    ...volume(),
+    nodes: [{ metadata: { name: 'n1' } }],
+    namespaces: [{ metadata: { name: 'shop', uid: 'shop' } }],
+    persistentVolumeClaims: [{ metadata: named('data'), spec: { volumeName: 'pv' }, status: { phase: 'Bound' } }],
+  };
+  return {
+    dependencies: { cache: givenCache(objects), catchUp: async () => Object.assign(objects, changes) },
+    open: () => ({
+      nodeAccess: (namespace: string) => ({ password: `password of ${namespace}` }),
+      signature: (_source: unknown, namespaceUid: string, claim: string) => `${namespaceUid}/${claim}`,
+    }),
+  } as unknown as BackupContext;
+}
+
+function answer(objects: GivenObjects, nodeName: string, id: string): Promise<string> {
+  return taskWithCredentials(contextWith(objects), nodeName, id).then(
+    (task) => ('repository' in task ? task.repository.password : 'no credentials'),
+    (error: Error) => error.message,
+  );
+}
+
+describe('a backup task', () => {
+  const id = 'b-1-backup-data';
+
+  function backup(changes: object = {}, step = 'Copying'): GivenObjects {
+    const own = { namespace: 'shop', claim: 'data', claimUid: 'data', node: 'n1', directory: 'pv', state: 'Copying' };
+    const other = { ...own, claimUid: 'other', state: 'Pending' };
+    const volumes = [
+      { ...other, namespace: 'bank' },
+      { ...other, claim: 'wal' },
+      { ...own, ...changes },
+    ];
+    const status = { phase: 'Running', step, attempts: 1, volumes };
+    return { backups: [{ metadata: named('b'), spec: { target: 'default' }, status }] };
+  }
+
+  test.each<[string, GivenObjects, string]>([
+    ['the directory of its claim', {}, 'password of shop'],
+    ['another directory', backup({ directory: 'other' }), 'was moved, restored or deleted'],
+    ['a claim of another namespace', backup({ namespace: 'bank' }), 'has no current task'],
+    ['another node', backup({ node: 'n2' }), 'has no current task'],
+    ['an earlier attempt', backup({ repeats: 1 }), 'has no current task'],
+    ['a read-only target', target({ readOnly: true }), 'is read-only'],
+    ['the target of another namespace', target({ namespaces: ['bank'] }), 'may not use the backup target'],
+  ])('for %s', async (_what, changes, expected) => {
+    expect(await answer({ ...backup(), ...changes }, 'n1', id)).toContain(expected);
+  });
+
+  test('verifies a copy although its claim is gone', async () => {
+    const objects = { ...backup({ state: 'Verifying' }, 'VerifyingVolumes'), persistentVolumeClaims: [] };
+    expect(await answer(objects, 'n1', 'b-1-verify-data')).toBe('password of shop');
+  });
+
+  test.each([
+    [{ user: 'system:node:n1', groups: ['system:nodes'] }, 'password of shop'],
+    [{ user: 'n1', groups: ['system:masters'] }, 'Unauthorized'],
+    [undefined, 'Unauthorized'],
+  ])('is served only to a node: %j', async (requester, expected) => {
+    await using app = fastify();
+    nodeTaskRoute(app, contextWith(backup()), async () => requester);
+    expect((await app.inject(nodeTaskPath + id)).body).toContain(expected);
+  });
+});
+
+describe('a restore task', () => {
+  const steps = { stage: 'Staging', commit: 'Committing', discard: 'Discarding' };
+  const texts = { backup: '', backupUid: '', snapshot: '', directory: '', replaces: '' };
+  const sourceOf = (id: string, signature = 'shop/data') =>
+    JSON.stringify({ ...texts, target: 'default', namespace: 'origin', bytes: 1, id, signature });
+  const locked = (id: string, more: object = {}) => volume({}, { [restoringAnnotation]: sourceOf(id), ...more });
+  const move = { phase: 'Stopping', target: { nodeName: 'n2', directory: 'moved' }, attempt: {} };
+  const replacement = { nodeName: 'n2', directory: 'pv-restored-r' };
+  type Given = GivenObjects & { readonly nodeName?: string; readonly directory?: string; readonly signature?: string };
+
+  test.each<[keyof typeof steps, string, Given, string]>([
+    ['stage', 'a signed source', {}, 'password of origin'],
+    ['stage', 'the source of another claim', { signature: 'bank/data' }, 'was not issued for this claim'],
+    ['stage', 'an unsigned source', { signature: '' }, 'was not issued for this claim'],
+    ['stage', 'a deleted claim', { persistentVolumeClaims: [] }, 'has no volume'],
+    ['stage', 'the volume of another claim', volume({ claimRef: named('other') }), 'has no volume'],
+    ['stage', 'a volume that is not local', volume({ csi: {} }), 'was moved'],
+    ['stage', 'another node', { nodeName: 'n2' }, 'was moved'],
+    ['stage', 'a replacement while the node exists', replacement, 'was moved'],
+    ['stage', 'a replacement after the node was removed', { ...replacement, nodes: [] }, 'password of origin'],
+    [
+      'commit',
+      'a replacement that the volume does not use',
+      { ...replacement, ...locked('own'), nodes: [] },
+      'was moved',
+    ],
+    ['commit', 'its own lock', locked('own'), 'no credentials'],
+    ['commit', 'the lock of another restore', locked('other'), 'is not locked for this restore'],
+    ['commit', 'a moving volume', locked('own', { [volumeCopiesAnnotation]: JSON.stringify({ move }) }), 'is moving'],
+    ['discard', 'a replacement, also without a target', { ...replacement, backupTargets: [] }, 'no credentials'],
+    ['discard', 'another directory', { directory: 'other' }, 'was moved'],
+  ])('to %s with %s', async (kind, _what, { directory = 'pv', nodeName = 'n1', signature, ...objects }, expected) => {
+    const claims = [
+      { name: 'wal', source: sourceOf('wal', 'shop/wal') },
+      { name: 'data', source: sourceOf('own', signature) },
+    ];
+    const states = claims.map(({ name }) => ({ name, nodeName, directory, step: steps[kind], attempt: 1 }));
+    const restores = [{ metadata: named('r'), spec: { claims }, status: { phase: 'Staging', claims: states } }];
+    expect(await answer({ ...objects, restores }, nodeName, `r-1-${kind}-1`)).toContain(expected);
+  });
+});
