@@ -79,7 +79,7 @@ describe('the plan', () => {
   const earlier = { report: undefined, version: undefined };
   test.each<[string, Parameters<typeof plan>[0], string]>([
     ['error', { target: { ...old, version: '0.3.0+c' } }, 'more than one minor version apart'],
-    ['error', { clusterVersion: 3 }, 'finalized at cluster version 3'],
+    ['error', { clusterVersion: 3 }, 'created or finalized at cluster version 3'],
     ['error', { target: { ...target, clusterVersionMin: 2 } }, 'run "berth upgrade finalize" first'],
     ['error', { machines: cluster({ b: earlier }) }, 'server/b runs a release that cannot be upgraded by command'],
     ['error', { machines: cluster({ b: { isReady: false } }) }, 'server/b is not ready'],
@@ -96,6 +96,11 @@ describe('the plan', () => {
     const planned = plan(changes);
     expect(planned.findings).toContainEqual({ level, message: expect.stringContaining(message) });
     expect([isBlocked(planned, false), isBlocked(planned, true)]).toEqual([level !== 'warning', level === 'error']);
+  });
+
+  test('names up to 50 objects that use a lost feature', () => {
+    const { findings } = plan({ lostFeatures: [['canaries', Array(50).fill('x')]] });
+    expect(findings).toContainEqual({ level: 'error', message: expect.stringMatching(/from (x, ){49}x$/) });
   });
 
   test('upgrades the previous release to this build, and back', () => {

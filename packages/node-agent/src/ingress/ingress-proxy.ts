@@ -15,11 +15,12 @@ import {
   serverCommands,
   TrafficCounter,
 } from '@berth/proxy';
-import { messageOf, onSharedTick, RetryLoop, type World } from '@berth/world';
+import { failureText, onSharedTick, RetryLoop, type World } from '@berth/world';
+import { heldTraffic } from '../earlier-releases/held-traffic.ts';
 import type { Log } from '../logging/log.ts';
 import { changesChoice } from '../network/endpoint-choice.ts';
 import type { ReachSource } from '../network/node-reach.ts';
-import { DemandMeter, heldTraffic } from './demand-meter.ts';
+import { DemandMeter } from './demand-meter.ts';
 import { HaproxyProcess, structureId, type Worker } from './haproxy-process.ts';
 import { keyFaults } from './key-faults.ts';
 import { type MachineOptions, machineSettings, noticeSocket, passwordSocket } from './machine-settings.ts';
@@ -204,7 +205,7 @@ export class IngressProxy implements AsyncDisposable {
       this.#failures = 0;
     } catch (error) {
       if (this.#stop.signal.aborted) throw error;
-      const message = messageOf(error).slice(0, 500);
+      const message = failureText(error).slice(0, 500);
       this.#failures += 1;
       const isRunning = (await this.#haproxy.masterPid()) !== undefined;
       // It stays in service: the same fault may affect every node, and earlier routes are better than none.
