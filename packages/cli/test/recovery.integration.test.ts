@@ -47,21 +47,21 @@ async function recovered(name: string, flags: { afterRevision?: number } = {}): 
 }
 
 /** As an agent does with its `--server`. */
-function discover(url: string): Promise<void> {
+function discover(url: string, own = identity): Promise<void> {
   const files = new IdentityFiles(servers.dataDir('n1'));
   const onRenewed = (renewed: NodeIdentity): void => {
     identity = renewed;
   };
   const { signal } = new AbortController();
-  return renew({ identity: () => identity, admit: epoch.admit, files, onRenewed, onServers: () => undefined, signal }, [
+  return renew({ identity: () => own, admit: epoch.admit, files, onRenewed, onServers: () => undefined, signal }, [
     url,
   ]);
 }
 
-async function connectTo(name: string): Promise<void> {
+async function connectTo(name: string, own = identity): Promise<void> {
   const server = { name, apiAddress: '', gatewayAddress: servers.gatewayAddress(name) };
   await using _node = await openHollowNode({
-    identity: { ...identity, servers: [server] },
+    identity: { ...own, servers: [server] },
     epoch,
     capacity: {},
     onRemoved: () => undefined,
@@ -125,7 +125,7 @@ test('a node refuses an epoch that starts before its own, and both sides report 
     expect((await session.ended).reason).toContain(remedy);
     expect(await abandonedServers('s2')).toContain(remedy);
   });
-  await expect(discover(url)).rejects.toThrow(remedy);
+  await expect(discover(url, joined)).rejects.toThrow(remedy);
   await servers.stop('s2');
   await connectTo('s1');
   await expect
@@ -136,6 +136,6 @@ test('a node refuses an epoch that starts before its own, and both sides report 
 test('the remedy makes the node accept that state', async () => {
   const afterRevision = epoch.current.revision;
   await recovered('s2', { afterRevision });
-  await connectTo('s2');
+  await connectTo('s2', joined);
   expect(epoch.current.revision).toBeGreaterThan(afterRevision);
 });
