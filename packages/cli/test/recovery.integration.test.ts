@@ -2,6 +2,7 @@ import type { HealthProblem } from '@berth/api';
 import { eventually } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { askNodeAs } from '../../control-plane/test/server/peer-client.ts';
 import { renew } from '../../node-agent/src/identity/certificate-renewal.ts';
 import { newPrivateKey } from '../../node-agent/src/identity/certificate-request.ts';
 import { joinAt } from '../../node-agent/src/identity/join-cluster.ts';
@@ -98,6 +99,12 @@ test('a lost server is reported for as long as it runs, before any node meets it
   await expect.poll(() => abandonedServers('s1')).toContain(`server s2 at ${servers.gatewayAddress('s2')} runs`);
   await servers.stop('s2');
   await expect.poll(() => abandonedServers('s1')).toBe('');
+});
+
+test('a lost server cannot reach a node through the recovered one', async () => {
+  const ask = (from: string) => askNodeAs(servers.dataDir(from), servers.gatewayAddress('s1'));
+  await expect(ask('s2')).rejects.toThrow('not a member of the recovered cluster');
+  expect(await ask('s1')).toMatchObject({ asked: false });
 });
 
 test('a node refuses an epoch that starts before its own, and both sides report that', async () => {

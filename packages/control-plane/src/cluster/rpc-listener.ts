@@ -18,7 +18,7 @@ export interface RpcListenerOptions {
   readonly credentials: ServerCredentials;
   /** Authenticates every call. */
   readonly authenticator: Pick<RpcAuthenticator, 'stream' | 'unary'>;
-  readonly epoch?: Pick<ServerEpoch, 'stating'>;
+  readonly epoch?: Pick<ServerEpoch, 'stating' | 'membersOnly'>;
   readonly gateway: Pick<AgentGateway, 'session' | 'tunnel'>;
   readonly issuePodToken: handleUnaryCall<agentV1.PodTokenRequest, agentV1.PodToken>;
   readonly requestPodCertificate: handleUnaryCall<agentV1.PodKeyProof, agentV1.RequestedPodCertificate>;
@@ -53,6 +53,7 @@ export async function openRpcListener(options: RpcListenerOptions): Promise<RpcL
     options;
   const server = (options.rpc ?? grpcNetwork).createServer(serverOptions);
   const stating = options.epoch?.stating(authenticator) ?? authenticator;
+  const members = options.epoch?.membersOnly(authenticator) ?? authenticator;
   server.addService(sharedAgentGateway(), {
     session: stating.stream(gateway.session),
     tunnel: authenticator.stream(gateway.tunnel),
@@ -62,17 +63,17 @@ export async function openRpcListener(options: RpcListenerOptions): Promise<RpcL
     reviewKubeletRequest: authenticator.unary(options.reviewKubeletRequest),
   });
   server.addService(serverV1.ServerServiceService, {
-    reportSessions: authenticator.stream(servers.reportSessions),
-    findRivals: authenticator.unary(servers.findRivals),
+    reportSessions: members.stream(servers.reportSessions),
+    findRivals: members.unary(servers.findRivals),
     readClock: stating.unary(servers.readClock),
-    locateNode: authenticator.unary(servers.locateNode),
-    askNode: authenticator.unary(servers.askNode),
-    shareUsage: authenticator.unary(servers.shareUsage),
-    readUsageHistory: authenticator.unary(usageHistoryHandler(options)),
-    shareReports: authenticator.unary(servers.shareReports),
-    awaitApplied: authenticator.unary(servers.awaitApplied),
+    locateNode: members.unary(servers.locateNode),
+    askNode: members.unary(servers.askNode),
+    shareUsage: members.unary(servers.shareUsage),
+    readUsageHistory: members.unary(usageHistoryHandler(options)),
+    shareReports: members.unary(servers.shareReports),
+    awaitApplied: members.unary(servers.awaitApplied),
     checkHealth: authenticator.unary(options.checkHealth),
-    relayTunnel: authenticator.stream(servers.relayTunnel),
+    relayTunnel: members.stream(servers.relayTunnel),
   });
   const { promise, resolve, reject } = Promise.withResolvers<number>();
   server.bindAsync(address, credentials, (error, port) => (error === null ? resolve(port) : reject(error)));

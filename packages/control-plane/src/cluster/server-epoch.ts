@@ -10,7 +10,7 @@ import {
 import { abandonmentMessage, type agentV1, epochHeader, isAbandoned, parseEpoch } from '@berth/wire';
 import type { Clock } from '@berth/world';
 import { Metadata, status } from '@grpc/grpc-js';
-import { endWithStatus } from '../gateway/rpc-caller.ts';
+import { callerOf, endWithStatus } from '../gateway/rpc-caller.ts';
 import type { RpcAuthenticator } from './rpc-authenticator.ts';
 import type { ServerClients } from './server-clients.ts';
 
@@ -67,6 +67,26 @@ export class ServerEpoch {
         );
       },
       unary: (handler) => (call, respond) => void state(call).then(() => authenticator.unary(handler)(call, respond)),
+    };
+  }
+
+  /** Lost servers still have valid certificates, and would otherwise reach the nodes through this one. */
+  membersOnly(authenticator: Authenticator): Authenticator {
+    const refusal = { code: status.UNAVAILABLE, details: 'the caller is not a member of the recovered cluster' };
+    const isLost = (call: Parameters<typeof callerOf>[0]): boolean => {
+      if ((this.#epoch?.revision ?? 0) === 0) return false;
+      const caller = callerOf(call)?.identity;
+      return (
+        caller?.kind === 'server' && !this.#options.store.status().members.some(({ name }) => name === caller.name)
+      );
+    };
+    return {
+      stream: (handler) =>
+        authenticator.stream((call) =>
+          isLost(call) ? endWithStatus(call, refusal.code, refusal.details) : handler(call),
+        ),
+      unary: (handler) =>
+        authenticator.unary((call, respond) => (isLost(call) ? respond(refusal) : handler(call, respond))),
     };
   }
 
