@@ -110,8 +110,17 @@ test("a namespace's user restores into a new claim, and replaces the data only a
   await team.getByRole('button', { name: 'Restore shop/data', exact: true }).click();
   await team.getByRole('button', { name: 'Create the claim' }).click();
   await claimRow(team, /data-restored.*Restoring/).waitFor();
-  const copy = await nodes.bind(admin, 'old-node', 'shop', 'data-restored');
-  await expect.poll(() => rowsIn(copy).catch(() => ''), { timeout: 90_000 }).toBe('first');
+  await nodes.bind(admin, 'old-node', 'shop', 'data-restored');
+  await expect
+    .poll(
+      () =>
+        nodes
+          .directoryOf(admin, 'shop', 'data-restored')
+          .then(rowsIn)
+          .catch(() => ''),
+      { timeout: 90_000 },
+    )
+    .toBe('first');
   expect(await rowsIn(data)).toBe('second');
   await nodes.claimWithData(admin, 'shop', 'wal', 'log');
   const volumes = ['data', 'wal'].map((name) => ({ name, persistentVolumeClaim: { claimName: name } }));
@@ -127,7 +136,16 @@ test("a namespace's user restores into a new claim, and replaces the data only a
   await expectAccessible(team, 'backups-restore');
   await team.getByLabel('Type data to confirm').fill('data');
   await replace.click();
-  await expect.poll(() => rowsIn(data).catch(() => ''), { timeout: 90_000 }).toBe('first');
+  await expect
+    .poll(
+      () =>
+        nodes
+          .directoryOf(admin, 'shop', 'data')
+          .then(rowsIn)
+          .catch(() => ''),
+      { timeout: 90_000 },
+    )
+    .toBe('first');
   await team.close();
 });
 

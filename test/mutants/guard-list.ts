@@ -39,6 +39,11 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       ],
     },
     {
+      name: 'directory records',
+      code: { 'node-agent/src/volume/records/directory-rules.ts': {} },
+      tests: ['node-agent/test/volume/directory-rules.test.ts'],
+    },
+    {
       name: 'volume reclaim',
       code: {
         'controllers/src/volume/volume-controller.ts': {
@@ -114,6 +119,11 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: ['node-agent/test/session/node-epoch.test.ts'],
     },
     {
+      name: 'conflicts with the records of nodes',
+      code: { 'api/src/storage/v1/directory-reports.ts': { only: ['withDirectoryFinding'] } },
+      tests: ['controllers/test/directory-findings.test.ts'],
+    },
+    {
       name: 'failover',
       code: {
         'controllers/src/volume-copy/failover.ts': { except: ['seconds'] },
@@ -125,6 +135,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: [
         'controllers/test/guards/failover.test.ts',
         'controllers/test/volume-copy-guards.test.ts',
+        'controllers/test/directory-findings.test.ts',
         'controllers/test/standby-groups.test.ts',
         'controllers/test/volume-copies.test.ts',
       ],

@@ -429,6 +429,13 @@ export {
   withRefreshAttempt,
   withVolumeCopies,
 } from './core/v1/volume-copies.ts';
+export {
+  type CopyLocation,
+  historyLock,
+  isSameLocation,
+  volumeHistoryOf,
+  withVolumeHistory,
+} from './core/v1/volume-history.ts';
 export type { EmptyDirVolumeSource, HostPathVolumeSource } from './core/v1/volume-local.ts';
 export type { VolumeDevice, VolumeMount } from './core/v1/volume-mount.ts';
 export type * from './core/v1/volume-network.ts';
@@ -991,6 +998,15 @@ export {
 export type * from './storage/v1/csi-driver.ts';
 export type * from './storage/v1/csi-node.ts';
 export type * from './storage/v1/csi-storage-capacity.ts';
+export {
+  type DirectoryFinding,
+  type DirectoryRole,
+  directoryFindingsOf,
+  directoryRoles,
+  directorySection,
+  validRole,
+  withDirectoryFinding,
+} from './storage/v1/directory-reports.ts';
 export {
   directoryCreatedAnnotation,
   type LocalVolumeLocation,

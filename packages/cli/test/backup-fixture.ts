@@ -76,6 +76,7 @@ export class BackupNodes implements AsyncDisposable {
     });
     this.#agents.set(nodeName, agent);
     await agent.connect();
+    await eventually(() => client.json({ path: `/api/v1/nodes/${nodeName}` }));
     await until(async () => isNodeReady(await client.json<Node>({ path: `/api/v1/nodes/${nodeName}` })));
     return agent;
   }
@@ -101,9 +102,16 @@ export class BackupNodes implements AsyncDisposable {
     await eventually(() => client.json({ path: `${root}/serviceaccounts/default` }));
     await client.json({ method: 'POST', path: `${root}/pods`, body: pod });
     await client.json({ method: 'DELETE', path: `${root}/pods/first`, query: { gracePeriodSeconds: 0 } });
-    const bound = await client.json<PersistentVolumeClaim>({ path: `${root}/persistentvolumeclaims/${claim}` });
+    return await this.directoryOf(client, namespace, claim);
+  }
+
+  /** The present directory of the claim's volume, which a restore changes. */
+  async directoryOf(client: ApiClient, namespace: string, claim: string): Promise<string> {
+    const bound = await client.json<PersistentVolumeClaim>({
+      path: `/api/v1/namespaces/${namespace}/persistentvolumeclaims/${claim}`,
+    });
     const volume = await client.json<PersistentVolume>({ path: `/api/v1/persistentvolumes/${bound.spec?.volumeName}` });
-    const directory = localVolumeLocation(volume)?.directory ?? '';
+    const { directory = '', nodeName: node = '' } = localVolumeLocation(volume) ?? {};
     this.#claims.set(directory, `${namespace}/${claim}`);
     return join(this.#directory, node, 'volumes', directory);
   }

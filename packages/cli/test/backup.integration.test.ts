@@ -174,6 +174,8 @@ test('a team restores its deleted objects and replaces the data of its claim, fr
   expect(output()).toMatch(
     /RoleBinding .*: you may not list rolebindings in shop[\s\S]*the data of claim data is restored/,
   );
+  expect(existsSync(join(shopData, 'later'))).toBe(true);
+  shopData = await nodes.directoryOf(admin, 'shop', 'data');
   expect([exitCode, await rowsIn(shopData), existsSync(join(shopData, 'later'))]).toEqual([0, 'shop flushed', false]);
   expect((await admin.json<Secret>({ path: '/api/v1/namespaces/shop/secrets/login' })).data).toEqual({
     user: btoa('jane'),
@@ -190,7 +192,7 @@ test('a source that was issued for another namespace does not fill a claim', asy
   expect((await annotationsOf(claimPath('data')))['berth.dev/restore-error']).toContain(
     'was not issued for this claim',
   );
-  expect(await rowsIn(shopData)).toBe('shop flushed');
+  expect(await rowsIn(await nodes.directoryOf(admin, 'shop', 'data'))).toBe('shop flushed');
 });
 
 test('a backup that loses its leader continues, and runs its hooks once; retention removes only older ones of its schedule', async () => {
@@ -313,8 +315,9 @@ test('the whole cluster is restored under another name, and its claims are fille
     user: btoa('jane'),
   });
   expect(await findObject(admin, '/api/v1/nodes/old-node')).toBeUndefined();
-  const directory = await nodes.bind(admin, 'new-node', 'bank', 'data');
+  await nodes.bind(admin, 'new-node', 'bank', 'data');
   await until(async () => !('berth.dev/restore-from' in (await annotationsOf(claimPath('data', 'bank')))), 100);
+  const directory = await nodes.directoryOf(admin, 'bank', 'data');
   expect([await rowsIn(directory), (await stat(directory)).mode & 0o777]).toEqual(['bank 1', 0o750]);
   expect(await create(admin, terminal, realWorld, 'rehearsal', cluster)).toBe(1);
   expect(output()).toContain('the backup target default is read-only');

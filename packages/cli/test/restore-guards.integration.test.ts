@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto';
-import { existsSync } from 'node:fs';
+import { existsSync, globSync } from 'node:fs';
 import { mkdir, readFile, writeFile } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 import {
@@ -23,7 +23,9 @@ import { withResticTasks } from '../../node-agent/src/node-restic-tasks.ts';
 import { PodDirectories } from '../../node-agent/src/volume/pod-directories.ts';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
+import { adoptDirectory } from '../src/volume/volume-adoption.ts';
 import { BackupNodes } from './backup-fixture.ts';
+import { recordingTerminal } from './cluster-fixture.ts';
 import { EmbeddedServers } from './embedded-servers.ts';
 
 // A real server and the agent's commit. In place of restic, staging writes the snapshot's name into the file `rows`.
@@ -83,7 +85,7 @@ async function claimIn(namespace: string, name = 'data') {
   const directory = await nodes.claimWithData(admin, namespace, name, 'present');
   const [{ uid: namespaceUid }, { uid: replaces }] = [await metadataOf(root), await metadataOf(path)];
   const annotation = async (key: string) => (await metadataOf(path)).annotations?.[`berth.dev/restore-${key}`];
-  const rows = () => readFile(join(directory, 'rows'), 'utf8');
+  const rows = async () => readFile(join(await nodes.directoryOf(admin, namespace, name), 'rows'), 'utf8');
   return {
     directory,
     rows,
@@ -132,7 +134,7 @@ describe('a claim with the annotation berth.dev/restore-from', () => {
     await data.request(data.source({ snapshot: 'slow' }));
     const unchanged = ['present', expect.stringMatching(/^no data was changed, because claim log .* is damaged/)];
     expect([await data.outcome(), await log.outcome()]).toEqual([unchanged, unchanged]);
-    await until(() => !existsSync(stagingOf(basename(data.directory))));
+    await until(() => globSync(`${stagingOf(basename(data.directory))}*`).length === 0);
   });
 
   test('is restored once, so the same annotation does not undo later writes', async () => {
@@ -140,7 +142,7 @@ describe('a claim with the annotation berth.dev/restore-from', () => {
     const source = claim.source();
     await claim.request(source);
     expect(await claim.outcome()).toEqual(['saved', undefined]);
-    await writeFile(join(claim.directory, 'rows'), 'later');
+    await writeFile(join(await nodes.directoryOf(admin, 'once', 'data'), 'rows'), 'later');
     await claim.request(source);
     expect(await claim.outcome()).toEqual(['later', undefined]);
   });
@@ -243,8 +245,8 @@ describe('a Restore', () => {
 test('an agent commits only the complete files of the same restore, and only while no pod runs', async () => {
   const claim = await claimIn('agent');
   const directory = basename(claim.directory);
-  const commit = (id: string) =>
-    nodes.runOnNode('old-node', { kind: 'commit', directory, id, namespace: 'agent', claim: 'data' }, signal);
+  const commit = (id: string, isNew = false) =>
+    nodes.runOnNode('old-node', { kind: 'commit', directory, id, isNew, namespace: 'agent', claim: 'data' }, signal);
   await stage(directory, 'first', 'saved');
   await expect(commit('second')).rejects.toThrow('the restored files are not complete');
   const pod = { metadata: { name: 'db', namespace: 'agent' }, spec: claim.pod } as unknown as Pod;
@@ -254,4 +256,26 @@ test('an agent commits only the complete files of the same restore, and only whi
   nodes.running.pop();
   await commit('first');
   expect(await claim.rows()).toBe('saved');
+  expect(await readFile(`${claim.directory}-displaced-1/rows`, 'utf8')).toBe('present');
+  await stage(directory, 'first', 'repeated');
+  await commit('first', true);
+  expect(await claim.rows()).toBe('saved');
+});
+
+test('"berth volume adopt --replace" undoes a restore, and keeps the restored data', async () => {
+  const claim = await claimIn('undo');
+  await claim.request(claim.source());
+  expect(await claim.outcome()).toEqual(['saved', undefined]);
+  const restored = await nodes.directoryOf(admin, 'undo', 'data');
+  // These agents have no tunnel through which the command could list their directories.
+  const listed = [claim.directory, restored].map((path) => ({ directory: basename(path), claim: 'undo/data' }));
+  const json = async (request: { path: string }) =>
+    request.path.endsWith('/proxy/volumes') ? listed : admin.json(request);
+  const context = { client: { json } as ApiClient, terminal: recordingTerminal(), world: realWorld };
+  const adopt = (path: string, replace: boolean) =>
+    adoptDirectory(context, basename(path), { node: 'old-node', allowIncomplete: false, replace });
+  await expect(adopt(claim.directory, false)).rejects.toThrow('already has a volume');
+  await expect(adopt(restored, true)).rejects.toThrow('is not orphaned');
+  await adopt(claim.directory, true);
+  expect([await claim.rows(), await readFile(join(restored, 'rows'), 'utf8')]).toEqual(['present', 'saved']);
 });

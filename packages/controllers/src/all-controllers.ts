@@ -61,6 +61,7 @@ import { claimController } from './volume/claim-controller.ts';
 import { defaultClassController } from './volume/default-class.ts';
 import { ephemeralClaimController } from './volume/ephemeral-claims.ts';
 import { volumeController } from './volume/volume-controller.ts';
+import { adoptionController } from './volume-copy/adoption-controller.ts';
 import { copyCleanupController } from './volume-copy/copy-cleanup-controller.ts';
 import { volumeMoveController } from './volume-copy/move-controller.ts';
 import { standbyController } from './volume-copy/standby-controller.ts';
@@ -117,6 +118,7 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     volumeMoveController,
     standbyController,
     copyCleanupController,
+    adoptionController,
     snapshotController,
     snapshotContentController,
     endpointSliceController,

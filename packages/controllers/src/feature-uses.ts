@@ -58,6 +58,7 @@ export const usedBy: Readonly<Record<Feature, readonly (StoredUse | ((view: Obje
     kind,
     value: ({ metadata }: ApiObject) => awaitedOwners(metadata.annotations).length,
   })),
+  directoryRecords: [],
   itemChanges: [],
   claimLimits: [],
 };

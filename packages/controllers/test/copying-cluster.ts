@@ -15,6 +15,7 @@ import {
 } from '@berth/api';
 import { disruptionBudgetController } from '../src/disruption/disruption-budget-controller.ts';
 import { newLocalVolume } from '../src/volume/local-provisioning.ts';
+import { adoptionController } from '../src/volume-copy/adoption-controller.ts';
 import type { Volume } from '../src/volume-copy/claimed-volume.ts';
 import { copyCleanupController } from '../src/volume-copy/copy-cleanup-controller.ts';
 import { volumeMoveController } from '../src/volume-copy/move-controller.ts';
@@ -49,6 +50,7 @@ export class CopyingCluster extends FakeCluster {
     volumeMoveController,
     standbyController,
     copyCleanupController,
+    adoptionController,
     disruptionBudgetController,
   ]);
   readonly nodes: Map<string, SimulatedNode> = new Map();

@@ -1,4 +1,6 @@
 import {
+  directoryRoles,
+  type PersistentVolume,
   resources,
   restoredAnnotation,
   restoreFromAnnotation,
@@ -185,4 +187,40 @@ test('a pod does not start with a new claim before its other claim is replaced',
   cluster.stalled.clear();
   cluster.run();
   expect(cluster.starts).toEqual(replaced);
+});
+
+describe('on a node that keeps records', () => {
+  const roles = () =>
+    directoryRoles(cluster.at('persistentvolumes', 'data') as PersistentVolume).map(({ directory, role }) =>
+      [cluster.disk.get(directory), role.kind === 'former' && role.isReplaced ? 'expiring' : role.kind].join(' '),
+    );
+  const setServers = (earlier: unknown) => Object.assign(cluster, { earlierServers: () => earlier });
+
+  beforeEach(() => cluster.annotate('nodes', 'a', { 'berth.dev/version': '0.3.0' }));
+
+  test('a restore switches to a new directory, and the replaced one expires only after the commit', () => {
+    cluster.start();
+    for (let seconds = 0; seconds < 60 && roles().length === 1; seconds += 1) cluster.run(1);
+    expect(roles()[0]).toBe('present former');
+    setServers('unknown');
+    cluster.run();
+    expect([roles(), cluster.status()?.phase]).toEqual([['present expiring', 'saved valid'], 'Completed']);
+  });
+
+  test('data that no user asked to replace never expires', () => {
+    cluster.annotate('persistentvolumes', 'data', {
+      [restoringAnnotation]: cluster.source('data', 'saved', { replaces: '' }),
+    });
+    cluster.run();
+    expect(roles()).toEqual(['present former', 'saved valid']);
+  });
+
+  test('a restore waits for the releases of the servers, and keeps the name for an earlier one', () => {
+    setServers('unknown');
+    cluster.start();
+    cluster.run();
+    setServers(['old']);
+    cluster.run();
+    expect(roles()).toEqual(['saved valid']);
+  });
 });

@@ -1,4 +1,4 @@
-import type { World } from '@berth/world';
+import { onSharedTick, type World } from '@berth/world';
 import type { Log } from './logging/log.ts';
 import type { Host } from './open-host.ts';
 import type { EventSink } from './pod-model/pod-ports.ts';
@@ -15,6 +15,8 @@ import { hostSpace } from './volume/space/host-space.ts';
 import type { VolumeSpace } from './volume/space/volume-space.ts';
 import { VolumeDisk } from './volume/volume-disk.ts';
 import { VolumeMounter } from './volume/volume-mounter.ts';
+
+const expiryCheckMs = 600_000;
 
 export interface NodeStorageOptions extends Pick<DriverMounterOptions, 'onDue' | 'tokens'> {
   readonly host: Pick<Host, 'commands' | 'engine' | 'directories' | 'mounts'>;
@@ -58,6 +60,8 @@ export function createNodeStorage(options: NodeStorageOptions): NodeStorage {
     log,
     report: (report) => reports.folder(report),
   });
+  const expiry = onSharedTick(world.timers, expiryCheckMs, () => void localVolumes.removeExpired());
+  const reclaiming = space.reclaimFrom(() => localVolumes.replaced());
   const registry = new DriverRegistry({
     kubeletDir,
     own: (path) => directories.own(path),
@@ -86,6 +90,8 @@ export function createNodeStorage(options: NodeStorageOptions): NodeStorage {
     mounter: new VolumeMounter({ directories, mounts, access, config, localVolumes, drivers, events }),
     start: () => registry.open(),
     [Symbol.dispose]() {
+      reclaiming[Symbol.dispose]();
+      expiry[Symbol.dispose]();
       localVolumes[Symbol.dispose]();
       drivers[Symbol.dispose]();
       registry[Symbol.dispose]();

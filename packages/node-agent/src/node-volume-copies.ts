@@ -1,7 +1,14 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { uptime } from 'node:os';
 import { join } from 'node:path';
-import { nodeTasksSection, type SnapshotTask, unreachable, type VolumeTask, volumeTasksSection } from '@berth/api';
+import {
+  directorySection,
+  nodeTasksSection,
+  type SnapshotTask,
+  unreachable,
+  type VolumeTask,
+  volumeTasksSection,
+} from '@berth/api';
 import type { ChannelEnd } from '@berth/wire';
 import { onSharedTick, type World } from '@berth/world';
 import { TaskRunner, type TaskRunnerOptions } from './concurrency/task-runner.ts';
@@ -20,6 +27,8 @@ import { CopySender } from './volume/copy/copy-sender.ts';
 import { FailoverSource } from './volume/copy/failover-source.ts';
 import { fenceTickMs, VolumeFence, type VolumeFenceOptions, watchdogScript } from './volume/copy/volume-fence.ts';
 import { DirectoryQuota } from './volume/directory-quota.ts';
+import { updateRecord } from './volume/records/directory-records.ts';
+import { DirectoryReporter, directoryCheckMs } from './volume/records/directory-reporter.ts';
 
 /** The source sends a keepalive every 5 s. A connection that is silent for this long is closed, and its pass fails. */
 const silenceMaxMs = 60_000;
@@ -91,6 +100,7 @@ export async function openVolumeCopies(options: VolumeCopiesOptions): Promise<Vo
   const stack = new DisposableStack();
   stack.defer(() => closing.abort());
   stack.use(runner);
+  stack.use(reportDirectories(options));
   stack.use(onSharedTick(timers, fenceTickMs, () => fence.tick()));
   stack.use(
     sections.subscribe(nodeTasksSection, (tasks, version) => {
@@ -115,6 +125,19 @@ export async function openVolumeCopies(options: VolumeCopiesOptions): Promise<Vo
 function createClones({ captures, host, storage: { access, disk, space } }: NodeWork): VolumeClones {
   const quota = new DirectoryQuota(host.commands);
   return new VolumeClones({ ...host, captures, disk, quota, space, removeTree: (path) => access.run('remove', path) });
+}
+
+function reportDirectories({ work: { host, sections, storage }, world }: VolumeCopiesOptions): Disposable {
+  const reporter = new DirectoryReporter({
+    list: () => storage.disk.list(),
+    update: (directory, change) => updateRecord(host.directories, directory, change),
+    report: (findings) => sections.report(directorySection, { findings }),
+    clock: world.clock,
+  });
+  const stack = new DisposableStack();
+  stack.use(sections.subscribe(directorySection, (roles) => reporter.assign(roles)));
+  stack.use(onSharedTick(world.timers, directoryCheckMs, () => void reporter.check()));
+  return stack;
 }
 
 function podControl({ containers, podManager }: NodeWork): Pick<VolumeFenceOptions, 'containersOf' | 'evict' | 'pods'> {

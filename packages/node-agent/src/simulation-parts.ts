@@ -50,4 +50,16 @@ export type { CopyResult } from './volume/copy/copy-records.ts';
 export { FailoverSource, type FailoverSourceOptions } from './volume/copy/failover-source.ts';
 export { describeCapture, RefreshCaptures } from './volume/copy/refresh-captures.ts';
 export { fenceTickMs, VolumeFence } from './volume/copy/volume-fence.ts';
+export { DirectoryReporter, directoryCheckMs } from './volume/records/directory-reporter.ts';
+export {
+  type DirectoryRecord,
+  mayOverwrite,
+  mayRemove,
+  mountedRecord,
+  mountRefusal,
+  movedRecord,
+  type RemovalReason,
+  standbyFault,
+  unrecorded,
+} from './volume/records/directory-rules.ts';
 export { VolumeSpace } from './volume/space/volume-space.ts';

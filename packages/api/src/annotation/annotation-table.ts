@@ -219,6 +219,7 @@ const volumeCopyRules: readonly AnnotationRule[] = [
       ['berth.dev/failover-after', "Switches to the standby copy when the volume's node is lost for this long."],
     ] as const
   ).map(([key, effect]) => checked(key, claim, durationSchema(key), effect)),
+  state('folder.berth.dev/history', volume, 'Its former directories, and a conflict with the records of the nodes.'),
   state('folder.berth.dev/copies', volume, 'The state of its move and its standby copy.'),
 ];
 

@@ -31,6 +31,7 @@ const rows = {
     needs: 'servers',
     earlier: 'removes a protection',
   },
+  directoryRecords: { title: 'records of volume directories', since: '0.3.0', needs: 'both', earlier: 'harmless' },
   itemChanges: { title: 'updates of single endpoints', since: '0.2.0', needs: 'nodes', earlier: 'harmless' },
   claimLimits: { title: 'copies within the size of a claim', since: '0.3.0', needs: 'both', earlier: 'harmless' },
 } as const;

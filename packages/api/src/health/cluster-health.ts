@@ -186,7 +186,8 @@ function unavailableVolumes(list: ListObjects): readonly HealthProblem[] {
     if (fault === undefined) return [];
     const { name, namespace = '' } = claim.metadata;
     const subject = { kind: 'PersistentVolumeClaim', namespace, name };
-    const problem = healthProblem('VolumeUnavailable', subject, `it waits ${fault.message}`, fault.lastTransitionTime);
+    const code = fault.reason === 'DirectoryOutdated' ? 'VolumeOutdated' : 'VolumeUnavailable';
+    const problem = healthProblem(code, subject, `it waits ${fault.message}`, fault.lastTransitionTime);
     return fault.reason === 'DirectoryMayBeMissing' ? { ...problem, severity: 'Warning' } : problem;
   });
 }

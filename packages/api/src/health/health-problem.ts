@@ -80,6 +80,7 @@ export type ProblemCode =
   | 'PolicyOverLimit'
   | 'ClaimLost'
   | 'VolumeUnavailable'
+  | 'VolumeOutdated'
   | 'VolumeRestoreFailed'
   | 'VolumeCopyRefused'
   | 'BackupFailed'
@@ -257,7 +258,11 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   ),
   VolumeUnavailable: critical(
     'The directory or the disk of a local volume is missing, or its node was removed.',
-    'Ask an administrator to check the node. If the data is lost, fail over to a standby copy, run "berth backup restore --replace", or delete the claim.',
+    'Ask an administrator to check the node, and to look for the data with "berth volume list". If the data is lost, fail over to a standby copy, run "berth backup restore --replace", or delete the claim.',
+  ),
+  VolumeOutdated: critical(
+    'A node reports that the directory of a local volume does not have its latest data.',
+    'Ask an administrator to choose a directory with "berth volume adopt --replace", which keeps the other one.',
   ),
   VolumeRestoreFailed: warning(
     'The data of a claim could not be restored from a backup.',

@@ -4,7 +4,7 @@ import { restoreSourceOf } from '../core/v1/backup-annotations.ts';
 import type { AssignedTask, ResticTask, TaskSource } from '../storage/v1/task-source.ts';
 import { formatTime } from '../text/time.ts';
 
-/** The new directory of a volume whose node was removed. */
+/** The directory that a restore writes, and then switches the volume to. */
 export function replacementDirectory({ metadata }: Restore, volumeName: string): string {
   return `${volumeName.slice(0, 180).replace(/[.-]+$/, '')}-restored-${metadata.uid}`;
 }
@@ -21,7 +21,14 @@ export function restoreTaskOf(
   const repository = { target, namespace: source.namespace };
   const tasks: Readonly<Record<string, ResticTask>> = {
     Staging: { kind: 'stage', directory, id, repository, snapshot, saved, bytes },
-    Committing: { kind: 'commit', directory, id, namespace, claim: name },
+    Committing: {
+      kind: 'commit',
+      directory,
+      id,
+      namespace,
+      claim: name,
+      isNew: directory.endsWith(`-restored-${uid}`),
+    },
     Discarding: { kind: 'discard', directory },
   };
   const task = tasks[step];

@@ -53,6 +53,11 @@ export function volumeCommand(volume: Command, { terminal, withClient, world }: 
     )
     .option('-n, --namespace <name>', "the claim's namespace; default: that of the last claim")
     .option('--size <quantity>', 'the size of a new claim, such as 10Gi; default: twice the used space')
+    .option(
+      '--replace',
+      'if the claim has a volume, delete its pods and switch it; its present data stays as an orphan',
+      false,
+    )
     .option('--allow-incomplete', 'adopt a directory although it is an interrupted copy', false)
     .action(async (directory: string, flags: AdoptionFlags) =>
       withClient(async (client) =>

@@ -1,9 +1,11 @@
 import {
   copyLocations,
+  isSameLocation,
   localVolumeLocation,
   type PersistentVolume,
   type VolumeDirectory,
   volumeCopiesOf,
+  volumeHistoryOf,
 } from '@berth/api';
 import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
@@ -40,10 +42,15 @@ export function directoriesOf(client: ApiClient, nodeName: string): Promise<read
   return client.json({ path: `/api/v1/nodes/${encodeURIComponent(nodeName)}/proxy/volumes` });
 }
 
-/** `NODE/DIRECTORY` of every copy of the volumes. */
+/** `NODE/DIRECTORY` of every copy of the volumes, except those that have newer data than their volume. */
 export function knownDirectories(volumes: readonly PersistentVolume[]): ReadonlySet<string> {
   const locations = volumes.flatMap((volume) =>
-    [localVolumeLocation(volume) ?? [], copyLocations(volumeCopiesOf(volume))].flat(),
+    [
+      localVolumeLocation(volume) ?? [],
+      copyLocations(volumeCopiesOf(volume)).filter(
+        (each) => !isSameLocation(each, volumeHistoryOf(volume).conflict?.newer),
+      ),
+    ].flat(),
   );
   return new Set(locations.map(({ directory, nodeName }) => `${nodeName}/${directory}`));
 }

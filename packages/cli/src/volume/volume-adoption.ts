@@ -1,12 +1,21 @@
 import {
+  agentVersion,
+  awaitsRestore,
   directoryCreatedAnnotation,
+  historyLock,
+  isSameLocation,
   localVolumeAffinity,
   localVolumeDriver,
   localVolumeFinalizer,
+  localVolumeLocation,
   type Node,
   type PersistentVolume,
   type PersistentVolumeClaim,
+  supports,
   type VolumeDirectory,
+  volumeHistoryOf,
+  volumeLock,
+  withVolumeHistory,
 } from '@berth/api';
 import {
   type ClaimName,
@@ -18,19 +27,24 @@ import {
   type VolumeContext,
 } from './volume-access.ts';
 
+const pollMs = 250;
+/** After this time, the command fails, and the request stays. */
+const switchTimeoutMs = 300_000;
+
 export interface AdoptionFlags {
   readonly node: string;
   readonly claim?: string;
   readonly namespace?: string;
   readonly size?: string;
   readonly allowIncomplete: boolean;
+  readonly replace: boolean;
 }
 
 /** `berth volume adopt`: creates a volume for the directory, with the policy `Retain`, and the claim if it is missing. */
 export async function adoptDirectory(context: VolumeContext, directory: string, flags: AdoptionFlags): Promise<number> {
   const { client, terminal } = context;
   const node = await client.json<Node>({ path: `/api/v1/nodes/${encodeURIComponent(flags.node)}` });
-  const orphan = await findOrphan(context, directory, flags);
+  const orphan = await findDirectory(context, directory, flags);
   const [lastNamespace, lastName] = orphan.claim?.split('/') ?? [];
   const claim = {
     name: flags.claim ?? lastName ?? '',
@@ -38,9 +52,16 @@ export async function adoptDirectory(context: VolumeContext, directory: string, 
   };
   if (claim.name === '') throw new Error(`the last claim of ${directory} is not known: pass --claim NAME`);
   const existing = await client.json<PersistentVolumeClaim>({ path: claimPath(claim) }).catch(ifStatus(404));
+  const volumes = await itemsOf<PersistentVolume>(client, '/api/v1/persistentvolumes');
+  const bound = volumes.find(({ metadata }) => metadata.name === existing?.spec?.volumeName);
+  // In a conflict, the volume's own list of directories is outdated.
+  const owners = volumes.filter((each) => each !== bound || volumeHistoryOf(each).conflict === undefined);
+  if (knownDirectories(owners).has(`${flags.node}/${directory}`))
+    throw new Error(`${directory} on ${flags.node} is not orphaned: it belongs to a volume`);
+  if (bound !== undefined && flags.replace) return await switchVolume(context, bound, node, directory);
   if (existing?.spec?.volumeName !== undefined)
     throw new Error(
-      `claim ${claim.namespace}/${claim.name} already has a volume: pass another name with --claim, or delete the claim first`,
+      `claim ${claim.namespace}/${claim.name} already has a volume: pass another name with --claim, or --replace to switch that volume to the directory`,
     );
   const storage = existing?.spec?.resources?.requests?.['storage'] ?? flags.size ?? defaultSize(orphan);
   const { accessModes = ['ReadWriteOnce'], storageClassName = 'standard' } = existing?.spec ?? {};
@@ -60,7 +81,42 @@ export async function adoptDirectory(context: VolumeContext, directory: string, 
   return 0;
 }
 
-async function findOrphan(
+/** Asks the cluster to stop the volume's pods and switch it to the directory, and waits for that. */
+async function switchVolume(
+  { client, terminal, world }: VolumeContext,
+  volume: PersistentVolume,
+  node: Node,
+  directory: string,
+): Promise<number> {
+  const { name } = volume.metadata;
+  const adoption = { nodeName: node.metadata.name ?? '', directory };
+  const before = localVolumeLocation(volume);
+  if (before === undefined) throw new Error(`volume ${name} is not a local volume: pass another name with --claim`);
+  if (!supports(agentVersion(node), 'directoryRecords'))
+    throw new Error(`node ${adoption.nodeName} runs an earlier release, which lacks --replace: upgrade the cluster`);
+  const activity = awaitsRestore(volume) ? 'is being restored' : volumeLock(volume);
+  if (activity !== undefined && historyLock(volume) === undefined)
+    throw new Error(`volume ${name} ${activity}: try again when that has ended`);
+  const path = `/api/v1/persistentvolumes/${name}`;
+  const body = withVolumeHistory(volume, { ...volumeHistoryOf(volume), adoption });
+  let current = await client.json<PersistentVolume>({ method: 'PUT', path, body });
+  terminal.line(`stopping the pods of volume ${name} on ${before.nodeName}`);
+  for (let waitedMs = 0; volumeHistoryOf(current).adoption !== undefined; waitedMs += pollMs) {
+    if (waitedMs >= switchTimeoutMs)
+      throw new Error(
+        `the volume will switch when its pods have stopped: if their node is lost, run "berth node remove ${before.nodeName}"`,
+      );
+    await world.timers.sleep(pollMs);
+    current = await client.json({ path });
+  }
+  if (!isSameLocation(adoption, localVolumeLocation(current)))
+    throw new Error(`volume ${name} was not switched: the node was removed, or another directory was adopted`);
+  terminal.line(`${directory} on ${adoption.nodeName} is now volume ${name}`);
+  if (!isSameLocation(adoption, before)) terminal.line(`the data in ${before.directory} on ${before.nodeName} is kept`);
+  return 0;
+}
+
+async function findDirectory(
   { client }: VolumeContext,
   directory: string,
   { allowIncomplete, node }: AdoptionFlags,
@@ -68,8 +124,6 @@ async function findOrphan(
   const found = (await directoriesOf(client, node)).find((each) => each.directory === directory);
   if (found === undefined)
     throw new Error(`node ${node} has no directory ${directory}: "berth volume list" shows the orphaned ones`);
-  if (knownDirectories(await itemsOf(client, '/api/v1/persistentvolumes')).has(`${node}/${directory}`))
-    throw new Error(`${directory} on ${node} is not orphaned: it belongs to a volume`);
   if (found.isIncomplete === true && !allowIncomplete)
     throw new Error(
       `${directory} is an interrupted copy, so files may be missing: pass --allow-incomplete to adopt it anyway`,

@@ -164,13 +164,19 @@ function orphanTable(orphans: readonly NodeDirectory[]): readonly string[] {
   if (orphans.length === 0) return [];
   const table = formatTable([
     ['ORPHANED DIRECTORY', 'NODE', 'USED', 'LAST CLAIM', 'NOTE'],
-    ...orphans.map(({ claim = '-', directory, isIncomplete, node, usedBytes }) => [
+    ...orphans.map(({ claim = '-', directory, node, usedBytes, ...state }) => [
       directory,
       node,
       usedBytes === undefined ? '-' : formatBytes(usedBytes),
       claim,
-      isIncomplete === true ? 'incomplete copy' : '',
+      orphanNote(state),
     ]),
   ]);
   return ['', ...table, '', 'To use one again, run "berth volume adopt DIRECTORY --node NODE".'];
+}
+
+function orphanNote({ isAbandoned, isIncomplete, keptUntil }: Partial<VolumeDirectory>): string {
+  if (keptUntil !== undefined) return `replaced by a restore; kept until ${keptUntil} if space allows`;
+  if (isIncomplete === true) return 'incomplete copy';
+  return isAbandoned === true ? 'abandoned' : '';
 }

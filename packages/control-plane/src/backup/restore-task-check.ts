@@ -35,7 +35,7 @@ export function checkRestoreTask(
   const isLost = location !== undefined && cache.of(resources.nodes).get(location.nodeName) === undefined;
   const isReplacement =
     directory === replacementDirectory(restore, volume.metadata.name) &&
-    (task.kind === 'discard' || (task.kind === 'stage' && isLost));
+    (task.kind === 'discard' || (task.kind === 'stage' && (isLost || location?.nodeName === nodeName)));
   if (!isOwn && !isReplacement) throw new Error('the volume was moved meanwhile');
   if (task.kind === 'commit') {
     const lock = volumeLock(volume);

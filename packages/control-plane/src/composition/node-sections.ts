@@ -6,6 +6,7 @@ import { poolAddressProvider } from '../overlay/pool-address-provider.ts';
 import { PolicyProvider } from '../policy/policy-provider.ts';
 import { publicDnsProvider } from '../public-dns/public-dns-provider.ts';
 import type { OpenSectionProvider } from '../sections/section-provider.ts';
+import { directoryProvider } from '../volume-copy/directory-section.ts';
 import { volumeTaskProvider } from '../volume-copy/volume-task-section.ts';
 
 /** The sections that servers send to agents, in the order in which a new session gets them. */
@@ -14,6 +15,7 @@ export const sectionProviders: readonly OpenSectionProvider[] = [
   poolAddressProvider,
   ({ cache }) => new PolicyProvider(cache),
   volumeTaskProvider,
+  directoryProvider,
   proxyProvider(routeCompiler),
   publicDnsProvider,
   drillProvider,

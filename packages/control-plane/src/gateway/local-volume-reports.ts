@@ -10,6 +10,7 @@ import {
   resources,
   type Stored,
   volumeCopiesOf,
+  volumeHistoryOf,
 } from '@berth/api';
 import type { ObjectCache, Registry } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
@@ -51,7 +52,9 @@ export function nodeCopies(cache: Pick<ObjectCache, 'of'>, nodeName: string): ag
     .flatMap((volume) => {
       const { name: claimName = '', namespace: claimNamespace = '' } = volume.spec?.claimRef ?? {};
       const fields = { name: volume.metadata.name, uid: '', claimNamespace, claimName, made: false, removing: false };
-      const own = copyLocations(volumeCopiesOf(volume)).filter((copy) => copy.nodeName === nodeName);
+      const own = [copyLocations(volumeCopiesOf(volume)), volumeHistoryOf(volume).adoption ?? []]
+        .flat()
+        .filter((copy) => copy.nodeName === nodeName);
       return own.map(({ directory }) => ({ ...fields, folder: directory }));
     });
 }

@@ -14,6 +14,7 @@ import {
   resources,
   type Stored,
   volumeCopiesOf,
+  volumeHistoryOf,
   volumeReferences,
 } from '@berth/api';
 import { type ObjectCache, objectKey } from '@berth/registry';
@@ -95,7 +96,9 @@ export class NodeAssignment {
   concernsVolume(name: string): boolean {
     const volume = this.#source.of(resources.persistentVolumes).get(name);
     const locations =
-      volume === undefined ? [] : [localVolumeLocation(volume), ...copyLocations(volumeCopiesOf(volume))];
+      volume === undefined
+        ? []
+        : [localVolumeLocation(volume), volumeHistoryOf(volume).adoption, ...copyLocations(volumeCopiesOf(volume))];
     if (locations.some((location) => location?.nodeName === this.#nodeName)) return true;
     return this.#volumes?.some((each) => each.name === name) === true;
   }

@@ -1,6 +1,7 @@
 import {
   type ApiObject,
   type AssignedTask,
+  directorySection,
   isClientError,
   isResticTask,
   type NodeTask,
@@ -25,6 +26,7 @@ import type { DirectTasks } from '../earlier-releases/direct-tasks.ts';
 import { groups } from '../pki/identity.ts';
 import type { NodeReports } from '../sections/node-reports.ts';
 import type { OpenSectionProvider } from '../sections/section-provider.ts';
+import { findingWriter } from './directory-section.ts';
 
 /** Reports that could not be written, or that arrived before this server became the leader, wait at most this long. */
 const retryMs = 1_000;
@@ -135,7 +137,14 @@ export function recordVolumeTasks(options: VolumeTaskWriterOptions, reports: Nod
     }),
   );
   stack.use(reports.onChange(nodeTasksSection, recordAll));
-  stack.use(onSharedTick(world.timers, retryMs, () => recordAll()));
+  const writeFindings = findingWriter(options, reports);
+  stack.use(reports.onChange(directorySection, (nodeName) => isLeader && writeFindings(nodeName)));
+  stack.use(
+    onSharedTick(world.timers, retryMs, () => {
+      recordAll();
+      if (isLeader) writeFindings();
+    }),
+  );
   return stack;
 }
 

@@ -1,4 +1,4 @@
-import { type BackupVolume, formatTime, given, parseTime, volumeLock } from '@berth/api';
+import { type BackupVolume, formatTime, given, parseTime, volumeHistoryOf, volumeLock } from '@berth/api';
 import type { Now, View } from '../controller.ts';
 import { remainingDelayMs } from '../stored-time.ts';
 import { presentClaim } from './backup-claims.ts';
@@ -43,6 +43,9 @@ export function withWait(view: View, volume: BackupVolume, now: Now): BackupVolu
   const lock = lockOf(view, volume);
   const { waitingSince = formatTime(now.wallMs), ...rest } = volume;
   if (lock === undefined) return withState(rest, 'Prepared');
+  const local = presentClaim(view, volume);
+  // Only an administrator ends a conflict, and the other claims must not wait for that.
+  if (local && volumeHistoryOf(local.volume).conflict) return withState(rest, 'Failed', `its volume ${lock}`);
   return remainingDelayMs(parseTime(waitingSince) ?? 0, waitMinutesMax * 60_000, now) > 0
     ? withState({ ...rest, waitingSince }, 'Prepared', `waiting, because its volume ${lock}`)
     : withState(rest, 'Failed', `its volume ${lock}, which did not end within ${waitMinutesMax} minutes`);

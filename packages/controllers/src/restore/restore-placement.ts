@@ -1,4 +1,4 @@
-import { type LocalVolumeLocation, type Restore, replacementDirectory, resources } from '@berth/api';
+import { isSameLocation, type LocalVolumeLocation, type Restore, replacementDirectory, resources } from '@berth/api';
 import type { Now, View, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import {
@@ -7,6 +7,7 @@ import {
   companionsOf,
   copiesWrite,
   isConnected,
+  keepsRecords,
   relocated,
 } from '../volume-copy/claimed-volume.ts';
 import { chooseNode, type NodeChoice } from '../volume-copy/copy-placement.ts';
@@ -17,7 +18,7 @@ import { isRestored, type Member, podsOf } from './restore-member.ts';
 
 const { nodes, persistentVolumeClaims } = resources;
 
-/** Where the data of a claim goes, if the node of its volume was removed. */
+/** Where the data of a claim goes: into a new directory, on another node if that of its volume was removed. */
 export type Placement =
   | { readonly kind: 'placed'; readonly location: LocalVolumeLocation }
   | { readonly kind: 'waiting' | 'impossible'; readonly why: string };
@@ -38,6 +39,13 @@ export function placementsOf(
     chosen.set(name, nodeName);
     placements.set(name, { kind: 'placed', location: { nodeName, directory } });
   };
+  for (const member of members) {
+    const { nodeName } = member.location;
+    if (exists(nodeName) && !isRestored(member) && needsSwitch(restore, member, view)) {
+      const directory = replacementDirectory(restore, member.volume.metadata.name);
+      placements.set(member.name, { kind: 'placed', location: { nodeName, directory } });
+    }
+  }
   for (const member of lost) {
     const { directory, nodeName = '' } = restore.status?.claims?.find(({ name }) => name === member.name) ?? {};
     if (directory === replacementDirectory(restore, member.volume.metadata.name) && exists(nodeName))
@@ -60,6 +68,17 @@ export function placementsOf(
     }
   }
   return placements;
+}
+
+/** False after the switch, and if a peer of release 0.2.0 needs the files under the present name. A choice stays. */
+function needsSwitch(restore: Restore, { location, name, volume }: Member, view: View): boolean {
+  const staged = restore.status?.claims?.find((each) => each.name === name);
+  const next = { ...location, directory: replacementDirectory(restore, volume.metadata.name) };
+  return (
+    !isSameLocation(location, staged) &&
+    !isSameLocation(location, next) &&
+    (isSameLocation(next, staged) || keepsRecords(location.nodeName, view))
+  );
 }
 
 function waitOf(member: Member, view: View, now: Now): string | undefined {
@@ -111,18 +130,20 @@ function nodeFor(group: readonly ClaimedVolume[], chosen: ReadonlyMap<string, st
   return preferred ?? chooseNode(all, group, view);
 }
 
-/** Switches a locked volume to the place of its staged files. The old directory stays on the removed machine. */
+/** Switches a locked volume to the place of its staged files. On a removed machine, the old directory never expires. */
 export function relocation(
-  { copies: { move, obsolete = [], standby }, volume }: ClaimedVolume,
+  { claim, copies: { move, obsolete = [], standby }, location, source, volume }: Member,
   { directory, nodeName }: LocalVolumeLocation,
   view: View,
+  now: Now,
 ): readonly Write[] {
   const node = view.of(nodes).get(nodeName);
   if (node === undefined) return [];
+  const isSameNode = nodeName === location.nodeName;
   const changes = {
-    move: undefined,
     standby: standby && afterMove(standby),
-    obsolete: [...obsolete, ...(move === undefined ? [] : [move.target])],
+    ...(move && !isSameNode && { move: undefined, obsolete: [...obsolete, move.target] }),
   };
-  return [copiesWrite(relocated(volume, node, directory), changes)];
+  const cause = isSameNode && source.replaces === claim.metadata.uid ? 'replacement' : 'copy';
+  return [copiesWrite(relocated(volume, node, { directory, cause }, now), changes)];
 }

@@ -45,8 +45,10 @@ import { annotateClaim, annotateVolume, endRequest, restoreStatus } from './rest
 
 /** The pause before a failed step of an irreversible restore is tried again. */
 const retryMs = 10_000;
-/** A Restore whose volume has no node is reconciled this often. */
+/** A Restore whose volumes have yet to switch is reconciled this often. */
 const recheckMs = 2_000;
+/** A Restore begins when the releases of the servers are known, because they decide where its files go. */
+const versionsRecheckMs = 100;
 /** Further warnings are left out of the status, and longer ones are truncated. */
 const warningsMax = 20;
 const warningLengthMax = 2_000;
@@ -54,7 +56,7 @@ const cancelled = 'no data was changed, because the restore was cancelled';
 
 interface TrackedMember extends Member {
   readonly state: RestoreClaimStatus;
-  /** Undefined while the node of its volume exists. */
+  /** Undefined if the volume already names the directory that gets the data. */
   readonly placement: Placement | undefined;
 }
 
@@ -70,6 +72,8 @@ interface Run {
 /** The next step of an unfinished Restore that no other one holds back. */
 export function planRestore(restore: Stored<Restore>, view: View, now: Now): Plan {
   const { phase, claims } = restore.status ?? {};
+  if (phase === undefined && view.earlierServers?.('directoryRecords') === 'unknown')
+    return { writes: [], requeueAfterMs: versionsRecheckMs };
   const present = membersOf(restore, view)
     // A claim that was created again under the same name is another claim.
     .filter((member) => phase !== 'Committing' || mayReplace(member) || isRestored(member));
@@ -181,7 +185,7 @@ function errorOf({ placement, state: { error, nodeName } }: TrackedMember, view:
   return `${error}. If the node is permanently lost, run "berth node remove ${nodeName}", and a restore will use another node`;
 }
 
-/** Exchanges the directories, and retries until all are exchanged. Only then does it unlock any volume. */
+/** Switches the volumes to their new directories, and retries until all are in place. Only then does it unlock any volume. */
 function commit(run: Run): Plan {
   const { members, now, pending, view } = run;
   if (pending.every(({ state }) => state.step === 'Committed')) return { writes: finish(run) };
@@ -193,7 +197,7 @@ function commit(run: Run): Plan {
   const stopping = isStaged ? stopPods(run) : undefined;
   if (stopping !== undefined) return { writes: stopping };
   const relocations = pending.flatMap((member) =>
-    isStaged && member.placement?.kind === 'placed' ? relocation(member, member.placement.location, view) : [],
+    isStaged && member.placement?.kind === 'placed' ? relocation(member, member.placement.location, view, now) : [],
   );
   if (relocations.length > 0) return { writes: relocations };
   const delayMs = ({ failedAt }: RestoreClaimStatus) => remainingDelayMs(parseTime(failedAt ?? '') ?? 0, retryMs, now);

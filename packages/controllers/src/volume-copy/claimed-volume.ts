@@ -1,8 +1,11 @@
 import {
+  agentVersion,
   type CopyAttempt,
   directoryCreatedAnnotation,
   formatTime,
+  historyLock,
   isNodeReady,
+  isSameLocation,
   type LocalVolumeLocation,
   localVolumeAffinity,
   localVolumeLocation,
@@ -18,10 +21,13 @@ import {
   restoringAnnotation,
   type Stored,
   standbyRequestOf,
+  supports,
   type VolumeCopies,
   volumeCopiesOf,
+  volumeHistoryOf,
   volumePlacementOf,
   withVolumeCopies,
+  withVolumeHistory,
 } from '@berth/api';
 import { withCondition, withoutCondition } from '../conditions.ts';
 import type { EventDraft, Now, View, Write } from '../controller.ts';
@@ -126,11 +132,13 @@ export function isReady(nodeName: string, view: View): boolean {
 export function sourceObstacle({ location, volume }: ClaimedVolume, view: View): string | undefined {
   if (!isReady(location.nodeName, view)) return `node ${location.nodeName} is not ready`;
   const { annotations = {}, name } = volume.metadata;
+  const lock = historyLock(volume);
+  if (lock !== undefined) return `volume ${name} ${lock}`;
   if (annotations[restoringAnnotation] !== undefined) return `volume ${name} is being restored from a backup`;
   return annotations[directoryCreatedAnnotation] === undefined ? `no pod has mounted volume ${name} yet` : undefined;
 }
 
-/** Unique also after the cluster was restored to an earlier revision. */
+/** Unique also after the cluster was restored to an earlier revision. Nodes read the time of a copy from it. */
 export function uniqueSuffix({ metadata }: Volume, { wallMs }: Now): string {
   return `${Math.floor(wallMs).toString(36)}-${metadata.resourceVersion}`;
 }
@@ -148,8 +156,41 @@ export function copiesWrite(volume: Volume, changes: CopyChanges, event?: EventD
   return { kind: 'update', resource: persistentVolumes.resource, object, ...(event && { event }) };
 }
 
-/** The volume with another valid copy. */
-export function relocated(volume: Volume, node: Stored<Node>, directory: string): Volume {
+/** Whether the node and all servers work with the records of directories. Servers of an unknown release count as current. */
+export function keepsRecords(nodeName: string, view: View): boolean {
+  const earlier = view.earlierServers?.('directoryRecords') ?? [];
+  return (
+    supports(agentVersion(view.of(nodes).get(nodeName)), 'directoryRecords') &&
+    (earlier === 'unknown' || earlier.length === 0)
+  );
+}
+
+/** A node that misses more switches than this keeps its directory as an ordinary orphan. */
+const formerMax = 8;
+
+interface VolumeSwitch {
+  readonly directory: string;
+  /** After a `replacement`, the previous directory expires. */
+  readonly cause: 'adoption' | 'copy' | 'replacement';
+}
+
+/** The volume with another valid copy. Every switch begins a generation, by which nodes recognize an outdated state. */
+export function relocated(before: Volume, node: Stored<Node>, { cause, directory }: VolumeSwitch, now: Now): Volume {
+  const { conflict, former: earlier = [], generation: last, settled = 0 } = volumeHistoryOf(before);
+  const generation = Math.max(Math.floor(now.wallMs), last + 1, (conflict?.generation ?? 0) + 1);
+  const left = localVolumeLocation(before);
+  const all = [...earlier, ...(left ? [{ ...left, generation, isReplaced: cause === 'replacement' }] : [])];
+  const former = all
+    .filter((each) => !isSameLocation(each, { nodeName: node.metadata.name, directory }))
+    .slice(-formerMax);
+  const dropped = all.flatMap((each) => (former.includes(each) ? [] : each.generation));
+  const isCopy = cause !== 'adoption';
+  const volume = withVolumeHistory(before, {
+    generation,
+    settled: isCopy ? Math.max(settled, ...dropped) : generation,
+    isCopy,
+    former,
+  });
   const { csi } = volume.spec ?? {};
   const volumeAttributes = { ...csi?.volumeAttributes, node: node.metadata.name };
   const source = { ...csi, driver: csi?.driver ?? '', volumeHandle: directory, volumeAttributes };

@@ -37,7 +37,6 @@ export function placementObstacle(
 ): string | undefined {
   const { labels = {}, name } = node.metadata;
   if (!isNodeReady(node)) return `node ${name} is not ready`;
-  if (node.spec?.unschedulable === true) return `node ${name} is cordoned`;
   for (const { claim } of members) {
     const terms = view.of(storageClasses).get(classOf(claim))?.allowedTopologies ?? [];
     const isAllowed = terms.some(({ matchLabelExpressions = [] }) =>
@@ -46,6 +45,27 @@ export function placementObstacle(
     if (terms.length > 0 && !isAllowed) return `storage class ${classOf(claim)} allows no volumes on node ${name}`;
   }
   const users = usersOf(members, view);
+  return podObstacle(node, users, view) ?? capacityObstacle(users, node, view);
+}
+
+/** Why the pods of the volumes could not start on the node of their standby copies. */
+export function failoverObstacle(nodeName: string, members: readonly ClaimedVolume[], view: View): string | undefined {
+  const node = view.of(nodes).get(nodeName);
+  const users = usersOf(members, view);
+  if (node === undefined || users.length === 0) return undefined;
+  // A pod and its waiting replacement need the capacity only once.
+  const waiting = users.filter(({ spec }) => spec.nodeName === undefined);
+  const starting = waiting.length > 0 ? waiting : users;
+  const mayPreempt = (other: Pod): boolean =>
+    starting.every(
+      ({ spec }) => spec.preemptionPolicy !== 'Never' && (spec.priority ?? 0) > (other.spec.priority ?? 0),
+    );
+  return podObstacle(node, users, view) ?? capacityObstacle(starting, node, view, mayPreempt);
+}
+
+function podObstacle(node: Stored<Node>, users: readonly Stored<Pod>[], view: View): string | undefined {
+  const { name } = node.metadata;
+  if (node.spec?.unschedulable === true) return `node ${name} is cordoned`;
   const taint = node.spec?.taints?.find(
     (each) =>
       each.effect !== 'PreferNoSchedule' &&
@@ -56,7 +76,7 @@ export function placementObstacle(
     const obstacle = selectorObstacle(pod, node) ?? antiAffinityObstacle(pod, users, node, view);
     if (obstacle !== undefined) return `pod ${pod.metadata.name} cannot run on node ${name}: ${obstacle}`;
   }
-  return capacityObstacle(users, node, view);
+  return undefined;
 }
 
 function selectorObstacle({ spec }: Pod, { metadata: { labels = {}, name } }: Stored<Node>): string | undefined {
@@ -84,13 +104,18 @@ function antiAffinityObstacle(pod: Stored<Pod>, moving: readonly Pod[], node: No
   return undefined;
 }
 
-function capacityObstacle(users: readonly Stored<Pod>[], node: Stored<Node>, view: View): string | undefined {
+function capacityObstacle(
+  users: readonly Stored<Pod>[],
+  node: Stored<Node>,
+  view: View,
+  mayPreempt?: (pod: Pod) => boolean,
+): string | undefined {
   const requested = (all: readonly Pod[], resource: string): bigint =>
     all.reduce((sum, { spec }) => sum + (podAmounts(spec, 'requests').get(resource)?.nanos ?? 0n), 0n);
   const present = view
     .of(pods)
     .by('node', node.metadata.name)
-    .filter((pod) => !isFinished(pod));
+    .filter((pod) => !isFinished(pod) && !mayPreempt?.(pod));
   const allocatable = parsedAmounts(node.status?.allocatable);
   for (const resource of new Set(users.flatMap(({ spec }) => [...podAmounts(spec, 'requests').keys()]))) {
     const needed = requested(users, resource);

@@ -1,4 +1,11 @@
-import { formatTime, resources, restoringAnnotation, standbyLocations, withRefreshAttempt } from '@berth/api';
+import {
+  formatTime,
+  historyLock,
+  resources,
+  restoringAnnotation,
+  standbyLocations,
+  withRefreshAttempt,
+} from '@berth/api';
 import type { Now, View, Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
@@ -7,10 +14,13 @@ import {
   copiesWrite,
   isConnected,
   isReady,
+  keepsRecords,
+  newAttempt,
   relocated,
   uniqueSuffix,
   usersOf,
 } from './claimed-volume.ts';
+import { failoverObstacle } from './copy-placement.ts';
 import { podDeletion } from './pod-stopping.ts';
 import {
   automaticSeconds,
@@ -19,8 +29,9 @@ import {
   missingCopy,
   predatesRestore,
   type StandbyGroup,
+  standbyWrites,
 } from './standby-group.ts';
-import { isFailoverRequested, recentChecks } from './volume-checks.ts';
+import { isExpired, isFailoverRequested, recentChecks } from './volume-checks.ts';
 
 const { nodes, pods } = resources;
 
@@ -65,16 +76,47 @@ export function isFailingOver({ copies }: ClaimedVolume): boolean {
   return copies.standby?.isFailingOver === true;
 }
 
+/** A failover that is due begins when the standby's node has confirmed its copies. */
 export function failoverDecision(group: StandbyGroup, view: View, now: Now): FailoverDecision {
-  const { members, nodeName, volumes } = group;
+  const decision = storedDecision(group, view, now);
+  const target = targetOf(group);
+  if (decision.kind !== 'start' || !keepsRecords(target, view)) return decision;
+  const checks = recentChecks(group, now, 'targetCheck');
+  const [fault] = checks.flatMap((check) => check.fault ?? check.error ?? []);
+  if (fault !== undefined) return reject(`node ${target} cannot use the standby copy: ${fault}`);
+  return checks.length === group.members.length ? start : wait(`waiting for node ${target} to check the standby copy`);
+}
+
+/** Has the standby's node check its copies for as long as a failover is due. */
+export function targetCheckWrites(group: StandbyGroup, view: View, now: Now): readonly Write[] {
+  const isDue = storedDecision(group, view, now).kind === 'start';
+  return standbyWrites(group.members, ({ standby: { targetCheck, ...rest }, volume }) => {
+    if (!isDue) return rest;
+    return {
+      ...rest,
+      targetCheck: targetCheck && !isExpired(targetCheck, now) ? targetCheck : newAttempt(volume, 'target', now),
+    };
+  });
+}
+
+function targetOf({ members }: StandbyGroup): string {
+  return members[0]?.standby.nodeName ?? '';
+}
+
+function storedDecision(group: StandbyGroup, view: View, now: Now): FailoverDecision {
+  const { nodeName, volumes } = group;
+  const [lock] = volumes.flatMap(({ volume }) => historyLock(volume) ?? []);
+  if (lock !== undefined) return reject(`the volume ${lock}`);
   const missing = missingCopy(group);
   if (missing !== undefined) {
     const together = `, and the claims ${volumes.map(claimNameOf).join(', ')} can only fail over together. To continue without a claim, delete it, which gives up its data`;
     return reject(volumes.length > 1 ? missing + together : missing);
   }
   if (predatesRestore(group) && !isFailoverRequested(group)) return reject('the standby copy is older than a restore');
-  const target = members[0]?.standby.nodeName ?? '';
+  const target = targetOf(group);
   if (!isReady(target, view)) return reject(`node ${target}, which has the standby copy, is not ready`);
+  const obstacle = failoverObstacle(target, volumes, view);
+  if (obstacle !== undefined) return reject(`the pods could not start on the standby copy: ${obstacle}`);
   if (volumes.some(({ copies }) => copies.move?.phase === 'Committing')) return wait('waiting for a move to finish');
   if (isConnected(nodeName, view)) return connectedDecision(group, view, now);
   if (isReady(nodeName, view)) return reject(movable(nodeName));
@@ -122,7 +164,7 @@ export function failoverStart({ nodeName, volumes }: StandbyGroup, view: View, n
       standby.nodeName !== (first ?? standby).nodeName
     )
       return [];
-    const { check: _check, release: _release, ...idle } = withRefreshAttempt(standby, undefined);
+    const { check: _check, release: _release, targetCheck: _target, ...idle } = withRefreshAttempt(standby, undefined);
     const release = { id: `release-${uniqueSuffix(volume, now)}`, isConfirmed: false };
     return copiesWrite(volume, {
       move: undefined,
@@ -136,7 +178,11 @@ export function failoverStart({ nodeName, volumes }: StandbyGroup, view: View, n
 export function failoverWrites(group: StandbyGroup, view: View, now: Now): readonly Write[] {
   const locked = group.volumes.filter(isFailingOver);
   const target = locked[0]?.copies.standby?.nodeName ?? '';
-  if (view.of(nodes).get(target) === undefined) return locked.flatMap((each) => endWrites(each, view));
+  if (view.of(nodes).get(target) === undefined) return locked.flatMap((each) => endWrites(each, view, now));
+  if (locked.some(({ copies }) => copies.standby?.complete?.isLost) && !hasSwitched(group))
+    return locked.map(({ copies: { standby }, volume }) =>
+      copiesWrite(volume, { standby: standby && { ...standby, isFailingOver: false } }),
+    );
   const locks = failoverStart(group, view, now);
   if (locks.length > 0) return locks;
   const users = usersOf(locked, view).filter(({ spec }) => spec.nodeName === group.nodeName);
@@ -157,11 +203,16 @@ export function failoverWrites(group: StandbyGroup, view: View, now: Now): reado
     );
   const remaining = [...new Set([...users, ...terminating])];
   if (remaining.length > 0) return remaining.map((pod) => ({ ...stop(pod), gracePeriodSeconds: 0 }));
-  return locked.flatMap((each) => endWrites(each, view));
+  return locked.flatMap((each) => endWrites(each, view, now));
+}
+
+/** Whether a volume has already left the group, so that the others have to follow it. */
+function hasSwitched({ members, volumes }: StandbyGroup): boolean {
+  return Math.max(...members.map(({ standby }) => standby.group?.length ?? 1)) > volumes.length;
 }
 
 /** Switches to the standby copy, or unlocks the volume if that is gone. The old directory is kept: it has newer data. */
-function endWrites({ claim, copies, location, volume }: ClaimedVolume, view: View): readonly Write[] {
+function endWrites({ claim, copies, location, volume }: ClaimedVolume, view: View, now: Now): readonly Write[] {
   if (copies.standby === undefined) return [];
   const { isFailingOver: _lock, release: _release, ...standby } = copies.standby;
   const { complete, nodeName } = standby;
@@ -171,5 +222,11 @@ function endWrites({ claim, copies, location, volume }: ClaimedVolume, view: Vie
   const unused = standbyLocations(standby).filter(({ directory }) => directory !== complete.directory);
   const obsolete = [...(copies.obsolete ?? []), ...unused];
   const event = { about: claim, type: 'Warning', reason: 'VolumeFailedOver', message } as const;
-  return [copiesWrite(relocated(volume, node, complete.directory), { standby: undefined, obsolete }, event)];
+  return [
+    copiesWrite(
+      relocated(volume, node, { directory: complete.directory, cause: 'copy' }, now),
+      { standby: undefined, obsolete },
+      event,
+    ),
+  ];
 }

@@ -67,7 +67,7 @@ export const volumeMoveController: Controller = {
       .list(key.split('/')[0])
       .flatMap((each) => asMoving(claimedVolume(each, view)))
       .filter(({ volume }) => requesterOf(volume)[0] === key);
-    if (moving.some(({ move }) => move.phase === 'Committing')) return { writes: finishCommit(moving, view) };
+    if (moving.some(({ move }) => move.phase === 'Committing')) return { writes: finishCommit(moving, view, now) };
     if (claim !== undefined && hasRequest(claim) && !isDeleting(claim)) return requestedPlan(claim, moving, view, now);
     const writes = moving.map(cancellation);
     const condition = findCondition(claim?.status?.conditions, movingCondition);
@@ -119,10 +119,10 @@ function cancellation({ copies, move, volume }: MovingVolume): Write {
 }
 
 /** All volumes are marked before the first is switched, so that an interruption cannot separate them. */
-function finishCommit(moving: readonly MovingVolume[], view: View): readonly Write[] {
+function finishCommit(moving: readonly MovingVolume[], view: View, now: Now): readonly Write[] {
   const unmarked = moving.filter(({ move }) => move.phase !== 'Committing');
   if (unmarked.length > 0) return unmarked.map((member) => moveWrite(member, { phase: 'Committing' }));
-  const writes = commitWrites(moving, view);
+  const writes = commitWrites(moving, view, now);
   // The target was removed from the cluster.
   return writes.length === 0 ? moving.map(cancellation) : writes;
 }

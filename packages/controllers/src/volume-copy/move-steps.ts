@@ -83,7 +83,7 @@ function lockedStep(members: readonly MovingVolume[], targetName: string, view: 
   )
     return write(
       members.length === 1
-        ? commitWrites(members, view)
+        ? commitWrites(members, view, now)
         : members.map((member) => moveWrite(member, { phase: 'Committing' })),
     );
   const locked = members.filter(({ move }) => move.phase !== 'Copying');
@@ -115,13 +115,13 @@ function lockedStep(members: readonly MovingVolume[], targetName: string, view: 
 }
 
 /** Makes the verified copies the valid ones, each with a single write. */
-export function commitWrites(members: readonly MovingVolume[], view: View): readonly Write[] {
+export function commitWrites(members: readonly MovingVolume[], view: View, now: Now): readonly Write[] {
   return members.flatMap(({ claim, copies, location, move, volume }) => {
     const node = view.of(resources.nodes).get(move.target.nodeName);
     if (node === undefined) return [];
     const message = `moved from node ${location.nodeName} to node ${move.target.nodeName}`;
     return copiesWrite(
-      relocated(volume, node, move.target.directory),
+      relocated(volume, node, { directory: move.target.directory, cause: 'copy' }, now),
       {
         move: undefined,
         standby: copies.standby && afterMove(copies.standby),

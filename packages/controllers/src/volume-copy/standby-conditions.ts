@@ -1,6 +1,7 @@
 import { formatTime, olderThanRestoreReason, type PersistentVolumeClaimCondition } from '@berth/api';
 import type { View } from '../controller.ts';
 import { type ClaimedVolume, isReady } from './claimed-volume.ts';
+import { failoverObstacle } from './copy-placement.ts';
 import {
   automaticSeconds,
   claimNameOf,
@@ -28,10 +29,15 @@ export function standbyState(own: ClaimedVolume, group: StandbyGroup, view: View
   const problem = refreshObstacle([member, ...refreshedMembers(group)], view) ?? lastError;
   const isMisplaced = 'obstacle' in choice && isReady(group.nodeName, view);
   const isOutdated = predatesRestore(group);
-  const seconds = missingCopy(group) === undefined && !isOutdated ? automaticSeconds(group) : undefined;
+  const obstacle =
+    isReady(nodeName, view) && nodeName !== group.nodeName
+      ? failoverObstacle(nodeName, group.volumes, view)
+      : undefined;
+  const seconds = (missingCopy(group) ?? obstacle) === undefined && !isOutdated ? automaticSeconds(group) : undefined;
   const notes = [
     isOutdated ? '; it is older than the last restore, so there is no automatic failover until it is refreshed' : '',
     seconds === undefined ? '' : `; failover is automatic after ${seconds}s`,
+    obstacle === undefined ? '' : `; no failover is possible now: ${obstacle}`,
     replacement === undefined ? '' : `; a copy on node ${replacement.nodeName} will replace it`,
     problem === undefined ? '' : `; it cannot be refreshed: ${problem}`,
     isMisplaced ? '; no node in the right zone can take it' : '',
@@ -40,6 +46,7 @@ export function standbyState(own: ClaimedVolume, group: StandbyGroup, view: View
     const message = `the first copy on node ${nodeName} is not complete${notes}`;
     return { status: 'False', reason: isMisplaced ? 'Unavailable' : 'Copying', message };
   }
+  if (complete.isLost) return unavailable(`node ${nodeName} has lost the copy, which will be made again${notes}`);
   const copied = group.members.filter(({ standby }) => standby.complete !== undefined);
   const groupFlaw = copied.length === 1 || shareGeneration(copied) ? undefined : separateCopies;
   const flaw = complete.isConsistent ? groupFlaw : (complete.inconsistency ?? 'files changed while it was made');

@@ -26,7 +26,7 @@ import {
   uniqueSuffix,
   type Volume,
 } from './claimed-volume.ts';
-import { failoverDecision, failoverStart, failoverWrites, isFailingOver } from './failover.ts';
+import { failoverDecision, failoverStart, failoverWrites, isFailingOver, targetCheckWrites } from './failover.ts';
 import { type ConditionState, groupState, standbyState, unavailable } from './standby-conditions.ts';
 import {
   claimNameOf,
@@ -125,6 +125,7 @@ function groupWrites(group: StandbyGroup, view: View, now: Now): readonly Write[
     () => placementWrites(group, view, now),
     () => standbyWrites(group.members, (member) => withSettings(member, group, view, now)),
     () => (failoverDecision(group, view, now).kind === 'start' ? failoverStart(group, view, now) : []),
+    () => targetCheckWrites(group, view, now),
     () => checkWrites(group, view, now),
   );
 }

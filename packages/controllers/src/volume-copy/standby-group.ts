@@ -54,9 +54,16 @@ export function missingCopy({ members, nodeName, volumes }: StandbyGroup): strin
     return `claim ${claimNameOf(unrequested)} lacks the annotation berth.dev/standby-interval`;
   const uncopied = volumes.find(({ copies }) => copies.standby?.complete === undefined);
   if (uncopied !== undefined) return `claim ${claimNameOf(uncopied)} has no complete standby copy`;
+  const lost = members.find(hasLostCopy);
+  if (lost !== undefined)
+    return `node ${lost.standby.nodeName} has lost the standby copy of claim ${claimNameOf(lost)}`;
   const places = [...new Set(members.map(({ standby }) => standby.nodeName))];
   if (places.length > 1) return `the standby copies are on different nodes: ${places.join(', ')}`;
   return places[0] === nodeName ? `the standby copy is still on the volume's own node ${nodeName}` : undefined;
+}
+
+export function hasLostCopy({ standby }: StandbyMember): boolean {
+  return standby.complete?.isLost === true;
 }
 
 /** Whether a failover would bring back data that a restore has replaced. */

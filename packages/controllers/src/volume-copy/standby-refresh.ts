@@ -12,6 +12,7 @@ import { sameValue } from '../semantic-equality.ts';
 import { remainingDelayMs } from '../stored-time.ts';
 import { copiesWrite, isReady, newAttempt, newDirectory, sourceObstacle, uniqueSuffix } from './claimed-volume.ts';
 import {
+  hasLostCopy,
   predatesRestore,
   type StandbyGroup,
   type StandbyMember,
@@ -76,9 +77,12 @@ export function resultWrites(group: StandbyGroup, now: Now): readonly Write[] {
 
 /** An earlier release called each of several copies consistent, although they are not consistent together. */
 function hasGoodCopy(members: readonly StandbyMember[]): boolean {
-  return members.some(
-    ({ standby: { complete } }) =>
-      complete?.isConsistent === true && (members.length === 1 || complete.generation !== undefined),
+  return (
+    !members.some(hasLostCopy) &&
+    members.some(
+      ({ standby: { complete } }) =>
+        complete?.isConsistent === true && (members.length === 1 || complete.generation !== undefined),
+    )
   );
 }
 
@@ -114,8 +118,10 @@ function promotion(
     ...(inconsistency && { inconsistency }),
     ...(attempt.predatesRestore === true && { predatesRestore: true }),
   };
-  const spare = (replacement ? undefined : standby.complete?.directory) ?? newDirectory(volume, 'standby', now);
-  const obsolete = [...(copies.obsolete ?? []), ...(replacement ? standbyLocations(rest) : [])];
+  const reused = replacement || standby.complete?.isLost ? undefined : standby.complete?.directory;
+  const spare = reused ?? newDirectory(volume, 'standby', now);
+  const unused = standbyLocations(rest).filter((each) => ![directory, spare].includes(each.directory));
+  const obsolete = [...(copies.obsolete ?? []), ...unused];
   return [copiesWrite(volume, { standby: { ...rest, nodeName, complete, spare }, obsolete })];
 }
 
@@ -144,7 +150,7 @@ export function refreshInMs(group: StandbyGroup, view: View, now: Now): number {
     const delayMs = attempts.every(hasSucceeded) && !predatesRestore(group) ? intervalMs / 2 : afterErrorMs;
     return remainingDelayMs(Math.max(...attempts.map(({ endedMs = 0 }) => endedMs)), delayMs, now);
   }
-  if (predatesRestore(group)) return 0;
+  if (predatesRestore(group) || members.some(hasLostCopy)) return 0;
   if (!shareGeneration(members) || members.some(({ standby }) => standby.replacement ?? standby.attempt)) return 0;
   const durationMs = Math.max(...members.map(({ standby }) => standby.complete?.durationMs ?? 0));
   const leadMs = Math.max(2 * durationMs, intervalMs / 4);

@@ -16,10 +16,18 @@ export function isFailoverRequested({ nodeName, volumes }: StandbyGroup): boolea
 }
 
 /** The checks that have a recent result. */
-export function recentChecks({ members }: StandbyGroup, now: Now): readonly VolumeCheck[] {
-  return members.flatMap(({ standby: { check } }) =>
-    check?.endedMs !== undefined && remainingDelayMs(check.endedMs, validMs, now) > 0 ? [check] : [],
+export function recentChecks(
+  { members }: StandbyGroup,
+  now: Now,
+  field: 'check' | 'targetCheck' = 'check',
+): readonly VolumeCheck[] {
+  return members.flatMap(({ standby: { [field]: check } }) =>
+    check?.endedMs !== undefined && !isExpired(check, now) ? [check] : [],
   );
+}
+
+export function isExpired({ endedMs }: VolumeCheck, now: Now): boolean {
+  return endedMs !== undefined && remainingDelayMs(endedMs, validMs, now) <= 0;
 }
 
 /** Has a connected agent check the volumes for as long as its node reports a problem or a user asks for a failover. */

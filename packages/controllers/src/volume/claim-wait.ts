@@ -1,6 +1,7 @@
 import {
   awaitsClone,
   awaitsRestore,
+  type CopyLocation,
   directoryCreatedAnnotation,
   formatTime,
   localVolumeLocation,
@@ -13,6 +14,7 @@ import {
   type Stored,
   volumeCopiesOf,
   volumeFaultOn,
+  volumeHistoryOf,
 } from '@berth/api';
 import { findCondition, withoutCondition } from '../conditions.ts';
 import type { Now, View } from '../controller.ts';
@@ -47,7 +49,8 @@ export function withWait({ status }: Pick<Claim, 'status'>, wait: Wait | undefin
 /** The wait of a claim that is not being deleted. */
 export function waitForNode(claim: Claim, volume: Stored<PersistentVolume>, view: View): Wait | undefined {
   const local = localVolumeLocation(volume);
-  if (local !== undefined) return waitForVolumeNode(local.nodeName, volume, view);
+  if (local !== undefined)
+    return waitForAdoption(claim, local, volume) ?? waitForVolumeNode(local.nodeName, volume, view);
   const writer = claimSharing(claim) === 'everywhere' ? undefined : userOnUnreachableNode(claim, view);
   if (writer === undefined) return undefined;
   const { nodeName = '' } = writer.spec;
@@ -55,6 +58,20 @@ export function waitForNode(claim: Claim, volume: Stored<PersistentVolume>, view
     reason: 'WriterSilent',
     what: `for node ${nodeName}, where pod ${writer.metadata.name} may still be writing`,
     outlook: `there is no timeout: if the node is permanently lost, \`berth node remove ${nodeName}\` frees the claim`,
+  };
+}
+
+function waitForAdoption({ metadata }: Claim, present: CopyLocation, volume: PersistentVolume): Wait | undefined {
+  const { conflict } = volumeHistoryOf(volume);
+  if (conflict === undefined) return undefined;
+  const command = ({ directory, nodeName }: CopyLocation): string =>
+    `\`berth volume adopt ${directory} --node ${nodeName} --claim ${metadata.name} -n ${metadata.namespace} --replace\``;
+  return {
+    reason: 'DirectoryOutdated',
+    what: `for an administrator, because the directory ${present.directory} on node ${present.nodeName} does not have the volume's latest data`,
+    outlook: conflict.newer
+      ? `${command(conflict.newer)} continues with the latest data`
+      : `start all nodes, and look for that data with \`berth volume list\`; if it is lost, ${command(present)} continues without it`,
   };
 }
 
@@ -82,7 +99,8 @@ export function waitForPodTermination({ metadata }: Stored<Pod>, volume: Stored<
 function waitForVolumeNode(nodeName: string, volume: PersistentVolume, view: View): Wait | undefined {
   const node = view.of(resources.nodes).get(nodeName);
   const what = `for node ${nodeName}, which stores the volume's data`;
-  if (volumeCopiesOf(volume).standby?.complete !== undefined && (node === undefined || isUnreachable(node)))
+  const copy = volumeCopiesOf(volume).standby?.complete;
+  if (copy !== undefined && !copy.isLost && (node === undefined || isUnreachable(node)))
     return {
       reason: 'NodeSilent',
       what,

@@ -67,6 +67,8 @@ export function newLocalVolume(
     source === undefined
       ? {}
       : { [directoryCreatedAnnotation]: claim.metadata.creationTimestamp, [restoringAnnotation]: source };
+  // A claim keeps its UID in the restore of a cluster, and a node may still have the directory of its earlier volume.
+  const volumeHandle = source === undefined ? name : `${name}-${claim.metadata.resourceVersion}`;
   return {
     apiVersion: 'v1',
     kind: 'PersistentVolume',
@@ -77,7 +79,7 @@ export function newLocalVolume(
     },
     spec: {
       capacity: { storage: resources?.requests?.['storage'] ?? '0' },
-      csi: { driver: localVolumeDriver, volumeHandle: name, volumeAttributes: { node: node.metadata.name } },
+      csi: { driver: localVolumeDriver, volumeHandle, volumeAttributes: { node: node.metadata.name } },
       accessModes,
       persistentVolumeReclaimPolicy: reclaimPolicy,
       storageClassName: classOf(claim),

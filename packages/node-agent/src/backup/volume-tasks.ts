@@ -1,12 +1,13 @@
 import { existsSync } from 'node:fs';
 import { mkdir, rename, writeFile } from 'node:fs/promises';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { backupPauseSecondsOf, checkDnsSubdomain, formatBytes, type Pod, podClaims, unreachable } from '@berth/api';
 import { type CopiedVolume, Repository, type ResticHost, type VolumeTask } from '@berth/restic';
 import { KeyedMutex } from '@berth/world';
-import { undefinedIfMissing } from '../host/missing-file.ts';
+import { displaceDirectory } from '../earlier-releases/restore-exchange.ts';
 import { type Capture, capturablePath, type VolumeCaptures } from '../volume/capture/volume-captures.ts';
 import type { PodDirectories } from '../volume/pod-directories.ts';
+import { removeStagedFiles, removeVolumeData } from '../volume/records/data-removal.ts';
 import type { VolumeSpace } from '../volume/space/volume-space.ts';
 import type { VolumeDisk } from '../volume/volume-disk.ts';
 
@@ -64,11 +65,11 @@ export class VolumeTasks {
       case 'verify':
         return await this.#mutex.run(verificationName, () => this.#verify(task, context));
       case 'stage':
-        return await this.#mutex.run(task.directory, () => this.#stage(task, context));
+        return await this.#mutex.run(volumeOf(task), () => this.#stage(task, context));
       case 'commit':
-        return await this.#mutex.run(task.directory, () => this.#commit(task));
+        return await this.#mutex.run(volumeOf(task), () => this.#commit(task));
       case 'discard':
-        return await this.#mutex.run(task.directory, () => this.#remove(this.#staging(task.directory)));
+        return await this.#mutex.run(volumeOf(task), () => this.#discard(task));
       default:
         return unreachable(task);
     }
@@ -142,14 +143,21 @@ export class VolumeTasks {
     const marker = directories.own(join(path, `complete-${checked(task.id)}`));
     if (existsSync(marker)) return;
     await disk.mark();
+    await removeStagedFiles(this.#options, volumeOf(task), task.directory);
     await this.#restoreInto(path, task, context);
     await rename(directories.own(join(path, 'files', task.saved)), directories.own(join(path, 'new')));
     await this.#options.sync(path);
     await writeFile(marker, '', { flush: true });
   }
 
+  /** Includes the files of a restore whose place this one has taken. */
+  async #discard(task: Task<'discard'>): Promise<void> {
+    await this.#remove(this.#staging(task.directory));
+    await removeStagedFiles(this.#options, volumeOf(task));
+  }
+
   /** Can be repeated after an interruption at any point. */
-  async #commit({ claim, directory, id, namespace }: Task<'commit'>): Promise<void> {
+  async #commit({ claim, directory, id, isNew, namespace }: Task<'commit'>): Promise<void> {
     const { directories, runningPods } = this.#options;
     const staging = this.#staging(directory);
     const own = (name: string): string => directories.own(join(staging, name));
@@ -157,8 +165,10 @@ export class VolumeTasks {
     const user = runningPods().find((running) => usesClaim(running, namespace, [claim]));
     if (user !== undefined) throw new Error(`pod ${user.pod.metadata.name} still uses the volume`);
     const volume = directories.persistentVolume(directory);
-    if (existsSync(own('new'))) {
-      await rename(directories.own(volume), own('old')).catch(undefinedIfMissing);
+    const isTaken = existsSync(directories.own(volume));
+    if (existsSync(own('new')) && !(isTaken && isNew)) {
+      if (isTaken)
+        await this.#options.applyQuota(await displaceDirectory(directories, directory, `${namespace}/${claim}`));
       await rename(own('new'), directories.own(volume));
     }
     await this.#options.sync(staging);
@@ -204,8 +214,14 @@ export class VolumeTasks {
 
   async #remove(path: string): Promise<void> {
     const own = this.#options.directories.own(path);
-    if (existsSync(own)) await this.#options.removeTree(own);
+    if (existsSync(own))
+      await removeVolumeData(this.#options, relative(this.#options.directories.persistent, path), 'discarded');
   }
+}
+
+/** The part of a directory's name that all restores of its volume share. */
+function volumeOf({ directory }: { readonly directory: string }): string {
+  return directory.replace(/-restored-[\da-f-]+$/, '');
 }
 
 function usesClaim({ pod }: RunningPod, namespace: string, claims: readonly string[]): boolean {

@@ -1,22 +1,28 @@
 import {
-  awaitsRestore,
   checkDnsSubdomain,
   directoryCreatedAnnotation,
   localVolumeLocation,
   type PersistentVolume,
   resourceAmount,
-  volumeLock,
 } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';
-import { recordCopyState } from './copy/copy-records.ts';
 import type { DirectoryQuota } from './directory-quota.ts';
+import { listNames } from './files/agent-files.ts';
 import { makeOpenDirectory } from './files/open-directory.ts';
-import { ignoring, OpenPath } from './files/open-path.ts';
 import type { VolumeAccess } from './files/volume-operations.ts';
 import type { PodDirectories } from './pod-directories.ts';
+import { type RemovalPorts, removeStagedFiles, removeVolumeData, replacedMsOf } from './records/data-removal.ts';
+import { updateRecord } from './records/directory-records.ts';
+import {
+  type DataRecord,
+  type DirectoryRecord,
+  mountedRecord,
+  mountRefusal,
+  replacedKeptMs,
+} from './records/directory-rules.ts';
 import type { VolumeDisk } from './volume-disk.ts';
 
 /** The retry delay for a directory that could not be removed. */
@@ -27,10 +33,16 @@ export interface LocalVolumesOptions {
   readonly disk: VolumeDisk;
   readonly access: VolumeAccess;
   readonly quota: Pick<DirectoryQuota, 'limit'>;
-  readonly world: Pick<World, 'timers'>;
+  readonly world: Pick<World, 'clock' | 'timers'>;
   readonly log: Log;
   /** Reports to the servers that a volume's directory was created or removed. */
   readonly report: (report: agentV1.FolderReport) => void;
+}
+
+interface ReplacedData {
+  readonly path: string;
+  readonly replacedMs: number;
+  remove(): Promise<void>;
 }
 
 export interface OpenedVolume {
@@ -68,15 +80,18 @@ export class LocalVolumes implements Disposable {
     const path = this.#pathOf(directory);
     const own = directories.own(path);
     const wasMade = annotations?.[directoryCreatedAnnotation] !== undefined;
-    if (awaitsRestore(volume)) throw new Error(`volume ${name} is being restored from a backup`);
-    const lock = volumeLock(volume);
-    if (lock !== undefined) throw new Error(`volume ${name} ${lock}`);
+    const mounted = (record?: DirectoryRecord): DataRecord => {
+      const refusal = mountRefusal(record, volume);
+      if (refusal !== undefined) throw new Error(`volume ${name} ${refusal}`);
+      return mountedRecord(volume);
+    };
+    // A locked volume gets no directory.
+    mounted();
     await disk.require();
-    await recordCopyState(directories, directory, 'used');
     if (!wasMade) await disk.mark();
     // The container's user must be able to write. The parent directory keeps other users out.
     if (!wasMade) await makeOpenDirectory(own, undefined);
-    else if (!(await exists(own)))
+    if ((await updateRecord(directories, directory, mounted)) === undefined)
       throw new Error(
         `the directory of volume ${name} is missing: its data was in ${path}. Check whether it was removed or its disk is not mounted`,
       );
@@ -116,7 +131,7 @@ export class LocalVolumes implements Disposable {
     const isStillRequested = () => disk.volumes?.some((volume) => volume.uid === uid && volume.removing) ?? true;
     do {
       try {
-        await this.#removeDirectory(directory, uid);
+        await this.#removeDirectory(directory, name, uid);
         report({ name, uid, gone: true });
         break;
       } catch (error) {
@@ -130,23 +145,54 @@ export class LocalVolumes implements Disposable {
     this.#removing.delete(uid);
   }
 
-  async #removeDirectory(directory: string, uid: string): Promise<void> {
-    const { access, disk, directories, log } = this.#options;
+  async #removeDirectory(directory: string, name: string, uid: string): Promise<void> {
+    const { disk, log } = this.#options;
     const path = this.#pathOf(directory);
     const other = disk.volumes?.find((volume) => volume.folder === directory && volume.uid !== uid && !volume.removing);
     if (other !== undefined) return log.info({ path, volume: other.name }, 'a directory is kept for another volume');
     await disk.require();
-    await using volumes = await OpenPath.trusted(directories.own(directories.persistent)).catch(ignoring('ENOENT'));
-    const ending = `.ending-${directory}`;
-    const removeRenamed = () => access.run('remove', directories.own(directories.persistentVolume(ending)));
-    await removeRenamed();
-    // Renamed first, so that a partly removed volume is never taken for a whole one.
-    await volumes?.move(directory, volumes, ending).catch(ignoring('ENOENT'));
-    await removeRenamed();
-    await access.run('remove', directories.own(directories.restoreStaging(directory)));
+    await removeVolumeData(this.#removal, directory, 'deleted');
+    await removeVolumeData(this.#removal, `.restore-${directory}`, 'discarded');
+    await removeStagedFiles(this.#removal, name);
     await disk.forgetClaim(directory);
     this.#sizes.delete(directory);
     log.info({ path }, 'the directory of a persistent volume was removed');
+  }
+
+  /** The data that restores have replaced and that no volume names, oldest first. */
+  async replaced(): Promise<readonly ReplacedData[]> {
+    const { directories, disk, log } = this.#options;
+    const found: ReplacedData[] = [];
+    for (const directory of await disk.list()) {
+      const isOrphan = (): boolean => disk.volumes?.every(({ folder }) => folder !== directory) === true;
+      const replacedMs = isOrphan() ? await replacedMsOf(directories, directory) : undefined;
+      const path = this.#pathOf(directory);
+      const remove = async (): Promise<void> => {
+        if (isOrphan() && (await removeVolumeData(this.#removal, directory, 'replaced')))
+          log.info({ path }, 'the data that a restore had replaced was removed');
+      };
+      if (replacedMs !== undefined) found.push({ path, replacedMs, remove });
+    }
+    return found.sort((a, b) => a.replacedMs - b.replacedMs);
+  }
+
+  /** Also finishes interrupted removals. Never rejects. */
+  async removeExpired(): Promise<void> {
+    const { directories, disk, log, world } = this.#options;
+    try {
+      for (const { remove, replacedMs } of await this.replaced())
+        if (world.clock.wallMs() >= replacedMs + replacedKeptMs) await remove();
+      await disk.require();
+      for (const name of await listNames(directories.own(directories.persistent)))
+        if (name.startsWith('.ending-')) await removeVolumeData(this.#removal, name, 'discarded');
+    } catch (error) {
+      log.warn({ error: messageOf(error) }, 'cannot remove expired directories yet');
+    }
+  }
+
+  get #removal(): RemovalPorts {
+    const { access, directories } = this.#options;
+    return { directories, removeTree: (path) => access.run('remove', path) };
   }
 
   #pathOf(directory: string): string {
@@ -155,9 +201,4 @@ export class LocalVolumes implements Disposable {
       throw new Error(`volumeHandle ${JSON.stringify(directory)} is not a valid directory name: ${fault}`);
     return this.#options.directories.persistentVolume(directory);
   }
-}
-
-async function exists(path: string): Promise<boolean> {
-  await using found = await OpenPath.trusted(path).catch(ignoring('ENOENT'));
-  return (await found?.stat())?.isDirectory() === true;
 }

@@ -8,6 +8,7 @@ import type { NodeProblem, NodeProblems } from '../node/node-status.ts';
 import { someOf } from '../node/node-watch.ts';
 import { ensureFile, listNames, readText, removeFile, writeInPlace } from './files/agent-files.ts';
 import type { PodDirectories } from './pod-directories.ts';
+import { replacedMsOf } from './records/data-removal.ts';
 
 /** In `volumes`. No volume has a name that begins with a dot. */
 const markerName = '.berth-volumes';
@@ -51,6 +52,12 @@ export class VolumeDisk {
   async require(): Promise<void> {
     const { problem } = await this.#currentState();
     if (problem !== undefined) throw new Error(problem.message);
+  }
+
+  /** The directories of volumes and copies. Empty while the disk cannot be used. */
+  async list(): Promise<readonly string[]> {
+    const { directories, problem } = await this.#currentState();
+    return problem === undefined ? directories : [];
   }
 
   /** Marks the disk. Call `require` first. */
@@ -125,12 +132,14 @@ export class VolumeDisk {
   }
 
   async #orphanProblem(orphans: readonly string[]): Promise<NodeProblem | undefined> {
-    if (orphans.length === 0) return undefined;
     const names: string[] = [];
     for (const name of orphans) {
+      // Replaced data expires by itself.
+      if ((await replacedMsOf(this.#directories, name)) !== undefined) continue;
       const claim = (await readText(this.#own(claimsName, name)).catch(() => undefined))?.trim() ?? '';
       names.push(claim === '' ? name : `${name} (claim ${claim})`);
     }
+    if (names.length === 0) return undefined;
     const message = `${this.#directories.persistent} has directories without a PersistentVolume: ${someOf(names)}. Adopt them with "berth volume adopt", or move or delete them`;
     return { reason: 'DirectoryWithoutVolume', message };
   }

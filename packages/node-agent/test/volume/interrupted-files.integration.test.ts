@@ -144,7 +144,7 @@ test('the directory of a persistent volume is world-writable even if an agent wa
     }).open(volume);
   await killedAt('chmod', '/proc/self/fd', open);
   expect(statSync((await open()).path).mode & 0o777).toBe(0o777);
-  expect(readdirSync(directories.persistent)).toEqual(['.berth-volumes', 'v']);
+  expect(readdirSync(directories.persistent)).toEqual(['.berth-volumes', '.records', 'v']);
 });
 
 test('a checkpoint entry may be named like the temporary file of another', async () => {

@@ -73,7 +73,7 @@ test('a requested removal deletes the directory and is reported, also when repea
   writeFileSync(join((await volumes.open(volume('pvc-1'))).path, 'data'), 'x');
   await volumes.open(volume('pvc-2'));
   for (let time = 0; time < 2; time += 1) await volumes.remove({ name: 'v', uid: 'u', folder: 'pvc-1' });
-  expect(readdirSync(join(dataDir, 'volumes'))).toEqual(['.berth-volumes', 'pvc-2']);
+  expect(readdirSync(join(dataDir, 'volumes'))).toEqual(['.berth-volumes', '.records', 'pvc-2']);
   expect(reports.slice(-2)).toEqual([
     { name: 'v', uid: 'u', gone: true },
     { name: 'v', uid: 'u', gone: true },

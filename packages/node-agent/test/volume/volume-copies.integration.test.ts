@@ -13,12 +13,12 @@ import { HostCommands } from '../../src/host/host-commands.ts';
 import type { Log } from '../../src/logging/log.ts';
 import { statusBytes } from '../../src/tunnel/log-source.ts';
 import { CopyReceiver, type SourceRequest } from '../../src/volume/copy/copy-receiver.ts';
-import { recordCopyState } from '../../src/volume/copy/copy-records.ts';
 import { CopySender } from '../../src/volume/copy/copy-sender.ts';
 import { volumeInventory } from '../../src/volume/copy/volume-inventory.ts';
 import { removeTree } from '../../src/volume/files/remove-tree.ts';
 import type { VolumeAccess } from '../../src/volume/files/volume-operations.ts';
 import { PodDirectories } from '../../src/volume/pod-directories.ts';
+import { updateRecord } from '../../src/volume/records/directory-records.ts';
 import { VolumeDisk } from '../../src/volume/volume-disk.ts';
 import { localEngine, testCaptures, testSpace } from '../support/capture-fixture.ts';
 
@@ -314,7 +314,7 @@ describe('copying a volume with rsync', () => {
     const nodes = new TwoNodes();
     const context = { id: 'removal', signal: new AbortController().signal, progress() {} };
     await nodes.run({ mode: 'first' });
-    await recordCopyState(nodes.target.directories, 'copy', 'used');
+    await updateRecord(nodes.target.directories, 'copy', () => ({ state: 'used', generation: 1 }));
     await expect(nodes.run({ mode: 'first' })).rejects.toThrow('is not overwritten, because pods have used it');
     await nodes.receiver().remove({ kind: 'remove', directory: 'copy', wasValid: false }, context);
     expect(existsSync(nodes.copy)).toBe(true);

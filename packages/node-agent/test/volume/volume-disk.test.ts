@@ -9,6 +9,8 @@ import { silentLog } from '../../src/logging/log.ts';
 import { directAccess } from '../../src/volume/files/volume-operations.ts';
 import { LocalVolumes } from '../../src/volume/local-volumes.ts';
 import { PodDirectories } from '../../src/volume/pod-directories.ts';
+import { updateRecord } from '../../src/volume/records/directory-records.ts';
+import { recordForRole } from '../../src/volume/records/directory-rules.ts';
 import { VolumeDisk } from '../../src/volume/volume-disk.ts';
 import { intercept } from '../support/file-faults.ts';
 
@@ -150,4 +152,33 @@ test('an unresponsive disk is reported, and only one call waits for it', async (
   expect((await first).VolumesUnavailable?.message).toContain('its file system is not responding');
   await expect(volumes.open(volume('new'))).rejects.toThrow('is not responding');
   expect(calls).toBe(1);
+});
+
+test('replaced data is removed after a day, unless a volume names it again, and other orphans stay', async () => {
+  const directories = new PodDirectories({ root: '', dataDir, runtimeDir: dataDir });
+  const names = ['abandoned', 'named', 'replaced'];
+  for (const name of names) {
+    await volumes.open(volume(name));
+    const role = { kind: 'former', volume: name, generation: 1, isReplaced: name !== 'abandoned' } as const;
+    await updateRecord(directories, name, (record) => recordForRole(record, role, world.clock.wallMs()));
+  }
+  startAgent();
+  await expect(volumes.open(volume('abandoned'))).rejects.toThrow('is older than the record of its directory');
+  expect(await volumes.replaced()).toEqual([]);
+  disk.learn({ volumes: [listed('named')] });
+  expect((await disk.problems()).OrphanedVolumes?.message).toContain(': abandoned (claim shop/data-abandoned). ');
+  await world.advance(86_399_000);
+  await volumes.removeExpired();
+  expect(await disk.list()).toEqual(names);
+  await world.advance(1_000);
+  await volumes.removeExpired();
+  expect(await disk.list()).toEqual(['abandoned', 'named']);
+});
+
+test('on a full disk, a pod mounts a copy, which release 0.2.0 then also takes for used', async () => {
+  for (const name of ['copy', '.copies']) mkdirSync(join(directory, name));
+  writeFileSync(join(directory, '.copies/copy'), 'complete task true {}');
+  using _full = intercept('rename', () => Promise.reject(Object.assign(new Error('full'), { code: 'ENOSPC' })));
+  await volumes.open(volume('copy', { [directoryCreatedAnnotation]: 'x' }));
+  expect(['.copies', '.records'].flatMap((name) => readdirSync(join(directory, name)))).toEqual([]);
 });

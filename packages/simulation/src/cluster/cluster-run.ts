@@ -156,9 +156,9 @@ class ClusterRun {
     observer.objects.isTearingDown = true;
     this.#user.deleteNamespaces();
     createConcurrently(this.#cluster, observer, 'open');
-    const fenceTimers = hasDatabase(this.#scenario) ? 1 : 0;
+    const volumeTimers = hasDatabase(this.#scenario) ? 2 : 0;
     const offlineTimers = this.#scenario.settings.startsOffline ? 1 : 0;
-    const before = { namespaces, keys, agentTimers: idleAgentTimers + fenceTimers + offlineTimers };
+    const before = { namespaces, keys, agentTimers: idleAgentTimers + volumeTimers + offlineTimers };
     await this.#until('after the deletion of the namespaces', () => leftovers(this.#expectation, before));
   }
 

@@ -1,6 +1,7 @@
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 import { recordedState } from '../../text/recorded-state.ts';
 import { isFields, isText } from './json-annotation.ts';
+import { type CopyLocation, historyLock, isLocation, volumeHistoryOf } from './volume-history.ts';
 
 /**
  * On a local PersistentVolume: its `VolumeCopies` as JSON. The volume's spec always names the one valid copy. Both are
@@ -9,12 +10,6 @@ import { isFields, isText } from './json-annotation.ts';
 export const volumeCopiesAnnotation = 'folder.berth.dev/copies';
 /** Blocks the deletion of a PersistentVolume until its other copies are removed. */
 const volumeCopiesFinalizer = 'folder.berth.dev/copies';
-
-/** A directory in `<data-dir>/volumes` of a node. Every copy gets a new name, so an outdated task cannot touch another. */
-export interface CopyLocation {
-  readonly nodeName: string;
-  readonly directory: string;
-}
 
 /** One attempt to bring a copy up to date. Times are milliseconds since the epoch, by the clocks of the servers. */
 export interface CopyAttempt {
@@ -76,6 +71,8 @@ export interface StandbyCopy {
   /** The ID of the refresh. Copies of several volumes show one instant only if it is the same. */
   readonly generation?: string;
   readonly inconsistency?: string;
+  /** Its node reports that it does not have this copy. */
+  readonly isLost?: boolean;
   /** The copy has the data that a restore has replaced since. */
   readonly predatesRestore?: boolean;
 }
@@ -105,6 +102,8 @@ export interface VolumeStandby {
   /** The names of the claims that were last used together, if there are several. */
   readonly group?: readonly string[];
   readonly check?: VolumeCheck;
+  /** Directly before a failover: the same question to the standby's agent, about the complete copy. */
+  readonly targetCheck?: VolumeCheck;
   /** In a failover from a connected node: its agent has to confirm that the volume's containers have ended. */
   readonly release?: { readonly id: string; readonly isConfirmed: boolean };
   readonly lastError?: string;
@@ -157,11 +156,14 @@ export function withVolumeCopies<T extends Annotated>(
 export function volumeLock(volume: Annotated): string | undefined {
   const { move, standby } = volumeCopiesOf(volume);
   if (standby?.isFailingOver === true) return `is failing over to node ${standby.nodeName}`;
-  return move === undefined || move.phase === 'Copying' ? undefined : `is moving to node ${move.target.nodeName}`;
+  return move === undefined || move.phase === 'Copying'
+    ? historyLock(volume)
+    : `is moving to node ${move.target.nodeName}`;
 }
 
 /** The complete copy that may become the valid one now. The volume's spec can be changed only to this location. */
 export function successorCopy(volume: Annotated): CopyLocation | undefined {
+  if (historyLock(volume) !== undefined) return volumeHistoryOf(volume).adoption;
   const { move, standby } = volumeCopiesOf(volume);
   if (standby?.isFailingOver === true)
     return standby.complete && { nodeName: standby.nodeName, directory: standby.complete.directory };
@@ -228,8 +230,4 @@ function isStandby(value: unknown): boolean {
   return (
     isText(nodeName) && isText(spare) && Array.isArray(group) && (replacement === undefined || isLocation(replacement))
   );
-}
-
-function isLocation(value: unknown): boolean {
-  return isFields(value) && isText(value['nodeName']) && isText(value['directory']);
 }

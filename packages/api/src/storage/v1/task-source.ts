@@ -34,13 +34,15 @@ export type ResticTask<Repository = RepositoryName> =
   | ({ readonly kind: 'verify' } & SavedDirectory<Repository>)
   /** Restores beside the volume's directory, which stays as it is. */
   | ({ readonly kind: 'stage'; readonly directory: string; readonly id: string } & SavedDirectory<Repository>)
-  /** Replaces the volume's directory with the staged one. Fails while a pod runs with the claim. */
+  /** Gives the staged files the name of the directory. Fails while a pod runs with the claim. */
   | {
       readonly kind: 'commit';
       readonly directory: string;
       readonly id: string;
       readonly namespace: string;
       readonly claim: string;
+      /** Only this restore uses the name, so an existing directory is its result. Otherwise that becomes an orphan. */
+      readonly isNew?: boolean;
     }
   | { readonly kind: 'discard'; readonly directory: string };
 

@@ -2,7 +2,13 @@ import type { Node } from '../../core/v1/node.ts';
 import type { PersistentVolumeClaim, PersistentVolumeClaimCondition } from '../../core/v1/persistent-volume-claim.ts';
 
 /** The reasons of a claim's condition `Waiting` that mean that its local volume cannot be used. */
-const faults = ['DirectoryMissing', 'DirectoryMayBeMissing', 'DiskUnavailable', 'NodeRemoved'] as const;
+const faults = [
+  'DirectoryMissing',
+  'DirectoryMayBeMissing',
+  'DiskUnavailable',
+  'NodeRemoved',
+  'DirectoryOutdated',
+] as const;
 
 type VolumeFault = (typeof faults)[number];
 
@@ -23,7 +29,10 @@ export function missingDirectoriesText(missing: readonly MissingDirectory[]): st
 }
 
 /** What the node reports about one directory that it should have. */
-export function volumeFaultOn({ status }: Node, directory: string): Exclude<VolumeFault, 'NodeRemoved'> | undefined {
+export function volumeFaultOn(
+  { status }: Node,
+  directory: string,
+): Exclude<VolumeFault, 'DirectoryOutdated' | 'NodeRemoved'> | undefined {
   const found = status?.conditions?.find((each) => each.type === 'VolumesUnavailable' && each.status === 'True');
   if (found === undefined) return undefined;
   const { message = '', reason } = found;

@@ -3,7 +3,6 @@ import { isFields, isText } from '../../core/v1/json-annotation.ts';
 import type { PersistentVolume } from '../../core/v1/persistent-volume.ts';
 import {
   type CopyAttempt,
-  type CopyLocation,
   type GroupRefresh,
   type ObsoleteCopy,
   refreshTarget,
@@ -12,6 +11,7 @@ import {
   withRefreshAttempt,
   withVolumeCopies,
 } from '../../core/v1/volume-copies.ts';
+import type { CopyLocation } from '../../core/v1/volume-history.ts';
 import { resourceAmount } from '../../quantity/resource-amount.ts';
 import type { Section } from '../../section/section.ts';
 import { localVolumeLocation } from './local-volume.ts';
@@ -59,6 +59,8 @@ export interface FenceTask {
 export interface CheckTask {
   readonly kind: 'check';
   readonly directory: string;
+  /** The directory has to be a complete standby copy from this time. */
+  readonly asOfMs?: number;
 }
 
 /** Stops the claim's pods, also without the container engine. It is done when none of their processes is left. */
@@ -101,7 +103,11 @@ export function volumeTasks(volume: PersistentVolume): readonly AssignedVolumeTa
   };
   if (move !== undefined) copy(move.attempt, move.target, { mode: move.phase === 'Verifying' ? 'final' : 'first' });
   if (standby === undefined) return tasks;
-  const { check, fence, pauseSeconds, release } = standby;
+  const { check, complete, fence, pauseSeconds, release, targetCheck } = standby;
+  if (complete && targetCheck && targetCheck.endedMs === undefined) {
+    const { asOfMs, directory } = complete;
+    tasks.push({ id: targetCheck.id, nodeName: standby.nodeName, task: { kind: 'check', directory, asOfMs } });
+  }
   const target = refreshTarget(standby);
   copy(target.attempt, target, { mode: 'standby', ...(pauseSeconds && { pauseSeconds }) });
   const valid = localVolumeLocation(volume);
@@ -133,8 +139,10 @@ export function withTaskReports<T extends PersistentVolume>(
   // Nobody waits for a refresh, so its progress is not worth a write.
   if (standby && attempt && refresh && refresh.state !== 'running')
     standby = withRefreshAttempt(standby, withReport(attempt, refresh, nowMs));
-  if (standby?.check !== undefined)
-    standby = { ...standby, check: withCheckReport(standby.check, reportOf(standby.check.id), nowMs) };
+  for (const field of ['check', 'targetCheck'] as const) {
+    const check: VolumeCheck | undefined = standby?.[field];
+    if (standby && check) standby = { ...standby, [field]: withCheckReport(check, reportOf(check.id), nowMs) };
+  }
   if (standby?.release !== undefined && reportOf(standby.release.id)?.state === 'done')
     standby = { ...standby, release: { ...standby.release, isConfirmed: true } };
   if (standby?.fence !== undefined && reportOf(standby.fence.id)?.state === 'done')
@@ -181,4 +189,8 @@ export interface VolumeDirectory {
   readonly claim?: string;
   /** A copy that was interrupted or is being written. */
   readonly isIncomplete?: boolean;
+  /** Its volume has switched to another directory. */
+  readonly isAbandoned?: boolean;
+  /** For data that a restore has replaced: when the node removes it at the latest. */
+  readonly keptUntil?: string;
 }

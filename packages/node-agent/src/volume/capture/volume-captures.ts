@@ -1,4 +1,4 @@
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { isSnapshotDirectory } from '@berth/api';
 import { messageOf } from '@berth/world';
 import type { HostCommands } from '../../host/host-commands.ts';
@@ -6,6 +6,7 @@ import type { Log } from '../../logging/log.ts';
 import { checkedPath } from '../copy/copy-records.ts';
 import { listNames } from '../files/agent-files.ts';
 import type { PodDirectories } from '../pod-directories.ts';
+import { removeVolumeData } from '../records/data-removal.ts';
 import {
   type CaptureRequest,
   type CaptureResult,
@@ -121,7 +122,8 @@ export class VolumeCaptures implements AsyncDisposable {
 
   async #remove(path: string): Promise<void> {
     const own = this.#options.directories.own(path);
-    if ((await listNames(own)).length > 0) await this.#options.removeTree(own);
+    if ((await listNames(own)).length > 0)
+      await removeVolumeData(this.#options, relative(this.#options.directories.persistent, path), 'discarded');
   }
 
   #warn(error: unknown): void {

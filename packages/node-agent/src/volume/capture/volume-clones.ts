@@ -4,6 +4,7 @@ import type { HostCommands } from '../../host/host-commands.ts';
 import { flush } from '../copy/rsync.ts';
 import type { DirectoryQuota } from '../directory-quota.ts';
 import { ignoring, OpenPath } from '../files/open-path.ts';
+import { removeVolumeData } from '../records/data-removal.ts';
 import type { VolumeDisk } from '../volume-disk.ts';
 import { capturablePath, type VolumeCaptures, type VolumeCapturesOptions } from './volume-captures.ts';
 
@@ -69,12 +70,7 @@ export class VolumeClones {
   }
 
   async #remove(directory: string): Promise<void> {
-    const { directories, removeTree } = this.#options;
     if (!isSnapshotDirectory(directory)) throw new Error(`${JSON.stringify(directory)} is not a snapshot`);
-    await using volumes = await OpenPath.trusted(directories.own(directories.persistent)).catch(ignoring('ENOENT'));
-    // Renamed first, so that a partly removed snapshot is never taken for a whole one.
-    const ending = `.ending-${directory}`;
-    await volumes?.move(directory, volumes, ending).catch(ignoring('ENOENT'));
-    await removeTree(directories.own(directories.persistentVolume(ending)));
+    await removeVolumeData(this.#options, directory, 'deleted');
   }
 }

@@ -6,19 +6,19 @@ import type { HostCommands } from '../../host/host-commands.ts';
 import type { Log } from '../../logging/log.ts';
 import type { DirectoryQuota } from '../directory-quota.ts';
 import { listNames, makeDirectory } from '../files/agent-files.ts';
-import { ignoring, OpenPath } from '../files/open-path.ts';
 import type { VolumeAccess } from '../files/volume-operations.ts';
 import type { PodDirectories } from '../pod-directories.ts';
+import { type RemovalPorts, removeVolumeData } from '../records/data-removal.ts';
+import { readRecord } from '../records/directory-records.ts';
 import type { SpaceGrant, SpaceRequest, VolumeSpace } from '../space/volume-space.ts';
 import type { VolumeDisk } from '../volume-disk.ts';
 import {
+  beginOverwrite,
   type CopyResult,
   checkedPath,
   copyRecordsPath,
-  copyStateOf,
   finishedCopy,
   podsMounting,
-  recordCopyState,
   recordFinished,
 } from './copy-records.ts';
 import type { CaptureDescription } from './refresh-captures.ts';
@@ -104,7 +104,7 @@ export class CopyReceiver {
 
   /** A copy that was refused before its first pass can still be complete. */
   async #discard({ directory }: CopyTask): Promise<void> {
-    if ((await copyStateOf(this.#options.directories, directory)) === 'incomplete')
+    if ((await readRecord(this.#options.directories, directory))?.state === 'incomplete')
       await this.#remove({ kind: 'remove', directory, wasValid: false });
   }
 
@@ -200,18 +200,9 @@ export class CopyReceiver {
     const path = directories.persistentVolume(directory);
     await disk.require();
     await disk.mark();
-    if (await this.#isUsed(directory))
-      throw new Error(`${path} is not overwritten, because pods have used it: adopt or delete it`);
-    await recordCopyState(directories, directory, 'incomplete');
+    await beginOverwrite(directories, directory);
     await makeDirectory(directories.own(path), 0o700);
     await quota.limit(path, sizeBytes);
-  }
-
-  /** Can be true for a copy only after the cluster was restored from a snapshot that is older than a move or failover. */
-  async #isUsed(directory: string): Promise<boolean> {
-    const { directories } = this.#options;
-    const names = await listNames(directories.own(directories.persistent));
-    return names.includes(directory) && (await copyStateOf(directories, directory)) === 'used';
   }
 
   /** Retries until the directory is gone or the task is withdrawn. */
@@ -234,16 +225,11 @@ export class CopyReceiver {
     const { access, commands, directories, disk, log } = this.#options;
     const path = checkedPath(directories, directory);
     await disk.require();
-    if (!wasValid && (await this.#isUsed(directory)))
-      return log.warn({ path }, 'a copy is kept, because pods have used it');
-    const [uid] = await podsMounting(commands, directories, directory);
+    const [uid] = wasValid ? await podsMounting(commands, directories, directory) : [];
     if (uid !== undefined) throw new Error(`it is still mounted for the pod with the UID ${uid}`);
-    const ending = `.ending-${directory}`;
-    await using volumes = await OpenPath.trusted(directories.own(directories.persistent));
-    // Renamed first, so that a partly removed copy is never taken for a whole one.
-    await volumes.move(directory, volumes, ending).catch(ignoring('ENOENT'));
-    await access.run('remove', directories.own(directories.persistentVolume(ending)));
-    await recordCopyState(directories, directory, 'used');
+    const ports: RemovalPorts = { directories, removeTree: (tree) => access.run('remove', tree) };
+    if (!(await removeVolumeData(ports, directory, wasValid ? 'moved' : 'discarded')))
+      return log.warn({ path }, 'a copy is kept, because pods have used it');
     await disk.forgetClaim(directory);
     log.info({ path }, 'the copy of a volume was removed');
   }

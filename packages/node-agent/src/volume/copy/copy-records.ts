@@ -1,11 +1,10 @@
 import { join } from 'node:path';
 import { checkDnsSubdomain } from '@berth/api';
 import type { HostCommands } from '../../host/host-commands.ts';
-import { readText, removeFile, writeInPlace } from '../files/agent-files.ts';
+import { readText } from '../files/agent-files.ts';
 import type { PodDirectories } from '../pod-directories.ts';
-
-/** `used` is a directory without a record: pods have mounted it, so no copy may overwrite it. */
-export type CopyState = 'incomplete' | 'complete' | 'used';
+import { recordPath, withRecord, writeRecordFile } from '../records/directory-records.ts';
+import { mayOverwrite } from '../records/directory-rules.ts';
 
 /** The directory of the records, as a path on the host. */
 export function copyRecordsPath(directories: PodDirectories): string {
@@ -19,18 +18,14 @@ export function checkedPath(directories: PodDirectories, directory: string): str
   return directories.persistentVolume(directory);
 }
 
-export async function copyStateOf(directories: PodDirectories, directory: string): Promise<CopyState> {
-  const text = await readText(recordPath(directories, directory));
-  return text === undefined ? 'used' : text.startsWith('complete ') ? 'complete' : 'incomplete';
-}
-
-export function recordCopyState(
-  directories: PodDirectories,
-  directory: string,
-  state: 'incomplete' | 'used',
-): Promise<void> {
-  const path = recordPath(directories, directory);
-  return state === 'used' ? removeFile(path) : writeInPlace(path, Buffer.from(`${state}\n`), 0o600);
+/** Call before a copy changes the directory. Rejects if the directory has a volume's data. */
+export function beginOverwrite(directories: PodDirectories, directory: string): Promise<void> {
+  return withRecord(directories, directory, async (record) => {
+    const path = directories.persistentVolume(directory);
+    if (!mayOverwrite(record))
+      throw new Error(`${path} is not overwritten, because pods have used it: adopt or delete it`);
+    await writeRecordFile(recordPath(directories, '.copies', directory), 'incomplete\n');
+  });
 }
 
 export interface CopyResult {
@@ -48,11 +43,12 @@ export function recordFinished(
   taskId: string,
   result: CopyResult,
 ): Promise<void> {
-  return writeInPlace(
-    recordPath(directories, directory),
-    Buffer.from(`complete ${taskId} ${result.isConsistent} ${JSON.stringify(result)}`),
-    0o600,
-  );
+  const text = `complete ${taskId} ${result.isConsistent} ${JSON.stringify(result)}`;
+  return withRecord(directories, directory, async (record) => {
+    if (record?.state !== 'incomplete')
+      throw new Error(`the directory ${directory} was removed or used during the copy`);
+    await writeRecordFile(recordPath(directories, '.copies', directory), text);
+  });
 }
 
 export interface FinishedCopy {
@@ -64,17 +60,14 @@ export interface FinishedCopy {
 
 /** The task that was the last to write the directory, if it has finished. */
 export async function finishedCopy(directories: PodDirectories, directory: string): Promise<FinishedCopy | undefined> {
-  const [, taskId, isConsistent, ...json] = (await readText(recordPath(directories, directory)))?.split(' ') ?? [];
+  const [, taskId, isConsistent, ...json] =
+    (await readText(recordPath(directories, '.copies', directory)))?.split(' ') ?? [];
   if (taskId === undefined) return undefined;
   try {
     return { taskId, result: JSON.parse(json.join(' ')) as CopyResult, isTrusted: true };
   } catch {
     return { taskId, result: { isConsistent: isConsistent === 'true' }, isTrusted: false };
   }
-}
-
-function recordPath(directories: PodDirectories, directory: string): string {
-  return directories.own(join(copyRecordsPath(directories), directory));
 }
 
 /** The UIDs of the pods for which the directory is mounted. */

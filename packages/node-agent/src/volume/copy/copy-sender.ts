@@ -4,6 +4,8 @@ import type { HostCommands } from '../../host/host-commands.ts';
 import type { VolumeCaptures } from '../capture/volume-captures.ts';
 import { listNames, makeDirectory } from '../files/agent-files.ts';
 import type { PodDirectories } from '../pod-directories.ts';
+import { updateRecord } from '../records/directory-records.ts';
+import { movedRecord } from '../records/directory-rules.ts';
 import type { VolumeDisk } from '../volume-disk.ts';
 import { checkedPath, copyRecordsPath, podsMounting } from './copy-records.ts';
 import { describeCapture, RefreshCaptures } from './refresh-captures.ts';
@@ -81,6 +83,8 @@ export class CopySender {
     // A write through a memory mapping changes the file's time only if its page is clean. A disk that can no longer be
     // written must still be readable for a move.
     else await flush(commands, path, signal).catch(() => undefined);
+    // If this fails, the directory stays as an orphan after the move.
+    if (isFinal) await updateRecord(directories, directory, movedRecord).catch(() => undefined);
     return path;
   }
 

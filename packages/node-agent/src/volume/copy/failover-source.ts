@@ -5,6 +5,8 @@ import type { HostCommands } from '../../host/host-commands.ts';
 import { listNames } from '../files/agent-files.ts';
 import { OpenPath } from '../files/open-path.ts';
 import type { PodDirectories } from '../pod-directories.ts';
+import { readRecord } from '../records/directory-records.ts';
+import { standbyFault } from '../records/directory-rules.ts';
 import type { VolumeDisk } from '../volume-disk.ts';
 import { checkedPath, podsMounting } from './copy-records.ts';
 
@@ -37,7 +39,7 @@ export class FailoverSource {
   }
 
   /** `fault` says why pods cannot use the volume here. */
-  async check({ directory }: CheckTask): Promise<{ readonly fault?: string }> {
+  async check({ asOfMs, directory }: CheckTask): Promise<{ readonly fault?: string }> {
     const { directories, disk, engineResponds } = this.#options;
     const path = checkedPath(directories, directory);
     if (!engineResponds()) return { fault: 'the container engine is not responding' };
@@ -46,7 +48,9 @@ export class FailoverSource {
     try {
       await using _present = await OpenPath.trusted(directories.own(path));
       await listNames(directories.own(path));
-      return {};
+      const copyFault =
+        asOfMs === undefined ? undefined : standbyFault(await readRecord(directories, directory), asOfMs);
+      return copyFault === undefined ? {} : { fault: copyFault };
     } catch (error) {
       const { code = '' } = error as NodeJS.ErrnoException;
       if (!faultCodes.includes(code)) throw error;

@@ -1,9 +1,10 @@
 import { join } from 'node:path';
-import { checkDnsSubdomain, type VolumeDirectory } from '@berth/api';
+import { checkDnsSubdomain, formatTime, type VolumeDirectory } from '@berth/api';
 import type { HostCommands } from '../../host/host-commands.ts';
 import { listNames, readText } from '../files/agent-files.ts';
 import type { PodDirectories } from '../pod-directories.ts';
-import { copyStateOf } from './copy-records.ts';
+import { readRecord } from '../records/directory-records.ts';
+import { replacedKeptMs } from '../records/directory-rules.ts';
 
 /** The directories in this node's volume directory, for `berth volume list`. */
 export async function volumeInventory(
@@ -26,11 +27,15 @@ export async function volumeInventory(
   for (const directory of names) {
     const line = lines.find((each) => each.endsWith(`/${directory}`));
     const claim = (await readText(directories.own(join(directories.persistent, '.claims', directory))))?.trim();
+    const record = await readRecord(directories, directory);
+    const replacedMs = record?.state === 'abandoned' ? record.replacedMs : undefined;
     inventory.push({
       directory,
       ...(line !== undefined && { usedBytes: Number.parseInt(line, 10) * 1024 }),
       ...(claim !== undefined && { claim }),
-      ...((await copyStateOf(directories, directory)) === 'incomplete' && { isIncomplete: true }),
+      ...(record?.state === 'incomplete' && { isIncomplete: true }),
+      ...(record?.state === 'abandoned' && { isAbandoned: true }),
+      ...(replacedMs !== undefined && { keptUntil: formatTime(replacedMs + replacedKeptMs) }),
     });
   }
   return inventory;

@@ -170,7 +170,7 @@ export class NodeHost implements ClusterHost {
           podManager.networkChanged();
         },
         onRemoveFolder({ folder, name, uid }) {
-          disk?.directories.delete(folder);
+          disk?.remove(folder, 'deleted');
           reports.folder({ name, uid, gone: true });
         },
         leftovers: () => process.later(1, () => [...this.podDirectories]),

@@ -71,12 +71,15 @@ export class ModelRestic {
     staged.set(directory, { id, content: world.snapshots.get(snapshot) });
   }
 
-  async #commit({ claim, directory, id }: Task<'commit'>): Promise<void> {
+  async #commit({ claim, directory, id, isNew }: Task<'commit'>): Promise<void> {
     const { disk, process } = this.#agent.ports;
     const staged = disk.staged.get(directory);
     if (staged?.id !== id) throw new Error('the restored files are not complete');
     if (this.#usersOf(claim).length > 0) throw new Error('a pod still uses the volume');
-    disk.directories.set(directory, { content: staged.content });
+    const existing = disk.directories.get(directory);
+    if (existing && !isNew) disk.directories.set(`${directory}-displaced-${process.world.random.uuid()}`, existing);
+    if (!existing || !isNew)
+      disk.directories.set(directory, { content: staged.content, record: agentParts.unrecorded });
     await copyDelay(process);
     disk.staged.delete(directory);
   }

@@ -14,8 +14,9 @@ export async function receiveCopy(
   { id: taskId, signal }: agentParts.TaskContext,
 ): Promise<agentParts.CopyResult> {
   const { directories, world } = disk;
-  const previous = directories.get(task.directory)?.copy;
-  if (previous?.taskId === taskId && previous.result !== undefined) return previous.result;
+  const previous = directories.get(task.directory);
+  if (previous?.record.state === 'complete' && previous.record.taskId === taskId && previous.result !== undefined)
+    return previous.result;
   const { server, source } = await world.callServer(process, async ({ cache, newest }, server) => {
     await newest();
     const volume = cache.of(resources.persistentVolumes).get(task.volume);
@@ -24,15 +25,14 @@ export async function receiveCopy(
     return await world.callAgent(server, source.nodeName, async () => ({ server, source }));
   });
   signal.throwIfAborted();
-  const existing = directories.get(task.directory);
-  if (existing !== undefined && existing.copy === undefined)
+  if (!agentParts.mayOverwrite(directories.get(task.directory)?.record))
     throw new Error(`${task.directory} is not overwritten, because pods have used it`);
-  directories.set(task.directory, { content: undefined, copy: { taskId } });
+  directories.set(task.directory, { content: undefined, record: { state: 'incomplete' } });
   const { content, result } = await world.call(process, server, () =>
     world.callAgent(server, source.nodeName, (agent) => send(agent, source.directory, task, signal)),
   );
   await copyDelay(process, signal);
-  directories.set(task.directory, { content, copy: { taskId, result } });
+  directories.set(task.directory, { content, record: { state: 'complete', taskId }, result });
   return result;
 }
 
@@ -59,6 +59,8 @@ async function send(
     await process.world.timers.sleep(unmountPollMs, signal);
   }
   const content = disk.read(directory);
+  const sent = disk.directories.get(directory);
+  if (sent && mode === 'final') sent.record = agentParts.movedRecord(sent.record) ?? sent.record;
   await copyDelay(process);
   const isUnchanged = content === disk.read(directory);
   if (mode === 'final' && !isUnchanged) throw new Error('files still differ');
@@ -70,7 +72,6 @@ export async function removeCopy(
   { directory, wasValid }: RemovalTask,
   { signal }: agentParts.TaskContext,
 ): Promise<void> {
-  if (!wasValid && disk.directories.get(directory)?.copy === undefined) return;
-  while (disk.podsMounting(directory).length > 0) await process.world.timers.sleep(unmountPollMs, signal);
-  disk.directories.delete(directory);
+  while (wasValid && disk.podsMounting(directory).length > 0) await process.world.timers.sleep(unmountPollMs, signal);
+  disk.remove(directory, wasValid ? 'moved' : 'discarded');
 }

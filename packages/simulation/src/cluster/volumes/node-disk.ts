@@ -1,11 +1,5 @@
 import { basename, dirname } from 'node:path';
-import {
-  awaitsRestore,
-  directoryCreatedAnnotation,
-  localVolumeLocation,
-  type PersistentVolume,
-  volumeLock,
-} from '@berth/api';
+import { directoryCreatedAnnotation, localVolumeLocation, type PersistentVolume } from '@berth/api';
 import { agentParts } from '@berth/node-agent';
 import type { NodeEngine } from '../hosts/node-engine.ts';
 import type { SimProcess } from '../machine/host.ts';
@@ -14,8 +8,9 @@ import { type Content, emptyContent, type VolumeWorld } from './volume-world.ts'
 export interface Directory {
   /** Undefined while a copy overwrites it. */
   content: Content | undefined;
-  /** Absent once a pod has used the directory. */
-  copy?: { readonly taskId: string; readonly result?: agentParts.CopyResult } | undefined;
+  record: agentParts.DirectoryRecord;
+  /** The result of the task that has completed the copy. */
+  readonly result?: agentParts.CopyResult;
 }
 
 /** Like a bind mount, it keeps its directory when another one takes the name. */
@@ -74,15 +69,19 @@ export class NodeDisk {
     const mounts = this.mounts.get(uid) ?? [];
     if (mounts.some((each) => each.volume === volume)) return;
     const refused = (why: string): Error => new agentParts.PodStepError('FailedMount', `volume ${volume} ${why}`);
-    const lock = awaitsRestore(stored) ? 'is being restored' : volumeLock(stored);
-    if (lock !== undefined) throw refused(lock);
     const name = localVolumeLocation(stored)?.directory ?? '';
+    const refusal = agentParts.mountRefusal(this.directories.get(name)?.record, stored);
+    if (refusal !== undefined) throw refused(refusal);
     if (!this.directories.has(name) && annotations?.[directoryCreatedAnnotation] === undefined)
-      this.directories.set(name, { content: emptyContent });
+      this.directories.set(name, { content: emptyContent, record: agentParts.unrecorded });
     const directory = this.directories.get(name);
     if (directory === undefined) throw refused('has no directory');
-    directory.copy = undefined;
+    directory.record = agentParts.mountedRecord(stored);
     this.mounts.set(uid, [...mounts, { volume, name, directory }]);
+  }
+
+  remove(name: string, reason: agentParts.RemovalReason): void {
+    if (agentParts.mayRemove(this.directories.get(name)?.record, reason)) this.directories.delete(name);
   }
 
   podsMounting(...names: readonly string[]): readonly string[] {

@@ -1,4 +1,4 @@
-import { isResticTask, type NodeTask, nodeTasksSection } from '@berth/api';
+import { type CheckTask, directorySection, isResticTask, type NodeTask, nodeTasksSection } from '@berth/api';
 import { agentParts } from '@berth/node-agent';
 import type { SimProcess } from '../machine/host.ts';
 import { type ModelCapture, modelWatchdog, takeCapture } from './model-captures.ts';
@@ -99,6 +99,7 @@ export class VolumeAgent {
       runner.assign(tasks);
     });
     containers.subscribe({ onChange: () => this.#fence.enforce(), onHealth: () => undefined });
+    reportDirectories(this.ports);
     disk.world.agents.set(disk.node, this);
   }
 
@@ -112,7 +113,7 @@ export class VolumeAgent {
       case 'fence':
         return await this.#fence.arm();
       case 'check':
-        return ports.containers.isHealthy ? {} : { fault: 'the container engine is not responding' };
+        return { fault: faultOf(ports, task) };
       case 'release':
         return await this.#source.release(task, context.signal);
       default:
@@ -121,6 +122,28 @@ export class VolumeAgent {
         return await this.restic.run(task, context.signal);
     }
   }
+}
+
+function faultOf({ containers, disk }: VolumeAgentPorts, { asOfMs, directory }: CheckTask): string | undefined {
+  if (!containers.isHealthy) return 'the container engine is not responding';
+  const record = disk.directories.get(directory)?.record;
+  if (asOfMs !== undefined) return agentParts.standbyFault(record, asOfMs);
+  return record === undefined ? 'the directory is missing' : undefined;
+}
+
+function reportDirectories({ disk, process, sections }: VolumeAgentPorts): void {
+  const reporter = new agentParts.DirectoryReporter({
+    list: () => process.later(1, () => [...disk.directories.keys()]),
+    async update(name, change) {
+      const directory = disk.directories.get(name);
+      if (directory !== undefined) directory.record = change(directory.record) ?? directory.record;
+      return directory?.record;
+    },
+    report: (findings) => sections.report(directorySection, { findings }),
+    clock: process.world.clock,
+  });
+  sections.subscribe(directorySection, (roles) => reporter.assign(roles));
+  process.world.timers.every(agentParts.directoryCheckMs, () => void reporter.check());
 }
 
 /** The processes and mounts of the node. The position of a container in the last list is its process ID. */

@@ -1,0 +1,74 @@
+import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
+import { recordedState } from '../../text/recorded-state.ts';
+import { isFields, isText } from './json-annotation.ts';
+
+/** On a local PersistentVolume: its `VolumeHistory` as JSON. Release 0.2.0 keeps it, but does not update it. */
+const volumeHistoryAnnotation = 'folder.berth.dev/history';
+
+/** A directory in `<data-dir>/volumes` of a node. Every copy gets a new name, so an outdated task cannot touch another. */
+export interface CopyLocation {
+  readonly nodeName: string;
+  readonly directory: string;
+}
+
+/** A node's record contradicts the stored volume. Only an adoption ends the conflict. */
+export interface VolumeConflict {
+  /** The highest generation that a node has reported. */
+  readonly generation: number;
+  /** The directory of that generation, once its node has reported it. */
+  readonly newer?: CopyLocation;
+}
+
+/** The switches of a local volume from one directory to another. */
+export interface VolumeHistory {
+  /** The time of the last switch in milliseconds, or 0. It always grows, unless the cluster's state is restored. */
+  readonly generation: number;
+  /** Generations up to this one are no conflict: they precede an adoption, or are no longer listed in `former`. */
+  readonly settled?: number;
+  /** The last switch was to a copy that Berth had made, and not to a directory that a user chose. */
+  readonly isCopy?: boolean;
+  /** The latest directories that the volume has left, and when. `isReplaced`: a user asked to replace the data. */
+  readonly former?: readonly (CopyLocation & { readonly generation: number; readonly isReplaced?: boolean })[];
+  readonly conflict?: VolumeConflict;
+  /** An administrator's request to switch to this directory. */
+  readonly adoption?: CopyLocation;
+}
+
+type Annotated = { readonly metadata: ObjectMeta };
+
+export function volumeHistoryOf({ metadata }: Annotated): VolumeHistory {
+  return recordedState(metadata.annotations?.[volumeHistoryAnnotation], isHistory) ?? { generation: 0 };
+}
+
+export function withVolumeHistory<T extends Annotated>(volume: T, history: VolumeHistory): T {
+  const annotations = { ...volume.metadata.annotations, [volumeHistoryAnnotation]: JSON.stringify(history) };
+  return { ...volume, metadata: { ...volume.metadata, annotations } };
+}
+
+/** Why the volume's directory must be neither used nor copied, as the rest of a sentence about the volume. */
+export function historyLock(volume: Annotated): string | undefined {
+  const { adoption, conflict } = volumeHistoryOf(volume);
+  if (adoption !== undefined) return `is switching to the directory ${adoption.directory} on node ${adoption.nodeName}`;
+  return conflict && 'names a directory that does not have its latest data (see "berth status")';
+}
+
+export function isSameLocation(a: CopyLocation, b: CopyLocation | undefined): boolean {
+  return a.nodeName === b?.nodeName && a.directory === b.directory;
+}
+
+export function isLocation(value: unknown): boolean {
+  return isFields(value) && isText(value['nodeName']) && isText(value['directory']);
+}
+
+function isHistory(value: unknown): value is VolumeHistory {
+  if (!isFields(value)) return false;
+  const { adoption, conflict = value, former = [], generation } = value;
+  return (
+    typeof generation === 'number' &&
+    isFields(conflict) &&
+    typeof conflict['generation'] === 'number' &&
+    (adoption === undefined || isLocation(adoption)) &&
+    Array.isArray(former) &&
+    former.every(isLocation)
+  );
+}

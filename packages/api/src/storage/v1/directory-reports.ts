@@ -1,0 +1,112 @@
+import { restoringAnnotation } from '../../core/v1/backup-annotations.ts';
+import { isFields, isText } from '../../core/v1/json-annotation.ts';
+import type { PersistentVolume } from '../../core/v1/persistent-volume.ts';
+import { volumeCopiesOf, withRefreshAttempt, withVolumeCopies } from '../../core/v1/volume-copies.ts';
+import {
+  type CopyLocation,
+  isSameLocation,
+  type VolumeConflict,
+  volumeHistoryOf,
+  withVolumeHistory,
+} from '../../core/v1/volume-history.ts';
+import type { Section } from '../../section/section.ts';
+import { checkDnsSubdomain } from '../../text/name-format.ts';
+import { localVolumeLocation } from './local-volume.ts';
+
+/** What the stored state says about a directory. `volume` is the UID of the PersistentVolume. */
+export type DirectoryRole =
+  | { readonly kind: 'valid'; readonly volume: string; readonly generation: number; readonly isCopy: boolean }
+  | { readonly kind: 'former'; readonly volume: string; readonly generation: number; readonly isReplaced: boolean }
+  | { readonly kind: 'standby'; readonly volume: string; readonly asOfMs: number };
+
+/** What a node has on its disk. A finding about a standby copy names the copy by its time. */
+export type DirectoryFinding = { readonly directory: string; readonly volume: string } & (
+  | { readonly state: 'incomplete' | 'used' | 'abandoned'; readonly generation: number }
+  | { readonly state: 'complete' | 'lost'; readonly asOfMs: number }
+);
+
+/** Agents receive the roles by directory. They report their standby copies, and the records that no role explains. */
+export const directorySection: Section<DirectoryRole, { readonly findings: readonly DirectoryFinding[] }> = {
+  name: 'volume-directories',
+};
+
+export function validRole(volume: PersistentVolume): DirectoryRole & { readonly kind: 'valid' } {
+  const { generation, isCopy = false } = volumeHistoryOf(volume);
+  return { kind: 'valid', volume: volume.metadata.uid ?? '', generation, isCopy };
+}
+
+export function directoryRoles(stored: PersistentVolume): readonly (CopyLocation & { readonly role: DirectoryRole })[] {
+  const valid = localVolumeLocation(stored);
+  if (valid === undefined) return [];
+  const { annotations, uid: volume = '' } = stored.metadata;
+  const { conflict, former = [] } = volumeHistoryOf(stored);
+  const { complete, nodeName = '' } = volumeCopiesOf(stored).standby ?? {};
+  // Replaced data starts to expire only when its replacement is in place.
+  const isSettled = annotations?.[restoringAnnotation] === undefined && conflict === undefined;
+  return [
+    ...former.map(({ generation, isReplaced = false, ...location }) => ({
+      ...location,
+      role: { kind: 'former', volume, generation, isReplaced: isReplaced && isSettled } as const,
+    })),
+    ...(complete
+      ? [
+          {
+            nodeName,
+            directory: complete.directory,
+            role: { kind: 'standby', volume, asOfMs: complete.asOfMs } as const,
+          },
+        ]
+      : []),
+    { ...valid, role: validRole(stored) },
+  ];
+}
+
+/** The well-formed findings in a message from an agent. */
+export function directoryFindingsOf(message: unknown): readonly DirectoryFinding[] {
+  const findings = isFields(message) ? message['findings'] : undefined;
+  return Array.isArray(findings) ? findings.filter(isFinding) : [];
+}
+
+function isFinding(value: unknown): value is DirectoryFinding {
+  if (!isFields(value)) return false;
+  const { asOfMs, directory, generation } = value;
+  return isText(directory) && checkDnsSubdomain(directory) === undefined && Number.isSafeInteger(asOfMs ?? generation);
+}
+
+/** Records a node's finding. Returns the same object if the finding is outdated or agrees with the volume. */
+export function withDirectoryFinding<T extends PersistentVolume>(
+  volume: T,
+  nodeName: string,
+  finding: DirectoryFinding,
+): T {
+  if (finding.volume !== volume.metadata.uid) return volume;
+  const location = { nodeName, directory: finding.directory };
+  if ('asOfMs' in finding) {
+    const { standby, ...copies } = volumeCopiesOf(volume);
+    if (standby?.nodeName !== nodeName || standby.complete?.asOfMs !== finding.asOfMs) return volume;
+    const isLost = finding.state === 'lost';
+    if (isLost === (standby.complete.isLost ?? false)) return volume;
+    return withVolumeCopies(volume, { ...copies, standby: { ...standby, complete: { ...standby.complete, isLost } } });
+  }
+  const { conflict, former = [], generation: stored, settled = 0 } = volumeHistoryOf(volume);
+  const { generation, state } = finding;
+  if (state === 'incomplete') {
+    const isCurrent = generation === stored && isSameLocation(location, localVolumeLocation(volume));
+    return isCurrent && conflict === undefined ? withConflict(volume, { generation }) : volume;
+  }
+  if (generation <= settled || former.some((each) => each.generation === generation)) return volume;
+  const newer = state === 'used' && { newer: location };
+  const namesDirectory = newer && generation === conflict?.generation && conflict.newer === undefined;
+  return generation > (conflict?.generation ?? 0) || namesDirectory
+    ? withConflict(volume, { generation, ...newer })
+    : volume;
+}
+
+/** The same write ends a move, a failover and a refresh, which all rely on the stored state. */
+function withConflict<T extends PersistentVolume>(volume: T, conflict: VolumeConflict): T {
+  const { move, obsolete = [], standby } = volumeCopiesOf(volume);
+  return withVolumeCopies(withVolumeHistory(volume, { ...volumeHistoryOf(volume), conflict }), {
+    standby: standby && { ...withRefreshAttempt(standby, undefined), isFailingOver: false },
+    obsolete: [...obsolete, ...(move ? [move.target] : [])],
+  });
+}

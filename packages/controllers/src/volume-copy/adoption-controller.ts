@@ -1,0 +1,46 @@
+import { copyLocations, historyLock, isSameLocation, resources, volumeHistoryOf, withVolumeHistory } from '@berth/api';
+import type { Controller, Now, View, Write } from '../controller.ts';
+import { isDeleting } from '../ownership.ts';
+import { type ClaimedVolume, claimedVolume, claimKeyOf, copiesWrite, relocated, usersOf } from './claimed-volume.ts';
+import { podDeletion } from './pod-stopping.ts';
+
+const { nodes, persistentVolumeClaims, persistentVolumes } = resources;
+
+/** Pods are polled, because conflicts and adoptions are rare. */
+const recheckMs = 1_000;
+
+/** Stops the pods of a volume that a node's record contradicts, and switches volumes to adopted directories. */
+export const adoptionController: Controller = {
+  name: 'volume-adoption',
+  watches: [
+    { resource: persistentVolumes.resource, keys: (volume) => (historyLock(volume) ? [volume.metadata.name] : []) },
+  ],
+  reconcile(view, key, now) {
+    const volume = view.of(persistentVolumes).get(key);
+    if (volume === undefined || historyLock(volume) === undefined) return { writes: [] };
+    const own = claimedVolume(view.of(persistentVolumeClaims).get(claimKeyOf(volume)), view);
+    return { writes: own?.volume === volume ? adoptionWrites(own, view, now) : [], requeueAfterMs: recheckMs };
+  },
+};
+
+function adoptionWrites(own: ClaimedVolume, view: View, now: Now): readonly Write[] {
+  const { claim, copies, location, volume } = own;
+  const users = usersOf([own], view).filter(({ spec }) => spec.nodeName !== undefined);
+  const why = `The pod's volume ${historyLock(volume)}`;
+  if (users.length > 0)
+    return users.filter((pod) => !isDeleting(pod)).map((pod) => podDeletion(pod, 'VolumeLocked', why));
+  const { adoption, ...history } = volumeHistoryOf(volume);
+  if (adoption === undefined) return [];
+  const node = view.of(nodes).get(adoption.nodeName);
+  if (node === undefined) return [copiesWrite(withVolumeHistory(volume, history), {})];
+  // The copies have other data than the adopted directory. Nodes keep those that pods have used.
+  const obsolete = copyLocations(copies).filter((each) => !isSameLocation(each, adoption));
+  const message = `switched from ${location.directory} on node ${location.nodeName} to ${adoption.directory} on node ${adoption.nodeName}`;
+  return [
+    copiesWrite(
+      relocated(volume, node, { directory: adoption.directory, cause: 'adoption' }, now),
+      { move: undefined, standby: undefined, obsolete },
+      { about: claim, type: 'Normal', reason: 'VolumeAdopted', message },
+    ),
+  ];
+}

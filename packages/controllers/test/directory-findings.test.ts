@@ -1,0 +1,168 @@
+import {
+  type DirectoryFinding,
+  directoryFindingsOf,
+  localVolumeLocation,
+  resources,
+  volumeCopiesOf,
+  volumeHistoryOf,
+  volumeLock,
+  withDirectoryFinding,
+  withVolumeHistory,
+} from '@berth/api';
+import { beforeEach, describe, expect, test } from 'vitest';
+import { CopyingCluster, nodeNames } from './copying-cluster.ts';
+
+let cluster: CopyingCluster;
+
+function start(claims?: readonly string[]): void {
+  cluster = new CopyingCluster(claims);
+  for (const name of nodeNames)
+    cluster.edit('nodes', name, ({ metadata }) => ({
+      metadata: { ...metadata, annotations: { 'berth.dev/version': '0.3.0' } },
+    }));
+  for (const name of cluster.claims) cluster.annotate({ 'standby-interval': '1h', 'failover-after': '30s' }, name);
+  cluster.run(8);
+}
+beforeEach(() => start());
+
+const copy = (claim?: string) => volumeCopiesOf(cluster.volume(claim)).standby?.complete;
+const history = () => volumeHistoryOf(cluster.volume());
+const podNode = () => cluster.of(resources.pods).get('default/db')?.spec.nodeName;
+
+function report(nodeName: string, fields: object, claim = 'data'): void {
+  const volume = cluster.volume(claim);
+  const finding = { volume: volume.metadata.uid, directory: copy(claim)?.directory, ...fields } as DirectoryFinding;
+  cluster.edit('persistentvolumes', volume.metadata.name, () => withDirectoryFinding(volume, nodeName, finding));
+}
+
+const loseCopy = (claim?: string) => report('b1', { state: 'lost', asOfMs: copy(claim)?.asOfMs }, claim);
+
+describe('a lost standby copy', () => {
+  test('is reported, and made again before its interval ends', () => {
+    loseCopy();
+    cluster.run(1);
+    expect(cluster.condition('Standby')).toBe('Unavailable: node b1 has lost the copy, which will be made again');
+    cluster.run(8);
+    expect([cluster.condition('Standby'), cluster.orphans()]).toEqual([
+      expect.stringMatching(/^Consistent.*automatic/),
+      [],
+    ]);
+  });
+
+  test('counts only if its own node reports it about the present copy', () => {
+    const { asOfMs = 0 } = copy() ?? {};
+    report('c1', { state: 'lost', asOfMs });
+    report('b1', { state: 'lost', asOfMs: asOfMs - 1 });
+    report('b1', { state: 'lost', asOfMs, volume: 'other' });
+    report('b1', { state: 'complete', asOfMs });
+    expect(copy()?.isLost).toBeUndefined();
+  });
+
+  test.each([
+    ['ends a failover that has switched no volume', () => volumeLock(cluster.volume('wal')), 'a1'],
+    ['does not divide a group', () => cluster.nodeOf() === 'b1', 'b1'],
+  ])('%s', (_title, isReached, expected) => {
+    start(['data', 'wal']);
+    cluster.switchOff('a1');
+    cluster.advance(40_000);
+    for (let steps = 0; steps < 30 && !isReached(); steps += 1) {
+      cluster.reconcileStandby(1);
+      cluster.runAgent('b1');
+      cluster.recordReports('b1');
+    }
+    expect(isReached()).toBeTruthy();
+    loseCopy('wal');
+    cluster.run(5);
+    expect(copy('wal')?.isLost ?? false).toBe(expected === 'a1');
+    expect([cluster.nodeOf(), cluster.nodeOf('wal'), volumeLock(cluster.volume('wal'))]).toEqual([
+      expected,
+      expected,
+      undefined,
+    ]);
+  });
+});
+
+const cordon = (unschedulable: boolean) => () => cluster.edit('nodes', 'b1', () => ({ spec: { unschedulable } }));
+const answer = () => cluster.forcedReports.clear();
+
+test.each<[string, () => unknown, () => unknown]>([
+  ['has lost the copy', loseCopy, () => report('b1', { state: 'complete', asOfMs: copy()?.asOfMs })],
+  ['finds a fault', () => cluster.forcedReports.set('check', { state: 'done', result: { fault: 'missing' } }), answer],
+  ['cannot check the copy', () => cluster.forcedReports.set('check', { state: 'failed', error: 'EMFILE' }), answer],
+  ['does not answer', () => cluster.forcedReports.set('check', { state: 'running' }), answer],
+  ['is cordoned', cordon(true), cordon(false)],
+])('no failover begins while the target %s', (_title, disturb, repair) => {
+  cluster.switchOff('a1');
+  disturb();
+  cluster.run(60);
+  expect([cluster.nodeOf(), volumeLock(cluster.volume())]).toEqual(['a1', undefined]);
+  repair();
+  cluster.run(20);
+  expect(podNode()).toBe('b1');
+});
+
+test('the target is not asked while no failover is due', () => {
+  cluster.annotate({ 'failover-from': 'a1' });
+  cluster.run(5);
+  expect(cluster.condition('Moving')).toMatch(/^Rejected: node a1 is ready/);
+  expect(volumeCopiesOf(cluster.volume()).standby?.targetCheck).toBeUndefined();
+});
+
+describe('a record from a switch that the stored volume does not know', () => {
+  test('stops the pod, a move and a failover until a directory is adopted, and the other one stays', () => {
+    const older = localVolumeLocation(cluster.volume())?.directory;
+    const newer = { nodeName: 'b1', directory: copy()?.directory ?? '' };
+    const generation = cluster.now.wallMs * 2;
+    cluster.annotate({ 'move-to': 'a2' });
+    cluster.run(1);
+    report('a1', { state: 'abandoned', directory: older, generation });
+    report('c1', { state: 'used', generation: 1 });
+    expect(history().conflict).toEqual({ generation });
+    for (const nodeName of ['b1', 'c1']) report(nodeName, { state: 'used', generation });
+    cluster.run(20);
+    cluster.switchOff('a1');
+    cluster.run(60);
+    expect([podNode(), cluster.nodeOf(), history().conflict?.newer]).toEqual([undefined, 'a1', newer]);
+    expect(volumeLock(cluster.volume())).toContain('does not have its latest data');
+    cluster.annotate({ 'move-to': undefined });
+    cluster.setReachable('a1', true);
+    cluster.nodes.get('b1')?.disk.set(newer.directory, 500);
+    cluster.written.set('data', 500);
+    cluster.edit('persistentvolumes', 'pv-data', (volume) =>
+      withVolumeHistory(volume, { ...history(), adoption: newer }),
+    );
+    cluster.run(10);
+    report('a1', { state: 'abandoned', directory: older, generation });
+    expect([podNode(), cluster.orphans(), volumeLock(cluster.volume())]).toEqual(['b1', [`a1/${older}`], undefined]);
+  });
+
+  test('is also a conflict after later switches, unlike the records of those', () => {
+    const generations = Array.from({ length: 10 }, (_, at) => {
+      cluster.annotate({ 'move-to': at % 2 === 0 ? 'a2' : 'a1' });
+      cluster.run(15);
+      return history().generation;
+    });
+    for (const generation of generations) report('c1', { state: 'used', generation });
+    expect([new Set(generations).size, history().conflict]).toEqual([10, undefined]);
+    report('c1', { state: 'used', generation: history().generation - 1 });
+    expect(history().conflict?.newer?.nodeName).toBe('c1');
+  });
+});
+
+test('an incomplete copy is a conflict only if the volume names it now', () => {
+  const finding = { state: 'incomplete', directory: localVolumeLocation(cluster.volume())?.directory, generation: 0 };
+  report('b1', finding);
+  report('a1', { ...finding, generation: 1 });
+  expect(history().conflict).toBeUndefined();
+  report('a1', finding);
+  expect(history().conflict).toEqual({ generation: 0 });
+  report('b1', { state: 'used', generation: 3 });
+  report('a1', finding);
+  expect(history().conflict?.generation).toBe(3);
+});
+
+test('malformed findings are dropped', () => {
+  const good = { directory: 'd', volume: 'u', state: 'used', generation: 1 };
+  const findings = [null, good, { ...good, directory: 'a b' }, { ...good, generation: '1' }];
+  expect([directoryFindingsOf({ findings }), directoryFindingsOf({ findings: 1 })]).toEqual([[good], []]);
+});

@@ -1,0 +1,126 @@
+import {
+  awaitsRestore,
+  type DirectoryFinding,
+  type DirectoryRole,
+  type PersistentVolume,
+  unreachable,
+  validRole,
+  volumeLock,
+} from '@berth/api';
+
+// The agent and the simulation both decide by these functions. An undefined record means that the directory is missing.
+
+/** A directory that is or was a volume's data. One from release 0.2.0 is `used`, without a volume. */
+export interface DataRecord {
+  readonly state: 'used' | 'abandoned';
+  /** The UID of the PersistentVolume. */
+  readonly volume?: string;
+  /** The highest generation of that volume that the node has seen. */
+  readonly generation: number;
+  /** A pod has mounted the directory, and no move has read it since. */
+  readonly hasUnmovedWrites?: boolean;
+  /** When a user's restore replaced the data, by the node's clock. */
+  readonly replacedMs?: number;
+}
+
+export type DirectoryRecord =
+  | { readonly state: 'incomplete' }
+  | { readonly state: 'complete'; readonly taskId: string }
+  | DataRecord;
+
+/**
+ * - `deleted`: a user has deleted the volume or the snapshot.
+ * - `moved`: a move has switched the volume to a verified copy.
+ * - `replaced`: the data that a user's restore has replaced expires, or its space is needed.
+ * - `discarded`: Berth no longer needs a copy or a temporary directory.
+ */
+export type RemovalReason = 'deleted' | 'moved' | 'replaced' | 'discarded';
+
+export const unrecorded: DataRecord = { state: 'used', generation: 0 };
+export const replacedKeptMs = 86_400_000;
+
+export function isData(record: DirectoryRecord | undefined): record is DataRecord {
+  return record?.state === 'used' || record?.state === 'abandoned';
+}
+
+export function mayOverwrite(record: DirectoryRecord | undefined): boolean {
+  return !isData(record);
+}
+
+export function mayRemove(record: DirectoryRecord | undefined, reason: RemovalReason): boolean {
+  if (!isData(record)) return reason !== 'replaced';
+  const isReplaced = record.replacedMs !== undefined;
+  return { deleted: true, moved: record.hasUnmovedWrites !== true, replaced: isReplaced, discarded: false }[reason];
+}
+
+/** Why no pod may mount the directory, as the rest of a sentence about the volume. */
+export function mountRefusal(record: DirectoryRecord | undefined, volume: PersistentVolume): string | undefined {
+  if (awaitsRestore(volume)) return 'is being restored from a backup';
+  return volumeLock(volume) ?? contradiction(record, validRole(volume));
+}
+
+export function mountedRecord(stored: PersistentVolume): DataRecord {
+  const { generation, volume } = validRole(stored);
+  return { state: 'used', volume, generation, hasUnmovedWrites: true };
+}
+
+/** The record of a directory that the final copy of a move reads. */
+export function movedRecord(record: DirectoryRecord): DataRecord | undefined {
+  return record.state === 'used' ? { ...record, hasUnmovedWrites: false } : undefined;
+}
+
+function contradiction(record: DirectoryRecord | undefined, role: ReturnType<typeof validRole>): string | undefined {
+  if (record?.state === 'incomplete' && role.isCopy) return 'names an incomplete copy (see "berth status")';
+  const isLater = isData(record) && record.volume === role.volume && record.generation > role.generation;
+  return isLater ? 'is older than the record of its directory on this node (see "berth status")' : undefined;
+}
+
+/** The new record of a directory whose role the node has learned. Undefined if the record stays. */
+export function recordForRole(record: DirectoryRecord, role: DirectoryRole, nowMs: number): DataRecord | undefined {
+  const { replacedMs, ...known } = isData(record) ? record : unrecorded;
+  const { volume } = role;
+  switch (role.kind) {
+    case 'standby':
+      return undefined;
+    case 'valid':
+      // After a move, this is the only copy, also if no pod mounts it.
+      return contradiction(record, role) ? undefined : { ...known, state: 'used', volume, generation: role.generation };
+    case 'former': {
+      const isOwn = record.state !== 'incomplete' && (known.volume ?? volume) === volume;
+      if (!isOwn || known.generation > role.generation) return undefined;
+      const sinceMs = replacedMs ?? (role.isReplaced ? nowMs : undefined);
+      const expiry = sinceMs !== undefined && { replacedMs: sinceMs };
+      return { ...known, state: 'abandoned', volume, generation: role.generation, ...expiry };
+    }
+    default:
+      return unreachable(role);
+  }
+}
+
+/** Why the directory is not a complete copy with every change before `asOfMs`. */
+export function standbyFault(record: DirectoryRecord | undefined, asOfMs: number): string | undefined {
+  if (record?.state !== 'complete') return `its directory is ${record?.state ?? 'missing'}`;
+  // The ID of a copy task has its start time after the first hyphen.
+  return Number.parseInt(record.taskId.split('-')[1] ?? '', 36) < asOfMs
+    ? 'its directory has an older copy'
+    : undefined;
+}
+
+/** What the node reports about one directory. */
+export function findingsOf(
+  directory: string,
+  record: DirectoryRecord | undefined,
+  role: DirectoryRole | undefined,
+): readonly DirectoryFinding[] {
+  const findings: DirectoryFinding[] = [];
+  if (role?.kind === 'standby') {
+    const { asOfMs, volume } = role;
+    findings.push({ directory, volume, asOfMs, state: standbyFault(record, asOfMs) ? 'lost' : 'complete' });
+  }
+  if (role?.kind === 'valid' && record?.state === 'incomplete' && role.isCopy)
+    findings.push({ directory, volume: role.volume, generation: role.generation, state: record.state });
+  if (!isData(record) || record.volume === undefined) return findings;
+  const { generation, state, volume } = record;
+  const known = role?.volume === volume && role.kind !== 'standby' ? role.generation : 0;
+  return generation > known ? [...findings, { directory, volume, generation, state }] : findings;
+}

@@ -1,0 +1,99 @@
+import { type DirectoryRole, type PersistentVolume, withVolumeHistory } from '@berth/api';
+import { expect, test } from 'vitest';
+import {
+  type DirectoryRecord,
+  findingsOf,
+  mayOverwrite,
+  mayRemove,
+  mountedRecord,
+  mountRefusal,
+  movedRecord,
+  recordForRole,
+  unrecorded,
+} from '../../src/volume/records/directory-rules.ts';
+
+const volumeAt = (generation: number, { isCopy = true, uid = 'u' } = {}) =>
+  withVolumeHistory({ metadata: { uid } } as PersistentVolume, { generation, isCopy });
+const incomplete = { state: 'incomplete' } as const;
+const complete = { state: 'complete', taskId: `standby-${(100).toString(36)}-7` } as const;
+const used = { state: 'used', volume: 'u', generation: 5 } as const;
+const abandoned = { ...used, state: 'abandoned' } as const;
+const replaced = { ...abandoned, replacedMs: 1 };
+const valid = (generation: number, isCopy = true) => ({ kind: 'valid', volume: 'u', generation, isCopy }) as const;
+const former = (generation: number, isReplaced = false) =>
+  ({ kind: 'former', volume: 'u', generation, isReplaced }) as const;
+const standby = (asOfMs: number) => ({ kind: 'standby', volume: 'u', asOfMs }) as const;
+
+test.each<[DirectoryRecord | undefined, string]>([
+  [incomplete, 'deleted moved discarded overwritten'],
+  [complete, 'deleted moved discarded overwritten'],
+  [unrecorded, 'deleted moved'],
+  [mountedRecord(volumeAt(5)), 'deleted'],
+  [movedRecord(mountedRecord(volumeAt(5))), 'deleted moved'],
+  [abandoned, 'deleted moved'],
+  [replaced, 'deleted moved replaced'],
+])('%j may be %s', (record, expected) => {
+  const reasons = (['deleted', 'moved', 'replaced', 'discarded'] as const).filter((each) => mayRemove(record, each));
+  expect([...reasons, ...(mayOverwrite(record) ? ['overwritten'] : [])].join(' ')).toBe(expected);
+});
+
+test('a move does not turn a copy into data', () => {
+  expect(movedRecord(incomplete)).toBeUndefined();
+});
+
+test('a pod mounts neither an abandoned directory nor an incomplete copy, unless a user has adopted it', () => {
+  expect(mountRefusal(abandoned, volumeAt(4))).toContain('is older than the record');
+  expect(mountRefusal(incomplete, volumeAt(4))).toContain('names an incomplete copy');
+  expect(mountRefusal(abandoned, volumeAt(6))).toBeUndefined();
+  expect(mountRefusal(abandoned, volumeAt(0, { uid: 'other' }))).toBeUndefined();
+  expect(mountRefusal(incomplete, volumeAt(4, { isCopy: false }))).toBeUndefined();
+  for (const record of [used, complete, unrecorded]) expect(mountRefusal(record, volumeAt(5))).toBeUndefined();
+});
+
+test('a pod mounts no locked volume', () => {
+  const restoring = { ...volumeAt(5), metadata: { annotations: { 'berth.dev/restoring': '{}' } } };
+  expect(mountRefusal(used, restoring)).toBe('is being restored from a backup');
+  expect(mountRefusal(used, withVolumeHistory(volumeAt(5), { generation: 5, conflict: { generation: 6 } }))).toContain(
+    'latest data',
+  );
+});
+
+test.each<[DirectoryRecord, DirectoryRole, DirectoryRecord | undefined]>([
+  [complete, standby(100), undefined],
+  [complete, valid(5), used],
+  [incomplete, valid(5), undefined],
+  [abandoned, valid(4), undefined],
+  [replaced, valid(6), { ...used, generation: 6 }],
+  [unrecorded, former(5), abandoned],
+  [abandoned, former(5, true), { ...abandoned, replacedMs: 9 }],
+  [replaced, former(5, true), replaced],
+  [used, former(4, true), undefined],
+  [incomplete, former(5), undefined],
+  [{ ...used, volume: 'other' }, former(6, true), undefined],
+])('%j with the role %j becomes %j', (record, role, expected) => {
+  expect(recordForRole(record, role, 9)).toStrictEqual(expected);
+});
+
+test.each<[DirectoryRecord | undefined, DirectoryRole | undefined, string]>([
+  [complete, standby(100), 'complete'],
+  [complete, standby(101), 'lost'],
+  [undefined, standby(100), 'lost'],
+  [incomplete, standby(100), 'lost'],
+  [used, standby(100), 'lost used'],
+  [incomplete, valid(5), 'incomplete'],
+  [incomplete, valid(5, false), ''],
+  [incomplete, undefined, ''],
+  [used, valid(5), ''],
+  [used, undefined, 'used'],
+  [{ ...used, volume: 'other' }, valid(5), 'used'],
+  [abandoned, valid(4), 'abandoned'],
+  [abandoned, former(5), ''],
+  [unrecorded, undefined, ''],
+  [{ ...unrecorded, generation: 1 }, undefined, ''],
+])('%j with the role %j is reported as "%s"', (record, role, expected) => {
+  expect(
+    findingsOf('d', record, role)
+      .map(({ state }) => state)
+      .join(' '),
+  ).toBe(expected);
+});

@@ -1,0 +1,30 @@
+import { relative } from 'node:path';
+import { expect, test } from 'vitest';
+import { readSource, sourceFiles } from './source-tree.ts';
+
+const agent = 'packages/node-agent/src';
+/** The code that can know a path on the disk of the volumes, without the lines that only declare or pass on the port. */
+const sources = sourceFiles()
+  .filter((file) => file.startsWith(`${agent}/`))
+  .map((file) => ({ file: relative(agent, file), text: readSource(file) }))
+  .filter(
+    ({ file, text }) =>
+      /^(?:backup|volume\/(?:capture|copy|records|space))\//.test(file) ||
+      /\.persistent(?:Volume)?\b|restoreStaging|checkedPath|capturablePath/.test(text),
+  )
+  .map(({ file, text }) => ({ file, text: text.replaceAll(/removeTree(?::|\(path: string\)).*/g, '') }));
+
+const filesWith = (pattern: RegExp) => sources.flatMap(({ file, text }) => (pattern.test(text) ? file : [])).sort();
+
+test('only removeVolumeData removes a directory from the disk of the volumes', () => {
+  expect(filesWith(/\b(?:removeTree|removeEntry|rm|rmSync)\(|run\('remove'|\brm -\w*r|'rm'/)).toEqual([
+    // It replaces entries inside a capture that is being written.
+    'volume/capture/capture-scripts.ts',
+    'volume/records/data-removal.ts',
+  ]);
+});
+
+test('rsync deletes files only in a new capture, or in a copy whose record allows it', () => {
+  expect(filesWith(/--delete/)).toEqual(['volume/capture/capture-scripts.ts', 'volume/copy/rsync.ts']);
+  expect(filesWith(/await receiveVolume\(/)).toEqual(filesWith(/await beginOverwrite\(/));
+});
