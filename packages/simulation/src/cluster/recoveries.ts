@@ -1,3 +1,4 @@
+import { DiskEvents } from './volumes/disk-events.ts';
 import { resources } from '@berth/api';
 import { restoredClusterChanges } from '@berth/control-plane';
 import type { Cluster } from './hosts/cluster.ts';
@@ -64,6 +65,7 @@ export class Recoveries {
   async run(): Promise<void> {
     using _checks = this.#cluster.environment.virtual.timers.every(sampleMs, () => this.#checkSessions());
     const backup = this.#backup();
+    const disks = new DiskEvents(this.#cluster, this.#observer, this.#waits.runFor);
     for (const planned of this.#planned) {
       if (this.#observer.violation !== undefined) return;
       const candidates = this.#cluster.servers.filter(
@@ -73,6 +75,8 @@ export class Recoveries {
       await this.#recover(server, planned, backup);
       if (this.#observer.violation === undefined) await this.#returnOthers(server, planned);
     }
+    await disks.adoptLatest();
+    await disks.replaceStandbyDisk(this.#planned[0]?.pick ?? 0);
   }
 
   async #recover(server: ServerHost, { kind, snapshot }: Planned, backup: ClusterRestore): Promise<void> {

@@ -27,6 +27,9 @@ export const invariantNames = {
   24: 'a failed revision never exceeds its step or leaves its zone',
   25: 'a held request leads to a replica',
   26: 'no node obeys two histories',
+  27: 'no written data is destroyed unless a user asked',
+  28: 'no pod silently runs on older data',
+  29: 'a lost standby copy is reported, and never used',
 } as const;
 
 export type Invariant = keyof typeof invariantNames;

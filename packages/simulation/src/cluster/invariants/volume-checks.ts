@@ -1,3 +1,4 @@
+import { DataChecks } from './data-checks.ts';
 import {
   type Backup,
   failoverFromAnnotation,
@@ -28,6 +29,7 @@ const sampleMs = 250;
 export class VolumeChecks implements VolumeObserver {
   readonly world: VolumeWorld;
   readonly #observer: Observer;
+  readonly #data: DataChecks;
   /** What each volume must contain, by name. Only a write, a failover or a completed restore changes it. */
   readonly #expected = new Map<string, Content | undefined>();
   /** The volumes that have failed over to a copy that was not called consistent, until their next write. */
@@ -38,9 +40,11 @@ export class VolumeChecks implements VolumeObserver {
   constructor(observer: Observer, network: Network) {
     this.#observer = observer;
     this.world = new VolumeWorld(network, this);
+    this.#data = new DataChecks(observer, this.world);
     const suspensions = new SuspensionChecks(observer, this.world);
     network.virtual.timers.every(sampleMs, () => {
       suspensions.check();
+      this.#data.check();
       this.#checkCopies();
     });
     observer.onCommit((changes) => {
@@ -54,6 +58,7 @@ export class VolumeChecks implements VolumeObserver {
 
   writing(node: string, mounts: readonly Mount[], next: Content): void {
     const { fail, state } = this.#observer;
+    for (const mount of mounts) this.#data.writing(node, mount);
     if (!mounts.some(({ volume }) => this.#inconsistent.has(volume)))
       this.#checkInstant(
         `the volumes of pod ${next.writer}`,

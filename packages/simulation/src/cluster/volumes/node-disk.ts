@@ -1,5 +1,5 @@
 import { basename, dirname } from 'node:path';
-import { directoryCreatedAnnotation, localVolumeLocation, type PersistentVolume } from '@berth/api';
+import { directoryCreatedAnnotation, localVolumeLocation, type PersistentVolume, volumeHistoryOf } from '@berth/api';
 import { agentParts } from '@berth/node-agent';
 import type { NodeEngine } from '../hosts/node-engine.ts';
 import type { SimProcess } from '../machine/host.ts';
@@ -16,6 +16,10 @@ export interface Directory {
 /** Like a bind mount, it keeps its directory when another one takes the name. */
 export interface Mount {
   readonly volume: string;
+  readonly volumeUid: string | undefined;
+  readonly claim: string | undefined;
+  /** A user has chosen the directory. */
+  readonly isAdopted: boolean;
   readonly name: string;
   readonly directory: Directory;
 }
@@ -29,6 +33,8 @@ export class NodeDisk {
   readonly node: string;
   readonly engine: NodeEngine;
   readonly directories: Map<string, Directory> = new Map();
+  /** What the disks that were taken out of the machine have. */
+  readonly detached: Directory[] = [];
   /** The data of restores, by the directory that it will replace. */
   readonly staged: Map<string, { readonly id: string; readonly content: Content | undefined }> = new Map();
   /** By the UID of the pod. */
@@ -77,7 +83,16 @@ export class NodeDisk {
     const directory = this.directories.get(name);
     if (directory === undefined) throw refused('has no directory');
     directory.record = agentParts.mountedRecord(stored);
-    this.mounts.set(uid, [...mounts, { volume, name, directory }]);
+    const owner = { volume, volumeUid: stored.metadata.uid, claim: stored.spec?.claimRef?.name };
+    const isAdopted = volumeHistoryOf(stored).isCopy === false;
+    this.mounts.set(uid, [...mounts, { ...owner, isAdopted, name, directory }]);
+  }
+
+  replace(directories: readonly (readonly [string, Directory])[]): void {
+    this.detached.push(...this.directories.values());
+    this.directories.clear();
+    this.staged.clear();
+    for (const [name, directory] of directories) this.directories.set(name, directory);
   }
 
   remove(name: string, reason: agentParts.RemovalReason): void {

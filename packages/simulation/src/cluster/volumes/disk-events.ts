@@ -1,0 +1,77 @@
+import { localVolumeLocation, resources, volumeHistoryOf, withVolumeHistory } from '@berth/api';
+import type { Cluster } from '../hosts/cluster.ts';
+import type { Observer } from '../invariants/observer.ts';
+import { databaseVolumes } from './database.ts';
+import type { Directory } from './node-disk.ts';
+
+const context = { requester: { user: 'admin', groups: ['system:masters'] }, cause: 'user:admin' };
+/** Enough for an adoption and its first standby copies, or for the report of a lost copy. */
+const settleMs = 15_000;
+/** Longer than an automatic failover takes to begin. */
+const outageMs = 45_000;
+
+/** What happens to the disks after the recoveries of a run. */
+export class DiskEvents {
+  readonly #cluster: Cluster;
+  readonly #observer: Observer;
+  readonly #runFor: (durationMs: number) => Promise<void>;
+  /** By node: what its disk had before the recoveries. */
+  readonly #images = new Map<string, readonly (readonly [string, Directory])[]>();
+
+  constructor(cluster: Cluster, observer: Observer, runFor: (durationMs: number) => Promise<void>) {
+    this.#cluster = cluster;
+    this.#observer = observer;
+    this.#runFor = runFor;
+    for (const [node, { directories }] of cluster.environment.volumes?.disks ?? [])
+      this.#images.set(node, [...directories].map(([name, directory]) => [name, { ...directory }]));
+  }
+
+  /** Follows the advice of the problem `VolumeOutdated`. */
+  async adoptLatest(): Promise<void> {
+    const { fail, state } = this.#observer;
+    const conflicts = () => databaseVolumes(state).filter(({ volume }) => volumeHistoryOf(volume).conflict);
+    const { process, running } = this.#cluster.leader ?? {};
+    if (conflicts().length === 0 || running === undefined) return;
+    for (const { location, volume } of conflicts()) {
+      const adopt = (stored: typeof volume) => {
+        const history = volumeHistoryOf(stored);
+        return withVolumeHistory(stored, { ...history, adoption: history.conflict?.newer ?? location });
+      };
+      process
+        ?.later(0, () => running.core.registry.modify(resources.persistentVolumes, volume.metadata, 'object', adopt, context))
+        .catch((error: unknown) => this.#observer.crashed('the adoption', error));
+    }
+    await this.#runFor(settleMs);
+    for (const { claim } of conflicts()) fail(28, `the adoption has not ended the conflict of claim ${claim.metadata.name}`);
+  }
+
+  /** The volume's node is off for a while, during which the standby's node gets an empty or an older disk. */
+  async replaceStandbyDisk(pick: number): Promise<void> {
+    const { environment, nodes } = this.#cluster;
+    const { fail, state } = this.#observer;
+    const [own] = databaseVolumes(state);
+    const disk = environment.volumes?.disks.get(own?.standby?.nodeName ?? '');
+    const source = nodes.find(({ host }) => host.name === own?.location.nodeName);
+    if (!disk || !source || !own?.standby?.fence?.isConfirmed || disk.node === source.host.name) return;
+    source.kill();
+    source.losePower();
+    const beforeMs = 3_000 + pick * 250;
+    await this.#runFor(beforeMs);
+    const latest = new Map(disk.directories);
+    this.#observer.note(() => `VOLUME the disk of ${disk.node} is replaced`);
+    disk.replace(pick % 2 === 0 ? [] : (this.#images.get(disk.node) ?? []));
+    const replaced = new Map([...disk.directories].map(([name, { content }]) => [name, content]));
+    await this.#runFor(outageMs - beforeMs);
+    const volume = state.of(resources.persistentVolumes).get(own.volume.metadata.name);
+    const { directory = '', nodeName } = (volume && localVolumeLocation(volume)) ?? {};
+    if (nodeName === disk.node && replaced.get(directory) !== latest.get(directory)?.content)
+      fail(29, `claim ${own.claim.metadata.name} has failed over to a copy that ${nodeName} had lost`);
+    source.start();
+    await this.#runFor(settleMs);
+    for (const { claim, standby } of databaseVolumes(state)) {
+      const copy = standby?.nodeName === disk.node ? standby.complete : undefined;
+      if (copy && !copy.isLost && disk.directories.get(copy.directory)?.content === undefined)
+        fail(29, `the lost standby copy of claim ${claim.metadata.name} is not reported`);
+    }
+  }
+}
