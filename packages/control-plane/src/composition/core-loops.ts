@@ -1,4 +1,4 @@
-import type { Pod, Stored } from '@berth/api';
+import type { Feature, Pod, Stored } from '@berth/api';
 import { allControllers, type Controller, type ControllerSettings, defaultTimings } from '@berth/controllers';
 import type { Fence } from '@berth/store';
 import { ExtensionObjects } from '../aggregation/extension-objects.ts';
@@ -34,7 +34,7 @@ export interface CoreLoopPorts {
   /** The endpoints of the Service `kubernetes`. Default: the members of the store. */
   readonly apiServers?: ApiServers;
   /** The servers that lack a feature. Default: by the records of the members. */
-  earlierServers?(): readonly string[];
+  earlierServers?(feature: Feature): readonly string[];
   /** Replaces the controllers, for tests of the simulation. */
   readonly controllers?: readonly Controller[];
   /** Changes each controller, for a fork that lacks some objects. */

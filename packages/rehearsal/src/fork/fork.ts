@@ -78,7 +78,8 @@ export async function openFork(state: ForkState, options: ForkOptions): Promise<
       schedulers: header.schedulers,
       timings: header.timings,
       apiServers: () => apiServers,
-      earlierServers: () => [],
+      // Modelled nodes have no directories, so a failover must not wait for their check of the copy.
+      earlierServers: (feature) => (feature === 'directoryRecords' ? ['fork'] : []),
       adapt: (controller) =>
         backupControllers.includes(controller) || options.controllers?.includes(controller.name) === false
           ? { ...controller, watches: [] }

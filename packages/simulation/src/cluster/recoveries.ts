@@ -1,4 +1,3 @@
-import { DiskEvents } from './volumes/disk-events.ts';
 import { resources } from '@berth/api';
 import { restoredClusterChanges } from '@berth/control-plane';
 import type { Cluster } from './hosts/cluster.ts';
@@ -9,6 +8,7 @@ import { conditionOf } from './invariants/stored-state.ts';
 import type { Problem } from './invariants/violation.ts';
 import type { Recovery } from './scenario/scenario.ts';
 import { consistentCopies } from './volumes/database.ts';
+import { DiskEvents } from './volumes/disk-events.ts';
 import { signature } from './volumes/server-tasks.ts';
 
 type ClusterRestore = Parameters<typeof restoredClusterChanges>[0];

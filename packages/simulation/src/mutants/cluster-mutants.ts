@@ -157,18 +157,28 @@ const recoveryBugs: readonly Mutant[] = [
     'options.saved ??',
     '',
   ]),
-  mutant('V1', 'the restore of a cluster overwrites the directory on a node that returns',
+  mutant(
+    'V1',
+    'the restore of a cluster overwrites the directory on a node that returns',
     ['controllers/src/volume/local-provisioning.ts', 'source === undefined ? name :', 'true ? name :'],
-    ['controllers/src/restore/restore-placement.ts', '&& needsSwitch(restore, member, view)', "&& member.source.replaces !== '' && needsSwitch(restore, member, view)"],
+    [
+      'controllers/src/restore/restore-placement.ts',
+      '&& needsSwitch(restore, member, view)',
+      "&& member.source.replaces !== '' && needsSwitch(restore, member, view)",
+    ],
     ['simulation/src/cluster/volumes/model-restic.ts', 'if (existing && !isNew)', 'if (false)'],
   ),
-  mutant('V2', 'after a restore of the servers, a pod runs on a directory that its volume had left',
+  mutant(
+    'V2',
+    'after a restore of the servers, a pod runs on a directory that its volume had left',
     ['node-agent/src/volume/records/directory-rules.ts', 'return isLater ?', 'return false ?'],
     ['node-agent/src/volume/records/directory-rules.ts', 'return generation > known', 'return false'],
   ),
-  mutant('V3', 'a failover switches to a copy that its node has lost',
-    ['node-agent/src/volume/records/directory-rules.ts', "if (record?.state !== 'complete')", "if (asOfMs > 0) return undefined;\nif (record?.state !== 'complete')"],
-  ),
+  mutant('V3', 'a failover switches to a copy that its node has lost', [
+    'node-agent/src/volume/records/directory-rules.ts',
+    "if (record?.state !== 'complete')",
+    "if (asOfMs > 0) return undefined;\nif (record?.state !== 'complete')",
+  ]),
 ].map((each) => ({ ...each, needsRecoveries: true }));
 
 /** The bugs that the simulation of the whole cluster must find. */

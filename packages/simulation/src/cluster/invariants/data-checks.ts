@@ -42,7 +42,10 @@ export class DataChecks {
       });
       known.outdatedWrites = areConnected ? known.outdatedWrites + 1 : 0;
       if (known.outdatedWrites > outdatedWritesMax)
-        this.#observer.fail(28, `a pod runs on ${mount.name}, although ${known.successor} has later data of claim ${mount.claim}`);
+        this.#observer.fail(
+          28,
+          `a pod runs on ${mount.name}, although ${known.successor} has later data of claim ${mount.claim}`,
+        );
     }
   }
 

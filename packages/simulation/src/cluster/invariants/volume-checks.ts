@@ -1,4 +1,3 @@
-import { DataChecks } from './data-checks.ts';
 import {
   type Backup,
   failoverFromAnnotation,
@@ -17,6 +16,7 @@ import type { Network } from '../machine/network.ts';
 import { consistentCopies, databaseVolumes } from '../volumes/database.ts';
 import type { Mount } from '../volumes/node-disk.ts';
 import { type Content, describeContent, type VolumeObserver, VolumeWorld } from '../volumes/volume-world.ts';
+import { DataChecks } from './data-checks.ts';
 import type { Observer } from './observer.ts';
 import { SuspensionChecks } from './operation-checks.ts';
 import { conditionOf, isDeleting } from './stored-state.ts';

@@ -23,7 +23,10 @@ export class DiskEvents {
     this.#observer = observer;
     this.#runFor = runFor;
     for (const [node, { directories }] of cluster.environment.volumes?.disks ?? [])
-      this.#images.set(node, [...directories].map(([name, directory]) => [name, { ...directory }]));
+      this.#images.set(
+        node,
+        [...directories].map(([name, directory]) => [name, { ...directory }]),
+      );
   }
 
   /** Follows the advice of the problem `VolumeOutdated`. */
@@ -38,11 +41,14 @@ export class DiskEvents {
         return withVolumeHistory(stored, { ...history, adoption: history.conflict?.newer ?? location });
       };
       process
-        ?.later(0, () => running.core.registry.modify(resources.persistentVolumes, volume.metadata, 'object', adopt, context))
+        ?.later(0, () =>
+          running.core.registry.modify(resources.persistentVolumes, volume.metadata, 'object', adopt, context),
+        )
         .catch((error: unknown) => this.#observer.crashed('the adoption', error));
     }
     await this.#runFor(settleMs);
-    for (const { claim } of conflicts()) fail(28, `the adoption has not ended the conflict of claim ${claim.metadata.name}`);
+    for (const { claim } of conflicts())
+      fail(28, `the adoption has not ended the conflict of claim ${claim.metadata.name}`);
   }
 
   /** The volume's node is off for a while, during which the standby's node gets an empty or an older disk. */
