@@ -118,6 +118,8 @@ describe('a record from a switch that the stored volume does not know', () => {
     report('a1', { state: 'abandoned', directory: older, generation });
     report('c1', { state: 'used', generation: 1 });
     expect(history().conflict).toEqual({ generation });
+    const repeated = { state: 'abandoned', directory: 'd', volume: cluster.volume().metadata.uid, generation } as const;
+    expect(withDirectoryFinding(cluster.volume(), 'a1', repeated)).toBe(cluster.volume());
     for (const nodeName of ['b1', 'c1']) report(nodeName, { state: 'used', generation });
     cluster.run(20);
     cluster.switchOff('a1');

@@ -47,7 +47,8 @@ test('a pod mounts neither an abandoned directory nor an incomplete copy, unless
   expect(mountRefusal(abandoned, volumeAt(6))).toBeUndefined();
   expect(mountRefusal(abandoned, volumeAt(0, { uid: 'other' }))).toBeUndefined();
   expect(mountRefusal(incomplete, volumeAt(4, { isCopy: false }))).toBeUndefined();
-  for (const record of [used, complete, unrecorded]) expect(mountRefusal(record, volumeAt(5))).toBeUndefined();
+  for (const record of [used, complete, unrecorded, undefined])
+    expect(mountRefusal(record, volumeAt(5))).toBeUndefined();
 });
 
 test('a pod mounts no locked volume', () => {
