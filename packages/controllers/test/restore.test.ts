@@ -9,6 +9,7 @@ import {
 } from '@berth/api';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { restoreController } from '../src/restore/restore-controller.ts';
+import { newLocalVolume } from '../src/volume/local-provisioning.ts';
 import { RestoringCluster } from './restoring-cluster.ts';
 
 const restores = resources.restores.resource;
@@ -223,4 +224,16 @@ describe('on a node that keeps records', () => {
     cluster.run();
     expect(roles()).toEqual(['saved valid']);
   });
+});
+
+test('a claim that keeps its UID in the restore of a cluster does not get the name of its earlier directory', () => {
+  const directory = () =>
+    newLocalVolume(
+      cluster.at('persistentvolumeclaims', 'default/data') as never,
+      {} as never,
+      cluster.at('nodes', 'a') as never,
+    ).spec?.csi?.volumeHandle;
+  const earlier = directory();
+  cluster.annotate('persistentvolumeclaims', 'default/data', { [restoreFromAnnotation]: cluster.source('data') });
+  expect(directory()).not.toBe(earlier);
 });

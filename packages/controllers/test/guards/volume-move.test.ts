@@ -65,7 +65,7 @@ test('a single verified volume is switched at once, and its old directory become
 test('no volume is switched to a node that was removed', () => {
   const { cluster, members, step } = moving([verified]);
   cluster.delete('nodes', 'b');
-  expect([commitWrites(members, cluster), step()]).toEqual([[], 'Copying']);
+  expect([commitWrites(members, cluster, cluster.now), step()]).toEqual([[], 'Copying']);
 });
 
 test('a moved volume keeps its standby copy, but not the fence of its old node', () => {
