@@ -82,6 +82,7 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'copyCleanupController: !hasCopies(volume) -> false': 'Without copies, the plan is empty anyway.',
   },
   'controllers/src/volume-copy/failover.ts': {
+    'failoverWrites: standby -> true': 'Narrows the type: a volume that fails over has a standby copy.',
     'endWrites: copies.standby === undefined -> false':
       'Narrows the type: a volume that fails over has a standby copy.',
   },
