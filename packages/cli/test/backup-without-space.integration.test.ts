@@ -142,3 +142,10 @@ test('the pre hook waits until the target is no longer locked', async () => {
   });
   expect([[...whileLocked], copy.isConsistent]).toEqual([['rows'], true]);
 });
+
+test('a new agent removes the partial files of restores and verifications, and keeps complete ones', async () => {
+  const paths = ['.verify-backup/files', '.restore-a/files', '.restore-b/new', '.restore-b/complete-1', 'other/files'];
+  await run('mkdir', ['-p', ...paths], { cwd: inVolume('..') });
+  await tasksFor([]).run({ kind: 'probe', repository: repository.access }, { signal, progress: () => undefined });
+  expect(paths.filter((path) => existsSync(inVolume(`../${path}`)))).toEqual(paths.slice(2));
+});

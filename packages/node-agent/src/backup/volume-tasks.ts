@@ -6,6 +6,7 @@ import { type CopiedVolume, Repository, type ResticHost, type VolumeTask } from 
 import { KeyedMutex } from '@berth/world';
 import { displaceDirectory } from '../earlier-releases/restore-exchange.ts';
 import { type Capture, capturablePath, type VolumeCaptures } from '../volume/capture/volume-captures.ts';
+import { listNames } from '../volume/files/agent-files.ts';
 import type { PodDirectories } from '../volume/pod-directories.ts';
 import { removeStagedFiles, removeVolumeData } from '../volume/records/data-removal.ts';
 import type { VolumeSpace } from '../volume/space/volume-space.ts';
@@ -52,7 +53,19 @@ export class VolumeTasks {
 
   constructor(options: VolumeTasksOptions) {
     this.#options = options;
-    this.#recovered = this.#remove(options.directories.persistentVolume(verificationName)).catch(() => undefined);
+    this.#recovered = this.#removePartial().catch(() => undefined);
+  }
+
+  /** Removes what an earlier agent was downloading. Its task may have been withdrawn since. */
+  async #removePartial(): Promise<void> {
+    const { directories } = this.#options;
+    await this.#remove(directories.persistentVolume(verificationName));
+    for (const name of await listNames(directories.own(directories.persistent))) {
+      const path = directories.persistentVolume(name);
+      if (!path.startsWith(directories.restoreStaging(''))) continue;
+      const parts = await listNames(directories.own(path));
+      if (parts.every((part) => part === 'files' || part === 'new')) await this.#remove(path);
+    }
   }
 
   async run(task: VolumeTask, context: TaskContext): Promise<unknown> {

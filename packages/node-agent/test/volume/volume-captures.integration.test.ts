@@ -1,4 +1,5 @@
 // Requires: root, rsync, mkfs.xfs, mkfs.ext4
+
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { existsSync, readFileSync, utimesSync } from 'node:fs';
@@ -6,8 +7,11 @@ import { join } from 'node:path';
 import type { Pod } from '@berth/api';
 import { temporaryDirectory } from '@berth/testing';
 import { describe, expect, test } from 'vitest';
+import { HostCommands } from '../../src/host/host-commands.ts';
 import type { CaptureRequest } from '../../src/volume/capture/capture-run.ts';
-import { localEngine, type TestPod, testCaptures } from '../support/capture-fixture.ts';
+import { VolumeClones } from '../../src/volume/capture/volume-clones.ts';
+import { PodDirectories } from '../../src/volume/pod-directories.ts';
+import { localEngine, type TestPod, testCaptures, testSpace } from '../support/capture-fixture.ts';
 import { mountLoopDisk } from '../support/loop-disk.ts';
 
 const consistent = { isConsistent: true };
@@ -166,4 +170,28 @@ test('a cancelled capture resumes the pod and leaves no files', async () => {
   await expect(node.take({ signal: cancel.signal })).rejects.toThrow('cancelled');
   expect(node.states).toEqual(['paused', 'running']);
   expect(sh(node.volumes, 'find .captures -type f')).toBe('');
+});
+
+test('the snapshots of a namespace are taken in turn', async () => {
+  await using node = await openNode('ext4');
+  node.pods.length = 0;
+  const dataDir = join(node.volumes, '..');
+  const steps: string[] = [];
+  const done = async (): Promise<void> => undefined;
+  const take = (request: CaptureRequest) => {
+    steps.push('begin');
+    return node.take(request).finally(() => steps.push('end'));
+  };
+  const clones = new VolumeClones({
+    ...{ captures: { take }, disk: { require: done }, quota: { includeFiles: done }, removeTree: done },
+    commands: new HostCommands(undefined),
+    directories: new PodDirectories({ root: '', dataDir, runtimeDir: dataDir }),
+    space: testSpace(dataDir),
+  });
+  const task = { source: { directory: 'data', pauseSeconds: 0 }, owner: { namespace: 'shop', claimBytes: 2 ** 20 } };
+  const { signal } = new AbortController();
+  await Promise.all(
+    ['.snapshot-a', '.snapshot-b'].map((directory) => clones.run({ ...task, kind: 'clone', directory }, signal)),
+  );
+  expect(steps).toEqual(['begin', 'end', 'begin', 'end']);
 });
