@@ -4,6 +4,7 @@ export { releaseServerNames } from './authn/identity-records.ts';
 export { grantsOf } from './authz/role-grants.ts';
 export { contentDirectory, contentFiles, isOfCluster, readManifest } from './backup/backup-catalog.ts';
 export { type BackupContext, ObjectWriter } from './backup/backup-context.ts';
+export { expireBackups } from './backup/backup-expiry.ts';
 export { restoredClusterChanges } from './backup/cluster-restore.ts';
 export { OpenedTarget } from './backup/opened-target.ts';
 export { TargetTaskRunner } from './backup/target-task-runner.ts';

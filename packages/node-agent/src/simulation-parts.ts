@@ -62,4 +62,4 @@ export {
   standbyFault,
   unrecorded,
 } from './volume/records/directory-rules.ts';
-export { VolumeSpace } from './volume/space/volume-space.ts';
+export { type SpaceRequest, VolumeSpace } from './volume/space/volume-space.ts';

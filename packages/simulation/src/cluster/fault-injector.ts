@@ -97,6 +97,11 @@ export class FaultInjector {
       case 'full-disk':
         hold(servers, ({ disk }, isFull) => Object.assign(disk, { isFull }));
         return;
+      case 'full-volume-disk':
+        hold(nodes, ({ host }, isAlmostFull) =>
+          Object.assign(cluster.environment.volumes?.disks.get(host.name) ?? {}, { isAlmostFull }),
+        );
+        return;
       case 'lost-answers':
         hold(servers, ({ storeFaults }, losesAnswers) => Object.assign(storeFaults, { losesAnswers }));
         return;

@@ -27,7 +27,7 @@ import {
   type VolumeOperation,
   type Workload,
 } from './scenario/scenario.ts';
-import { backupTarget, moveCancellation, operationRequest } from './volumes/operation-requests.ts';
+import { backupSchedule, backupTarget, moveCancellation, operationRequest } from './volumes/operation-requests.ts';
 
 const context: WriteContext = { requester: { user: 'admin', groups: ['system:masters'] }, cause: 'user:admin' };
 const adoptedKinds = [resources.pods, resources.replicaSets, resources.controllerRevisions];
@@ -154,7 +154,8 @@ export class User {
   }
 
   async #operate(change: VolumeOperation): Promise<void> {
-    if (change.operation === 'backup') await this.#apply(backupTarget);
+    if (change.operation.endsWith('backup')) await this.#apply(backupTarget);
+    if (change.operation === 'scheduled-backup') await this.#apply(backupSchedule);
     const send = operationRequest(change, this.#cluster, this.#observer.state);
     if (send === undefined) return;
     await this.#request((registry) => send(registry, context), 409);

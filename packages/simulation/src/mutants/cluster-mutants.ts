@@ -179,6 +179,11 @@ const recoveryBugs: readonly Mutant[] = [
     "if (record?.state !== 'complete')",
     "if (asOfMs > 0) return undefined;\nif (record?.state !== 'complete')",
   ]),
+  mutant('F1', 'a standby copy is not stopped when it fills the disk', [
+    'node-agent/src/volume/space/volume-space.ts',
+    'if (disk.freeBytes < reserveBytes(disk) *',
+    "if (request.turn?.kind !== 'standby' && disk.freeBytes < reserveBytes(disk) *",
+  ]),
 ].map((each) => ({ ...each, needsRecoveries: true }));
 
 /** The bugs that the simulation of the whole cluster must find. */

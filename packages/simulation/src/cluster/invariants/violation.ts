@@ -30,6 +30,7 @@ export const invariantNames = {
   27: 'no written data is destroyed unless a user asked',
   28: 'no pod silently runs on older data',
   29: 'a lost standby copy is reported, and never used',
+  30: 'copies leave space for the pods',
 } as const;
 
 export type Invariant = keyof typeof invariantNames;

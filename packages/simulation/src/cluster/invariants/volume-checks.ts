@@ -76,6 +76,14 @@ export class VolumeChecks implements VolumeObserver {
     }
   }
 
+  filled(node: string, work: string): void {
+    this.#observer.fail(30, `${work} has filled the disk of ${node}`);
+  }
+
+  expired(what: string): void {
+    this.#observer.fail(19, `the retention has removed ${what}`);
+  }
+
   fenced(node: string, uid: string): void {
     const { fail, faults, fencedPods } = this.#observer;
     if (!fencedPods.has(uid) && faults.isQuiet([node])) fail(8, `${node} stopped a pod for a failover without a fault`);

@@ -104,3 +104,23 @@ export function drawRecoveries(seed: number, { nodes }: Settings, durationMs: nu
     },
   }));
 }
+
+/** Draws full volume disks, and more backups of the database than their schedule keeps. */
+export function drawShortages(seed: number, { nodes }: Settings, durationMs: number): Step[] {
+  const random = new SeededRandom(seed, 'shortages');
+  const drawMs = (): number => random.between(1_000, protectedMs + durationMs);
+  const backups = Array.from(
+    { length: random.pick([0, 3]) },
+    (_, pick): Step => ({
+      atMs: drawMs(),
+      change: { kind: 'operate', operation: 'scheduled-backup', name: `often-${pick}`, pick },
+    }),
+  );
+  const hosts = hostNames('node', nodes).filter(() => random.chance(0.7));
+  const full = {
+    atMs: drawMs(),
+    fault: { kind: 'full-volume-disk', hosts },
+    forMs: random.between(1_000, 8_000),
+  } as const;
+  return random.chance(0.5) ? [...backups, full] : backups;
+}

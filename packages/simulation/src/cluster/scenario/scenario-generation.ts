@@ -1,6 +1,6 @@
 import { SeededRandom } from '@berth/world';
 import { drawCanary } from './canary-generation.ts';
-import { drawDatabase, drawOperations, drawRecoveries } from './operation-generation.ts';
+import { drawDatabase, drawOperations, drawRecoveries, drawShortages } from './operation-generation.ts';
 import {
   type Fault,
   gatewayPort,
@@ -54,6 +54,7 @@ export function generateScenario(
     ...(hasOperations ? drawOperations(seed, settings, durationMs) : []),
     ...(hasOperations ? drawDatabase(seed, settings, durationMs) : []),
     ...(hasRecoveries ? drawRecoveries(seed, settings, durationMs) : []),
+    ...(hasRecoveries ? drawShortages(seed, settings, durationMs) : []),
     ...(hasCanaries ? drawCanary(seed, durationMs) : []),
     ...(hasWakes ? drawWakes(seed, settings, durationMs) : []),
   ];

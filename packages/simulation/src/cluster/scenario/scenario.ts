@@ -122,7 +122,7 @@ export function hasDatabase({ steps }: Scenario): boolean {
 /** An operation on the claims of the database. `pick` selects the claim, the node or the backup. */
 export interface VolumeOperation {
   readonly kind: 'operate';
-  readonly operation: 'move' | 'failover' | 'backup' | 'restore';
+  readonly operation: 'move' | 'failover' | 'backup' | 'scheduled-backup' | 'restore';
   readonly name: string;
   readonly pick: number;
 }
@@ -178,7 +178,7 @@ export type Fault =
       readonly delayMs: number;
     }
   | {
-      readonly kind: 'full-disk' | 'lost-answers' | 'rejected-writes' | 'engine-down';
+      readonly kind: 'full-disk' | 'full-volume-disk' | 'lost-answers' | 'rejected-writes' | 'engine-down';
       readonly hosts: readonly string[];
     }
   /** Kills the leader after so many more writes, which is often between two writes of one plan. */

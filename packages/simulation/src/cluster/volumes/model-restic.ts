@@ -1,6 +1,7 @@
 import { ApiError, backupPauseSecondsOf, type Pod, podClaims, type ResticTask } from '@berth/api';
 import { agentParts } from '@berth/node-agent';
 import { KeyedMutex } from '@berth/world';
+import { writeDirectory } from './model-space.ts';
 import { checkTask } from './server-tasks.ts';
 import type { VolumeAgent, VolumeAgentPorts } from './volume-agent.ts';
 import { copyDelay } from './volume-world.ts';
@@ -67,7 +68,8 @@ export class ModelRestic {
     const { staged, world } = this.#agent.ports.disk;
     if (staged.get(directory)?.id === id) return;
     staged.delete(directory);
-    await this.#transfer(signal);
+    const request = { title: 'the restore', turn: { namespace: undefined, kind: 'restore' }, signal } as const;
+    await writeDirectory(this.#agent, directory, request, (granted) => this.#transfer(granted));
     staged.set(directory, { id, content: world.snapshots.get(snapshot) });
   }
 

@@ -37,6 +37,10 @@ export class NodeDisk {
   readonly detached: Directory[] = [];
   /** The data of restores, by the directory that it will replace. */
   readonly staged: Map<string, { readonly id: string; readonly content: Content | undefined }> = new Map();
+  /** The size of the copies that have not got all their space yet, by directory. */
+  readonly partialBytes: Map<string, number> = new Map();
+  /** Other files leave less space than a copy needs. */
+  isAlmostFull = false;
   /** By the UID of the pod. */
   readonly mounts: Map<string, readonly Mount[]> = new Map();
   readonly #records = new Map<string, string>();

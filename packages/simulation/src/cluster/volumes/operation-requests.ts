@@ -13,13 +13,19 @@ const { namespace } = databaseName;
 const target = 'default';
 
 export const backupTarget: Manifest = manifest(resources.backupTargets as Kind, undefined, target, {
-  spec: { url: '/backups', secretName: 'backups' },
+  spec: { url: '/backups', secretName: 'backups', namespaceBackupsMax: 3 },
+});
+
+/** The user creates its Backups, because a run is too short for a schedule. */
+export const backupSchedule: Manifest = manifest(resources.backupSchedules as Kind, namespace, 'often', {
+  spec: { target, schedule: '@daily', suspend: true, keep: { last: 2 } },
 });
 
 /** The write with which the CLI starts the operation. Undefined if the user cannot ask for it now. */
 export function operationRequest(change: VolumeOperation, { nodes }: Cluster, state: StoredState): Request | undefined {
   const { name, operation, pick } = change;
   if (operation === 'backup') return creation(resources.backups as Kind, name, { target, verify: pick % 4 === 0 });
+  if (operation === 'scheduled-backup') return creation(resources.backups as Kind, name, { target, schedule: 'often' });
   if (operation === 'restore') return restoreRequest(change, state);
   const volumes = databaseVolumes(state);
   const chosen = volumes[pick % volumes.length];

@@ -10,6 +10,7 @@ import {
 } from '@berth/control-plane';
 import { expectedVolumes, type TargetResult, type TargetTask } from '@berth/controllers';
 import type { SimProcess } from '../machine/host.ts';
+import { applyRetention } from './model-retention.ts';
 import { copyDelay, type VolumeWorld } from './volume-world.ts';
 
 /** The modelled target gives every source this signature. */
@@ -38,18 +39,21 @@ export function startServerTasks(
   const { dependencies } = contextOf(core);
   volumes.servers.set(process.host.name, { process, core });
   recordVolumeTasks(core, reports);
-  whileLeader(
-    core.store,
-    (fence) =>
-      new TargetTaskRunner({
-        ...dependencies,
-        writer: new ObjectWriter(dependencies, { requester, cause: 'controller:backup', fence }),
-        openPort: () => ({
-          run: (backup, task, signal) => copyDelay(process, signal).then(() => targetResult(core, backup, task)),
-          [Symbol.asyncDispose]: async () => undefined,
-        }),
+  whileLeader(core.store, (fence) => {
+    const writer = new ObjectWriter(dependencies, { requester, cause: 'controller:backup', fence });
+    return new TargetTaskRunner({
+      ...dependencies,
+      writer,
+      openPort: () => ({
+        async run(backup, task, signal) {
+          await copyDelay(process, signal);
+          if (task.kind === 'expire') await applyRetention(volumes, contextOf(core), writer, backup);
+          return targetResult(core, backup, task);
+        },
+        [Symbol.asyncDispose]: async () => undefined,
       }),
-  );
+    });
+  });
 }
 
 function targetResult(

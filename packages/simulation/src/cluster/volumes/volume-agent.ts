@@ -4,7 +4,7 @@ import type { SimProcess } from '../machine/host.ts';
 import { type ModelCapture, modelWatchdog, takeCapture } from './model-captures.ts';
 import { confirmTask, ModelRestic } from './model-restic.ts';
 import { receiveCopy, removeCopy } from './model-rsync.ts';
-import { modelSpace } from './model-space.ts';
+import { modelSpace, writeDirectory } from './model-space.ts';
 import { type NodeDisk, recordDirectories } from './node-disk.ts';
 
 export interface VolumeAgentPorts {
@@ -87,7 +87,7 @@ export class VolumeAgent {
     const runner = new agentParts.TaskRunner<NodeTask>({
       run: (task, context) => this.#run(task, context),
       resourceOf(task) {
-        if (isResticTask(task)) return task.kind === 'stage' ? task.kind : JSON.stringify(task);
+        if (isResticTask(task)) return JSON.stringify(task);
         return task.kind === 'check' || task.kind === 'release' ? `${task.kind}/${task.directory}` : task.directory;
       },
       report: (reports) => sections.report(nodeTasksSection, reports),
@@ -106,8 +106,12 @@ export class VolumeAgent {
   async #run(task: NodeTask, context: agentParts.TaskContext): Promise<unknown> {
     const { ports } = this;
     switch (task.kind) {
-      case 'copy':
-        return await receiveCopy(ports, task, context);
+      case 'copy': {
+        const request = { ...agentParts.copySpaceRequest(task, task.directory), signal: context.signal };
+        return await writeDirectory(this, task.directory, request, (signal) =>
+          receiveCopy(ports, task, { ...context, signal }),
+        );
+      }
       case 'remove':
         return await removeCopy(ports, task, context);
       case 'fence':
