@@ -4,7 +4,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { frontendKey } from '../../packages/controllers/src/routes/inputs/route-inputs.ts';
 import { routeTable } from '../../packages/controllers/src/routes/table/route-compiler.ts';
 import { AnnotatedSite, type Annotations, nginx } from '../../packages/controllers/test/routes/annotated-site.ts';
-import { echoing, endpoints, ProxyLab } from '../../packages/node-agent/test/ingress/proxy-lab.ts';
+import { echoing, endpoints, ProxyLab } from '../support/node-agent/proxy-lab.ts';
 
 const authUrl = { 'auth-url': 'http://auth.shop.svc.cluster.local/verify' };
 const basic = { 'auth-type': 'basic', 'auth-secret': 'users', 'auth-realm': 'Staff' };

@@ -3,10 +3,10 @@ import { once } from 'node:events';
 import { Worker } from 'node:worker_threads';
 import { expect, test } from 'vitest';
 import { defaultLimits } from '../../packages/control-plane/src/rest/server-options.ts';
-import { ApiClient, freePorts, temporaryDirectory } from '../../packages/control-plane/test/server/running-server.ts';
 import { joinScriptedNode } from '../../packages/control-plane/test/server/server-with-node.ts';
 import type { TurnReport } from '../../packages/control-plane/test/server/turn-meter.ts';
-import { issueIdentity } from '../../packages/control-plane/test/tenancy/team-cluster.ts';
+import { ApiClient, freePorts, temporaryDirectory } from '../support/control-plane/running-server.ts';
+import { issueIdentity } from '../support/control-plane/team-cluster.ts';
 import { root } from '../system/support/command.ts';
 import type { Flood } from './flooding-client.ts';
 

@@ -6,7 +6,7 @@ import { ApiClient } from '../../packages/cli/src/client/api-client.ts';
 import { loadKubeconfig } from '../../packages/cli/src/client/kubeconfig.ts';
 import { startSimulatedCluster } from '../../packages/cli/test/simulated-cluster.ts';
 import { forkStateOf, readSource } from '../../packages/rehearsal/src/forks.ts';
-import { writesAtRest } from '../../packages/rehearsal/test/forked-state.ts';
+import { writesAtRest } from '../support/rehearsal/forked-state.ts';
 
 // Needs `helm` on PATH. Debian has no package of it.
 test('Helm installs, upgrades and rolls back a release on a fork', async () => {

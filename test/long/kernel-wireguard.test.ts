@@ -11,7 +11,7 @@ import { overlayNames } from '../../packages/node-agent/src/overlay/overlay-name
 import { newOverlayState } from '../../packages/node-agent/src/overlay/overlay-state.ts';
 import { overlayTopology, type Topology } from '../../packages/node-agent/src/overlay/overlay-topology.ts';
 import type { PathChoice } from '../../packages/node-agent/src/overlay/path-prober.ts';
-import { endpoint, port, service } from '../../packages/node-agent/test/support/network-table.ts';
+import { endpoint, port, service } from '../support/node-agent/network-table.ts';
 import { bootVirtualMachine, type VirtualMachine } from './overlay/virtual-machine.ts';
 
 // The agent's modules run here, and their commands run in a virtual machine whose kernel has WireGuard.

@@ -3,8 +3,8 @@ import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
 import { generateBody } from '../../packages/control-plane/test/http/generated-bodies.ts';
-import { ApiClient, freePorts, temporaryDirectory } from '../../packages/control-plane/test/server/running-server.ts';
 import type { TurnReport } from '../../packages/control-plane/test/server/turn-meter.ts';
+import { ApiClient, freePorts, temporaryDirectory } from '../support/control-plane/running-server.ts';
 
 /** `BODIES=200` sends more. */
 const bodies = Number(process.env['BODIES'] ?? 24);

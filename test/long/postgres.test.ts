@@ -6,7 +6,7 @@
 import { join } from 'node:path';
 import { afterAll, describe, test } from 'vitest';
 import { devDirectory } from '../../packages/cli/src/dev/cluster-state.ts';
-import { mountLoopDisk } from '../../packages/node-agent/test/support/loop-disk.ts';
+import { mountLoopDisk } from '../support/node-agent/loop-disk.ts';
 import { suiteWithCluster } from '../system/support/cluster-suite.ts';
 import { Postgres } from '../system/support/postgres.ts';
 import { buildPostgresImage } from '../system/support/postgres-image.ts';

@@ -8,7 +8,7 @@ import { join } from 'node:path';
 import { freePorts } from '@berth/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { devDirectory } from '../../packages/cli/src/dev/cluster-state.ts';
-import { startPebble } from '../../packages/control-plane/test/acme/pebble.ts';
+import { startPebble } from '../support/control-plane/pebble.ts';
 import { untilLost, untilReadyNode } from '../system/scenarios/node-loss.ts';
 import { suiteWithCluster } from '../system/support/cluster-suite.ts';
 import { run } from '../system/support/command.ts';

@@ -1,4 +1,5 @@
 import { readdirSync } from 'node:fs';
+import { dirname, join } from 'node:path';
 import { expect, test } from 'vitest';
 import { tablesOf } from './markdown.ts';
 import { readCode, readSource, root, sourceFiles } from './source-tree.ts';
@@ -131,4 +132,16 @@ test.each(pure)('%s is pure: no input, output, clock or randomness', (name) => {
     const code = readCode(file);
     expect(code.match(forbidden)?.[0], `${file} is not pure`).toBeUndefined();
   }
+});
+
+test('helpers that the tests of several packages import are in test/support', () => {
+  const testsOf = (path: string) => /^(?:packages\/[^/]+\/test|test\/support)\//.exec(path)?.[0];
+  const foreign = files
+    .filter((file) => testsOf(file) !== undefined && file.endsWith('.ts'))
+    .flatMap((file) =>
+      imports(file)
+        .filter((target) => ![undefined, 'test/support/', testsOf(file)].includes(testsOf(join(dirname(file), target))))
+        .map((target) => `${file} imports ${target}`),
+    );
+  expect(foreign).toEqual([]);
 });

@@ -8,13 +8,13 @@ import { defaultClusterRoleBindings } from '@berth/api';
 import { loadForks, serverPlanner } from '@berth/rehearsal';
 import { untilResult } from '@berth/testing';
 import { createCertificateRequest, generateKeyPair } from '../../packages/control-plane/src/pki/x509.ts';
-import type { AgentIdentity } from '../../packages/control-plane/test/gateway/scripted-agent.ts';
 import {
   adminIdentity,
   freePorts,
   startTestServer,
   temporaryDirectory,
-} from '../../packages/control-plane/test/server/running-server.ts';
+} from '../support/control-plane/running-server.ts';
+import type { AgentIdentity } from '../support/control-plane/scripted-agent.ts';
 
 export interface Call {
   readonly method?: string;

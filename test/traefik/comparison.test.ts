@@ -2,11 +2,11 @@
 import { readFileSync } from 'node:fs';
 import type { Ingress, Service } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { convert } from '../../packages/compose/test/converted.ts';
 import { routeTable } from '../../packages/controllers/src/index.ts';
 import { RouteCluster } from '../../packages/controllers/test/routes/route-cluster.ts';
-import { type Entries, endpoints, ProxyLab } from '../../packages/node-agent/test/ingress/proxy-lab.ts';
 import { sectionEntry } from '../../packages/proxy/src/index.ts';
+import { convert } from '../support/compose/converted.ts';
+import { type Entries, endpoints, ProxyLab } from '../support/node-agent/proxy-lab.ts';
 import { cases, containerPorts, labelsOf } from './cases.ts';
 import { answersFile, answersOf, containerServer } from './exchange.ts';
 

@@ -1,8 +1,8 @@
 import type { Ingress } from '@berth/api';
 import { expect, test } from 'vitest';
 import { traefikDynamicFile } from '../../packages/compose/src/index.ts';
-import { type ConversionOptions, convert } from '../../packages/compose/test/converted.ts';
 import { RouteCluster } from '../../packages/controllers/test/routes/route-cluster.ts';
+import { type ConversionOptions, convert } from '../support/compose/converted.ts';
 
 const host = 'Host(`a.test`)';
 const admin = `${host} && PathPrefix(\`/admin\`)`;

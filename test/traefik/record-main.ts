@@ -7,7 +7,7 @@ import { once } from 'node:events';
 import { writeFile } from 'node:fs/promises';
 import { createServer, type RequestListener } from 'node:http';
 import { until } from '@berth/testing';
-import { ProxyLab } from '../../packages/node-agent/test/ingress/proxy-lab.ts';
+import { ProxyLab } from '../support/node-agent/proxy-lab.ts';
 import { cases, containerPorts, labelsOf } from './cases.ts';
 import { answersFile, answersOf, containerServer, send } from './exchange.ts';
 

@@ -1,7 +1,7 @@
 import { fieldErrorText, resources, validateStatusUpdate } from '@berth/api';
 import { describe, expect, test } from 'vitest';
-import { createdObject, createErrors, updated } from './created-object.ts';
-import { sampleBody } from './sample-objects.ts';
+import { createdObject, createErrors, updated } from '../../../test/support/api/created-object.ts';
+import { sampleBody } from '../../../test/support/api/sample-objects.ts';
 
 const { clusterTrustBundles, podCertificateRequests } = resources;
 const pem = (body: string, label = 'CERTIFICATE'): string =>

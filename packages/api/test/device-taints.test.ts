@@ -1,6 +1,6 @@
 import { resources } from '@berth/api';
 import { expect, test } from 'vitest';
-import { createErrors } from './created-object.ts';
+import { createErrors } from '../../../test/support/api/created-object.ts';
 
 const taint = { key: 'example.com/broken', effect: 'NoExecute' };
 

@@ -1,6 +1,6 @@
 import { fieldErrorText, resources, validateCreate } from '@berth/api';
 import { describe, expect, test } from 'vitest';
-import { createdObject, createErrors, updated } from './created-object.ts';
+import { createdObject, createErrors, updated } from '../../../test/support/api/created-object.ts';
 
 const { deviceClasses, resourceClaims, resourceSlices } = resources;
 const exactly = { deviceClassName: 'gpu.example.com' };

@@ -9,8 +9,8 @@ import {
   validateFields,
 } from '@berth/api';
 import { describe, expect, test } from 'vitest';
-import { createdObject, createErrors } from './created-object.ts';
-import { container } from './sample-specs.ts';
+import { createdObject, createErrors } from '../../../test/support/api/created-object.ts';
+import { container } from '../../../test/support/api/sample-specs.ts';
 
 type Fields = Message<object>['fieldList'];
 type FieldType = Fields[number]['type'];

@@ -1,6 +1,6 @@
 import { resources } from '@berth/api';
 import { expect, test } from 'vitest';
-import { createdObject, createErrors } from './created-object.ts';
+import { createdObject, createErrors } from '../../../test/support/api/created-object.ts';
 
 test.each([
   [{ reference: 'models:1' }, 'IfNotPresent'],

@@ -12,8 +12,8 @@ import {
   validateStatusUpdate,
 } from '@berth/api';
 import { expect, test } from 'vitest';
-import { createdObject, updated } from './created-object.ts';
-import { metadata, ports, template, workload } from './sample-specs.ts';
+import { createdObject, updated } from '../../../test/support/api/created-object.ts';
+import { metadata, ports, template, workload } from '../../../test/support/api/sample-specs.ts';
 
 function stored<T extends ApiObject>(kind: Kind<T>, body: object): T {
   const object = createdObject(kind, body);

@@ -15,8 +15,8 @@ import {
   serviceAccount,
 } from '@berth/api';
 import { expect, test } from 'vitest';
-import { createErrors } from './created-object.ts';
-import { labels, metadata, ports, template, workload } from './sample-specs.ts';
+import { createErrors } from '../../../test/support/api/created-object.ts';
+import { labels, metadata, ports, template, workload } from '../../../test/support/api/sample-specs.ts';
 
 test.each<[string, Kind, object]>([
   ['deployment', deployment, { metadata, spec: workload }],

@@ -1,4 +1,5 @@
 import { expect, test } from 'vitest';
+import { createdObject } from '../../../test/support/api/created-object.ts';
 import {
   countedSpec,
   decodeObject,
@@ -10,7 +11,6 @@ import {
   validateCreate,
 } from '../src/index.ts';
 import { applyObjectDefaults } from '../src/kind/object-lifecycle.ts';
-import { createdObject } from './created-object.ts';
 
 type Amounts = Readonly<Record<string, string>>;
 

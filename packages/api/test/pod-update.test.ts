@@ -1,6 +1,6 @@
 import { fieldErrorText, type Pod, pod, validateStatusUpdate, withStatus } from '@berth/api';
 import { expect, test } from 'vitest';
-import { createdObject, updated } from './created-object.ts';
+import { createdObject, updated } from '../../../test/support/api/created-object.ts';
 
 const container = { name: 'web', image: 'nginx:1' };
 const body = {

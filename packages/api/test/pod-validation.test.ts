@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { container, errorsOf } from './sample-specs.ts';
+import { container, errorsOf } from '../../../test/support/api/sample-specs.ts';
 
 const inContainer = (fields: object) => errorsOf({ containers: [{ ...container, ...fields }] });
 

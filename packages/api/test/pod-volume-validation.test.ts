@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { container, errorsOf } from './sample-specs.ts';
+import { container, errorsOf } from '../../../test/support/api/sample-specs.ts';
 
 const withVolume = (source: object, mount: object = {}) =>
   errorsOf({

@@ -24,6 +24,7 @@ import {
   threeWayPatch,
 } from '@berth/api';
 import { describe, expect, test } from 'vitest';
+import { filled, kindOf, recorded } from '../../../test/support/api/recorded-answers.ts';
 import { printed } from '../src/core/v1/pod-amounts.ts';
 import { isValidSelector } from '../src/meta/v1/label-selector.ts';
 import {
@@ -36,7 +37,6 @@ import {
   checkPortName,
   checkQualifiedName,
 } from '../src/text/name-format.ts';
-import { filled, kindOf, recorded } from './recorded-answers.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
 

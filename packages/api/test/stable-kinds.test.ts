@@ -1,8 +1,8 @@
 import { encodeObject, fieldErrorText, type Kind, kindOfName, kinds, objectWarnings, validateCreate } from '@berth/api';
 import { expect, test } from 'vitest';
-import { createdObject, createErrors, updated } from './created-object.ts';
-import { sampleBody, sampleName } from './sample-objects.ts';
-import { template, workload } from './sample-specs.ts';
+import { createdObject, createErrors, updated } from '../../../test/support/api/created-object.ts';
+import { sampleBody, sampleName } from '../../../test/support/api/sample-objects.ts';
+import { template, workload } from '../../../test/support/api/sample-specs.ts';
 
 function kindNamed(name: string) {
   const kind = kindOfName(name);

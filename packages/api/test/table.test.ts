@@ -19,8 +19,8 @@ import {
   tableRow,
 } from '@berth/api';
 import { expect, test } from 'vitest';
-import { createdObject } from './created-object.ts';
-import { sampleBody } from './sample-objects.ts';
+import { createdObject } from '../../../test/support/api/created-object.ts';
+import { sampleBody } from '../../../test/support/api/sample-objects.ts';
 
 const nowMs = 1_700_000_000_000;
 const ago = (seconds: number) => new Date(nowMs - seconds * 1000).toISOString().replace('.000', '');

@@ -1,7 +1,7 @@
 import { kinds } from '@berth/api';
 import { expect, test } from 'vitest';
-import { createErrors } from './created-object.ts';
-import { container } from './sample-specs.ts';
+import { createErrors } from '../../../test/support/api/created-object.ts';
+import { container } from '../../../test/support/api/sample-specs.ts';
 
 test.each(['Deployment', 'StatefulSet', 'DaemonSet'])(
   'the upgrade domains of a %s are defined by a node label',

@@ -1,6 +1,6 @@
 import { type ApiObject, decodeObject, type Kind, resources, validateCreate } from '@berth/api';
 import { describe, expect, test } from 'vitest';
-import { sampleBody } from './sample-objects.ts';
+import { sampleBody } from '../../../test/support/api/sample-objects.ts';
 
 const { customResourceDefinitions, validatingWebhookConfigurations } = resources;
 

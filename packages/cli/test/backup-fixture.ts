@@ -15,11 +15,11 @@ import {
 import type { Server, ServerEnvironment } from '@berth/control-plane';
 import { eventually, until } from '@berth/testing';
 import { realWorld } from '@berth/world';
+import { type TestPod, testCaptures, testSpace } from '../../../test/support/node-agent/capture-fixture.ts';
 import { VolumeTasks } from '../../node-agent/src/backup/volume-tasks.ts';
 import { joinAt } from '../../node-agent/src/identity/join-cluster.ts';
 import type { KnownServer } from '../../node-agent/src/identity/node-identity.ts';
 import { PodDirectories } from '../../node-agent/src/volume/pod-directories.ts';
-import { type TestPod, testCaptures, testSpace } from '../../node-agent/test/support/capture-fixture.ts';
 import type { ApiClient } from '../src/client/api-client.ts';
 import { createToken } from '../src/client/token.ts';
 import type { EmbeddedServers } from './embedded-servers.ts';

@@ -11,10 +11,10 @@ import { type CopiedVolume, Repository } from '@berth/restic';
 import { temporaryDirectory, until } from '@berth/testing';
 import { realWorld, VirtualWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type TestPod, testCaptures, testSpace } from '../../../test/support/node-agent/capture-fixture.ts';
+import { mountLoopDisk } from '../../../test/support/node-agent/loop-disk.ts';
 import { VolumeTasks } from '../../node-agent/src/backup/volume-tasks.ts';
 import { PodDirectories } from '../../node-agent/src/volume/pod-directories.ts';
-import { type TestPod, testCaptures, testSpace } from '../../node-agent/test/support/capture-fixture.ts';
-import { mountLoopDisk } from '../../node-agent/test/support/loop-disk.ts';
 import { run } from './backup-fixture.ts';
 import { useCheapKeys } from './cheap-restic-keys.ts';
 

@@ -3,7 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { parseServerOptions, type Server, type ServerEnvironment, startServer } from '@berth/control-plane';
 import { freePorts, recentLog } from '@berth/testing';
-import { electionTimeout } from '../../control-plane/test/server/test-cluster.ts';
+import { electionTimeout } from '../../../test/support/control-plane/test-cluster.ts';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 

@@ -8,8 +8,8 @@ import { parseManifests } from '@berth/client';
 import { objectsIn, type ProjectFiles } from '@berth/compose';
 import { loadForks } from '@berth/rehearsal';
 import { expect, test } from 'vitest';
-import { convert, convertFiles } from '../../compose/test/converted.ts';
-import { applyAll, stateOf, writesAtRest } from '../../rehearsal/test/forked-state.ts';
+import { convert, convertFiles } from '../../../test/support/compose/converted.ts';
+import { applyAll, stateOf, writesAtRest } from '../../../test/support/rehearsal/forked-state.ts';
 import { loadManifests } from '../src/client/manifest-files.ts';
 
 const root = fileURLToPath(new URL('../../../', import.meta.url));

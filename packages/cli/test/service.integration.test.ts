@@ -5,7 +5,7 @@ import { lockDataDirectory } from '@berth/node-agent';
 import { freePorts } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
-import { recordedEngine } from '../../node-agent/test/support/recorded-engine.ts';
+import { recordedEngine } from '../../../test/support/node-agent/recorded-engine.ts';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { type InstallFlags, install } from '../src/service/install.ts';

@@ -1,7 +1,7 @@
 import { buildVersionAnnotation, type NodeTask, nodeTasksSection } from '@berth/api';
 import { ownBuild } from '@berth/upgrade';
 import { realWorld } from '@berth/world';
-import { ScriptedAgent } from '../../control-plane/test/gateway/scripted-agent.ts';
+import { ScriptedAgent } from '../../../test/support/control-plane/scripted-agent.ts';
 import { TaskRunner } from '../../node-agent/src/concurrency/task-runner.ts';
 import type { KnownServer, NodeIdentity } from '../../node-agent/src/identity/node-identity.ts';
 import { type ResticTaskOptions, withResticTasks } from '../../node-agent/src/node-restic-tasks.ts';

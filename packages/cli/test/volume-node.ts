@@ -1,5 +1,6 @@
 import { realWorld as world } from '@berth/world';
-import type { ScriptedAgent } from '../../control-plane/test/gateway/scripted-agent.ts';
+import type { ScriptedAgent } from '../../../test/support/control-plane/scripted-agent.ts';
+import { type TestPod, testCaptures, testSpace } from '../../../test/support/node-agent/capture-fixture.ts';
 import { HostCommands } from '../../node-agent/src/host/host-commands.ts';
 import { silentLog as log } from '../../node-agent/src/logging/log.ts';
 import { openVolumeCopies, type VolumeCopiesOptions } from '../../node-agent/src/node-volume-copies.ts';
@@ -9,7 +10,6 @@ import { VolumeWorker } from '../../node-agent/src/volume/files/volume-worker.ts
 import { LocalVolumes } from '../../node-agent/src/volume/local-volumes.ts';
 import { PodDirectories } from '../../node-agent/src/volume/pod-directories.ts';
 import { VolumeDisk } from '../../node-agent/src/volume/volume-disk.ts';
-import { type TestPod, testCaptures, testSpace } from '../../node-agent/test/support/capture-fixture.ts';
 
 export interface VolumeNode extends AsyncDisposable {
   readonly volumes: LocalVolumes;

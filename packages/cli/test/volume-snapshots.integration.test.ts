@@ -9,15 +9,15 @@ import {
   snapshotGroup,
 } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { joinCluster } from '../../control-plane/src/join/join-client.ts';
-import { ScriptedAgent } from '../../control-plane/test/gateway/scripted-agent.ts';
 import {
   ApiClient,
   freePorts,
   inMemory,
   startTestServer,
   temporaryDirectory,
-} from '../../control-plane/test/server/running-server.ts';
+} from '../../../test/support/control-plane/running-server.ts';
+import { ScriptedAgent } from '../../../test/support/control-plane/scripted-agent.ts';
+import { joinCluster } from '../../control-plane/src/join/join-client.ts';
 import { openVolumeNode, type VolumeNode } from './volume-node.ts';
 
 const apiVersion = `${snapshotGroup}/v1`;

@@ -1,6 +1,6 @@
 import type { Deployment, HorizontalPodAutoscaler } from '@berth/api';
 import { expect, test } from 'vitest';
-import { convert } from './converted.ts';
+import { convert } from '../../../test/support/compose/converted.ts';
 
 const host = { 'x-berth-host': { host: 'shop.test', port: 3000 } };
 const reserved = { deploy: { resources: { reservations: { cpus: '0.5' } } } };

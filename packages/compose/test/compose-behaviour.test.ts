@@ -1,6 +1,6 @@
 import { type Deployment, dnsAliasesOf, engineSettingsOf, type Service, startDependencies } from '@berth/api';
 import { describe, expect, test } from 'vitest';
-import { type ConversionOptions, convert, deployed } from './converted.ts';
+import { type ConversionOptions, convert, deployed } from '../../../test/support/compose/converted.ts';
 
 function webOf(lines: string, others = '', options?: ConversionOptions) {
   const converted = convert(`services: {web: {image: a, ${lines}}, ${others}}`, options);

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { convert } from './converted.ts';
+import { convert } from '../../../test/support/compose/converted.ts';
 
 test.each([
   [

@@ -1,8 +1,8 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
+import { convertFiles } from '../../../test/support/compose/converted.ts';
 import type { ProjectFiles } from '../src/index.ts';
-import { convertFiles } from './converted.ts';
 import { outline } from './outline.ts';
 
 const dir = fileURLToPath(new URL('files/', import.meta.url));

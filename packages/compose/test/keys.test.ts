@@ -1,6 +1,6 @@
 import type { PodSpec } from '@berth/api';
 import { describe, expect, test } from 'vitest';
-import { convert } from './converted.ts';
+import { convert } from '../../../test/support/compose/converted.ts';
 
 /** The workload of a service named web. `rest` is added at the top level of the file. */
 function workloadOf(lines: string, rest = '') {

@@ -1,6 +1,6 @@
 import type { ConfigMap, Deployment, Service } from '@berth/api';
 import { expect, test } from 'vitest';
-import { convert } from './converted.ts';
+import { convert } from '../../../test/support/compose/converted.ts';
 
 const base = `
 services:

@@ -1,7 +1,7 @@
 import { type ConnectionEnd, type NetworkPolicy, policyDirections, policyVerdict, proxyPeer } from '@berth/api';
 import { expect, test } from 'vitest';
+import { convert } from '../../../test/support/compose/converted.ts';
 import type { Stack } from '../src/index.ts';
-import { convert } from './converted.ts';
 
 const internet: ConnectionEnd = { kind: 'address', address: '192.0.2.1' };
 

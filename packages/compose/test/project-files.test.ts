@@ -1,6 +1,6 @@
 import type { Deployment } from '@berth/api';
 import { expect, test } from 'vitest';
-import { type ConversionOptions, convert } from './converted.ts';
+import { type ConversionOptions, convert } from '../../../test/support/compose/converted.ts';
 
 // The expected results are those of `docker compose config`.
 

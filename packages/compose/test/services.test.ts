@@ -1,6 +1,6 @@
 import type { ConfigMap, Container, Deployment, Job, PersistentVolumeClaim, PodSpec, Service } from '@berth/api';
 import { expect, test } from 'vitest';
-import { type ConversionOptions, convert } from './converted.ts';
+import { type ConversionOptions, convert } from '../../../test/support/compose/converted.ts';
 
 /** The pod of one service called web, of which only a part is given. */
 function podOf(lines: string, options?: ConversionOptions): PodSpec {

@@ -6,8 +6,8 @@ import {
   volumePlacementOf,
 } from '@berth/api';
 import { describe, expect, test } from 'vitest';
+import { type Converted, convert, deployed } from '../../../test/support/compose/converted.ts';
 import { type Workload, withTemplate } from '../src/index.ts';
-import { type Converted, convert, deployed } from './converted.ts';
 
 const templateOf = ({ find }: Converted, name: string) => find<Deployment>('Deployment', name).spec.template;
 

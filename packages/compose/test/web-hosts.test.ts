@@ -1,6 +1,6 @@
 import type { Ingress, Service } from '@berth/api';
 import { expect, test } from 'vitest';
-import { type Converted, convert } from './converted.ts';
+import { type Converted, convert } from '../../../test/support/compose/converted.ts';
 
 function withService(service: object): Converted {
   return convert(JSON.stringify({ services: { web: { image: 'web', ...service } } }));

@@ -9,7 +9,7 @@ import {
 } from '@berth/api';
 import { lostFeatures } from '@berth/controllers';
 import { expect, test } from 'vitest';
-import { RunningWorkloads } from '../../controllers/test/running-workloads.ts';
+import { RunningWorkloads } from '../../../test/support/controllers/running-workloads.ts';
 import { NodeReports } from '../src/sections/node-reports.ts';
 import { RevisionTrafficLog } from '../src/usage/revision-traffic.ts';
 

@@ -1,7 +1,7 @@
 import { formatTime } from '@berth/api';
 import { expect, test } from 'vitest';
-import type { Loose } from './fake-cluster.ts';
-import { condition } from './fixtures.ts';
+import type { Loose } from '../../../test/support/controllers/fake-cluster.ts';
+import { condition } from '../../../test/support/controllers/fixtures.ts';
 import { Rollout } from './rollout.ts';
 
 const key = 'default/web';

@@ -1,9 +1,9 @@
 import { type ClusterRole, type ClusterRoleBinding, ruleAllows } from '@berth/api';
 import { expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { Loops } from '../../../test/support/controllers/loops.ts';
 import type { AnyObject } from '../src/controller.ts';
 import { defaultRolesController } from '../src/roles/default-roles-controller.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { Loops } from './loops.ts';
 
 test('the account that queries metrics adapters may read their metrics by default, and nothing else', () => {
   const cluster = new FakeCluster();

@@ -1,9 +1,9 @@
 import { formatTime, kinds, resources } from '@berth/api';
 import { beforeEach, describe, expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { condition, deployment, pod } from '../../../test/support/controllers/fixtures.ts';
+import { runTwice } from '../../../test/support/controllers/loops.ts';
 import { autoscalerController } from '../src/autoscaler/autoscaler-controller.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { condition, deployment, pod } from './fixtures.ts';
-import { runTwice } from './loops.ts';
 
 const key = 'default/web';
 const minuteMs = 60_000;

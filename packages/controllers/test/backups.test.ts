@@ -1,5 +1,7 @@
 import { type Backup, type BackupVolume, resources, type Stored, type TaskReport, withVolumeCopies } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { Loops } from '../../../test/support/controllers/loops.ts';
 import {
   backupControllers,
   backupTaskSource,
@@ -9,8 +11,6 @@ import {
   targetTasks,
   withTargetResult,
 } from '../src/index.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { Loops } from './loops.ts';
 
 const { resource } = resources.backups;
 const schedules = resources.backupSchedules.resource;

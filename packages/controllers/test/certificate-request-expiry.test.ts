@@ -1,8 +1,8 @@
 import { formatTime } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { runTwice } from '../../../test/support/controllers/loops.ts';
 import { certificateRequestExpiryController } from '../src/certificate-request-expiry.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { runTwice } from './loops.ts';
 
 const resource = 'certificatesigningrequests.certificates.k8s.io';
 const hourMs = 3_600_000;

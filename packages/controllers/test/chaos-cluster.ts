@@ -1,13 +1,13 @@
 import { formatTime, resources } from '@berth/api';
 import { expect } from 'vitest';
+import { FakeCluster, type Loose } from '../../../test/support/controllers/fake-cluster.ts';
+import { node, readyStatus, settings } from '../../../test/support/controllers/fixtures.ts';
+import { Loops } from '../../../test/support/controllers/loops.ts';
 import type { Controller } from '../src/controller.ts';
 import { disruptionBudgetController } from '../src/disruption/disruption-budget-controller.ts';
 import { garbageCollector } from '../src/garbage-collector/garbage-collector.ts';
 import { nodeLifecycleController } from '../src/node-lifecycle/node-lifecycle-controller.ts';
 import { podGarbageCollector } from '../src/pod-garbage-collector.ts';
-import { FakeCluster, type Loose } from './fake-cluster.ts';
-import { node, readyStatus, settings } from './fixtures.ts';
-import { Loops } from './loops.ts';
 
 export const nodeNames: readonly string[] = ['n1', 'n2', 'n3'];
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { namesOf } from './fixtures.ts';
+import { namesOf } from '../../../test/support/controllers/fixtures.ts';
 import { SimulatedNodes, webSelector, webTemplate } from './simulated-nodes.ts';
 
 const sets = 'statefulsets.apps';

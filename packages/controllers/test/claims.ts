@@ -5,12 +5,12 @@ import {
   type Stored,
   volumeFinalizer,
 } from '@berth/api';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { Loops } from '../../../test/support/controllers/loops.ts';
 import { localSources } from '../src/snapshot/claim-filling.ts';
 import { claimController } from '../src/volume/claim-controller.ts';
 import { ephemeralClaimController } from '../src/volume/ephemeral-claims.ts';
 import { volumeController } from '../src/volume/volume-controller.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { Loops } from './loops.ts';
 
 /** A claim as the API returns it after creation. */
 export function claim(name: string, spec: object = {}, metadata: object = {}): Readonly<Record<string, unknown>> {

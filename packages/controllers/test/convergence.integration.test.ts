@@ -2,10 +2,10 @@ import { formatTime } from '@berth/api';
 import { randomCases } from '@berth/testing';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { FakeCluster, type Loose } from '../../../test/support/controllers/fake-cluster.ts';
+import { deployment, namespace, node, readyStatus, settings } from '../../../test/support/controllers/fixtures.ts';
+import { Loops } from '../../../test/support/controllers/loops.ts';
 import { allControllers } from '../src/index.ts';
-import { FakeCluster, type Loose } from './fake-cluster.ts';
-import { deployment, namespace, node, readyStatus, settings } from './fixtures.ts';
-import { Loops } from './loops.ts';
 
 const slices = 'endpointslices.discovery.k8s.io';
 const nodeNames = ['n0', 'n1', 'n2'];

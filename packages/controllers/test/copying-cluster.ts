@@ -13,6 +13,8 @@ import {
   volumeTasks,
   withTaskReports,
 } from '@berth/api';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { Loops } from '../../../test/support/controllers/loops.ts';
 import { disruptionBudgetController } from '../src/disruption/disruption-budget-controller.ts';
 import { newLocalVolume } from '../src/volume/local-provisioning.ts';
 import { adoptionController } from '../src/volume-copy/adoption-controller.ts';
@@ -21,8 +23,6 @@ import { copyCleanupController } from '../src/volume-copy/copy-cleanup-controlle
 import { volumeMoveController } from '../src/volume-copy/move-controller.ts';
 import { standbyController } from '../src/volume-copy/standby-controller.ts';
 import { claim } from './claims.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { Loops } from './loops.ts';
 
 interface RunningTask {
   readonly task: VolumeTask;

@@ -1,8 +1,8 @@
 import { formatTime, parseTime } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { Loops } from '../../../test/support/controllers/loops.ts';
 import { cronJobController } from '../src/cron-job/cron-job-controller.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { Loops } from './loops.ts';
 
 const resource = 'cronjobs.batch';
 const key = 'default/report';

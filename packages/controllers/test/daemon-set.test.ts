@@ -1,9 +1,9 @@
 import { selectsNode } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
+import { FakeCluster, type Loose } from '../../../test/support/controllers/fake-cluster.ts';
+import { makeReady, node } from '../../../test/support/controllers/fixtures.ts';
+import { Loops, runTwice } from '../../../test/support/controllers/loops.ts';
 import { daemonSetController } from '../src/daemon-set/daemon-set-controller.ts';
-import { FakeCluster, type Loose } from './fake-cluster.ts';
-import { makeReady, node } from './fixtures.ts';
-import { Loops, runTwice } from './loops.ts';
 
 const resource = 'daemonsets.apps';
 const key = 'default/web';

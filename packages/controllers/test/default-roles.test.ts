@@ -1,9 +1,9 @@
 import { type ClusterRole, type ClusterRoleBinding, type PolicyRule, ruleAllows, type Stored } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { Loops, runTwice } from '../../../test/support/controllers/loops.ts';
 import { defaultRolesController } from '../src/roles/default-roles-controller.ts';
 import { roleAggregationController } from '../src/roles/role-aggregation-controller.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { Loops, runTwice } from './loops.ts';
 
 const roles = 'clusterroles.rbac.authorization.k8s.io';
 const bindings = 'clusterrolebindings.rbac.authorization.k8s.io';

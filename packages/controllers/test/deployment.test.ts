@@ -1,10 +1,10 @@
 import { podTemplateHash, resources } from '@berth/api';
 import { expect, test } from 'vitest';
+import { condition, replicaSet, settings } from '../../../test/support/controllers/fixtures.ts';
+import { runTwice } from '../../../test/support/controllers/loops.ts';
 import { deploymentController } from '../src/deployment/deployment-controller.ts';
 import { readDeploymentState } from '../src/deployment/deployment-state.ts';
 import { cleanupWrites } from '../src/deployment/revision-history.ts';
-import { condition, replicaSet, settings } from './fixtures.ts';
-import { runTwice } from './loops.ts';
 import { Rollout, revision } from './rollout.ts';
 
 const controller = deploymentController(settings);

@@ -1,8 +1,8 @@
 import { beforeEach, expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { deployment, makeReady, pod, replicaSet } from '../../../test/support/controllers/fixtures.ts';
+import { Loops, runTwice } from '../../../test/support/controllers/loops.ts';
 import { disruptionBudgetController } from '../src/disruption/disruption-budget-controller.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { deployment, makeReady, pod, replicaSet } from './fixtures.ts';
-import { Loops, runTwice } from './loops.ts';
 
 const resource = 'poddisruptionbudgets.policy';
 const key = 'default/web';

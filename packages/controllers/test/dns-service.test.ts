@@ -1,8 +1,8 @@
 import type { Service, Stored } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { Loops, runTwice } from '../../../test/support/controllers/loops.ts';
 import { dnsServiceController } from '../src/endpoints/dns-service-controller.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { Loops, runTwice } from './loops.ts';
 
 const controller = dnsServiceController({ serviceCidr: '10.96.0.0/16' });
 const key = 'kube-system/kube-dns';

@@ -1,8 +1,8 @@
 import { resources } from '@berth/api';
 import { expect, test } from 'vitest';
+import { Loops } from '../../../test/support/controllers/loops.ts';
 import { nodeMaintenanceController } from '../src/index.ts';
 import { CopyingCluster } from './copying-cluster.ts';
-import { Loops } from './loops.ts';
 
 const { nodeMaintenances } = resources;
 

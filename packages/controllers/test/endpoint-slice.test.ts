@@ -1,9 +1,9 @@
 import type { Endpoint, EndpointSlice, Service, Stored } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { makeReady, namesOf, node, pod } from '../../../test/support/controllers/fixtures.ts';
+import { Loops, runTwice } from '../../../test/support/controllers/loops.ts';
 import { endpointSliceController } from '../src/endpoints/endpoint-slice-controller.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { makeReady, namesOf, node, pod } from './fixtures.ts';
-import { Loops, runTwice } from './loops.ts';
 
 const resource = 'endpointslices.discovery.k8s.io';
 let cluster: FakeCluster;

@@ -1,12 +1,12 @@
 import type { EndpointSlice, Endpoints, Service, Stored } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { makeReady, namesOf, namespace, pod, settings } from '../../../test/support/controllers/fixtures.ts';
+import { Loops, runTwice } from '../../../test/support/controllers/loops.ts';
 import { endpointMirroringController } from '../src/endpoints/endpoint-mirroring-controller.ts';
 import { endpointSliceController } from '../src/endpoints/endpoint-slice-controller.ts';
 import { endpointsObjectController } from '../src/endpoints/endpoints-controller.ts';
 import { kubernetesServiceController } from '../src/endpoints/kubernetes-service-controller.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { makeReady, namesOf, namespace, pod, settings } from './fixtures.ts';
-import { Loops, runTwice } from './loops.ts';
 
 const slicesResource = 'endpointslices.discovery.k8s.io';
 const kubernetes = kubernetesServiceController(settings);

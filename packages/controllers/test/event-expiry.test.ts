@@ -1,9 +1,9 @@
 import { formatTime } from '@berth/api';
 import { expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { namesOf, settings } from '../../../test/support/controllers/fixtures.ts';
+import { runTwice } from '../../../test/support/controllers/loops.ts';
 import { eventExpiryController } from '../src/event-expiry.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { namesOf, settings } from './fixtures.ts';
-import { runTwice } from './loops.ts';
 
 const controller = eventExpiryController(settings);
 const key = controller.initialKeys?.[0] ?? '';

@@ -1,7 +1,7 @@
 import { canaryStateAnnotation, resources, snapshotResources, withCloneRecord } from '@berth/api';
 import { expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
 import { lostFeatures } from '../src/index.ts';
-import { FakeCluster } from './fake-cluster.ts';
 import { RouteCluster } from './routes/route-cluster.ts';
 
 const [nginx, router] = ['nginx.ingress.kubernetes.io/', 'traefik.ingress.kubernetes.io/router.'];

@@ -1,8 +1,8 @@
 import { beforeEach, expect, test } from 'vitest';
+import { FakeCluster, type Loose } from '../../../test/support/controllers/fake-cluster.ts';
+import { namesOf } from '../../../test/support/controllers/fixtures.ts';
+import { Loops } from '../../../test/support/controllers/loops.ts';
 import { garbageCollector } from '../src/garbage-collector/garbage-collector.ts';
-import { FakeCluster, type Loose } from './fake-cluster.ts';
-import { namesOf } from './fixtures.ts';
-import { Loops } from './loops.ts';
 
 const controller = garbageCollector;
 let cluster: FakeCluster;

@@ -1,6 +1,6 @@
+import { FakeCluster, type Loose } from '../../../test/support/controllers/fake-cluster.ts';
+import { Loops } from '../../../test/support/controllers/loops.ts';
 import { jobController } from '../src/job/job-controller.ts';
-import { FakeCluster, type Loose } from './fake-cluster.ts';
-import { Loops } from './loops.ts';
 
 export const resource = 'jobs.batch';
 export const key = 'default/sums';

@@ -1,8 +1,9 @@
 import { until } from '@berth/testing';
 import { expect, test } from 'vitest';
+import type { Loose } from '../../../test/support/controllers/fake-cluster.ts';
+import { runTwice } from '../../../test/support/controllers/loops.ts';
 import { formatIndexes, parseIndexes } from '../src/job/completion-indexes.ts';
 import { jobController } from '../src/job/job-controller.ts';
-import type { Loose } from './fake-cluster.ts';
 import {
   change,
   conditionsOf,
@@ -16,7 +17,6 @@ import {
   resource,
   type World,
 } from './job-world.ts';
-import { runTwice } from './loops.ts';
 
 test('runs as many pods as its parallelism allows until enough have succeeded', () => {
   const world = job({ completions: 3, parallelism: 2 });

@@ -1,11 +1,11 @@
 import { resources } from '@berth/api';
 import { describe, expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { makeReady, namesOf, pod, settings } from '../../../test/support/controllers/fixtures.ts';
+import { runTwice } from '../../../test/support/controllers/loops.ts';
+import { imageOf } from '../../../test/support/controllers/running-workloads.ts';
 import { disruptionBudgetController } from '../src/disruption/disruption-budget-controller.ts';
 import { accountSecretsController } from '../src/namespace/service-account-secrets.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { makeReady, namesOf, pod, settings } from './fixtures.ts';
-import { runTwice } from './loops.ts';
-import { imageOf } from './running-workloads.ts';
 import { SimulatedNodes, webSelector, webTemplate } from './simulated-nodes.ts';
 
 // The expectations in this file are what Kubernetes 1.33 does.

@@ -1,11 +1,11 @@
 import { gatewayResources, type Service, type Stored } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { Loops } from '../../../test/support/controllers/loops.ts';
 import { claimRecord } from '../src/claim-record.ts';
 import { loadBalancerController } from '../src/load-balancer/load-balancer-controller.ts';
 import { clusterAddresses } from '../src/proxy/cluster-addresses.ts';
 import { proxyServiceLabels } from '../src/proxy/proxy-services.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { Loops } from './loops.ts';
 
 const nodeIp = '192.0.2.1';
 const pool = 'berth.dev/address-pool';

@@ -1,9 +1,9 @@
 import { FieldErrorList, loadBalancerPools, type Service, type Stored } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { node } from '../../../test/support/controllers/fixtures.ts';
+import { Loops } from '../../../test/support/controllers/loops.ts';
 import { loadBalancerController } from '../src/load-balancer/load-balancer-controller.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { node } from './fixtures.ts';
-import { Loops } from './loops.ts';
 
 let cluster: FakeCluster;
 let loops: Loops;

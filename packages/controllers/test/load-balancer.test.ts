@@ -1,9 +1,9 @@
 import type { Service, Stored } from '@berth/api';
 import { beforeEach, describe, expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { node } from '../../../test/support/controllers/fixtures.ts';
+import { Loops, runTwice } from '../../../test/support/controllers/loops.ts';
 import { loadBalancerController } from '../src/load-balancer/load-balancer-controller.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { node } from './fixtures.ts';
-import { Loops, runTwice } from './loops.ts';
 
 const slicesResource = 'endpointslices.discovery.k8s.io';
 let cluster: FakeCluster;

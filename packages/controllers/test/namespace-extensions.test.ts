@@ -1,9 +1,9 @@
 import { beforeEach, expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { condition, namespace } from '../../../test/support/controllers/fixtures.ts';
+import { runTwice } from '../../../test/support/controllers/loops.ts';
 import type { ExtensionContent } from '../src/controller.ts';
 import { namespaceController } from '../src/namespace/namespace-controller.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { condition, namespace } from './fixtures.ts';
-import { runTwice } from './loops.ts';
 
 const nothing: ExtensionContent = { remaining: [], unavailable: [], failures: [] };
 let cluster: FakeCluster;

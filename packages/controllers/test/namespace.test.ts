@@ -1,13 +1,13 @@
 import type { ConfigMap, Stored } from '@berth/api';
 import { kinds } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { condition, namesOf, namespace, pod, settings } from '../../../test/support/controllers/fixtures.ts';
+import { Loops, runTwice } from '../../../test/support/controllers/loops.ts';
 import { extensionAuthenticationController } from '../src/namespace/extension-authentication.ts';
 import { namespaceController } from '../src/namespace/namespace-controller.ts';
 import { rootCaController, serviceAccountController } from '../src/namespace/namespace-defaults.ts';
 import { systemNamespacesController } from '../src/namespace/system-namespaces.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { condition, namesOf, namespace, pod, settings } from './fixtures.ts';
-import { Loops, runTwice } from './loops.ts';
 
 const controller = namespaceController;
 const rootCa = rootCaController(settings);

@@ -1,8 +1,8 @@
 import type { ConfigMap, Stored } from '@berth/api';
 import { expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { Loops, runTwice } from '../../../test/support/controllers/loops.ts';
 import { networkSettingsController } from '../src/network-settings.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { Loops, runTwice } from './loops.ts';
 
 const key = 'kube-system/berth-network';
 

@@ -1,9 +1,17 @@
 import { formatTime } from '@berth/api';
 import { expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import {
+  condition,
+  makeReady,
+  namesOf,
+  node,
+  pod,
+  readyStatus,
+  settings,
+} from '../../../test/support/controllers/fixtures.ts';
+import { runTwice } from '../../../test/support/controllers/loops.ts';
 import { nodeLifecycleController } from '../src/node-lifecycle/node-lifecycle-controller.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { condition, makeReady, namesOf, node, pod, readyStatus, settings } from './fixtures.ts';
-import { runTwice } from './loops.ts';
 
 const controller = nodeLifecycleController(settings);
 

@@ -1,10 +1,17 @@
 import { formatTime } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
+import { FakeCluster, type Loose } from '../../../test/support/controllers/fake-cluster.ts';
+import {
+  makeReady,
+  namesOf,
+  node,
+  readyStatus,
+  replicaSet,
+  settings,
+} from '../../../test/support/controllers/fixtures.ts';
+import { Loops } from '../../../test/support/controllers/loops.ts';
 import { nodeLifecycleController } from '../src/node-lifecycle/node-lifecycle-controller.ts';
 import { replicaSetController } from '../src/replica-set/replica-set-controller.ts';
-import { FakeCluster, type Loose } from './fake-cluster.ts';
-import { makeReady, namesOf, node, readyStatus, replicaSet, settings } from './fixtures.ts';
-import { Loops } from './loops.ts';
 
 const nodes = nodeLifecycleController(settings);
 const replicaSets = replicaSetController(settings);

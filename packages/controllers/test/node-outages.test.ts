@@ -1,6 +1,6 @@
 import { resources } from '@berth/api';
 import { describe, expect, test } from 'vitest';
-import { condition, namesOf, pod } from './fixtures.ts';
+import { condition, namesOf, pod } from '../../../test/support/controllers/fixtures.ts';
 import { SimulatedNodes, toleratesUnreachable, webSelector, webTemplate } from './simulated-nodes.ts';
 
 const threeZones = ['a1', 'b1', 'c1'];

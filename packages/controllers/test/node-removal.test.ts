@@ -1,11 +1,11 @@
 import { formatTime, resources, snapshotResources, withCloneRecord, withVolumeCopies, zoneLabel } from '@berth/api';
 import { expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { Loops } from '../../../test/support/controllers/loops.ts';
 import { nodeLifecycleController } from '../src/node-lifecycle/node-lifecycle-controller.ts';
 import { nodeRemovalController } from '../src/node-lifecycle/node-removal-controller.ts';
 import { defaultTimings } from '../src/settings.ts';
 import { claim, volume } from './claims.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { Loops } from './loops.ts';
 
 /** Connected nodes whose zone is the first letter of their name. They are removed after 15 minutes, unless they end in 0. */
 class Nodes {

@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, test } from 'vitest';
+import { FakeCluster, type Loose } from '../../../test/support/controllers/fake-cluster.ts';
+import { deployment, pod } from '../../../test/support/controllers/fixtures.ts';
+import { Loops } from '../../../test/support/controllers/loops.ts';
 import { configRolloutController } from '../src/config-rollout.ts';
 import { podDependencyController } from '../src/order/pod-dependency.ts';
-import { FakeCluster, type Loose } from './fake-cluster.ts';
-import { deployment, pod } from './fixtures.ts';
-import { Loops } from './loops.ts';
 
 let cluster: FakeCluster;
 let loops: Loops;

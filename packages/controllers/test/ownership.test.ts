@@ -1,8 +1,8 @@
 import { resources } from '@berth/api';
 import { expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { pod, replicaSet } from '../../../test/support/controllers/fixtures.ts';
 import { claimDependents } from '../src/claim.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { pod, replicaSet } from './fixtures.ts';
 
 test.each([
   ['nothing', { orphan: 'web', own: 'web', stray: undefined }],

@@ -1,9 +1,9 @@
 import { formatTime, localVolumeDriver, localVolumeFinalizer, volumeFinalizer } from '@berth/api';
 import { beforeEach, describe, expect, test } from 'vitest';
+import { namespace, node, pod } from '../../../test/support/controllers/fixtures.ts';
+import { runTwice } from '../../../test/support/controllers/loops.ts';
 import { defaultClassController } from '../src/volume/default-class.ts';
 import { claim, storageClass, VolumeCluster, volume } from './claims.ts';
-import { namespace, node, pod } from './fixtures.ts';
-import { runTwice } from './loops.ts';
 
 let cluster: VolumeCluster;
 beforeEach(() => {

@@ -1,8 +1,8 @@
 import { formatTime } from '@berth/api';
 import { expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { runTwice } from '../../../test/support/controllers/loops.ts';
 import { podCertificateExpiryController } from '../src/certificate-request-expiry.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { runTwice } from './loops.ts';
 
 test.each([
   [14, []],

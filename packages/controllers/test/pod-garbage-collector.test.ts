@@ -1,10 +1,10 @@
 import { formatTime } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { namesOf, node, pod, settings } from '../../../test/support/controllers/fixtures.ts';
+import { Loops, runTwice } from '../../../test/support/controllers/loops.ts';
 import { podGarbageCollector } from '../src/pod-garbage-collector.ts';
 import { claim } from './claims.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { namesOf, node, pod, settings } from './fixtures.ts';
-import { Loops, runTwice } from './loops.ts';
 
 const controller = podGarbageCollector({ ...settings, terminatedPodsMax: 2 });
 let cluster: FakeCluster;

@@ -1,13 +1,13 @@
 import { expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { node, settings } from '../../../test/support/controllers/fixtures.ts';
+import { Loops } from '../../../test/support/controllers/loops.ts';
 import { cronJobController } from '../src/cron-job/cron-job-controller.ts';
 import { daemonSetController } from '../src/daemon-set/daemon-set-controller.ts';
 import { deploymentController } from '../src/deployment/deployment-controller.ts';
 import { jobController } from '../src/job/job-controller.ts';
 import { replicaSetController } from '../src/replica-set/replica-set-controller.ts';
 import { statefulSetController } from '../src/stateful-set/stateful-set-controller.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { node, settings } from './fixtures.ts';
-import { Loops } from './loops.ts';
 
 const template = {
   metadata: { labels: { app: 'web', tier: 'front' }, annotations: { note: 'mine' }, finalizers: ['example.com/hold'] },

@@ -1,8 +1,8 @@
 import { formatTime, resources } from '@berth/api';
 import { expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { pod, readyStatus } from '../../../test/support/controllers/fixtures.ts';
 import { slownessOf } from '../src/rollout/probe-latency.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { pod, readyStatus } from './fixtures.ts';
 
 /** The probe latency of a replica in milliseconds, by container. */
 type Replica = Readonly<Record<string, number>>;

@@ -1,11 +1,11 @@
 import type { ProxyFrontend, ProxyStatus } from '@berth/api';
 import { expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
 import { loadBalancerController } from '../src/load-balancer/load-balancer-controller.ts';
 import { proxyAddresses } from '../src/proxy/proxy-addresses.ts';
 import { proxyEndpointsController } from '../src/proxy/proxy-endpoints-controller.ts';
 import { proxyServiceController } from '../src/proxy/proxy-service-controller.ts';
 import { proxyServices } from '../src/proxy/proxy-services.ts';
-import { FakeCluster } from './fake-cluster.ts';
 
 const frontend = (port: number, gateway?: string): ProxyFrontend => ({
   kind: 'frontend',

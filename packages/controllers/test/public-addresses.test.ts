@@ -1,12 +1,12 @@
 import { resources } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { Loops } from '../../../test/support/controllers/loops.ts';
 import { networkTable } from '../../control-plane/src/gateway/network-table.ts';
 import { loadBalancerController } from '../src/load-balancer/load-balancer-controller.ts';
 import { proxyAddresses } from '../src/proxy/proxy-addresses.ts';
 import { proxyServiceLabels } from '../src/proxy/proxy-services.ts';
 import { publicZone } from '../src/public-zone.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { Loops } from './loops.ts';
 
 const shared = '203.0.113.1';
 let cluster: FakeCluster;

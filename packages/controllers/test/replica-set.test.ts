@@ -1,8 +1,15 @@
 import { expect, test } from 'vitest';
+import { FakeCluster, type Loose } from '../../../test/support/controllers/fake-cluster.ts';
+import {
+  condition,
+  makeReady,
+  namesOf,
+  pod,
+  replicaSet,
+  settings,
+} from '../../../test/support/controllers/fixtures.ts';
+import { Loops, runTwice } from '../../../test/support/controllers/loops.ts';
 import { replicaSetController } from '../src/replica-set/replica-set-controller.ts';
-import { FakeCluster, type Loose } from './fake-cluster.ts';
-import { condition, makeReady, namesOf, pod, replicaSet, settings } from './fixtures.ts';
-import { Loops, runTwice } from './loops.ts';
 
 const controller = replicaSetController(settings);
 const key = 'default/web';

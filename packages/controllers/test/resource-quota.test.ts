@@ -1,8 +1,8 @@
 import { expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { pod } from '../../../test/support/controllers/fixtures.ts';
+import { Loops, runTwice } from '../../../test/support/controllers/loops.ts';
 import { resourceQuotaController } from '../src/resource-quota.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { pod } from './fixtures.ts';
-import { Loops, runTwice } from './loops.ts';
 
 test('the status of a quota follows what the namespace holds', () => {
   const cluster = new FakeCluster();

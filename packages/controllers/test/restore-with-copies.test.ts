@@ -8,9 +8,9 @@ import {
   volumeCopiesOf,
 } from '@berth/api';
 import { describe, expect, test } from 'vitest';
+import { Loops } from '../../../test/support/controllers/loops.ts';
 import { restoreController } from '../src/restore/restore-controller.ts';
 import { CopyingCluster } from './copying-cluster.ts';
-import { Loops } from './loops.ts';
 
 const restores = resources.restores.resource;
 const automatic = { 'standby-interval': '1h', 'standby-pause': '5s', 'failover-after': '30s' };

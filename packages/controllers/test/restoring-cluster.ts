@@ -8,11 +8,11 @@ import {
   type Stored,
   type TaskReport,
 } from '@berth/api';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { Loops } from '../../../test/support/controllers/loops.ts';
 import { restoreController } from '../src/restore/restore-controller.ts';
 import { newLocalVolume } from '../src/volume/local-provisioning.ts';
 import { claim } from './claims.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { Loops } from './loops.ts';
 
 const names = ['data', 'log'];
 

@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
-import type { Loose } from './fake-cluster.ts';
-import { condition } from './fixtures.ts';
-import { RunningWorkloads, rolledKinds } from './running-workloads.ts';
+import type { Loose } from '../../../test/support/controllers/fake-cluster.ts';
+import { condition } from '../../../test/support/controllers/fixtures.ts';
+import { RunningWorkloads, rolledKinds } from '../../../test/support/controllers/running-workloads.ts';
 
 const annotations = { 'berth.dev/auto-rollback': '5s' };
 

@@ -1,9 +1,9 @@
 import type { Deployment, ReplicaSet, Stored } from '@berth/api';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { replicaSet } from '../../../test/support/controllers/fixtures.ts';
 import { rollingSizes } from '../src/deployment/rolling-update.ts';
 import { rolloutBounds } from '../src/deployment/rollout-bounds.ts';
-import { replicaSet } from './fixtures.ts';
 import { Rollout } from './rollout.ts';
 
 test.each([

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
-import { condition } from './fixtures.ts';
-import { RunningWorkloads } from './running-workloads.ts';
+import { condition } from '../../../test/support/controllers/fixtures.ts';
+import { RunningWorkloads } from '../../../test/support/controllers/running-workloads.ts';
 
 const recreate = { replicas: 1, strategy: { type: 'Recreate' } };
 const withoutSurge = { strategy: { type: 'RollingUpdate', rollingUpdate: { maxSurge: 0, maxUnavailable: 1 } } };

@@ -1,8 +1,8 @@
 import { formatTime } from '@berth/api';
 import { describe, expect, test } from 'vitest';
+import { condition } from '../../../test/support/controllers/fixtures.ts';
+import { imageOf, type RolledKind, RunningWorkloads } from '../../../test/support/controllers/running-workloads.ts';
 import type { ProbeTimes } from '../src/controller.ts';
-import { condition } from './fixtures.ts';
-import { imageOf, type RolledKind, RunningWorkloads } from './running-workloads.ts';
 
 const annotations = { 'berth.dev/auto-rollback': '10s' };
 const all = (image: string) => [image, image, image];

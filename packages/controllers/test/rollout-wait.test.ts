@@ -1,6 +1,6 @@
 import { formatTime } from '@berth/api';
 import { describe, expect, test } from 'vitest';
-import { condition } from './fixtures.ts';
+import { condition } from '../../../test/support/controllers/fixtures.ts';
 import { Rollout } from './rollout.ts';
 
 function waitOf(rollout: Rollout): string | undefined {

@@ -1,11 +1,11 @@
 import { parseTime } from '@berth/api';
+import { FakeCluster, type Loose } from '../../../test/support/controllers/fake-cluster.ts';
+import { condition, deployment, makeReady, settings } from '../../../test/support/controllers/fixtures.ts';
+import { Loops } from '../../../test/support/controllers/loops.ts';
 import type { Controller } from '../src/controller.ts';
 import { deploymentController } from '../src/deployment/deployment-controller.ts';
 import { garbageCollector } from '../src/garbage-collector/garbage-collector.ts';
 import { replicaSetController } from '../src/replica-set/replica-set-controller.ts';
-import { FakeCluster, type Loose } from './fake-cluster.ts';
-import { condition, deployment, makeReady, settings } from './fixtures.ts';
-import { Loops } from './loops.ts';
 
 const key = 'default/web';
 

@@ -1,7 +1,7 @@
 import { resources } from '@berth/api';
 import { describe, expect, test } from 'vitest';
-import { condition, namesOf } from './fixtures.ts';
-import { imageOf } from './running-workloads.ts';
+import { condition, namesOf } from '../../../test/support/controllers/fixtures.ts';
+import { imageOf } from '../../../test/support/controllers/running-workloads.ts';
 import { SimulatedNodes, toleratesUnreachable, webSelector, webTemplate } from './simulated-nodes.ts';
 
 const key = 'default/web';

@@ -12,12 +12,12 @@ import {
   type ServiceDemand,
 } from '@berth/api';
 import { describe, expect, test } from 'vitest';
+import { condition, pod } from '../../../test/support/controllers/fixtures.ts';
+import { Loops } from '../../../test/support/controllers/loops.ts';
+import { imageOf, type RolledKind, RunningWorkloads } from '../../../test/support/controllers/running-workloads.ts';
 import { autoscalerController } from '../src/autoscaler/autoscaler-controller.ts';
 import { sleepingWorkloadController } from '../src/autoscaler/sleeping-workload-controller.ts';
 import { podDependencyController } from '../src/order/pod-dependency.ts';
-import { condition, pod } from './fixtures.ts';
-import { Loops } from './loops.ts';
-import { imageOf, type RolledKind, RunningWorkloads } from './running-workloads.ts';
 
 const autoscalers = resources.horizontalPodAutoscalers.resource;
 const key = 'default/web';

@@ -1,8 +1,8 @@
 import type { IPAddress, ServiceCIDR, Stored } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { Loops, runTwice } from '../../../test/support/controllers/loops.ts';
 import { serviceAddressController } from '../src/endpoints/service-address-controller.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { Loops, runTwice } from './loops.ts';
 
 const ranges = 'servicecidrs.networking.k8s.io';
 const addresses = 'ipaddresses.networking.k8s.io';

@@ -1,8 +1,8 @@
 import { describe, expect, test } from 'vitest';
+import { condition } from '../../../test/support/controllers/fixtures.ts';
+import { imageOf, RunningWorkloads } from '../../../test/support/controllers/running-workloads.ts';
 import { daemonSetController } from '../src/daemon-set/daemon-set-controller.ts';
 import { statefulSetController } from '../src/stateful-set/stateful-set-controller.ts';
-import { condition } from './fixtures.ts';
-import { imageOf, RunningWorkloads } from './running-workloads.ts';
 
 const waitOf = (running: RunningWorkloads) => condition(running.at('web'), 'Waiting')?.message;
 

@@ -1,9 +1,9 @@
 import { formatTime, resources, zoneLabel } from '@berth/api';
+import { FakeCluster, type Loose } from '../../../test/support/controllers/fake-cluster.ts';
+import { condition, node, settings } from '../../../test/support/controllers/fixtures.ts';
+import { Loops } from '../../../test/support/controllers/loops.ts';
 import { allControllers } from '../src/all-controllers.ts';
 import { targetNode } from '../src/daemon-set/daemon-nodes.ts';
-import { FakeCluster, type Loose } from './fake-cluster.ts';
-import { condition, node, settings } from './fixtures.ts';
-import { Loops } from './loops.ts';
 
 const simulatedControllers =
   /^(deployment|replica-set|replication-controller|stateful-set|daemon-set|job|cron-job|node-lifecycle|endpoint.*|.*garbage-collector|resource-quota)$/;

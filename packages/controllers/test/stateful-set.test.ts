@@ -1,8 +1,8 @@
 import { beforeEach, expect, test } from 'vitest';
+import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
+import { makeReady, pod } from '../../../test/support/controllers/fixtures.ts';
+import { Loops, runTwice } from '../../../test/support/controllers/loops.ts';
 import { statefulSetController } from '../src/stateful-set/stateful-set-controller.ts';
-import { FakeCluster } from './fake-cluster.ts';
-import { makeReady, pod } from './fixtures.ts';
-import { Loops, runTwice } from './loops.ts';
 
 const resource = 'statefulsets.apps';
 const key = 'default/db';

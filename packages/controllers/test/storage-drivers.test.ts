@@ -1,8 +1,8 @@
 import { beforeEach, expect, test } from 'vitest';
+import { pod } from '../../../test/support/controllers/fixtures.ts';
+import { Loops } from '../../../test/support/controllers/loops.ts';
 import { attachmentController } from '../src/volume/attachment-controller.ts';
 import { claim, storageClass, VolumeCluster, volume } from './claims.ts';
-import { pod } from './fixtures.ts';
-import { Loops } from './loops.ts';
 
 const driver = 'disk.example.com';
 const disk = { csi: { driver, volumeHandle: 'vol-1' }, hostPath: undefined, storageClassName: 'disk' };

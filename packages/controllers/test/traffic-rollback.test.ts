@@ -1,8 +1,8 @@
 import { zoneLabel } from '@berth/api';
 import { describe, expect, test } from 'vitest';
+import { condition } from '../../../test/support/controllers/fixtures.ts';
+import { imageOf, RunningWorkloads } from '../../../test/support/controllers/running-workloads.ts';
 import type { PodTraffic } from '../src/controller.ts';
-import { condition } from './fixtures.ts';
-import { imageOf, RunningWorkloads } from './running-workloads.ts';
 
 const traffic = (requests: number, errors: number, meanMs = 5): PodTraffic => ({
   requests,

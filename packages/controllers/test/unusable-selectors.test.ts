@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { namesOf, pod } from '../../../test/support/controllers/fixtures.ts';
 import { controllerReference } from '../src/ownership.ts';
-import { namesOf, pod } from './fixtures.ts';
 import { SimulatedNodes } from './simulated-nodes.ts';
 
 function template(labels?: object): object {

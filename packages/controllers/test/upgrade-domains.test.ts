@@ -1,11 +1,11 @@
 import { expect, test } from 'vitest';
+import { FakeCluster, type Loose } from '../../../test/support/controllers/fake-cluster.ts';
+import { makeReady, node, settings } from '../../../test/support/controllers/fixtures.ts';
+import { Loops } from '../../../test/support/controllers/loops.ts';
 import { daemonSetController } from '../src/daemon-set/daemon-set-controller.ts';
 import { deploymentController } from '../src/deployment/deployment-controller.ts';
 import { replicaSetController } from '../src/replica-set/replica-set-controller.ts';
 import { statefulSetController } from '../src/stateful-set/stateful-set-controller.ts';
-import { FakeCluster, type Loose } from './fake-cluster.ts';
-import { makeReady, node, settings } from './fixtures.ts';
-import { Loops } from './loops.ts';
 import { Rollout } from './rollout.ts';
 
 const zoneOf: Readonly<Record<string, string>> = { n1: 'east', n2: 'west', n3: 'east', n4: 'west' };

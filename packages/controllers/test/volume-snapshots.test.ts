@@ -6,13 +6,13 @@ import {
   volumeTasks,
 } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
+import { Loops } from '../../../test/support/controllers/loops.ts';
 import { objectKey } from '../src/object-key.ts';
 import { cloneTaskSources } from '../src/snapshot/clone-tasks.ts';
 import { snapshotContentController } from '../src/snapshot/content-controller.ts';
 import { contentNameOf } from '../src/snapshot/snapshot-binding.ts';
 import { snapshotController } from '../src/snapshot/snapshot-controller.ts';
 import { claim, storageClass, VolumeCluster, volume } from './claims.ts';
-import { Loops } from './loops.ts';
 
 const { classes, contents, snapshots } = snapshotResources;
 const [claims, volumes] = ['persistentvolumeclaims', 'persistentvolumes'];

@@ -1,5 +1,7 @@
 import type { CronJobStatus, JobStatus } from '@berth/api';
 import { expect } from 'vitest';
+import type { FakeCluster, Loose } from '../../../test/support/controllers/fake-cluster.ts';
+import { condition, namesOf, settings } from '../../../test/support/controllers/fixtures.ts';
 import type { Controller } from '../src/controller.ts';
 import { cronJobController } from '../src/cron-job/cron-job-controller.ts';
 import { daemonSetController } from '../src/daemon-set/daemon-set-controller.ts';
@@ -10,8 +12,6 @@ import { replicationControllerOwner } from '../src/replica-set/replica-owner.ts'
 import { replicaSetController } from '../src/replica-set/replica-set-controller.ts';
 import { statefulSetController } from '../src/stateful-set/stateful-set-controller.ts';
 import { type ChaosCluster, nodeNames, type Random } from './chaos-cluster.ts';
-import type { FakeCluster, Loose } from './fake-cluster.ts';
-import { condition, namesOf, settings } from './fixtures.ts';
 
 /** The guarantees of a workload kind, whatever happens. */
 export interface Contract {

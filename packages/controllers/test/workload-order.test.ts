@@ -1,9 +1,9 @@
 import { beforeEach, describe, expect, test } from 'vitest';
+import { condition, namespace } from '../../../test/support/controllers/fixtures.ts';
+import { Loops } from '../../../test/support/controllers/loops.ts';
+import { RunningWorkloads, rolledKinds } from '../../../test/support/controllers/running-workloads.ts';
 import { namespaceController } from '../src/namespace/namespace-controller.ts';
 import { podDependencyController } from '../src/order/pod-dependency.ts';
-import { condition, namespace } from './fixtures.ts';
-import { Loops } from './loops.ts';
-import { RunningWorkloads, rolledKinds } from './running-workloads.ts';
 
 describe.each(rolledKinds)('of the kind %s, web depends on api, and api on db', (kind) => {
   let running: RunningWorkloads;

@@ -1,6 +1,6 @@
 import type { Pod } from '@berth/api';
 import { expect, test } from 'vitest';
-import { openHollowNode } from './support/hollow-node.ts';
+import { openHollowNode } from '../../../test/support/node-agent/hollow-node.ts';
 import { identityFor, ScriptedServer } from './support/scripted-server.ts';
 import { TestCa } from './support/test-authority.ts';
 

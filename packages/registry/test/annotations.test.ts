@@ -1,7 +1,16 @@
 import { resources } from '@berth/api';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import {
+  admin,
+  at,
+  deployment,
+  type Fixture,
+  newest,
+  openTestRegistry,
+  pod,
+  rejectionOf,
+} from '../../../test/support/registry/registry-fixture.ts';
 import type { StoredObject, WriteContext } from '../src/index.ts';
-import { admin, at, deployment, type Fixture, newest, openTestRegistry, pod, rejectionOf } from './registry-fixture.ts';
 
 type Texts = Readonly<Record<string, string>>;
 

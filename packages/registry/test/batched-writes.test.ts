@@ -3,14 +3,6 @@ import { memoryStore, type Store } from '@berth/store';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
 import {
-  createRegistry,
-  decodeStored,
-  openObjectCache,
-  parsedObjectCount,
-  selectionOf,
-  type WriteContext,
-} from '../src/index.ts';
-import {
   addNode,
   admin,
   configMap,
@@ -19,7 +11,15 @@ import {
   openTestRegistry,
   pod,
   rejectionOf,
-} from './registry-fixture.ts';
+} from '../../../test/support/registry/registry-fixture.ts';
+import {
+  createRegistry,
+  decodeStored,
+  openObjectCache,
+  parsedObjectCount,
+  selectionOf,
+  type WriteContext,
+} from '../src/index.ts';
 
 const { configMaps, namespaces, pods } = resources;
 const controller: WriteContext = {

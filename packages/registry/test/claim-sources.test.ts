@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { admin, openTestRegistry } from './registry-fixture.ts';
+import { admin, openTestRegistry } from '../../../test/support/registry/registry-fixture.ts';
 
 const source = { apiGroup: 'snapshot.storage.k8s.io', kind: 'VolumeSnapshot', name: 'nightly' };
 const sized = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };

@@ -1,7 +1,7 @@
 import { forbidden, notFound, resources } from '@berth/api';
 import { expect, test } from 'vitest';
+import { admin, configMap, newest, openTestRegistry } from '../../../test/support/registry/registry-fixture.ts';
 import { selectionOf } from '../src/read/object-selection.ts';
-import { admin, configMap, newest, openTestRegistry } from './registry-fixture.ts';
 
 const resource = { group: '', resource: 'configmaps' };
 

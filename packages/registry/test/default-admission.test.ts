@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { admin, at, openTestRegistry, pod, rejectionOf } from './registry-fixture.ts';
+import { admin, at, openTestRegistry, pod, rejectionOf } from '../../../test/support/registry/registry-fixture.ts';
 
 const isDefault = { 'ingressclass.kubernetes.io/is-default-class': 'true' };
 const defaultBackend = { service: { name: 'web', port: { number: 80 } } };

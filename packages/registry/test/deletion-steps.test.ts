@@ -1,6 +1,6 @@
 import { resources } from '@berth/api';
 import { expect, test, vi } from 'vitest';
-import { admin, configMap, openTestRegistry } from './registry-fixture.ts';
+import { admin, configMap, openTestRegistry } from '../../../test/support/registry/registry-fixture.ts';
 
 test('the steps of a deletion are marked, so that a full disk accepts them; other changes are not', async () => {
   await using engine = await openTestRegistry();

@@ -1,8 +1,8 @@
 import { type ApiObject, type Kind, podTemplateHash, resources } from '@berth/api';
 import { expect, test } from 'vitest';
+import { admin, at, type Fixture, openTestRegistry } from '../../../test/support/registry/registry-fixture.ts';
 import type { WriteContext } from '../src/index.ts';
 import { storageKey } from '../src/stored/resource-key.ts';
-import { admin, at, type Fixture, openTestRegistry } from './registry-fixture.ts';
 
 /** Objects as version 0647f38 stored them: with its defaults, and with values that its validation accepted. */
 

@@ -1,6 +1,6 @@
 import { resources } from '@berth/api';
 import { expect, test } from 'vitest';
-import { admin, at, type Fixture, openTestRegistry, service } from './registry-fixture.ts';
+import { admin, at, type Fixture, openTestRegistry, service } from '../../../test/support/registry/registry-fixture.ts';
 
 const local = { type: 'LoadBalancer', externalTrafficPolicy: 'Local' };
 const ref = { resource: 'services', namespace: 'default', name: 'web' };

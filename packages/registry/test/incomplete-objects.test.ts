@@ -1,6 +1,6 @@
 import { ApiError, type Kind, kinds, type Message } from '@berth/api';
 import { expect, test } from 'vitest';
-import { admin, openTestRegistry } from './registry-fixture.ts';
+import { admin, openTestRegistry } from '../../../test/support/registry/registry-fixture.ts';
 
 type FieldType = Message<object>['fieldList'][number]['type'];
 

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { admin, openTestRegistry } from './registry-fixture.ts';
+import { admin, openTestRegistry } from '../../../test/support/registry/registry-fixture.ts';
 
 const ref = { resource: 'jobs.batch', namespace: 'default', name: 'sums' };
 const started = { startTime: '2026-05-02T10:00:00Z', active: 1 };

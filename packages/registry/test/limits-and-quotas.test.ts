@@ -2,9 +2,18 @@ import type { ApiError } from '@berth/api';
 import { prefixRange } from '@berth/store';
 import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest';
+import { PlainObjects } from '../../../test/support/registry/plain-objects.ts';
+import {
+  admin,
+  at,
+  configMap,
+  type Fixture,
+  newest,
+  openTestRegistry,
+  pod,
+  rejectionOf,
+} from '../../../test/support/registry/registry-fixture.ts';
 import { createRegistry } from '../src/index.ts';
-import { PlainObjects } from './plain-objects.ts';
-import { admin, at, configMap, type Fixture, newest, openTestRegistry, pod, rejectionOf } from './registry-fixture.ts';
 
 let engine: Fixture;
 beforeEach(async () => {

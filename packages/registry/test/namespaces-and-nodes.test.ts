@@ -9,7 +9,7 @@ import {
   openTestRegistry,
   pod,
   rejectionOf,
-} from './registry-fixture.ts';
+} from '../../../test/support/registry/registry-fixture.ts';
 
 let engine: Fixture;
 beforeEach(async () => {

@@ -1,8 +1,8 @@
 import { memoryStore, type Revision, revision, type Store, type WatchSink } from '@berth/store';
 import { realWorld, type World } from '@berth/world';
 import { expect, test } from 'vitest';
+import { podObject, putObject } from '../../../test/support/registry/store-objects.ts';
 import { openObjectCache } from '../src/index.ts';
-import { podObject, putObject } from './store-objects.ts';
 
 const world: World = {
   ...realWorld,

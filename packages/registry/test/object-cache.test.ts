@@ -1,8 +1,8 @@
 import { memoryStore, revision, type Store } from '@berth/store';
 import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { podObject, putObject, removeObject } from '../../../test/support/registry/store-objects.ts';
 import { type ObjectCache, type ObjectChange, openObjectCache } from '../src/index.ts';
-import { podObject, putObject, removeObject } from './store-objects.ts';
 
 describe('the object cache', () => {
   let store: ReturnType<typeof memoryStore>;

@@ -1,5 +1,12 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { admin, at, type Fixture, openTestRegistry, pod, rejectionOf } from './registry-fixture.ts';
+import {
+  admin,
+  at,
+  type Fixture,
+  openTestRegistry,
+  pod,
+  rejectionOf,
+} from '../../../test/support/registry/registry-fixture.ts';
 
 let engine: Fixture;
 beforeEach(async () => {

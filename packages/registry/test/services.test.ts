@@ -1,5 +1,13 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { admin, at, type Fixture, newest, openTestRegistry, rejectionOf, service } from './registry-fixture.ts';
+import {
+  admin,
+  at,
+  type Fixture,
+  newest,
+  openTestRegistry,
+  rejectionOf,
+  service,
+} from '../../../test/support/registry/registry-fixture.ts';
 
 let engine: Fixture;
 beforeEach(async () => {

@@ -1,9 +1,9 @@
 import { type MemoryStore, memoryStore, type RangeRequest, type Store } from '@berth/store';
 import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { PlainObjects } from '../../../test/support/registry/plain-objects.ts';
+import { admin, at, configMap, newest, rejectionOf } from '../../../test/support/registry/registry-fixture.ts';
 import { createRegistry, type ObjectCache, openObjectCache } from '../src/index.ts';
-import { PlainObjects } from './plain-objects.ts';
-import { admin, at, configMap, newest, rejectionOf } from './registry-fixture.ts';
 
 /** The store of a lagging server: local reads return a frozen state, linearizable reads the current one. */
 function laggingServer(store: MemoryStore): Store {

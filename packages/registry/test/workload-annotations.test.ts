@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { admin, at, type Fixture, openTestRegistry } from './registry-fixture.ts';
+import { admin, at, type Fixture, openTestRegistry } from '../../../test/support/registry/registry-fixture.ts';
 
 let engine: Fixture;
 beforeEach(async () => {

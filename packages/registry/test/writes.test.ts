@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { PlainObjects } from './plain-objects.ts';
+import { PlainObjects } from '../../../test/support/registry/plain-objects.ts';
 import {
   addNode,
   admin,
@@ -11,7 +11,7 @@ import {
   openTestRegistry,
   pod,
   rejectionOf,
-} from './registry-fixture.ts';
+} from '../../../test/support/registry/registry-fixture.ts';
 
 let engine: Fixture;
 beforeEach(async () => {

@@ -1,6 +1,6 @@
 import { type Kind, resources } from '@berth/api';
 import { expect, test } from 'vitest';
-import { plan, stateOf, writesAtRest } from './forked-state.ts';
+import { plan, stateOf, writesAtRest } from '../../../test/support/rehearsal/forked-state.ts';
 import { RollingCluster } from './rolling-cluster.ts';
 
 const open = (steps: string, more: object = {}) =>

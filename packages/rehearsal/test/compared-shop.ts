@@ -2,10 +2,10 @@ import { resources } from '@berth/api';
 import { blankSecret, type ExportHeader } from '@berth/control-plane';
 import { parseStorageKey } from '@berth/registry';
 import { type Manifest, type PlanRun, parsePlanRequest, secretNamespacesOf } from '@berth/scenario';
-import { certificatePem, tlsData } from '../../controllers/test/routes/test-certificate.ts';
+import { certificatePem, tlsData } from '../../../test/support/controllers/test-certificate.ts';
+import { applyAll, deployment, plan, stateOf } from '../../../test/support/rehearsal/forked-state.ts';
 import { modelContext } from '../src/fork/machines.ts';
 import { type ForkState, forkStateOf, openSimulatedCluster } from '../src/forks.ts';
-import { applyAll, deployment, plan, stateOf } from './forked-state.ts';
 
 export const nginx = 'nginx.ingress.kubernetes.io';
 const versions: Readonly<Record<string, string>> = {

@@ -2,9 +2,9 @@ import { activeDrillFaults, type DrillStatus, isDrillFinished, isNodeReady, reso
 import { DrillLoop, type DrillPorts } from '@berth/control-plane';
 import type { WriteContext } from '@berth/registry';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
+import { deployment, stateOf } from '../../../test/support/rehearsal/forked-state.ts';
 import { modelContext } from '../src/fork/machines.ts';
 import { type ForkState, openFork, openSimulatedCluster } from '../src/forks.ts';
-import { deployment, stateOf } from './forked-state.ts';
 
 // The runner of real servers, with real admission and controllers, on modelled nodes in virtual time.
 

@@ -10,14 +10,14 @@ import { parseStorageKey } from '@berth/registry';
 import { temporaryDirectory } from '@berth/testing';
 import { SeededRandom } from '@berth/world';
 import { afterAll, beforeAll, expect, test, vi } from 'vitest';
+import { LocalNode } from '../../../test/support/control-plane/local-node.ts';
+import { ApiClient, adminIdentity } from '../../../test/support/control-plane/running-server.ts';
+import { openTeamCluster, type TeamCluster } from '../../../test/support/control-plane/team-cluster.ts';
+import { applyAll, deployment, plan, stateOf, writesAtRest } from '../../../test/support/rehearsal/forked-state.ts';
 import { extensionTarget } from '../../control-plane/src/aggregation/extension-server.ts';
 import { networkOutbound } from '../../control-plane/src/webhooks/network-outbound.ts';
-import { ApiClient, adminIdentity } from '../../control-plane/test/server/running-server.ts';
-import { LocalNode } from '../../control-plane/test/streams/local-node.ts';
-import { openTeamCluster, type TeamCluster } from '../../control-plane/test/tenancy/team-cluster.ts';
 import { forkStateOf, openFork, openSimulatedCluster, serveFork } from '../src/forks.ts';
 import { serverPlanner } from '../src/index.ts';
-import { applyAll, deployment, plan, stateOf, writesAtRest } from './forked-state.ts';
 
 const rbac = '/apis/rbac.authorization.k8s.io/v1';
 const namespaces = ['shop', 'bank'];

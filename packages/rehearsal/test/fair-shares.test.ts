@@ -1,8 +1,8 @@
 import { type Kind, type Pod, resources, type Stored } from '@berth/api';
 import { beforeAll, expect, test } from 'vitest';
+import { applyAll, deployment, stateOf } from '../../../test/support/rehearsal/forked-state.ts';
 import { machinesOf, modelContext, setPower } from '../src/fork/machines.ts';
 import { type Fork, type ForkState, openFork, openSimulatedCluster } from '../src/forks.ts';
-import { applyAll, deployment, stateOf } from './forked-state.ts';
 
 /** Six nodes of 4 cores and 16 GiB, in three zones. */
 let empty: ForkState;

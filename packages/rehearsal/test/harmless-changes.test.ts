@@ -1,4 +1,5 @@
 import { beforeAll, expect, test } from 'vitest';
+import { deployment } from '../../../test/support/rehearsal/forked-state.ts';
 import type { ForkState } from '../src/forks.ts';
 import {
   apply,
@@ -20,7 +21,6 @@ import {
   shop,
   shopState,
 } from './compared-shop.ts';
-import { deployment } from './forked-state.ts';
 
 let state: ForkState;
 beforeAll(async () => {

@@ -2,6 +2,7 @@ import { type ApiObject, isNodeReady, type Kind, resources, type Stored, zoneLab
 import { DrillLoop } from '@berth/control-plane';
 import type { Manifest } from '@berth/scenario';
 import { expect, onTestFinished } from 'vitest';
+import { deployment, stateOf } from '../../../test/support/rehearsal/forked-state.ts';
 import { whileLeader } from '../../control-plane/src/loops/while-leader.ts';
 import { NodeReports } from '../../control-plane/src/sections/node-reports.ts';
 import { startUpgradeLoop, type UpgradeLoopOptions } from '../../control-plane/src/upgrade/upgrade-loop.ts';
@@ -9,7 +10,6 @@ import { UpgradeRecord } from '../../control-plane/src/upgrade/upgrade-record.ts
 import { modelContext } from '../src/fork/machines.ts';
 import { ObjectWrites } from '../src/fork/object-writes.ts';
 import { type Fork, type ForkState, openFork, openSimulatedCluster } from '../src/forks.ts';
-import { deployment, stateOf } from './forked-state.ts';
 
 const { nodeMaintenances, nodes, pods } = resources;
 const build = { version: '0.1.0+a', architecture: 'x64', clusterVersionMin: 1, clusterVersionMax: 2 };

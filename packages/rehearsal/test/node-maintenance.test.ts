@@ -1,7 +1,7 @@
 import { formatTime, resources } from '@berth/api';
 import { expect, test } from 'vitest';
+import { plan, stateOf } from '../../../test/support/rehearsal/forked-state.ts';
 import { forkStateOf } from '../src/forks.ts';
-import { plan, stateOf } from './forked-state.ts';
 import { MaintainedCluster, twoZones } from './maintained-cluster.ts';
 
 const { nodeMaintenances, nodes, podDisruptionBudgets, pods } = resources;

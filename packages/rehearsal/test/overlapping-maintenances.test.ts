@@ -1,6 +1,6 @@
 import { resources } from '@berth/api';
 import { expect, test, vi } from 'vitest';
-import { applyAll } from './forked-state.ts';
+import { applyAll } from '../../../test/support/rehearsal/forked-state.ts';
 import { MaintainedCluster, twoZones } from './maintained-cluster.ts';
 
 const { drills, nodeMaintenances, nodes } = resources;

@@ -1,6 +1,7 @@
 import { proxyStatusAnnotation, resources, zoneLabel } from '@berth/api';
 import { defaultChecks, parsePlanRequest, passedText, withAccepted } from '@berth/scenario';
 import { beforeAll, expect, test } from 'vitest';
+import { applyAll, deployment, plan, stateOf } from '../../../test/support/rehearsal/forked-state.ts';
 import { modelContext } from '../src/fork/machines.ts';
 import { type ForkState, forkStateOf, openFork, planForks } from '../src/forks.ts';
 import {
@@ -21,7 +22,6 @@ import {
   shopState,
   teamView,
 } from './compared-shop.ts';
-import { applyAll, deployment, plan, stateOf } from './forked-state.ts';
 
 let state: ForkState;
 const ofStack = { 'metadata/labels': { 'berth.dev/stack': 'shop' } };

@@ -1,8 +1,8 @@
 import { resources } from '@berth/api';
 import type { PlanRun } from '@berth/scenario';
 import { beforeAll, expect, test } from 'vitest';
+import { deployment, plan, stateOf, writesAtRest } from '../../../test/support/rehearsal/forked-state.ts';
 import { type ForkState, forkStateOf, openSimulatedCluster } from '../src/forks.ts';
-import { deployment, plan, stateOf, writesAtRest } from './forked-state.ts';
 
 /** Three zones with two nodes of 4 CPUs and one server each, and the demo application, which requests 6 CPUs. */
 let state: ForkState;

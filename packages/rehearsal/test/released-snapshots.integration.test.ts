@@ -3,8 +3,8 @@ import { join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
 import { temporaryDirectory } from '@berth/testing';
 import { expect, test } from 'vitest';
+import { plan, stateOf, writesAtRest } from '../../../test/support/rehearsal/forked-state.ts';
 import { forkStateOf, openFork, readSource } from '../src/forks.ts';
-import { plan, stateOf, writesAtRest } from './forked-state.ts';
 
 test.each(['eb41f69', '0647f38'])('a snapshot of %s is readable, and its fork comes to rest', async (commit) => {
   await using directory = await temporaryDirectory('fork');

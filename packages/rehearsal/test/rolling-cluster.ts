@@ -12,8 +12,8 @@ import {
   zoneLabel,
 } from '@berth/api';
 import { parsePlanRequest } from '@berth/scenario';
+import { applyAll, stateOf } from '../../../test/support/rehearsal/forked-state.ts';
 import { type Fork, type ForkState, openFork, openSimulatedCluster } from '../src/forks.ts';
-import { applyAll, stateOf } from './forked-state.ts';
 
 const namespace = 'default';
 const context = { requester: { user: 'admin', groups: ['system:masters'] }, cause: 'user:admin' };

@@ -1,7 +1,7 @@
 import { ingressMetrics, type Kind, resources, zoneLabel } from '@berth/api';
 import { expect, test } from 'vitest';
+import { plan, stateOf, writesAtRest } from '../../../test/support/rehearsal/forked-state.ts';
 import { ingress, linesOf, pathTo } from './compared-shop.ts';
-import { plan, stateOf, writesAtRest } from './forked-state.ts';
 import { RollingCluster } from './rolling-cluster.ts';
 
 const metadata = { name: 'web' };

@@ -1,6 +1,6 @@
 import { zoneLabel } from '@berth/api';
 import { describe, expect, test } from 'vitest';
-import { plan, stateOf } from './forked-state.ts';
+import { plan, stateOf } from '../../../test/support/rehearsal/forked-state.ts';
 import { RollingCluster } from './rolling-cluster.ts';
 
 const annotations = { 'berth.dev/upgrade-domains': zoneLabel, 'berth.dev/upgrade-domain-order': 'dc-3' };

@@ -1,6 +1,6 @@
 import { formatQuantity, type Node, type Pod, parseQuantity, resources, type Taint, validateCreate } from '@berth/api';
 import { describe, expect, test } from 'vitest';
-import { recorded } from '../../api/test/recorded-answers.ts';
+import { recorded } from '../../../test/support/api/recorded-answers.ts';
 import { createSession } from '../src/index.ts';
 import { decide } from './decisions.ts';
 import { node, pod } from './objects.ts';

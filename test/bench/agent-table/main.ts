@@ -5,8 +5,8 @@
 
 import { parseArgs } from 'node:util';
 import { formatIpv4, overlaySection, parseIpv4, policySection } from '../../../packages/api/src/index.ts';
-import { endpoint, port, service } from '../../../packages/node-agent/test/support/network-table.ts';
 import type { agentV1 } from '../../../packages/wire/src/index.ts';
+import { endpoint, port, service } from '../../support/node-agent/network-table.ts';
 import { BenchedAgent, type Message, sectionMessage, tableMessage } from './benched-agent.ts';
 
 const endpointsPerService = 30;

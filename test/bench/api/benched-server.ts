@@ -3,7 +3,7 @@ import { once } from 'node:events';
 import { existsSync, mkdirSync, mkdtempSync, readdirSync, readFileSync, rmSync, symlinkSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { freePorts } from '../../../packages/control-plane/test/server/running-server.ts';
+import { freePorts } from '../../support/control-plane/running-server.ts';
 import { ApiConnection } from './api-connection.ts';
 import { auditFlags, guard } from './guards.ts';
 

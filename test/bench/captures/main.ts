@@ -1,9 +1,9 @@
 import { join } from 'node:path';
 import { temporaryDirectory } from '@berth/testing';
 import { startWatchdog } from '../../../packages/node-agent/src/suspension/watchdog.ts';
-import { testCaptures } from '../../../packages/node-agent/test/support/capture-fixture.ts';
 import { EngineNode, engine, machine } from '../../../packages/node-agent/test/support/engine-node.ts';
-import { mountLoopDisk } from '../../../packages/node-agent/test/support/loop-disk.ts';
+import { testCaptures } from '../../support/node-agent/capture-fixture.ts';
+import { mountLoopDisk } from '../../support/node-agent/loop-disk.ts';
 
 // Measures how long a capture pauses a container that writes to a volume with 1 GiB in 16 files, and 1,000 small files.
 // Needs root, Docker, busybox, rsync, mkfs.ext4 and mkfs.xfs.

@@ -1,6 +1,6 @@
 import { parentPort, workerData } from 'node:worker_threads';
 import { joinCluster } from '@berth/control-plane';
-import { openHollowNode } from '../../../packages/node-agent/test/support/hollow-node.ts';
+import { openHollowNode } from '../../support/node-agent/hollow-node.ts';
 
 /** The input of this worker thread. */
 export interface HollowAgentsData {

@@ -7,7 +7,7 @@ import { Worker } from 'node:worker_threads';
 import type { Deployment } from '@berth/api';
 import { ApiClient, ApiFailure } from '../../../packages/cli/src/client/api-client.ts';
 import { loadKubeconfig } from '../../../packages/cli/src/client/kubeconfig.ts';
-import { freePorts, startTestServer } from '../../../packages/control-plane/test/server/running-server.ts';
+import { freePorts, startTestServer } from '../../support/control-plane/running-server.ts';
 import type { HollowAgentsData } from './hollow-agents.ts';
 
 const usage = `npm run bench:controllers [-- --pods 10000] [--nodes 100] [--idle 0]

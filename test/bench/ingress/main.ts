@@ -7,14 +7,7 @@ import { loadavg } from 'node:os';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 import { eventually, freePorts, temporaryDirectory } from '@berth/testing';
-import {
-  type Entries,
-  endpoints,
-  host,
-  ProxyLab,
-  prefix,
-  route,
-} from '../../../packages/node-agent/test/ingress/proxy-lab.ts';
+import { type Entries, endpoints, host, ProxyLab, prefix, route } from '../../support/node-agent/proxy-lab.ts';
 
 /** Traefik is no Debian package. Set TRAEFIK to its path, or put it on PATH. h2load is in nghttp2-client. */
 const traefik = process.env['TRAEFIK'] ?? 'traefik';

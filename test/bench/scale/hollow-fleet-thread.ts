@@ -17,7 +17,7 @@ import { agentV1, grpcNetwork, type RpcNetwork } from '@berth/wire';
 import { raisePriority } from '@berth/world';
 import { type ChannelCredentials, makeClientConstructor } from '@grpc/grpc-js';
 import { type Log, silentLog } from '../../../packages/node-agent/src/logging/log.ts';
-import { type HollowNode, openHollowNode } from '../../../packages/node-agent/test/support/hollow-node.ts';
+import { type HollowNode, openHollowNode } from '../../support/node-agent/hollow-node.ts';
 import { inParallel } from '../kubernetes/waiting.ts';
 
 export interface FleetData {

@@ -1,12 +1,8 @@
 import { untilResult } from '@berth/testing';
-import {
-  freePorts,
-  startTestServer,
-  temporaryDirectory,
-} from '../../../packages/control-plane/test/server/running-server.ts';
 import { agentMetrics } from '../../../packages/node-agent/src/metrics/agent-metrics.ts';
 import { registerNetworkMetrics } from '../../../packages/node-agent/src/metrics/network-metrics.ts';
 import { registerOfflineMetrics } from '../../../packages/node-agent/src/node-offline-start.ts';
+import { freePorts, startTestServer, temporaryDirectory } from '../../support/control-plane/running-server.ts';
 import type { PageTable } from '../markdown.ts';
 import { code, type PageRow, type TableSource } from './page-rows.ts';
 

@@ -10,8 +10,8 @@ import { browserSessionStore } from '../../../packages/control-plane/src/browser
 import { serverRoutes } from '../../../packages/control-plane/src/cluster/server-routes.ts';
 import type { StreamRequest } from '../../../packages/control-plane/src/http/stream-port.ts';
 import { openTlsServer } from '../../../packages/control-plane/test/http/tls-server.ts';
-import { LocalNode } from '../../../packages/control-plane/test/streams/local-node.ts';
-import { addNode, admin, pod } from '../../../packages/registry/test/registry-fixture.ts';
+import { LocalNode } from '../../support/control-plane/local-node.ts';
+import { addNode, admin, pod } from '../../support/registry/registry-fixture.ts';
 
 /** The bearer token that this server accepts. */
 export const token = 'the-token-of-jane';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import type { Deployment, Node, Pod, Stored } from '@berth/api';
 import { untilResult } from '@berth/testing';
 import { loadKubeconfig } from '../../../packages/cli/src/client/kubeconfig.ts';
-import { freePorts, startTestServer } from '../../../packages/control-plane/test/server/running-server.ts';
+import { freePorts, startTestServer } from '../../support/control-plane/running-server.ts';
 import { ApiClient, type ApiRequest } from './api-client.ts';
 
 /** The waiting states of containers with these images on a hollow node. Every other image runs. */

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { filled, kindOf, recorded } from '../../../../test/support/api/recorded-answers.ts';
 import { type ApiObject, applyConflict } from '../../src/index.ts';
-import { filled, kindOf, recorded } from '../recorded-answers.ts';
 import { History } from './steps.ts';
 
 interface RecordedStep {

@@ -10,7 +10,7 @@ import {
   templateText,
 } from '@berth/api';
 import { describe, expect, test } from 'vitest';
-import { createErrorList, draftOf } from './definitions.ts';
+import { createErrorList, draftOf } from '../../../../test/support/api/definitions.ts';
 
 /** Results recorded from Kubernetes' own libraries for the same inputs. */
 function recorded<In, Out>(name: string): readonly { readonly name: string; readonly in: In; readonly out: Out }[] {

@@ -1,7 +1,7 @@
 import { type ApiObject, customKinds, type Kind, type ObjectMeta, validateCreate, validateUpdate } from '@berth/api';
 import { expect, test } from 'vitest';
-import { recorded } from '../recorded-answers.ts';
-import { draftOf } from './definitions.ts';
+import { draftOf } from '../../../../test/support/api/definitions.ts';
+import { recorded } from '../../../../test/support/api/recorded-answers.ts';
 
 interface Question {
   readonly metadata: ObjectMeta;

@@ -8,7 +8,7 @@ import {
   validateUpdate,
 } from '@berth/api';
 import { describe, expect, test } from 'vitest';
-import { createErrorList, draftOf } from './definitions.ts';
+import { createErrorList, draftOf } from '../../../../test/support/api/definitions.ts';
 import { acceptedSchemas, objectCases, rejectedRoots, rejectedSchemas } from './schema-cases.ts';
 
 const definitions = resources.customResourceDefinitions;

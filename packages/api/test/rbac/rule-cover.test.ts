@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { recorded } from '../../../../test/support/api/recorded-answers.ts';
 import { missingRules, type PolicyRule } from '../../src/index.ts';
-import { recorded } from '../recorded-answers.ts';
 
 interface Question {
   readonly owner: readonly PolicyRule[];

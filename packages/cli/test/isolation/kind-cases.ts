@@ -1,5 +1,5 @@
 import { middlewareOptions } from '@berth/api';
-import { sampleBody } from '../../../api/test/sample-objects.ts';
+import { sampleBody } from '../../../../test/support/api/sample-objects.ts';
 import {
   acme,
   backendRefs,

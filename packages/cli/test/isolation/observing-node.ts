@@ -13,7 +13,7 @@ import {
   type AgentIdentity,
   type FromServer,
   ScriptedAgent,
-} from '../../../control-plane/test/gateway/scripted-agent.ts';
+} from '../../../../test/support/control-plane/scripted-agent.ts';
 
 export const nodeAddress = '127.0.0.1';
 

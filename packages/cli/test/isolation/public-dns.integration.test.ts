@@ -5,7 +5,7 @@ import { type Event, type HealthResponse, type PublicDnsReport, patchForRestore,
 import { freePorts, until } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { loopbackNameServer } from '../../../node-agent/test/public-dns/example-zone.ts';
+import { loopbackNameServer } from '../../../../test/support/node-agent/example-zone.ts';
 import type { Ask, Reply } from '../../src/commands/dns-delegation.ts';
 import { networkDns } from '../../src/commands/network-dns.ts';
 import { patchSettings, setNetwork } from '../../src/commands/network-settings.ts';

@@ -1,4 +1,4 @@
-import { certificatePem, tlsData } from '../../../controllers/test/routes/test-certificate.ts';
+import { certificatePem, tlsData } from '../../../../test/support/controllers/test-certificate.ts';
 
 export interface TeamObject {
   readonly kind: string;

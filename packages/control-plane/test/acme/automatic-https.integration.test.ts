@@ -17,7 +17,8 @@ import { realWorld } from '@berth/world';
 import { pino } from 'pino';
 import { Registry } from 'prom-client';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { ProxyLab } from '../../../node-agent/test/ingress/proxy-lab.ts';
+import { type Pebble, startPebble } from '../../../../test/support/control-plane/pebble.ts';
+import { ProxyLab } from '../../../../test/support/node-agent/proxy-lab.ts';
 import { CertificateManager } from '../../src/acme/certificate-manager.ts';
 import { certificateMetrics } from '../../src/acme/certificate-secrets.ts';
 import type { EventReport } from '../../src/loops/event-report.ts';
@@ -26,7 +27,6 @@ import { generateKeyPair } from '../../src/pki/x509.ts';
 import { NodeReports } from '../../src/sections/node-reports.ts';
 import { connectToUrl } from '../../src/webhooks/outgoing-tls.ts';
 import { type DefinitionServer, openDefinitionServer } from '../custom-resources/definition-server.ts';
-import { type Pebble, startPebble } from './pebble.ts';
 
 const stack = new AsyncDisposableStack();
 const events: EventReport[] = [];

@@ -2,13 +2,13 @@ import { createRegistry, type ObjectCache, openObjectCache, type Registry, type 
 import { memoryStore } from '@berth/store';
 import { realWorld } from '@berth/world';
 import { Registry as MetricsRegistry } from 'prom-client';
-import { PlainObjects } from '../../../registry/test/plain-objects.ts';
+import { LocalNode } from '../../../../test/support/control-plane/local-node.ts';
+import { PlainObjects } from '../../../../test/support/registry/plain-objects.ts';
 import { admissionMetrics } from '../../src/admission/admission-metrics.ts';
 import { dynamicAdmission } from '../../src/admission/dynamic-admission.ts';
 import { cachedAuthorizer } from '../../src/authz/authorization.ts';
 import { newestState } from '../../src/authz/newest-state.ts';
 import { networkOutbound } from '../../src/webhooks/network-outbound.ts';
-import { LocalNode } from '../streams/local-node.ts';
 
 type Sent = Readonly<Record<string, unknown>> & { readonly metadata: object };
 

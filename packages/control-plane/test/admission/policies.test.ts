@@ -1,6 +1,6 @@
 import { customKinds } from '@berth/api';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { draftOf } from '../../../api/test/custom/definitions.ts';
+import { draftOf } from '../../../../test/support/api/definitions.ts';
 import { type AdmissionCluster, openAdmissionCluster } from './admission-cluster.ts';
 
 const group = 'admissionregistration.k8s.io';

@@ -1,6 +1,7 @@
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { addNode, admin, pod } from '../../../registry/test/registry-fixture.ts';
+import { LocalNode } from '../../../../test/support/control-plane/local-node.ts';
+import { addNode, admin, pod } from '../../../../test/support/registry/registry-fixture.ts';
 import { reportAvailability } from '../../src/aggregation/availability-reports.ts';
 import { ExtensionApis } from '../../src/aggregation/extension-apis.ts';
 import { FrontProxy } from '../../src/aggregation/front-proxy.ts';
@@ -8,7 +9,6 @@ import { createCertificateAuthority } from '../../src/pki/certificate-authority.
 import { networkOutbound } from '../../src/webhooks/network-outbound.ts';
 import { openServer, type ServerFixture } from '../http/server-fixture.ts';
 import { type Address, openWatch } from '../http/watch-client.ts';
-import { LocalNode } from '../streams/local-node.ts';
 import { ExtensionServer, group } from './extension-server-fixture.ts';
 
 const apiServices = '/apis/apiregistration.k8s.io/v1/apiservices';

@@ -2,7 +2,7 @@ import { Readable } from 'node:stream';
 import { type Namespace, type ObjectMeta, resources, type Stored } from '@berth/api';
 import { FakeWorld } from '@berth/testing';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { admin, pod } from '../../../registry/test/registry-fixture.ts';
+import { admin, pod } from '../../../../test/support/registry/registry-fixture.ts';
 import type { ExtensionApi } from '../../src/aggregation/extension-apis.ts';
 import { NamespaceSweeps, type NamespaceSweepsOptions } from '../../src/aggregation/namespace-sweeps.ts';
 import { openServer, type ServerFixture } from '../http/server-fixture.ts';

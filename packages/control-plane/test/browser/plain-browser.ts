@@ -1,6 +1,6 @@
 import { request } from 'node:https';
 import { text } from 'node:stream/consumers';
-import type { AnswerBody } from '../server/running-server.ts';
+import type { AnswerBody } from '../../../../test/support/control-plane/running-server.ts';
 
 export interface PageResponse {
   readonly code: number;

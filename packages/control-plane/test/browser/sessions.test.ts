@@ -1,8 +1,8 @@
 import { request } from 'node:https';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { ApiClient, temporaryDirectory } from '../../../../test/support/control-plane/running-server.ts';
+import { TestCluster } from '../../../../test/support/control-plane/test-cluster.ts';
 import { createCertificateRequest, generateKeyPair } from '../../src/pki/x509.ts';
-import { ApiClient, temporaryDirectory } from '../server/running-server.ts';
-import { TestCluster } from '../server/test-cluster.ts';
 import { PlainBrowser } from './plain-browser.ts';
 
 const namespaces = '/api/v1/namespaces';

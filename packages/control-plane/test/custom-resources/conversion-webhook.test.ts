@@ -1,7 +1,7 @@
 import type { ApiObject } from '@berth/api';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
-import { draftOf } from '../../../api/test/custom/definitions.ts';
+import { draftOf } from '../../../../test/support/api/definitions.ts';
 import { conversionWebhook } from '../../src/custom-resources/conversion-webhook.ts';
 import { NodeStreams } from '../../src/streams/node-streams.ts';
 import { networkOutbound } from '../../src/webhooks/network-outbound.ts';

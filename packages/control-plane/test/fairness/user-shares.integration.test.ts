@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type ClientRequest, type IncomingMessage, request } from 'node:http';
 import { expect, test } from 'vitest';
-import { addNode, admin, pod } from '../../../registry/test/registry-fixture.ts';
+import { addNode, admin, pod } from '../../../../test/support/registry/registry-fixture.ts';
 import { placementRoutes } from '../../src/rest/placement-routes.ts';
 import type { ApiServerOptions } from '../../src/rest/server-options.ts';
 import type { PlacementQuestions } from '../../src/scheduling/placement-questions.ts';

@@ -2,8 +2,8 @@ import type { Node, Pod } from '@berth/api';
 import { ApiError } from '@berth/api';
 import { until } from '@berth/testing';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { objectOf } from '../../../../test/support/control-plane/scripted-agent.ts';
 import { type GatewayFixture, openGatewayFixture } from './gateway-fixture.ts';
-import { objectOf } from './scripted-agent.ts';
 import { pod, putConfig, web } from './session-objects.ts';
 
 let fixture: GatewayFixture;

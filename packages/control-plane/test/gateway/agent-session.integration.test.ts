@@ -2,9 +2,9 @@ import type { Node, Pod } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import { status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { objectOf } from '../../../../test/support/control-plane/scripted-agent.ts';
 import { generateKeyPair } from '../../src/pki/x509.ts';
 import { type GatewayFixture, openGatewayFixture, serverAddress } from './gateway-fixture.ts';
-import { objectOf } from './scripted-agent.ts';
 import { pod, putConfig, web } from './session-objects.ts';
 
 let fixture: GatewayFixture;

@@ -4,6 +4,7 @@ import type { agentV1 } from '@berth/wire';
 import { realWorld } from '@berth/world';
 import { type Logger, pino } from 'pino';
 import { Registry as MetricsRegistry } from 'prom-client';
+import { type AgentIdentity, ScriptedAgent } from '../../../../test/support/control-plane/scripted-agent.ts';
 import { grpcChannelCredentials, grpcServerCredentials } from '../../src/authn/grpc-credentials.ts';
 import { StoredIdentities } from '../../src/authn/identity-cache.ts';
 import { type IdentityRegistrar, identityRegistrar } from '../../src/authn/identity-registrar.ts';
@@ -25,7 +26,6 @@ import { generateKeyPair } from '../../src/pki/x509.ts';
 import type { OpenSectionProvider } from '../../src/sections/section-provider.ts';
 import { newTokens, trustAll } from '../security/no-records.ts';
 import { type PlainRegistry, plainRegistry } from './plain-registry.ts';
-import { type AgentIdentity, ScriptedAgent } from './scripted-agent.ts';
 
 export interface GatewayFixture extends AsyncDisposable {
   readonly store: MemoryStore;

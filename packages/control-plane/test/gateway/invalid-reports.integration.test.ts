@@ -5,10 +5,10 @@ import { dice } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { PlainObjects } from '../../../registry/test/plain-objects.ts';
-import { admin } from '../../../registry/test/registry-fixture.ts';
+import type { ScriptedAgent } from '../../../../test/support/control-plane/scripted-agent.ts';
+import { PlainObjects } from '../../../../test/support/registry/plain-objects.ts';
+import { admin } from '../../../../test/support/registry/registry-fixture.ts';
 import { type GatewayFixture, openGatewayFixture } from './gateway-fixture.ts';
-import type { ScriptedAgent } from './scripted-agent.ts';
 
 let fixture: GatewayFixture;
 let objects: PlainObjects;

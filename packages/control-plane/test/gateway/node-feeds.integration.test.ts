@@ -2,11 +2,11 @@ import { resources, type Section } from '@berth/api';
 import { FakeWorld } from '@berth/testing';
 import { pino } from 'pino';
 import { expect, test } from 'vitest';
+import type { ScriptedAgent } from '../../../../test/support/control-plane/scripted-agent.ts';
 import type { AgentSession } from '../../src/gateway/agent-session.ts';
 import { NodeFeeds } from '../../src/gateway/node-feeds.ts';
 import type { OpenSectionProvider } from '../../src/sections/section-provider.ts';
 import { type GatewayFixture, openGatewayFixture } from './gateway-fixture.ts';
-import type { ScriptedAgent } from './scripted-agent.ts';
 import { putConfig } from './session-objects.ts';
 
 const section: Section<unknown, { readonly count: number }> = { name: 'test' };

@@ -1,7 +1,7 @@
 import type { CSINode, Node, PersistentVolume, PersistentVolumeClaim } from '@berth/api';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { objectOf, type ScriptedAgent } from '../../../../test/support/control-plane/scripted-agent.ts';
 import { type GatewayFixture, openGatewayFixture } from './gateway-fixture.ts';
-import { objectOf, type ScriptedAgent } from './scripted-agent.ts';
 import { pod, web } from './session-objects.ts';
 
 let fixture: GatewayFixture;

@@ -1,7 +1,7 @@
 import { ApiError, kinds } from '@berth/api';
 import { decodeStored, KindDirectory, type Registry, type StoredObject, storageKey, Written } from '@berth/registry';
 import { type KeyValue, type Store, StoreError } from '@berth/store';
-import type { ObjectRef } from '../../../registry/test/plain-objects.ts';
+import type { ObjectRef } from '../../../../test/support/registry/plain-objects.ts';
 
 export interface PlainRegistry extends Registry {
   /** Writes an object as it is, as a user would through the API. */

@@ -1,10 +1,10 @@
 import { type PolicySectionEntry, policySection, proxyPeer, proxyStatusAnnotation, resources } from '@berth/api';
 import type { AdmissionRequest } from '@berth/registry';
 import { expect, test } from 'vitest';
+import type { ScriptedAgent } from '../../../../test/support/control-plane/scripted-agent.ts';
 import { PolicyProvider } from '../../src/policy/policy-provider.ts';
 import { PolicyWarnings } from '../../src/policy/policy-warnings.ts';
 import { type GatewayFixture, openGatewayFixture } from './gateway-fixture.ts';
-import type { ScriptedAgent } from './scripted-agent.ts';
 import { pod } from './session-objects.ts';
 
 async function openFixture(mode: string): Promise<GatewayFixture> {

@@ -1,8 +1,8 @@
 import { ingressMetrics, proxyNodeLabel, proxySection, type RouteTable, resources } from '@berth/api';
 import { expect, test } from 'vitest';
+import type { ScriptedAgent } from '../../../../test/support/control-plane/scripted-agent.ts';
 import { proxyProvider } from '../../src/ingress/proxy-provider.ts';
 import { type GatewayFixture, openGatewayFixture } from './gateway-fixture.ts';
-import type { ScriptedAgent } from './scripted-agent.ts';
 
 const service = { namespace: 'shop', name: 'web', port: 80 };
 const table: RouteTable = {

@@ -1,8 +1,8 @@
 import { agentV1 } from '@berth/wire';
 import { SeededRandom } from '@berth/world';
 import { expect, test } from 'vitest';
+import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import { completeTable } from '../../../node-agent/src/session/network-difference.ts';
-import { endpoint, port, service } from '../../../node-agent/test/support/network-table.ts';
 import { tableDifference } from '../../src/gateway/table-difference.ts';
 
 const { NetworkTable } = agentV1;

@@ -3,10 +3,10 @@ import type { agentV1 } from '@berth/wire';
 import { realWorld } from '@berth/world';
 import { type ClientDuplexStream, status } from '@grpc/grpc-js';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import type { ScriptedAgent } from '../../../../test/support/control-plane/scripted-agent.ts';
 import { tunnelRouter } from '../../src/cluster/tunnel-router.ts';
 import type { OpenTunnel } from '../../src/http/tunnel-port.ts';
 import { type GatewayFixture, openGatewayFixture } from './gateway-fixture.ts';
-import type { ScriptedAgent } from './scripted-agent.ts';
 
 const request = {
   kind: 'logs',

@@ -4,7 +4,7 @@ import { type StoredObject, storageRange } from '@berth/registry';
 import { memoryStore, type Revision, revision, type StoreEvent } from '@berth/store';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
-import { putObject, removeObject } from '../../../registry/test/store-objects.ts';
+import { putObject, removeObject } from '../../../../test/support/registry/store-objects.ts';
 import type { ResponseFormat } from '../../src/http/response-format.ts';
 import { ResponseStream } from '../../src/http/response-stream.ts';
 import { EventEncodings } from '../../src/rest/watch/event-encoding.ts';

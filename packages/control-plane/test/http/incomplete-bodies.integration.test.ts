@@ -1,6 +1,6 @@
 import { type Kind, kinds, type Message, pod } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { sampleBody, sampleName } from '../../../api/test/sample-objects.ts';
+import { sampleBody, sampleName } from '../../../../test/support/api/sample-objects.ts';
 import { openServer, type ServerFixture } from './server-fixture.ts';
 
 let server: ServerFixture;

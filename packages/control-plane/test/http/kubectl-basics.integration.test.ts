@@ -1,7 +1,7 @@
 // Requires: kubectl
 
 import { describe, expect } from 'vitest';
-import { admin } from '../../../registry/test/registry-fixture.ts';
+import { admin } from '../../../../test/support/registry/registry-fixture.ts';
 import { presentReleases } from './kubectl.ts';
 import { done, kubectlScenarios } from './kubectl-host.ts';
 

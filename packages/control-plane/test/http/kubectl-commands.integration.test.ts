@@ -1,7 +1,7 @@
 // Requires: kubectl
 
 import { describe, expect } from 'vitest';
-import { admin, at } from '../../../registry/test/registry-fixture.ts';
+import { admin, at } from '../../../../test/support/registry/registry-fixture.ts';
 import { presentReleases } from './kubectl.ts';
 import { done, kubectlScenarios } from './kubectl-host.ts';
 

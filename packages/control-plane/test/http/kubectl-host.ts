@@ -1,8 +1,8 @@
 import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { PlainObjects } from '../../../registry/test/plain-objects.ts';
-import { addNode } from '../../../registry/test/registry-fixture.ts';
+import type { PlainObjects } from '../../../../test/support/registry/plain-objects.ts';
+import { addNode } from '../../../../test/support/registry/registry-fixture.ts';
 import { type Finished, type Kubectl, kubectl, kubectlPath } from './kubectl.ts';
 import { openTlsServer, type TlsServer } from './tls-server.ts';
 

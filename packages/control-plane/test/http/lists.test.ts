@@ -1,6 +1,6 @@
 import { gunzipSync } from 'node:zlib';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { admin, pod } from '../../../registry/test/registry-fixture.ts';
+import { admin, pod } from '../../../../test/support/registry/registry-fixture.ts';
 import { openServer, type Reply, type ServerFixture } from './server-fixture.ts';
 
 let server: ServerFixture;

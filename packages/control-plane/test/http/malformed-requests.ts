@@ -1,6 +1,6 @@
 import { type Kind, kinds } from '@berth/api';
 import fc from 'fast-check';
-import { sampleBody } from '../../../api/test/sample-objects.ts';
+import { sampleBody } from '../../../../test/support/api/sample-objects.ts';
 import type { ServerFixture } from './server-fixture.ts';
 
 interface MalformedRequest {

@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { addNode, deployment, pod } from '../../../registry/test/registry-fixture.ts';
+import { addNode, deployment, pod } from '../../../../test/support/registry/registry-fixture.ts';
 import { openServer, type ServerFixture } from './server-fixture.ts';
 
 let server: ServerFixture;

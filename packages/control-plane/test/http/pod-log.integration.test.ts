@@ -1,7 +1,7 @@
 import { serviceUnavailable } from '@berth/api';
 import { agentV1 } from '@berth/wire';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { addNode, admin, pod } from '../../../registry/test/registry-fixture.ts';
+import { addNode, admin, pod } from '../../../../test/support/registry/registry-fixture.ts';
 import { openTunnelMessage, tunnelRequestOf } from '../../src/gateway/tunnel-broker.ts';
 import type { OpenTunnel, TunnelRequest } from '../../src/http/tunnel-port.ts';
 import { openServer, type ServerFixture } from './server-fixture.ts';

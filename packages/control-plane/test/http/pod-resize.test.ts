@@ -1,5 +1,5 @@
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { admin, pod } from '../../../registry/test/registry-fixture.ts';
+import { admin, pod } from '../../../../test/support/registry/registry-fixture.ts';
 import { openServer, type ServerFixture } from './server-fixture.ts';
 
 const path = '/api/v1/namespaces/default/pods/web';

@@ -1,6 +1,6 @@
 import { requestLimits, StoreError, type StoreErrorCode } from '@berth/store';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { deployment, pod } from '../../../registry/test/registry-fixture.ts';
+import { deployment, pod } from '../../../../test/support/registry/registry-fixture.ts';
 import { openServer, type ServerFixture } from './server-fixture.ts';
 
 let server: ServerFixture;

@@ -1,6 +1,6 @@
 import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { addNode, configMap, deployment, pod, service } from '../../../registry/test/registry-fixture.ts';
+import { addNode, configMap, deployment, pod, service } from '../../../../test/support/registry/registry-fixture.ts';
 import { openServer, type ServerFixture } from './server-fixture.ts';
 
 let server: ServerFixture;

@@ -6,7 +6,7 @@ import { text } from 'node:stream/consumers';
 import { FakeWorld } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { expect, onTestFinished, test } from 'vitest';
-import { LocalNode } from '../streams/local-node.ts';
+import { LocalNode } from '../../../../test/support/control-plane/local-node.ts';
 import { openStreamHost } from '../streams/stream-host.ts';
 import { openTlsServer, type TlsServer } from './tls-server.ts';
 

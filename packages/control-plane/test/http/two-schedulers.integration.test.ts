@@ -3,7 +3,7 @@ import { until } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
 import { connect, schedule } from '../../../../examples/custom-scheduler/scheduler.ts';
-import { addNode, admin, pod } from '../../../registry/test/registry-fixture.ts';
+import { addNode, admin, pod } from '../../../../test/support/registry/registry-fixture.ts';
 import { standardSchedulers } from '../../src/scheduling/placement-engine.ts';
 import { startScheduling } from '../../src/scheduling/scheduling-loop.ts';
 import type { ServerFixture } from './server-fixture.ts';

@@ -8,8 +8,8 @@ import { routeTable } from '@berth/controllers';
 import { sectionEntry } from '@berth/proxy';
 import { freePorts, until } from '@berth/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { certificatePem, tlsData } from '../../../controllers/test/routes/test-certificate.ts';
-import { type Entries, ProxyLab } from '../../../node-agent/test/ingress/proxy-lab.ts';
+import { certificatePem, tlsData } from '../../../../test/support/controllers/test-certificate.ts';
+import { type Entries, ProxyLab } from '../../../../test/support/node-agent/proxy-lab.ts';
 import { type DefinitionServer, openDefinitionServer } from '../custom-resources/definition-server.ts';
 
 const stack = new AsyncDisposableStack();

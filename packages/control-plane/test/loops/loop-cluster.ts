@@ -12,7 +12,7 @@ import { type MemoryStore, memoryStore } from '@berth/store';
 import { FakeWorld } from '@berth/testing';
 import { pino } from 'pino';
 import { Registry as MetricsRegistry } from 'prom-client';
-import { PlainObjects } from '../../../registry/test/plain-objects.ts';
+import { PlainObjects } from '../../../../test/support/registry/plain-objects.ts';
 import { ExtensionObjects, type ExtensionObjectsOptions } from '../../src/aggregation/extension-objects.ts';
 import { createEventRecorder, type EventRecorder } from '../../src/loops/event-recorder.ts';
 import { type LoopMetrics, loopMetrics } from '../../src/loops/loop-metrics.ts';

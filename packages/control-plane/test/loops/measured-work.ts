@@ -1,9 +1,9 @@
 import type { Pod, Stored } from '@berth/api';
 import type { PodUsage } from '@berth/controllers';
 import type { World } from '@berth/world';
+import { runningContainer } from '../../../../test/support/node-agent/running-container.ts';
 import { silentLog } from '../../../node-agent/src/logging/log.ts';
 import { UsageMeter } from '../../../node-agent/src/usage/usage-meter.ts';
-import { runningContainer } from '../../../node-agent/test/support/running-container.ts';
 import { UsageDirectory } from '../../src/usage/usage-directory.ts';
 import { usageOfPod } from '../../src/usage/usage-objects.ts';
 

@@ -5,7 +5,12 @@ import { gunzipSync } from 'node:zlib';
 import { readStoppedMember, recoverMember, restoreSnapshot } from '@berth/store';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
-import { ApiClient, freePorts, startTestServer, temporaryDirectory } from '../server/running-server.ts';
+import {
+  ApiClient,
+  freePorts,
+  startTestServer,
+  temporaryDirectory,
+} from '../../../../test/support/control-plane/running-server.ts';
 
 interface ReleasedObject {
   readonly apiVersion: string;

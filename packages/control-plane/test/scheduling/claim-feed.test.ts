@@ -1,7 +1,7 @@
 import type { Pod } from '@berth/api';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
-import { addNode, admin, openTestRegistry, pod } from '../../../registry/test/registry-fixture.ts';
+import { addNode, admin, openTestRegistry, pod } from '../../../../test/support/registry/registry-fixture.ts';
 import { claimView } from '../../src/scheduling/claim-view.ts';
 import { ClusterFeed } from '../../src/scheduling/cluster-feed.ts';
 import { volumeBinding } from '../../src/scheduling/volume-admission.ts';

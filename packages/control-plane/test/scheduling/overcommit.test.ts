@@ -13,8 +13,8 @@ import {
   openTestRegistry,
   pod,
   rejectionOf,
-} from '../../../registry/test/registry-fixture.ts';
-import { slowStore } from '../../../registry/test/slow-store.ts';
+} from '../../../../test/support/registry/registry-fixture.ts';
+import { slowStore } from '../../../../test/support/registry/slow-store.ts';
 import { nodeCapacity } from '../../src/scheduling/binding-reservations.ts';
 
 let engine: Fixture;

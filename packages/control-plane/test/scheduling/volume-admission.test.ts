@@ -9,7 +9,7 @@ import {
   openTestRegistry,
   pod,
   rejectionOf,
-} from '../../../registry/test/registry-fixture.ts';
+} from '../../../../test/support/registry/registry-fixture.ts';
 import type { EventReport } from '../../src/loops/event-report.ts';
 import { nodeCapacity } from '../../src/scheduling/binding-reservations.ts';
 import { volumeBinding } from '../../src/scheduling/volume-admission.ts';

@@ -8,7 +8,7 @@ import {
   openTestRegistry,
   pod,
   rejectionOf,
-} from '../../../registry/test/registry-fixture.ts';
+} from '../../../../test/support/registry/registry-fixture.ts';
 import { claimView } from '../../src/scheduling/claim-view.ts';
 import { volumeBinding } from '../../src/scheduling/volume-admission.ts';
 

@@ -1,6 +1,6 @@
 import { type PolicyRule, ruleAllows } from '@berth/api';
 import { expect, test } from 'vitest';
-import { admin, openTestRegistry, pod } from '../../../registry/test/registry-fixture.ts';
+import { admin, openTestRegistry, pod } from '../../../../test/support/registry/registry-fixture.ts';
 import type { Authorize } from '../../src/authz/access.ts';
 import { annotationRights } from '../../src/authz/annotation-rights.ts';
 

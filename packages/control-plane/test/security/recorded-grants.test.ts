@@ -2,8 +2,13 @@ import { type Access, compactRules, type PolicyRule, ruleText } from '@berth/api
 import type { Requester, WriteContext } from '@berth/registry';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { recorded } from '../../../api/test/recorded-answers.ts';
-import { admin, type Fixture, openTestRegistry, rejectionOf } from '../../../registry/test/registry-fixture.ts';
+import { recorded } from '../../../../test/support/api/recorded-answers.ts';
+import {
+  admin,
+  type Fixture,
+  openTestRegistry,
+  rejectionOf,
+} from '../../../../test/support/registry/registry-fixture.ts';
 import type { Authorize } from '../../src/authz/access.ts';
 import { rbacAuthorizer } from '../../src/authz/authorization.ts';
 import { newestState } from '../../src/authz/newest-state.ts';

@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest';
-import { admin, openTestRegistry } from '../../../registry/test/registry-fixture.ts';
+import { admin, openTestRegistry } from '../../../../test/support/registry/registry-fixture.ts';
 import type { Authorize } from '../../src/authz/access.ts';
 import { roleEscalation } from '../../src/authz/role-escalation.ts';
 import type { RoleCache } from '../../src/authz/role-grants.ts';

@@ -3,8 +3,8 @@ import { createRegistry, type ObjectCache, openObjectCache, type Registry, type 
 import { memoryStore } from '@berth/store';
 import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
-import { PlainObjects } from '../../../registry/test/plain-objects.ts';
-import { admin } from '../../../registry/test/registry-fixture.ts';
+import { PlainObjects } from '../../../../test/support/registry/plain-objects.ts';
+import { admin } from '../../../../test/support/registry/registry-fixture.ts';
 import { rbacAuthorizer } from '../../src/authz/authorization.ts';
 import { loadBalancerPorts, serviceAddressOwners } from '../../src/authz/service-address-owners.ts';
 import { settingsAdmission } from '../../src/settings/config-maps.ts';

@@ -2,9 +2,15 @@ import { readFile, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { untilResult } from '@berth/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import {
+  ApiClient,
+  freePorts,
+  inMemory,
+  startTestServer,
+  temporaryDirectory,
+} from '../../../../test/support/control-plane/running-server.ts';
 import { parseAuditPolicy } from '../../src/audit/audit-settings.ts';
 import type { Server } from '../../src/server.ts';
-import { ApiClient, freePorts, inMemory, startTestServer, temporaryDirectory } from './running-server.ts';
 
 const policy = `
 apiVersion: audit.k8s.io/v1

@@ -7,8 +7,8 @@ import {
   type ServiceError,
   status,
 } from '@grpc/grpc-js';
+import type { AgentIdentity } from '../../../../test/support/control-plane/scripted-agent.ts';
 import { createCertificateRequest, keyPairOf } from '../../src/pki/x509.ts';
-import type { AgentIdentity } from '../gateway/scripted-agent.ts';
 
 /** The listeners of one server, and a valid join token. */
 export interface ServerAddresses {

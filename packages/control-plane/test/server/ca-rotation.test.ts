@@ -1,10 +1,10 @@
 import { readFile } from 'node:fs/promises';
 import { untilResult } from '@berth/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type ApiClient, temporaryDirectory } from '../../../../test/support/control-plane/running-server.ts';
+import { ScriptedAgent } from '../../../../test/support/control-plane/scripted-agent.ts';
+import { TestCluster } from '../../../../test/support/control-plane/test-cluster.ts';
 import { joinCluster } from '../../src/join/join-client.ts';
-import { ScriptedAgent } from '../gateway/scripted-agent.ts';
-import { type ApiClient, temporaryDirectory } from './running-server.ts';
-import { TestCluster } from './test-cluster.ts';
 
 let directory: Awaited<ReturnType<typeof temporaryDirectory>>;
 let cluster: TestCluster;

@@ -2,8 +2,13 @@ import { connect } from 'node:tls';
 import { until } from '@berth/testing';
 import type { World } from '@berth/world';
 import { expect, test } from 'vitest';
+import {
+  freePorts,
+  inMemory,
+  startTestServer,
+  temporaryDirectory,
+} from '../../../../test/support/control-plane/running-server.ts';
 import { shiftedWorld } from '../security/shifted-world.ts';
-import { freePorts, inMemory, startTestServer, temporaryDirectory } from './running-server.ts';
 
 // These tests run complete servers, with their own threads and processes, on a machine that may be busy.
 

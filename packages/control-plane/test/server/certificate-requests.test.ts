@@ -3,9 +3,16 @@ import 'reflect-metadata';
 import { KeyObject } from 'node:crypto';
 import { Pkcs10CertificateRequestGenerator } from '@peculiar/x509';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import {
+  type Answer,
+  ApiClient,
+  freePorts,
+  inMemory,
+  startTestServer,
+  temporaryDirectory,
+} from '../../../../test/support/control-plane/running-server.ts';
 import { createCertificateRequest, generateKeyPair } from '../../src/pki/x509.ts';
 import type { Server } from '../../src/server.ts';
-import { type Answer, ApiClient, freePorts, inMemory, startTestServer, temporaryDirectory } from './running-server.ts';
 
 let directory: Awaited<ReturnType<typeof temporaryDirectory>>;
 let server: Server;

@@ -1,6 +1,11 @@
 import { connect } from 'node:tls';
 import { expect, test } from 'vitest';
-import { adminIdentity, freePorts, startTestServer, temporaryDirectory } from './running-server.ts';
+import {
+  adminIdentity,
+  freePorts,
+  startTestServer,
+  temporaryDirectory,
+} from '../../../../test/support/control-plane/running-server.ts';
 
 test('the API, gateway and peer listeners negotiate only AEAD cipher suites', async () => {
   await using directory = await temporaryDirectory();

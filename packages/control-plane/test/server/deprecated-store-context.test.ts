@@ -1,6 +1,11 @@
 import { expect, test } from 'vitest';
+import {
+  freePorts,
+  inMemory,
+  startTestServer,
+  temporaryDirectory,
+} from '../../../../test/support/control-plane/running-server.ts';
 import type { OpenServerStore } from '../../src/index.ts';
-import { freePorts, inMemory, startTestServer, temporaryDirectory } from './running-server.ts';
 
 test('a store that uses the deprecated member names of its context opens', async () => {
   await using directory = await temporaryDirectory();

@@ -1,6 +1,6 @@
 import { type ChildProcess, spawn } from 'node:child_process';
 import { until } from '@berth/testing';
-import { freePorts, temporaryDirectory } from './running-server.ts';
+import { freePorts, temporaryDirectory } from '../../../../test/support/control-plane/running-server.ts';
 
 export interface EtcdServer extends AsyncDisposable {
   /** `host:port` for clients. */

@@ -1,9 +1,15 @@
 import { status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
+import {
+  ApiClient,
+  freePorts,
+  inMemory,
+  startTestServer,
+  temporaryDirectory,
+} from '../../../../test/support/control-plane/running-server.ts';
+import { ScriptedAgent } from '../../../../test/support/control-plane/scripted-agent.ts';
 import { joinCluster } from '../../src/join/join-client.ts';
 import { openGatewayFixture, serverAddress } from '../gateway/gateway-fixture.ts';
-import { ScriptedAgent } from '../gateway/scripted-agent.ts';
-import { ApiClient, freePorts, inMemory, startTestServer, temporaryDirectory } from './running-server.ts';
 
 test('a server without a leader notifies its agents, accepts only agents without a session, and reports its recovery', async () => {
   await using directory = await temporaryDirectory();

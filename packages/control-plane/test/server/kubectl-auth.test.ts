@@ -3,9 +3,15 @@
 import { mkdir } from 'node:fs/promises';
 import { join } from 'node:path';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import {
+  ApiClient,
+  freePorts,
+  inMemory,
+  startTestServer,
+  temporaryDirectory,
+} from '../../../../test/support/control-plane/running-server.ts';
 import type { Server } from '../../src/server.ts';
 import { type Kubectl, kubectl, kubectlPath, presentReleases } from '../http/kubectl.ts';
-import { ApiClient, freePorts, inMemory, startTestServer, temporaryDirectory } from './running-server.ts';
 
 let directory: Awaited<ReturnType<typeof temporaryDirectory>>;
 let server: Server;

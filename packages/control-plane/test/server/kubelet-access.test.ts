@@ -2,9 +2,9 @@ import { X509Certificate } from 'node:crypto';
 import { promisify } from 'node:util';
 import type { agentV1 } from '@berth/wire';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { ApiClient, adminIdentity } from '../../../../test/support/control-plane/running-server.ts';
 import { mayBeCertified } from '../../src/gateway/kubelet-access.ts';
 import { createCertificateRequest, generateKeyPair } from '../../src/pki/x509.ts';
-import { ApiClient, adminIdentity } from './running-server.ts';
 import { startServerWithNode } from './server-with-node.ts';
 
 let cluster: Awaited<ReturnType<typeof startServerWithNode>>;

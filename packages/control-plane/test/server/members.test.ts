@@ -5,8 +5,15 @@ import { join } from 'node:path';
 import { verifySnapshot } from '@berth/store';
 import { untilResult } from '@berth/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Answer, ApiClient, freePorts, inMemory, startTestServer, temporaryDirectory } from './running-server.ts';
-import { TestCluster } from './test-cluster.ts';
+import {
+  type Answer,
+  ApiClient,
+  freePorts,
+  inMemory,
+  startTestServer,
+  temporaryDirectory,
+} from '../../../../test/support/control-plane/running-server.ts';
+import { TestCluster } from '../../../../test/support/control-plane/test-cluster.ts';
 
 // These tests run complete servers, with their own threads, on a machine that may be busy.
 

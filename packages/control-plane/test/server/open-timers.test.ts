@@ -1,6 +1,11 @@
 import { countedTimers, realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
-import { ApiClient, freePorts, startTestServer, temporaryDirectory } from './running-server.ts';
+import {
+  ApiClient,
+  freePorts,
+  startTestServer,
+  temporaryDirectory,
+} from '../../../../test/support/control-plane/running-server.ts';
 
 test('a server that has been stopped leaves no timer', async () => {
   await using directory = await temporaryDirectory();

@@ -1,8 +1,14 @@
 import { randomBytes } from 'node:crypto';
 import { expect, test } from 'vitest';
+import {
+  ApiClient,
+  freePorts,
+  inMemory,
+  startTestServer,
+  temporaryDirectory,
+} from '../../../../test/support/control-plane/running-server.ts';
+import { ScriptedAgent } from '../../../../test/support/control-plane/scripted-agent.ts';
 import { joinCluster } from '../../src/join/join-client.ts';
-import { ScriptedAgent } from '../gateway/scripted-agent.ts';
-import { ApiClient, freePorts, inMemory, startTestServer, temporaryDirectory } from './running-server.ts';
 
 const mergePatch = { method: 'PATCH', headers: { 'content-type': 'application/merge-patch+json' } };
 

@@ -4,8 +4,8 @@ import type { agentV1 } from '@berth/wire';
 import type { ServiceError } from '@grpc/grpc-js';
 import { BasicConstraintsExtension, Pkcs10CertificateRequestGenerator, X509CertificateGenerator } from '@peculiar/x509';
 import { afterAll, describe, expect, test } from 'vitest';
-import { objectOf } from '../gateway/scripted-agent.ts';
-import type { Answer } from './running-server.ts';
+import type { Answer } from '../../../../test/support/control-plane/running-server.ts';
+import { objectOf } from '../../../../test/support/control-plane/scripted-agent.ts';
 import { startServerWithNode } from './server-with-node.ts';
 
 const core = '/api/v1/namespaces/default';

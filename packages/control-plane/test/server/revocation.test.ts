@@ -4,11 +4,17 @@ import { untilResult } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { status } from '@grpc/grpc-js';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import {
+  ApiClient,
+  startTestServer,
+  temporaryDirectory,
+} from '../../../../test/support/control-plane/running-server.ts';
+import { ScriptedAgent } from '../../../../test/support/control-plane/scripted-agent.ts';
+import { TestCluster } from '../../../../test/support/control-plane/test-cluster.ts';
 import { type JoinClusterOptions, JoinError, type Joined, joinCluster } from '../../src/join/join-client.ts';
 import { type CertificateAuthority, certificateAuthority } from '../../src/pki/certificate-authority.ts';
 import type { Identity } from '../../src/pki/identity.ts';
 import { createCertificateRequest, generateKeyPair } from '../../src/pki/x509.ts';
-import { ScriptedAgent } from '../gateway/scripted-agent.ts';
 import {
   type Answer,
   type Endpoint,
@@ -16,8 +22,6 @@ import {
   type ServerAddresses,
   type TestClient,
 } from './authenticated-endpoints.ts';
-import { ApiClient, startTestServer, temporaryDirectory } from './running-server.ts';
-import { TestCluster } from './test-cluster.ts';
 
 type Kind =
   | 'an administrator'

@@ -1,7 +1,13 @@
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { expect, test } from 'vitest';
-import { ApiClient, freePorts, inMemory, startTestServer, temporaryDirectory } from './running-server.ts';
+import {
+  ApiClient,
+  freePorts,
+  inMemory,
+  startTestServer,
+  temporaryDirectory,
+} from '../../../../test/support/control-plane/running-server.ts';
 
 const configuration = `
 profiles:

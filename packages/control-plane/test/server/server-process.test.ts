@@ -6,7 +6,12 @@ import { PassThrough } from 'node:stream';
 import { connect as connectSecurely } from 'node:tls';
 import { fileURLToPath } from 'node:url';
 import { expect, test } from 'vitest';
-import { ApiClient, adminIdentity, freePorts, temporaryDirectory } from './running-server.ts';
+import {
+  ApiClient,
+  adminIdentity,
+  freePorts,
+  temporaryDirectory,
+} from '../../../../test/support/control-plane/running-server.ts';
 
 // These tests run complete servers, with their own threads and processes, on a machine that may be busy.
 

@@ -1,7 +1,13 @@
+import {
+  ApiClient,
+  freePorts,
+  inMemory,
+  startTestServer,
+  temporaryDirectory,
+} from '../../../../test/support/control-plane/running-server.ts';
+import { ScriptedAgent } from '../../../../test/support/control-plane/scripted-agent.ts';
 import { joinCluster } from '../../src/join/join-client.ts';
 import type { Server } from '../../src/server.ts';
-import { ScriptedAgent } from '../gateway/scripted-agent.ts';
-import { ApiClient, freePorts, inMemory, startTestServer, temporaryDirectory } from './running-server.ts';
 
 interface ServerWithNode extends AsyncDisposable {
   readonly dataDir: string;

@@ -4,10 +4,17 @@ import type { Pod } from '@berth/api';
 import { memoryStore, prefixRange, type Store } from '@berth/store';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import {
+  type Answer,
+  ApiClient,
+  freePorts,
+  inMemory,
+  startTestServer,
+  temporaryDirectory,
+} from '../../../../test/support/control-plane/running-server.ts';
+import { objectOf, ScriptedAgent } from '../../../../test/support/control-plane/scripted-agent.ts';
 import { joinCluster } from '../../src/join/join-client.ts';
 import type { Server } from '../../src/server.ts';
-import { objectOf, ScriptedAgent } from '../gateway/scripted-agent.ts';
-import { type Answer, ApiClient, freePorts, inMemory, startTestServer, temporaryDirectory } from './running-server.ts';
 import { joinScriptedNode } from './server-with-node.ts';
 
 // These tests run complete servers, with their own threads and processes, on a machine that may be busy.

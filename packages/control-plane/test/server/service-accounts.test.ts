@@ -6,7 +6,7 @@ import type { ServiceError } from '@grpc/grpc-js';
 import { type ApiException, CoreV1Api, KubeConfig, makeInformer, type V1ConfigMap } from '@kubernetes/client-node';
 import { createLocalJWKSet, type JSONWebKeySet, jwtVerify } from 'jose';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import { type Answer, ApiClient } from './running-server.ts';
+import { type Answer, ApiClient } from '../../../../test/support/control-plane/running-server.ts';
 import { startServerWithNode } from './server-with-node.ts';
 
 const core = '/api/v1/namespaces/default';

@@ -1,7 +1,12 @@
 import { readdir } from 'node:fs/promises';
 import { verifySnapshot } from '@berth/store';
 import { expect, test } from 'vitest';
-import { ApiClient, freePorts, startTestServer, temporaryDirectory } from './running-server.ts';
+import {
+  ApiClient,
+  freePorts,
+  startTestServer,
+  temporaryDirectory,
+} from '../../../../test/support/control-plane/running-server.ts';
 
 test('a server saves scheduled snapshots, keeps the newest, and reports the time of the last one', async () => {
   await using directory = await temporaryDirectory();

@@ -8,9 +8,15 @@ import { type Kind, kinds } from '@berth/api';
 import { realWorld } from '@berth/world';
 import type { FastifyInstance } from 'fastify';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import {
+  ApiClient,
+  freePorts,
+  inMemory,
+  startTestServer,
+  temporaryDirectory,
+} from '../../../../test/support/control-plane/running-server.ts';
 import { generateKeyPair, issueCertificate } from '../../src/pki/x509.ts';
 import type { Server } from '../../src/server.ts';
-import { ApiClient, freePorts, inMemory, startTestServer, temporaryDirectory } from './running-server.ts';
 
 /** Every route of a complete server, as registered with Fastify. */
 const routes: { readonly method: string; readonly url: string }[] = [];

@@ -1,10 +1,10 @@
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { temporaryDirectory } from '../../../../test/support/control-plane/running-server.ts';
+import { ScriptedAgent } from '../../../../test/support/control-plane/scripted-agent.ts';
+import { TestCluster } from '../../../../test/support/control-plane/test-cluster.ts';
 import { joinCluster } from '../../src/join/join-client.ts';
-import { ScriptedAgent } from '../gateway/scripted-agent.ts';
 import type { EtcdServer } from './etcd-server.ts';
-import { temporaryDirectory } from './running-server.ts';
-import { TestCluster } from './test-cluster.ts';
 
 // These tests run complete servers, with their own threads and processes, on a machine that may be busy.
 

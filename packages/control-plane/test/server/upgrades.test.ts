@@ -3,12 +3,17 @@ import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { downloadPackage, ownBuild, packagesPath, type UpgradeStatus } from '@berth/upgrade';
 import { afterAll, expect, test } from 'vitest';
+import {
+  ApiClient,
+  freePorts,
+  startTestServer,
+  temporaryDirectory,
+} from '../../../../test/support/control-plane/running-server.ts';
+import { ScriptedAgent } from '../../../../test/support/control-plane/scripted-agent.ts';
 import { openConfiguredStore } from '../../src/composition/configured-store.ts';
 import { setAsideDifferingHome, writeDirectoryVersion } from '../../src/composition/server-data-directory.ts';
 import { joinCluster } from '../../src/join/join-client.ts';
 import { UpgradeRecord } from '../../src/upgrade/upgrade-record.ts';
-import { ScriptedAgent } from '../gateway/scripted-agent.ts';
-import { ApiClient, freePorts, startTestServer, temporaryDirectory } from './running-server.ts';
 
 // The tests form one scenario and depend on their order.
 

@@ -1,6 +1,6 @@
 import { newClusterNetworkSettings as network } from '@berth/api';
 import { expect, test } from 'vitest';
-import { admin, openTestRegistry } from '../../../registry/test/registry-fixture.ts';
+import { admin, openTestRegistry } from '../../../../test/support/registry/registry-fixture.ts';
 import { settingsAdmission } from '../../src/settings/config-maps.ts';
 
 async function openSettings() {

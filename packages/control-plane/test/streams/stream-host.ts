@@ -1,6 +1,6 @@
-import { addNode, admin, pod } from '../../../registry/test/registry-fixture.ts';
+import { LocalNode } from '../../../../test/support/control-plane/local-node.ts';
+import { addNode, admin, pod } from '../../../../test/support/registry/registry-fixture.ts';
 import { openTlsServer, type TlsServer } from '../http/tls-server.ts';
-import { LocalNode } from './local-node.ts';
 
 export interface StreamHost extends AsyncDisposable {
   readonly server: TlsServer;

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { expect, test } from 'vitest';
 import { WebSocket } from 'ws';
-import { addNode, admin, pod } from '../../../registry/test/registry-fixture.ts';
+import { addNode, admin, pod } from '../../../../test/support/registry/registry-fixture.ts';
 import { openTlsServer } from '../http/tls-server.ts';
 
 const namespace = '/api/v1/namespaces/default';

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
-import type { Answer, ApiClient } from '../server/running-server.ts';
-import { openTeamCluster, type TeamCluster } from './team-cluster.ts';
+import type { Answer, ApiClient } from '../../../../test/support/control-plane/running-server.ts';
+import { openTeamCluster, type TeamCluster } from '../../../../test/support/control-plane/team-cluster.ts';
 
 let cluster: TeamCluster;
 let ed: ApiClient;

@@ -3,9 +3,9 @@ import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { portGrantAnnotation } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { ApiClient } from '../server/running-server.ts';
+import type { ApiClient } from '../../../../test/support/control-plane/running-server.ts';
+import { mergePatch, openTeamCluster, type TeamCluster } from '../../../../test/support/control-plane/team-cluster.ts';
 import { joinScriptedNode } from '../server/server-with-node.ts';
-import { mergePatch, openTeamCluster, type TeamCluster } from './team-cluster.ts';
 
 const open = new AsyncDisposableStack();
 let cluster: TeamCluster;

@@ -1,7 +1,7 @@
 import { canReachPath, policyStatusPath } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { ApiClient } from '../server/running-server.ts';
-import { openTeamCluster, type TeamCluster } from './team-cluster.ts';
+import type { ApiClient } from '../../../../test/support/control-plane/running-server.ts';
+import { openTeamCluster, type TeamCluster } from '../../../../test/support/control-plane/team-cluster.ts';
 
 let cluster: TeamCluster;
 let viewer: ApiClient;

@@ -2,10 +2,10 @@ import { randomBytes } from 'node:crypto';
 import type { ChangeRecord } from '@berth/api';
 import { defaultRetention } from '@berth/store';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import type { ApiClient } from '../../../../test/support/control-plane/running-server.ts';
+import { mergePatch, openTeamCluster, type TeamCluster } from '../../../../test/support/control-plane/team-cluster.ts';
 import { bytesOf, fairLimit, type RecordedChange, trimmed } from '../../src/audit/change-records.ts';
 import { historyShortening } from '../../src/audit/history-writers.ts';
-import type { ApiClient } from '../server/running-server.ts';
-import { mergePatch, openTeamCluster, type TeamCluster } from './team-cluster.ts';
 
 describe('when one team writes more than the history keeps', () => {
   const retention = { ...defaultRetention, historyBytes: 40 * 2 ** 20 };

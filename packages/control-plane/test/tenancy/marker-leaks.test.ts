@@ -2,9 +2,9 @@ import { readdirSync, readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { type Kind, kinds } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { ApiClient } from '../server/running-server.ts';
+import type { ApiClient } from '../../../../test/support/control-plane/running-server.ts';
+import { mergePatch, openTeamCluster, type TeamCluster } from '../../../../test/support/control-plane/team-cluster.ts';
 import { joinScriptedNode } from '../server/server-with-node.ts';
-import { mergePatch, openTeamCluster, type TeamCluster } from './team-cluster.ts';
 
 // Marker strings are planted where a user has no right to read. Then the user sends every route of the router with every query parameter
 // that the source reads. New routes, kinds and parameters are covered without a change here.

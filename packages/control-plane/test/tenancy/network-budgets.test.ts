@@ -3,8 +3,8 @@ import type { IncomingMessage } from 'node:http';
 import { request } from 'node:https';
 import { canReachPath, policyStatusPath } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { Answer } from '../server/running-server.ts';
-import { openTeamCluster, type TeamCluster } from './team-cluster.ts';
+import type { Answer } from '../../../../test/support/control-plane/running-server.ts';
+import { openTeamCluster, type TeamCluster } from '../../../../test/support/control-plane/team-cluster.ts';
 
 let cluster: TeamCluster;
 const nginx = 'nginx.ingress.kubernetes.io';

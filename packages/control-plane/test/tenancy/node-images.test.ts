@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { openTeamCluster, type TeamCluster } from '../../../../test/support/control-plane/team-cluster.ts';
 import { joinScriptedNode } from '../server/server-with-node.ts';
-import { openTeamCluster, type TeamCluster } from './team-cluster.ts';
 
 let cluster: TeamCluster;
 const open = new AsyncDisposableStack();

@@ -1,6 +1,6 @@
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import type { ApiClient } from '../server/running-server.ts';
-import { openTeamCluster, type TeamCluster } from './team-cluster.ts';
+import type { ApiClient } from '../../../../test/support/control-plane/running-server.ts';
+import { openTeamCluster, type TeamCluster } from '../../../../test/support/control-plane/team-cluster.ts';
 
 let cluster: TeamCluster;
 let vi: ApiClient;

@@ -2,10 +2,10 @@ import { once } from 'node:events';
 import { type ClientHttp2Session, connect, type IncomingHttpHeaders } from 'node:http2';
 import { defaultFlowSchemas, defaultPriorityLevels } from '@berth/api';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { ApiClient } from '../../../../test/support/control-plane/running-server.ts';
+import { mergePatch, openTeamCluster, type TeamCluster } from '../../../../test/support/control-plane/team-cluster.ts';
 import { joinCluster } from '../../src/join/join-client.ts';
 import { defaultLimits } from '../../src/rest/server-options.ts';
-import { ApiClient } from '../server/running-server.ts';
-import { mergePatch, openTeamCluster, type TeamCluster } from './team-cluster.ts';
 
 const flowControl = '/apis/flowcontrol.apiserver.k8s.io/v1';
 const reviews = '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews';

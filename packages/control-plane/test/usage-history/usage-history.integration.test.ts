@@ -1,12 +1,12 @@
 import { mkdir, rm, writeFile } from 'node:fs/promises';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { temporaryDirectory } from '../../../../test/support/control-plane/running-server.ts';
+import { TestCluster } from '../../../../test/support/control-plane/test-cluster.ts';
 import { saveHistory } from '../../src/usage-history/history-file.ts';
 import { slotAt } from '../../src/usage-history/series.ts';
 import { clusterGroup, seriesKeys } from '../../src/usage-history/series-keys.ts';
 import { SeriesStore } from '../../src/usage-history/series-store.ts';
-import { temporaryDirectory } from '../server/running-server.ts';
-import { TestCluster } from '../server/test-cluster.ts';
 
 let directory: Awaited<ReturnType<typeof temporaryDirectory>>;
 let cluster: TestCluster;

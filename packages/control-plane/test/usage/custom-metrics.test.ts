@@ -1,7 +1,7 @@
 import { resources } from '@berth/api';
 import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { admin } from '../../../registry/test/registry-fixture.ts';
+import { admin } from '../../../../test/support/registry/registry-fixture.ts';
 import { customMetricsRoutes } from '../../src/rest/metrics/custom-metrics-routes.ts';
 import { CustomMetrics } from '../../src/usage/custom-metrics.ts';
 import { reportedUsage } from '../../src/usage/reported-usage.ts';

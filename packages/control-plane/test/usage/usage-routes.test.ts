@@ -2,7 +2,7 @@ import { nodeMetrics, podMetrics } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, expect, test } from 'vitest';
-import { admin } from '../../../registry/test/registry-fixture.ts';
+import { admin } from '../../../../test/support/registry/registry-fixture.ts';
 import { usageRoutes } from '../../src/rest/metrics/usage-routes.ts';
 import { reportedUsage } from '../../src/usage/reported-usage.ts';
 import { UsageDirectory } from '../../src/usage/usage-directory.ts';

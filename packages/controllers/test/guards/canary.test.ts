@@ -13,9 +13,9 @@ import {
   type Stored,
 } from '@berth/api';
 import { describe, expect, test } from 'vitest';
+import { deployment, readyStatus, replicaSet } from '../../../../test/support/controllers/fixtures.ts';
 import { canarySizes, currentStep, nextCanary } from '../../src/deployment/canary.ts';
 import { canaryEndpoints, withoutIdleCanaries } from '../../src/endpoints/canary-endpoints.ts';
-import { deployment, readyStatus, replicaSet } from '../fixtures.ts';
 import { deleted, GivenCluster, ownedBy, type Parts, unowned } from './given-cluster.ts';
 
 interface Revision {

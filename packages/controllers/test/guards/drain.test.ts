@@ -1,8 +1,8 @@
 import { cordonHoldersAnnotation, moveFromAnnotation, resources } from '@berth/api';
 import { describe, expect, test } from 'vitest';
+import { readyStatus } from '../../../../test/support/controllers/fixtures.ts';
 import type { Write } from '../../src/controller.ts';
 import { drainPlan, rejectionWrites } from '../../src/maintenance/node-drain.ts';
-import { readyStatus } from '../fixtures.ts';
 import { deleted, GivenCluster, type GivenVolume, ownedBy, type Parts, unowned } from './given-cluster.ts';
 
 interface Given extends Parts {

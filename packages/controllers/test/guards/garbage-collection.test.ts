@@ -1,11 +1,11 @@
 import { describe, expect, test } from 'vitest';
+import { FakeCluster } from '../../../../test/support/controllers/fake-cluster.ts';
+import { condition, namespace } from '../../../../test/support/controllers/fixtures.ts';
+import { RunningWorkloads } from '../../../../test/support/controllers/running-workloads.ts';
 import type { OwnerIsGone } from '../../src/controller.ts';
 import { blocksOwnerDeletion, isOwnerGone } from '../../src/garbage-collector/assumptions.ts';
 import { garbageCollector } from '../../src/garbage-collector/garbage-collector.ts';
 import { namespaceController } from '../../src/namespace/namespace-controller.ts';
-import { FakeCluster } from '../fake-cluster.ts';
-import { condition, namespace } from '../fixtures.ts';
-import { RunningWorkloads } from '../running-workloads.ts';
 import { deleted } from './given-cluster.ts';
 
 const owner = (name: string, more: object = {}) => ({ apiVersion: 'v1', kind: 'ConfigMap', name, uid: name, ...more });

@@ -1,7 +1,7 @@
 import { localVolumeDriver, resources, type VolumeCopies, volumeCopiesAnnotation, volumeCopiesOf } from '@berth/api';
+import { FakeCluster } from '../../../../test/support/controllers/fake-cluster.ts';
+import { node, pod } from '../../../../test/support/controllers/fixtures.ts';
 import type { Volume } from '../../src/volume-copy/claimed-volume.ts';
-import { FakeCluster } from '../fake-cluster.ts';
-import { node, pod } from '../fixtures.ts';
 
 export interface Parts {
   readonly metadata?: object;

@@ -1,5 +1,6 @@
 import { PersistentMap } from '@berth/api';
 import { expect, test } from 'vitest';
+import { FakeCluster } from '../../../../test/support/controllers/fake-cluster.ts';
 import type { View } from '../../src/controller.ts';
 import {
   changedHosts,
@@ -10,7 +11,6 @@ import {
   recordedOwners,
 } from '../../src/routes/inputs/host-claims.ts';
 import { coveringPatterns, ingressWildcardOf, intersection } from '../../src/routes/inputs/host-patterns.ts';
-import { FakeCluster } from '../fake-cluster.ts';
 
 const [host, wildcard] = ['www.example.com', '*.example.com'];
 

@@ -8,6 +8,7 @@ import {
   type Stored,
 } from '@berth/api';
 import { describe, expect, test } from 'vitest';
+import { Loops } from '../../../../test/support/controllers/loops.ts';
 import type { AnyObject } from '../../src/controller.ts';
 import { loadBalancerController } from '../../src/load-balancer/load-balancer-controller.ts';
 import { proxyAddresses } from '../../src/proxy/proxy-addresses.ts';
@@ -19,7 +20,6 @@ import { entranceStatusController } from '../../src/routes/status/entrance-statu
 import { reviewRouteObject } from '../../src/routes/status/route-review.ts';
 import { routeStatusController } from '../../src/routes/status/route-status-controller.ts';
 import { certificateRequests, routeCompiler, routeTable } from '../../src/routes/table/route-compiler.ts';
-import { Loops } from '../loops.ts';
 import { RouteCluster } from './route-cluster.ts';
 
 const controller = 'berth.dev/ingress';

@@ -2,6 +2,7 @@ import { gatewayResources, type Kind, PersistentMap } from '@berth/api';
 import { FakeWorld, randomCases } from '@berth/testing';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
+import { certificatePem, tlsData } from '../../../../test/support/controllers/test-certificate.ts';
 import { proxyProvider } from '../../../control-plane/src/ingress/proxy-provider.ts';
 import { publicDnsProvider } from '../../../control-plane/src/public-dns/public-dns-provider.ts';
 import type { SerializedEntries } from '../../../control-plane/src/sections/entry-difference.ts';
@@ -16,7 +17,6 @@ import type { RouteView } from '../../src/routes/inputs/route-inputs.ts';
 import { reviewedResources, reviewRouteObject } from '../../src/routes/status/route-review.ts';
 import { compileRoutes, routeCompiler } from '../../src/routes/table/route-compiler.ts';
 import { RouteCluster } from './route-cluster.ts';
-import { certificatePem, tlsData } from './test-certificate.ts';
 
 const group = 'gateway.networking.k8s.io';
 const acme = { 'kubernetes.io/tls-acme': 'true' };

@@ -2,8 +2,8 @@ import { generateKeyPairSync, X509Certificate } from 'node:crypto';
 import { rootCertificates } from 'node:tls';
 import { pemText } from '@berth/api';
 import { expect, test } from 'vitest';
+import { certificatePem, tlsData } from '../../../../test/support/controllers/test-certificate.ts';
 import { keyPairIn } from '../../src/routes/inputs/key-pair.ts';
-import { certificatePem, tlsData } from './test-certificate.ts';
 
 const pairOf = (chainPem: string, keyPem?: string | Buffer) =>
   keyPairIn({ apiVersion: 'v1', kind: 'Secret', metadata: {}, data: tlsData(chainPem, keyPem) });

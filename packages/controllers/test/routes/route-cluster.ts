@@ -10,15 +10,19 @@ import {
   type ProxyRule,
   type ProxyTlsHost,
 } from '@berth/api';
+import { FakeCluster } from '../../../../test/support/controllers/fake-cluster.ts';
+import { Loops } from '../../../../test/support/controllers/loops.ts';
+import {
+  type CertificateDetails,
+  certificatePem,
+  tlsData,
+} from '../../../../test/support/controllers/test-certificate.ts';
 import type { KindView } from '../../src/controller.ts';
 import { ingressClassController } from '../../src/routes/ingress/default-classes.ts';
 import { certificateCopyController } from '../../src/routes/status/certificate-copy-controller.ts';
 import type { ProxyReach } from '../../src/routes/status/gateway-status.ts';
 import { routeStatusController } from '../../src/routes/status/route-status-controller.ts';
 import { routeTable } from '../../src/routes/table/route-compiler.ts';
-import { FakeCluster } from '../fake-cluster.ts';
-import { Loops } from '../loops.ts';
-import { type CertificateDetails, certificatePem, tlsData } from './test-certificate.ts';
 
 const allKinds = [...kinds, ...gatewayDefinitions.flatMap((definition) => customKinds(definition))];
 

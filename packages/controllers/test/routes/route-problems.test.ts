@@ -10,10 +10,14 @@ import {
   resources,
 } from '@berth/api';
 import { describe, expect, test } from 'vitest';
+import {
+  type CertificateDetails,
+  certificatePem,
+  tlsData,
+} from '../../../../test/support/controllers/test-certificate.ts';
 import { certificateCopyController } from '../../src/routes/status/certificate-copy-controller.ts';
 import { routeTable } from '../../src/routes/table/route-compiler.ts';
 import { RouteCluster } from './route-cluster.ts';
-import { type CertificateDetails, certificatePem, tlsData } from './test-certificate.ts';
 
 const [ingresses, slices] = [resources.ingresses.resource, resources.endpointSlices.resource];
 const dayMs = 86_400_000;

@@ -5,6 +5,7 @@ import { realWorld } from '@berth/world';
 import { type Answer, decode, encode, type RecordType } from 'dns-packet';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import { ClusterZone } from '../../src/dns/cluster-zone.ts';
 import { dnsAnswer } from '../../src/dns/dns-answer.ts';
 import type { DnsForwarder } from '../../src/dns/dns-forwarder.ts';
@@ -13,7 +14,6 @@ import { DnsResponder } from '../../src/dns/dns-responder.ts';
 import { DnsServer } from '../../src/dns/dns-server.ts';
 import { encodeResponse } from '../../src/dns/response-encoding.ts';
 import { silentLog } from '../../src/logging/log.ts';
-import { endpoint, port, service } from '../support/network-table.ts';
 
 // Processes and sockets are slow on a busy host.
 

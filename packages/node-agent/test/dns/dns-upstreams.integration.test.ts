@@ -3,11 +3,11 @@ import { once } from 'node:events';
 import { realWorld } from '@berth/world';
 import { decode, encode } from 'dns-packet';
 import { expect, onTestFinished, test } from 'vitest';
+import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import { ClusterZone } from '../../src/dns/cluster-zone.ts';
 import { DnsForwarder } from '../../src/dns/dns-forwarder.ts';
 import { DnsResponder } from '../../src/dns/dns-responder.ts';
 import { clusterNameServers, configuredServers } from '../../src/dns/upstream-servers.ts';
-import { endpoint, port, service } from '../support/network-table.ts';
 
 /** A name server on loopback that answers every query with this address. */
 async function nameServer(data: string): Promise<string> {

@@ -2,13 +2,13 @@ import { Resolver } from 'node:dns/promises';
 import { freePorts, temporaryDirectory } from '@berth/testing';
 import { realWorld as world } from '@berth/world';
 import { expect, test } from 'vitest';
+import { service } from '../../../../test/support/node-agent/network-table.ts';
 import { ClusterZone } from '../../src/dns/cluster-zone.ts';
 import { DnsServer } from '../../src/dns/dns-server.ts';
 import { nodeResponder } from '../../src/dns/node-responder.ts';
 import { startTemporaryDnsServer, stopTemporaryDnsServer } from '../../src/dns/temporary-server.ts';
 import { processLog } from '../../src/logging/process-log.ts';
 import { unknownReach } from '../../src/network/endpoint-choice.ts';
-import { service } from '../support/network-table.ts';
 
 const [address, clusterDomain] = ['127.0.0.1', 'cluster.local'];
 const tableWith = (clusterIp: string) => ({

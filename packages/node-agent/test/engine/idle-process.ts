@@ -4,9 +4,9 @@ import { subscribe } from 'node:diagnostics_channel';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 import { proxySection } from '@berth/api';
 import { timersOver, VirtualWorld } from '@berth/world';
+import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import { serveCalls } from '../overlay/lab-calls.ts';
 import { EngineNode, untilTerminated } from '../support/engine-node.ts';
-import { endpoint, port, service } from '../support/network-table.ts';
 
 export interface Activity {
   /** The times at which timers ran, apart from the session's heartbeat. */

@@ -2,12 +2,12 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
+import { type RecordedEngine, recordedEngine } from '../../../../test/support/node-agent/recorded-engine.ts';
 import { removeOwnImages } from '../../src/cleanup.ts';
 import { DockerEngine } from '../../src/engine/docker-engine.ts';
 import { registryNames } from '../../src/engine/image-digest.ts';
 import { PulledImages } from '../../src/engine/pulled-images.ts';
 import { silentLog } from '../../src/logging/log.ts';
-import { type RecordedEngine, recordedEngine } from '../support/recorded-engine.ts';
 
 const inspection = '/images/recorded:1/json';
 const clientOf = ({ socketPath }: RecordedEngine) => new DockerEngine({ socketPath, world: realWorld });

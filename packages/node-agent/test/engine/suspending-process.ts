@@ -1,8 +1,8 @@
 import type { Pod } from '@berth/api';
 import { realWorld } from '@berth/world';
+import { testSuspension } from '../../../../test/support/node-agent/capture-fixture.ts';
 import { DockerEngine } from '../../src/engine/docker-engine.ts';
 import { startWatchdog } from '../../src/suspension/watchdog.ts';
-import { testSuspension } from '../support/capture-fixture.ts';
 
 // Suspends a container as an agent does, and sends itself a signal during the pause.
 

@@ -7,7 +7,7 @@ import { text } from 'node:stream/consumers';
 import { fileURLToPath } from 'node:url';
 import type { Pod } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { testSuspension } from '../support/capture-fixture.ts';
+import { testSuspension } from '../../../../test/support/node-agent/capture-fixture.ts';
 import { EngineNode, engine, untilTerminated } from '../support/engine-node.ts';
 
 const program = fileURLToPath(new URL('./suspending-process.ts', import.meta.url));

@@ -2,7 +2,7 @@
 
 import type { BasicAuthFilter } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Entries, filtered, filteredInBlog, ProxyLab } from './proxy-lab.ts';
+import { type Entries, filtered, filteredInBlog, ProxyLab } from '../../../../test/support/node-agent/proxy-lab.ts';
 
 const short = 'pä:ss word';
 const long = '0123456789'.repeat(9);

@@ -3,8 +3,15 @@
 import { Agent, createServer, type RequestOptions } from 'node:http';
 import type { ProxyRoute } from '@berth/api';
 import { expect, test } from 'vitest';
+import {
+  type Entries,
+  echoing,
+  endpoints,
+  ProxyLab,
+  route,
+  site,
+} from '../../../../test/support/node-agent/proxy-lab.ts';
 import { nothingMeasured } from '../../src/network/endpoint-choice.ts';
-import { type Entries, echoing, endpoints, ProxyLab, route, site } from './proxy-lab.ts';
 
 const sticky = route('web', { affinity: { type: 'cookie', name: 'pod' } });
 const hashed = route('web', { affinity: { type: 'hash', key: '$request_uri' } });

@@ -4,7 +4,15 @@ import type { ServerResponse } from 'node:http';
 import type { RouteFilter } from '@berth/api';
 import { until } from '@berth/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { filtered, filteredInBlog, host, ProxyLab, prefix, route, site } from './proxy-lab.ts';
+import {
+  filtered,
+  filteredInBlog,
+  host,
+  ProxyLab,
+  prefix,
+  route,
+  site,
+} from '../../../../test/support/node-agent/proxy-lab.ts';
 
 let lab: ProxyLab;
 const open: ServerResponse[] = [];

@@ -3,7 +3,15 @@
 import { createServer, type IncomingMessage, type RequestListener } from 'node:http';
 import type { ExternalAuth, RouteFilter } from '@berth/api';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
-import { type Entries, endpoints, filtered, filteredInBlog, ProxyLab, route, site } from './proxy-lab.ts';
+import {
+  type Entries,
+  endpoints,
+  filtered,
+  filteredInBlog,
+  ProxyLab,
+  route,
+  site,
+} from '../../../../test/support/node-agent/proxy-lab.ts';
 
 let lab: ProxyLab;
 let entries: Entries;

@@ -1,4 +1,4 @@
-import { type Entries, endpoints, type ProxyLab } from './proxy-lab.ts';
+import { type Entries, endpoints, type ProxyLab } from '../../../../test/support/node-agent/proxy-lab.ts';
 
 /** The endpoints of a Service whose workload scales to zero. */
 export function waking(name: string, ports: readonly number[] = []): Entries {

@@ -5,8 +5,8 @@ import { createServer } from 'node:http';
 import { connect } from 'node:net';
 import { until } from '@berth/testing';
 import { expect, test } from 'vitest';
+import { echoing, ProxyLab, type Reply, route, site } from '../../../../test/support/node-agent/proxy-lab.ts';
 import { heldOf, waking } from './held-lab.ts';
-import { echoing, ProxyLab, type Reply, route, site } from './proxy-lab.ts';
 
 test('a namespace at its limit gets 503, and does not keep another one waiting', async () => {
   await using lab = await ProxyLab.open();

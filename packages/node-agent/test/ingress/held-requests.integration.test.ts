@@ -9,8 +9,18 @@ import type { ProxyEndpoint, ProxyRoute, RouteFilter } from '@berth/api';
 import { until } from '@berth/testing';
 import { Client, credentials, Server, ServerCredentials, type ServerWritableStream, status } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
+import {
+  type Echo,
+  type Entries,
+  echoing,
+  endpoints,
+  filtered,
+  ProxyLab,
+  route,
+  site,
+  target,
+} from '../../../../test/support/node-agent/proxy-lab.ts';
 import { heldOf, waking } from './held-lab.ts';
-import { type Echo, type Entries, echoing, endpoints, filtered, ProxyLab, route, site, target } from './proxy-lab.ts';
 
 const pod = (lab: ProxyLab, handler: RequestListener = echoing('a')) => lab.listen(createServer(handler));
 /** Any change of a route reloads the proxy. */

@@ -4,6 +4,8 @@ import { createServer as createTlsServer } from 'node:https';
 import { type ProxyCertificate, parseCidr, proxyAddressOf } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import { realWorld as world } from '@berth/world';
+import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
+import { type Entries, echoing } from '../../../../test/support/node-agent/proxy-lab.ts';
 import { HostCommands } from '../../src/host/host-commands.ts';
 import { HaproxyProcess } from '../../src/ingress/haproxy-process.ts';
 import { IngressProxy } from '../../src/ingress/ingress-proxy.ts';
@@ -18,8 +20,6 @@ import { NftTool } from '../../src/network/nft-tool.ts';
 import { ensureBridge } from '../../src/network/node-bridge.ts';
 import { NodeReach } from '../../src/network/node-reach.ts';
 import { serveCalls } from '../overlay/lab-calls.ts';
-import { endpoint, port, service } from '../support/network-table.ts';
-import { type Entries, echoing } from './proxy-lab.ts';
 
 export interface NodeCalls {
   /** Starts the agent's parts again, with this IPv6 address. */

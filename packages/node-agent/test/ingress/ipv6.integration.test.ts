@@ -4,11 +4,20 @@ import { parseCidr, proxyAddressOf } from '@berth/api';
 import { sectionEntry } from '@berth/proxy';
 import { eventually, temporaryDirectory } from '@berth/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import {
+  type Echo,
+  type Entries,
+  endpoints,
+  filtered,
+  host,
+  ProxyLab,
+  prefix,
+  route,
+} from '../../../../test/support/node-agent/proxy-lab.ts';
 import { proxyLink } from '../../src/ipv6/proxy-link.ts';
 import { startInNamespace } from '../overlay/lab-calls.ts';
 import { PrivateNetwork } from '../support/private-network.ts';
 import type { NodeCalls } from './ipv6-node.ts';
-import { type Echo, type Entries, endpoints, filtered, host, ProxyLab, prefix, route } from './proxy-lab.ts';
 
 const address = '2001:db8::7';
 /** The first two share a /64. The last is the 6to4 form of 10.244.1.1. */

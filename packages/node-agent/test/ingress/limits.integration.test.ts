@@ -4,8 +4,15 @@ import { once } from 'node:events';
 import { connect } from 'node:http2';
 import { parseBuild } from '@berth/proxy';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import {
+  type Entries,
+  filtered,
+  filteredInBlog,
+  ProxyLab,
+  route,
+  site,
+} from '../../../../test/support/node-agent/proxy-lab.ts';
 import { HostCommands } from '../../src/host/host-commands.ts';
-import { type Entries, filtered, filteredInBlog, ProxyLab, route, site } from './proxy-lab.ts';
 
 const { version } = parseBuild(await new HostCommands(undefined).run('haproxy', ['-vv']));
 /** Version 2.4 applies only a limit that fits into its buffer, as the manual says. */

@@ -5,9 +5,9 @@ import { createServer, type RequestOptions, type Server, type ServerResponse } f
 import { createServer as createTlsServer } from 'node:https';
 import type { ProxyRoute } from '@berth/api';
 import { expect, test } from 'vitest';
+import { echoing, endpoints, ProxyLab, route, site, target } from '../../../../test/support/node-agent/proxy-lab.ts';
 import { HostCommands } from '../../src/host/host-commands.ts';
 import { nothingMeasured } from '../../src/network/endpoint-choice.ts';
-import { echoing, endpoints, ProxyLab, route, site, target } from './proxy-lab.ts';
 
 const commands = new HostCommands(undefined);
 /** Version 2.4 has no preference for near endpoints, as the manual says. */

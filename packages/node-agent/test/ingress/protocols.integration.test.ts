@@ -22,7 +22,7 @@ import {
   route,
   site,
   target,
-} from './proxy-lab.ts';
+} from '../../../../test/support/node-agent/proxy-lab.ts';
 
 let lab: ProxyLab;
 let terminated: Entries;

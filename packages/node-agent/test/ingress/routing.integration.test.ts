@@ -2,7 +2,15 @@
 
 import type { ProxyRoute, RouteAction } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Entries, host, ProxyLab, prefix, route, site, target } from './proxy-lab.ts';
+import {
+  type Entries,
+  host,
+  ProxyLab,
+  prefix,
+  route,
+  site,
+  target,
+} from '../../../../test/support/node-agent/proxy-lab.ts';
 
 let lab: ProxyLab;
 

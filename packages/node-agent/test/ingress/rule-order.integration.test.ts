@@ -3,7 +3,7 @@
 import type { ProxyRule } from '@berth/api';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
-import { host, ProxyLab, route } from './proxy-lab.ts';
+import { host, ProxyLab, route } from '../../../../test/support/node-agent/proxy-lab.ts';
 
 const paths = ['/', '/a', '/a/', '/a-b', '/ab', '/a/b', '/a/b/c', '/b'];
 const match = fc.record(

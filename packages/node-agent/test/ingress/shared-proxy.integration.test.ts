@@ -6,7 +6,7 @@ import { connect, createServer } from 'node:tls';
 import { proxyPlan } from '@berth/proxy';
 import { until } from '@berth/testing';
 import { expect, test } from 'vitest';
-import { type Entries, endpoints, ProxyLab, route, site } from './proxy-lab.ts';
+import { type Entries, endpoints, ProxyLab, route, site } from '../../../../test/support/node-agent/proxy-lab.ts';
 
 /** Starts HAProxy with 20 connections, and with a route of a second namespace. */
 async function startSmallProxy(lab: ProxyLab, entries: Entries): Promise<void> {

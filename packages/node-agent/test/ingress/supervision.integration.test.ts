@@ -6,8 +6,8 @@ import { Agent, createServer } from 'node:http';
 import { getPriority } from 'node:os';
 import { eventually } from '@berth/testing';
 import { expect, test } from 'vitest';
+import { echoing, endpoints, ProxyLab, route, site } from '../../../../test/support/node-agent/proxy-lab.ts';
 import { HostCommands } from '../../src/host/host-commands.ts';
-import { echoing, endpoints, ProxyLab, route, site } from './proxy-lab.ts';
 
 const web = site('web.test', route('web'));
 

@@ -4,7 +4,7 @@ import type { ProxyRule } from '@berth/api';
 import { routeFaults } from '@berth/proxy';
 import fc from 'fast-check';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { type Entries, host, ProxyLab, prefix, route, site } from './proxy-lab.ts';
+import { type Entries, host, ProxyLab, prefix, route, site } from '../../../../test/support/node-agent/proxy-lab.ts';
 
 let lab: ProxyLab;
 let good: Entries;

@@ -2,13 +2,13 @@
 
 import type { agentV1 } from '@berth/wire';
 import { describe, expect, test } from 'vitest';
+import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import { formatHostPorts, hostPortsOf, parseHostPorts } from '../../src/network/host-ports.ts';
 import { nodeRuleset } from '../../src/network/node-ruleset.ts';
 import { rulesetReplacement } from '../../src/network/ruleset.ts';
 import { type ServiceRulesetInput, serviceRuleset } from '../../src/network/service-ruleset.ts';
 import { answersAt } from '../support/connection-targets.ts';
 import { aPod } from '../support/fake-node.ts';
-import { endpoint, port, service } from '../support/network-table.ts';
 
 const nodeIp = '192.0.2.1';
 const otherNodeIp = '192.0.2.2';

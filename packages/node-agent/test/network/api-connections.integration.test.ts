@@ -4,10 +4,10 @@ import { spawn } from 'node:child_process';
 import { once } from 'node:events';
 import { createInterface } from 'node:readline';
 import { expect, test } from 'vitest';
+import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import { HostCommands } from '../../src/host/host-commands.ts';
 import { silentLog } from '../../src/logging/log.ts';
 import { ApiConnections } from '../../src/network/api-connections.ts';
-import { endpoint, port, service } from '../support/network-table.ts';
 
 const [node, pod] = [`berth-api-node-${process.pid}`, `berth-api-pod-${process.pid}`];
 const [clusterIp, podIp] = ['10.96.0.1', '10.244.0.9'];

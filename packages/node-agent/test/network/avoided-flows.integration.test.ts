@@ -1,10 +1,10 @@
 // Requires: root, ip, conntrack
 
 import { expect, test } from 'vitest';
+import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import { HostCommands } from '../../src/host/host-commands.ts';
 import { avoidedFlows, releaseFlows } from '../../src/network/connection-tracking.ts';
 import { unknownReach } from '../../src/network/endpoint-choice.ts';
-import { endpoint, port, service } from '../support/network-table.ts';
 
 const namespace = `berth-flows-${process.pid}`;
 

@@ -3,9 +3,9 @@
 import { execFile } from 'node:child_process';
 import { promisify } from 'node:util';
 import { expect, test } from 'vitest';
+import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import { type Ruleset, rulesetChange, rulesetReplacement } from '../../src/network/ruleset.ts';
 import { serviceRuleset } from '../../src/network/service-ruleset.ts';
-import { endpoint, port, service } from '../support/network-table.ts';
 
 function rulesetAt(share: number, affinitySeconds: number): Ruleset {
   const stable = ['10.244.1.2', '10.244.1.3'].map((ip) => endpoint(ip, { group: 'web', ready: share < 100 }));

@@ -4,12 +4,12 @@ import { join } from 'node:path';
 import { parseCidr } from '@berth/api';
 import { FakeWorld } from '@berth/testing';
 import { expect, onTestFinished, test } from 'vitest';
+import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import type { HostCommands } from '../../src/host/host-commands.ts';
 import { silentLog } from '../../src/logging/log.ts';
 import { ClusterNetwork } from '../../src/network/cluster-network.ts';
 import type { NftTool } from '../../src/network/nft-tool.ts';
 import { NodeReach } from '../../src/network/node-reach.ts';
-import { endpoint, port, service } from '../support/network-table.ts';
 
 test('flows to a removed endpoint are dropped even if applying the table needed a retry', async () => {
   const filePrefix = mkdtempSync(join(tmpdir(), 'berth-flows-'));

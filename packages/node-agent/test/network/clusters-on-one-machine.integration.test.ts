@@ -2,12 +2,12 @@
 
 import type { agentV1 } from '@berth/wire';
 import { expect, test } from 'vitest';
+import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import { isBerthBridge } from '../../src/network/interface-names.ts';
 import { nodeRuleset } from '../../src/network/node-ruleset.ts';
 import { rulesetReplacement } from '../../src/network/ruleset.ts';
 import { serviceRuleset } from '../../src/network/service-ruleset.ts';
 import { answersAt } from '../support/connection-targets.ts';
-import { endpoint, port, service } from '../support/network-table.ts';
 
 const machine = '192.0.2.100';
 const first = { name: 'first', nodeIp: '192.0.2.1', podCidr: '10.244.1.0/24', podIp: '10.244.1.2' };

@@ -5,10 +5,10 @@ import type { Pod } from '@berth/api';
 import { freePort } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
+import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import { silentLog } from '../../src/logging/log.ts';
 import { HealthCheckPorts } from '../../src/network/health-check-ports.ts';
 import { NodeReach } from '../../src/network/node-reach.ts';
-import { endpoint, port, service } from '../support/network-table.ts';
 
 test('a health check node port reports the ready endpoints of this node, once the port is free and until its Service is gone', async () => {
   const program = createServer().listen(await freePort(), '127.0.0.1');

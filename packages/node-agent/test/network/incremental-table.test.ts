@@ -3,6 +3,7 @@ import { type Dice, dice } from '@berth/testing';
 import { type agentV1, entryKey } from '@berth/wire';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import { ClusterZone } from '../../src/dns/cluster-zone.ts';
 import { clusterNameServers } from '../../src/dns/upstream-servers.ts';
 import { avoidedFlows, staleFlows } from '../../src/network/connection-tracking.ts';
@@ -12,7 +13,6 @@ import { rulesetChange, rulesetReplacement } from '../../src/network/ruleset.ts'
 import { serviceRuleset } from '../../src/network/service-ruleset.ts';
 import { servedUdpPorts } from '../../src/network/untranslated-flows.ts';
 import { completeTable } from '../../src/session/network-difference.ts';
-import { endpoint, port, service } from '../support/network-table.ts';
 
 const podCidr = parseCidr('10.244.0.0/16');
 const zones = ['a', 'b', 'c'];

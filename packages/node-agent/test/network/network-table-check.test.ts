@@ -2,10 +2,10 @@ import { parseCidr } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
+import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import { checkedNetworkTable } from '../../src/network/network-table-check.ts';
 import { rulesetReplacement } from '../../src/network/ruleset.ts';
 import { serviceRuleset } from '../../src/network/service-ruleset.ts';
-import { endpoint, port, service } from '../support/network-table.ts';
 
 const podCidr = parseCidr('10.244.0.0/16');
 const good = service([port([endpoint('10.244.1.2')])]);

@@ -7,6 +7,7 @@ import { join } from 'node:path';
 import type { agentV1 } from '@berth/wire';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
+import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import { staleFlows } from '../../src/network/connection-tracking.ts';
 import { formatHostPorts, hostPortsOf, parseHostPorts, takenHostPort } from '../../src/network/host-ports.ts';
 import { nodeRuleset } from '../../src/network/node-ruleset.ts';
@@ -14,7 +15,6 @@ import { emptyRuleset, type Ruleset, rulesetChange, rulesetReplacement } from '.
 import { type PortPredicate, serviceRuleset } from '../../src/network/service-ruleset.ts';
 import { usableEndpoints } from '../../src/network/service-targets.ts';
 import { aPod } from '../support/fake-node.ts';
-import { endpoint, port, service } from '../support/network-table.ts';
 
 const localNodes = [{ nodeName: 'n1', nodeIp: '192.0.2.1', podCidr: '10.244.1.0/24', zone: 'a' }];
 

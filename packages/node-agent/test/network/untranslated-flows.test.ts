@@ -1,7 +1,7 @@
 import { expect, test } from 'vitest';
+import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import { HostCommands } from '../../src/host/host-commands.ts';
 import { dropUntranslatedFlows, servedUdpPorts } from '../../src/network/untranslated-flows.ts';
-import { endpoint, port, service } from '../support/network-table.ts';
 
 const own = '192.0.2.1';
 const localNodes = [{ nodeName: 'n1', nodeIp: own, podCidr: '10.244.1.0/24', zone: '' }];

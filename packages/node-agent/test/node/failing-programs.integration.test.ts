@@ -8,6 +8,7 @@ import { FakeWorld, until } from '@berth/testing';
 import type { ChannelEnd } from '@berth/wire';
 import { withFailureRegistry } from '@berth/world';
 import { expect, test, vi } from 'vitest';
+import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import { HostCommands } from '../../src/host/host-commands.ts';
 import { IngressProxy } from '../../src/ingress/ingress-proxy.ts';
 import { trafficInstruments } from '../../src/ingress/traffic-meter.ts';
@@ -21,7 +22,6 @@ import { Overlay } from '../../src/overlay/overlay.ts';
 import { PolicyEnforcer } from '../../src/policy/policy-enforcer.ts';
 import { AddressAnnouncer } from '../../src/pool/address-announcer.ts';
 import { receiveVolume } from '../../src/volume/copy/rsync.ts';
-import { endpoint, port, service } from '../support/network-table.ts';
 
 const faults = {
   'is missing': { script: undefined, error: '(ENOENT|install)' },

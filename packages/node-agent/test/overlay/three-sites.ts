@@ -1,6 +1,6 @@
 import type { agentV1 } from '@berth/wire';
 import { expect, vi } from 'vitest';
-import { endpoint, port, service } from '../support/network-table.ts';
+import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import type { StreamResult } from './lab-pod.ts';
 import type { LabNode, NamespaceLab } from './namespace-lab.ts';
 

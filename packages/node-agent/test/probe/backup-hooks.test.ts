@@ -3,9 +3,9 @@ import { backupPauseSecondsOf, type Pod } from '@berth/api';
 import { temporaryDirectory } from '@berth/testing';
 import { VirtualWorld } from '@berth/world';
 import { expect, test } from 'vitest';
+import { testSuspension } from '../../../../test/support/node-agent/capture-fixture.ts';
 import type { CheckTarget } from '../../src/probe/health-check.ts';
 import { pauseAwareChecker } from '../../src/probe/pause-aware-checker.ts';
-import { testSuspension } from '../support/capture-fixture.ts';
 
 const { signal } = new AbortController();
 const backup = { uids: ['db'], hooks: true, signal, progress: () => undefined };

@@ -1,13 +1,13 @@
 import { dice, randomCases } from '@berth/testing';
 import { type Answer, decode, encode, type Packet, type RecordType } from 'dns-packet';
 import { beforeEach, expect, test } from 'vitest';
+import { exampleZone, proxy } from '../../../../test/support/node-agent/example-zone.ts';
 import { unknownReach } from '../../src/network/endpoint-choice.ts';
 import type { SiteConditions } from '../../src/public-dns/proxy-choice.ts';
 import { respond, type Transport } from '../../src/public-dns/query-response.ts';
 import { RateLimit, responsesPerSecondMax } from '../../src/public-dns/rate-limit.ts';
 import { answerQuestion } from '../../src/public-dns/zone-answer.ts';
 import { ZoneIndex } from '../../src/public-dns/zone-index.ts';
-import { exampleZone, proxy } from './example-zone.ts';
 
 const proxies = [
   proxy('a1', '192.0.2.1'),

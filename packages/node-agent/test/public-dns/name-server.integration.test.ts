@@ -8,9 +8,9 @@ import { freePorts, until } from '@berth/testing';
 import type { agentV1 } from '@berth/wire';
 import { decode, encode } from 'dns-packet';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { exampleZone, loopbackNameServer, proxy } from '../../../../test/support/node-agent/example-zone.ts';
 import { framed, readFramed } from '../../src/dns/dns-framing.ts';
 import type { PublicNameServer } from '../../src/public-dns/name-server.ts';
-import { exampleZone, loopbackNameServer, proxy } from './example-zone.ts';
 
 const query = encode({ questions: [{ name: 'shop.apps.test', type: 'A' }] });
 const resolver = new Resolver({ timeout: 500, tries: 2 });

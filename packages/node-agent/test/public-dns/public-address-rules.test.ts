@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest';
+import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import { serviceRuleset } from '../../src/network/service-ruleset.ts';
-import { endpoint, port, service } from '../support/network-table.ts';
 
 const [nodeIp, publicIp] = ['10.0.0.1', '203.0.113.1'];
 

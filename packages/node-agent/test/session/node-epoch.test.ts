@@ -2,8 +2,8 @@ import { mkdtemp, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { expect, onTestFinished, test } from 'vitest';
+import { memoryEpoch } from '../../../../test/support/node-agent/memory-epoch.ts';
 import { IdentityFiles } from '../../src/identity/node-identity.ts';
-import { memoryEpoch } from '../support/memory-epoch.ts';
 
 const saved = { id: 'b', revision: 200, ancestors: ['a', ''] };
 const later = { id: 'c', revision: 201, ancestors: [''] };

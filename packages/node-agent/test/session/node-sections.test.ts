@@ -2,12 +2,12 @@ import type { Section } from '@berth/api';
 import { FakeWorld } from '@berth/testing';
 import { agentV1, type sectionV1 } from '@berth/wire';
 import { expect, test } from 'vitest';
+import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import { silentLog } from '../../src/logging/log.ts';
 import { EndpointDrain } from '../../src/session/endpoint-drain.ts';
 import { completeTable } from '../../src/session/network-difference.ts';
 import { NodeSections } from '../../src/session/node-sections.ts';
 import { ReportQueue } from '../../src/session/report-queue.ts';
-import { endpoint, port, service } from '../support/network-table.ts';
 
 const section: Section<number> = { name: 'test' };
 

@@ -1,8 +1,8 @@
 import { agentV1 } from '@berth/wire';
 import { VirtualWorld } from '@berth/world';
 import { expect, test } from 'vitest';
+import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import { ReturnGrace } from '../../src/session/return-grace.ts';
-import { endpoint, port, service } from '../support/network-table.ts';
 
 const routes = [{ nodeName: 'n1', nodeIp: '192.0.2.1', podCidr: '10.244.1.0/24', zone: '' }];
 const balancer = (balancerIps: string[], endpoints = [endpoint('10.244.1.5')]) =>

@@ -1,5 +1,6 @@
 import { FakeWorld } from '@berth/testing';
 import { expect, test } from 'vitest';
+import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import type { KnownServer, ServerList } from '../../src/identity/node-identity.ts';
 import { silentLog } from '../../src/logging/log.ts';
 import { withReachableApi } from '../../src/network/api-endpoints.ts';
@@ -7,7 +8,6 @@ import { ConnectionLog } from '../../src/session/connection-log.ts';
 import { KnownServers } from '../../src/session/known-servers.ts';
 import type { ServerHandshake } from '../../src/session/server-handshake.ts';
 import { ServerLocator } from '../../src/session/server-locator.ts';
-import { endpoint, port, service } from '../support/network-table.ts';
 
 const server = (n: number): KnownServer => ({
   name: `s${n}`,

@@ -1,8 +1,8 @@
 import { realWorld } from '@berth/world';
 import { status } from '@grpc/grpc-js';
 import { expect, onTestFinished, test } from 'vitest';
+import { memoryEpoch } from '../../../../test/support/node-agent/memory-epoch.ts';
 import { ServerSession } from '../../src/session/server-session.ts';
-import { memoryEpoch } from '../support/memory-epoch.ts';
 import { identityFor, json, ScriptedServer } from '../support/scripted-server.ts';
 import { TestCa } from '../support/test-authority.ts';
 

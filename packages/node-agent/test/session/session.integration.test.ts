@@ -3,13 +3,13 @@ import { FakeWorld } from '@berth/testing';
 import { realWorld, type World } from '@berth/world';
 import { status as rpcStatus } from '@grpc/grpc-js';
 import { expect, test } from 'vitest';
+import { memoryEpoch } from '../../../../test/support/node-agent/memory-epoch.ts';
 import { silentLog } from '../../src/logging/log.ts';
 import { KnownServers } from '../../src/session/known-servers.ts';
 import { ReportQueue } from '../../src/session/report-queue.ts';
 import { tlsHandshake } from '../../src/session/server-handshake.ts';
 import type { ServerPayload } from '../../src/session/server-session.ts';
 import { SessionClient } from '../../src/session/session-client.ts';
-import { memoryEpoch } from '../support/memory-epoch.ts';
 import { identityFor, json, podReport, ScriptedServer } from '../support/scripted-server.ts';
 import { TestCa } from '../support/test-authority.ts';
 

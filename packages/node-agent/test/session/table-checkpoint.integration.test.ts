@@ -3,11 +3,11 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { agentV1 } from '@berth/wire';
 import { expect, test } from 'vitest';
+import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import { silentLog } from '../../src/logging/log.ts';
 import { Checkpoint, loadEntries } from '../../src/session/checkpoint.ts';
 import { NodeAssignment, type NodeAssignmentOptions } from '../../src/session/node-assignment.ts';
 import { intercept } from '../support/file-faults.ts';
-import { endpoint, port, service } from '../support/network-table.ts';
 
 const encoded = (table?: agentV1.NetworkTable) => Buffer.from(table ? agentV1.NetworkTable.encode(table).finish() : []);
 

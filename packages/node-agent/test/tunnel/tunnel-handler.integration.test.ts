@@ -2,6 +2,7 @@ import { createServer } from 'node:http';
 import { until } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
+import { memoryEpoch } from '../../../../test/support/node-agent/memory-epoch.ts';
 import type { LogChunk, LogRequest } from '../../src/engine/engine.ts';
 import { FakeEngine } from '../../src/engine/fake-engine.ts';
 import { silentLog } from '../../src/logging/log.ts';
@@ -9,7 +10,6 @@ import type { ObservedMember } from '../../src/pod-model/observed-container.ts';
 import { ServerSession } from '../../src/session/server-session.ts';
 import { TunnelHandler, tunnelsMax } from '../../src/tunnel/tunnel-handler.ts';
 import { aPod } from '../support/fake-node.ts';
-import { memoryEpoch } from '../support/memory-epoch.ts';
 import { identityFor, json, ScriptedServer } from '../support/scripted-server.ts';
 import { TestCa } from '../support/test-authority.ts';
 

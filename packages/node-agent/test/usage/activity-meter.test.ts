@@ -1,10 +1,10 @@
 import { FakeWorld } from '@berth/testing';
 import { expect, test } from 'vitest';
+import { runningContainer } from '../../../../test/support/node-agent/running-container.ts';
 import { silentLog } from '../../src/logging/log.ts';
 import type { ObservedContainer } from '../../src/pod-model/observed-container.ts';
 import { ActivityMeter } from '../../src/usage/activity-meter.ts';
 import { aPod } from '../support/fake-node.ts';
-import { runningContainer } from '../support/running-container.ts';
 
 function startMeter() {
   const world = new FakeWorld();

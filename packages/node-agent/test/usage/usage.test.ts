@@ -4,12 +4,12 @@ import { dirname, join } from 'node:path';
 import { FakeWorld } from '@berth/testing';
 import type { agentV1 } from '@berth/wire';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { runningContainer } from '../../../../test/support/node-agent/running-container.ts';
 import { CgroupUsage, hostReading, type UsageReading, type UsageSource } from '../../src/cgroup/usage-source.ts';
 import { silentLog } from '../../src/logging/log.ts';
 import type { ObservedContainer } from '../../src/pod-model/observed-container.ts';
 import { ProbeTiming } from '../../src/usage/probe-timing.ts';
 import { UsageMeter } from '../../src/usage/usage-meter.ts';
-import { runningContainer } from '../support/running-container.ts';
 
 describe('container usage from cgroups', () => {
   let root: string;

@@ -7,12 +7,17 @@ import { join } from 'node:path';
 import type { Pod } from '@berth/api';
 import { temporaryDirectory } from '@berth/testing';
 import { describe, expect, test } from 'vitest';
+import {
+  localEngine,
+  type TestPod,
+  testCaptures,
+  testSpace,
+} from '../../../../test/support/node-agent/capture-fixture.ts';
+import { mountLoopDisk } from '../../../../test/support/node-agent/loop-disk.ts';
 import { HostCommands } from '../../src/host/host-commands.ts';
 import type { CaptureRequest } from '../../src/volume/capture/capture-run.ts';
 import { VolumeClones } from '../../src/volume/capture/volume-clones.ts';
 import { PodDirectories } from '../../src/volume/pod-directories.ts';
-import { localEngine, type TestPod, testCaptures, testSpace } from '../support/capture-fixture.ts';
-import { mountLoopDisk } from '../support/loop-disk.ts';
 
 const consistent = { isConsistent: true };
 const inconsistent = (text: string) => ({ isConsistent: false, reason: expect.stringContaining(text) });

@@ -9,6 +9,7 @@ import { type TemporaryDirectory, temporaryDirectory } from '@berth/testing';
 import { type ChannelEnd, ChannelSocket, channel } from '@berth/wire';
 import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import { localEngine, testCaptures, testSpace } from '../../../../test/support/node-agent/capture-fixture.ts';
 import { HostCommands } from '../../src/host/host-commands.ts';
 import type { Log } from '../../src/logging/log.ts';
 import { statusBytes } from '../../src/tunnel/log-source.ts';
@@ -20,7 +21,6 @@ import type { VolumeAccess } from '../../src/volume/files/volume-operations.ts';
 import { PodDirectories } from '../../src/volume/pod-directories.ts';
 import { updateRecord } from '../../src/volume/records/directory-records.ts';
 import { VolumeDisk } from '../../src/volume/volume-disk.ts';
-import { localEngine, testCaptures, testSpace } from '../support/capture-fixture.ts';
 
 const { timers } = realWorld;
 const log = { debug() {}, info() {}, warn() {}, error() {} } as unknown as Log;

@@ -1,6 +1,6 @@
 import { ApiError, kinds } from '@berth/api';
+import { admin, openTestRegistry } from '../../../../test/support/registry/registry-fixture.ts';
 import { decodeStored, type WriteContext, type Written } from '../../src/index.ts';
-import { admin, openTestRegistry } from '../registry-fixture.ts';
 import {
   type Answer,
   acceptance,

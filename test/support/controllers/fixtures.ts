@@ -1,5 +1,5 @@
 import { formatTime } from '@berth/api';
-import { type ControllerSettings, defaultTimings } from '../src/index.ts';
+import { type ControllerSettings, defaultTimings } from '../../../packages/controllers/src/index.ts';
 import type { Condition, FakeCluster, Loose } from './fake-cluster.ts';
 
 export const settings: ControllerSettings = {

@@ -5,9 +5,8 @@ import { join } from 'node:path';
 import { memoryStore, type Retention, type Store } from '@berth/store';
 import { realWorld, type World } from '@berth/world';
 import type { FastifyInstance } from 'fastify';
-import { generateKeyPair, issueCertificate } from '../../src/pki/x509.ts';
-import type { Server } from '../../src/server.ts';
-import type { AgentIdentity } from '../gateway/scripted-agent.ts';
+import { generateKeyPair, issueCertificate } from '../../../packages/control-plane/src/pki/x509.ts';
+import type { Server } from '../../../packages/control-plane/src/server.ts';
 import {
   type Answer,
   ApiClient,
@@ -15,7 +14,8 @@ import {
   freePorts,
   startTestServer,
   temporaryDirectory,
-} from '../server/running-server.ts';
+} from './running-server.ts';
+import type { AgentIdentity } from './scripted-agent.ts';
 
 export interface Route {
   readonly method: string;

@@ -8,7 +8,9 @@ export type Recording = 'docker-20.10' | 'docker-26.1-containerd' | 'docker-26.1
 
 /** The responses of a real engine, by path. */
 function recordedResponses(name: Recording): Record<string, object> {
-  return JSON.parse(readFileSync(join(import.meta.dirname, `../recorded/${name}.json`), 'utf8'));
+  return JSON.parse(
+    readFileSync(join(import.meta.dirname, `../../../packages/node-agent/test/recorded/${name}.json`), 'utf8'),
+  );
 }
 
 export interface RecordedEngine extends AsyncDisposable {

@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { duplexPair } from 'node:stream';
 import { ApiError } from '@berth/api';
 import { ChannelSocket, channel } from '@berth/wire';
-import type { ExecStream, OpenStream, StreamRequest } from '../../src/http/stream-port.ts';
+import type { ExecStream, OpenStream, StreamRequest } from '../../../packages/control-plane/src/http/stream-port.ts';
 
 const success = Buffer.from('{"metadata":{},"status":"Success"}');
 

@@ -7,7 +7,7 @@ import {
   problemText,
   type Stack,
   stackOf,
-} from '../src/index.ts';
+} from '../../../packages/compose/src/index.ts';
 
 export interface Converted {
   readonly stack: Stack;

@@ -3,12 +3,15 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import type { Pod } from '@berth/api';
 import { realWorld } from '@berth/world';
-import { HostCommands } from '../../src/host/host-commands.ts';
-import { PodSuspension, type PodSuspensionOptions } from '../../src/suspension/pod-suspension.ts';
-import { VolumeCaptures } from '../../src/volume/capture/volume-captures.ts';
-import { PodDirectories } from '../../src/volume/pod-directories.ts';
-import { hostSpace } from '../../src/volume/space/host-space.ts';
-import type { VolumeSpace } from '../../src/volume/space/volume-space.ts';
+import { HostCommands } from '../../../packages/node-agent/src/host/host-commands.ts';
+import {
+  PodSuspension,
+  type PodSuspensionOptions,
+} from '../../../packages/node-agent/src/suspension/pod-suspension.ts';
+import { VolumeCaptures } from '../../../packages/node-agent/src/volume/capture/volume-captures.ts';
+import { PodDirectories } from '../../../packages/node-agent/src/volume/pod-directories.ts';
+import { hostSpace } from '../../../packages/node-agent/src/volume/space/host-space.ts';
+import type { VolumeSpace } from '../../../packages/node-agent/src/volume/space/volume-space.ts';
 
 export interface TestPod {
   readonly pod: Pod;

@@ -1,4 +1,4 @@
-import type { Server } from '../../src/server.ts';
+import type { Server } from '../../../packages/control-plane/src/server.ts';
 import { ApiClient, freePorts, startTestServer } from './running-server.ts';
 
 interface Member {

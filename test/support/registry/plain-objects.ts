@@ -1,9 +1,9 @@
 import type { ApiObject, Kind } from '@berth/api';
 import type { Consistency, Revision } from '@berth/store';
-import type { DeleteRequest, Registry, WriteContext } from '../src/contract/registry.ts';
-import type { ObjectName, StoredObject } from '../src/contract/stored-object.ts';
-import { decodeStored } from '../src/contract/stored-object.ts';
-import { selectionOf } from '../src/read/object-selection.ts';
+import type { DeleteRequest, Registry, WriteContext } from '../../../packages/registry/src/contract/registry.ts';
+import type { ObjectName, StoredObject } from '../../../packages/registry/src/contract/stored-object.ts';
+import { decodeStored } from '../../../packages/registry/src/contract/stored-object.ts';
+import { selectionOf } from '../../../packages/registry/src/read/object-selection.ts';
 
 export interface ObjectRef extends ObjectName {
   /** `pods`, `deployments.apps`. */

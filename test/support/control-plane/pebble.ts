@@ -7,7 +7,11 @@ import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 import { eventually, freePorts, temporaryDirectory } from '@berth/testing';
 import { realWorld } from '@berth/world';
-import { createCaCertificate, generateKeyPair, issueCertificate } from '../../src/pki/x509.ts';
+import {
+  createCaCertificate,
+  generateKeyPair,
+  issueCertificate,
+} from '../../../packages/control-plane/src/pki/x509.ts';
 
 export interface Pebble extends AsyncDisposable {
   readonly directory: string;

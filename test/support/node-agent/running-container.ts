@@ -1,4 +1,4 @@
-import { type ObservedContainer, observe } from '../../src/pod-model/observed-container.ts';
+import { type ObservedContainer, observe } from '../../../packages/node-agent/src/pod-model/observed-container.ts';
 
 /** A container of a pod as the engine shows it while it runs. */
 export function runningContainer(uid: string, container: string, startedAtMs: number): ObservedContainer {

@@ -34,9 +34,9 @@ import type {
   Resource,
   View,
   Write,
-} from '../src/controller.ts';
-import { compareText, keyOf, objectKey } from '../src/object-key.ts';
-import { sameValue } from '../src/semantic-equality.ts';
+} from '../../../packages/controllers/src/controller.ts';
+import { compareText, keyOf, objectKey } from '../../../packages/controllers/src/object-key.ts';
+import { sameValue } from '../../../packages/controllers/src/semantic-equality.ts';
 
 type Fields<T, Other extends string = never> = Partial<Omit<T, Other>>;
 

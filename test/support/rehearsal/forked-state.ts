@@ -1,8 +1,8 @@
 import { type Manifest, type PlanResult, parsePlanRequest } from '@berth/scenario';
 import { prefixRange } from '@berth/store';
 import { expect } from 'vitest';
-import { ObjectWrites } from '../src/fork/object-writes.ts';
-import { type Fork, type ForkState, forkStateOf, openFork, planForks } from '../src/forks.ts';
+import { ObjectWrites } from '../../../packages/rehearsal/src/fork/object-writes.ts';
+import { type Fork, type ForkState, forkStateOf, openFork, planForks } from '../../../packages/rehearsal/src/forks.ts';
 
 /** The present state of a fork, as the start of further forks. */
 export async function stateOf({ core, state, world }: Fork): Promise<ForkState> {

@@ -2,7 +2,7 @@ import { poll, until } from '@berth/testing';
 import { agentV1, channelOptions } from '@berth/wire';
 import { realWorld } from '@berth/world';
 import { type ClientDuplexStream, credentials, type ServiceError } from '@grpc/grpc-js';
-import { serverIdentityError } from '../../src/authn/grpc-credentials.ts';
+import { serverIdentityError } from '../../../packages/control-plane/src/authn/grpc-credentials.ts';
 
 export type FromServer = NonNullable<agentV1.ServerMessage['message']>;
 type Of<Case extends FromServer['$case']> = Extract<FromServer, { $case: Case }>['value'];

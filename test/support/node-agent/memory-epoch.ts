@@ -1,5 +1,5 @@
 import { realWorld } from '@berth/world';
-import { NodeEpoch, type NodeEpochOptions } from '../../src/session/node-epoch.ts';
+import { NodeEpoch, type NodeEpochOptions } from '../../../packages/node-agent/src/session/node-epoch.ts';
 
 /** The epoch of a node without a disk, which has seen no recovery. */
 export function memoryEpoch(options: Partial<NodeEpochOptions> = {}): NodeEpoch {

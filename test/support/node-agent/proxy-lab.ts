@@ -18,12 +18,12 @@ import type {
 } from '@berth/api';
 import { freePorts, temporaryDirectory } from '@berth/testing';
 import { realWorld } from '@berth/world';
-import { HostCommands } from '../../src/host/host-commands.ts';
-import { HaproxyProcess } from '../../src/ingress/haproxy-process.ts';
-import { IngressProxy, type IngressProxyOptions } from '../../src/ingress/ingress-proxy.ts';
-import { type TrafficInstruments, trafficInstruments } from '../../src/ingress/traffic-meter.ts';
-import { silentLog } from '../../src/logging/log.ts';
-import { NodeReach } from '../../src/network/node-reach.ts';
+import { HostCommands } from '../../../packages/node-agent/src/host/host-commands.ts';
+import { HaproxyProcess } from '../../../packages/node-agent/src/ingress/haproxy-process.ts';
+import { IngressProxy, type IngressProxyOptions } from '../../../packages/node-agent/src/ingress/ingress-proxy.ts';
+import { type TrafficInstruments, trafficInstruments } from '../../../packages/node-agent/src/ingress/traffic-meter.ts';
+import { silentLog } from '../../../packages/node-agent/src/logging/log.ts';
+import { NodeReach } from '../../../packages/node-agent/src/network/node-reach.ts';
 
 export type Entries = Record<string, ProxySectionEntry>;
 

@@ -9,7 +9,7 @@ export interface Recorded<In, Out> {
 
 /** The results recorded from Kubernetes' own libraries in one fixture file. */
 export function recorded<In, Out>(sort: string): readonly Recorded<In, Out>[] {
-  const file = new URL(`fixtures/${sort}.json`, import.meta.url);
+  const file = new URL(`../../../packages/api/test/fixtures/${sort}.json`, import.meta.url);
   return (JSON.parse(readFileSync(file, 'utf8')) as { readonly cases: readonly Recorded<In, Out>[] }).cases;
 }
 

@@ -1,6 +1,6 @@
 import { generateKeyPairSync, type KeyObject } from 'node:crypto';
 import { pemText } from '@berth/api';
-import { der } from '../../../node-agent/src/identity/der.ts';
+import { der } from '../../../packages/node-agent/src/identity/der.ts';
 
 export interface CertificateDetails {
   readonly names?: readonly string[];

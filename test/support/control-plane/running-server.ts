@@ -8,11 +8,11 @@ import { type MemoryStore, memoryStore } from '@berth/store';
 import { temporaryDirectory as emptyDirectory, recentLog, type TemporaryDirectory, untilResult } from '@berth/testing';
 import { realWorld, type World } from '@berth/world';
 import { parse } from 'yaml';
-import { markerFileOf } from '../../src/composition/server-marker.ts';
-import type { OpenServerStore } from '../../src/composition/server-store.ts';
-import { type Server, startServer } from '../../src/server.ts';
-import { parseServerOptions } from '../../src/server-options.ts';
-import type { AgentIdentity } from '../gateway/scripted-agent.ts';
+import { markerFileOf } from '../../../packages/control-plane/src/composition/server-marker.ts';
+import type { OpenServerStore } from '../../../packages/control-plane/src/composition/server-store.ts';
+import { type Server, startServer } from '../../../packages/control-plane/src/server.ts';
+import { parseServerOptions } from '../../../packages/control-plane/src/server-options.ts';
+import type { AgentIdentity } from './scripted-agent.ts';
 
 export { freePorts } from '@berth/testing';
 

@@ -1,8 +1,12 @@
 import type { PublicDnsEntry, PublicHost, PublicProxy, PublicRoute, PublicZone } from '@berth/api';
 import { realWorld } from '@berth/world';
 import { pino } from 'pino';
-import { unknownReach } from '../../src/network/endpoint-choice.ts';
-import { type NameServerOptions, nameServerInstruments, PublicNameServer } from '../../src/public-dns/name-server.ts';
+import { unknownReach } from '../../../packages/node-agent/src/network/endpoint-choice.ts';
+import {
+  type NameServerOptions,
+  nameServerInstruments,
+  PublicNameServer,
+} from '../../../packages/node-agent/src/public-dns/name-server.ts';
 
 /** The site is the first letter of the node's name. */
 export function proxy(node: string, ipv4: string, change: Partial<PublicProxy> = {}): PublicProxy {

@@ -1,13 +1,13 @@
 import { formatTime, type Node, type Pod, type PodStatus } from '@berth/api';
 import type { agentV1, RpcNetwork } from '@berth/wire';
 import { realWorld } from '@berth/world';
-import type { NodeIdentity } from '../../src/identity/node-identity.ts';
-import { type Log, silentLog } from '../../src/logging/log.ts';
-import { KnownServers } from '../../src/session/known-servers.ts';
-import type { NodeEpoch } from '../../src/session/node-epoch.ts';
-import { ReportQueue } from '../../src/session/report-queue.ts';
-import type { ServerPayload } from '../../src/session/server-session.ts';
-import { SessionClient } from '../../src/session/session-client.ts';
+import type { NodeIdentity } from '../../../packages/node-agent/src/identity/node-identity.ts';
+import { type Log, silentLog } from '../../../packages/node-agent/src/logging/log.ts';
+import { KnownServers } from '../../../packages/node-agent/src/session/known-servers.ts';
+import type { NodeEpoch } from '../../../packages/node-agent/src/session/node-epoch.ts';
+import { ReportQueue } from '../../../packages/node-agent/src/session/report-queue.ts';
+import type { ServerPayload } from '../../../packages/node-agent/src/session/server-session.ts';
+import { SessionClient } from '../../../packages/node-agent/src/session/session-client.ts';
 import { memoryEpoch } from './memory-epoch.ts';
 
 export interface HollowNodeOptions {

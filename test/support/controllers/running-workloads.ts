@@ -1,11 +1,11 @@
 import { formatTime } from '@berth/api';
-import type { PodTraffic, ProbeTimes } from '../src/controller.ts';
-import { targetNode } from '../src/daemon-set/daemon-nodes.ts';
-import { daemonSetController } from '../src/daemon-set/daemon-set-controller.ts';
-import { deploymentController } from '../src/deployment/deployment-controller.ts';
-import { garbageCollector } from '../src/garbage-collector/garbage-collector.ts';
-import { replicaSetController } from '../src/replica-set/replica-set-controller.ts';
-import { statefulSetController } from '../src/stateful-set/stateful-set-controller.ts';
+import type { PodTraffic, ProbeTimes } from '../../../packages/controllers/src/controller.ts';
+import { targetNode } from '../../../packages/controllers/src/daemon-set/daemon-nodes.ts';
+import { daemonSetController } from '../../../packages/controllers/src/daemon-set/daemon-set-controller.ts';
+import { deploymentController } from '../../../packages/controllers/src/deployment/deployment-controller.ts';
+import { garbageCollector } from '../../../packages/controllers/src/garbage-collector/garbage-collector.ts';
+import { replicaSetController } from '../../../packages/controllers/src/replica-set/replica-set-controller.ts';
+import { statefulSetController } from '../../../packages/controllers/src/stateful-set/stateful-set-controller.ts';
 import { FakeCluster, type Loose } from './fake-cluster.ts';
 import { condition, node, settings } from './fixtures.ts';
 import { Loops } from './loops.ts';

@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { serverV1 } from '@berth/wire';
 import { credentials } from '@grpc/grpc-js';
-import { ServerClients } from '../../src/cluster/server-clients.ts';
+import { ServerClients } from '../../../packages/control-plane/src/cluster/server-clients.ts';
 
 /** Calls `AskNode` for an unknown node, with the certificate of the server that has this data directory. */
 export async function askNodeAs(dataDir: string, gatewayAddress: string): Promise<serverV1.AskNodeResponse> {

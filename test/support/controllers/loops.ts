@@ -1,4 +1,4 @@
-import { type Controller, everyKind, type Plan } from '../src/controller.ts';
+import { type Controller, everyKind, type Plan } from '../../../packages/controllers/src/controller.ts';
 import { Conflict, type FakeCluster } from './fake-cluster.ts';
 
 /** A key that waits for its controller. */
