@@ -471,6 +471,11 @@ const provocations = {
         lastTimestamp: new Date().toISOString().replace(/\.\d+/, ''),
       }),
   ],
+  VolumeOutdated: [
+    /^! Critical persistentvolumeclaim default\/data.*`berth volume adopt complete --node n2 --claim data -n default --replace`/,
+    (fixture) =>
+      claimsWithOneStandby(fixture, ['data'], { generation: 1, newer: { nodeName: 'n2', directory: 'complete' } }),
+  ],
   StandbyInconsistent: [
     /^! Warning persistentvolumeclaim default\/data.*has no consistent standby copy/,
     (fixture) => claimsWithOneStandby(fixture, ['data']),
@@ -495,10 +500,11 @@ const provocations = {
 } satisfies Partial<Record<ProblemCode, readonly [RegExp, (fixture: Fixture) => unknown]>>;
 
 /** Local claims of one pod. Only `data` has a standby copy, which is not consistent. */
-async function claimsWithOneStandby({ create }: Fixture, names: readonly string[]): Promise<void> {
+async function claimsWithOneStandby({ create }: Fixture, names: readonly string[], conflict?: object): Promise<void> {
   for (const name of ['n1', 'n2']) await create('/api/v1/nodes', { metadata: { name } });
   const complete = { directory: 'complete', asOfMs: Date.now(), durationMs: 1, isConsistent: false };
   const copies = {
+    'folder.berth.dev/history': JSON.stringify({ generation: 0, conflict }),
     'folder.berth.dev/copies': JSON.stringify({ standby: { nodeName: 'n2', spare: 'spare', complete } }),
   };
   const request = { 'berth.dev/standby-interval': '1h', 'berth.dev/standby-pause': '5s' };
