@@ -3,7 +3,6 @@ import {
   type BackupVolume,
   backupExcludeAnnotation,
   directoryCreatedAnnotation,
-  isFinalPhase,
   type LocalVolumeLocation,
   localVolumeLocation,
   type PersistentVolume,
@@ -81,7 +80,8 @@ export function sharingPods(view: Objects, claims: readonly LocalClaim[]): reado
   const groupOf = new Map(claims.map((each) => [each.claim.metadata.name, [each]]));
   const groups = new Set(groupOf.values());
   for (const pod of view.of(resources.pods).list(claims[0]?.claim.metadata.namespace)) {
-    const names = isFinalPhase(pod.status?.phase) ? [] : podClaims(pod).map(({ name }) => name);
+    // The replacement of a failed pod can start between two captures.
+    const names = pod.status?.phase === 'Succeeded' ? [] : podClaims(pod).map(({ name }) => name);
     const named = [...new Set(names.map((name) => groupOf.get(name)))].filter((group) => group !== undefined);
     // A pod that waits for its node can start between two captures.
     const node = pod.spec.nodeName ?? named[0]?.[0]?.nodeName;
