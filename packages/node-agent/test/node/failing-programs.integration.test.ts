@@ -230,7 +230,14 @@ test('an rsync that hangs is killed, and its task gets the reason', async () => 
     timers: time.timers,
   };
   const peer = { messages: new PassThrough() } as unknown as ChannelEnd;
-  const pass = { kind: 'update', isFirst: false, isSparse: false, recheckSince: undefined, progress: ignore } as const;
+  const pass = {
+    kind: 'update',
+    isFirst: false,
+    isSparse: false,
+    recheckSince: undefined,
+    checkSpace: async () => undefined,
+    progress: ignore,
+  } as const;
   const result = receiveVolume(place, peer, { ...pass, signal: new AbortController().signal }).catch(String);
   await time.advance(61 * 60_000);
   expect(child.killed).toBe(false);
