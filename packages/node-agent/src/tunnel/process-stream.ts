@@ -39,6 +39,8 @@ export async function serveProcess(client: ChannelSocket, starting: Promise<Live
 /** Resolves when the client has left. The server marks an orderly close by closing the output channel. */
 async function feed(client: ChannelSocket, starting: Promise<LiveProcess>): Promise<'orderly' | 'lost'> {
   let isOrderly = false;
+  let resizing = Promise.resolve();
+  let nextSize: TerminalSize | undefined;
   for await (const { channel: number, bytes } of client.messages) {
     const process = await starting;
     if (number === channel.input) {
@@ -47,8 +49,15 @@ async function feed(client: ChannelSocket, starting: Promise<LiveProcess>): Prom
     } else if (number === channel.closed && bytes[0] === channel.input) process.endInput();
     else if (number === channel.closed && bytes[0] === channel.output) isOrderly = true;
     else if (number === channel.size) {
-      const size = sizeOf(bytes);
-      if (size !== undefined) void process.resize(size);
+      const isQueued = nextSize !== undefined;
+      nextSize = sizeOf(bytes) ?? nextSize;
+      if (isQueued || nextSize === undefined) continue;
+      // The engine applies concurrent requests in any order, so only the latest size waits for the current one.
+      resizing = resizing.then(() => {
+        const size = nextSize;
+        nextSize = undefined;
+        return size && process.resize(size);
+      });
     }
   }
   return isOrderly ? 'orderly' : 'lost';

@@ -46,3 +46,31 @@ test('a command with a terminal is hung up after an orderly close', async () => 
 test('a command whose client is lost after the end of its input is hung up', async () => {
   expect(await serve({ tty: false, closed: [channel.input] })).toEqual({ received: 'text', isAbandoned: true });
 });
+
+test('the last size of a terminal stays, even if the engine takes longer for an earlier one', async () => {
+  const [engineSide, agentSide] = duplexPair();
+  const started = Promise.withResolvers<void>();
+  const widths: number[] = [];
+  const exec = {
+    start: async () => agentSide,
+    inspect: async () => ({ Running: false, ExitCode: 0 }),
+    async resize({ w }: { w: number }) {
+      if (w === 80) await started.promise;
+      widths.push(w);
+    },
+  };
+  const docker = { getContainer: () => ({ exec: async () => exec }) } as unknown as Docker;
+  const request = { command: ['sh'], stdin: true, stdout: true, stderr: false, tty: true };
+  const [near, far] = duplexPair();
+  const server = new ChannelSocket(near);
+  const served = serveProcess(new ChannelSocket(far), openDockerExec(docker, new FakeWorld(), 'c1', request));
+  for (const Width of [80, 100, 120])
+    void server.send(channel.size, Buffer.from(JSON.stringify({ Width, Height: 24 })));
+  void server.send(channel.input, Buffer.from('text'));
+  engineSide.once('data', () => started.resolve());
+  await expect.poll(() => widths).toEqual([80, 120]);
+  engineSide.end();
+  await Readable.from(server.messages).toArray();
+  server.end();
+  await served;
+});
