@@ -50,9 +50,10 @@ export function agentEndpoints({
     const respond = (code: number, body: string, type = 'text/plain; charset=utf-8') => {
       response.writeHead(code, { 'content-type': type }).end(body);
     };
-    if (network !== undefined && request.url === '/network')
+    const path = request.url?.split('?')[0];
+    if (network !== undefined && path === '/network')
       return respond(200, JSON.stringify(network()), 'application/json');
-    switch (request.url) {
+    switch (path) {
       case '/metrics':
         registry.metrics().then(
           (text) => respond(200, text, registry.contentType),

@@ -231,3 +231,7 @@ test('a node refuses an image for another architecture', async () => {
   expect(await listed('/images')).toEqual([]);
   for (const architecture of ['amd64', '386']) expect(await load(imageFor(architecture))).toEqual([200, 'loaded']);
 });
+
+test("the agent's other endpoints ignore the query that kubectl --request-timeout adds", async () => {
+  expect(await pages.ask('/readyz?timeout=10s')).toEqual([200, 'ok']);
+});
