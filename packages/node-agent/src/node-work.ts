@@ -236,6 +236,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   logs?.update(containers.existing());
   for (const uid of containers.uids()) offline?.saved.containersChanged(uid, containers.ofPod(uid));
   if (!containers.isHealthy) watch.engineResponds(false);
+  // Servers before 0.3.0 take this as the sign that the node enforces policies.
   sections.report(policySection, {});
   // Not awaited: a post hook can take minutes.
   void suspension.recover();

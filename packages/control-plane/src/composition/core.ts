@@ -74,7 +74,6 @@ export interface Core extends Required<Omit<CorePorts, 'onSkippedWebhook'>> {
   /** The aggregated APIs behind this server. */
   readonly extensions: ExtensionApis;
   readonly admissionFailures: AdmissionFailures;
-  readonly policyWarnings: PolicyWarnings;
   readonly podFailures: PodFailures;
 }
 
@@ -101,7 +100,6 @@ export function openCore(store: Store, world: World, ports: CorePorts): Core & A
     metrics: admissionMetrics(metrics),
   });
   const admissionFailures = new AdmissionFailures(cache, world.clock);
-  const policyWarnings = new PolicyWarnings(cache);
   const registry: Registry = createRegistry({
     dynamicAdmission: admissionFailures.observe(admission),
     mayOverrideAnnotation: annotationRights(authorize),
@@ -129,7 +127,7 @@ export function openCore(store: Store, world: World, ports: CorePorts): Core & A
       featureAdmission(store, self.name, world),
       routeAdmission(cache),
       policyAdmission(cache),
-      policyWarnings,
+      new PolicyWarnings(cache),
       deviceTaints(world.clock),
       healthReportTimes(world.clock),
     ],
@@ -150,7 +148,7 @@ export function openCore(store: Store, world: World, ports: CorePorts): Core & A
   );
   return {
     ...{ store, world, self, settings, signer, outbound, log, metrics, loopMetrics },
-    ...{ cache, registry, newest, authorize, events, extensions, admissionFailures, policyWarnings },
+    ...{ cache, registry, newest, authorize, events, extensions, admissionFailures },
     podFailures: parts.use(new PodFailures(cache, world.clock)),
     rulesOf: rulesByRoles({ cache, newest }),
     [Symbol.asyncDispose]: () => parts.disposeAsync(),

@@ -105,7 +105,6 @@ export async function openNodes(
   const { apiAddress } = self;
   const openStream = streamRouter({ gateway, exchange, clients, world, apiAddress, otherGateways });
   nodeStreams.begin(openStream);
-  state.policyWarnings.begin(gateway.feeds.reports);
   standbyMetrics(metrics, cache, world.clock);
   return {
     directory,

@@ -1,6 +1,5 @@
-import { type Kind, policySection, resources } from '@berth/api';
+import { agentLacks, type Kind, resources } from '@berth/api';
 import type { AdmissionRequest, AdmissionStep, ObjectCache } from '@berth/registry';
-import type { NodeReports } from '../sections/node-reports.ts';
 import { CachedPolicyCluster } from './cached-policy-cluster.ts';
 
 const namedMax = 3;
@@ -9,15 +8,9 @@ const namedMax = 3;
 export class PolicyWarnings implements AdmissionStep {
   readonly name = 'network-policy-warnings';
   readonly #cache: ObjectCache;
-  #reports: NodeReports | undefined;
 
   constructor(cache: ObjectCache) {
     this.#cache = cache;
-  }
-
-  /** The gateway starts after the registry. */
-  begin(reports: NodeReports): void {
-    this.#reports = reports;
   }
 
   appliesTo({ resource }: Kind, operation: string): boolean {
@@ -37,17 +30,14 @@ export class PolicyWarnings implements AdmissionStep {
     );
   }
 
-  /** Every agent that enforces policies sends a report for the section. */
   #outdatedNodes(): readonly string[] {
-    const reports = this.#reports?.all(policySection);
-    if (reports === undefined) return [];
     return this.#cache
       .of(resources.nodes)
       .list()
       .filter(({ status }) =>
         status?.conditions?.some(({ reason, type }) => type === 'Ready' && reason === 'AgentReady'),
       )
-      .map(({ metadata }) => metadata.name)
-      .filter((name) => !reports.has(name));
+      .filter((node) => agentLacks(node, 'policies'))
+      .map(({ metadata }) => metadata.name);
   }
 }

@@ -1,4 +1,11 @@
-import { type PolicySectionEntry, policySection, proxyPeer, proxyStatusAnnotation, resources } from '@berth/api';
+import {
+  buildVersionAnnotation,
+  type PolicySectionEntry,
+  policySection,
+  proxyPeer,
+  proxyStatusAnnotation,
+  resources,
+} from '@berth/api';
 import type { AdmissionRequest } from '@berth/registry';
 import { expect, test } from 'vitest';
 import { PolicyProvider } from '../../src/policy/policy-provider.ts';
@@ -101,8 +108,11 @@ test('the ingress proxy is a peer in kube-system while a node runs it', async ()
 test('the author of a policy is warned of audit mode and of agents that do not enforce it', async () => {
   await using fixture = await openFixture('audit');
   const step = new PolicyWarnings(fixture.cache);
-  step.begin(fixture.gateway.feeds.reports);
-  (await connect(fixture, 'n1')).send({ $case: 'sectionReport', value: { name: policySection.name, json: '{}' } });
+  // A restarted server has no section reports yet.
+  const current = await fixture.agent('n1');
+  current.hello({}, { metadata: { annotations: { [buildVersionAnnotation]: '0.2.0' } } });
+  current.keepAlive();
+  await expect.poll(() => fixture.cache.of(resources.nodes).get('n1')?.status?.conditions).toBeDefined();
   const old = await fixture.agent('n2');
   old.hello();
   old.keepAlive();
