@@ -58,6 +58,11 @@ test('an unreachable server is reported in a view and in a dialog, and both can 
   };
   await failAndRetry('the dialog', () => button(page, 'Scale').click());
   await button(page, 'Cancel').click();
+  isDown = true;
+  await button(page, 'Shell').first().click();
+  const box = await page.getByRole('dialog', { name: 'Cannot show the shell' }).boundingBox();
+  expect(box?.x).toBeGreaterThan(100);
+  await page.keyboard.press('Escape');
   await failAndRetry('this view', () => openView(page, 'Timeline'));
   await page.getByRole('heading', { name: 'Change history' }).waitFor();
 });
