@@ -121,7 +121,8 @@ export class PolicyTables {
     const chain = `add chain bridge ${table} probe { type filter hook prerouting priority 0; }`;
     return this.#nft.apply([`add table bridge ${table}`, chain, `delete table bridge ${table}`]).then(
       () => false,
-      (error: unknown) => /not supported|No such file or directory/.test(String(error)),
+      (error: unknown) =>
+        /not supported|Error: (Could not process rule: )?No such file or directory/.test(String(error)),
     );
   }
 
