@@ -1,5 +1,5 @@
 import { constants } from 'node:fs';
-import { chmod, mkdir, open, readdir, readFile, rmdir, unlink } from 'node:fs/promises';
+import { chmod, mkdir, open, readdir, readFile, rename, rmdir, unlink } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { undefinedIfMissing } from '../../host/missing-file.ts';
 import { ignoring } from './open-path.ts';
@@ -57,6 +57,18 @@ export async function listNames(path: string): Promise<readonly string[]> {
 
 export function removeFile(path: string): Promise<void> {
   return unlink(path).catch(undefinedIfMissing);
+}
+
+/** The removal survives a power loss. */
+export async function removeFileDurably(path: string): Promise<void> {
+  await removeFile(path);
+  await using parent = await open(dirname(path), 'r').catch(ignoring('ENOENT'));
+  await parent?.sync();
+}
+
+/** Renames a link itself, and not its target. */
+export function renameEntry(from: string, to: string): Promise<void> {
+  return rename(from, to);
 }
 
 /** Does nothing when the directory has entries or something is mounted on it. */

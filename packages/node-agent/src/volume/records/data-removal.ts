@@ -1,6 +1,5 @@
-import { rename } from 'node:fs/promises';
 import { checkDnsSubdomain, isSnapshotDirectory } from '@berth/api';
-import { listNames, removeFile } from '../files/agent-files.ts';
+import { listNames, removeFile, renameEntry } from '../files/agent-files.ts';
 import type { PodDirectories } from '../pod-directories.ts';
 import { readRecord, recordPath, withRecord } from './directory-records.ts';
 import { isData, mayRemove, type RemovalReason } from './directory-rules.ts';
@@ -32,7 +31,7 @@ export async function removeVolumeData(ports: RemovalPorts, name: string, reason
   const isAllowed = await withRecord(directories, name, async (record) => {
     if (!mayRemove(record, reason)) return false;
     // Renamed first, so that a partly removed directory is never taken for a whole one.
-    if (record !== undefined) await rename(own(name), ending);
+    if (record !== undefined) await renameEntry(own(name), ending);
     for (const kind of ['.copies', '.records', '.claims'] as const)
       await removeFile(recordPath(directories, kind, name));
     return true;

@@ -1,9 +1,8 @@
-import { open } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { isSnapshotDirectory } from '@berth/api';
 import { KeyedMutex, writeFileAtomically } from '@berth/world';
-import { makeDirectory, readText, removeFile } from '../files/agent-files.ts';
+import { makeDirectory, readText, removeFileDurably } from '../files/agent-files.ts';
 import { ignoring, OpenPath } from '../files/open-path.ts';
 import type { PodDirectories } from '../pod-directories.ts';
 import { type DataRecord, type DirectoryRecord, isData, unrecorded } from './directory-rules.ts';
@@ -64,10 +63,10 @@ export function updateRecord(
     const path = recordPath(directories, '.records', directory);
     await writeRecordFile(path, JSON.stringify(after)).catch(async (error: NodeJS.ErrnoException) => {
       // Pods must start on a full or read-only disk. A directory without a record counts as used.
-      if (error.code === 'ENOSPC' || error.code === 'EDQUOT') await removeRecordFile(path);
+      if (error.code === 'ENOSPC' || error.code === 'EDQUOT') await removeFileDurably(path);
       else if (error.code !== 'EROFS') throw error;
     });
-    if (!isData(before)) await removeRecordFile(recordPath(directories, '.copies', directory));
+    if (!isData(before)) await removeFileDurably(recordPath(directories, '.copies', directory));
     return after;
   });
 }
@@ -75,10 +74,4 @@ export function updateRecord(
 export async function writeRecordFile(path: string, text: string): Promise<void> {
   await makeDirectory(dirname(path));
   await writeFileAtomically(path, text, { durable: true });
-}
-
-async function removeRecordFile(path: string): Promise<void> {
-  await removeFile(path);
-  await using parent = await open(dirname(path), 'r').catch(ignoring('ENOENT'));
-  await parent?.sync();
 }
