@@ -59,3 +59,22 @@ test('a copy that does not fit is reported at once, with the message of its clai
   const list = (({ kind }: { kind: string }) => (kind === 'Event' ? [] : claims)) as unknown as ListObjects;
   expect(refusedCopies(list, 0)).toMatchObject([{ code: 'VolumeCopyRefused', message: messages[1] }]);
 });
+
+test.each([
+  ['1Mi', '1Mi', ['BackupExceedsClaim']],
+  ['2Mi', '1Mi', []],
+  ['1Mi', '2Mi', []],
+])('a backup of 2 MiB, with a request of %s and a capacity of %s, has the problems %j', (storage, capacity, codes) => {
+  const annotations = {
+    'berth.dev/last-backup-time': '2026-03-01T12:00:00Z',
+    'berth.dev/last-backup-bytes': '2097152',
+  };
+  const claim = {
+    metadata: { annotations },
+    spec: { resources: { requests: { storage } } },
+    status: { capacity: { storage: capacity } },
+  };
+  const list = (({ kind }: { kind: string }) =>
+    kind === 'PersistentVolumeClaim' ? [claim] : []) as unknown as ListObjects;
+  expect(backupProblems(list, 0).map(({ code }) => code)).toEqual(codes);
+});

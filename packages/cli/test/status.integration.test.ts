@@ -446,6 +446,18 @@ const provocations = {
         }),
       ),
   ],
+  BackupExceedsClaim: [
+    /^! Warning persistentvolumeclaim default\/data: its files in the backup nightly take 100 GiB, but the claim has/,
+    (fixture) =>
+      fixture.create(
+        `${core}/persistentvolumeclaims`,
+        claim({
+          'berth.dev/last-backup': 'nightly',
+          'berth.dev/last-backup-time': '2026-01-01T00:00:00Z',
+          'berth.dev/last-backup-bytes': String(100 * 2 ** 30),
+        }),
+      ),
+  ],
   VolumeUnavailable: [
     /^! Critical persistentvolumeclaim default\/wal: it waits for node n1, .* the node was removed/,
     async (fixture) => {

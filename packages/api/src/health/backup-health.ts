@@ -2,11 +2,15 @@ import { type Backup, isBackupFinished } from '../berth/v1/backup.ts';
 import { type BackupSchedule, nextBackupTime } from '../berth/v1/backup-schedule.ts';
 import {
   backupExcludeAnnotation,
+  lastBackupBytesAnnotation,
   lastBackupInconsistencyAnnotation,
   lastBackupOf,
   restoreErrorAnnotation,
 } from '../core/v1/backup-annotations.ts';
+import type { PersistentVolumeClaim } from '../core/v1/persistent-volume-claim.ts';
 import type { ApiObject } from '../kind/api-object.ts';
+import { formatBytes } from '../quantity/byte-text.ts';
+import { resourceAmount } from '../quantity/resource-amount.ts';
 import * as resources from '../resources.ts';
 import { formatAge } from '../text/age.ts';
 import { formatTime, parseTime } from '../text/time.ts';
@@ -25,6 +29,7 @@ export function backupProblems(list: ListObjects, nowMs: number): readonly Healt
       return error === undefined ? [] : [healthProblem('VolumeRestoreFailed', subject, error)];
     }),
     ...list(resources.persistentVolumeClaims).flatMap(inconsistentCopy),
+    ...list(resources.persistentVolumeClaims).flatMap(oversizedCopy),
   ];
 }
 
@@ -36,6 +41,19 @@ function inconsistentCopy(claim: ApiObject): readonly HealthProblem[] {
   if (reason === undefined || last === undefined || excluded === 'true') return [];
   const message = `its copy in the backup ${last.name} is not consistent: ${reason}`;
   return [healthProblem('BackupInconsistent', subjectOf('PersistentVolumeClaim', claim), message, last.time)];
+}
+
+/** Most file systems do not enforce the size of a claim, but a restore does. */
+function oversizedCopy(claim: PersistentVolumeClaim): readonly HealthProblem[] {
+  const { [backupExcludeAnnotation]: excluded, [lastBackupBytesAnnotation]: saved } = claim.metadata.annotations ?? {};
+  const last = lastBackupOf(claim);
+  if (last === undefined || excluded === 'true') return [];
+  const sizes = [claim.spec?.resources?.requests, claim.status?.capacity];
+  const claimBytes = Math.max(...sizes.map((each) => resourceAmount('storage', each?.['storage'] ?? '0')));
+  const bytes = Number(saved);
+  if (!Number.isFinite(bytes) || bytes <= claimBytes) return [];
+  const message = `its files in the backup ${last.name} take ${formatBytes(bytes)}, but the claim has ${formatBytes(claimBytes)}, so a restore may be refused`;
+  return [healthProblem('BackupExceedsClaim', subjectOf('PersistentVolumeClaim', claim), message, last.time)];
 }
 
 /** Only the newest finished backup of the same content to the same target counts. */

@@ -83,6 +83,7 @@ export type ProblemCode =
   | 'VolumeOutdated'
   | 'VolumeRestoreFailed'
   | 'VolumeCopyRefused'
+  | 'BackupExceedsClaim'
   | 'BackupFailed'
   | 'BackupInconsistent'
   | 'BackupOverdue'
@@ -279,6 +280,10 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   BackupInconsistent: warning(
     'The copy of a claim in its newest backup is not consistent, so a database may not start from it.',
     'Remove the cause in the message and run "berth backup create".',
+  ),
+  BackupExceedsClaim: warning(
+    'The files of a claim in its newest backup are larger than the claim, so a node may refuse to restore them.',
+    'Raise spec.resources.requests.storage of the claim and run "berth backup create".',
   ),
   BackupOverdue: warning(
     'A BackupSchedule has had no complete and consistent backup at its last two times.',
