@@ -8,7 +8,7 @@ import {
   withDirectoryFinding,
 } from '@berth/api';
 import type { ObjectCache, Registry } from '@berth/registry';
-import type { Logger } from 'pino';
+import type { KeyedWorkStatus } from '@berth/world';
 import { groups } from '../pki/identity.ts';
 import type { NodeReports } from '../sections/node-reports.ts';
 import type { OpenSectionProvider } from '../sections/section-provider.ts';
@@ -37,16 +37,16 @@ export const directoryProvider: OpenSectionProvider = ({ cache }) => ({
 interface FindingWriterOptions {
   readonly cache: Pick<ObjectCache, 'of'>;
   readonly registry: Pick<Registry, 'modify'>;
-  readonly log: Logger;
 }
 
 /** The returned function records the findings of one node, or of all, in their volumes. */
 export function findingWriter(
-  { cache, log, registry }: FindingWriterOptions,
+  { cache, registry }: FindingWriterOptions,
   reports: NodeReports,
+  status: KeyedWorkStatus,
 ): (only?: string) => void {
   const writing = new Set<string>();
-  return (only) => {
+  const write = (only?: string): void => {
     const found = [...reports.all(directorySection)].flatMap(([node, { report }]) =>
       (only ?? node) === node ? directoryFindingsOf(report).map((finding) => ({ finding, node })) : [],
     );
@@ -63,14 +63,22 @@ export function findingWriter(
         const changed = withDirectoryFinding(volume, node, finding);
         return changed === volume ? undefined : changed;
       };
-      if (known === undefined || writing.has(finding.volume) || change(known) === undefined) continue;
-      writing.add(finding.volume);
+      if (known === undefined || writing.has(known.metadata.name) || change(known) === undefined) continue;
       const { name } = known.metadata;
+      writing.add(name);
       const requester = { user: `system:node:${node}`, groups: [groups.nodes, groups.authenticated] };
       void registry
         .modify(persistentVolumes, { name }, 'object', change, { requester, cause: `node:${node}` })
-        .catch((error: unknown) => log.warn({ node, name, err: error }, "failed to write a node's report"))
-        .finally(() => writing.delete(finding.volume));
+        .then(
+          () => status.succeeded(name),
+          (error: unknown) => status.failed(name, error),
+        )
+        .finally(() => writing.delete(name));
     }
+  };
+  return (only) => {
+    write(only);
+    // A write that is still needed has just been started again.
+    if (only === undefined) status.keepOnly((name) => writing.has(name));
   };
 }

@@ -137,12 +137,14 @@ export function recordVolumeTasks(options: VolumeTaskWriterOptions, reports: Nod
     }),
   );
   stack.use(reports.onChange(nodeTasksSection, recordAll));
-  const writeFindings = findingWriter(options, reports);
+  const findingStatus = stack.use(new KeyedWorkStatus('nodeReports', options));
+  const writeFindings = findingWriter(options, reports, findingStatus);
   stack.use(reports.onChange(directorySection, (nodeName) => isLeader && writeFindings(nodeName)));
   stack.use(
     onSharedTick(world.timers, retryMs, () => {
       recordAll();
       if (isLeader) writeFindings();
+      else findingStatus.keepOnly(() => false);
     }),
   );
   return stack;
