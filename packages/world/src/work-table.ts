@@ -26,6 +26,7 @@ export const workTable = {
   kubeletPort: { effect: 'warning', failure: 'cannot serve the port of --kubelet-port' },
   storageDrivers: { effect: 'warning', failure: 'cannot scan for CSI driver sockets' },
   imageCollection: { effect: 'warning', failure: 'cannot remove unused images' },
+  volumeExpiry: { effect: 'warning', failure: 'cannot remove expired volume directories' },
   memoryChecks: { effect: 'warning', failure: 'cannot check for memory pressure' },
   usage: { effect: 'warning', failure: "cannot measure the node's resource usage" },
   diskUsage: { effect: 'warning', failure: 'cannot measure the disk usage of pods' },

@@ -6,7 +6,7 @@ import {
   resourceAmount,
 } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
-import type { World } from '@berth/world';
+import { WorkStatus, type World } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';
 import type { DirectoryQuota } from './directory-quota.ts';
@@ -33,7 +33,7 @@ export interface LocalVolumesOptions {
   readonly disk: VolumeDisk;
   readonly access: VolumeAccess;
   readonly quota: Pick<DirectoryQuota, 'limit'>;
-  readonly world: Pick<World, 'clock' | 'timers'>;
+  readonly world: Pick<World, 'clock' | 'failures' | 'timers'>;
   readonly log: Log;
   /** Reports to the servers that a volume's directory was created or removed. */
   readonly report: (report: agentV1.FolderReport) => void;
@@ -63,13 +63,16 @@ export class LocalVolumes implements Disposable {
   readonly #sizes = new Map<string, string>();
   /** The UIDs of the volumes that are being removed. Each new session repeats the request. */
   readonly #removing = new Set<string>();
+  readonly #expiry: WorkStatus;
 
   constructor(options: LocalVolumesOptions) {
     this.#options = options;
+    this.#expiry = new WorkStatus('volumeExpiry', options);
   }
 
   [Symbol.dispose](): void {
     this.#closing.abort();
+    this.#expiry[Symbol.dispose]();
   }
 
   /** Creates the directory only once. If it is missing later, its data was lost, and an empty one would hide that. */
@@ -151,9 +154,10 @@ export class LocalVolumes implements Disposable {
     const other = disk.volumes?.find((volume) => volume.folder === directory && volume.uid !== uid && !volume.removing);
     if (other !== undefined) return log.info({ path, volume: other.name }, 'a directory is kept for another volume');
     await disk.require();
-    await removeVolumeData(this.#removal, directory, 'deleted');
+    const isRemoved = await removeVolumeData(this.#removal, directory, 'deleted', uid);
     await removeVolumeData(this.#removal, `.restore-${directory}`, 'discarded');
     await removeStagedFiles(this.#removal, name);
+    if (!isRemoved) return log.warn({ path }, 'a directory is kept, because pods of another volume have used it');
     await disk.forgetClaim(directory);
     this.#sizes.delete(directory);
     log.info({ path }, 'the directory of a persistent volume was removed');
@@ -176,18 +180,22 @@ export class LocalVolumes implements Disposable {
     return found.sort((a, b) => a.replacedMs - b.replacedMs);
   }
 
-  /** Also finishes interrupted removals. Never rejects. */
+  /** Also finishes interrupted removals. One directory's failure does not keep the others. Never rejects. */
   async removeExpired(): Promise<void> {
-    const { directories, disk, log, world } = this.#options;
+    const { directories, disk, world } = this.#options;
+    const errors: unknown[] = [];
+    const note = (error: unknown) => errors.push(error);
     try {
       for (const { remove, replacedMs } of await this.replaced())
-        if (world.clock.wallMs() >= replacedMs + replacedKeptMs) await remove();
+        if (world.clock.wallMs() >= replacedMs + replacedKeptMs) await remove().catch(note);
       await disk.require();
       for (const name of await listNames(directories.own(directories.persistent)))
-        if (name.startsWith('.ending-')) await removeVolumeData(this.#removal, name, 'discarded');
+        if (name.startsWith('.ending-')) await removeVolumeData(this.#removal, name, 'discarded').catch(note);
     } catch (error) {
-      log.warn({ error: messageOf(error) }, 'cannot remove expired directories yet');
+      note(error);
     }
+    if (errors.length === 0) this.#expiry.succeeded();
+    else this.#expiry.failed(errors[0]);
   }
 
   get #removal(): RemovalPorts {

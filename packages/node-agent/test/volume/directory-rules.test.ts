@@ -37,6 +37,11 @@ test.each<[DirectoryRecord | undefined, string]>([
   expect([...reasons, ...(mayOverwrite(record) ? ['overwritten'] : [])].join(' ')).toBe(expected);
 });
 
+test('the deletion of a volume keeps what pods have written through another', () => {
+  const records = [unrecorded, mountedRecord(volumeAt(5)), mountedRecord(volumeAt(0, { uid: 'other' }))];
+  expect(records.map((record) => mayRemove(record, 'deleted', 'u'))).toEqual([true, true, false]);
+});
+
 test('a move does not turn a copy into data', () => {
   expect(movedRecord(incomplete)).toBeUndefined();
 });
@@ -68,6 +73,7 @@ test.each<[DirectoryRecord, DirectoryRole, DirectoryRecord | undefined]>([
   [unrecorded, former(5), abandoned],
   [abandoned, former(5, true), { ...abandoned, replacedMs: 9 }],
   [replaced, former(5, true), replaced],
+  [replaced, former(6), { ...abandoned, generation: 6 }],
   [used, former(4, true), undefined],
   [incomplete, former(5), undefined],
   [{ ...used, volume: 'other' }, former(6, true), undefined],

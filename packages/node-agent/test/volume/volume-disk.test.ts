@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { directoryCreatedAnnotation, localVolumeDriver, type PersistentVolume } from '@berth/api';
 import { FakeWorld } from '@berth/testing';
 import type { agentV1 } from '@berth/wire';
+import { type World, withFailureRegistry } from '@berth/world';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { silentLog } from '../../src/logging/log.ts';
 import { directAccess } from '../../src/volume/files/volume-operations.ts';
@@ -12,7 +13,7 @@ import { PodDirectories } from '../../src/volume/pod-directories.ts';
 import { updateRecord } from '../../src/volume/records/directory-records.ts';
 import { recordForRole } from '../../src/volume/records/directory-rules.ts';
 import { VolumeDisk } from '../../src/volume/volume-disk.ts';
-import { intercept } from '../support/file-faults.ts';
+import { failing, intercept } from '../support/file-faults.ts';
 
 let dataDir: string;
 let directory: string;
@@ -22,7 +23,7 @@ let volumes: LocalVolumes;
 let removed: string[];
 let retries: number;
 
-function startAgent(): void {
+function startAgent(agentWorld: World = world): void {
   const directories = new PodDirectories({ root: '', dataDir, runtimeDir: join(dataDir, 'run') });
   disk = new VolumeDisk(directories, world.timers);
   volumes = new LocalVolumes({
@@ -30,7 +31,7 @@ function startAgent(): void {
     disk,
     access: directAccess(),
     quota: { limit: async () => undefined },
-    world,
+    world: agentWorld,
     log: { ...silentLog, warn: () => void retries++ },
     report: ({ gone, name }) => void (gone && removed.push(name)),
   });
@@ -141,6 +142,38 @@ test('a directory that another volume has adopted is kept when its first volume 
   disk.learn({ volumes: [listed('old', { removing: true }), listed('adopter', { folder: 'old' })] });
   await volumes.remove(removalRequest('old'));
   expect([removed, existsSync(join(directory, 'old'))]).toEqual([['old'], true]);
+});
+
+test('a deletion in a restored state keeps a directory that was adopted and used since', async () => {
+  await volumes.open({ ...volume('old'), metadata: { name: 'adopter', uid: 'adopter' } });
+  const directories = new PodDirectories({ root: '', dataDir, runtimeDir: dataDir });
+  const role = { kind: 'valid', volume: 'old', generation: 0, isCopy: false } as const;
+  await updateRecord(directories, 'old', (record) => recordForRole(record, role, 0));
+  disk.learn({ volumes: [listed('old', { removing: true })] });
+  await volumes.remove(removalRequest('old'));
+  disk.learn({ volumes: [] });
+  expect(removed).toEqual(['old']);
+  expect((await disk.problems()).OrphanedVolumes?.message).toContain('old (claim shop/data-old)');
+});
+
+test('an expired directory that cannot be removed is reported, and does not keep the others', async () => {
+  const agentWorld = withFailureRegistry(world);
+  startAgent(agentWorld);
+  const directories = new PodDirectories({ root: '', dataDir, runtimeDir: dataDir });
+  for (const [replacedMs, name] of ['blocked', 'other'].entries()) {
+    await volumes.open(volume(name));
+    await updateRecord(directories, name, () => ({ state: 'abandoned', generation: 1, replacedMs }));
+  }
+  disk.learn({ volumes: [] });
+  for (let days = 0; days < 4; days += 1) {
+    using _fault = failing('rename', '/blocked');
+    await world.advance(86_400_000);
+    await volumes.removeExpired();
+  }
+  expect(await disk.list()).toEqual(['blocked']);
+  expect(agentWorld.failures?.summary('warning')).toContain('cannot remove expired volume directories: EMFILE');
+  await volumes.removeExpired();
+  expect([await disk.list(), agentWorld.failures?.summary('warning')]).toEqual([[], undefined]);
 });
 
 test('an unresponsive disk is reported, and only one call waits for it', async () => {

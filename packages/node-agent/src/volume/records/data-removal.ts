@@ -17,7 +17,12 @@ const temporaryName = /^\.(?:captures(?:\/|$)|ending-|restore-|verify-)/;
  * The only function that removes a directory from the disk of the volumes. `name` is relative to `volumes`. Resolves
  * with false if the directory's record does not allow the reason: it then stays as an orphan.
  */
-export async function removeVolumeData(ports: RemovalPorts, name: string, reason: RemovalReason): Promise<boolean> {
+export async function removeVolumeData(
+  ports: RemovalPorts,
+  name: string,
+  reason: RemovalReason,
+  volume?: string,
+): Promise<boolean> {
   const { directories } = ports;
   const own = (each: string): string => directories.own(directories.persistentVolume(each));
   if (temporaryName.test(name) && !name.split('/').includes('..')) {
@@ -29,7 +34,7 @@ export async function removeVolumeData(ports: RemovalPorts, name: string, reason
   const ending = own(`.ending-${name}`);
   await ports.removeTree(ending);
   const isAllowed = await withRecord(directories, name, async (record) => {
-    if (!mayRemove(record, reason)) return false;
+    if (!mayRemove(record, reason, volume)) return false;
     // Renamed first, so that a partly removed directory is never taken for a whole one.
     if (record !== undefined) await renameEntry(own(name), ending);
     for (const kind of ['.copies', '.records', '.claims'] as const)

@@ -17,6 +17,8 @@ export interface DataRecord {
   readonly volume?: string;
   /** The highest generation of that volume that the node has seen. */
   readonly generation: number;
+  /** The UID of the volume through which a pod last mounted it. Unlike `volume`, no role changes it. */
+  readonly mountedAs?: string;
   /** A pod has mounted the directory, and no move has read it since. */
   readonly hasUnmovedWrites?: boolean;
   /** When a user's restore replaced the data, by the node's clock. */
@@ -47,8 +49,10 @@ export function mayOverwrite(record: DirectoryRecord | undefined): boolean {
   return !isData(record);
 }
 
-export function mayRemove(record: DirectoryRecord | undefined, reason: RemovalReason): boolean {
+/** `volume` is the UID of a deleted volume. A restored state can repeat its deletion after another has adopted the data. */
+export function mayRemove(record: DirectoryRecord | undefined, reason: RemovalReason, volume?: string): boolean {
   if (!isData(record)) return reason !== 'replaced';
+  if (volume !== undefined && (record.mountedAs ?? volume) !== volume) return false;
   const isReplaced = record.replacedMs !== undefined;
   return { deleted: true, moved: record.hasUnmovedWrites !== true, replaced: isReplaced, discarded: false }[reason];
 }
@@ -61,7 +65,7 @@ export function mountRefusal(record: DirectoryRecord | undefined, volume: Persis
 
 export function mountedRecord(stored: PersistentVolume): DataRecord {
   const { generation, volume } = validRole(stored);
-  return { state: 'used', volume, generation, hasUnmovedWrites: true };
+  return { state: 'used', volume, generation, mountedAs: volume, hasUnmovedWrites: true };
 }
 
 /** The record of a directory that the final copy of a move reads. */
@@ -88,7 +92,9 @@ export function recordForRole(record: DirectoryRecord, role: DirectoryRole, nowM
     case 'former': {
       const isOwn = record.state !== 'incomplete' && (known.volume ?? volume) === volume;
       if (!isOwn || known.generation > role.generation) return undefined;
-      const sinceMs = replacedMs ?? (role.isReplaced ? nowMs : undefined);
+      // Only the latest switch away from the directory decides whether it expires.
+      const earlierMs = known.generation === role.generation ? replacedMs : undefined;
+      const sinceMs = earlierMs ?? (role.isReplaced ? nowMs : undefined);
       const expiry = sinceMs !== undefined && { replacedMs: sinceMs };
       return { ...known, state: 'abandoned', volume, generation: role.generation, ...expiry };
     }
