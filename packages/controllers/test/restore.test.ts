@@ -6,6 +6,7 @@ import {
   restoreFromAnnotation,
   restoringAnnotation,
   withVolumeCopies,
+  withVolumeHistory,
 } from '@berth/api';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { restoreController } from '../src/restore/restore-controller.ts';
@@ -93,6 +94,19 @@ describe('a Restore', () => {
     cluster.podsStop = true;
     cluster.run();
     expect([contents(), cluster.status()?.phase, cluster.locked()]).toEqual([...unchanged, 'Failed', []]);
+  });
+
+  test('fails if its volume turns out to be outdated, and does not replace the adopted data', () => {
+    cluster.stalled.add('stage log');
+    cluster.start();
+    cluster.run();
+    cluster.stalled.clear();
+    for (const history of [{ generation: 0, conflict: { generation: 1 } }, { generation: 2 }]) {
+      cluster.edit('persistentvolumes', 'log', (volume) => withVolumeHistory(volume, history));
+      cluster.run();
+    }
+    expect([contents(), cluster.status()?.phase, cluster.locked()]).toEqual([...unchanged, 'Failed', []]);
+    expect(cluster.status()?.message).toContain('does not have its latest data');
   });
 
   test('waits for a move, and restores into the new directory', () => {

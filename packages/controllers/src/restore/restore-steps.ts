@@ -3,6 +3,7 @@ import {
   awaitsRestore,
   directoryCreatedAnnotation,
   formatTime,
+  historyLock,
   parseTime,
   type Restore,
   type RestoreClaimStatus,
@@ -172,7 +173,8 @@ function failureOf(run: Run): string | undefined {
     );
   for (const member of pending) {
     // A move that has started on one volume would wait forever for another that is locked.
-    const moving = pending.some(hasOwnLock) ? volumeLock(member.volume) : undefined;
+    // A restore that waited for an adoption would replace the data that the administrator has just chosen.
+    const moving = pending.some(hasOwnLock) ? volumeLock(member.volume) : historyLock(member.volume);
     const why = errorOf(member, view) ?? replacementObstacle(member, view) ?? (moving && `its volume ${moving}`);
     if (why !== undefined) return because(member.name, why);
   }
