@@ -86,7 +86,7 @@ export class Recoveries {
     const lostNodes = keepsNodes ? [] : nodes;
     observer.note(() => `RECOVERY ${snapshot === undefined ? 'recover' : kind} on ${server.host.name}`);
     observer.recoveries++;
-    cutPower([...servers, ...lostNodes]);
+    this.#cutPower([...servers, ...lostNodes]);
     await this.#waits.until('after the loss of the servers', () =>
       nodes.flatMap(({ host, running }) => (running?.session.connected ? [problem(`${host.name} has a session`)] : [])),
     );
@@ -116,11 +116,21 @@ export class Recoveries {
     const { nodes, servers } = this.#cluster;
     const rebooted = nodes.filter(({ host }) => reboots.includes(host.name));
     this.#observer.note(() => `RECOVERY the old servers return, and [${[server.host.name, ...reboots]}] reboot`);
-    cutPower([server, ...rebooted]);
+    this.#cutPower([server, ...rebooted]);
     for (const each of [...servers, ...rebooted]) if (each !== server) each.start();
     await this.#waits.runFor(downMs);
     server.start();
     await this.#settle('after the return of the old servers', server);
+  }
+
+  #cutPower(hosts: readonly (ServerHost | NodeHost)[]): void {
+    for (const each of hosts) {
+      // A reboot restarts containers, which the invariants must not take for a missing back-off.
+      const isNode = this.#cluster.nodes.some((node) => node === each);
+      using _fault = isNode ? this.#observer.faults.begin('power-loss', [each.host.name]) : undefined;
+      each.kill();
+      each.losePower();
+    }
   }
 
   async #settle(when: string, server: ServerHost): Promise<void> {
@@ -168,13 +178,6 @@ export class Recoveries {
 
 function problem(message: string): Problem {
   return { invariant: 26, message };
-}
-
-function cutPower(hosts: readonly (ServerHost | NodeHost)[]): void {
-  for (const host of hosts) {
-    host.kill();
-    host.losePower();
-  }
 }
 
 async function* streamOf(pieces: readonly Uint8Array[]): AsyncGenerator<Uint8Array> {
