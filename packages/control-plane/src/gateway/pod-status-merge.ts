@@ -25,7 +25,7 @@ export function mergedPodStatus<T extends Pod>(pod: T, reported: PodStatus): T |
   if (hasEnded && reported.phase !== current.phase) return undefined;
   const status: PodStatus = {
     ...serverFields(current),
-    ...reported,
+    ...withoutLostMark(reported),
     conditions: mergeConditions(current.conditions ?? [], reported.conditions ?? []),
   };
   return isDeepStrictEqual(status, current) ? undefined : { ...pod, status };
@@ -34,6 +34,12 @@ export function mergedPodStatus<T extends Pod>(pod: T, reported: PodStatus): T |
 /** Whether a leader has marked the pod as lost and its agent has not reported since. */
 export function isMarkedLost(pod: { readonly [field: string]: unknown } | undefined): boolean {
   return (pod?.['status'] as PodStatus | undefined)?.reason === nodeLostReason;
+}
+
+/** An agent repeats the stored reason of a failed pod, also if the pod failed while its node was lost. */
+function withoutLostMark(reported: PodStatus): PodStatus {
+  const { reason, message: _message, ...rest } = reported;
+  return reason === nodeLostReason ? rest : reported;
 }
 
 /** The fields that the agent does not know. The reason NodeLost is not kept, because a reporting node is not lost. */

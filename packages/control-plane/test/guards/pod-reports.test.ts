@@ -47,6 +47,13 @@ describe('a reported status', () => {
   const merged = (status: PodStatus, reported: PodStatus) => mergedPodStatus({ status } as Pod, reported)?.status;
   const conditions = (status: 'True' | 'False', ...types: string[]) => types.map((type) => ({ type, status }));
 
+  test('cannot mark a pod as lost', () => {
+    const failed = { phase: 'Failed', conditions: [] };
+    const evicted = { ...failed, reason: 'Evicted', message: 'why' };
+    expect(merged(failed, { ...evicted, reason: 'NodeLost' })).toBeUndefined();
+    expect(merged(failed, evicted)).toEqual(evicted);
+  });
+
   test('cannot change a terminal phase', () => {
     expect(merged({ phase: 'Failed' }, { phase: 'Running' })).toBeUndefined();
     expect(merged({ phase: 'Failed' }, { phase: 'Failed', reason: 'Evicted' })?.reason).toBe('Evicted');
