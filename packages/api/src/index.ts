@@ -1004,8 +1004,10 @@ export {
   directoryFindingsOf,
   directoryRoles,
   directorySection,
+  snapshotRoles,
   validRole,
   withDirectoryFinding,
+  withSnapshotFinding,
 } from './storage/v1/directory-reports.ts';
 export {
   directoryCreatedAnnotation,

@@ -1,5 +1,5 @@
 // Requires: root, rsync
-import { readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
+import { readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import {
   type PersistentVolume,
@@ -148,6 +148,17 @@ test('a snapshot of more than its claim is refused, and is a problem', async () 
   const problem = expect.objectContaining({ code: 'VolumeCopyRefused', message });
   await shown('/berth/v1/health').toMatchObject({ problems: expect.arrayContaining([problem]) });
   expect(directories()).toHaveLength(5);
+});
+
+test('a snapshot whose directory is lost is no longer ready', async () => {
+  await shown(`${snapshots}/s`).toMatchObject({ status: { readyToUse: true } });
+  const lost = directories().find((name) => name.startsWith('.snapshot-')) ?? expect.unreachable();
+  rmSync(join(data, '..', lost), { recursive: true });
+  // A new volume makes the node check its disk at once.
+  await claimWithPod('later');
+  await mount('later');
+  const message = expect.stringContaining(`node n1 does not have the directory ${lost}`);
+  await shown(`${snapshots}/s`).toMatchObject({ status: { readyToUse: false, error: { message } } });
 });
 
 test('the deletion of the namespace leaves no directory', async () => {

@@ -11,10 +11,11 @@ test.each(['success', 'withdrawal', 'election'])(
     const world = withFailureRegistry(virtual);
     const volumes = [{ metadata: { name: 'pv', uid: 'u' } }];
     const cache = {
-      of: (kind: unknown) => ({ list: () => (kind === resources.persistentVolumes ? volumes : []) }),
+      of: (kind: unknown) => ({ list: () => (kind === resources.persistentVolumes.resource ? volumes : []) }),
       onChange: () => undefined,
     };
-    const registry = { modify: (): Promise<void> => Promise.reject(new Error('denied')) };
+    const kinds = { all: [resources.persistentVolumes], of: () => resources.persistentVolumes };
+    const registry = { kinds, modify: (): Promise<void> => Promise.reject(new Error('denied')) };
     const leadership: ((state: object) => void)[] = [];
     const store = { onLeadership: (listener: (state: object) => void) => void leadership.push(listener) };
     const reports = new NodeReports(world);

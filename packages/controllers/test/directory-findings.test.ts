@@ -1,5 +1,4 @@
 import {
-  type DirectoryFinding,
   directoryFindingsOf,
   localVolumeLocation,
   resources,
@@ -31,7 +30,9 @@ const podNode = () => cluster.of(resources.pods).get('default/db')?.spec.nodeNam
 
 function report(nodeName: string, fields: object, claim = 'data'): void {
   const volume = cluster.volume(claim);
-  const finding = { volume: volume.metadata.uid, directory: copy(claim)?.directory, ...fields } as DirectoryFinding;
+  const finding = { volume: volume.metadata.uid, directory: copy(claim)?.directory, ...fields } as Parameters<
+    typeof withDirectoryFinding
+  >[2];
   cluster.edit('persistentvolumes', volume.metadata.name, () => withDirectoryFinding(volume, nodeName, finding));
 }
 

@@ -1,9 +1,12 @@
 import {
+  cloneRecordOf,
   localVolumeDriver as driver,
   snapshotGroup,
   snapshotResources,
+  snapshotRoles,
   type TaskReport,
   volumeTasks,
+  withSnapshotFinding,
 } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
 import { Loops } from '../../../test/support/controllers/loops.ts';
@@ -175,6 +178,34 @@ test('the snapshot of a removed node is checked when the node returns, and can b
   cluster.advance(60_000);
   settle();
   expect(cluster.all(contents)).toEqual([]);
+});
+
+test('a snapshot that its node has lost is not ready until the directory returns, and is not taken again', () => {
+  const name = snapshot();
+  const directory = tasks()[0]?.directory;
+  const taskId = cloneRecordOf(cluster.at(contents, name))?.id ?? '';
+  const lose = (nodeName: string) => {
+    cluster.edit(contents, name, (content) => withSnapshotFinding(content, nodeName, { taskId }, cluster.now.wallMs));
+    settle();
+  };
+  lose('n1');
+  finish();
+  lose('n2');
+  const ready = status();
+  expect(ready).toMatchObject({ readyToUse: true });
+  lose('n1');
+  expect(status()).toMatchObject(failure(`node n1 does not have the directory ${directory}`));
+  cluster.advance(60_000);
+  expect(tasks()).toEqual([{ kind: 'clone', directory }]);
+  finish();
+  lose('n1');
+  expect(status()).toEqual(ready);
+  cluster.edit(contents, name, ({ metadata }) => ({
+    metadata: { ...metadata, finalizers: [...(metadata.finalizers ?? []), 'kept'] },
+  }));
+  cluster.delete(snapshots, 'default/s');
+  finish();
+  expect(snapshotRoles(cluster.at(contents, name))).toEqual([]);
 });
 
 test('a retained directory can be used again, and is not removed while another content has it', () => {

@@ -129,7 +129,7 @@ function createClones({ captures, host, storage: { access, disk, space } }: Node
 
 function reportDirectories({ work: { host, sections, storage }, world }: VolumeCopiesOptions): Disposable {
   const reporter = new DirectoryReporter({
-    list: () => storage.disk.list(),
+    list: () => storage.disk.list({ includesSnapshots: true }),
     update: (directory, change) => updateRecord(host.directories, directory, change),
     report: (findings) => sections.report(directorySection, { findings }),
     clock: world.clock,

@@ -1,5 +1,5 @@
 import { join } from 'node:path';
-import { checkDnsSubdomain, missingDirectoriesText } from '@berth/api';
+import { checkDnsSubdomain, isSnapshotDirectory, missingDirectoriesText } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import type { Timers } from '@berth/world';
 import { boundedCall } from '../concurrency/bounded-call.ts';
@@ -20,6 +20,7 @@ interface DiskState {
   /** Why no volume may be created, opened or removed; undefined when the disk is there. */
   readonly problem?: NodeProblem;
   readonly directories: readonly string[];
+  readonly snapshots?: readonly string[];
 }
 
 /**
@@ -55,9 +56,9 @@ export class VolumeDisk {
   }
 
   /** The directories of volumes and copies. Empty while the disk cannot be used. */
-  async list(): Promise<readonly string[]> {
-    const { directories, problem } = await this.#currentState();
-    return problem === undefined ? directories : [];
+  async list({ includesSnapshots = false }: { readonly includesSnapshots?: boolean } = {}): Promise<readonly string[]> {
+    const { directories, problem, snapshots = [] } = await this.#currentState();
+    return problem === undefined ? [...directories, ...(includesSnapshots ? snapshots : [])] : [];
   }
 
   /** Marks the disk. Call `require` first. */
@@ -109,13 +110,14 @@ export class VolumeDisk {
     const isRecorded = (await readText(this.#directories.own(this.#directories.volumesRecord))) !== undefined;
     const names = await listNames(this.#own());
     const directories = names.filter((name) => checkDnsSubdomain(name) === undefined);
+    const snapshots = names.filter(isSnapshotDirectory);
     // Without a marker, the directories that an earlier version has made show that this is the right disk.
     if (names.includes(markerName) || (!isRecorded && directories.length > 0)) {
       // A full disk must still allow volumes to be opened and removed.
       if (!isRecorded) await this.mark().catch(() => undefined);
-      return { directories };
+      return { directories, snapshots };
     }
-    if (!isRecorded && this.#volumes?.some(({ made }) => made) !== true) return { directories };
+    if (!isRecorded && this.#volumes?.some(({ made }) => made) !== true) return { directories, snapshots };
     const marker = join(this.#directories.persistent, markerName);
     const message = `${marker} is missing, so the disk of the volumes is probably not mounted. Mount it. If its data is permanently lost, create that file to continue with the present disk`;
     return { problem: { reason: 'DiskNotMounted', message }, directories };

@@ -104,3 +104,9 @@ test.each<[DirectoryRecord | undefined, DirectoryRole | undefined, string]>([
       .join(' '),
   ).toBe(expected);
 });
+
+test('a snapshot gets no record, and is reported only if it is missing', () => {
+  const role = { kind: 'snapshot', volume: 'u', taskId: 't' } as const;
+  expect([recordForRole(unrecorded, role, 0), findingsOf('d', unrecorded, role)]).toEqual([undefined, []]);
+  expect(findingsOf('d', undefined, role)).toEqual([{ directory: 'd', volume: 'u', taskId: 't', state: 'missing' }]);
+});

@@ -9,23 +9,27 @@ import {
   volumeHistoryOf,
   withVolumeHistory,
 } from '../../core/v1/volume-history.ts';
+import type { ApiObject } from '../../kind/api-object.ts';
 import type { Section } from '../../section/section.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
+import { cloneRecordOf, isSnapshotDirectory, withCloneRecord } from './clone-record.ts';
 import { localVolumeLocation } from './local-volume.ts';
 
-/** What the stored state says about a directory. `volume` is the UID of the PersistentVolume. */
+/** What the stored state says about a directory. `volume` is the UID of the PersistentVolume or VolumeSnapshotContent. */
 export type DirectoryRole =
   | { readonly kind: 'valid'; readonly volume: string; readonly generation: number; readonly isCopy: boolean }
   | { readonly kind: 'former'; readonly volume: string; readonly generation: number; readonly isReplaced: boolean }
-  | { readonly kind: 'standby'; readonly volume: string; readonly asOfMs: number };
+  | { readonly kind: 'standby'; readonly volume: string; readonly asOfMs: number }
+  | { readonly kind: 'snapshot'; readonly volume: string; readonly taskId: string };
 
-/** What a node has on its disk. A finding about a standby copy names the copy by its time. */
+/** What a node has on its disk. A finding names a standby copy by its time, and a snapshot by its last task. */
 export type DirectoryFinding = { readonly directory: string; readonly volume: string } & (
   | { readonly state: 'incomplete' | 'used' | 'abandoned'; readonly generation: number }
   | { readonly state: 'complete' | 'lost'; readonly asOfMs: number }
+  | { readonly state: 'missing'; readonly taskId: string }
 );
 
-/** Agents receive the roles by directory. They report their standby copies, and the records that no role explains. */
+/** Agents receive the roles by directory. They report standby copies, missing snapshots, and records that no role explains. */
 export const directorySection: Section<DirectoryRole, { readonly findings: readonly DirectoryFinding[] }> = {
   name: 'volume-directories',
 };
@@ -61,6 +65,30 @@ export function directoryRoles(stored: PersistentVolume): readonly (CopyLocation
   ];
 }
 
+/** A snapshot has a role from the end of its copy until its loss or removal. */
+export function snapshotRoles(content: ApiObject): ReturnType<typeof directoryRoles> {
+  const record = cloneRecordOf(content);
+  if (record?.task.kind !== 'clone' || record.outcome?.state !== 'done') return [];
+  const role = { kind: 'snapshot', volume: content.metadata.uid ?? '', taskId: record.id } as const;
+  return [{ nodeName: record.nodeName, directory: record.task.directory, role }];
+}
+
+/** Records a missing snapshot as a failed check, which is repeated. Returns the same object if the finding is outdated. */
+export function withSnapshotFinding<T extends ApiObject>(
+  content: T,
+  nodeName: string,
+  { taskId: id }: { readonly taskId: string },
+  failedAtMs: number,
+): T {
+  const [stored] = snapshotRoles(content);
+  if (stored?.nodeName !== nodeName || cloneRecordOf(content)?.id !== id) return content;
+  const { directory } = stored;
+  const error = `node ${nodeName} does not have the directory ${directory}: check its disk, or delete the snapshot`;
+  // Without its source, the task cannot fill the snapshot with newer data.
+  const task = { kind: 'clone', directory } as const;
+  return withCloneRecord(content, { id, nodeName, task, outcome: { state: 'failed', error, failedAtMs } });
+}
+
 /** The well-formed findings in a message from an agent. */
 export function directoryFindingsOf(message: unknown): readonly DirectoryFinding[] {
   const findings = isFields(message) ? message['findings'] : undefined;
@@ -69,7 +97,8 @@ export function directoryFindingsOf(message: unknown): readonly DirectoryFinding
 
 function isFinding(value: unknown): value is DirectoryFinding {
   if (!isFields(value)) return false;
-  const { asOfMs, directory, generation } = value;
+  const { asOfMs, directory, generation, state, taskId } = value;
+  if (state === 'missing') return isText(directory) && isSnapshotDirectory(directory) && isText(taskId);
   return isText(directory) && checkDnsSubdomain(directory) === undefined && Number.isSafeInteger(asOfMs ?? generation);
 }
 
@@ -77,7 +106,7 @@ function isFinding(value: unknown): value is DirectoryFinding {
 export function withDirectoryFinding<T extends PersistentVolume>(
   volume: T,
   nodeName: string,
-  finding: DirectoryFinding,
+  finding: Exclude<DirectoryFinding, { readonly state: 'missing' }>,
 ): T {
   if (finding.volume !== volume.metadata.uid) return volume;
   const location = { nodeName, directory: finding.directory };

@@ -6,7 +6,7 @@ import { type DataRecord, type DirectoryRecord, findingsOf, recordForRole } from
 export const directoryCheckMs = 10_000;
 
 export interface DirectoryReporterOptions {
-  /** The directories of volumes and copies. Empty while the disk cannot be used. */
+  /** The directories of volumes, copies and snapshots. Empty while the disk cannot be used. */
   list(): Promise<readonly string[]>;
   /** Stores what `change` returns, and resolves with the record. */
   update(

@@ -84,6 +84,7 @@ export function recordForRole(record: DirectoryRecord, role: DirectoryRole, nowM
   const { replacedMs, ...known } = isData(record) ? record : unrecorded;
   const { volume } = role;
   switch (role.kind) {
+    case 'snapshot':
     case 'standby':
       return undefined;
     case 'valid':
@@ -118,6 +119,8 @@ export function findingsOf(
   record: DirectoryRecord | undefined,
   role: DirectoryRole | undefined,
 ): readonly DirectoryFinding[] {
+  if (role?.kind === 'snapshot')
+    return record === undefined ? [{ directory, volume: role.volume, taskId: role.taskId, state: 'missing' }] : [];
   const findings: DirectoryFinding[] = [];
   if (role?.kind === 'standby') {
     const { asOfMs, volume } = role;
