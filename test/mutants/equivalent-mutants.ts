@@ -20,10 +20,15 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'grantOf: known !== undefined && known.rules === rules -> false': 'Without the cache, an equal grant is built.',
   },
   'control-plane/src/backup/backup-expiry.ts': {
-    'expireBackups: expired.length === 0 -> false': 'Only expired backups are removed.',
+    'openWithRoom: scheduleOf(work) === undefined -> false':
+      'Without a schedule nothing expires, and the error repeats.',
   },
   'control-plane/src/backup/backup-task-check.ts': {
     'checkBackupTask: volume === undefined -> false': 'Narrows the type: the task is derived from these volumes.',
+  },
+  'control-plane/src/backup/cluster-restore.ts': {
+    'removeNodes: qosClass -> true': 'An undefined field is not stored.',
+    'unbindClaims: source -> true': 'An undefined field is not stored.',
   },
   'control-plane/src/backup/restore-task-check.ts': {
     'checkRestoreTask: source === undefined -> false': 'Narrows the type: a claim without a source has no task.',
@@ -68,10 +73,16 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
   'controllers/src/pod-garbage-collector.ts': {
     'beyondThreshold: excess <= 0 -> <': 'An excess of zero selects no pod.',
   },
+  'controllers/src/restore/restore-placement.ts': {
+    'groupOf: !found.has(each) -> true': 'A key that is set again is not visited again.',
+  },
   'controllers/src/routes/inputs/host-claims.ts': {
     'hostOwners: sharedWith.size > 0 -> >=': 'An empty set of guests admits no namespace.',
     'hostOwners: sharedWith.size > 0 -> true': 'An empty set of guests admits no namespace.',
     'changedHosts: before === after -> false': 'A record does not differ from itself.',
+  },
+  'controllers/src/snapshot/content-controller.ts': {
+    "follow: task.kind === 'clone' -> true": 'Narrows the type: only a clone has a source.',
   },
   'controllers/src/stateful-set/stateful-claims.ts': {
     'newClaim: metadata.annotations === undefined -> false': 'An undefined field is not stored.',
@@ -85,6 +96,12 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'failoverWrites: standby -> true': 'Narrows the type: a volume that fails over has a standby copy.',
     'endWrites: copies.standby === undefined -> false':
       'Narrows the type: a volume that fails over has a standby copy.',
+  },
+  'controllers/src/volume-copy/standby-refresh.ts': {
+    'resultWrites: id === undefined -> false': 'A copy without a refresh is not promoted.',
+    'consistencyOf: changed.inconsistency -> true': 'An undefined field is not stored.',
+    'promotion: attempt?.refresh === undefined -> false': 'Narrows the type: both callers have found the refresh.',
+    'promotion: inconsistency -> true': 'An undefined field is not stored.',
   },
   'controllers/src/volume/volume-controller.ts': {
     'discardedClone: record === undefined -> false': 'Narrows the type: a volume without a record awaits no clone.',

@@ -39,6 +39,29 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       ],
     },
     {
+      name: 'cluster restores',
+      code: { 'control-plane/src/backup/cluster-restore.ts': {} },
+      tests: ['control-plane/test/guards/cluster-restore.test.ts'],
+    },
+    {
+      name: 'snapshots',
+      code: {
+        'controllers/src/snapshot/content-controller.ts': { except: ['watches'] },
+        'controllers/src/snapshot/clone-source.ts': { only: ['directoryReadBy', 'lostSource'] },
+      },
+      tests: ['controllers/test/guards/snapshot-contents.test.ts', 'controllers/test/volume-snapshots.test.ts'],
+    },
+    {
+      name: 'standby refreshes',
+      code: {
+        'controllers/src/volume-copy/standby-refresh.ts': {
+          only: ['attemptsOf', 'resultWrites', 'hasGoodCopy', 'consistencyOf', 'promotion'],
+          except: ['need', 'cause'],
+        },
+      },
+      tests: ['controllers/test/guards/standby-refresh.test.ts'],
+    },
+    {
       name: 'directory records',
       code: { 'node-agent/src/volume/records/directory-rules.ts': {} },
       tests: ['node-agent/test/volume/directory-rules.test.ts'],
@@ -120,8 +143,22 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
     },
     {
       name: 'conflicts with the records of nodes',
-      code: { 'api/src/storage/v1/directory-reports.ts': { only: ['withDirectoryFinding'] } },
-      tests: ['controllers/test/directory-findings.test.ts'],
+      code: {
+        'api/src/storage/v1/directory-reports.ts': {
+          only: ['withDirectoryFinding', 'snapshotRoles', 'withSnapshotFinding'],
+        },
+      },
+      tests: ['controllers/test/directory-findings.test.ts', 'controllers/test/volume-snapshots.test.ts'],
+    },
+    {
+      name: 'adoption',
+      code: { 'controllers/src/volume-copy/adoption-controller.ts': { except: ['watches'] } },
+      tests: ['controllers/test/guards/adoption.test.ts'],
+    },
+    {
+      name: 'restore placement',
+      code: { 'controllers/src/restore/restore-placement.ts': {} },
+      tests: ['controllers/test/guards/restore-placement.test.ts', 'controllers/test/restore-with-copies.test.ts'],
     },
     {
       name: 'failover',

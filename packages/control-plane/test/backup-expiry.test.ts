@@ -2,7 +2,7 @@ import { backupExcludeAnnotation, type Kind, resources } from '@berth/api';
 import type { Snapshot } from '@berth/restic';
 import { expect, test, vi } from 'vitest';
 import { entriesOf } from '../src/backup/backup-catalog.ts';
-import { expireBackups } from '../src/backup/backup-expiry.ts';
+import { expireBackups, openWithRoom } from '../src/backup/backup-expiry.ts';
 import type { BackupWork } from '../src/backup/backup-storage.ts';
 
 interface Saved {
@@ -14,43 +14,45 @@ interface Saved {
   readonly onRead?: () => void;
 }
 
-/** Applies `--keep-last 1` after the last of these backups, and returns the indexes of those that stay. */
-async function kept(
+/** The work for the last of these backups, whose schedule has `--keep-last 1`. */
+function prepared(
   saved: readonly Saved[],
   claim: object | null = {},
   spec: object = {},
   namespaceBackupsMax = 50,
   occasion: 'stored' | 'overdue' = 'stored',
   removeData: () => void = () => undefined,
-): Promise<readonly number[]> {
+) {
   const series = { namespace: 'shop', scope: 'Namespace', schedule: 'nightly', complete: 'true', volumes: '1' };
   let stored = saved.map(({ tags }, index): Snapshot => {
     const id = String(index);
     return { id, timeMs: index, tags: { ...series, backup: id, uid: id, started: id, ...tags } };
   });
-  const backups = saved.map(({ status, target }, index) => ({
+  const backups = saved.map(({ status, tags, target }, index) => ({
     metadata: { namespace: 'shop', name: String(index), uid: String(index) },
-    spec: { ...series, target },
+    spec: { ...series, ...tags, target },
     status: { phase: 'Completed', ...status },
   }));
   const schedule = {
     metadata: { name: 'nightly' },
     spec: { ...series, target: 'default', keep: { last: 1 }, ...spec },
   };
+  const schedules = [schedule];
   const objects: Record<string, readonly { readonly metadata: { readonly name: string } }[]> = {
     [resources.backups.resource]: backups,
-    [resources.backupSchedules.resource]: [schedule],
+    [resources.backupSchedules.resource]: schedules,
     persistentvolumeclaims: claim === null ? [] : [{ metadata: { name: 'data', ...claim } }],
   };
   const of = ({ resource }: Kind) => ({
     list: () => objects[resource] ?? [],
     get: (key: string) =>
       resource === resources.backupTargets.resource
-        ? { spec: { namespaceBackupsMax } }
+        ? { spec: { namespaceBackupsMax, repositoryId: 'id' } }
         : objects[resource]?.find(({ metadata }) => `shop/${metadata.name}` === key),
   });
   const catalog = {
     access: {},
+    check: async () => undefined,
     async read(id: string) {
       const { copy, onRead } = saved[Number(id)] ?? {};
       onRead?.();
@@ -63,16 +65,27 @@ async function kept(
     },
   };
   const volumes = () => ({ access: {}, snapshots: async () => [], remove: removeData });
-  await expireBackups(
-    {
-      backup: backups.at(-1),
-      context: { dependencies: { cache: { of } }, exclusively: (_url: string, work: () => unknown) => work() },
-      target: { name: 'default', catalog, volumes, entries: async () => entriesOf(stored, 'default') },
-      writer: { delete: async () => undefined },
-    } as unknown as BackupWork,
-    occasion,
-  );
-  return stored.map(({ id }) => Number(id));
+  const work = {
+    backup: backups.at(-1),
+    context: { dependencies: { cache: { of } }, exclusively: (_url: string, work: () => unknown) => work() },
+    target: {
+      name: 'default',
+      catalog,
+      volumes,
+      open: async () => 'id',
+      entries: async () => entriesOf(stored, 'default'),
+    },
+    writer: { delete: async () => undefined },
+  } as unknown as BackupWork;
+  const left = () => stored.map(({ id }) => Number(id));
+  return { catalog, expire: () => expireBackups(work, occasion), left, schedule, schedules, work };
+}
+
+/** The indexes of the backups that stay. */
+async function kept(...given: Parameters<typeof prepared>): Promise<readonly number[]> {
+  const { expire, left } = prepared(...given);
+  await expire();
+  return left();
 }
 
 test.each<[string, Saved]>([
@@ -119,6 +132,9 @@ test('a backup stays while a claim waits for its data', async () => {
   expect(await kept([{}, {}, {}], { annotations: { 'berth.dev/restore-from': JSON.stringify(source) } })).toEqual([
     0, 2,
   ]);
+  const annotations = {};
+  const onRead = () => Object.assign(annotations, { 'berth.dev/restore-from': JSON.stringify(source) });
+  expect(await kept([{ onRead }, {}, {}], { annotations })).toEqual([0, 2]);
 });
 
 test('an interim snapshot is removed with its backup', async () => {
@@ -148,6 +164,38 @@ test('far above a lowered limit, a schedule removes only as many as it must to r
   expect(await kept(Array(20).fill({}), {}, many, 2, 'overdue')).toHaveLength(11);
   expect(await kept(Array(20).fill({}), {}, many, 0, 'overdue')).toHaveLength(20);
   expect(await kept([...Array(17).fill(manual), {}, {}, {}], {}, many, 2, 'overdue')).toHaveLength(20);
+});
+
+test('a schedule makes room before its backup, but not in a damaged catalog', async () => {
+  const { catalog, left, work } = prepared([...Array(20).fill({}), { tags: { backup: undefined } }], {}, many, 2);
+  vi.spyOn(catalog, 'check').mockRejectedValueOnce(new Error('damaged'));
+  await expect(openWithRoom(work)).rejects.toThrow('damaged');
+  expect(left()).toHaveLength(21);
+  await openWithRoom(work);
+  expect(left()).toHaveLength(12);
+});
+
+test('only the backups that go because of the limit are reported', async () => {
+  const { expire, left } = prepared([{}, {}, {}, {}], {}, { keep: { last: 3 } }, 2);
+  expect([await expire(), left()]).toEqual([expect.stringContaining('removed 1 of'), [2, 3]]);
+  expect(await prepared([{}, {}]).expire()).toBeUndefined();
+});
+
+test('the limit does not apply to backups of the cluster', async () => {
+  const tags = { scope: 'Cluster' };
+  expect(await kept([{ tags }, { tags }, { tags }], {}, { ...many, ...tags }, 2)).toEqual([0, 1, 2]);
+});
+
+test.each([
+  [{}, [5, 6]],
+  [{ suspend: true }, [6]],
+  [{ target: 'other' }, [6]],
+])('beside a schedule with %j that fills the limit, the backups %j stay', async (changes, indexes) => {
+  const weekly = Array(4).fill({ tags: { schedule: 'weekly' } });
+  const { expire, left, schedule, schedules } = prepared([...weekly, {}, {}, {}], {}, many, 4);
+  schedules.push({ metadata: { name: 'weekly' }, spec: { ...schedule.spec, ...changes } });
+  await expire();
+  expect(left()).toEqual([0, 1, 2, 3, ...indexes]);
 });
 
 test('the newest copy of a claim stays even if it is empty', async () => {

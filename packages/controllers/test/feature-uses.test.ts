@@ -68,6 +68,7 @@ const clone = withCloneRecord({ apiVersion: 'v1', kind: 'PersistentVolume', meta
   nodeName: 'a',
   task: {},
 } as never);
+const restored = { metadata: { name: 'a', annotations: { 'berth.dev/restore-owners': 'owner' } } };
 const waking = {
   minReplicas: 0,
   scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment' },
@@ -87,6 +88,9 @@ test.each<[string, readonly string[], object]>([
   [resources.horizontalPodAutoscalers.resource, ['scaleToZero'], { spec: waking }],
   [snapshotResources.snapshots, ['snapshots'], {}],
   ['persistentvolumes', ['snapshots'], clone],
+  ['persistentvolumeclaims', ['objectRestores'], restored],
+  ['secrets', ['objectRestores'], restored],
+  ['configmaps', ['objectRestores'], restored],
 ])('object %# of %s uses %j', (resource, expected, object) => {
   const cluster = new FakeCluster();
   cluster.create(resource, { metadata: { name: 'a' }, ...object });

@@ -67,6 +67,12 @@ describe('a backup task', () => {
     expect(await answer({ ...backup(), ...changes }, 'n1', id)).toContain(expected);
   });
 
+  test('is limited by its claim only if it writes files on the node', async () => {
+    const verifying = contextWith(backup({ state: 'Verifying', snapshot: 's' }, 'VerifyingVolumes'));
+    expect(await taskWithCredentials(verifying, 'n1', 'b-1-verify-data')).toHaveProperty('owner.namespace', 'shop');
+    expect(await taskWithCredentials(contextWith(backup()), 'n1', id)).not.toHaveProperty('owner');
+  });
+
   test('verifies a copy although its claim is gone', async () => {
     const objects = { ...backup({ state: 'Verifying' }, 'VerifyingVolumes'), persistentVolumeClaims: [] };
     expect(await answer(objects, 'n1', 'b-1-verify-data')).toBe('password of shop');
@@ -102,6 +108,7 @@ describe('a restore task', () => {
     ['stage', 'a volume that is not local', volume({ csi: {} }), 'was moved'],
     ['stage', 'another node', { nodeName: 'n2' }, 'was moved'],
     ['stage', 'a replacement while the node exists', replacement, 'was moved'],
+    ['stage', 'a replacement on the same node', { ...replacement, nodeName: 'n1' }, 'password of origin'],
     ['stage', 'a replacement after the node was removed', { ...replacement, nodes: [] }, 'password of origin'],
     [
       'commit',

@@ -26,6 +26,7 @@ function planned(objects: Readonly<Record<string, object>>) {
 }
 
 const child = ownedBy(blocked('item'));
+const restored = { ...ownedBy(owner('top')), annotations: { 'berth.dev/restore-owners': 'top' } };
 const cycle = { top: { ...foreground, ...child }, child };
 
 test.each<[string, Readonly<Record<string, object>>, readonly string[]]>([
@@ -40,6 +41,8 @@ test.each<[string, Readonly<Record<string, object>>, readonly string[]]>([
     { top: { ...deleted, finalizers: ['hold'] }, item: ownedBy(owner('top')) },
     [],
   ],
+  ['stays until a restore has created its owner', { item: restored }, []],
+  ['is deleted with an owner that a restore has created', { top: foreground, item: restored }, ['Background']],
   ['stays if the version of its owner is not served', { item: autoscaler('autoscaling/v9') }, []],
   ['is deleted with an owner of any served version', { item: autoscaler('autoscaling/v1') }, ['Background']],
   [
