@@ -54,6 +54,9 @@ export function* operationProblems({ cluster, state }: Expectation): Generator<P
     for (const { id, pod } of writers)
       if (engine.frozen.has(id) || engine.paused.has(id))
         yield { invariant: 20, message: `pod ${pod} stays suspended` };
+  for (const pod of state.pods)
+    if (isActive(pod) && conditionOf(pod, resumeFailedCondition)?.status === 'True')
+      yield { invariant: 20, message: `pod ${pod.metadata.name} still reports that it cannot be resumed` };
   for (const { metadata, status } of [...state.of(resources.backups).list(), ...state.of(resources.restores).list()])
     if (status?.finishedAt === undefined)
       yield { invariant: 20, message: `${metadata.name} stays ${status?.phase}: ${status?.message}` };
