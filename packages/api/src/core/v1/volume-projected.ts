@@ -36,22 +36,13 @@ const secretProjection: Message<SecretProjection> = message({
   },
 });
 
-export interface ConfigMapProjection extends LocalObjectReference {
-  readonly items?: readonly KeyToPath[];
-  readonly optional?: boolean;
-}
+export type ConfigMapProjection = SecretProjection;
 
 const configMapProjection: Message<ConfigMapProjection> = message({
   name: 'core.v1.ConfigMapProjection',
   description: 'Keys of a ConfigMap as files of a projected volume.',
   fields: {
-    ...embedded(1, localObjectReference),
-    items: list(
-      2,
-      'The keys to mount and their paths. By default, every key is a file of that name.',
-      keyToPath,
-      atomicList,
-    ),
+    ...secretProjection.fields,
     optional: flag(4, 'Whether the pod starts when the ConfigMap or a key is missing.', { keepZero: true }),
   },
 });
