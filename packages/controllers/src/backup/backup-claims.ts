@@ -7,7 +7,7 @@ import {
   localVolumeLocation,
   type PersistentVolume,
   type PersistentVolumeClaim,
-  podClaims,
+  type PodSpec,
   type RestoreSource,
   resources,
   restoreFromAnnotation,
@@ -15,6 +15,7 @@ import {
   type Stored,
 } from '@berth/api';
 import type { View } from '../controller.ts';
+import { claimName, ordinalAfter } from '../stateful-set/stateful-claims.ts';
 
 type Objects = Pick<View, 'of'>;
 
@@ -75,16 +76,39 @@ export function claimsToBackUp(view: Objects, namespace: string): readonly Local
     .filter(({ volume }) => volume.metadata.annotations?.[directoryCreatedAnnotation] !== undefined);
 }
 
+interface ClaimUser {
+  readonly names: readonly string[];
+  readonly nodeName?: string | undefined;
+}
+
+/** The pods, and those that a workload can create between two captures: a pod is absent while it is replaced. */
+function* claimUsers(view: Objects, claims: readonly LocalClaim[]): Iterable<ClaimUser> {
+  const namespace = claims[0]?.claim.metadata.namespace;
+  const namesIn = (spec: PodSpec | undefined): readonly string[] =>
+    spec?.volumes?.flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? []) ?? [];
+  for (const { spec, status } of view.of(resources.pods).list(namespace))
+    if (status?.phase !== 'Succeeded') yield { names: namesIn(spec), nodeName: spec.nodeName };
+  for (const { spec } of view.of(resources.deployments).list(namespace)) yield { names: namesIn(spec.template.spec) };
+  for (const { metadata, spec } of view.of(resources.statefulSets).list(namespace)) {
+    const shared = namesIn(spec.template.spec);
+    const prefixes = (spec.volumeClaimTemplates ?? []).map((template) => claimName(template, metadata.name));
+    const ordinals = prefixes.flatMap((prefix) =>
+      claims.flatMap(({ claim }) => ordinalAfter(prefix, claim.metadata.name) ?? []),
+    );
+    yield { names: shared };
+    for (const ordinal of new Set(ordinals))
+      yield { names: [...prefixes.map((prefix) => `${prefix}-${ordinal}`), ...shared] };
+  }
+}
+
 /** Claims that share a pod are copied from one capture. */
 export function sharingPods(view: Objects, claims: readonly LocalClaim[]): readonly (readonly LocalClaim[])[] {
   const groupOf = new Map(claims.map((each) => [each.claim.metadata.name, [each]]));
   const groups = new Set(groupOf.values());
-  for (const pod of view.of(resources.pods).list(claims[0]?.claim.metadata.namespace)) {
-    // The replacement of a failed pod can start between two captures.
-    const names = pod.status?.phase === 'Succeeded' ? [] : podClaims(pod).map(({ name }) => name);
+  for (const { names, nodeName: assigned } of claimUsers(view, claims)) {
     const named = [...new Set(names.map((name) => groupOf.get(name)))].filter((group) => group !== undefined);
     // A pod that waits for its node can start between two captures.
-    const node = pod.spec.nodeName ?? named[0]?.[0]?.nodeName;
+    const node = assigned ?? named[0]?.[0]?.nodeName;
     const isUsed = ({ claim, nodeName }: LocalClaim) => nodeName === node && names.includes(claim.metadata.name);
     const used = named.filter((group) => group.some(isUsed));
     if (used.length < 2) continue;
