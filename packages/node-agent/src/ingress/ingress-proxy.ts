@@ -93,7 +93,7 @@ export class IngressProxy implements AsyncDisposable {
 
   constructor(options: IngressProxyOptions) {
     this.#options = options;
-    this.#loop = new RetryLoop('ingressProxy', () => this.#attempt(), { ...options, defers: true, retryMsMax: 10_000 });
+    this.#loop = new RetryLoop('ingressProxy', () => this.#attempt(), { ...options, retryMsMax: 10_000 });
     this.#haproxy = new HaproxyProcess(options);
     this.#passwords = new PasswordChecks(this.#haproxy.emptyDirectory + passwordSocket, options.world);
     this.#meter = new TrafficMeter(options.metrics, options.world.clock);
