@@ -26,6 +26,8 @@ export function mergedPodStatus<T extends Pod>(pod: T, reported: PodStatus): T |
   const status: PodStatus = {
     ...serverFields(current),
     ...withoutLostMark(reported),
+    ...withStoredCounts('initContainerStatuses', current, reported),
+    ...withStoredCounts('containerStatuses', current, reported),
     conditions: mergeConditions(current.conditions ?? [], reported.conditions ?? []),
   };
   return isDeepStrictEqual(status, current) ? undefined : { ...pod, status };
@@ -40,6 +42,21 @@ export function isMarkedLost(pod: { readonly [field: string]: unknown } | undefi
 function withoutLostMark(reported: PodStatus): PodStatus {
   const { reason, message: _message, ...rest } = reported;
   return reason === nodeLostReason ? rest : reported;
+}
+
+/** A restart count never falls, although an agent that has started from its disk may know only an older one. */
+function withStoredCounts(
+  list: 'containerStatuses' | 'initContainerStatuses',
+  current: PodStatus,
+  reported: PodStatus,
+): PodStatus {
+  const statuses = reported[list]?.map((status) => {
+    const stored = current[list]?.find(({ name }) => name === status.name);
+    return stored === undefined
+      ? status
+      : { ...status, restartCount: Math.max(stored.restartCount, status.restartCount) };
+  });
+  return statuses === undefined ? {} : { [list]: statuses };
 }
 
 /** The fields that the agent does not know. The reason NodeLost is not kept, because a reporting node is not lost. */

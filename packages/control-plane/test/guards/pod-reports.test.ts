@@ -132,3 +132,12 @@ test.each<[string, Given, readonly string[]]>([
   await setImmediate();
   expect(effects).toEqual(expected);
 });
+
+test.each(['containerStatuses', 'initContainerStatuses'])('a report lowers no restart count in %s', (list) => {
+  const counted = (...counts: number[]): PodStatus => ({
+    conditions: [],
+    [list]: counts.map((restartCount, index) => ({ name: `container-${index}`, restartCount })),
+  });
+  const pod = { apiVersion: 'v1', kind: 'Pod', metadata: {}, spec: { containers: [] }, status: counted(2, 0) };
+  expect(mergedPodStatus(pod, counted(0, 1, 0))?.status).toStrictEqual(counted(2, 1, 0));
+});
