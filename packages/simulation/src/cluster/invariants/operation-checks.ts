@@ -70,7 +70,8 @@ function* claimProblems(state: Expectation['state']): Generator<Problem, void, u
   for (const { claim, move, obsolete = [], standby, volume } of volumes) {
     const { name } = claim.metadata;
     const reports = (type: string): boolean => conditionOf(claim, type)?.status === 'True';
-    if (move || obsolete.length > 0 || standby?.isFailingOver || awaitsRestore(volume) || awaitsRestore(claim))
+    const isSwitching = standby?.isFailingOver || standby?.replacement !== undefined;
+    if (move || obsolete.length > 0 || isSwitching || awaitsRestore(volume) || awaitsRestore(claim))
       yield { invariant: 20, message: `an operation on claim ${name} does not end` };
     if (standby !== undefined && standby.complete === undefined)
       yield { invariant: 19, message: `claim ${name} gets no standby copy` };

@@ -34,6 +34,8 @@ export class VolumeChecks implements VolumeObserver {
   readonly #expected = new Map<string, Content | undefined>();
   /** The volumes that have failed over to a copy that was not called consistent, until their next write. */
   readonly #inconsistent = new Set<string>();
+  /** What the volumes held together after each such failover. A copy of that instant has the same contents. */
+  readonly #mixedInstants: ReadonlySet<Content | undefined>[] = [];
   /** For each restored volume, the restored content and all that was written since. */
   readonly #sinceRestore = new Map<string, Set<Content | undefined>>();
 
@@ -128,6 +130,8 @@ export class VolumeChecks implements VolumeObserver {
     }
     this.#expected.set(name, content);
     if (conditionOf(own?.claim, standbyCondition)?.reason !== 'Consistent') this.#inconsistent.add(name);
+    if (this.#inconsistent.size > 0 && all.every(({ standby }) => standby?.isFailingOver !== true))
+      this.#mixedInstants.push(new Set(all.map(({ location }) => this.#contentAt(location))));
   }
 
   #isReplaced(volume: string, content: Content | undefined): boolean {
@@ -176,7 +180,8 @@ export class VolumeChecks implements VolumeObserver {
   }
 
   #checkInstant(what: string, contents: readonly (Content | undefined)[]): void {
-    if (new Set(contents).size > 1)
+    const found = new Set(contents);
+    if (found.size > 1 && !this.#mixedInstants.some((instant) => found.isSubsetOf(instant)))
       this.#observer.fail(18, `${what} have ${contents.map(describeContent).join(' and ')}`);
   }
 }
