@@ -1,9 +1,12 @@
-/** An LRU map with at most `sizeMax` entries. */
+/** An LRU map whose entries weigh at most `sizeMax` together. By default, each weighs 1. */
 export class BoundedMap<K, V> {
   readonly #entries = new Map<K, V>();
   readonly #sizeMax: number;
+  readonly #weightOf: (key: K, value: V) => number;
+  #weight = 0;
 
-  constructor(sizeMax: number) {
+  constructor(sizeMax: number, weightOf: (key: K, value: V) => number = () => 1) {
+    this.#weightOf = weightOf;
     this.#sizeMax = sizeMax;
   }
 
@@ -24,14 +27,14 @@ export class BoundedMap<K, V> {
   }
 
   set(key: K, value: V): void {
-    this.#entries.delete(key);
+    this.delete(key);
     this.#entries.set(key, value);
-    if (this.#entries.size <= this.#sizeMax) return;
-    const [oldest] = this.#entries.keys();
-    this.#entries.delete(oldest as K);
+    this.#weight += this.#weightOf(key, value);
+    while (this.#weight > this.#sizeMax && this.size > 0) this.delete(this.#entries.keys().next().value as K);
   }
 
   delete(key: K): void {
+    if (this.has(key)) this.#weight -= this.#weightOf(key, this.#entries.get(key) as V);
     this.#entries.delete(key);
   }
 }

@@ -1064,7 +1064,7 @@ export {
   parseCidr,
   parseIpv4,
 } from './text/ipv4.ts';
-export { type LinearPattern, linearPattern } from './text/linear-pattern.ts';
+export { type LinearPattern, linearPattern, patternSteps, patternTokens } from './text/linear-pattern.ts';
 export { checkDnsSubdomain, checkQualifiedName } from './text/name-format.ts';
 export { nameRank, searchWords } from './text/name-match.ts';
 export { generatedName, nameSuffix, nameSuffixLength } from './text/name-suffix.ts';

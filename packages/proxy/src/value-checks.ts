@@ -52,7 +52,7 @@ export function checkPath(field: string, path: string): void {
 export function checkPattern(field: string, pattern: string): void {
   checkText(field, pattern, patternBytesMax);
   // Alone, it cannot close the group that anchors it. In the group, it cannot quote the group's end.
-  for (const text of [pattern, `(?:${pattern})`]) {
+  for (const text of pattern.includes('\\Q') ? [pattern, `(?:${pattern})`] : [pattern]) {
     const compiled = linearPattern(text);
     if ('error' in compiled) expect(false, field, pattern, `a regular expression in RE2 syntax (${compiled.error})`);
   }

@@ -135,19 +135,8 @@ function checkText(
   if (format !== undefined && !hasFormat(format, value)) errors.mistyped('', value, `must be of type ${format}`);
 }
 
-type Pattern = ReturnType<typeof linearPattern>;
-
-/** A cache of compiled patterns. A schema has few, and their length is bounded. */
-const patterns = new Map<string, Pattern>();
-const patternsMax = 10_000;
-
 function matches(pattern: string, text: string): boolean {
-  let compiled = patterns.get(pattern);
-  if (compiled === undefined) {
-    if (patterns.size >= patternsMax) patterns.clear();
-    compiled = linearPattern(pattern);
-    patterns.set(pattern, compiled);
-  }
+  const compiled = linearPattern(pattern);
   return 'error' in compiled || compiled.test(text);
 }
 

@@ -1,20 +1,11 @@
-import { BoundedMap } from '../../bounded-map.ts';
 import { type LinearPattern, linearPattern } from '../../text/linear-pattern.ts';
 import { boolType } from '../check/cel-type.ts';
 import { type CelValue, Failure, PlainList } from '../value/cel-value.ts';
 import { fn, int, listOf, method, type Overload, text } from './declaration.ts';
 
-/** The number of compiled patterns that are cached. Most are constants that are reused for every object. */
-const keptMax = 256;
-const kept = new BoundedMap<string, LinearPattern>(keptMax);
-
 export function compiledPattern(pattern: string): LinearPattern | Failure {
-  const known = kept.get(pattern);
-  if (known !== undefined) return known;
   const compiled = linearPattern(pattern);
-  if ('error' in compiled) return new Failure(compiled.error);
-  kept.set(pattern, compiled);
-  return compiled;
+  return 'error' in compiled ? new Failure(compiled.error) : compiled;
 }
 
 function using(pattern: string, run: (compiled: LinearPattern) => CelValue): CelValue {

@@ -11,6 +11,7 @@ import {
   type ProxyRoute,
   type ProxyRule,
   parseDurationMs,
+  patternSteps,
   type RouteAction,
   type RouteFilter,
   type RouteTarget,
@@ -21,7 +22,7 @@ import {
 import { ruleFault, ruleLines } from '@berth/proxy';
 import { objectKey } from '../../object-key.ts';
 import { defaultEntrance } from '../entrances/entrances.ts';
-import { coveringMatch, literalStart, patternError, patternSteps, widerMatch } from '../inputs/path-patterns.ts';
+import { coveringMatch, literalStart, patternError, widerMatch } from '../inputs/path-patterns.ts';
 import { type Fault, namespaceOf, protocolOf, servicePort } from '../inputs/route-inputs.ts';
 import { type RouteCost, RouteMeter } from '../inputs/route-meter.ts';
 import type { StepView } from '../inputs/step-cache.ts';

@@ -1,7 +1,6 @@
 import {
   deepEqual,
   type HostPattern,
-  type LinearPattern,
   linearPattern,
   type PathMatch,
   type ProxyFrontend,
@@ -67,7 +66,6 @@ export class RequestOutcomes {
   readonly #hasProxy: boolean;
   /** The hosts for which ACME orders a certificate. */
   readonly #ordered: ReadonlySet<string>;
-  readonly #patterns = new Map<string, LinearPattern | { readonly error: string }>();
 
   constructor(view: Pick<View, 'of'>, options: Pick<FindingOptions, 'isKnownSecret' | 'nowMs'>) {
     const { entries, requests } = compileRoutes(view);
@@ -201,8 +199,7 @@ export class RequestOutcomes {
     if (type === 'exact') return value === sample;
     if (type === 'prefix') return `${sample}/`.startsWith(`${value.replace(/\/$/, '')}/`);
     const text = `${ignoreCase === true ? '(?i)' : ''}^(?:${value})$`;
-    const pattern = this.#patterns.get(text) ?? linearPattern(text);
-    this.#patterns.set(text, pattern);
+    const pattern = linearPattern(text);
     return !('error' in pattern) && pattern.test(sample);
   }
 }
