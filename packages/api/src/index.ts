@@ -932,6 +932,14 @@ export {
   waitsInCanaryStep,
 } from './rollout/rollout-status.ts';
 export {
+  hasAutoRollback,
+  rolesOfRevisions,
+  type ServingRevisions,
+  servingPods,
+  servingRevisions,
+  withheldPods,
+} from './rollout/serving-revisions.ts';
+export {
   compareLatency,
   errorRequestsMin,
   noRequests,
@@ -942,6 +950,20 @@ export {
   trafficShortage,
 } from './rollout/step-traffic.ts';
 export { type EndpointSplit, endpointSplits, isStandby, splitAnnotations } from './rollout/traffic-split.ts';
+export {
+  configAnnotations,
+  followsConfig,
+  isAborted,
+  isProven,
+  revisionAnnotation,
+  revisionLabelOf,
+  revisionNumber,
+  revisionTemplate,
+  sameTemplate,
+  verdictOf,
+  type WorkloadRevision,
+  withConfigHash,
+} from './rollout/workload-revision.ts';
 export type * from './scheduling/v1/priority-class.ts';
 export { systemPriorities } from './scheduling/v1/priority-class.ts';
 export { base64Decode, base64Encode } from './schema/base64.ts';
@@ -952,6 +974,7 @@ export { given } from './schema/field-builder.ts';
 export { validateFields } from './schema/field-validation.ts';
 export { type Int64, int64Of, parseExactJson, secondsToMs } from './schema/int64.ts';
 export type { Draft, Message } from './schema/message.ts';
+export { sameValue } from './schema/semantic-equality.ts';
 export { type Decoded, type DecodeError, structuralDecode } from './schema/structural-decode.ts';
 export { MergedMap } from './section/merged-map.ts';
 export { bucketOf, PersistentMap } from './section/persistent-map.ts';
