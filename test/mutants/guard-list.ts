@@ -196,10 +196,27 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'controllers/src/maintenance/drain-evictions.ts': {},
         'controllers/src/maintenance/drain-moves.ts': { except: ['isWaiting', 'why'] },
       },
-      tests: ['controllers/test/guards/drain.test.ts', 'controllers/test/drain-moves.test.ts'],
+      tests: [
+        'controllers/test/guards/drain.test.ts',
+        'controllers/test/drain-moves.test.ts',
+        'controllers/test/public-addresses.test.ts',
+      ],
     },
   ],
   'give a revision traffic': [
+    {
+      name: 'ports of revisions',
+      code: {
+        'compose/src/convert/revision-ports.ts': { only: ['withRevisionPorts', 'revisionPolicies', 'withIndex'] },
+        'compose/src/convert/port-uses.ts': { only: ['predecessors'] },
+      },
+      tests: ['compose/test/revision-ports.test.ts'],
+    },
+    {
+      name: 'routes that judge a rollout',
+      code: { 'api/src/ingress/proxy-section.ts': { only: ['judgesBackend'] } },
+      tests: ['node-agent/test/ingress/traffic-meter.test.ts'],
+    },
     {
       name: 'canaries',
       code: {

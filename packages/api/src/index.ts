@@ -165,6 +165,8 @@ export type { BackupVolume } from './berth/v1/backup-volume.ts';
 export {
   cordonHoldersAnnotation,
   cordonHoldersOf,
+  drainingSince,
+  drainingSinceAnnotation,
   userCordonHolder,
   withCordonHolders,
 } from './berth/v1/cordon-holders.ts';
@@ -288,7 +290,13 @@ export type { ContainerResizePolicy, ResourceClaim, ResourceRequirements } from 
 export { isDoneOnSuccess, restartAnnotationKey, restartOnFailure } from './core/v1/container-restart-annotation.ts';
 export type * from './core/v1/container-status.ts';
 export { dependencyAnnotations, type StartDependency, startDependencies } from './core/v1/dependency-conditions.ts';
-export { dnsAliasesAnnotation, dnsAliasesOf, isDnsAlias } from './core/v1/dns-aliases.ts';
+export {
+  dnsAliasesAnnotation,
+  dnsAliasesOf,
+  isDnsAlias,
+  ownNamesAnnotation,
+  ownNamesOf,
+} from './core/v1/dns-aliases.ts';
 export type { EndpointAddress, EndpointPort, EndpointSubset, Endpoints } from './core/v1/endpoints.ts';
 export { endpoints } from './core/v1/endpoints.ts';
 export type * from './core/v1/engine-settings.ts';
@@ -346,6 +354,7 @@ export {
   waitsForWorkloads,
 } from './core/v1/pod-dependencies.ts';
 export type { HostAlias, PodDNSConfig, PodDNSConfigOption } from './core/v1/pod-dns.ts';
+export { hostnameLengthMax } from './core/v1/pod-dns-validation.ts';
 export { isFinalPhase } from './core/v1/pod-phase.ts';
 export type { QosClass } from './core/v1/pod-qos.ts';
 export { qosClass } from './core/v1/pod-qos.ts';
@@ -561,6 +570,7 @@ export {
   middlewareOptions,
 } from './ingress/middleware-spec.ts';
 export {
+  judgesBackend,
   type ProxyBinding,
   type ProxyDemand,
   type ProxyEndpoint,
@@ -753,6 +763,7 @@ export {
   publicDnsLabel,
   publicDnsPort,
   publicDnsSection,
+  publicDnsTtlSeconds,
   zoneServers,
 } from './network/public-dns.ts';
 export {
@@ -919,6 +930,7 @@ export {
   rolledBackAnnotation,
   stepElapsedMs,
 } from './rollout/canary-state.ts';
+export { portIndexLabel, portIndexOf, recordedPorts, targetPortsAnnotation } from './rollout/revision-ports.ts';
 export {
   type CanaryStatus,
   canaryStepText,

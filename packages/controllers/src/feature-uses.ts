@@ -12,12 +12,16 @@ import {
   networkSettingsKey,
   type RouteSource,
   resources,
+  type Service,
+  type Stored,
   snapshotResources,
   supports,
+  targetPortsAnnotation,
   wakesOnRequest,
 } from '@berth/api';
 import { needsNewAgent } from '@berth/proxy';
 import type { View } from './controller.ts';
+import { podsBehind, targetPort } from './endpoints/service-pods.ts';
 import { controllerOf } from './ownership.ts';
 import { compileRoutes } from './routes/table/route-compiler.ts';
 
@@ -29,6 +33,8 @@ interface StoredUse {
   value(object: ApiObject): unknown;
   /** With a field, admission rejects a new value while a server lacks the feature. */
   readonly field?: string | undefined;
+  /** Admission also rejects it while an agent lacks the feature. */
+  readonly needsAgents?: true;
 }
 
 const { configMaps, entrances, horizontalPodAutoscalers, ingressClasses, persistentVolumes, replicaSets } = resources;
@@ -60,6 +66,15 @@ export const usedBy: Readonly<Record<Feature, readonly (StoredUse | ((view: Obje
   })),
   directoryRecords: [],
   itemChanges: [],
+  revisionPorts: [servicesAtEarlierPorts],
+  hostnameOverride: [
+    podField(resources.pods, 'spec.hostnameOverride'),
+    podField(resources.cronJobs, 'spec.jobTemplate.spec.template.spec.hostnameOverride'),
+    ...[resources.deployments, resources.daemonSets, resources.statefulSets, replicaSets, resources.jobs].map((kind) =>
+      podField(kind, 'spec.template.spec.hostnameOverride'),
+    ),
+  ],
+  ownNames: [],
   claimLimits: [],
 };
 
@@ -80,6 +95,15 @@ function use<T extends ApiObject>(kind: Kind<T>, value: (object: T) => unknown, 
   return { kind, value, field };
 }
 
+/** The objects of a controller do not count, so that a workload can always replace its pods. */
+function podField(kind: StoredUse['kind'], field: string): StoredUse {
+  const path = field.split('.');
+  const value = (object: ApiObject): unknown =>
+    controllerOf(object as Stored<ApiObject>) === undefined &&
+    path.reduce<unknown>((part, key) => (part as Record<string, unknown> | undefined)?.[key], object);
+  return { kind, value, field, needsAgents: true };
+}
+
 function setting(value: (settings: ConfigMap) => unknown, field?: string): StoredUse {
   const isSettings = ({ metadata }: ConfigMap) => `${metadata.namespace}/${metadata.name}` === networkSettingsKey;
   return use(configMaps, (object) => isSettings(object) && value(object), field);
@@ -95,6 +119,19 @@ function runningCanaries(view: Objects): readonly string[] {
   return sets
     .filter((set) => canaryStateOf(set)?.phase === 'steps')
     .map((set) => nameOf(controllerOf(set)?.kind ?? 'ReplicaSet', { ...set.metadata, ...controllerOf(set) }));
+}
+
+function servicesAtEarlierPorts(view: Objects): readonly string[] {
+  const differs = (service: Stored<Service>): boolean =>
+    service.metadata.annotations?.[targetPortsAnnotation] !== undefined &&
+    podsBehind(service, view).some((pod) =>
+      service.spec.ports?.some((port) => targetPort(pod, port, service) !== targetPort(pod, port)),
+    );
+  return view
+    .of(resources.services)
+    .list()
+    .filter(differs)
+    .map(({ metadata }) => nameOf('Service', metadata));
 }
 
 function routesAtEntrances(view: Objects): readonly string[] {

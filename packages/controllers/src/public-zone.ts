@@ -1,6 +1,7 @@
 import {
   addressesInZone,
   balancingAddress,
+  drainingSince,
   ingressPorts,
   isNameServer,
   isPrivateRange,
@@ -21,6 +22,7 @@ import { balancerOf } from './load-balancer/balancers.ts';
 import { nodesForClients } from './load-balancer/node-addresses.ts';
 import { compareText } from './object-key.ts';
 import { proxyServices } from './proxy/proxy-services.ts';
+import { dnsZone } from './routes/inputs/route-inputs.ts';
 import { defaultTarget } from './routes/table/zone-hosts.ts';
 
 /** These limit the checks of a name server. Further proxies are in no answer. */
@@ -55,13 +57,33 @@ export function publicZone(view: Pick<View, 'of'>, name: string): PublicZone {
     targets,
     sites: [...new Set(nodes.flatMap(({ metadata }) => metadata.labels?.[zoneLabel] || []))].sort(),
     ports: ports.slice(0, checkedPortsMax),
-    proxies: proxiesOf(nodes, servers),
+    proxies: offeredProxies(nodes, servers),
   };
+}
+
+/** Drained nodes are left out while another proxy is ready. */
+function offeredProxies(nodes: readonly Stored<Node>[], zone: Pick<PublicZone, 'isPrivate'>): readonly PublicProxy[] {
+  const all = proxyNodes(nodes);
+  const staying = proxiesOf(
+    all.filter((node) => drainingSince(node) === undefined),
+    zone,
+  );
+  return staying.some(({ isReady }) => isReady) ? staying : proxiesOf(all, zone);
+}
+
+/** Whether public DNS is on, and leaves out this node although its proxy serves. */
+export function isWithdrawn(view: Pick<View, 'of'>, nodeName: string): boolean {
+  const name = dnsZone(view);
+  if (name === undefined) return false;
+  const nodes = nodesForClients(view);
+  const zone = zoneServers(name, nodes);
+  const isOwn = ({ isReady, node }: PublicProxy): boolean => isReady && node === nodeName;
+  return proxiesOf(proxyNodes(nodes), zone).some(isOwn) && !offeredProxies(nodes, zone).some(isOwn);
 }
 
 /** Nodes that are not ready stay, because a site without a server can still serve clients. */
 function proxiesOf(nodes: readonly Stored<Node>[], zone: Pick<PublicZone, 'isPrivate'>): readonly PublicProxy[] {
-  const all = proxyNodes(nodes).flatMap((node) => {
+  const all = nodes.flatMap((node) => {
     const [own, addresses] = [publishedAddresses(node), addressesInZone(node, zone)];
     if (!own || addresses.length === 0 || !balancingAddress(node) || proxyStatusOf(node)?.state !== 'ready') return [];
     const [{ labels, name }, isReady] = [node.metadata, servingProxyOf(node) !== undefined];

@@ -4,6 +4,8 @@ import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
 import { Loops } from '../../../test/support/controllers/loops.ts';
 import { networkTable } from '../../control-plane/src/gateway/network-table.ts';
 import { loadBalancerController } from '../src/load-balancer/load-balancer-controller.ts';
+import { nodeMaintenanceController } from '../src/maintenance/maintenance-controller.ts';
+import { drainPlan } from '../src/maintenance/node-drain.ts';
 import { proxyAddresses } from '../src/proxy/proxy-addresses.ts';
 import { proxyServiceLabels } from '../src/proxy/proxy-services.ts';
 import { publicZone } from '../src/public-zone.ts';
@@ -14,7 +16,7 @@ let loops: Loops;
 
 beforeEach(() => {
   cluster = new FakeCluster();
-  loops = new Loops(cluster, [loadBalancerController]);
+  loops = new Loops(cluster, [loadBalancerController, nodeMaintenanceController]);
   addConfigMap('berth-network', { publicAddresses: 'on' });
   for (const number of [1, 2, 3]) addNode(number);
 });
@@ -99,4 +101,43 @@ test('an upgraded cluster publishes no public address until the setting is on', 
   setNetwork({ publicAddresses: 'on' });
   loops.settle();
   expect(proxyAddresses(cluster, undefined).addresses).toContain(shared);
+});
+
+function maintain(nodeName: string, action = 'Drain') {
+  cluster.create(resources.nodeMaintenances.resource, {
+    metadata: { name: nodeName },
+    spec: { nodeName, action, requester: 'User' },
+  });
+  loops.settle();
+  return cluster.of(resources.nodeMaintenances).get(nodeName) ?? expect.unreachable();
+}
+
+const offered = () => [
+  publicZone(cluster, 'apps.test')
+    .proxies.map(({ node }) => node)
+    .join(),
+  proxyAddresses(cluster, undefined).addresses.join(),
+];
+
+test('a drained node leaves DNS and the routes until it is uncordoned, and the drain outlasts the TTL', () => {
+  setNetwork({ publicAddresses: 'on', dnsZone: 'apps.test' });
+  addBalancer();
+  const before = offered();
+  maintain('n2', 'Cordon');
+  const maintenance = maintain('n1');
+  expect([maintenance.status?.phase, ...offered()]).toEqual(['Draining', 'n2', `10.0.0.3,${shared}`]);
+  const after = (ms: number) =>
+    drainPlan(maintenance, cluster, { ...cluster.now, wallMs: cluster.now.wallMs + ms }).writes;
+  expect([after(24_000), after(25_000)]).toMatchObject([[], [{ object: { status: { phase: 'Drained' } } }]]);
+  cluster.edit('nodes', 'n1', () => ({ spec: {} }));
+  loops.settle();
+  expect(offered()).toEqual(before);
+});
+
+test('the last public proxies stay published, so their drain does not wait', () => {
+  setNetwork({ publicAddresses: 'on', dnsZone: 'apps.test' });
+  addBalancer();
+  const before = offered();
+  maintain('n1');
+  expect([maintain('n2').status?.phase, ...offered()]).toEqual(['Drained', ...before]);
 });

@@ -95,6 +95,8 @@ const podRules: readonly AnnotationRule[] = [
     oneOf('OnFailure'),
     'The container counts as complete and ready once it has exited with code 0.',
   ),
+  option('berth.dev/own-names', pod, names, "In the pod's `/etc/hosts`, these names have the pod's own address."),
+  state('berth.dev/draining-since', ['Node'], 'When a drain began to [withdraw its addresses](public-dns.md#drains).'),
   state('berth.dev/cordoned-by-drill', ['Node'], 'The drill of an earlier release that has cordoned the node.'),
   option(
     'berth.dev/depends-on',

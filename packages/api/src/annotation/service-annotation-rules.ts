@@ -33,6 +33,12 @@ export const serviceRules: readonly AnnotationRule[] = [
     setBy: 'controller',
   },
   rule(
+    'berth.dev/target-ports',
+    ['Service', 'NetworkPolicy'],
+    'a JSON object of port names and lists of numbers',
+    "The [container ports of a stack's revisions](stacks.md#port-changes), by the pod label `berth.dev/port-index`.",
+  ),
+  rule(
     'berth.dev/address-pool',
     balancers,
     'the name of a pool, or `none`',

@@ -33,6 +33,14 @@ const rows = {
   },
   directoryRecords: { title: 'records of volume directories', since: '0.3.0', needs: 'both', earlier: 'harmless' },
   itemChanges: { title: 'updates of single endpoints', since: '0.2.0', needs: 'nodes', earlier: 'harmless' },
+  revisionPorts: {
+    title: 'the ports of earlier revisions',
+    since: '0.3.0',
+    needs: 'servers',
+    earlier: 'stops serving',
+  },
+  hostnameOverride: { title: 'full host names of pods', since: '0.3.0', needs: 'both', earlier: 'stops serving' },
+  ownNames: { title: 'names that resolve to their own pod', since: '0.3.0', needs: 'nodes', earlier: 'harmless' },
   claimLimits: { title: 'copies within the size of a claim', since: '0.3.0', needs: 'both', earlier: 'harmless' },
 } as const;
 

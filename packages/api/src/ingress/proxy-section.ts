@@ -67,6 +67,14 @@ export interface RouteTraffic {
   readonly isRefused?: true;
 }
 
+/**
+ * Whether the errors and response times of a route count against the pods of a Service, since a route can cause both.
+ * A route of the Gateway API reaches another namespace only with a ReferenceGrant, but an Ingress needs none.
+ */
+export function judgesBackend(route: Pick<RouteTraffic, 'kind' | 'namespace'>, serviceNamespace: string): boolean {
+  return route.namespace === serviceNamespace || route.kind !== 'Ingress';
+}
+
 /** The route table, and the entries that the server adds to it. */
 export type ProxySectionEntry = RouteTableEntry | ProxyBinding | ProxyEndpoints;
 

@@ -5,6 +5,8 @@ import { isPrivateRange, publishedAddresses } from './published-addresses.ts';
 /** Nodes with the value `true` answer for the public zone. */
 export const publicDnsLabel = 'berth.dev/public-dns';
 export const publicDnsPort = 53;
+/** How long resolvers may keep the addresses of a host. */
+export const publicDnsTtlSeconds = 20;
 
 /** Only name servers get entries. That of the kind `zone` has the key `zone`. */
 export const publicDnsSection: Section<PublicDnsEntry, PublicDnsReport> = { name: 'public-dns' };

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
-import type { Pod } from '@berth/api';
+import { type Pod, portIndexOf, recordedPorts, type Service } from '@berth/api';
 import { discover, pathOf, resolveResource } from '@berth/client';
 import { SpdyConnection } from '@berth/wire';
 import { createWebSocketStream } from 'ws';
@@ -77,18 +77,6 @@ function portPair(given: string): PortPair {
   throw new Error(`expected a port as REMOTE, LOCAL:REMOTE or :REMOTE, got "${given}"`);
 }
 
-interface ServiceLike {
-  readonly spec?: { readonly ports?: readonly { readonly port: number; readonly targetPort?: number | string }[] };
-}
-
-interface PodLike {
-  readonly spec: {
-    readonly containers: readonly {
-      readonly ports?: readonly { readonly name?: string; readonly containerPort: number }[];
-    }[];
-  };
-}
-
 /** Maps a Service port to the target port of its pod. */
 async function targetPort(
   client: ApiClient,
@@ -101,12 +89,12 @@ async function targetPort(
   if (name === undefined) return port;
   const resource = resolveResource(await discover(client), type);
   if (resource.plural !== 'services') return port;
-  const { spec } = await client.json<ServiceLike>({ path: pathOf(resource, namespace, name) });
+  const { metadata, spec } = await client.json<Service>({ path: pathOf(resource, namespace, name) });
   const found = spec?.ports?.find((each) => each.port === port);
   if (found === undefined) throw new Error(`service ${name} has no port ${port}`);
   const { targetPort: inPod = port } = found;
-  if (typeof inPod === 'number') return inPod;
-  const { spec: podSpec } = await client.json<PodLike>({ path: podPath(namespace, pod) });
+  const { metadata: podMetadata, spec: podSpec } = await client.json<Pod>({ path: podPath(namespace, pod) });
+  if (typeof inPod === 'number') return recordedPorts(metadata, found.name, inPod)[portIndexOf(podMetadata)] ?? inPod;
   const named = podSpec.containers.flatMap(({ ports = [] }) => ports).find((each) => each.name === inPod);
   if (named === undefined) throw new Error(`pod ${pod} has no port named ${inPod}`);
   return named.containerPort;

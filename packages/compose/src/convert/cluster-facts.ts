@@ -1,4 +1,10 @@
-import type { ImageHealthcheck, PersistentVolumeClaim, Volume } from '@berth/api';
+import {
+  type ImageHealthcheck,
+  lastApplied,
+  type PersistentVolumeClaim,
+  type PodTemplateSpec,
+  type Volume,
+} from '@berth/api';
 import type { Workload } from './workloads.ts';
 
 /** The settings of an image that a Compose file does not show. */
@@ -55,4 +61,9 @@ export function deployedVolumes(cluster: ClusterFacts | undefined): readonly Vol
 
 export function isBound(claim: PersistentVolumeClaim | undefined): boolean {
   return claim?.spec?.volumeName !== undefined;
+}
+
+/** The pod template as the last deploy wrote it, without defaults and later changes. */
+export function appliedTemplate(workload: Workload): PodTemplateSpec | undefined {
+  return (lastApplied(workload) as Partial<Workload> | undefined)?.spec?.template;
 }

@@ -54,6 +54,24 @@ export function probesOf(
   };
 }
 
+/**
+ * Those of `names` that a health check uses as a host, also through a variable. DNS would let another replica answer.
+ * A service often has the name of its program or user, so the name alone is not enough.
+ */
+export function calledNames(containers: readonly Container[], names: readonly string[]): readonly string[] {
+  const commands = containers.map(({ env, readinessProbe }) =>
+    (readinessProbe?.exec?.command ?? [])
+      .join(' ')
+      .replaceAll(/\$+\{?(\w+)\}?/g, (text, variable) => env?.find(({ name }) => name === variable)?.value ?? text),
+  );
+  const prefix = String.raw`//|@|/dev/tcp/|\s-h\W{0,2}|\bhost(?:name)?[=:\s"']{1,4}|\b(?:curl|wget|nc|ping)\s(?:[^;&|]{0,200}\s)?["']?`;
+  return [...new Set(names)].filter((name) => {
+    const host = name.replaceAll('.', '\\.');
+    const pattern = new RegExp(String.raw`(?:${prefix})${host}(?![\w.@-])|(?<![\w./-])${host}(?::|["'], ?)\d`, 'i');
+    return commands.some((command) => pattern.test(command));
+  });
+}
+
 function warnOfMissingCheck(fields: Fields, { image, isAwaited }: HealthContext): void {
   const why = image === undefined ? 'the HEALTHCHECK of the image is not known' : 'the image has no HEALTHCHECK';
   const effect = isAwaited

@@ -94,6 +94,12 @@ function gatewayService(services: readonly ComposeService[], conversion: Convers
   return [withAliases({ apiVersion: 'v1', kind: 'Service', metadata, spec }, [...new Set(hosts)])];
 }
 
+/** The names that a service gives itself, in lower case. */
+export function namesOf(service: ComposeService): readonly string[] {
+  const names = [service.name, serviceObjectName(service.name), ...aliasesOf(service).map(({ text }) => text)];
+  return names.map((name) => name.toLowerCase()).filter(isDnsAlias);
+}
+
 function aliasesOf({ fields }: ComposeService): readonly Name[] {
   const networks = fields.fields('networks');
   const aliases = (networks?.names ?? []).flatMap((name) => networks?.fields(name)?.texts('aliases') ?? []);

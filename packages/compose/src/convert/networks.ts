@@ -80,9 +80,13 @@ export function networkPolicies(
       ingress: [{ from: [...peers, proxy] }, ...(ports.length > 0 ? [{ ports }] : [])],
       ...(isInternal && { egress: [{ to: peers }] }),
     };
-    const metadata = metadataOf(conversion, `${objectName(main.name)}-networks`, { service: main.name });
+    const metadata = metadataOf(conversion, policyName(objectName(main.name)), { service: main.name });
     return [{ apiVersion: 'networking.k8s.io/v1', kind: 'NetworkPolicy', metadata, spec }];
   });
+}
+
+export function policyName(workload: string): string {
+  return `${workload}-networks`;
 }
 
 const proxy: NetworkPolicyPeer = {
@@ -91,7 +95,7 @@ const proxy: NetworkPolicyPeer = {
 };
 
 /** Joins consecutive ports, because a file may publish thousands. */
-function portRanges(
+export function portRanges(
   ports: readonly { readonly protocol: string; readonly target: number }[],
 ): readonly NetworkPolicyPort[] {
   return [...Map.groupBy(ports, ({ protocol }) => protocol)].flatMap(([protocol, own]) => {

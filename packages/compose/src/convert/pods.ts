@@ -1,13 +1,22 @@
-import type { Container, HostAlias, PodDNSConfig, PodSpec, PodTemplateSpec } from '@berth/api';
+import {
+  type Container,
+  checkDnsSubdomain,
+  type HostAlias,
+  hostnameLengthMax,
+  ownNamesAnnotation,
+  type PodDNSConfig,
+  type PodSpec,
+  type PodTemplateSpec,
+} from '@berth/api';
 import type { Fields } from '../document/fields.ts';
 import { readEnvFile } from '../project/project-files.ts';
 import { hostPath } from '../syntax/file-path.ts';
 import { checkContainerPath, entryOf, environmentOf, lifecycleOf } from './commands.ts';
 import { contentMounts } from './contents.ts';
 import { engineAnnotations } from './engine-settings.ts';
-import { probesOf } from './health.ts';
+import { calledNames, probesOf } from './health.ts';
 import { mountsOf } from './mounts.ts';
-import { extraHosts, hostGateway } from './names.ts';
+import { extraHosts, hostGateway, namesOf } from './names.ts';
 import { networkLabels } from './networks.ts';
 import {
   annotationsOf,
@@ -94,7 +103,7 @@ export function podTemplate({ main, members }: PodGroup, context: PodContext): P
     imagePullSecrets: services.some((service) => pullSecret?.images.has(imageName(service, conversion)))
       ? [{ name: pullSecret?.name ?? '' }]
       : undefined,
-    hostname: hostnameOf(main.fields),
+    ...hostnameOf(main.fields),
     hostAliases: hostAliasesOf(main.fields),
     ...namespacesOf(main.fields, services),
     ...processesOf(services),
@@ -104,6 +113,8 @@ export function podTemplate({ main, members }: PodGroup, context: PodContext): P
     // `stopSignal` requires `os.name`.
     os: containers.some(({ lifecycle }) => lifecycle?.stopSignal !== undefined) ? { name: 'linux' } : undefined,
   });
+  const called = calledNames(containers, services.flatMap(namesOf));
+  if (called.length > 0) annotations[ownNamesAnnotation] = called.join(',');
   const metadata = {
     labels: { ...labelsOf(conversion, main.name), ...networkLabels(main, conversion) },
     ...(Object.keys(annotations).length > 0 && { annotations }),
@@ -147,12 +158,23 @@ export function isRefreshed(fields: Fields): boolean {
   return /^(?:always|refresh|daily|weekly|every_(?:\d+[wdhms])+)$/.test(fields.text('pull_policy') ?? '');
 }
 
-function hostnameOf(fields: Fields): string | undefined {
-  const [name = ''] = (fields.text('hostname') ?? '').split('.');
-  if ((fields.text('hostname') ?? '').includes('.')) {
-    fields.warn('hostname', `the host name is shortened to ${objectName(name)}; pods always use the cluster domain`);
+function hostnameOf(fields: Fields): Pick<PodSpec, 'hostname' | 'hostnameOverride'> {
+  const [given = '', domain = ''] = [fields.text('hostname'), fields.text('domainname')];
+  const [first = ''] = given.split('.');
+  if (first === '') {
+    if (domain !== '') fields.warn('domainname', 'ignored: the service has no hostname');
+    return {};
   }
-  return name === '' ? undefined : objectName(name);
+  const hostname = objectName(first);
+  const full = (given.includes('.') ? given : `${given}.${domain}`).toLowerCase().replace(/\.$/, '');
+  if (!full.includes('.')) return { hostname };
+  const isValid = full.length <= hostnameLengthMax && checkDnsSubdomain(full) === undefined;
+  if (isValid && fields.text('network_mode') !== 'host') return { hostname, hostnameOverride: full };
+  const expected = isValid
+    ? 'a network other than that of the host'
+    : `a DNS name of at most ${hostnameLengthMax} characters`;
+  fields.warn('hostname', `the host name ${full} is shortened to ${hostname}; a full name needs ${expected}`);
+  return { hostname };
 }
 
 function hostAliasesOf(fields: Fields): readonly HostAlias[] | undefined {

@@ -41,7 +41,8 @@ export function serviceState(
   autoscaler?: HorizontalPodAutoscaler,
 ): ServiceState {
   const activePods = pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
-  const problem = activePods.map(podProblem).find((each) => each !== undefined);
+  const problem =
+    hostPortConflict(workload, activePods) ?? activePods.map(podProblem).find((each) => each !== undefined);
   const isStarted = activePods.some(({ status }) => status?.phase === 'Running' || status?.phase === 'Succeeded');
   const rollbackReason = rollbackOf(workload);
   const count = rollbackReason === undefined ? countOf(workload) : countAfterRollback(workload, activePods);
@@ -176,6 +177,26 @@ interface PodProblem {
   readonly note: string;
   readonly isPermanent: boolean;
   readonly failingContainer?: { readonly pod: string; readonly container: string };
+}
+
+/** The old pods wait for a new one, and hold its host port on every node where it may run. */
+function hostPortConflict(workload: RolledOutWorkload, pods: readonly Pod[]): PodProblem | undefined {
+  if (workload.kind !== 'Deployment' && workload.kind !== 'DaemonSet') return undefined;
+  const [strategy, wanted = 1, available] =
+    workload.kind === 'Deployment'
+      ? [workload.spec.strategy, workload.spec.replicas, workload.status?.availableReplicas]
+      : [workload.spec.updateStrategy, workload.status?.desiredNumberScheduled, workload.status?.numberAvailable];
+  const isBlocked = ({ status }: Pod): boolean => {
+    const { message = '' } = status?.conditions?.find(({ type }) => type === 'PodScheduled') ?? {};
+    // On any further node, another pod holds the port, and may be about to stop.
+    const nodes = Number(/(\d+) node\(s\) didn't have free ports/.exec(message)?.[1]);
+    return nodes <= wanted && !/Insufficient|Too many|unschedulable|node\.kubernetes\.io/.test(message);
+  };
+  if (strategy?.rollingUpdate?.maxUnavailable !== 0 || available !== wanted) return undefined;
+  if (pods.length === 0 || !pods.every(isBlocked)) return undefined;
+  const note =
+    'the update cannot finish, because the old pods hold the host port on every eligible node; stop them first (`order: stop-first` or `maxUnavailable: 1`, without a canary), or publish the port on all nodes';
+  return { note, isPermanent: true };
 }
 
 function podProblem({ metadata, spec, status }: Pod): PodProblem | undefined {

@@ -5,6 +5,7 @@ import { withPodAnnotations } from '../convert/workloads.ts';
 import { withStartingReplicas } from './autoscaled-replicas.ts';
 import { type Content, isContent, withContentVersions } from './content-versions.ts';
 import type { DeployContext, DeployingProgram, ReadStack } from './deploy-context.ts';
+import { withDeployedRevisions } from './deployed-revisions.ts';
 import { type ImageInspections, inspectImages } from './image-inspection.ts';
 import { ingressFacts } from './ingress-facts.ts';
 import { accountPullSecrets, registryAuth } from './registry-auth.ts';
@@ -92,7 +93,7 @@ export async function planStack(
     );
   const own = stack.shared.filter((object) => isIsolated || !isPolicy(object));
   const shared: readonly ApiObject[] = [...(auth === undefined ? [] : [auth.secret]), ...own, ...versions];
-  return { ...stack, shared, services, live };
+  return withDeployedRevisions(context, { ...stack, shared, services, live });
 }
 
 function deployedWorkloads(live: ReadonlyMap<string, LiveService>): ClusterFacts['workloads'] {

@@ -105,7 +105,7 @@ export const serviceKeys: KeyTable = {
   dns: supported("name servers after the cluster's; two are used"),
   dns_opt: asSpecified,
   dns_search: asSpecified,
-  domainname: ignored('pods always use the cluster domain'),
+  domainname: supported('the domain of a `hostname` without dots'),
   entrypoint: asSpecified,
   env_file: supported('', {
     format: asSpecified,

@@ -124,7 +124,7 @@ export function openCore(store: Store, world: World, ports: CorePorts): Core & A
       serviceAddressOwners({ cache, newest, authorize, servers: () => serverList(store, self), podCidr, serviceCidr }),
       balancerAdmission(cache, authorize),
       settingsAdmission(clusterDomain),
-      featureAdmission(store, self.name, world),
+      featureAdmission(store, self.name, world, cache),
       routeAdmission(cache),
       policyAdmission(cache),
       new PolicyWarnings(cache),

@@ -1,13 +1,17 @@
-import { type Namespace, type Node, shareWeightOf } from '@berth/api';
+import { agentLacks, agentVersion, buildVersionAnnotation, type Namespace, type Node, shareWeightOf } from '@berth/api';
 import type { ClusterChange } from './placement-engine.ts';
 
 /** Only what the scheduler reads of a node goes to its thread. */
-export function slimNode({ metadata, spec, status }: Node): Node {
+export function slimNode(node: Node): Node {
+  const { metadata, spec, status } = node;
+  const annotations = agentLacks(node, 'hostnameOverride')
+    ? { [buildVersionAnnotation]: agentVersion(node) ?? '' }
+    : undefined;
   const allocatable = status?.allocatable ?? status?.capacity;
   return {
     apiVersion: 'v1',
     kind: 'Node',
-    metadata: { name: metadata.name ?? '', ...given('labels', metadata.labels) },
+    metadata: { name: metadata.name ?? '', ...given('labels', metadata.labels), ...given('annotations', annotations) },
     spec: { ...given('unschedulable', spec?.unschedulable), ...given('taints', spec?.taints) },
     ...(allocatable === undefined ? {} : { status: { allocatable } }),
   };

@@ -1,4 +1,4 @@
-import { type ApiObject, type Feature, features, resources, supports } from '@berth/api';
+import { type ApiObject, agentLacks, type Feature, features, resources, supports } from '@berth/api';
 import { usedBy, type View } from '@berth/controllers';
 import type { AdmissionStep } from '@berth/registry';
 import type { Store } from '@berth/store';
@@ -46,25 +46,38 @@ export function recentEarlierServers(store: Store, ownName: string, world: World
   };
 }
 
-/** Rejects a new use of a feature while a server lacks it. */
-export function featureAdmission(store: Store, ownName: string, world: World): AdmissionStep {
+/** Rejects a new use of a feature while a server lacks it, or an agent that would have to apply it to a pod. */
+export function featureAdmission(store: Store, ownName: string, world: World, cache?: Pick<View, 'of'>): AdmissionStep {
   const uses = (Object.keys(features) as Feature[]).flatMap((feature) =>
     usedBy[feature].flatMap((use) => ('field' in use && use.field ? { ...use, field: use.field, feature } : [])),
   );
   return {
     name: 'feature-support',
-    // The leader must be able to create the default settings.
+    admitsTemplate: true,
+    // The leader must be able to create the default settings. The fields of a pod are immutable.
     appliesTo: ({ resource }, operation) =>
-      (operation === 'update' || (operation === 'create' && resource !== resources.configMaps.resource)) &&
+      ((operation === 'update' && resource !== resources.pods.resource) ||
+        (operation === 'create' && resource !== resources.configMaps.resource)) &&
       uses.some(({ kind }) => kind.resource === resource),
     async admit(draft, { before, kind }, errors) {
-      for (const { feature, field, value } of uses.filter((use) => use.kind.resource === kind.resource)) {
+      for (const { feature, field, needsAgents, value } of uses.filter((use) => use.kind.resource === kind.resource)) {
         const wanted = value(draft as ApiObject);
         if (!wanted || wanted === (before && value(before))) continue;
         const names = (await earlierServers(store, ownName, world))(feature).join(', ');
         const { since, title } = features[feature];
         const found = `a server of an earlier release (${names}) ignores ${title}`;
         if (names !== '') errors.forbidden(field, `${found}; upgrade all servers to ${since} or later first`);
+        const node =
+          needsAgents &&
+          cache
+            ?.of(resources.nodes)
+            .list()
+            .find((each) => agentLacks(each, feature));
+        if (node)
+          errors.forbidden(
+            field,
+            `the agent of node ${node.metadata.name} ignores ${title}; upgrade all agents to ${since} or later first`,
+          );
       }
     },
   };

@@ -1,4 +1,4 @@
-import { canaryStateOf, type RouteSource, type RouteTraffic, resources } from '@berth/api';
+import { canaryStateOf, judgesBackend, type RouteSource, type RouteTraffic, resources } from '@berth/api';
 import { routeInputs, routeTable } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
 import { slotAt } from './series.ts';
@@ -58,7 +58,8 @@ export class TrafficSampler {
   #sampleRevisions(reported: readonly RouteTraffic[], atMs: number): void {
     const { cache, store } = this.#options;
     const sets = cache.of(resources.replicaSets);
-    const byRevision = Map.groupBy(reported, (row) => `${row.serviceNamespace}/${row.revision}`);
+    const judging = reported.filter((row) => judgesBackend(row, row.serviceNamespace));
+    const byRevision = Map.groupBy(judging, (row) => `${row.serviceNamespace}/${row.revision}`);
     for (const set of sets.list()) {
       const { name, namespace = '' } = set.metadata;
       const stable = canaryStateOf(set)?.stable;

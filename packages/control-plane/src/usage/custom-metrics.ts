@@ -1,6 +1,8 @@
 import {
   type ApiObject,
   type CrossVersionObjectReference,
+  ingressMetrics,
+  judgesBackend,
   type LabelRequirements,
   labelSelectorTerms,
   type MetricIdentifier,
@@ -61,7 +63,8 @@ export class CustomMetrics implements MetricReadings {
 
   /** The sum of the pod's matching series. */
   podValue(pod: Stored<Pod>, query: SeriesQuery): MetricValue | undefined {
-    if (trafficMetricNames.includes(query.name)) return this.#traffic(this.#directory.traffic.rowsOfPod(pod), query);
+    if (trafficMetricNames.includes(query.name))
+      return this.#traffic(this.#directory.traffic.rowsOfPod(pod), query, pod.metadata.namespace);
     return sum(this.#seriesOf(pod, query));
   }
 
@@ -78,7 +81,7 @@ export class CustomMetrics implements MetricReadings {
     if (trafficMetricNames.includes(query.name)) {
       const isAbout = (row: RouteTraffic) =>
         trafficLabels(row)[label] === name && (kind === 'Service' ? row.serviceNamespace : row.namespace) === namespace;
-      return this.#traffic(this.#directory.traffic.rows().filter(isAbout), query);
+      return this.#traffic(this.#directory.traffic.rows().filter(isAbout), query, namespace);
     }
     const named = this.series(namespace, query).filter(({ labels }) => labels[label] === name);
     if (named.length > 0 || kind !== 'Service') return sum(named);
@@ -107,8 +110,10 @@ export class CustomMetrics implements MetricReadings {
     return names;
   }
 
-  #traffic(rows: readonly RouteTraffic[], { name, labels }: SeriesQuery): MetricValue {
-    const selected = rows.filter((row) => matchesLabels(labels, trafficLabels(row)));
+  #traffic(rows: readonly RouteTraffic[], { name, labels }: SeriesQuery, namespace = ''): MetricValue {
+    // Every request is load, whichever route it took.
+    const counts = (row: RouteTraffic) => name === ingressMetrics.requestRate || judgesBackend(row, namespace);
+    const selected = rows.filter((row) => counts(row) && matchesLabels(labels, trafficLabels(row)));
     return { value: trafficValue(name, selected), takenAtMs: this.#directory.traffic.indexedAtMs, labels: {} };
   }
 

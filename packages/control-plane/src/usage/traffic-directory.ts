@@ -1,4 +1,4 @@
-import { type Pod, proxySection, type RouteTraffic, type Stored, sumOfRequests } from '@berth/api';
+import { judgesBackend, type Pod, proxySection, type RouteTraffic, type Stored, sumOfRequests } from '@berth/api';
 import type { PodTraffic } from '@berth/controllers';
 import type { World } from '@berth/world';
 import { DemandDirectory, type DemandReports } from './demand-directory.ts';
@@ -50,7 +50,7 @@ export class TrafficDirectory {
   }
 
   ofPod(pod: Stored<Pod>): PodTraffic | undefined {
-    const rows = this.rowsOfPod(pod);
+    const rows = this.rowsOfPod(pod).filter((row) => judgesBackend(row, row.serviceNamespace));
     if (rows.length === 0) return undefined;
     return { ...sumOfRequests(rows), byProxy: rows };
   }

@@ -61,3 +61,11 @@ test('malformed reports are ignored', () => {
   using server = serverWith({ n1: 'text', n2: [null, 3, row('a', -1), row('a', 1, { windowMs: 0 }), row('a', 10)] });
   expect(server.usage.traffic.rows()).toEqual([{ ...row('a', 10), proxyNode: 'n2' }]);
 });
+
+test("another namespace's Ingress adds load to a pod, but no errors or latency", () => {
+  using server = serverWith({ n1: [row('a', 10), row('a', 90, { namespace: 'other', errors: 90, responseMs: 1e6 })] });
+  const [pod, errors] = [podNamed('a'), { name: 'berth_ingress_errors_per_second' }];
+  expect(server.usage.traffic.ofPod(pod)).toMatchObject({ requests: 10, errors: 0, responseMs: 200 });
+  expect([rate, errors].map((metric) => server.metrics.ofPod(pod, metric))).toEqual([10, 0]);
+  expect(server.metrics.ofObject('other', { kind: 'Ingress', name: 'web' }, errors)).toBe(9);
+});

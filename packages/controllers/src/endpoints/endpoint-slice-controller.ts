@@ -6,7 +6,6 @@ import {
   type Pod,
   resources,
   type Service,
-  type ServicePort,
   type Stored,
   splitAnnotations,
   zoneLabel,
@@ -109,7 +108,7 @@ function groupsOf(
   const isServing = servingTest(withoutIdleCanaries(pods, canaries));
   const found = pods.map((pod) => ({
     endpoint: withShare(endpointOf(pod, { serving: isServing(pod) }, service, view), canaries.get(pod.metadata.name)),
-    ports: portsOf(pod, service.spec.ports ?? []),
+    ports: portsOf(pod, service),
   }));
   const groups = ['IPv4', 'IPv6'].flatMap((family) =>
     groupByPorts(
@@ -127,9 +126,9 @@ export function addressFamily(ip: string): 'IPv4' | 'IPv6' {
 }
 
 /** A named port that the pod does not have is left out for this pod. */
-function portsOf(pod: Stored<Pod>, ports: readonly ServicePort[]): readonly EndpointSlicePort[] {
-  return ports.flatMap((port) => {
-    const target = targetPort(pod, port);
+function portsOf(pod: Stored<Pod>, service: Stored<Service>): readonly EndpointSlicePort[] {
+  return (service.spec.ports ?? []).flatMap((port) => {
+    const target = targetPort(pod, port, service);
     if (target === undefined) return [];
     const { name = '', protocol = 'TCP', appProtocol } = port;
     return [{ name, port: target, protocol, ...(appProtocol === undefined ? {} : { appProtocol }) }];

@@ -115,7 +115,7 @@ function subsetsOf(
 
 function portsOf(pod: Stored<Pod>, service: Stored<Service>): readonly EndpointPort[] {
   return (service.spec.ports ?? []).flatMap((port) => {
-    const target = targetPort(pod, port);
+    const target = targetPort(pod, port, service);
     if (target === undefined) return [];
     const { name, protocol = 'TCP', appProtocol } = port;
     return [

@@ -3,6 +3,8 @@ import {
   checkEndpointAddress,
   isIpAddress,
   type Pod,
+  portIndexOf,
+  recordedPorts,
   resources,
   type Service,
   type ServicePort,
@@ -20,7 +22,7 @@ export function hasSelector({ spec }: Stored<Service>): boolean {
 }
 
 /** The selected pods that have an IP address, sorted by name, including terminating pods. */
-export function podsBehind(service: Stored<Service>, view: View): readonly Stored<Pod>[] {
+export function podsBehind(service: Stored<Service>, view: Pick<View, 'of'>): readonly Stored<Pod>[] {
   return view
     .of(resources.pods)
     .labelled(service.metadata.namespace ?? '', service.spec.selector ?? {})
@@ -57,10 +59,11 @@ export function servicesOnNode(node: AnyObject, view: View): readonly ObjectKey[
   return [...new Set(keys)];
 }
 
-/** Resolves the target port for a pod. Undefined if the pod has no container port with that name. */
-export function targetPort(pod: Stored<Pod>, port: ServicePort): number | undefined {
+/** Resolves the target port for a pod's revision. Undefined if the pod has no container port with that name. */
+export function targetPort(pod: Stored<Pod>, port: ServicePort, service?: Service): number | undefined {
   const target = port.targetPort ?? port.port;
-  if (typeof target === 'number') return target;
+  if (typeof target === 'number')
+    return (service && recordedPorts(service.metadata, port.name, target)[portIndexOf(pod.metadata)]) ?? target;
   const protocol = port.protocol ?? 'TCP';
   return containerPorts(pod).find(({ name, protocol: other = 'TCP' }) => name === target && other === protocol)
     ?.containerPort;

@@ -32,7 +32,7 @@ export const nodeMaintenanceController: Controller = {
   reconcile(view, key, now) {
     const [part, name = ''] = key.split('/');
     if (part === slotsKey) return slotPlan(view, now);
-    if (part === 'cordon') return cordonPlan(name, view);
+    if (part === 'cordon') return cordonPlan(name, view, now);
     const maintenance = view.of(nodeMaintenances).get(name);
     return maintenance === undefined ? { writes: [] } : drainPlan(maintenance, view, now);
   },

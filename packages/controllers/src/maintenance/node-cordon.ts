@@ -1,5 +1,13 @@
-import { cordonHoldersOf, resources, userCordonHolder, withCordonHolders } from '@berth/api';
-import type { Plan, View } from '../controller.ts';
+import {
+  cordonHoldersOf,
+  drainingSince,
+  drainingSinceAnnotation,
+  formatTime,
+  resources,
+  userCordonHolder,
+  withCordonHolders,
+} from '@berth/api';
+import type { Now, Plan, View } from '../controller.ts';
 import { sameValue } from '../semantic-equality.ts';
 import { endWrite, isAdmitted, isOpenDrill, type Maintenance, maintenancesOf } from './maintenance-state.ts';
 
@@ -10,7 +18,7 @@ export function needsCordon(maintenance: Maintenance): boolean {
 }
 
 /** Keeps the node cordoned for as long as a maintenance or a user holds its cordon. */
-export function cordonPlan(nodeName: string, view: View): Plan {
+export function cordonPlan(nodeName: string, view: View, now: Now): Plan {
   const node = view.of(nodes).get(nodeName);
   if (node === undefined) return { writes: [] };
   const isCordoned = node.spec.unschedulable === true;
@@ -23,6 +31,11 @@ export function cordonPlan(nodeName: string, view: View): Plan {
   // A drill of an earlier release holds its cordon without a maintenance.
   const kept = before.filter((holder) => holder === userCordonHolder || (isCordoned && isOpenDrill(holder, view)));
   const holders = [...kept, ...active.map(({ metadata }) => metadata.uid)];
-  if (sameValue(holders, before) && isCordoned === holders.length > 0) return { writes: [] };
-  return { writes: [{ kind: 'update', resource: nodes.resource, object: withCordonHolders(node, holders) }] };
+  const isDraining = active.some(({ spec }) => spec.action === 'Drain');
+  const since = isDraining ? (drainingSince(node) ?? formatTime(now.wallMs)) : undefined;
+  const { [drainingSinceAnnotation]: recorded, ...others } = node.metadata.annotations ?? {};
+  if (since === recorded && sameValue(holders, before) && isCordoned === holders.length > 0) return { writes: [] };
+  const annotations = { ...others, ...(since && { [drainingSinceAnnotation]: since }) };
+  const object = withCordonHolders({ ...node, metadata: { ...node.metadata, annotations } }, holders);
+  return { writes: [{ kind: 'update', resource: nodes.resource, object }] };
 }

@@ -2,19 +2,24 @@ import {
   cordonHoldersOf,
   currentMaintenanceStatus,
   type DrainItem,
+  drainingSince,
   formatTime,
+  publicDnsTtlSeconds,
   resources,
   snapshotResources,
   snapshotsOn,
 } from '@berth/api';
 import type { Now, Plan, View, Write, WriteRejection } from '../controller.ts';
 import { controllerOf } from '../ownership.ts';
+import { isWithdrawn } from '../public-zone.ts';
 import { evictions, isItemOf } from './drain-evictions.ts';
 import { moves } from './drain-moves.ts';
 import { isAdmitted, type Maintenance, type Progress, progressWrites } from './maintenance-state.ts';
 
 /** Claims and volumes are polled, and rejected evictions become due again. */
 const recheckMs = 1_000;
+/** Includes the time in which the name servers learn of the drain. */
+const dnsExpiryMs = (publicDnsTtlSeconds + 5) * 1_000;
 /** A longer message of a webhook is cut, so that the status stays small. */
 const messageLengthMax = 500;
 /** Further snapshots are only counted. */
@@ -38,8 +43,14 @@ export function drainPlan(maintenance: Maintenance, view: View, now: Now): Plan 
   // Pods run while their volumes are copied. But a move waits for pods that would not be recreated.
   const evicted = evictions(maintenance, (pod) => moved.kind === 'done' || controllerOf(pod) === undefined, view, now);
   const { pods } = evicted;
-  if (moved.kind === 'done' && pods.length === 0)
-    return report({ phase: 'Drained', claims, ...stayingSnapshots(nodeName, view) });
+  if (moved.kind === 'done' && pods.length === 0) {
+    // The clock of an earlier leader may have been ahead.
+    const isCached =
+      Math.abs(now.wallMs - Date.parse(drainingSince(node) ?? '')) < dnsExpiryMs && isWithdrawn(view, nodeName);
+    if (!isCached) return report({ phase: 'Drained', claims, ...stayingSnapshots(nodeName, view) });
+    const message = "waiting for the node's addresses to expire in DNS caches";
+    return { ...report({ phase: 'Draining', message, claims }), requeueAfterMs: recheckMs };
+  }
   const { message, writes } = moved.kind === 'moving' ? moved : { message: summaryOf(pods), writes: [] };
   // A move is requested before the status says so. Otherwise an interruption would look like its cancellation.
   const status = progressWrites(maintenance, { phase: 'Draining', message, pods, claims }, now);

@@ -1,5 +1,9 @@
 import {
+  allNodeAddresses,
   balancingAddress,
+  drainingSince,
+  isIpv4,
+  isPrivateRange,
   type Node,
   proxyNodes,
   proxyStatusOf,
@@ -36,7 +40,7 @@ export function proxyAddresses(view: Pick<View, 'of'>, gateway: string | undefin
   const ports = new Set((service.spec.ports ?? []).map(listenPortOf));
   const serving = nodes.filter((node) => servingProxyOf(node)?.ports.some((port) => ports.has(port)));
   if (serving.length === 0) return { addresses: [], ...failure };
-  const external = externalAddresses(service, serving);
+  const external = withoutDrained(externalAddresses(service, serving), all, serving);
   const [taken, unplaced, warning] = ['LoadBalancerPortsError', 'LoadBalancerPoolError', 'LoadBalancerWarning'].map(
     (type) => findCondition(service.status?.conditions, type),
   );
@@ -67,4 +71,21 @@ function externalAddresses({ spec, status }: Service, serving: readonly Node[]):
     .flatMap(({ internal, ipv4, ipv6 }) => (ipv6 === undefined ? [] : [internal, ipv4].map((ip) => ({ ip, ipv6 }))));
   const byIp = Map.groupBy(dualStack, ({ ip }) => ip);
   return [...new Set(listed.flatMap((ip) => [ip, ...(byIp.get(ip) ?? []).map(({ ipv6 }) => ipv6).sort()]))];
+}
+
+/**
+ * Leaves out the addresses that only drained nodes have, if another proxy serves and clients have another address. They
+ * stay in the status of the Service, because a node forwards only the addresses that are listed there.
+ */
+function withoutDrained(
+  addresses: readonly string[],
+  all: readonly Node[],
+  serving: readonly Node[],
+): readonly string[] {
+  const stays = (node: Node): boolean => drainingSince(node) === undefined;
+  if (all.every(stays) || !serving.some(stays)) return addresses;
+  const drained = allNodeAddresses(all).difference(allNodeAddresses(all.filter(stays)));
+  const kept = addresses.filter((address) => !drained.has(address));
+  const isPublic = (address: string): boolean => isIpv4(address) && !isPrivateRange(address);
+  return kept.some(addresses.some(isPublic) ? isPublic : isIpv4) ? kept : addresses;
 }

@@ -1,4 +1,11 @@
-import { noRequests, type RevisionReading, type RouteTraffic, sectionReportBytesMax, sumOfRequests } from '@berth/api';
+import {
+  judgesBackend,
+  noRequests,
+  type RevisionReading,
+  type RouteTraffic,
+  sectionReportBytesMax,
+  sumOfRequests,
+} from '@berth/api';
 import type { TrafficDelta } from '@berth/proxy';
 import type { World } from '@berth/world';
 import { Counter } from 'prom-client';
@@ -115,8 +122,8 @@ export class TrafficMeter {
   revisions(): RevisionReading[] {
     const rows = this.#readings.toReversed().flatMap(({ id, deltas }) => {
       const sums = new Map<string, RevisionReading>();
-      for (const { canaryZone: zone, responseMs, responses, revision, serviceNamespace: namespace } of deltas) {
-        if (zone === undefined) continue;
+      for (const { canaryZone: zone, responseMs, responses, revision, serviceNamespace: namespace, source } of deltas) {
+        if (zone === undefined || !judgesBackend(source, namespace)) continue;
         const key = `${namespace}/${revision}/${zone}`;
         const requests = responses.reduce((sum, count) => sum + count, 0);
         const added = { requests, errors: responses[4] ?? 0, responseMs: Math.round(responseMs) };

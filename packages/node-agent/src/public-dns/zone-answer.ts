@@ -1,9 +1,9 @@
-import { isInZone, isReservedName, type PublicHost, type PublicZone } from '@berth/api';
+import { isInZone, isReservedName, type PublicHost, type PublicZone, publicDnsTtlSeconds } from '@berth/api';
 import type { Answer } from 'dns-packet';
 import { chooseAddresses, familyOf, type ProxyWish, type SiteConditions } from './proxy-choice.ts';
 import { parentsOf, type ZoneIndex } from './zone-index.ts';
 
-const ttlSeconds = 20;
+const ttlSeconds = publicDnsTtlSeconds;
 /** While a site is down, a resolver that has forgotten the name servers needs much longer for a lookup. */
 const nameServerTtlSeconds = 3_600;
 /** Further addresses are left out, so that an answer fits into one datagram. */

@@ -1,7 +1,8 @@
-import type { Pod } from '@berth/api';
+import { ownNamesOf, type Pod } from '@berth/api';
 
-/** What `hostname` prints in the pod's containers: at most 63 characters, the kernel's and DNS' limit. */
+/** What `hostname` prints in the pod's containers: at most 64 characters, the kernel's limit. */
 export function podHostname(pod: Pod, clusterDomain: string): string {
+  if (pod.spec.hostnameOverride !== undefined) return pod.spec.hostnameOverride;
   const short = shortHostname(pod);
   const full = qualifiedName(pod, clusterDomain);
   return pod.spec.setHostnameAsFQDN === true && full !== undefined && full.length <= 64 ? full : short;
@@ -21,8 +22,10 @@ function qualifiedName(pod: Pod, clusterDomain: string): string | undefined {
 /** The pod's /etc/hosts; the first line is Kubernetes' own, since tools look for it. */
 export function hostsFile(pod: Pod, podIp: string, clusterDomain: string): string {
   const short = shortHostname(pod);
-  const full = qualifiedName(pod, clusterDomain);
-  const own = full === undefined ? short : `${full}\t${short}`;
+  const full = pod.spec.hostnameOverride ?? qualifiedName(pod, clusterDomain) ?? short;
+  const own = [...new Set([full, ...(full.startsWith(`${short}.`) ? [short] : []), ...ownNamesOf(pod.metadata)])].join(
+    '\t',
+  );
   return [
     '# Kubernetes-managed hosts file.',
     '127.0.0.1\tlocalhost',
@@ -38,8 +41,15 @@ export function hostsFile(pod: Pod, podIp: string, clusterDomain: string): strin
 }
 
 /** A `hostNetwork` pod gets the host's /etc/hosts. */
-export function hostNetworkHostsFile(pod: Pod, machineHosts: string): string {
-  return ['# Kubernetes-managed hosts file (host network).', machineHosts.trimEnd(), ...aliasLines(pod), ''].join('\n');
+export function hostNetworkHostsFile(pod: Pod, machineHosts: string, podIp = ''): string {
+  const own = ownNamesOf(pod.metadata).map((name) => `${podIp}\t${name}`);
+  return [
+    '# Kubernetes-managed hosts file (host network).',
+    machineHosts.trimEnd(),
+    ...(podIp === '' ? [] : own),
+    ...aliasLines(pod),
+    '',
+  ].join('\n');
 }
 
 function aliasLines(pod: Pod): readonly string[] {

@@ -102,7 +102,7 @@ export class HostPodFiles implements PodFiles {
     const resolver = podResolverSettings(pod, cluster(), await hostResolver());
     const hosts =
       pod.spec.hostNetwork === true
-        ? hostNetworkHostsFile(pod, (await readText(directories.own('/etc/hosts')).catch(() => '')) ?? '')
+        ? hostNetworkHostsFile(pod, (await readText(directories.own('/etc/hosts')).catch(() => '')) ?? '', podIp)
         : hostsFile(pod, podIp, clusterDomain);
     const wanted = {
       hosts,

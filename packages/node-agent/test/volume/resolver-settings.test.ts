@@ -96,3 +96,11 @@ test.each<[Partial<PodSpec>, string, string]>([
 ])('%j of pod %s has hostname %s', (spec, name, hostname) => {
   expect(podHostname(aPod(spec, { name }), 'cluster.local')).toBe(hostname);
 });
+
+test('the full host name and the own names of a pod lead to its address', () => {
+  const annotations = { 'berth.dev/own-names': 'web,no\nname' };
+  const pod = aPod({ hostname: 'mail', subdomain: 'sub', hostnameOverride: 'mail.test' }, { annotations });
+  expect(podHostname(pod, 'cluster.local')).toBe('mail.test');
+  expect(hostsFile(pod, '10.244.0.2', 'cluster.local')).toContain('\n10.244.0.2\tmail.test\tmail\tweb\n');
+  expect(hostNetworkHostsFile(pod, '', '10.0.0.1')).toContain('\n10.0.0.1\tweb\n');
+});

@@ -36,8 +36,9 @@ function usedPorts(state: ClusterState, workload: Workload): readonly number[] {
   const services = workload.isAsleep ? state.of(resources.services).list(workload.namespace) : [];
   const awaited = services
     .filter((service) => state.sleepingBehind(service).includes(workload))
-    .flatMap(({ spec }) => spec.ports ?? [])
-    .flatMap((port) => targetPort(workload.template as Stored<Pod>, port) ?? []);
+    .flatMap((service) =>
+      (service.spec.ports ?? []).flatMap((port) => targetPort(workload.template as Stored<Pod>, port, service) ?? []),
+    );
   const probed = containersOf(workload.template)
     .flatMap(probePorts)
     .map(({ port }) => port);

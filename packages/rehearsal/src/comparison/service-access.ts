@@ -91,7 +91,7 @@ export class ServiceAccess {
       }
     }
     for (const workload of this.#state.sleepingBehind(service)) {
-      const target = isHeadless(service) ? port : targetPort(workload.template as Stored<Pod>, declared);
+      const target = isHeadless(service) ? port : targetPort(workload.template as Stored<Pod>, declared, service);
       if (target !== undefined)
         found.set(`${workload.id} ${target}`, { end: this.endOf(workload), workload, port: target, protocol });
     }

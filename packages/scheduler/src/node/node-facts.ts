@@ -1,4 +1,4 @@
-import type { Node, Taint } from '@berth/api';
+import { agentLacks, type Node, type Taint } from '@berth/api';
 
 /** The properties of a node that do not depend on its pods. */
 export interface NodeFacts {
@@ -6,6 +6,7 @@ export interface NodeFacts {
   readonly labels: Readonly<Record<string, string>>;
   readonly taints: readonly Taint[];
   readonly unschedulable: boolean;
+  readonly ignoresHostnameOverride?: boolean;
 }
 
 const noLabels: Readonly<Record<string, string>> = {};
@@ -17,6 +18,7 @@ export function nodeFacts(node: Node): NodeFacts {
     labels: node.metadata.labels ?? noLabels,
     taints: node.spec?.taints ?? noTaints,
     unschedulable: node.spec?.unschedulable === true,
+    ignoresHostnameOverride: agentLacks(node, 'hostnameOverride'),
   };
 }
 
@@ -29,6 +31,7 @@ export function labelOf(labels: Readonly<Record<string, string>>, key: string): 
 export function sameFacts(left: NodeFacts, right: NodeFacts): boolean {
   return (
     left.unschedulable === right.unschedulable &&
+    left.ignoresHostnameOverride === right.ignoresHostnameOverride &&
     sameLabels(left.labels, right.labels) &&
     left.taints.length === right.taints.length &&
     left.taints.every((taint, at) => sameTaint(taint, right.taints[at]))

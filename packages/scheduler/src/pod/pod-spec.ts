@@ -23,6 +23,7 @@ export interface SpecFacts {
   readonly nodeLabels: Readonly<Record<string, string>>;
   readonly preferences: readonly NodePreference[];
   readonly tolerations: readonly Toleration[];
+  readonly overridesHostname: boolean;
   readonly spread: readonly TopologySpreadConstraint[];
   readonly affinity: PodAffinity;
   readonly antiAffinity: PodAffinity;
@@ -125,6 +126,7 @@ function specFacts(id: number, spec: PlacementSpec, requests: PodRequests): Omit
     nodeLabels: spec.nodeSelector ?? {},
     preferences: nodePreferences(spec.affinity?.nodeAffinity),
     tolerations: spec.tolerations ?? [],
+    overridesHostname: spec.hostnameOverride !== undefined,
     spread: spec.topologySpreadConstraints ?? [],
     affinity,
     antiAffinity,

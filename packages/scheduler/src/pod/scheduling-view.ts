@@ -34,6 +34,7 @@ const specFields = [
   'topologySpreadConstraints',
   'overhead',
   'resources',
+  'hostnameOverride',
 ] as const;
 
 /**

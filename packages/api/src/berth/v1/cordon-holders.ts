@@ -23,3 +23,11 @@ export function withCordonHolders<T extends Node>(node: T, holders: readonly str
     spec: holders.length > 0 ? { ...spec, unschedulable: true } : spec,
   };
 }
+
+/** On a node that a maintenance drains or has drained: when that began. */
+export const drainingSinceAnnotation = 'berth.dev/draining-since';
+
+/** An earlier release leaves the annotation behind, so it counts only together with the cordon of a maintenance. */
+export function drainingSince({ metadata: { annotations } }: Node): string | undefined {
+  return annotations?.[cordonHoldersAnnotation] === undefined ? undefined : annotations[drainingSinceAnnotation];
+}

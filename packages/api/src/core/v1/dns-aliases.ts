@@ -23,3 +23,10 @@ export function dnsAliasesOf({ annotations }: ObjectMeta): readonly string[] {
   const text = annotations?.[dnsAliasesAnnotation];
   return text === undefined || dnsAliasesError(text) !== undefined ? [] : text.split(',').map((name) => name.trim());
 }
+
+/** On a pod: names, separated by commas, that resolve to the pod itself in its own containers. */
+export const ownNamesAnnotation = 'berth.dev/own-names';
+
+export function ownNamesOf({ annotations }: ObjectMeta): readonly string[] {
+  return annotations?.[ownNamesAnnotation]?.split(',').filter(isDnsAlias) ?? [];
+}

@@ -24,6 +24,19 @@ export function checkDns({ dnsPolicy, dnsConfig }: PodSpec, errors: FieldErrorLi
   });
 }
 
+/** The kernel's limit. */
+export const hostnameLengthMax = 64;
+
+export function checkHostnameOverride(spec: PodSpec, errors: FieldErrorList): void {
+  const { hostnameOverride: name } = spec;
+  if (name === undefined) return;
+  for (const field of ['setHostnameAsFQDN', 'hostNetwork'] as const)
+    if (spec[field] === true) errors.forbidden('hostnameOverride', `may not be specified when ${field} is true`);
+  if (name.length > hostnameLengthMax) errors.tooLong('hostnameOverride', hostnameLengthMax);
+  const error = checkDnsSubdomain(name);
+  if (error !== undefined) errors.invalid('hostnameOverride', name, error);
+}
+
 function checkSearches(searches: readonly string[], errors: FieldErrorList): void {
   if (searches.length > searchesMax) {
     errors.invalid('dnsConfig.searches', searches, `must not have more than ${searchesMax} search paths`);

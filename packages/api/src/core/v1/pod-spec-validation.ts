@@ -3,7 +3,7 @@ import { checkLabels } from '../../meta/v1/object-meta-validation.ts';
 import { notSupported } from '../../schema/field-options.ts';
 import { checkNoBacksteps } from '../../text/relative-path.ts';
 import type { Container } from './container.ts';
-import { checkDns } from './pod-dns-validation.ts';
+import { checkDns, checkHostnameOverride } from './pod-dns-validation.ts';
 import { checkPodResources } from './pod-resources-validation.ts';
 import type { PodSpec } from './pod-spec.ts';
 import { checkOverhead } from './resource-validation.ts';
@@ -28,6 +28,7 @@ export function checkPodSpec(spec: PodSpec, errors: FieldErrorList): void {
   checkHostNamespaces(spec, errors);
   checkLabels('nodeSelector', spec.nodeSelector, errors);
   checkDns(spec, errors);
+  checkHostnameOverride(spec, errors);
   checkSpread(spec, errors);
   checkOverhead('overhead', spec.overhead, errors);
   checkPodResources(spec, errors);

@@ -108,6 +108,7 @@ export interface PodSpec {
   readonly topologySpreadConstraints?: readonly TopologySpreadConstraint[];
   readonly ephemeralContainers?: readonly EphemeralContainer[];
   readonly setHostnameAsFQDN?: boolean;
+  readonly hostnameOverride?: string;
   readonly os?: PodOS;
   readonly hostUsers?: boolean;
   readonly schedulingGates?: readonly PodSchedulingGate[];
@@ -220,6 +221,11 @@ export const podSpec: Message<PodSpec> = message({
       unsupported: notSupported('resource claims'),
     }),
     resources: nested(40, 'Pod-level requests and limits, shared by all containers.', resourceRequirements),
+    hostnameOverride: text(
+      41,
+      'The host name that the pod sees, in place of hostname and subdomain. It gets no DNS record.',
+      { keepZero: true },
+    ),
   },
   fill: fillPodSpec,
   check: checkPodSpec,

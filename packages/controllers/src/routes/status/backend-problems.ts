@@ -37,7 +37,7 @@ export function backendProblem(
   if (serving.every(({ number }) => number === undefined)) {
     if (serving.length > 0 || lacksNamedPort(view, namespace, name, declared.targetPort)) return missingPort(declared);
     const wakeables = wakeablesBehind(view, `${namespace}/${name}`);
-    if (wakeables.length > 0) return wakeProblem(view, access, wakeables, declared);
+    if (wakeables.length > 0) return wakeProblem(view, access, wakeables, declared, `${namespace}/${name}`);
     return {
       reason: 'NoEndpoints',
       message: 'has no ready endpoint; check its selector and the readiness of its pods',
@@ -61,6 +61,7 @@ function wakeProblem(
   access: ProxyAccess,
   wakeables: readonly StoredWakeable[],
   declared: ServicePort,
+  serviceKey: string,
 ): RouteProblem | undefined {
   const states = wakeables.map(sleepStateOf);
   const [failure] = states.every((state) => state.kind === 'failed') ? states : [];
@@ -78,7 +79,7 @@ function wakeProblem(
     const labels = spec.template.metadata?.labels ?? {};
     const podSpec = { containers: [], ...spec.template.spec, nodeName: 'any' };
     const pod: Stored<Pod> = { apiVersion: 'v1', kind: 'Pod', metadata: { ...metadata, labels }, spec: podSpec };
-    const number = targetPort(pod, declared);
+    const number = targetPort(pod, declared, view.of(resources.services).get(serviceKey));
     return number === undefined ? [] : { pod, number };
   });
   return targets.length === 0 ? missingPort(declared) : targetProblem(access, targets, declared);

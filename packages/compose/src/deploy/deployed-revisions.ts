@@ -1,0 +1,43 @@
+import { type ApiObject, resources, type Service } from '@berth/api';
+import { noneIfForbidden } from '@berth/client';
+import { serviceLabel } from '../convert/object-parts.ts';
+import { withRevisionPorts } from '../convert/revision-ports.ts';
+import type { Stack, StackService } from '../convert/stack.ts';
+import { withUsableNames } from '../earlier-releases/pod-names.ts';
+import type { DeployContext } from './deploy-context.ts';
+import { objectsOf, selectorOf } from './stack-objects.ts';
+import type { LiveService } from './stack-view.ts';
+
+type Plan = Pick<Stack, 'services' | 'shared'> & { readonly live: ReadonlyMap<string, LiveService> };
+
+/** Adapts a plan with finished pod templates to the revisions in the cluster, so that these keep serving. */
+export async function withDeployedRevisions<T extends Plan>(context: DeployContext, plan: T): Promise<T> {
+  const kinds = plan.live.size === 0 ? [] : [resources.services, resources.ingresses, resources.networkPolicies];
+  const lists = kinds.map((kind) => objectsOf(context, kind, selectorOf(context.stack)).catch(noneIfForbidden));
+  const present = (await Promise.all(lists)).flat();
+  const services: StackService[] = [];
+  let { shared } = plan;
+  for (const service of plan.services) {
+    let { workload } = service;
+    const live = plan.live.get(workload.metadata.name ?? '');
+    const deployed = live && { workload: live.workload, shared: present };
+    if (deployed) ({ shared, workload } = withRevisionPorts({ workload, shared }, deployed));
+    services.push({ ...service, workload: await withUsableNames(context, { workload, shared }, deployed) });
+  }
+  return { ...plan, shared: shared.map((object) => withRunningPorts(object, present, plan)), services };
+}
+
+/** With `endpoint_mode: vip`, clients name the container port, and reach it only while the Service lists it. */
+function withRunningPorts(object: ApiObject, present: readonly ApiObject[], { live }: Plan): ApiObject {
+  const { metadata, spec } = object as Service;
+  if (object.kind !== 'Service' || (spec.type ?? spec.clusterIP) !== undefined) return object;
+  const running = (live.get(spec.selector?.[serviceLabel] ?? '')?.allPods ?? [])
+    .flatMap((pod) => pod.spec.containers.flatMap(({ ports = [] }) => ports))
+    .map(({ containerPort, protocol }) => `${protocol}-${containerPort}`.toLowerCase());
+  const missing = new Set(running).difference(new Set(spec.ports?.map(({ name }) => name)));
+  const before = present.find(
+    (each): each is Service => each.kind === 'Service' && each.metadata.name === metadata.name,
+  );
+  const kept = before?.spec.ports?.filter(({ name = '' }) => missing.has(name)) ?? [];
+  return { ...object, spec: { ...spec, ports: [...(spec.ports ?? []), ...kept] } } as Service;
+}

@@ -1,0 +1,13 @@
+import { buildVersionAnnotation } from '@berth/api';
+import { expect, test } from 'vitest';
+import { node, pod } from '../objects.ts';
+import { verdict } from '../verdict.ts';
+
+test('a pod with hostnameOverride needs an agent that applies it', () => {
+  const at = (version: string) => [
+    { ...node('n1'), metadata: { name: 'n1', annotations: { [buildVersionAnnotation]: version } } },
+  ];
+  const named = pod('p', { spec: { hostnameOverride: 'mail.test' } });
+  expect(verdict(at('0.2.0'), [], named)).toContain('too old for hostnameOverride');
+  expect([verdict(at('0.3.0'), [], named), verdict(at('0.2.0'), [], pod('p'))]).toEqual(['n1', 'n1']);
+});
