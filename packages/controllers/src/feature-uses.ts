@@ -75,6 +75,7 @@ export const usedBy: Readonly<Record<Feature, readonly (StoredUse | ((view: Obje
     ),
   ],
   ownNames: [],
+  destinationRules: [],
   claimLimits: [],
 };
 

@@ -28,7 +28,9 @@ export function openNodeIngress(
     new IngressProxy({
       commands,
       directory: proxyDirectory(commands, scope),
-      network: parts.podCidr.then((podCidr) => bridgedNetwork({ commands, scope, podCidr, podAddresses, ipv6 })),
+      network: parts.podCidr.then((podCidr) =>
+        bridgedNetwork({ commands, scope, podCidr, podAddresses, ipv6, cluster: identity.settings }),
+      ),
       clusterDomain: identity.settings.clusterDomain,
       reach: parts.reach,
       metrics,

@@ -116,6 +116,7 @@ export class NodeNetwork implements AsyncDisposable {
       world,
       log,
       scope,
+      clusterCidr: podCidr,
       hostPortIps,
       containers,
       events,

@@ -29,6 +29,8 @@ export interface PlannedBackend {
   readonly service?: ServicePortReference | undefined;
   /** The key of its route, if it connects with TLS. */
   readonly tlsRoute?: string;
+  /** The key of its route, if it connects to a resolved host. */
+  readonly externalRoute?: string;
   /** What follows the address in a `server` line. */
   readonly serverOptions: string;
   /** By server name. */
@@ -119,7 +121,13 @@ export class Backends {
       this.#addServers(
         backend,
         key,
-        { source: route.source, service, serverOptions, ...(target.tls && { tlsRoute: key }) },
+        {
+          source: route.source,
+          service,
+          serverOptions,
+          ...(target.tls && { tlsRoute: key }),
+          ...(external && { externalRoute: key }),
+        },
         mode === 'http' ? route : undefined,
       );
       if (external !== undefined && mode === 'http') {
@@ -179,7 +187,10 @@ export class Backends {
         serverOptions,
         ...(checkedAuthUrl(auth.url).isTls && { tlsRoute: key }),
       });
-    else this.#out.add([`server resolved 0.0.0.0:${checkedAuthUrl(auth.url).port} ${serverOptions}`], key);
+    else {
+      this.#addServers(name, key, { serverOptions, externalRoute: key });
+      this.#out.add([`server resolved 0.0.0.0:${checkedAuthUrl(auth.url).port} ${serverOptions}`], key);
+    }
     return name;
   }
 

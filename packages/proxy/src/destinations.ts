@@ -1,72 +1,53 @@
-import {
-  cidrContains,
-  cidrOf,
-  type ExternalAuth,
-  isIpv4,
-  type ProxyClusterAddresses,
-  type ProxyRoute,
-  parseIpv4,
-} from '@berth/api';
+import type { ExternalAuth, ProxyClusterAddresses, ProxyRoute } from '@berth/api';
 import { checkedAuthUrl } from './auth-url.ts';
 import { word } from './config-text.ts';
 import type { ConfigWriter } from './config-writer.ts';
-import { inRanges, isSet } from './filter-context.ts';
+import { ListedAddresses } from './earlier-releases/listed-addresses.ts';
+import { isSet } from './filter-context.ts';
 import type { ProxySettings } from './proxy-settings.ts';
 
 const address = 'var(txn.address)';
 const refusal = 'http-request deny deny_status 502';
 
-/** The rules that resolve a host name, and refuse the addresses that a route must not reach. */
+/** The rules that resolve a host name, and subject the connection to the nodes' packet rules. */
 export class Destinations {
   /** By route, for the refused destinations that are addresses. A name is resolved only for a request. */
   readonly refusals: Map<string, string> = new Map();
-  readonly #out: ConfigWriter;
   readonly #settings: ProxySettings;
-  readonly #cluster: ProxyClusterAddresses | undefined;
-  readonly #entrances = new Map<number, string>();
-  #isInside: string | undefined;
+  readonly #listed: ListedAddresses | undefined;
 
   constructor(out: ConfigWriter, settings: ProxySettings, cluster: ProxyClusterAddresses | undefined) {
-    this.#out = out;
     this.#settings = settings;
-    this.#cluster = cluster;
+    this.#listed = cluster && new ListedAddresses(out, cluster);
   }
 
   ofExternal(key: string, host: string): string[] {
-    this.#noteRefusal(key, host, []);
-    return this.#rules(host, [`${refusal} if ${this.#inside()}`]);
+    return [
+      ...this.#rules(host, this.#restriction(key, host)),
+      // HAProxy responds with 503 when the kernel refuses the connection.
+      'http-error status 503 content-type text/plain string "The backend is not available.\\n"',
+      'http-response unset-var(txn.address)',
+      `http-after-response set-status 502 if { status 503 } ${isSet('address')}`,
+    ];
   }
 
   ofAuth(key: string, { url, destination }: ExternalAuth): string[] {
     if (destination?.type === 'service') return [];
     const { host, port } = checkedAuthUrl(url);
     const name = host.endsWith('.svc') ? `${host}.${this.#settings.clusterDomain}` : host;
-    if (destination === undefined) return this.#rules(name, []);
-    if (isIpv4(host)) this.#noteRefusal(key, host, [...(destination.allowed ?? []), ...this.#entranceAddresses(port)]);
-    const isAllowed = inRanges(this.#out, address, destination.allowed ?? []);
-    return this.#rules(name, [`${refusal} if ${this.#inside()} !${isAllowed} !${this.#entrance(port)}`]);
+    const isGranted = destination === undefined || destination.allowed?.includes('0.0.0.0/0') === true;
+    return this.#rules(name, isGranted ? [] : this.#restriction(key, host, port));
   }
 
-  #noteRefusal(key: string, host: string, allowed: readonly string[]): void {
-    if (isIpv4(host) && contains(this.#cluster?.ranges ?? [], host) && !contains(allowed, host))
+  #restriction(key: string, host: string, authPort?: number): string[] {
+    const source = this.#settings.restrictedSources?.[authPort === undefined ? 'backend' : 'auth'];
+    if (this.#listed?.refuses(host, authPort))
       this.refusals.set(key, `its destination ${host} is a pod, Service or node; use the name of a Service`);
-  }
-
-  #entranceAddresses(port: number): readonly string[] {
-    return (this.#cluster?.entrances ?? []).flatMap(({ addresses, ports }) => (ports.includes(port) ? addresses : []));
-  }
-
-  #inside(): string {
-    this.#isInside ??= this.#cluster === undefined ? 'TRUE' : inRanges(this.#out, address, this.#cluster.ranges);
-    return this.#isInside;
-  }
-
-  #entrance(port: number): string {
-    const known = this.#entrances.get(port);
-    if (known !== undefined) return known;
-    const condition = inRanges(this.#out, address, this.#entranceAddresses(port));
-    this.#entrances.set(port, condition);
-    return condition;
+    const rules = [
+      ...(source === undefined ? [] : [`source ${source}`]),
+      ...(this.#listed === undefined ? [] : [`${refusal} if ${this.#listed.condition(authPort)}`]),
+    ];
+    return rules.length > 0 ? rules : [`${refusal} if TRUE`];
   }
 
   #rules(host: string, checks: readonly string[]): string[] {
@@ -83,14 +64,6 @@ export class Destinations {
       `http-request set-dst ${address}`,
     ];
   }
-}
-
-function contains(ranges: readonly string[], ip: string): boolean {
-  const wanted = parseIpv4(ip);
-  return ranges.some((range) => {
-    const [base = '', prefix = '32'] = range.split('/');
-    return isIpv4(base) && cidrContains(cidrOf(parseIpv4(base), Number(prefix)), wanted);
-  });
 }
 
 /** Services rarely have a certificate from a public CA. */

@@ -17,6 +17,8 @@ export interface ProxySettings {
   readonly listenAddress: string;
   /** Absent on a node without an IPv6 address. */
   readonly ipv6ListenAddress?: string | undefined;
+  /** The kernel refuses connections from these addresses that lead into the cluster. `auth` may reach a proxy. */
+  readonly restrictedSources?: { readonly backend: string; readonly auth: string };
   /** The path of the socket for runtime commands. */
   readonly socketPath: string;
   readonly threads: number;

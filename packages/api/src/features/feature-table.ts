@@ -41,6 +41,12 @@ const rows = {
   },
   hostnameOverride: { title: 'full host names of pods', since: '0.3.0', needs: 'both', earlier: 'stops serving' },
   ownNames: { title: 'names that resolve to their own pod', since: '0.3.0', needs: 'nodes', earlier: 'harmless' },
+  destinationRules: {
+    title: 'packet rules for external backends',
+    since: '0.3.0',
+    needs: 'nodes',
+    earlier: 'harmless',
+  },
   claimLimits: { title: 'copies within the size of a claim', since: '0.3.0', needs: 'both', earlier: 'harmless' },
 } as const;
 

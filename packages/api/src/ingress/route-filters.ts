@@ -87,7 +87,7 @@ export interface ExternalAuth {
 export type AuthDestination =
   /** The endpoints of the Service port. The URL's host is not resolved. */
   | { readonly type: 'service'; readonly service: ServicePortReference }
-  /** The address of the URL's host. If `ProxyClusterAddresses` refuses it, it must be in the CIDRs of `allowed`. */
+  /** The address of the URL's host. It may lead into the cluster only if `allowed` has `0.0.0.0/0`. */
   | { readonly type: 'resolved'; readonly allowed?: readonly string[] };
 
 export interface ServicePortReference {

@@ -1,4 +1,5 @@
 import {
+  agentVersion,
   deepEqual,
   type Endpoint,
   type EndpointSlice,
@@ -18,6 +19,7 @@ import {
   resources,
   type ServicePortReference,
   type Stored,
+  supports,
 } from '@berth/api';
 import {
   CountedMap,
@@ -93,7 +95,7 @@ function specVersion(object: ObjectChange['after']): unknown {
 }
 
 function proxyFacts(node: ObjectChange['after']): unknown {
-  return node && [node.metadata.labels?.[proxyNodeLabel], nodeRanges(node as Stored<Node>)];
+  return node && [node.metadata.labels?.[proxyNodeLabel], agentVersion(node), nodeRanges(node as Stored<Node>)];
 }
 
 type Table = PersistentMap<RouteTableEntry>;
@@ -173,7 +175,9 @@ class ProxyEntries {
       if (entry === undefined) this.#frontends.delete(frontend);
       yield [`+binding/${frontend}`, port === undefined ? undefined : { kind: 'binding', frontend, port }];
     }
-    yield ['+cluster', this.#frontends.size === 0 ? undefined : clusterAddresses(this.#cache)];
+    const lacksRules = (node: Node) => !supports(agentVersion(node), 'destinationRules');
+    const needsList = this.#frontends.size > 0 && this.#cache.of(nodes).list().some(lacksRules);
+    yield ['+cluster', needsList ? clusterAddresses(this.#cache) : undefined];
   }
 }
 

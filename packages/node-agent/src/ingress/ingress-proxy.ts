@@ -273,6 +273,9 @@ export class IngressProxy implements AsyncDisposable {
     await this.#haproxy.raisePriority(masterPid, this.#options.log);
     if (this.#needsConnecting) await network.connect(masterPid);
     this.#needsConnecting = false;
+    // A failure closes only the routes that need the rules. They report it, and each update tries again.
+    if (plan.backends.values().some(({ externalRoute }) => externalRoute !== undefined))
+      this.#connections.rulesError = await network.restrict?.(masterPid).then(() => undefined, failureText);
     const worker = await this.#haproxy.worker().catch((error: unknown) => this.#replaceHung(error));
     if (worker.structureId !== structureId(plan) || !(await this.#updateServers(plan, worker))) {
       plan = await this.#install(entries, settings, plan);

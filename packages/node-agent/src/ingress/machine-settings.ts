@@ -3,6 +3,7 @@ import { access, readFile } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';
 import { type ProxySettings, parseBuild } from '@berth/proxy';
 import { messageOf } from '@berth/world';
+import { restrictedSources } from '../network/destination-rules.ts';
 import type { HaproxyOptions, HaproxyProcess } from './haproxy-process.ts';
 import type { ProxyNetwork } from './proxy-network.ts';
 
@@ -28,7 +29,7 @@ export interface MachineOptions extends HaproxyOptions {
 export async function machineSettings(
   { clusterDomain, commands, cpus = availableParallelism() }: MachineOptions,
   haproxy: HaproxyProcess,
-  { listenAddress, ipv6ListenAddress, nameServer }: ProxyNetwork,
+  { listenAddress, ipv6ListenAddress, nameServer, restrict }: ProxyNetwork,
 ): Promise<ProxySettings> {
   const output = await commands.run('haproxy', ['-vv']).catch((cause: unknown) => {
     if (!messageOf(cause).includes('ENOENT')) throw cause;
@@ -55,6 +56,7 @@ export async function machineSettings(
     listenAddress,
     ipv6ListenAddress,
     nameServer,
+    ...(restrict && { restrictedSources }),
     clusterDomain,
   };
 }

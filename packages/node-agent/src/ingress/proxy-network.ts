@@ -3,9 +3,11 @@ import type { HostCommands } from '../host/host-commands.ts';
 import type { Ipv6Ingress } from '../ipv6/ipv6-ingress.ts';
 import { gatewayOf } from '../network/address-pool.ts';
 import { isAttached } from '../network/bridge-veths.ts';
+import { labellingRuleset, restrictedSources } from '../network/destination-rules.ts';
 import { hostMtu } from '../network/host-mtu.ts';
 import { bridgeName, vethName } from '../network/interface-names.ts';
 import { connectNamespace } from '../network/pod-interface.ts';
+import { rulesetReplacement } from '../network/ruleset.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';
 
 /** The network in which the proxy runs. */
@@ -18,6 +20,8 @@ export interface ProxyNetwork {
   readonly nameServer: string;
   /** Connects the process, unless it is connected. Rejects if it cannot. */
   connect(pid: number): Promise<void>;
+  /** Gives the process the `restrictedSources` and their packet rules, unless it has them. Rejects if it cannot. */
+  restrict?(pid: number): Promise<void>;
 }
 
 /** The path is short, because it contains a socket. It is cleared on reboot. */
@@ -29,17 +33,20 @@ export interface BridgedNetworkOptions {
   readonly commands: HostCommands;
   readonly scope: NodeScope;
   readonly podCidr: Cidr;
+  readonly cluster: { readonly podCidr: string; readonly serviceCidr: string };
   readonly ipv6: Pick<Ipv6Ingress, 'isEnabled' | 'connect'>;
   /** The addresses of this node's pods. */
   readonly podAddresses: () => readonly string[];
 }
 
 /** A network namespace of its own, which is connected to the node's bridge as that of a pod is. */
-export function bridgedNetwork({ commands, scope, podCidr, podAddresses, ipv6 }: BridgedNetworkOptions): ProxyNetwork {
+export function bridgedNetwork(options: BridgedNetworkOptions): ProxyNetwork {
+  const { cluster, commands, scope, podCidr, podAddresses, ipv6 } = options;
   const bridge = bridgeName(scope);
   const sandboxId = `ingress-${bridge}`;
   const [podIp, gateway] = [proxyAddressOf(podCidr), gatewayOf(podCidr)];
   let connectedPid: number | undefined;
+  let restrictedPid: number | undefined;
   return {
     launcher: ['unshare', '--net', '--'],
     listenAddress: '0.0.0.0',
@@ -55,6 +62,16 @@ export function bridgedNetwork({ commands, scope, podCidr, podAddresses, ipv6 }:
       }
       connectedPid = pid;
       await ipv6.connect(pid);
+    },
+    async restrict(pid) {
+      if (restrictedPid === pid) return;
+      const inside = (...args: string[]) => commands.run('nsenter', [`--net=/proc/${pid}/ns/net`, '--', ...args]);
+      const ruleset = labellingRuleset({ ...scope, clusterCidr: cluster.podCidr, podCidr }, cluster.serviceCidr);
+      await inside('nft', rulesetReplacement('destinations', ruleset).join('\n'));
+      // The addresses come last, because the proxy cannot open these connections without them.
+      for (const address of Object.values(restrictedSources))
+        await inside('ip', 'address', 'replace', `${address}/32`, 'dev', 'lo');
+      restrictedPid = pid;
     },
   };
 }

@@ -32,6 +32,8 @@ export interface HostPodNetworkOptions extends Pick<AddressPoolOptions, 'previou
   readonly world: World;
   readonly log: Log;
   readonly scope: NodeScope;
+  /** The pod range of the cluster. */
+  readonly clusterCidr: string;
   /** Addresses at which host ports are open; empty = all of the machine. */
   readonly hostPortIps: () => readonly string[];
   readonly events: EventSink;
@@ -81,13 +83,13 @@ export class HostPodNetwork implements PodNetwork, Disposable {
 
   /** Sets up the network for the node's pod CIDR, which never changes. If it rejects, call it again. */
   async open(range: Cidr): Promise<void> {
-    const { commands, containers, policies, previous } = this.#options;
+    const { clusterCidr, commands, containers, policies, previous, scope } = this.#options;
     this.#whyClosed = "the node's network is not set up: see the node's condition NetworkUnavailable";
     await this.#configureNetworkd();
     await ensureBridge(commands, this.#bridge, range);
     await this.#openFirewalls();
     await this.#warnOfDropPolicies();
-    await this.#nodeTable.renew();
+    await this.#nodeTable.renew({ clusterId: scope.clusterId, clusterCidr, podCidr: range });
     this.#mtu = await hostMtu();
     this.#attached = await attachedVeths(commands, this.#bridge);
     this.#range = range;

@@ -1,3 +1,4 @@
+import { type DestinationScope, destinationChains } from './destination-rules.ts';
 import type { HostPort } from './host-ports.ts';
 import type { Chain, NamedSet, Ruleset } from './ruleset.ts';
 
@@ -13,10 +14,12 @@ export interface NodeRulesetInput {
    * that their ports do not collide.
    */
   readonly nodeIps: readonly string[];
+  /** Undefined until the node has its pod range. */
+  readonly destinations?: DestinationScope | undefined;
 }
 
-/** The nftables table of one node: its host ports, and a guard for the host's loopback addresses. */
-export function nodeRuleset({ bridge, openedPorts, nodeIps }: NodeRulesetInput): Ruleset {
+/** The nftables table of one node: its host ports, and guards for loopback addresses and the proxies' destinations. */
+export function nodeRuleset({ bridge, openedPorts, nodeIps, destinations }: NodeRulesetInput): Ruleset {
   const lookUp = openedPorts.flatMap((port) => portRules(port, nodeIps));
   const hairpins = new Map(openedPorts.map(({ podIp }) => [`${podIp} . ${podIp}`, '']));
   const sets = new Map<string, NamedSet>([
@@ -40,6 +43,7 @@ export function nodeRuleset({ bridge, openedPorts, nodeIps }: NodeRulesetInput):
         ],
       },
     ],
+    ...(destinations === undefined ? [] : destinationChains(destinations)),
   ]);
   return { sets, chains };
 }

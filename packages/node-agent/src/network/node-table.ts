@@ -3,6 +3,7 @@ import type { HostCommands } from '../host/host-commands.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';
 import type { ObservedContainer } from '../pod-model/observed-container.ts';
 import { dropFlows, runCleanup } from './connection-tracking.ts';
+import type { DestinationScope } from './destination-rules.ts';
 import { parseHostPorts } from './host-ports.ts';
 import { bridgeName, nodeTableName } from './interface-names.ts';
 import type { KernelTables, NftTool } from './nft-tool.ts';
@@ -29,6 +30,7 @@ export class NodeTable implements Disposable {
   /** The ports at the last conntrack cleanup. */
   #cleaned: readonly OpenedPort[] = [];
   readonly #cleanup: RetryLoop;
+  #destinations: DestinationScope | undefined;
   #working: Promise<void> = Promise.resolve();
 
   constructor(options: NodeTableOptions) {
@@ -49,7 +51,8 @@ export class NodeTable implements Disposable {
   }
 
   /** Replaces the whole table. */
-  renew(): Promise<void> {
+  renew(destinations: DestinationScope | undefined = this.#destinations): Promise<void> {
+    this.#destinations = destinations;
     this.#applied = undefined;
     return this.apply();
   }
@@ -70,7 +73,12 @@ export class NodeTable implements Disposable {
   async #sync(): Promise<void> {
     const { nft, nodeIps, scope } = this.#options;
     const ports = this.#ports();
-    const ruleset = nodeRuleset({ bridge: bridgeName(scope), openedPorts: ports, nodeIps: nodeIps() });
+    const ruleset = nodeRuleset({
+      bridge: bridgeName(scope),
+      openedPorts: ports,
+      nodeIps: nodeIps(),
+      destinations: this.#destinations,
+    });
     const before = this.#applied;
     const change =
       before === undefined || this.#isInDoubt

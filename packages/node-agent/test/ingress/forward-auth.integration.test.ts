@@ -74,7 +74,7 @@ beforeAll(async () => {
     ...site('always.test', route('missing', { filters: [auth({ cookies: 'always' })] })),
     ...filtered('twice.test', auth({}), resolved(port)),
     ...filtered('inside.test', resolved(port)),
-    ...filtered('granted.test', resolved(port, ['127.0.0.1'])),
+    ...filtered('granted.test', resolved(port, ['0.0.0.0/0'])),
     ...site('external.test', route([{ weight: 1, external: { host: '127.0.0.1', port } }])),
     ...filtered('127.0.0.1', { type: 'sources', allow: ['127.0.0.1'] }),
     ...filtered('own.test', resolved(lab.httpPort)),

@@ -1,7 +1,7 @@
 // The ingress parts of an agent with one backend, in the network namespace of a test host.
 import { createServer } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
-import { type ProxyCertificate, parseCidr, proxyAddressOf } from '@berth/api';
+import { type ProxyCertificate, type ProxyReport, parseCidr, proxyAddressOf } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import { realWorld as world } from '@berth/world';
 import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
@@ -31,6 +31,7 @@ export interface NodeCalls {
   /** Requests a periodic check, and resolves with the problems so far. */
   verify(): Promise<readonly string[]>;
   listen(host: string, port: number, certificate?: ProxyCertificate): Promise<void>;
+  status(): Promise<ProxyReport['status']>;
   removeProxy(): Promise<void>;
 }
 
@@ -38,6 +39,8 @@ const [runtimeDir = ''] = process.argv.slice(2);
 const scope = { clusterId: 'c', nodeName: 'n1' };
 const node = { nodeName: 'n1', nodeIp: '192.0.2.7', podCidr: '10.244.1.0/24', zone: '' };
 const podCidr = parseCidr(node.podCidr);
+const cluster = { podCidr: '10.244.0.0/16', serviceCidr: '10.96.0.0/16' };
+let report: ProxyReport | undefined;
 // The host's firewalld must not be changed from a test namespace.
 const commands = new (class extends HostCommands {
   override runOnHost(program: string, args: readonly string[]): Promise<string> {
@@ -55,14 +58,16 @@ serveCalls({
     if (address !== undefined) await requireIpv6(address);
     for (const part of [proxy, ipv6]) await part?.[Symbol.asyncDispose]();
     ipv6 = new Ipv6Ingress({ ...parts, nft: new NftTool(commands, runtimeDir), address });
-    const network = Promise.resolve(bridgedNetwork({ ...parts, podCidr, podAddresses: () => [], ipv6 }));
+    const network = Promise.resolve(bridgedNetwork({ ...parts, podCidr, podAddresses: () => [], ipv6, cluster }));
     proxy = new IngressProxy({
       ...parts,
       network,
       reach: new NodeReach('node'),
       clusterDomain: 'cluster.local',
       metrics: trafficInstruments(),
-      onReport: () => undefined,
+      onReport: (latest) => {
+        report = latest;
+      },
     });
   },
   async serve(entries) {
@@ -85,6 +90,10 @@ serveCalls({
       ? createTlsServer({ cert: certificate.chainPem, key: certificate.keyPem })
       : createServer();
     return new Promise((resolve) => server.on('request', echoing(host)).listen(number, host, resolve));
+  },
+  async status() {
+    await proxy?.measure();
+    return report?.status;
   },
   async removeProxy() {
     await proxy?.[Symbol.asyncDispose]();

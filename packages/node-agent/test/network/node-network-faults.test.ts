@@ -46,6 +46,7 @@ class Machine implements Disposable {
     world: this.world,
     log: silentLog,
     scope,
+    clusterCidr: '10.244.0.0/16',
     hostPortIps: () => [],
     events: { emit: () => undefined },
     containers: () => {
