@@ -77,8 +77,6 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'groupOf: !found.has(each) -> true': 'A key that is set again is not visited again.',
   },
   'controllers/src/routes/inputs/host-claims.ts': {
-    'hostOwners: sharedWith.size > 0 -> >=': 'An empty set of guests admits no namespace.',
-    'hostOwners: sharedWith.size > 0 -> true': 'An empty set of guests admits no namespace.',
     'changedHosts: before === after -> false': 'A record does not differ from itself.',
   },
   'controllers/src/snapshot/content-controller.ts': {

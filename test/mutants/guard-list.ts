@@ -233,6 +233,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       code: {
         'controllers/src/routes/inputs/host-claims.ts': {},
         'controllers/src/routes/inputs/host-patterns.ts': {},
+        'controllers/src/routes/table/host-refusals.ts': {},
       },
       tests: ['controllers/test/guards/host-ownership.test.ts'],
     },

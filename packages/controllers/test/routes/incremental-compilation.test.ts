@@ -274,10 +274,7 @@ test('a new host changes the results of only its own namespace', () => {
   const before = compileRoutes(server.view);
   cluster.replaceSpec('ingresses.networking.k8s.io', 'n1/web', { rules: [{ host: 'new.test' }] });
   const after = compileRoutes(server.view);
-  expect(after.ingresses.claims.owners.changedKeys(before.ingresses.claims.owners).sort()).toEqual([
-    'h1.test',
-    'new.test',
-  ]);
+  expect(after.owners.byHost.changedKeys(before.owners.byHost).sort()).toEqual(['h1.test', 'new.test']);
   expect(after.namespaces.changedKeys(before.namespaces)).toEqual(['n1']);
 });
 

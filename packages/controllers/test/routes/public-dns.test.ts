@@ -74,6 +74,11 @@ test.each([addIngress, addRoute])("a wildcard is ordered only while it covers no
   expect(certificateRequests(cluster)[0]?.coveredHosts).toEqual(['a.apps.test']);
   expect([...publicHosts(cluster).keys()]).toEqual(['a.apps.test']);
   add('b/web', 'b.apps.test');
+  expect([orders(), routesOf('b.apps.test')]).toEqual([['a *.apps.test,apps.test'], undefined]);
+  cluster.edit('configmaps', 'kube-system/berth-ingress-hosts', ({ data }) => ({
+    data: { ...(data as object), 'b.apps.test': 'b' },
+  }));
+  cluster.settle();
   expect(orders()).toEqual(['a a.apps.test,apps.test']);
   expect(statusOf('a/web')).toContain('*.apps.test covers a host of another namespace');
 });
@@ -96,10 +101,9 @@ test('of two Gateways without port 80, the first gets the wildcard', () => {
 test.each([
   ['berth-ingress-hosts', addIngress],
   ['berth-listener-hosts', addRoute],
-])('a team gets its wildcard back by a rule for it and a change of %s', (record, add) => {
-  addIngress('a/web', 'a.apps.test', ['*.a.apps.test']);
+])('a team gets its wildcard back by a change of %s', (record, add) => {
   add('b/web', 'b.a.apps.test');
-  addIngress('a/rest', '*.a.apps.test');
+  addIngress('a/web', 'a.apps.test', ['*.a.apps.test']);
   expect([orders(), statusOf('a/web')]).toEqual([[], expect.stringContaining(record)]);
   const { 'b.a.apps.test': _, ...data } = cluster.of(resources.configMaps).get(`kube-system/${record}`)?.data ?? {};
   cluster.edit('configmaps', `kube-system/${record}`, () => ({ data }));
@@ -109,7 +113,9 @@ test.each([
 test("an administrator's shared wildcard keeps one team from taking all free names of the zone", () => {
   const metadata = { annotations: { 'berth.dev/share-hosts': '*' } };
   cluster.add('Ingress', 'kube-system/zone', { metadata, spec: { rules: [{ host: '*.apps.test' }] } });
-  addIngress('b/web', '*.apps.test');
+  addIngress('b/web', '*.apps.test', ['*.apps.test']);
+  expect([orders(), cluster.request('http://a.apps.test/')]).toEqual([[], 404]);
+  expect(statusOf('b/web')).toMatch(/^NotServed.*by naming b in berth.dev\/share-hosts/);
   addIngress('a/web', 'a.apps.test', ['a.apps.test']);
   expect([orders(), routesOf('a.apps.test')?.[0]?.services]).toEqual([['a a.apps.test'], ['a/web']]);
 });
@@ -122,3 +128,35 @@ test("a route's status says so while its name belongs to another namespace", () 
   cluster.replaceSpec(ingresses, 'a/web', { rules: [{ host: 'a.apps.test', http }] });
   expect(status()).not.toContain('another namespace');
 });
+
+test('of the two owners that 0.2.0 stored for a host, the first keeps it, and the other is reported', () => {
+  const host = 'shop.apps.test';
+  addIngress('b/web', host);
+  addRoute('a/web', host);
+  cluster.add('ConfigMap', 'kube-system/berth-listener-hosts', { data: { [host]: 'a' } });
+  expect([cluster.request(`http://${host}/`), routesOf(host)?.[0]?.target]).toEqual([404, 'a/web']);
+  expect(statusOf('b/web')).toMatch(/^NotServed.*shop.apps.test belongs to another namespace/);
+  cluster.edit('configmaps', 'kube-system/berth-listener-hosts', () => ({ data: {} }));
+  expect(cluster.request(`http://${host}/`)).toBe('b/web');
+});
+
+test.each(['shop.apps.test', '*.apps.test'])(
+  "the owner of %s may serve its host at another namespace's Gateway",
+  (owned) => {
+    addIngress('a/web', owned);
+    const listeners = [{ name: 'http', port: 80, protocol: 'HTTP', allowedRoutes: { namespaces: { from: 'All' } } }];
+    cluster.add('Gateway', 'edge/web', { spec: { gatewayClassName: 'berth', listeners } });
+    const spec = {
+      parentRefs: [{ namespace: 'edge', name: 'web' }],
+      rules: [{ backendRefs: [{ name: 'web', port: 80 }] }],
+    };
+    cluster.add('HTTPRoute', 'b/all', { spec });
+    for (const [key, outcome] of [
+      ['b/web', 404],
+      ['a/web', 'a/web'],
+    ] as const) {
+      cluster.add('HTTPRoute', key, { spec: { ...spec, hostnames: ['shop.apps.test'] } });
+      expect(cluster.request('http://shop.apps.test/', { gateway: 'edge/web' })).toBe(outcome);
+    }
+  },
+);

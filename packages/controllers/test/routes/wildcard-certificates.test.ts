@@ -17,12 +17,17 @@ test('a wildcard in tls.hosts claims no names, and each namespace is served with
     cluster.request(`https://${name}.example.com/`),
     cluster.handshake(`${name}.example.com`),
   ];
-  for (const name of ['a', 'b']) publish(cluster, name, `${name}.example.com`);
-  publish(cluster, 'c', '*.example.com');
+  for (const name of ['a', 'b', 'c']) publish(cluster, name, `${name}.example.com`);
   for (const name of ['a', 'b', 'c']) expect(served(name)).toEqual([`${name}/web`, `${name}/tls`]);
   expect(cluster.events.map(({ message }) => message).join()).not.toContain('another namespace');
+  publish(cluster, 'e', '*.example.com');
+  expect(served('free')).toEqual([404, 'a/tls']);
+  cluster.edit('configmaps', 'kube-system/berth-ingress-hosts', ({ data }) => ({
+    data: { ...(data as object), '_.example.com': 'e' },
+  }));
   publish(cluster, 'd', 'd.example.com');
-  expect(served('d')).toEqual(['c/web', 'c/tls']);
+  expect(served('d')).toEqual(['e/web', 'e/tls']);
+  expect(served('b')).toEqual(['b/web', 'b/tls']);
 });
 
 function list(cluster: RouteCluster, namespace: string, wildcard: string, annotations = {}): void {

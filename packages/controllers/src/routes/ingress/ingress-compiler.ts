@@ -14,7 +14,6 @@ import { ruleFault, ruleLines } from '@berth/proxy';
 import { objectKey } from '../../object-key.ts';
 import { type CertificateRequest, orderObstacle, requestsCertificates } from '../certificates/certificate-requests.ts';
 import { defaultIngressClassAnnotation, entranceOf, type IngressEntrance } from '../entrances/entrances.ts';
-import type { HostClaimant } from '../inputs/host-claims.ts';
 import { coveringMatch, patternError, widerMatch } from '../inputs/path-patterns.ts';
 import {
   addCertificate,
@@ -58,7 +57,10 @@ export interface HostPart {
 }
 
 /** An Ingress, compiled without regard to other Ingresses. */
-export interface CompiledIngress extends HostClaimant {
+export interface CompiledIngress {
+  readonly namespace: string;
+  /** The namespaces with which it shares its hosts. `*` means all. */
+  readonly sharedWith: ReadonlySet<string>;
   readonly ingress: Stored<Ingress>;
   readonly hosts: readonly HostPattern[];
   readonly options: IngressOptions;

@@ -1,100 +1,119 @@
 import type { HostPattern, PersistentMap } from '@berth/api';
 import { type ClaimRecord, claimRecord } from '../../claim-record.ts';
-import { ingressWildcardOf, isWildcard } from './host-patterns.ts';
-import { type RouteView, systemConfigMap } from './route-inputs.ts';
+import { everyHost, ingressWildcardOf, isWildcard } from './host-patterns.ts';
+import { type RouteView, systemConfigMap, systemNamespace } from './route-inputs.ts';
 
 /**
- * The ConfigMap in `kube-system` that records which namespace owns each Ingress host. The age of an Ingress cannot
- * decide that alone, because an old Ingress can be changed to name any host.
+ * The ConfigMaps in `kube-system` that store the record of host owners, by the kind of object that names the host. Age
+ * cannot decide alone, because an old object can be changed to name any host.
  */
-export const hostClaimsName = 'berth-ingress-hosts';
+export const hostRecordNames = { ingress: 'berth-ingress-hosts', listener: 'berth-listener-hosts' } as const;
+export type HostRecord = Readonly<Record<keyof typeof hostRecordNames, ClaimRecord>>;
 
-export interface HostClaimant {
+export interface HostClaim {
   readonly namespace: string;
-  /** A wildcard that is not routed names only a certificate, and keeps no name from another namespace. */
-  readonly parts: readonly { readonly host: HostPattern; readonly isRouted: boolean }[];
-  /** The namespaces that may use these hosts too. `*` means all. */
-  readonly sharedWith: ReadonlySet<string>;
+  readonly host: HostPattern;
+  /** A rule of an Ingress, only a TLS entry of an Ingress, or a listener or its route. */
+  readonly by: 'rule' | 'tls' | 'listener';
+  /** It requests a certificate from ACME. */
+  readonly orders?: boolean;
+  /** The namespaces with which it shares the host. `*` means all. */
+  readonly sharedWith?: ReadonlySet<string>;
 }
 
+/** A namespace, with the sum of its claims for one host. */
 export interface HostOwner {
   readonly namespace: string;
-  /** The `sharedWith` of its Ingresses for the host. */
+  readonly by: ReadonlySet<HostClaim['by']>;
   readonly guests: readonly ReadonlySet<string>[];
-  /** It names only a certificate for this wildcard. */
-  readonly isUnrouted: boolean;
+  /** As a wildcard, it keeps the free names below it from other namespaces. */
+  readonly reservesNames: boolean;
 }
 
-export interface HostClaims {
-  readonly owners: PersistentMap<HostOwner>;
-  /** The data of the ConfigMap. */
-  readonly record: Readonly<Record<string, string>>;
-  ownerOf(host: HostPattern): string | undefined;
-  owns(namespace: string, host: HostPattern): boolean;
-  mayUse(namespace: string, host: HostPattern): boolean;
-  /** Whether the host has no owner, and the namespace could take it. */
-  isFreeFor(namespace: string, host: HostPattern): boolean;
+/** `route` includes the answers of public DNS, and `certify` the responses to ACME challenges. */
+export type HostRight = 'takeNameBelow' | 'route' | 'certify';
+
+type Owners = Pick<ReadonlyMap<HostPattern, HostOwner>, 'get'>;
+
+/** Decides every use of a host. */
+export function hasRight(owners: Owners, namespace: string, right: HostRight, host: HostPattern): boolean {
+  const owner = owners.get(host);
+  if (owner === undefined) return right === 'takeNameBelow';
+  if (owner.namespace === namespace) return true;
+  const lists = (name: string) => owner.guests.some((names) => names.has(name));
+  const isGuest = lists(namespace) || lists('*');
+  if (right === 'takeNameBelow') return isGuest || !owner.reservesNames;
+  if (!isWildcard(host) || host === everyHost || namespace === systemNamespace) return isGuest;
+  // A wildcard's rules and certificate also apply to the names that other guests take later, or release.
+  return right === 'route' && lists(namespace);
 }
 
-type Owners = Pick<ReadonlyMap<HostPattern, HostOwner>, 'get' | 'has'>;
-
-function isOpenTo({ guests, namespace: owner }: HostOwner, namespace: string): boolean {
-  return owner === namespace || guests.some((names) => names.has(namespace) || names.has('*'));
+/** Whether the host has no owner, and the namespace could take it. */
+export function isFreeFor(owners: Owners, namespace: string, host: HostPattern): boolean {
+  return owners.get(host) === undefined && hasRight(owners, namespace, 'takeNameBelow', ingressWildcardOf(host) ?? '');
 }
 
-function isFreeFor(owners: Owners, namespace: string, host: HostPattern): boolean {
-  // An exact name would take traffic from the wildcard that covers it.
-  const above = owners.get(ingressWildcardOf(host) ?? '');
-  return !owners.has(host) && (above === undefined || above.isUnrouted || isOpenTo(above, namespace));
-}
-
-export function recordedHosts(view: RouteView): ClaimRecord {
-  return systemConfigMap(view, hostClaimsName)?.data ?? {};
+/** The wildcard certificates of administrators may serve every host. */
+function reservesNames({ by, namespace, orders }: HostClaim): boolean {
+  return by === 'rule' || (orders === true && namespace !== systemNamespace);
 }
 
 /**
- * A namespace keeps a host while one of its Ingresses names it. A free host goes to the first of `claimants`. The owner
- * of a host depends only on the claims for that host and for its wildcard.
+ * A namespace keeps a host while it has any claim for it. A free host goes to the first of `claims`. The owner of a host
+ * depends only on the claims for that host and for its wildcard.
  */
-export function hostOwners(recorded: ClaimRecord, claimants: readonly HostClaimant[]): Map<HostPattern, HostOwner> {
+export function hostOwners(recorded: HostRecord, claims: readonly HostClaim[]): Map<HostPattern, HostOwner> {
   const owners = new Map<HostPattern, HostOwner>();
-  const shares = Map.groupBy(
-    claimants
-      .filter(({ sharedWith }) => sharedWith.size > 0)
-      .flatMap(({ namespace, parts, sharedWith }) =>
-        parts.map(({ host }) => ({ key: `${host} ${namespace}`, sharedWith })),
-      ),
-    ({ key }) => key,
-  );
-  const isRecorded = (_owners: Owners, namespace: string, host: HostPattern): boolean =>
-    !owners.has(host) && recorded[recordKey(host)] === namespace;
-  for (const claimsNames of [true, false])
-    for (const gets of [isRecorded, isFreeFor])
-      for (const { namespace, parts } of claimants)
-        for (const { host, isRouted } of parts) {
-          if (claimsNames !== (isRouted || !isWildcard(host)) || !gets(owners, namespace, host)) continue;
-          const guests = shares.get(`${host} ${namespace}`)?.map(({ sharedWith }) => sharedWith) ?? [];
-          owners.set(host, { namespace, guests, isUnrouted: !claimsNames });
-        }
+  const byClaimant = Map.groupBy(claims, ({ host, namespace }) => `${host} ${namespace}`);
+  const assign = (gets: (claim: HostClaim) => boolean): void => {
+    for (const claim of claims) {
+      const { host, namespace } = claim;
+      if (owners.has(host) || !gets(claim)) continue;
+      const own = byClaimant.get(`${host} ${namespace}`) as HostClaim[];
+      owners.set(host, {
+        namespace,
+        by: new Set(own.map(({ by }) => by)),
+        guests: own.flatMap(({ sharedWith }) => (sharedWith?.size ? [sharedWith] : [])),
+        reservesNames: own.some(reservesNames),
+      });
+    }
+  };
+  // If 0.2.0 has stored two owners for a host, that of the listener came first.
+  for (const part of [recorded.listener, recorded.ingress])
+    assign(({ host, namespace }) => part[recordKey(host)] === namespace);
+  assign(({ by, host, namespace }) => (by === 'rule' || !isWildcard(host)) && isFreeFor(owners, namespace, host));
+  assign(({ host }) => isWildcard(host));
   return owners;
 }
 
-export function hostClaims(owners: PersistentMap<HostOwner>): HostClaims {
-  let record: ClaimRecord | undefined;
-  return {
-    owners,
-    get record() {
-      record ??= claimRecord([...owners].map(([host, { namespace }]) => [recordKey(host), namespace]));
-      return record;
-    },
-    ownerOf: (host) => owners.get(host)?.namespace,
-    owns: (namespace, host) => owners.get(host)?.namespace === namespace,
-    mayUse: (namespace, host) => owners.has(host) && isOpenTo(owners.get(host) as HostOwner, namespace),
-    isFreeFor: (namespace, host) => isFreeFor(owners, namespace, host),
-  };
+/** Whether the rules of another namespace's wildcard would get the requests for which the host has no rules. */
+export function hasForeignWildcard(owners: Owners, host: HostPattern): boolean {
+  const own = owners.get(host);
+  // A wildcard that names only a certificate gets no requests.
+  if (own === undefined || (isWildcard(host) && !own.by.has('rule') && !own.by.has('listener'))) return false;
+  for (const wider of [ingressWildcardOf(host) ?? '', everyHost].flatMap((each) => owners.get(each) ?? [])) {
+    const isForeign = wider.namespace !== own.namespace;
+    if (wider.by.has('rule') || (isForeign && wider.guests.length > 0)) return isForeign;
+  }
+  return false;
 }
 
-/** The hosts whose entries differ between two records. */
+export function recordedHosts(view: RouteView): HostRecord {
+  const dataOf = (name: string) => systemConfigMap(view, name)?.data ?? {};
+  return { ingress: dataOf(hostRecordNames.ingress), listener: dataOf(hostRecordNames.listener) };
+}
+
+export function hostRecord(owners: PersistentMap<HostOwner>): HostRecord {
+  const partOf = (...kinds: readonly HostClaim['by'][]) =>
+    claimRecord(
+      [...owners]
+        .filter(([, { by }]) => kinds.some((kind) => by.has(kind)))
+        .map(([host, { namespace }]) => [recordKey(host), namespace]),
+    );
+  return { ingress: partOf('rule', 'tls'), listener: partOf('listener') };
+}
+
+/** The hosts whose entries differ between two versions of a ConfigMap. */
 export function changedHosts(before: ClaimRecord, after: ClaimRecord): readonly HostPattern[] {
   const keys: string[] = [];
   if (before === after) return keys;
@@ -103,14 +122,18 @@ export function changedHosts(before: ClaimRecord, after: ClaimRecord): readonly 
   return keys.map((key) => key.replace('_', '*'));
 }
 
-/** The namespaces that the record names for these hosts, and for the wildcards that cover them. */
-export function recordedOwners(view: RouteView, hosts: readonly HostPattern[]): ReadonlySet<string> {
-  const recorded = recordedHosts(view);
-  const keys = hosts.flatMap((host) => [host, ingressWildcardOf(host) ?? host]).map(recordKey);
-  return new Set(keys.filter((key) => Object.hasOwn(recorded, key)).flatMap((key) => recorded[key] ?? []));
+/** The entries of a ConfigMap for these hosts, and for the wildcards that cover them. */
+export function recordedOwners(
+  part: ClaimRecord,
+  hosts: readonly HostPattern[],
+): readonly Pick<HostClaim, 'host' | 'namespace'>[] {
+  return hosts
+    .flatMap((host) => [host, ingressWildcardOf(host) ?? host])
+    .filter((host) => Object.hasOwn(part, recordKey(host)))
+    .map((host) => ({ host, namespace: part[recordKey(host)] as string }));
 }
 
 /** A ConfigMap key cannot contain `*`, and a host name cannot contain `_`. */
-export function recordKey(host: HostPattern): string {
+function recordKey(host: HostPattern): string {
   return host.replace('*', '_');
 }

@@ -25,7 +25,7 @@ import { parentKey } from '../gateway/gateway-references.ts';
 import { controllerName, namespaceOf, routeInputs } from '../inputs/route-inputs.ts';
 import { readsPods } from '../inputs/service-reach.ts';
 import { StepPass, type StepView } from '../inputs/step-cache.ts';
-import { allGateways } from '../table/gateway-merge.ts';
+import { allGateways } from '../table/gateway-hosts.ts';
 import { mergedIngresses } from '../table/ingress-merge.ts';
 import type { ProxyReach } from './gateway-status.ts';
 

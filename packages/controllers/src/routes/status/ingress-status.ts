@@ -26,7 +26,9 @@ export function failuresOf(
 ): readonly string[] {
   const { certificates, ingress, requests, source, usable, warnings } = report;
   const uncertified = usable.filter(({ host, isRouted }) => !certificates.has(host) && (isRouted || !isWildcard(host)));
-  const lost = [...new Set(source.parts).difference(new Set(usable))].filter(({ isRouted }) => isRouted);
+  const lost = [...new Set(source.parts).difference(new Set(usable))].filter(
+    (part) => part.isRouted || part.requests.length > 0,
+  );
   const hosts = new Set([...lost, ...uncertified].map(({ host }) => host));
   // Stacks request a certificate for every host, and are served by HTTP while automatic HTTPS is off.
   const isOptional =

@@ -6,9 +6,10 @@ import { parentKey } from '../gateway/gateway-references.ts';
 import { type CompiledRoute, routeResources } from '../gateway/gateway-routes.ts';
 import { listenerExcesses } from '../gateway/listener-budget.ts';
 import type { CompiledIngress } from '../ingress/ingress-compiler.ts';
-import { type HostOwner, hostClaims, hostOwners, recordedHosts, recordedOwners } from '../inputs/host-claims.ts';
+import { type HostClaim, type HostOwner, hostOwners, recordedHosts, recordedOwners } from '../inputs/host-claims.ts';
 import { ingressMode, namespaceOf, type RouteView } from '../inputs/route-inputs.ts';
 import { StepPass, type StepView } from '../inputs/step-cache.ts';
+import { ingressClaim } from '../table/claim-state.ts';
 import { ingressReport } from '../table/ingress-merge.ts';
 import { namespaceFragment, withinBudget } from '../table/namespace-fragment.ts';
 import { entranceWarnings } from './entrance-status.ts';
@@ -74,12 +75,17 @@ function viewWith(view: RouteView, resource: Resource, object: AnyObject): Route
 }
 
 function ingressWarnings(view: StepView, compiled: CompiledIngress): readonly string[] {
-  const rivals = [...recordedOwners(view, compiled.hosts)]
+  const recorded = recordedHosts(view);
+  const rivals = [...new Set(recordedOwners(recorded.ingress, compiled.hosts).map(({ namespace }) => namespace))]
     .filter((namespace) => namespace !== compiled.namespace)
     .flatMap((namespace) => view.result(namespaceFragment, namespace).ingresses);
   const own = compiled.warnings.filter((warning) => !compiled.unresolved.has(warning));
-  const owners = new PersistentMap<HostOwner>().with(hostOwners(recordedHosts(view), [...rivals, compiled]));
-  const { errors, warnings } = ingressReport(hostClaims(owners), { ...compiled, warnings: own });
+  const claims = [
+    ...[...rivals, compiled].flatMap((source) => source.parts.map((_, at) => ingressClaim({ source, at }))),
+    ...recordedOwners(recorded.listener, compiled.hosts).map((each): HostClaim => ({ ...each, by: 'listener' })),
+  ];
+  const owners = new PersistentMap<HostOwner>().with(hostOwners(recorded, claims));
+  const { errors, warnings } = ingressReport(owners, { ...compiled, warnings: own });
   return [...errors.map((error) => `the Ingress will not be served: ${error}`), ...warnings];
 }
 

@@ -6,10 +6,9 @@ import { serviceNameLabel } from '../../endpoints/slice-labels.ts';
 import { objectKey } from '../../object-key.ts';
 import { servicesWokenBy, wakeInputs } from '../../wakeables.ts';
 import { dateRecheck } from '../certificates/certificate-problems.ts';
-import { hostClaimsName } from '../inputs/host-claims.ts';
+import { type HostRecord, hostRecord, hostRecordNames } from '../inputs/host-claims.ts';
 import { certificatePrefix, namespaceOf, routeInputs, systemConfigMap } from '../inputs/route-inputs.ts';
 import { readsPods } from '../inputs/service-reach.ts';
-import { listenerClaimsName } from '../table/certificate-owners.ts';
 import { compileRoutes } from '../table/route-compiler.ts';
 import { certificateSecretKeys } from './certificate-copy-controller.ts';
 import { gatewayStatusWrites, type ProxyReach, routeWrites, type StatusContext } from './gateway-status.ts';
@@ -25,6 +24,7 @@ const { configMaps, endpointSlices, ingressClasses, ingresses, networkPolicies, 
 const allRoutes = '*routes';
 /** Followed by a namespace, or by nothing for all of them. */
 const releasePrefix = 'release ';
+const records = new WeakMap<object, HostRecord>();
 /** The ConfigMap that was last found to contain a record. */
 const storedRecords = new WeakMap<ClaimRecord, unknown>();
 
@@ -39,14 +39,16 @@ export function routeStatusController(reachOf: ReachOf): Controller {
   let known: { readonly identity: string; readonly progress: StatusProgress } | undefined;
   const changedRoutes = (view: View, now: Now): Plan => {
     const context = contextOf(view, now, reachOf);
-    const { gateways, ingresses: merged, namespaces, owners } = context.compilation;
+    const { gateways, namespaces, owners } = context.compilation;
+    const record = records.get(owners.byHost) ?? hostRecord(owners.byHost);
+    records.set(owners.byHost, record);
     const identity =
       namespaces.size === 0 ? undefined : `${now.observingSinceMonotonicMs} ${context.problems.identity}`;
     if (identity !== known?.identity)
       known = identity === undefined ? undefined : { identity, progress: new StatusProgress() };
     const writes = [
-      ...recordWrites(view, hostClaimsName, merged.claims.record),
-      ...recordWrites(view, listenerClaimsName, owners.record),
+      ...recordWrites(view, hostRecordNames.ingress, record.ingress),
+      ...recordWrites(view, hostRecordNames.listener, record.listener),
       ...ordered(view, [...(known?.progress.writes(context, objectWrites) ?? []), ...gatewayStatusWrites(context)]),
     ];
     return {

@@ -1,10 +1,12 @@
-import { type HostPattern, isInZone } from '@berth/api';
-import type { CompiledGateway } from '../gateway/gateway-listeners.ts';
+import { gatewayResources, type HostPattern, isInZone } from '@berth/api';
+import { objectKey } from '../../object-key.ts';
+import { type CompiledGateway, compileGateway, type Listener } from '../gateway/gateway-listeners.ts';
 import type { CompiledRoute } from '../gateway/gateway-routes.ts';
+import type { HostClaim } from '../inputs/host-claims.ts';
 import { everyHost, isWildcard } from '../inputs/host-patterns.ts';
-import { comparePrecedence, dnsZone, namespaceOf } from '../inputs/route-inputs.ts';
+import { comparePrecedence, dnsZone, namespaceOf, oldestFirst } from '../inputs/route-inputs.ts';
 import type { StepView } from '../inputs/step-cache.ts';
-import { allGateways, mergedGateways } from './gateway-merge.ts';
+import { allRoutes } from './cluster-fragments.ts';
 
 export interface GatewayHost {
   readonly host: HostPattern;
@@ -13,6 +15,22 @@ export interface GatewayHost {
   readonly gateway: CompiledGateway;
   /** Absent for the listener's own host name. */
   readonly route?: CompiledRoute;
+}
+
+export function allGateways(view: StepView): readonly CompiledGateway[] {
+  return oldestFirst(view, gatewayResources.gateways).flatMap(
+    (gateway) => view.result(compileGateway, objectKey(gateway)) ?? [],
+  );
+}
+
+/** The routes of each listener, the oldest first. */
+export function allAttachments(view: StepView): ReadonlyMap<Listener, readonly CompiledRoute[]> {
+  const attachments = new Map(
+    view.result(allGateways).flatMap(({ listeners }) => listeners.map((each) => [each, [] as CompiledRoute[]])),
+  );
+  for (const route of view.result(allRoutes).toSorted((left, right) => comparePrecedence(left.route, right.route)))
+    for (const listener of route.hosts.keys()) attachments.get(listener)?.push(route);
+  return attachments;
 }
 
 /**
@@ -29,7 +47,7 @@ export function gatewayHosts(view: StepView): readonly GatewayHost[] {
         .map((listener) => ({ gateway, listener, host: listener.host, namespace: namespaceOf(listener.owner) })),
     );
   if (zone === undefined) return accepted.filter(({ host }) => !isWildcard(host));
-  const { attachments } = view.result(mergedGateways);
+  const attachments = view.result(allAttachments);
   const ofRoutes = accepted.flatMap(({ gateway, listener, namespace }) =>
     (attachments.get(listener) ?? []).flatMap((route) =>
       (route.hosts.get(listener) ?? [])
@@ -39,4 +57,20 @@ export function gatewayHosts(view: StepView): readonly GatewayHost[] {
   );
   ofRoutes.sort((left, right) => comparePrecedence(left.route.route, right.route.route));
   return [...accepted.filter(({ host }) => host !== everyHost), ...ofRoutes];
+}
+
+export function listenerClaims(view: StepView): ReadonlyMap<HostPattern, readonly HostClaim[]> {
+  const requests = view.result(allGateways).flatMap((gateway) => gateway.requests);
+  const ordered = new Set(requests.flatMap(({ about, hosts }) => hosts.map((host) => `${namespaceOf(about)} ${host}`)));
+  const claims = view
+    .result(gatewayHosts)
+    .map(
+      ({ host, namespace }): HostClaim => ({
+        host,
+        namespace,
+        by: 'listener',
+        orders: ordered.has(`${namespace} ${host}`),
+      }),
+    );
+  return Map.groupBy(claims, ({ host }) => host);
 }

@@ -1,14 +1,15 @@
-import { deepEqual, gatewayResources, type HostPattern, PersistentMap, type RouteTableEntry } from '@berth/api';
-import { objectKey } from '../../object-key.ts';
+import { deepEqual, type HostPattern, PersistentMap, type RouteTableEntry } from '@berth/api';
 import { withEffects } from '../entrances/entrance-effects.ts';
-import { type CompiledGateway, compileGateway, type Listener } from '../gateway/gateway-listeners.ts';
+import type { CompiledGateway, Listener } from '../gateway/gateway-listeners.ts';
 import type { CompiledRoute } from '../gateway/gateway-routes.ts';
 import { compareRanks } from '../gateway/gateway-rules.ts';
+import { hasRight, isFreeFor } from '../inputs/host-claims.ts';
 import { coveringPatterns } from '../inputs/host-patterns.ts';
-import { comparePrecedence, frontendKey, namespaceOf, oldestFirst, type TableDraft } from '../inputs/route-inputs.ts';
+import { frontendKey, namespaceOf, type TableDraft } from '../inputs/route-inputs.ts';
 import { namespaceExcess, noCost, type RouteCost, sumOf } from '../inputs/route-meter.ts';
-import { incremental, type Step, type StepView } from '../inputs/step-cache.ts';
-import { allRoutes } from './cluster-fragments.ts';
+import { comparedByValue, incremental, type Step } from '../inputs/step-cache.ts';
+import { allHostOwners } from './claim-state.ts';
+import { allAttachments, allGateways, gatewayHosts } from './gateway-hosts.ts';
 
 export interface MergedGateways {
   /** The routes of each listener, the oldest first. */
@@ -19,44 +20,42 @@ export interface MergedGateways {
 
 interface Merge extends MergedGateways {
   readonly table: TableDraft;
+  readonly refused: ReadonlySet<string>;
   readonly omissions: Map<CompiledRoute, string>;
   /** By namespace: the cost of the rules that its hosts have copied from less specific host names. */
   readonly copied: Map<string, RouteCost>;
 }
 
-export function allGateways(view: StepView): readonly CompiledGateway[] {
-  return oldestFirst(view, gatewayResources.gateways).flatMap(
-    (gateway) => view.result(compileGateway, objectKey(gateway)) ?? [],
-  );
+function useKey(listenerNamespace: string, { route }: CompiledRoute, host: HostPattern): string {
+  return `${listenerNamespace} ${namespaceOf(route)} ${host}`;
 }
+
+/**
+ * The `useKey` of each host in the zone of public DNS that neither its listener nor its route may serve. Outside the
+ * zone, Gateway API lets unrelated Gateways have equal host names.
+ */
+const refusedUses: Step<readonly string[]> = comparedByValue((view) =>
+  view.result(gatewayHosts).flatMap(({ host, namespace, route }) => {
+    if (route === undefined) return [];
+    const owners = view.result(allHostOwners);
+    const mayRoute = (each: string) => hasRight(owners, each, 'route', host) || isFreeFor(owners, each, host);
+    return mayRoute(namespace) || mayRoute(namespaceOf(route.route)) ? [] : useKey(namespace, route, host);
+  }),
+);
 
 /** An entry that equals the last one keeps its identity, so that it is not sent again. */
 export const mergedGateways: Step<MergedGateways & { readonly entries: PersistentMap<RouteTableEntry> }> = incremental(
   (view, previous) => {
     const table: TableDraft = {};
-    const merged = mergeGateways(table, view.result(allGateways), view.result(allRoutes));
+    const merged = { attachments: view.result(allAttachments), omissions: new Map<CompiledRoute, string>() };
+    const merge: Merge = { ...merged, table, refused: new Set(view.result(refusedUses)), copied: new Map() };
+    for (const gateway of view.result(allGateways)) addGateway(merge, gateway);
     const before = previous?.entries ?? new PersistentMap<RouteTableEntry>();
     const removed = before.keys().filter((key) => !Object.hasOwn(table, key));
     const changed = Object.keys(table).filter((key) => !deepEqual(before.get(key), table[key]));
     return { ...merged, entries: before.with([...removed, ...changed].map((key) => [key, table[key]])) };
   },
 );
-
-/** Adds the Gateways, with the routes of all namespaces, to the table. */
-function mergeGateways(
-  table: TableDraft,
-  gateways: readonly CompiledGateway[],
-  routes: readonly CompiledRoute[],
-): MergedGateways {
-  const attachments = new Map(
-    gateways.flatMap(({ listeners }) => listeners.map((each) => [each, [] as CompiledRoute[]])),
-  );
-  for (const route of routes.toSorted((left, right) => comparePrecedence(left.route, right.route)))
-    for (const listener of route.hosts.keys()) attachments.get(listener)?.push(route);
-  const merge: Merge = { table, attachments, omissions: new Map(), copied: new Map() };
-  for (const gateway of gateways) addGateway(merge, gateway);
-  return { attachments, omissions: merge.omissions };
-}
 
 /** Adds the ports, hosts and routes of a Gateway to the table. */
 function addGateway(merge: Merge, { certificates, entrance, key, listeners }: CompiledGateway): void {
@@ -83,10 +82,13 @@ function addGateway(merge: Merge, { certificates, entrance, key, listeners }: Co
           protocol: isPlain ? 'http' : 'tls',
           ...entrance.frontend,
         };
-      const attached = (listener.isServed ? (attachments.get(listener) ?? []) : []).flatMap((source) =>
+      const named = (listener.isServed ? (attachments.get(listener) ?? []) : []).flatMap((source) =>
         (source.hosts.get(listener) ?? [])
           .filter((host) => ownerOf(host) === listener)
           .map((host) => ({ host, source })),
+      );
+      const { attached = [], refused = [] } = Object.groupBy(named, ({ host, source }) =>
+        merge.refused.has(useKey(namespaceOf(listener.owner), source, host)) ? 'refused' : 'attached',
       );
       const isStream = listener.spec.protocol === 'TLS';
       for (const { source } of attached)
@@ -95,6 +97,7 @@ function addGateway(merge: Merge, { certificates, entrance, key, listeners }: Co
           else table[keyPrefix + routeKey] ??= withEffects(route, effects);
       if (isStream) addStreams(table, frontend, listener, attached);
       else if (isOpen) addHosts(merge, { frontend, keyPrefix }, listener, attached);
+      for (const { host } of refused) closeHost(table, frontend, listener, host);
       for (const [host, [certificate = '', ...others]] of listener.certificatesByName ?? [])
         if (ownerOf(host) === listener)
           table[`tls ${frontend} ${host}`] = {
@@ -111,6 +114,12 @@ function addGateway(merge: Merge, { certificates, entrance, key, listeners }: Co
         table[`tls ${frontend} ${listener.host}`] ??= { kind: 'tlsHost', frontend, host: listener.host };
     }
   }
+}
+
+/** Keeps the requests for a refused host from the listener's wildcard routes. */
+function closeHost(table: TableDraft, frontend: string, listener: Listener, host: HostPattern): void {
+  if (listener.spec.protocol === 'TLS') table[`tls ${frontend} ${host}`] ??= { kind: 'tlsHost', frontend, host };
+  else table[`host ${frontend} ${host}`] ??= { kind: 'host', frontend, host, listener: listener.host, rules: [] };
 }
 
 interface AttachedHost {

@@ -59,19 +59,19 @@ export function mergeHost(inputs: HostInputs): MergedHost {
     const frontends = { http: frontendKey(gateway, ports.http), https: frontendKey(gateway, ports.https) };
     addSite({ ...inputs, ...merged, uses, frontends });
   }
-  if (inputs.uses.some(({ part }) => part.isRouted))
-    for (const entrance of inputs.closedAt) closeHost(merged, inputs.host, entrance);
+  for (const entrance of inputs.closedAt) closeHost(merged, inputs, entrance);
   return merged;
 }
 
 /** Keeps the entries that the host already has at this Entrance. */
-function closeHost({ entries }: MergedHost, host: HostPattern, { gateway, ports }: EntranceSettings): void {
+function closeHost({ entries }: MergedHost, { host, uses }: HostInputs, { gateway, ports }: EntranceSettings): void {
   const [plain, secure] = [frontendKey(gateway, ports.http), frontendKey(gateway, ports.https)];
   const add = (key: string, entry: RouteTableEntry) => entries.set(key, entries.get(key) ?? entry);
-  const wildcard = isWildcard(host) && { singleLabel: true };
+  // The wildcard of a listener covers several labels.
+  const wildcard = isWildcard(host) && uses.length > 0 && { singleLabel: true };
   for (const frontend of [plain, secure])
     add(`host ${frontend} ${host}`, { kind: 'host', frontend, host, ...wildcard, rules: [] });
-  if (!wildcard) add(`tls ${secure} ${host}`, { kind: 'tlsHost', frontend: secure, host });
+  if (!isWildcard(host)) add(`tls ${secure} ${host}`, { kind: 'tlsHost', frontend: secure, host });
 }
 
 function addSite(site: Site): void {

@@ -3,12 +3,12 @@ import { CountedMap } from '../../counted-map.ts';
 import { type EntranceEffects, entranceEffects } from '../entrances/entrance-effects.ts';
 import { allEntrances, type EntranceSettings } from '../entrances/entrances.ts';
 import { type CompiledIngress, shareHostsAnnotation } from '../ingress/ingress-compiler.ts';
-import type { HostClaims } from '../inputs/host-claims.ts';
-import { everyHost, ingressWildcardOf, isWildcard } from '../inputs/host-patterns.ts';
+import { type HostOwner, hasForeignWildcard, hasRight } from '../inputs/host-claims.ts';
+import { everyHost, isWildcard } from '../inputs/host-patterns.ts';
 import { comparePrecedence } from '../inputs/route-inputs.ts';
 import { incremental, isIdentical, type Step, type StepView } from '../inputs/step-cache.ts';
+import { claimState } from './claim-state.ts';
 import { type HostUse, type MergedHost, mergeHost } from './host-merge.ts';
-import { claimState } from './ingress-claims.ts';
 import type { NamespaceFragment } from './namespace-fragment.ts';
 import { hasWildcardCertificate, isOffered, wildcardCertificates } from './wildcard-certificates.ts';
 
@@ -24,7 +24,7 @@ export interface PlacedIngress {
 
 interface Placements {
   readonly fragments: PersistentMap<NamespaceFragment>;
-  readonly claims: HostClaims;
+  readonly owners: PersistentMap<HostOwner>;
   readonly byNamespace: PersistentMap<readonly PlacedIngress[]>;
 }
 
@@ -46,14 +46,15 @@ export interface MergedIngresses extends Placements {
 }
 
 /** A warning does not name a host's owner: readers of one namespace must not learn the names of another. */
-export function ingressReport(claims: HostClaims, source: CompiledIngress): PlacedIngress {
+export function ingressReport(owners: PersistentMap<HostOwner>, source: CompiledIngress): PlacedIngress {
   const { errors, faults, ingress, namespace, parts } = source;
   const warnings = [...faults, ...source.warnings];
   const usable = parts.filter(({ host, isRouted, requests }) => {
-    if (claims.mayUse(namespace, host)) return true;
+    if (hasRight(owners, namespace, 'route', host)) return true;
     const subject = host === everyHost ? 'the rule for all hosts' : `host ${host}`;
+    const how = isWildcard(host) && host !== everyHost ? `its routes by naming ${namespace} in` : 'it with';
     if (isRouted || !isWildcard(host) || requests.length > 0)
-      warnings.push(`${subject} belongs to another namespace, which can share it with ${shareHostsAnnotation}`);
+      warnings.push(`${subject} belongs to another namespace, which can share ${how} ${shareHostsAnnotation}`);
     return false;
   });
   if (parts.length === 0 || usable.some(({ isRouted }) => isRouted))
@@ -62,8 +63,8 @@ export function ingressReport(claims: HostClaims, source: CompiledIngress): Plac
 }
 
 const placements: Step<Placements> = incremental((view, previous) => {
-  const { claimants, claims, fragments } = view.result(claimState);
-  const reassigned = claims.owners.changedKeys(previous?.claims.owners).flatMap((host) => claimants.get(host) ?? []);
+  const { claimants, owners, fragments } = view.result(claimState);
+  const reassigned = owners.changedKeys(previous?.owners).flatMap((host) => claimants.get(host) ?? []);
   const affected = new Set(reassigned.map(({ source }) => source));
   const namespaces = new Set([
     ...fragments.changedKeys(previous?.fragments),
@@ -74,7 +75,7 @@ const placements: Step<Placements> = incremental((view, previous) => {
     const known = new Map(before?.map((each) => [each.source, each]));
     const placed = fragments.get(namespace)?.ingresses.map((source) => {
       const old = known.get(source);
-      const now = old !== undefined && !affected.has(source) ? old : ingressReport(claims, source);
+      const now = old !== undefined && !affected.has(source) ? old : ingressReport(owners, source);
       return old !== undefined && isIdentical(old.usable, now.usable) && isIdentical(old.warnings, now.warnings)
         ? old
         : now;
@@ -83,7 +84,7 @@ const placements: Step<Placements> = incremental((view, previous) => {
   });
   return {
     fragments,
-    claims,
+    owners,
     byNamespace: (previous?.byNamespace ?? new PersistentMap<readonly PlacedIngress[]>()).with(changes),
   };
 });
@@ -111,7 +112,7 @@ export const mergedIngresses: Step<MergedIngresses> = incremental((view, previou
   const listening = view.result(allEntrances).filter(({ name }) => used.values.has(name));
   // The certificate of a wildcard also serves the other hosts of its namespace, and those of its guests.
   const wildcards = [...removed, ...added].filter(({ source }) => hasWildcardCertificate(source));
-  const reassigned = placed.claims.owners.changedKeys(previous?.claims.owners);
+  const reassigned = placed.owners.changedKeys(previous?.owners);
   const affectsAll =
     effects !== previous?.effects ||
     !isIdentical(previous.listening, listening) ||
@@ -119,7 +120,7 @@ export const mergedIngresses: Step<MergedIngresses> = incremental((view, previou
     wildcards.some(({ source }) => isOffered(source));
   const neighbours = wildcards.length > 0 ? [...after].flatMap(({ source }) => source.hosts) : [];
   const merge = hostMerger(placed, effects, listening);
-  const names = new Set([...uses.keys(), ...reassigned, ...(affectsAll ? hosts.keys() : neighbours)]);
+  const names = new Set([...uses.keys(), ...reassigned, ...(affectsAll ? placed.owners.keys() : neighbours)]);
   const merged = hosts.with(
     names.values().map((host) => [host, merge(host, hosts.get(host), uses.get(host))] as const),
   );
@@ -149,21 +150,14 @@ function changedUses(
   return uses;
 }
 
-/** Whether the nearest routed wildcard that covers the host belongs to another namespace. */
-function hasForeignWildcard({ owners }: HostClaims, host: HostPattern): boolean {
-  const wider = [isWildcard(host) ? undefined : ingressWildcardOf(host), everyHost];
-  const nearest = wider.map((each) => owners.get(each ?? '')).find((owner) => owner?.isUnrouted === false);
-  return nearest !== undefined && nearest.namespace !== owners.get(host)?.namespace;
-}
-
 /** A host whose inputs are the same keeps its entries, so that they are not sent again. */
 function hostMerger(placed: Placements, effects: MergedIngresses['effects'], listening: MergedIngresses['listening']) {
-  const certificatesOf = wildcardCertificates(placed.claims, placed.fragments);
+  const certificatesOf = wildcardCertificates(placed.owners, placed.fragments);
   const effectsOf = (name: string) => effects.get(name) as EntranceEffects;
   return (host: HostPattern, known: Host | undefined, changed: readonly HostUse[] | undefined): Host | undefined => {
-    const [owner, wildcards] = [placed.claims.ownerOf(host), certificatesOf(host)];
+    const [owner, wildcards] = [placed.owners.get(host)?.namespace, certificatesOf(host)];
     const certificates = [wildcards.covering, wildcards.fallback];
-    const closedAt = listening.length > 1 && hasForeignWildcard(placed.claims, host) ? listening : [];
+    const closedAt = hasForeignWildcard(placed.owners, host) ? listening : [];
     const inputs = [
       owner,
       effects,
@@ -175,7 +169,7 @@ function hostMerger(placed: Placements, effects: MergedIngresses['effects'], lis
     const uses = (changed ?? known?.uses ?? []).toSorted(
       (left, right) => isGuest(left) - isGuest(right) || comparePrecedence(left.source.ingress, right.source.ingress),
     );
-    return uses.length === 0
+    return uses.length + closedAt.length === 0
       ? undefined
       : { uses, inputs, ...mergeHost({ host, uses, closedAt, ...wildcards, effectsOf }) };
   };

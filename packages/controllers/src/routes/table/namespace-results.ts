@@ -1,12 +1,12 @@
 import { type HostPattern, PersistentMap } from '@berth/api';
 import type { CertificateRequest } from '../certificates/certificate-requests.ts';
 import type { CompiledRoute } from '../gateway/gateway-routes.ts';
-import { namespaceOf } from '../inputs/route-inputs.ts';
+import { dnsZone, namespaceOf } from '../inputs/route-inputs.ts';
 import { incremental, isIdentical, type Step, type StepView } from '../inputs/step-cache.ts';
-import { type CertificateOwners, certificateOwners } from './certificate-owners.ts';
+import { allHostOwners } from './claim-state.ts';
 import { gatewayHosts } from './gateway-hosts.ts';
 import { type MergedGateways, mergedGateways } from './gateway-merge.ts';
-import { ingressClaims } from './ingress-claims.ts';
+import { type HostRefusals, hostRefusals } from './host-refusals.ts';
 import { type MergedIngresses, mergedIngresses, type PlacedIngress } from './ingress-merge.ts';
 
 /** An Ingress after the merge. Its warnings include why ACME refuses a certificate. */
@@ -29,18 +29,18 @@ export interface NamespaceResult {
 interface Results {
   readonly ingresses: MergedIngresses;
   readonly omissions: MergedGateways['omissions'];
-  readonly owners: CertificateOwners;
+  readonly owners: HostRefusals;
   /** For each route with a host to which public DNS does not lead: a text that changes with the causes. */
   readonly dnsRefusals: ReadonlyMap<CompiledRoute, string>;
   readonly byNamespace: PersistentMap<NamespaceResult>;
 }
 
-export function allCertificateOwners(view: StepView): CertificateOwners {
-  return certificateOwners(view, view.result(ingressClaims), view.result(gatewayHosts));
+export function allHostRefusals(view: StepView): HostRefusals {
+  return hostRefusals(view.result(allHostOwners), dnsZone(view));
 }
 
 function routeDnsRefusals(view: StepView): Results['dnsRefusals'] {
-  const owners = view.result(allCertificateOwners);
+  const owners = view.result(allHostRefusals);
   const refusals = new Map<CompiledRoute, string>();
   for (const { host, namespace, route } of view.result(gatewayHosts))
     if (route !== undefined && owners.dnsRefusal(namespace, host) !== undefined)
@@ -49,7 +49,7 @@ function routeDnsRefusals(view: StepView): Results['dnsRefusals'] {
 }
 
 export const namespaceResults: Step<Results> = incremental((view, previous) => {
-  const [ingresses, owners] = [view.result(mergedIngresses), view.result(allCertificateOwners)];
+  const [ingresses, owners] = [view.result(mergedIngresses), view.result(allHostRefusals)];
   const { omissions } = view.result(mergedGateways);
   const { byNamespace, fragments, hosts } = ingresses;
   const merged = hosts.changedKeys(previous?.ingresses.hosts).flatMap((host) => hosts.get(host)?.uses ?? []);
@@ -100,7 +100,7 @@ export const namespaceResults: Step<Results> = incremental((view, previous) => {
   };
 });
 
-function reportOf(placed: PlacedIngress, hosts: MergedIngresses['hosts'], owners: CertificateOwners): IngressReport {
+function reportOf(placed: PlacedIngress, hosts: MergedIngresses['hosts'], owners: HostRefusals): IngressReport {
   const { source, usable } = placed;
   const outcomes = usable.map(({ host, isRouted }) => {
     const { certificate, requests = [], warnings = [] } = hosts.get(host)?.outcomes.get(source) ?? {};

@@ -15,7 +15,6 @@ import { allEntrances, type EntranceSettings } from '../entrances/entrances.ts';
 import { backendPolicies, type CompiledPolicy } from '../gateway/backend-tls.ts';
 import type { CompiledGateway } from '../gateway/gateway-listeners.ts';
 import type { CompiledRoute } from '../gateway/gateway-routes.ts';
-import type { HostClaims } from '../inputs/host-claims.ts';
 import {
   certificatePrefix,
   comparePrecedence,
@@ -28,16 +27,12 @@ import {
 } from '../inputs/route-inputs.ts';
 import { readsPods } from '../inputs/service-reach.ts';
 import { incremental, type Step, StepPass, type StepView } from '../inputs/step-cache.ts';
-import type { CertificateOwners } from './certificate-owners.ts';
 import { allRoutes } from './cluster-fragments.ts';
-import { allGateways, type MergedGateways, mergedGateways } from './gateway-merge.ts';
+import { allGateways } from './gateway-hosts.ts';
+import { type MergedGateways, mergedGateways } from './gateway-merge.ts';
+import type { HostRefusals } from './host-refusals.ts';
 import { mergedIngresses } from './ingress-merge.ts';
-import {
-  allCertificateOwners,
-  type IngressReport,
-  type NamespaceResult,
-  namespaceResults,
-} from './namespace-results.ts';
+import { allHostRefusals, type IngressReport, type NamespaceResult, namespaceResults } from './namespace-results.ts';
 import { zoneHosts } from './zone-hosts.ts';
 
 type Entries = PersistentMap<RouteTableEntry>;
@@ -50,11 +45,11 @@ export interface Compilation extends MergedGateways {
   readonly entries: Entries;
   readonly table: RouteTable;
   readonly namespaces: PersistentMap<NamespaceResult>;
-  readonly ingresses: { readonly claims: HostClaims; readonly reports: readonly IngressReport[] };
+  readonly ingresses: { readonly reports: readonly IngressReport[] };
   readonly gateways: readonly CompiledGateway[];
   readonly routes: readonly CompiledRoute[];
   readonly policies: readonly CompiledPolicy[];
-  readonly owners: CertificateOwners;
+  readonly owners: HostRefusals;
   readonly dnsRefusals: ReadonlyMap<CompiledRoute, string>;
   readonly publicHosts: PersistentMap<PublicHost>;
   readonly requests: readonly CertificateRequest[];
@@ -76,7 +71,7 @@ export function compileRoutes(view: RouteView): Compilation {
 }
 
 function mergeFragments(view: StepView): Compilation {
-  const { byNamespace: namespaces, dnsRefusals, ingresses, owners } = view.result(namespaceResults);
+  const { byNamespace: namespaces, dnsRefusals, owners } = view.result(namespaceResults);
   const { attachments, omissions } = view.result(mergedGateways);
   const { refusedCertificates, requests } = view.result(listenerRequests);
   const { entries } = view.result(allEntries);
@@ -109,7 +104,6 @@ function mergeFragments(view: StepView): Compilation {
       return [...allReports().flatMap((report) => report.requests), ...requests];
     },
     ingresses: {
-      claims: ingresses.claims,
       get reports() {
         return allReports();
       },
@@ -124,7 +118,7 @@ function allPolicies(view: StepView): readonly CompiledPolicy[] {
 }
 
 function listenerRequests(view: StepView): Pick<Compilation, 'requests' | 'refusedCertificates'> {
-  const owners = view.result(allCertificateOwners);
+  const owners = view.result(allHostRefusals);
   const all = view.result(allGateways).flatMap((gateway) => gateway.requests);
   const refusedCertificates = new Map<AnyObject, Map<string, string>>();
   const requests = all.filter(({ about, hosts }) =>

@@ -1,6 +1,6 @@
-import type { HostPattern } from '@berth/api';
+import type { HostPattern, PersistentMap } from '@berth/api';
 import type { CompiledIngress } from '../ingress/ingress-compiler.ts';
-import type { HostClaims } from '../inputs/host-claims.ts';
+import type { HostOwner } from '../inputs/host-claims.ts';
 import { coveringPatterns, everyHost, ingressWildcardOf, isWildcard } from '../inputs/host-patterns.ts';
 import { systemNamespace } from '../inputs/route-inputs.ts';
 import type { NamespaceFragment } from './namespace-fragment.ts';
@@ -30,7 +30,7 @@ export function isOffered({ namespace, sharedWith }: CompiledIngress): boolean {
 
 /** A namespace's own certificate comes first, so each namespace can list the same wildcard. */
 export function wildcardCertificates(
-  claims: HostClaims,
+  owners: PersistentMap<HostOwner>,
   fragments: ReadonlyMap<string, NamespaceFragment>,
 ): (host: HostPattern) => WildcardCertificates {
   const byNamespace = new Map<string, ReadonlyMap<HostPattern, readonly WildcardCertificate[]>>();
@@ -40,10 +40,10 @@ export function wildcardCertificates(
     return known.get(wildcard) ?? [];
   };
   return (host) => {
-    const owner = claims.ownerOf(host) ?? '';
+    const owner = owners.get(host)?.namespace ?? '';
     const usable = (wildcard: HostPattern) =>
       listed(owner, wildcard)[0] ??
-      listed(claims.ownerOf(wildcard) ?? '', wildcard).find(
+      listed(owners.get(wildcard)?.namespace ?? '', wildcard).find(
         ({ source: { sharedWith } }) => sharedWith.has(owner) || sharedWith.has('*'),
       );
     const covering = usable(ingressWildcardOf(host) ?? everyHost) ?? usable(everyHost);

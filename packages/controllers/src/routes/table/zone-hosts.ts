@@ -10,12 +10,13 @@ import {
   type RouteTableEntry,
 } from '@berth/api';
 import type { EntranceSettings } from '../entrances/entrances.ts';
+import { coveringPatterns, isWildcard } from '../inputs/host-patterns.ts';
 import { dnsZone } from '../inputs/route-inputs.ts';
 import { incremental, type Step, type StepView } from '../inputs/step-cache.ts';
-import type { CertificateOwners } from './certificate-owners.ts';
 import { type GatewayHost, gatewayHosts } from './gateway-hosts.ts';
+import type { HostRefusals } from './host-refusals.ts';
 import { type MergedIngresses, mergedIngresses } from './ingress-merge.ts';
-import { allCertificateOwners } from './namespace-results.ts';
+import { allHostRefusals } from './namespace-results.ts';
 
 /** The key of the default Entrance in `PublicZone.targets`. The others have the `gateway` of their frontends. */
 export const defaultTarget = 'ingress';
@@ -23,7 +24,7 @@ export const defaultTarget = 'ingress';
 const servicesMax = 16;
 
 interface Inputs {
-  readonly owners: CertificateOwners;
+  readonly owners: HostRefusals;
   readonly ofIngresses: MergedIngresses['hosts'];
   readonly ofGateways: ReadonlyMap<HostPattern, readonly GatewayHost[]>;
 }
@@ -53,11 +54,12 @@ export const zoneHosts: Step<ZoneHosts> = incremental((view, previous) => {
   const zone = dnsZone(view);
   if (zone === undefined) return noHosts;
   const { hosts, inputs: before } = previous?.inputs?.owners.zone === zone ? previous : noHosts;
-  const [owners, ofGateways] = [view.result(allCertificateOwners), view.result(gatewaysByHost)];
+  const [owners, ofGateways] = [view.result(allHostRefusals), view.result(gatewaysByHost)];
   const inputs = { owners, ofGateways, ofIngresses: view.result(mergedIngresses).hosts };
   const names = new Set([
     ...inputs.ofIngresses.changedKeys(before?.ofIngresses),
     ...owners.changedHosts(before?.owners),
+    ...(owners.byHost.changedKeys(before?.owners.byHost).some(isWildcard) ? owners.byHost.keys() : []),
     ...(ofGateways === before?.ofGateways ? [] : [...ofGateways.keys(), ...(before?.ofGateways.keys() ?? [])]),
   ]);
   const changes = names
@@ -70,7 +72,7 @@ export const zoneHosts: Step<ZoneHosts> = incremental((view, previous) => {
 
 function publicHost(inputs: Inputs, name: HostPattern): PublicHost | undefined {
   const { owners } = inputs;
-  const owner = owners.ofListeners.get(name) ?? owners.ofIngresses.get(name)?.namespace;
+  const owner = owners.byHost.get(name)?.namespace;
   const rankOf = ({ namespace, target }: Use): number =>
     (namespace === owner ? 0 : 2) + (target === defaultTarget ? 0 : 1);
   const uses = usesOf(inputs, name)
@@ -79,7 +81,10 @@ function publicHost(inputs: Inputs, name: HostPattern): PublicHost | undefined {
   const routes = [...Map.groupBy(uses, ({ target }) => target)].flatMap(([target, own]): PublicRoute | [] =>
     target === undefined ? [] : { target, isInternal: own.every(isInternal), services: servicesOf(own) },
   );
-  return uses.length === 0 ? undefined : { kind: 'host', name, routes };
+  // Without an entry, the name would get the addresses of another namespace's wildcard.
+  const isForeign = (wider: HostPattern) => (owners.byHost.get(wider)?.namespace ?? owner) !== owner;
+  const isClosed = () => owner !== undefined && !isWildcard(name) && coveringPatterns(name).some(isForeign);
+  return uses.length > 0 || isClosed() ? { kind: 'host', name, routes } : undefined;
 }
 
 function usesOf({ ofGateways, ofIngresses }: Inputs, name: HostPattern): readonly Use[] {

@@ -1,11 +1,10 @@
-import { type HostPattern, PersistentMap } from '@berth/api';
-import type { ClaimRecord } from '../../claim-record.ts';
-import type { CompiledIngress } from '../ingress/ingress-compiler.ts';
+import { deepEqual, type HostPattern, PersistentMap } from '@berth/api';
+import type { CompiledIngress, HostPart } from '../ingress/ingress-compiler.ts';
 import {
   changedHosts,
-  type HostClaims,
+  type HostClaim,
   type HostOwner,
-  hostClaims,
+  type HostRecord,
   hostOwners,
   recordedHosts,
 } from '../inputs/host-claims.ts';
@@ -13,6 +12,7 @@ import { ingressWildcardOf, isWildcard } from '../inputs/host-patterns.ts';
 import { comparePrecedence } from '../inputs/route-inputs.ts';
 import { incremental, type Step, type StepView } from '../inputs/step-cache.ts';
 import { allFragments } from './cluster-fragments.ts';
+import { listenerClaims } from './gateway-hosts.ts';
 import type { NamespaceFragment } from './namespace-fragment.ts';
 
 /** An Ingress that names a host. */
@@ -24,38 +24,59 @@ interface Claimant {
 
 interface ClaimState {
   readonly fragments: PersistentMap<NamespaceFragment>;
-  readonly recorded: ClaimRecord;
+  readonly recorded: HostRecord;
   /** By host, in the order of precedence. */
   readonly claimants: PersistentMap<readonly Claimant[]>;
-  readonly claims: HostClaims;
+  readonly ofListeners: ReadonlyMap<HostPattern, readonly HostClaim[]>;
+  readonly owners: PersistentMap<HostOwner>;
 }
 
 const comparedGuestsMax = 100;
-const noClaims = hostClaims(new PersistentMap());
 
-/** Decides again only about the hosts whose Ingresses or entries in the record have changed. */
+/** Decides again only about the hosts whose claims or entries in the record have changed. */
 export const claimState: Step<ClaimState> = incremental((view, previous) => {
   const [fragments, recorded] = [view.result(allFragments).byNamespace, recordedHosts(view)];
-  const { claimants: before = new PersistentMap<readonly Claimant[]>(), claims = noClaims } = previous ?? {};
+  const { claimants: before = new PersistentMap<readonly Claimant[]>(), owners = new PersistentMap<HostOwner>() } =
+    previous ?? {};
+  const ofListeners = view.result(listenerClaims);
+  const listened =
+    ofListeners === previous?.ofListeners ? [] : [...ofListeners.keys(), ...(previous?.ofListeners.keys() ?? [])];
   const namespaces = fragments.changedKeys(previous?.fragments);
   const sourcesIn = (state: typeof fragments | undefined) =>
     new Set(namespaces.flatMap((each) => state?.get(each)?.ingresses ?? []));
   const claimants = withSources(before, sourcesIn(previous?.fragments), sourcesIn(fragments));
   const hosts = new Set([
     ...claimants.changedKeys(before).filter((host) => !asksTheSame(before.get(host), claimants.get(host))),
-    ...changedHosts(previous?.recorded ?? {}, recorded),
+    ...listened.filter((host) => !deepEqual(ofListeners.get(host), previous?.ofListeners.get(host))),
+    ...changedHosts(previous?.recorded.ingress ?? {}, recorded.ingress),
+    ...changedHosts(previous?.recorded.listener ?? {}, recorded.listener),
   ]);
   if (hosts.values().some(isWildcard))
-    for (const host of claimants.keys()) if (hosts.has(ingressWildcardOf(host) ?? '')) hosts.add(host);
-  const decided = decide(recorded, claimants, hosts);
-  const changes = hosts.values().filter((host) => !isSameOwner(claims.owners.get(host), decided.get(host)));
-  const owners = claims.owners.with(changes.map((host) => [host, decided.get(host)] as const));
-  return { fragments, recorded, claimants, claims: owners === claims.owners ? claims : hostClaims(owners) };
+    for (const host of [...claimants.keys(), ...ofListeners.keys()])
+      if (hosts.has(ingressWildcardOf(host) ?? '')) hosts.add(host);
+  const relevant = [...new Set([...hosts].flatMap((host) => [host, ingressWildcardOf(host) ?? host]))];
+  const decided = hostOwners(recorded, [
+    ...relevant
+      .flatMap((host) => claimants.get(host) ?? [])
+      .sort(compareClaimants)
+      .map(ingressClaim),
+    ...relevant.flatMap((host) => ofListeners.get(host) ?? []),
+  ]);
+  const changes = hosts
+    .values()
+    .filter((host) => !isSameOwner(owners.get(host), decided.get(host)))
+    .map((host) => [host, decided.get(host)] as const);
+  return { fragments, recorded, claimants, ofListeners, owners: owners.with(changes) };
 });
 
-/** The result is the same value until the owner or the guests of a host change. */
-export function ingressClaims(view: StepView): HostClaims {
-  return view.result(claimState).claims;
+/** The result is the same value until the owner of a host, or the sum of its claims, changes. */
+export function allHostOwners(view: StepView): PersistentMap<HostOwner> {
+  return view.result(claimState).owners;
+}
+
+export function ingressClaim({ at, source: { namespace, parts, sharedWith } }: Claimant): HostClaim {
+  const { host, isRouted, requests } = parts[at] as HostPart;
+  return { namespace, host, by: isRouted ? 'rule' : 'tls', orders: requests.length > 0, sharedWith };
 }
 
 function compareClaimants(left: Claimant, right: Claimant): number {
@@ -91,7 +112,8 @@ function asksTheSame(before: readonly Claimant[] = [], after: readonly Claimant[
       const now = after[index] as Claimant;
       return (
         compareClaimants(old, now) === 0 &&
-        old.source.parts[old.at]?.isRouted === now.source.parts[now.at]?.isRouted &&
+        ingressClaim(old).by === ingressClaim(now).by &&
+        ingressClaim(old).orders === ingressClaim(now).orders &&
         isSameSet(old.source.sharedWith, now.source.sharedWith)
       );
     })
@@ -102,21 +124,9 @@ function isSameOwner(before: HostOwner | undefined, after: HostOwner | undefined
   if (before === undefined || after === undefined) return before === after;
   return (
     before.namespace === after.namespace &&
-    before.isUnrouted === after.isUnrouted &&
+    before.reservesNames === after.reservesNames &&
+    isSameSet(before.by, after.by) &&
     before.guests.length === after.guests.length &&
     before.guests.every((names, at) => isSameSet(names, after.guests[at]))
-  );
-}
-
-function decide(recorded: ClaimRecord, claimants: ClaimState['claimants'], hosts: ReadonlySet<HostPattern>) {
-  const relevant = new Set([...hosts].flatMap((host) => [host, ingressWildcardOf(host) ?? host]));
-  const ordered = [...relevant].flatMap((host) => claimants.get(host) ?? []).sort(compareClaimants);
-  return hostOwners(
-    recorded,
-    ordered.map(({ at, source: { namespace, parts, sharedWith } }) => ({
-      namespace,
-      sharedWith,
-      parts: parts.slice(at, at + 1),
-    })),
   );
 }
