@@ -100,6 +100,15 @@ test.each<[string, object, object, string, string]>([
     '1>1 4>2 90>80',
     '1>3 4>2 90>90',
   ],
+  ['a host replaces a published port', published('1:80'), hosts({ a: 90 }), 'a:90>90', 'a:90>90'],
+  [
+    'a host is added to a published port',
+    published('80:80'),
+    { ...published('80:80'), ...hosts({ a: 80 }) },
+    'a:80>80 80>80',
+    'a:80>80 80>80',
+  ],
+  ['UDP replaces TCP', published('1:80'), published('2:90/udp'), '2>90', '2>90'],
   ['a node port moves', published('80'), published('90'), '80>80', '80>90'],
 ])('each revision keeps its port when %s', (_what, from, to, old, fresh) => {
   const first = deploy(from);
@@ -116,7 +125,12 @@ test.each([
   ['global', '127.0.0.1:'],
   ['replicated-job', ''],
 ])('a %s service opens an earlier port only on the pods that published it', (mode, address) => {
-  const file = (port: number) => ({ deploy: { mode }, ...published(`${address}1:${port}`), ...hosts({ a: port + 5 }) });
+  const file = (port: number) => ({
+    container_name: 'web-networks',
+    deploy: { mode },
+    ...published(`${address}1:${port}`),
+    ...hosts({ a: port + 5 }),
+  });
   const first = deploy(file(10));
   const second = deploy(file(20), first);
   const third = deploy(file(30), second);

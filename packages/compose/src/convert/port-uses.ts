@@ -73,12 +73,15 @@ function useOf(type: PortUse['type'], owner: ApiObject, port: ServicePort): Port
  * The deployed use that each wanted one continues: that with its address, else that of its container port. The remaining
  * published ports are paired in order. Routes are not, because a new host must not lead to a port that was restricted.
  */
-export function predecessors(wanted: readonly PortUse[], deployed: readonly PortUse[]): ReadonlyMap<PortUse, PortUse> {
+export function predecessors(
+  wanted: readonly PortUse[],
+  deployed: readonly PortUse[],
+): ReadonlyMap<PortUse, PortUse | undefined> {
   const classOf = ({ protocol, type }: PortUse): string => (type === 'route' ? type : protocol);
   const targetOf = (use: PortUse): string => `${classOf(use)} ${use.target}`;
   const byAddress = Map.groupBy(deployed, ({ address }) => address);
   const byTarget = new Map(deployed.map((use) => [targetOf(use), use]));
-  const found = new Map<PortUse, PortUse>();
+  const found = new Map<PortUse, PortUse | undefined>();
   for (const use of wanted) {
     const same = byAddress.get(use.address) ?? [];
     const unchanged = same.filter(({ target }) => target === use.target);
@@ -97,7 +100,7 @@ export function predecessors(wanted: readonly PortUse[], deployed: readonly Port
   );
   for (const use of wanted) {
     const before = found.get(use) ?? byTarget.get(targetOf(use)) ?? removed.get(classOf(use))?.shift();
-    if (before !== undefined) found.set(use, before);
+    found.set(use, before);
   }
   return found;
 }
