@@ -113,7 +113,6 @@ test.each(Object.entries(mayImport))('%s imports only what lies below it', (name
 /** Packages of others that a pure one may use: they only calculate. */
 const calculating: Readonly<Record<string, readonly string[]>> = {
   api: ['re2js'],
-  controllers: ['ed25519', 'ed448', 'nist'].map((name) => `@noble/curves/${name}.js`),
 };
 
 /** They calculate: everything else comes to them as an argument. */

@@ -920,6 +920,7 @@ export { requestRestore, restoresPath } from './restore/restore-request.ts';
 export { replacementDirectory, restoreTaskOf, restoreTaskSource } from './restore/restore-tasks.ts';
 export { restoreWarnings } from './restore/restore-warnings.ts';
 export { awaitedOwners, mergedOwners, seededUid, withOwnerUids } from './restore/restored-owners.ts';
+export { completed, mapResumably, type Resumable } from './resumable-work.ts';
 export {
   type CanaryState,
   canaryPromotedAnnotation,

@@ -50,7 +50,7 @@ import { ingressClassController } from './routes/ingress/default-classes.ts';
 import { certificateCopyController } from './routes/status/certificate-copy-controller.ts';
 import { entranceStatusController } from './routes/status/entrance-status.ts';
 import { routeStatusController } from './routes/status/route-status-controller.ts';
-import { routeCompiler } from './routes/table/route-compiler.ts';
+import { areRoutesCompiled, routeCompiler } from './routes/table/route-compiler.ts';
 import type { ControllerSettings } from './settings.ts';
 import { localSources } from './snapshot/claim-filling.ts';
 import { snapshotContentController } from './snapshot/content-controller.ts';
@@ -126,10 +126,12 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     endpointMirroringController,
     loadBalancerController,
     ingressClassController,
-    certificateCopyController,
-    routeStatusController(proxyAddresses),
-    entranceStatusController(proxyAddresses),
-    proxyServiceController(routeCompiler),
+    ...[
+      certificateCopyController,
+      routeStatusController(proxyAddresses),
+      entranceStatusController(proxyAddresses),
+      proxyServiceController(routeCompiler),
+    ].map((controller) => ({ ...controller, isReady: areRoutesCompiled })),
     proxyEndpointsController,
     namespaceController,
     garbageCollector,

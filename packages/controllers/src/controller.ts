@@ -366,6 +366,8 @@ export interface Controller {
   nodeSessionKeys?(nodeName: string): readonly ReconcileKey[];
   /** The keys to reconcile when a proxy begins to hold requests for a Service. */
   heldRequestKeys?(service: ObjectKey, view: View): readonly ReconcileKey[];
+  /** False while a result that `reconcile` reads is being computed. The keys wait until `onReady` is called. */
+  isReady?(view: View, onReady: () => void): boolean;
   reconcile(view: View, key: ReconcileKey, now: Now): Plan;
   /**
    * Returns the status updates and events that show users why a write was rejected. The key is retried with backoff in

@@ -31,6 +31,7 @@ export { listenPortOf, proxyServices } from './proxy/proxy-services.ts';
 export { publicZone } from './public-zone.ts';
 export type { CertificateRequest } from './routes/certificates/certificate-requests.ts';
 export { suggestsInternal } from './routes/entrances/entrances.ts';
+export { connectRouteCompiler } from './routes/inputs/compiler-ports.ts';
 export {
   controllerName,
   dnsZone,
@@ -47,13 +48,15 @@ export {
   type RouteFindings,
   routeFindings,
 } from './routes/status/route-findings.ts';
-export { reviewedResources, reviewRouteObject } from './routes/status/route-review.ts';
+export { reviewedResources, reviewRouteObject, routeReview } from './routes/status/route-review.ts';
 export {
+  areRoutesCompiled,
   certificateRequests,
   publicHosts,
   routeCompiler,
   routeTable,
   servedCertificates,
+  untilRoutesCompiled,
 } from './routes/table/route-compiler.ts';
 export { type ControllerSettings, defaultTimings, type NodeLossSettings } from './settings.ts';
 export { cloneTaskSources } from './snapshot/clone-tasks.ts';

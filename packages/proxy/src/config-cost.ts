@@ -1,4 +1,4 @@
-import type { ProxyRoute, ProxyRule, RouteTarget } from '@berth/api';
+import type { ProxyRoute, ProxyRule, RouteFilter, RouteTarget } from '@berth/api';
 import { targetRules } from './backends.ts';
 import type { RouteContext } from './filter-context.ts';
 import { filterRules } from './filter-rules.ts';
@@ -26,21 +26,13 @@ function lengthOf(value: unknown): number {
 
 /** The most lines that the backends of a valid route have, without their endpoints. */
 export function routeLines(route: ProxyRoute): number {
-  const { action, source } = route;
+  const { action } = route;
   let count = 0;
   const counted = (lines: number): string => {
     count += lines;
     return 'name';
   };
-  const context: RouteContext = {
-    source,
-    authSocket: 'socket',
-    passwordSocket: 'socket',
-    countsBodies: true,
-    list: ({ length }) => counted(length),
-    authBackend: () => counted(authBackendLines),
-    concurrencyTable: () => counted(tableLines),
-  };
+  const context = countingContext(route, counted);
   const linesOf = (rules: readonly string[]) =>
     rules.reduce((sum, { length }) => sum + Math.ceil(length / lineLength), 0);
   const shared = backendLines + linesOf(filterRules(route.filters ?? [], context));
@@ -57,4 +49,40 @@ export function routeLines(route: ProxyRoute): number {
 export function ruleLines(rule: ProxyRule): number {
   const { headers = [], query = [] } = rule;
   return sizeLines(rule) + (isConditional(rule) ? conditionLines + headers.length + query.length : 0);
+}
+
+function countingContext({ source }: ProxyRoute, counted: (lines: number) => string): RouteContext {
+  return {
+    source,
+    authSocket: 'socket',
+    passwordSocket: 'socket',
+    countsBodies: true,
+    list: ({ length }) => counted(length),
+    authBackend: () => counted(authBackendLines),
+    concurrencyTable: () => counted(tableLines),
+  };
+}
+
+export function ruleExpressions({ path, headers = [], query = [] }: Omit<ProxyRule, 'route'>): readonly string[] {
+  return [path, ...headers, ...query].filter(({ type }) => type === 'regex').map(({ value }) => value);
+}
+
+export function filterExpressions(filter: RouteFilter): readonly string[] {
+  if (filter.type === 'stripPrefix') return filter.patterns ?? [];
+  if (filter.type === 'cors') return filter.allowOriginPatterns ?? [];
+  if (filter.type === 'respond') return [filter.pathPattern ?? []].flat();
+  const owner = filter.type === 'rewritePath' ? filter.path : filter;
+  return 'pattern' in owner ? [owner.pattern] : [];
+}
+
+/** How often HAProxy compiles each expression of a valid filter. It is counted in the lines of the route's backends. */
+export function expressionCopies(route: ProxyRoute, filter: RouteFilter): number {
+  const { length } = filterExpressions(filter);
+  if (length === 0) return 0;
+  const lines = filterRules(
+    [filter],
+    countingContext(route, () => 'name'),
+  );
+  const backends = route.action.type === 'forward' ? route.action.targets.length || 1 : 1;
+  return backends * Math.ceil((lines.join().match(/\(\*LIMIT_MATCH=/g)?.length ?? 1) / length);
 }

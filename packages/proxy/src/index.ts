@@ -1,6 +1,13 @@
 export { parseAuthUrl } from './auth-url.ts';
 export type { ChosenEndpoints } from './backend-servers.ts';
-export { routeLines, ruleLines, sizeLines } from './config-cost.ts';
+export {
+  expressionCopies,
+  filterExpressions,
+  routeLines,
+  ruleExpressions,
+  ruleLines,
+  sizeLines,
+} from './config-cost.ts';
 export { pemOf } from './config-text.ts';
 export { ConnectionFailures, tlsFailure } from './connection-failures.ts';
 export { needsNewAgent, sectionEntry } from './earlier-releases/earlier-agents.ts';
@@ -16,3 +23,4 @@ export { routeServices, serviceKey } from './route-filters.ts';
 export { deletionCommands, hasPreviews, lastServers, serverCommands } from './server-commands.ts';
 export { parseStats, type StatRow, statCommand } from './server-stats.ts';
 export { TrafficCounter, type TrafficDelta } from './traffic-counter.ts';
+export { expressionStepsMax } from './value-checks.ts';

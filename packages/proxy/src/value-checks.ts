@@ -1,8 +1,10 @@
-import { type HeaderChanges, linearPattern, type PathRewrite } from '@berth/api';
+import { type HeaderChanges, linearPattern, type PathRewrite, patternSteps } from '@berth/api';
 import { hexOf } from './config-text.ts';
 
 const textBytesMax = 4096;
 export const patternBytesMax = 1024;
+/** The library parses and compiles one expression without a pause. */
+export const expressionStepsMax = 5_000;
 export const integerMax: number = 2 ** 31 - 1;
 const token = /^[A-Za-z0-9!#$%&'*+.^_`|~-]{1,256}$/;
 export const hostName: RegExp = /^[a-z0-9_][a-z0-9_.-]{0,252}$/;
@@ -51,6 +53,12 @@ export function checkPath(field: string, path: string): void {
 
 export function checkPattern(field: string, pattern: string): void {
   checkText(field, pattern, patternBytesMax);
+  expect(
+    patternSteps(pattern) <= expressionStepsMax,
+    field,
+    pattern,
+    `at most ${expressionStepsMax} characters long with its repetitions written out; use + or * in place of large counts`,
+  );
   // Alone, it cannot close the group that anchors it. In the group, it cannot quote the group's end.
   for (const text of pattern.includes('\\Q') ? [pattern, `(?:${pattern})`] : [pattern]) {
     const compiled = linearPattern(text);

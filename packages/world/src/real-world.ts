@@ -1,6 +1,7 @@
 import { randomBytes, randomInt, randomUUID } from 'node:crypto';
 import { performance } from 'node:perf_hooks';
 import { setTimeout as sleepMs } from 'node:timers/promises';
+import { realThread } from './thread-control.ts';
 import type { World } from './world.ts';
 
 /** The longest delay that Node.js supports, about 24.8 days. A longer one would fire after 1 ms. */
@@ -11,6 +12,7 @@ export const realWorld: World = {
   clock: {
     monotonicMs: () => performance.now(),
     wallMs: () => Date.now(),
+    thread: realThread,
   },
   timers: {
     after,

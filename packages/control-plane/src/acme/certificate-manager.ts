@@ -9,7 +9,7 @@ import {
   resources,
   type Secret,
 } from '@berth/api';
-import { type CertificateRequest, certificateRequests, routeInputs } from '@berth/controllers';
+import { areRoutesCompiled, type CertificateRequest, certificateRequests, routeInputs } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
 import { KeyedWorkStatus, messageOf, WorkStatus, type World } from '@berth/world';
 import type { Logger } from 'pino';
@@ -116,6 +116,7 @@ export class CertificateManager implements AsyncDisposable {
 
   #check(): void {
     const { cache, world } = this.#options;
+    if (this.#stopping.signal.aborted || !areRoutesCompiled(cache, () => this.#check())) return;
     const nowMs = world.clock.wallMs();
     const settings = acmeSettingsOf(this.#objects.configMap(acmeObjectNames.settings));
     const reports = new Set<string>();

@@ -6,7 +6,7 @@ import {
   routeCertificatesPath,
   unauthorized,
 } from '@berth/api';
-import { servedCertificates, servedSecret } from '@berth/controllers';
+import { servedCertificates, servedSecret, untilRoutesCompiled } from '@berth/controllers';
 import { type Query, queryText } from '@berth/registry';
 import type { FastifyInstance } from 'fastify';
 import { stateOf } from '../http/request-state.ts';
@@ -32,6 +32,7 @@ export function certificateRoute(app: FastifyInstance, server: HandlerDependenci
       .of(ingresses)
       .list(wanted)
       .flatMap(({ metadata, spec }) => spec?.tls?.map(({ secretName }) => `${metadata.namespace}/${secretName}`) ?? []);
+    await untilRoutesCompiled(cache);
     const items: RouteCertificate[] = [];
     for (const key of new Set([...servedCertificates(cache), ...named])) {
       const [namespace = '', secret = ''] = key.split('/');

@@ -1,6 +1,6 @@
 import { createPrivateKey, X509Certificate } from 'node:crypto';
 import type { Secret } from '@berth/api';
-import { type CertificateRequest, servedCertificates, servedSecret } from '@berth/controllers';
+import { type CertificateRequest, servedCertificates, servedSecret, untilRoutesCompiled } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
 import { Gauge, type Registry } from 'prom-client';
 
@@ -64,7 +64,8 @@ export function certificateMetrics(registry: Registry, cache: Pick<ObjectCache, 
     help: 'When a certificate of an Ingress or Gateway expires, in Unix time.',
     labelNames: ['namespace', 'secret'],
     registers: [registry],
-    collect() {
+    async collect() {
+      await untilRoutesCompiled(cache);
       this.reset();
       for (const key of servedCertificates(cache)) {
         const [namespace = '', secret = ''] = key.split('/');

@@ -1,7 +1,8 @@
 import { type ApiObject, bindingResource, componentStatus, type Kind, nodeMetrics, podMetrics } from '@berth/api';
+import { connectRouteCompiler } from '@berth/controllers';
 import { createRegistry, type ObjectCache, openObjectCache, type Registry } from '@berth/registry';
 import type { MemberAddress, Store } from '@berth/store';
-import type { World } from '@berth/world';
+import { readKeyPair, type World } from '@berth/world';
 import { type Logger, pino } from 'pino';
 import { Registry as MetricsRegistry } from 'prom-client';
 import { admissionMetrics } from '../admission/admission-metrics.ts';
@@ -85,6 +86,8 @@ export function openCore(store: Store, world: World, ports: CorePorts): Core & A
   const isIsolated = ports.outbound === undefined;
   const parts = new AsyncDisposableStack();
   const cache = parts.use(openCache(store, world, log));
+  const { thread } = world.clock;
+  connectRouteCompiler(cache, { readKeyPair, thread: thread && { ...thread, soon: (run) => world.timers.soon(run) } });
   const { clusterDomain, podCidr, serviceCidr } = settings;
   const newest = newestState({ store, cache, world });
   const authorize = rbacAuthorizer({ cache, newest });
@@ -125,7 +128,7 @@ export function openCore(store: Store, world: World, ports: CorePorts): Core & A
       balancerAdmission(cache, authorize),
       settingsAdmission(clusterDomain),
       featureAdmission(store, self.name, world, cache),
-      routeAdmission(cache),
+      routeAdmission(cache, world),
       policyAdmission(cache),
       new PolicyWarnings(cache),
       deviceTaints(world.clock),

@@ -63,7 +63,7 @@ export class SessionFeeds {
 
   renderSection(name: string): readonly Message[] {
     const state = this.#sections.get(name);
-    if (state === undefined) return [];
+    if (state === undefined || !state.feed.isReady()) return [];
     const current = state.feed.read(this.#nodeName);
     const parts = state.feed.updates(state.sent, current);
     state.sent = current.entries;

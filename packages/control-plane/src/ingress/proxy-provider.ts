@@ -36,6 +36,7 @@ import {
 import { routeServices, sectionEntry } from '@berth/proxy';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
 import type { OpenSectionProvider } from '../sections/section-provider.ts';
+import { latestRoutes } from './latest-routes.ts';
 
 const { endpointSlices, nodes, pods, serviceCidrs, services } = resources;
 const serviceNameLabel = 'kubernetes.io/service-name';
@@ -44,16 +45,18 @@ const noEntries: ReadonlyMap<string, ProxySectionEntry> = new Map();
 /** Sends the route table, its listen ports and its endpoints to the proxy nodes. Other nodes get nothing. */
 export function proxyProvider({ readsPods, routeTable, routeInputs }: RouteCompiler): OpenSectionProvider {
   const inputs = new Set([...routeInputs, services.resource, serviceCidrs.resource]);
-  return ({ cache }) => {
+  return (context) => {
+    const { cache } = context;
     const section = new ProxyEntries(cache);
-    /** Undefined after a change of its inputs. */
-    let table: Table | undefined;
+    const compiled = () => PersistentMap.from(routeTable(cache));
+    const latest = latestRoutes(context, compiled);
+    let hasChangedInputs = true;
     const concerns = ({ resource, key, before, after }: ObjectChange): boolean => {
       if (resource === endpointSlices.resource) {
         const keys = [before, after].map(
           (slice) => `${slice?.metadata.namespace}/${slice?.metadata.labels?.[serviceNameLabel]}`,
         );
-        if (keys.filter((each) => section.invalidateService(each)).length > 0 || table === undefined) return true;
+        if (keys.filter((each) => section.invalidateService(each)).length > 0 || hasChangedInputs) return true;
       }
       if (wakeInputs.includes(resource) && !deepEqual(specVersion(before), specVersion(after))) {
         const keys = [before, after].flatMap((object) => (object === undefined ? [] : servicesWokenBy(cache, object)));
@@ -67,16 +70,17 @@ export function proxyProvider({ readsPods, routeTable, routeInputs }: RouteCompi
       }
       const isRead = resource === pods.resource && readsPods?.(cache, key.slice(0, key.indexOf('/'))) === true;
       if (!isRead && !inputs.has(resource)) return false;
-      table = undefined;
+      hasChangedInputs = true;
       return true;
     };
     return {
       section: proxySection,
       directsTraffic: true,
       concerns,
+      isReady: () => latest() !== undefined,
       build() {
-        table ??= PersistentMap.from(routeTable(cache));
-        const entries = section.update(table);
+        hasChangedInputs = false;
+        const entries = section.update(latest() ?? compiled());
         const names = new Set(proxyNodes(cache.of(nodes).list()).map(({ metadata }) => metadata.name));
         return (nodeName) => (names.has(nodeName) ? entries : noEntries);
       },

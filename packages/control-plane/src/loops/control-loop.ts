@@ -142,12 +142,19 @@ export class ControlLoop implements AsyncDisposable {
   step(): boolean {
     if (this.#leadership.signal.aborted || this.#queue.working - Math.min(this.#slowKeys, slowKeysMax) >= concurrency)
       return false;
+    if (this.#queue.depth > 0 && this.#controller.isReady?.(this.#leadership.view, this.#resume) === false)
+      return false;
     const key = this.#queue.take();
     if (key === undefined) return false;
     this.#reportDepth();
     this.#reconcile(key);
     return true;
   }
+
+  /** Takes a key at once, because the next change can make the controller wait again. */
+  readonly #resume = (): void => {
+    if (this.step()) this.#onArrival();
+  };
 
   /** Stops taking keys, and resolves when the writes in progress have finished. */
   async [Symbol.asyncDispose](): Promise<void> {

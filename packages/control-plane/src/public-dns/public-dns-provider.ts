@@ -14,6 +14,7 @@ import {
 } from '@berth/api';
 import { dnsZone, publicHosts, publicZone, routeInputs } from '@berth/controllers';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
+import { latestRoutes } from '../ingress/latest-routes.ts';
 import type { OpenSectionProvider } from '../sections/section-provider.ts';
 
 const { configMaps, nodes } = resources;
@@ -21,14 +22,16 @@ const inputs: ReadonlySet<string> = new Set(routeInputs);
 const noEntries: ReadonlyMap<string, PublicDnsEntry> = new Map();
 
 /** Sends the public zone to the name servers. The key of a host is its name, and only those keys contain a dot. */
-export const publicDnsProvider: OpenSectionProvider = ({ cache }) => {
+export const publicDnsProvider: OpenSectionProvider = (context) => {
+  const { cache } = context;
+  const latest = latestRoutes(context, () => publicHosts(cache));
   let entries = new PersistentMap<PublicDnsEntry>();
   let hosts = new PersistentMap<PublicHost>();
   let common = noEntries;
   let isCommonStale = true;
   const update = (zone: string): PersistentMap<PublicDnsEntry> => {
     const before = { hosts, common };
-    hosts = publicHosts(cache);
+    hosts = latest() ?? publicHosts(cache);
     if (isCommonStale) common = commonEntries(cache, zone);
     isCommonStale = false;
     const keys = [
@@ -49,6 +52,7 @@ export const publicDnsProvider: OpenSectionProvider = ({ cache }) => {
       isCommonStale ||= isNode || key.startsWith('kube-system/');
       return true;
     },
+    isReady: () => dnsZone(cache) === undefined || latest() !== undefined,
     build() {
       const zone = dnsZone(cache);
       let built: PersistentMap<PublicDnsEntry> | undefined;

@@ -21,6 +21,7 @@ export class SectionFeed implements Disposable {
   readonly #serialized = new WeakMap<SectionEntries<unknown>, SerializedEntries>();
   #built: ((nodeName: string) => SectionEntries<unknown>) | undefined;
   #last = { entries: new PersistentMap<unknown>(), texts: new PersistentMap<string>() };
+  #isAwaited = false;
   #changedRevision = 1;
   #announcedRevision = 1;
   /** Sessions are updated one after another, and most of them need the same messages. */
@@ -66,6 +67,13 @@ export class SectionFeed implements Disposable {
     return this.#announcer.announced(revision);
   }
 
+  /** If it is false, `read` would block. The sessions are notified when that has passed. */
+  isReady(): boolean {
+    const isReady = this.#built !== undefined || this.#provider.isReady?.() !== false;
+    this.#isAwaited ||= !isReady;
+    return isReady;
+  }
+
   read(nodeName: string): NodeSection {
     this.#built ??= this.#provider.build();
     const serialized = this.#textsOf(this.#built(nodeName));
@@ -84,7 +92,8 @@ export class SectionFeed implements Disposable {
 
   #invalidate(revision?: number): void {
     // No session has read the section since the last change was announced.
-    if (this.#built === undefined && !this.#announcer.isCollecting) return;
+    if (this.#built === undefined && !this.#isAwaited && !this.#announcer.isCollecting) return;
+    this.#isAwaited = false;
     this.#built = undefined;
     this.#announcedRevision = this.announcedRevision;
     this.#announcer.changed(revision);

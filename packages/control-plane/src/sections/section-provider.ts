@@ -8,6 +8,8 @@ export interface SectionProvider<Entry = unknown> extends Partial<Disposable> {
   readonly section: Section<Entry, unknown>;
   /** Whether the change can affect the entries. Called for every change in the cluster, so it must be cheap. */
   concerns(change: ObjectChange): boolean;
+  /** While it is false, the nodes keep what they have. The provider then calls `invalidate` when it is ready. */
+  isReady?(): boolean;
   /** Such a change reaches the nodes before any later pod does. Other changes are collected for a moment. */
   isUrgent?(change: ObjectChange): boolean;
   /**

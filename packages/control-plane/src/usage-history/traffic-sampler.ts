@@ -1,5 +1,5 @@
 import { canaryStateOf, judgesBackend, type RouteSource, type RouteTraffic, resources } from '@berth/api';
-import { routeInputs, routeTable } from '@berth/controllers';
+import { areRoutesCompiled, routeInputs, routeTable } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
 import { slotAt } from './series.ts';
 import { seriesKeys } from './series-keys.ts';
@@ -37,6 +37,7 @@ export class TrafficSampler {
 
   sample(atMs: number): void {
     const { cache, store, trafficOf } = this.#options;
+    if (this.#backends === undefined && !areRoutesCompiled(cache, () => this.sample(atMs))) return;
     this.#backends ??= backendsOf(cache);
     const reported = this.#backends.size === 0 ? undefined : trafficOf([...this.#backends.values()], atMs);
     if (reported === undefined) return;

@@ -1,13 +1,13 @@
-import { generateKeyPairSync, X509Certificate } from 'node:crypto';
-import { rootCertificates } from 'node:tls';
-import { pemText } from '@berth/api';
+import { createPrivateKey, createPublicKey, generateKeyPairSync } from 'node:crypto';
 import { expect, test } from 'vitest';
 import { certificatePem, tlsData } from '../../../../test/support/controllers/test-certificate.ts';
 import { keyPairIn } from '../../src/routes/inputs/key-pair.ts';
+import { RouteCluster } from './route-cluster.ts';
 
+const cluster = new RouteCluster();
 const pairOf = (chainPem: string, keyPem?: string | Buffer) =>
-  keyPairIn({ apiVersion: 'v1', kind: 'Secret', metadata: {}, data: tlsData(chainPem, keyPem) });
-const rsa = (modulusLength = 1024) => generateKeyPairSync('rsa', { modulusLength });
+  keyPairIn(cluster, { apiVersion: 'v1', kind: 'Secret', metadata: {}, data: tlsData(chainPem, keyPem) });
+const rsa = (modulusLength = 2048) => generateKeyPairSync('rsa', { modulusLength });
 const ec = () => generateKeyPairSync('ec', { namedCurve: 'P-384' });
 
 test.each([
@@ -37,18 +37,32 @@ test('the chain must be complete, readable and in order', () => {
     expect(pairOf(chain)).toMatchObject({ defect: expect.stringContaining('incomplete chain') });
 });
 
-test('the keys and dates of the public root certificates are read as OpenSSL reads them', () => {
-  for (const pem of rootCertificates) {
-    const { publicKey, validFromDate, validToDate } = new X509Certificate(pem);
-    expect(pairOf(pem)).toContain('does not belong');
-    if (publicKey.asymmetricKeyType !== 'rsa') continue;
-    // A private key begins with a version, which the fields of the public key follow.
-    const fields = Buffer.concat([Buffer.of(2, 1, 0), publicKey.export({ type: 'pkcs1', format: 'der' }).subarray(4)]);
-    const key = Buffer.concat([Buffer.of(0x30, 0x82, fields.length >> 8, fields.length), fields]);
-    expect(pairOf(pem, pemText('RSA PRIVATE KEY', key.toString('base64')))).toMatchObject({
-      notBeforeMs: validFromDate.getTime(),
-      notAfterMs: validToDate.getTime(),
-      defect: undefined,
-    });
+const pkcs8 = { type: 'pkcs8', format: 'pem' } as const;
+
+test("a short key anywhere in the chain is refused, as the proxy's OpenSSL would", () => {
+  const keys = rsa(1024);
+  expect(pairOf(certificatePem('web', { keys }), keys.privateKey.export(pkcs8))).toContain('ee key too small');
+  expect(pairOf(certificatePem('web') + certificatePem('ca', { keys }))).toContain('ca key too small');
+});
+
+test('long chains and large certificates are refused', () => {
+  expect(pairOf(certificatePem('web').repeat(16))).toMatchObject({ notBeforeMs: 0, notAfterMs: Date.UTC(2200) });
+  expect(pairOf(certificatePem('web').repeat(17))).toContain('has 17 certificates');
+  const names = Array.from({ length: 3_000 }, (_, at) => `host-${at}.test`);
+  expect(pairOf(certificatePem('web', { names }).repeat(3))).toContain('the limits are');
+});
+
+test('an RSA key with which handshakes would be slow is refused', () => {
+  const jwk = rsa().privateKey.export({ format: 'jwk' });
+  const large = Buffer.alloc(2_048, 255).toString('base64url');
+  for (const field of ['n', 'e', 'd', 'p', 'dq', 'qi']) {
+    const privateKey = createPrivateKey({ format: 'jwk', key: { ...jwk, [field]: large } });
+    const pem = certificatePem('web', { keys: { privateKey, publicKey: createPublicKey(privateKey) } });
+    expect(pairOf(pem, privateKey.export(pkcs8)), field).toContain('at most 8192 bits');
   }
+});
+
+test('a name that contains a comma does not count as two', () => {
+  const pair = pairOf(certificatePem('web', { names: ['a.test, DNS:b.test, DNS:c.test', 'd.test'] }));
+  expect(typeof pair === 'object' && ['b.test', 'd.test'].map((name) => pair.names.has(name))).toEqual([false, true]);
 });

@@ -17,8 +17,10 @@ import {
   certificatePem,
   tlsData,
 } from '../../../../test/support/controllers/test-certificate.ts';
+import { readKeyPair } from '../../../world/src/index.ts';
 import type { KindView } from '../../src/controller.ts';
 import { ingressClassController } from '../../src/routes/ingress/default-classes.ts';
+import { connectRouteCompiler } from '../../src/routes/inputs/compiler-ports.ts';
 import { certificateCopyController } from '../../src/routes/status/certificate-copy-controller.ts';
 import type { ProxyReach } from '../../src/routes/status/gateway-status.ts';
 import { routeStatusController } from '../../src/routes/status/route-status-controller.ts';
@@ -44,6 +46,7 @@ export class RouteCluster extends FakeCluster {
 
   constructor(ingress = 'on') {
     super();
+    connectRouteCompiler(this, { readKeyPair });
     this.add('ConfigMap', 'kube-system/berth-network', { data: { overlay: 'on', policies: 'enforce', ingress } });
   }
 

@@ -17,9 +17,10 @@ import {
   servingProxyOf,
 } from '@berth/api';
 import { createCaCertificate, generateKeyPair } from '@berth/control-plane';
-import { controllerName, systemNamespace } from '@berth/controllers';
+import { connectRouteCompiler, controllerName, systemNamespace } from '@berth/controllers';
 import { type KindCache, type ObjectCache, ObjectIndex, objectKey } from '@berth/registry';
 import type { World } from '@berth/world';
+import { readKeyPair } from '@berth/world';
 import type { Withheld } from '../state/withheld.ts';
 
 // A fork runs no proxy and has no Secret values, and a team may not list the classes. The route compiler needs them all.
@@ -76,11 +77,13 @@ export function withProxies(view: ObjectView): ObjectView {
       spec: { podCIDR: `${formatIpv4(reservedRange.base + 4 * index)}/30`, ...node.spec },
     };
   };
-  return replacing(view, {
+  const replaced = replacing(view, {
     [nodes.resource]: () => indexOf(nodes.resource, proxyNodes(view.of(nodes).list()).map(withProxy)),
     // The compiler keeps its results with the index of the Ingresses.
     [ingresses.resource]: () => indexOf(ingresses.resource, view.of(ingresses).list()),
   });
+  connectRouteCompiler(replaced, { readKeyPair });
+  return replaced;
 }
 
 /** Whether the fork has the Secret with its values. */

@@ -1,6 +1,6 @@
 import { deepEqual, formatTime, type HostPattern, resources } from '@berth/api';
 import { everyHost, ingressWildcardOf, isWildcard } from '../inputs/host-patterns.ts';
-import { type KeyPair, keyPairIn, withCheckedKey } from '../inputs/key-pair.ts';
+import { type KeyPair, keyPairIn } from '../inputs/key-pair.ts';
 import { type RouteView, servedSecret } from '../inputs/route-inputs.ts';
 
 /** The longest wait for a date, which matters when the clock jumps. */
@@ -27,16 +27,14 @@ function rejectionOf(pair: KeyPair | string, hosts: readonly HostPattern[], nowM
 /** Why the new content of a Secret does not replace the certificate that is served for these hosts. */
 export function reasonToKeep(
   served: KeyPair,
-  update: KeyPair | string,
+  next: KeyPair | string,
   hosts: readonly HostPattern[],
   nowMs: number,
 ): string | undefined {
-  if (typeof update === 'object' && deepEqual(served.entry, update.entry)) return undefined;
-  const next = withCheckedKey(update);
+  if (typeof next === 'object' && deepEqual(served.entry, next.entry)) return undefined;
   if (typeof next === 'string') return next;
   const working = hosts.filter((host) => covers(served, host));
-  if (rejectionOf(withCheckedKey(served), [], nowMs) !== undefined || (hosts.length > 0 && working.length === 0))
-    return undefined;
+  if (rejectionOf(served, [], nowMs) !== undefined || (hosts.length > 0 && working.length === 0)) return undefined;
   const addsHost = hosts.some((host) => covers(next, host) && !covers(served, host));
   return rejectionOf(next, addsHost ? [] : working, nowMs);
 }
@@ -44,7 +42,7 @@ export function reasonToKeep(
 /** The served certificate of a Secret, and its present content. */
 function pairsOf(view: RouteView, secretKey: string): readonly (KeyPair | string)[] {
   const secrets = [servedSecret(view, secretKey), view.of(resources.secrets).get(secretKey)];
-  return secrets.map((secret) => (secret === undefined ? 'does not exist' : keyPairIn(secret)));
+  return secrets.map((secret) => (secret === undefined ? 'does not exist' : keyPairIn(view, secret)));
 }
 
 /** What is wrong with a Secret's certificate for these hosts. Each text follows the name of the Secret. */

@@ -63,7 +63,7 @@ function listeningEntrance(view: StepView, entrance: EntranceSettings): Entrance
 }
 
 function filtersOf(view: StepView, { middlewareNamespaces: shared, name, spec }: EntranceSettings) {
-  const compiled = metered((meter) => {
+  const compiled = metered(view, (meter) => {
     const resolved = (spec.middlewares ?? []).map((each) =>
       resolveMiddlewares(view, { namespace: each.namespace, shared, meter }, [each.name]),
     );
@@ -98,7 +98,7 @@ function defaultCertificate(view: StepView, entrance: EntranceSettings): Default
   const key = addCertificate(view, {}, secret);
   if (typeof key !== 'string') return `spec.defaultCertificate: ${key.message}`;
   const served = servedSecret(view, secret);
-  const pair = served && keyPairIn(served);
+  const pair = served && keyPairIn(view, served);
   return { key, secret, names: typeof pair === 'object' ? [...pair.names] : [] };
 }
 

@@ -2,8 +2,8 @@ import { type GatewayReference, type GatewayRoute, gatewayResources, type HostPa
 import type { Resource } from '../../controller.ts';
 import { intersection } from '../inputs/host-patterns.ts';
 import type { Fault } from '../inputs/route-inputs.ts';
-import { type Metered, metered, type RouteMeter } from '../inputs/route-meter.ts';
-import type { StepView } from '../inputs/step-cache.ts';
+import { type Metered, metered, RouteMeter } from '../inputs/route-meter.ts';
+import { type StepView, stoppable } from '../inputs/step-cache.ts';
 import { foreignProtection, type PolicyParent } from './attached-policies.ts';
 import { type CompiledGateway, gatewayOf, type Listener, type ListenerOwner } from './gateway-listeners.ts';
 import { allowsNamespace, referencedParent } from './gateway-references.ts';
@@ -57,12 +57,13 @@ export function ownParents(
 
 /** A step of its own, so that a change of a Gateway does not compile the rules of its routes again. */
 function rulesOf(view: StepView, key: string): Metered<CompiledRules> {
-  return metered((meter) => compileRules(view, meter, routeAt(view, key).route));
+  return metered(view, (meter) => compileRules(view, meter, routeAt(view, key).route));
 }
 
-function closedRulesOf(view: StepView, key: string): ReturnType<typeof closedRules> {
-  return closedRules(routeAt(view, key).route);
-}
+const closedRulesOf = stoppable(
+  (view, key) => closedRules(routeAt(view, key).route, new RouteMeter(view)),
+  (view, key) => closedRules(routeAt(view, key).route),
+);
 
 /** Compiles a route of the built-in controller, and attaches it to the listeners that accept it. */
 export function compileRoute(view: StepView, key: string): Metered<CompiledRoute> {
@@ -71,7 +72,7 @@ export function compileRoute(view: StepView, key: string): Metered<CompiledRoute
   if ('excess' in compiled) return compiled;
   const { cost, value: rules } = compiled;
   const isUnusable = rules.invalid.length > 0 && rules.invalid.length === route.spec?.rules?.length;
-  return metered((meter) => {
+  return metered(view, (meter) => {
     meter.charge(cost);
     const attached = { resource, route, rules, ...attach(view, meter, route) };
     chargeHosts(meter, attached.hosts, rules);
@@ -101,11 +102,11 @@ function policyParents({ hosts, parents }: CompiledRoute): readonly PolicyParent
 export function closedRoute(view: StepView, key: string): CompiledRoute {
   const { resource, route } = routeAt(view, key);
   const [each, common] = view.result(closedRulesOf, key);
-  const attached = metered((meter) => attach(view, meter, route));
+  const attached = metered(view, (meter) => attach(view, meter, route));
   // Only a TLSRoute can have this many host names, and it has no paths to protect.
   if ('excess' in attached)
     return { resource, route, rules: common, parents: ownParents(view, route), hosts: new Map() };
-  const isLarge = 'excess' in metered((meter) => chargeHosts(meter, attached.value.hosts, each));
+  const isLarge = 'excess' in metered(view, (meter) => chargeHosts(meter, attached.value.hosts, each));
   return { resource, route, rules: isLarge ? common : each, ...attached.value };
 }
 
@@ -136,7 +137,7 @@ function attach(
 
 function chargeHosts(meter: RouteMeter, hosts: CompiledRoute['hosts'], { hostCost }: CompiledRules): void {
   for (const { length } of hosts.values())
-    meter.charge({ lines: length * (hostLines + hostCost.lines), steps: length * hostCost.steps });
+    meter.charge({ lines: length * (hostLines + hostCost.lines), instructions: length * hostCost.instructions });
 }
 
 function listenersFor(

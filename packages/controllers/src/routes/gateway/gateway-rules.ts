@@ -11,7 +11,6 @@ import {
   type ProxyRoute,
   type ProxyRule,
   parseDurationMs,
-  patternSteps,
   type RouteAction,
   type RouteFilter,
   type RouteTarget,
@@ -19,12 +18,12 @@ import {
   type Stored,
   type ValueMatch,
 } from '@berth/api';
-import { ruleFault, ruleLines } from '@berth/proxy';
+import { ruleExpressions, ruleFault, ruleLines } from '@berth/proxy';
 import { objectKey } from '../../object-key.ts';
 import { defaultEntrance } from '../entrances/entrances.ts';
 import { coveringMatch, literalStart, patternError, widerMatch } from '../inputs/path-patterns.ts';
 import { type Fault, namespaceOf, protocolOf, servicePort } from '../inputs/route-inputs.ts';
-import { type RouteCost, RouteMeter } from '../inputs/route-meter.ts';
+import type { RouteCost, RouteMeter } from '../inputs/route-meter.ts';
 import type { StepView } from '../inputs/step-cache.ts';
 import { type ResolvedMiddlewares, resolveMiddlewares } from '../middleware/middleware-resolver.ts';
 import { backendPolicies, type CompiledPolicy } from './backend-tls.ts';
@@ -85,7 +84,7 @@ export function compileRules(view: StepView, meter: RouteMeter, route: Stored<Ga
     const key = `route ${route.kind} ${objectKey(route)} ${index}`;
     const matches = matchesOf(key, rule);
     const regexError = matches
-      .flatMap(patternsOf)
+      .flatMap((match) => ruleExpressions(match.rule))
       .map((pattern) => patternError(meter, pattern))
       .find((error) => error !== undefined);
     const error = regexError ?? unsupportedPart(rule);
@@ -103,7 +102,7 @@ export function compileRules(view: StepView, meter: RouteMeter, route: Stored<Ga
   return {
     routes,
     rules,
-    hostCost: hostCostOf(rules),
+    hostCost: hostCostOf(meter, rules),
     rejected: [...rejected],
     invalid,
     unresolved,
@@ -125,7 +124,10 @@ function withoutFaults({ rank, rule }: RankedRule): RankedRule {
  * The rules of a route that is over a limit. They match at least the same requests, and respond with 503. The second
  * form is a single rule for the prefix that all paths have in common.
  */
-export function closedRules(route: Stored<GatewayRoute>): readonly [each: CompiledRules, common: CompiledRules] {
+export function closedRules(
+  route: Stored<GatewayRoute>,
+  meter?: RouteMeter,
+): readonly [each: CompiledRules, common: CompiledRules] {
   const key = `route ${route.kind} ${objectKey(route)} unavailable`;
   const source = { kind: route.kind, namespace: namespaceOf(route), name: route.metadata.name };
   const entry: ProxyRoute = { kind: 'route', source, action: { type: 'respond', status: 503 } };
@@ -134,7 +136,7 @@ export function closedRules(route: Stored<GatewayRoute>): readonly [each: Compil
     return {
       routes,
       rules,
-      hostCost: hostCostOf(rules),
+      hostCost: hostCostOf(meter, rules),
       rejected: [],
       invalid: [],
       unresolved: [],
@@ -142,7 +144,6 @@ export function closedRules(route: Stored<GatewayRoute>): readonly [each: Compil
       policies: new Set(),
     };
   };
-  const meter = new RouteMeter();
   const matches = (route.spec?.rules ?? []).flatMap((rule, index) => matchesOf(`${key} ${index}`, rule));
   const exact = (list: readonly ValueMatch[] = []) => list.filter(({ type }) => type === 'exact');
   const each = matches.map(({ rank, rule }) => ({
@@ -171,11 +172,15 @@ function matchesOf(key: string, { matches }: GatewayRouteRule): readonly RankedR
   return (matches?.length ? matches : [{}]).map((match) => rankedRule(key, match));
 }
 
-/** The agents check each copy of a regular expression. */
-function hostCostOf(rules: readonly RankedRule[]): RouteCost {
+function hostCostOf(meter: RouteMeter | undefined, rules: readonly RankedRule[]): RouteCost {
   return {
     lines: rules.reduce((sum, { rule }) => sum + ruleLines(rule), 0),
-    steps: rules.flatMap(patternsOf).reduce((sum, pattern) => sum + patternSteps(pattern), 0),
+    steps: 0,
+    instructions:
+      meter?.chargeExpressions(
+        rules.flatMap(({ rule }) => ruleExpressions(rule)),
+        0,
+      ) ?? 0,
   };
 }
 
@@ -202,10 +207,6 @@ function middlewaresOf({ meter, route, view }: RuleContext, rule: GatewayRouteRu
   const names = extensionsOf(rule).map(({ name }) => name);
   const shared = names.length === 0 ? [] : defaultEntrance(view).middlewareNamespaces;
   return resolveMiddlewares(view, { namespace: namespaceOf(route), shared, meter }, names);
-}
-
-function patternsOf({ rule: { headers = [], path, query = [] } }: RankedRule): readonly string[] {
-  return [path, ...headers, ...query].filter(({ type }) => type === 'regex').map(({ value }) => value);
 }
 
 function rankedRule(route: string, match: GatewayRouteMatch): RankedRule {

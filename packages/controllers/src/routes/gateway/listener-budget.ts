@@ -1,14 +1,14 @@
 import { type Gateway, type GatewayClass, gatewayResources, type ListenerSet, type Stored } from '@berth/api';
 import { objectKey } from '../../object-key.ts';
 import { comparePrecedence, controllerName } from '../inputs/route-inputs.ts';
-import { namespaceExcess, noCost, type RouteCost, sumOf } from '../inputs/route-meter.ts';
+import { namespaceExcess, noCost, sumOf } from '../inputs/route-meter.ts';
 import type { StepView } from '../inputs/step-cache.ts';
 import { parentKey, referencedParent } from './gateway-references.ts';
 import { furtherNamesMax } from './listener-certificates.ts';
 
 /** A port needs a frontend, an EndpointSlice, and one of the ports that all Gateways share in the proxies. */
 const portLines = 400;
-const listenerCost: RouteCost = { lines: 10, steps: 30 };
+const listenerCost = { lines: 10, steps: 30 };
 const { gatewayClasses, gateways, listenerSets } = gatewayResources;
 
 function isOwnGateway(view: StepView, parent: string): boolean {

@@ -37,7 +37,7 @@ export function referencedCertificate(
 
 function namesOf(view: StepView, key: string): ReadonlySet<string> {
   const secret = servedSecret(view, key.slice(certificatePrefix.length));
-  const pair = secret && keyPairIn(secret);
+  const pair = secret && keyPairIn(view, secret);
   return typeof pair === 'object' ? pair.names : new Set();
 }
 

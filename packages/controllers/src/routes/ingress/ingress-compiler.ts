@@ -10,7 +10,7 @@ import {
   resources,
   type Stored,
 } from '@berth/api';
-import { ruleFault, ruleLines } from '@berth/proxy';
+import { ruleExpressions, ruleFault, ruleLines } from '@berth/proxy';
 import { objectKey } from '../../object-key.ts';
 import { type CertificateRequest, orderObstacle, requestsCertificates } from '../certificates/certificate-requests.ts';
 import { defaultIngressClassAnnotation, entranceOf, type IngressEntrance } from '../entrances/entrances.ts';
@@ -23,7 +23,7 @@ import {
   type RouteView,
   type TableDraft,
 } from '../inputs/route-inputs.ts';
-import { type Metered, metered, RouteMeter } from '../inputs/route-meter.ts';
+import { type Closing, type Metered, metered, RouteMeter } from '../inputs/route-meter.ts';
 import type { StepView } from '../inputs/step-cache.ts';
 import { hostGuardError } from '../nginx/host-neighbours.ts';
 import { type TraefikOptions, traefikOptions, traefikRouter } from '../traefik/traefik-options.ts';
@@ -117,7 +117,7 @@ export function ownIngresses(view: RouteView, namespace: string): readonly Store
 }
 
 export function compileIngress(view: StepView, key: string): Metered<CompiledIngress> {
-  return metered((meter) => {
+  return metered(view, (meter) => {
     const draft = draftOf(view, key, meter);
     if (draft.options.isCanary) return finished(draft);
     addPaths(view, draft);
@@ -133,19 +133,19 @@ export function compileIngress(view: StepView, key: string): Metered<CompiledIng
 }
 
 /** An Ingress that is over a limit keeps its hosts and paths, which respond with 503. */
-export function closedIngress(view: StepView, key: string): CompiledIngress {
+export function closedIngress(view: StepView, key: string, { isStopped = false }: Closing = {}): CompiledIngress {
   const draft = draftOf(view, key);
   if (draft.options.isCanary) return finished(draft);
   const route = addRoute(draft, 'unavailable', () => ({ action: unavailable }));
   const close = ({ host, match, pattern, rank }: IngressPath): void => {
-    const path = coveringMatch(draft.meter, match, pattern);
+    const path = coveringMatch(isStopped ? undefined : draft.meter, match, pattern);
     // If HAProxy rejects one of the user's expressions, the others must stay.
     const own = pattern !== undefined && path === match ? `${route} ${pattern}` : route;
     draft.entries[own] = draft.entries[route] as ProxyRoute;
     pathsOf(draft, host).push({ rank, rule: { route: own, path } });
   };
   for (const path of ingressPaths(view, draft)) close(path);
-  metered((meter) => {
+  metered(view, (meter) => {
     for (const path of serverPaths(view, draft, [])) {
       meter.charge({ steps: closedLocationSteps });
       close(path);
@@ -153,7 +153,7 @@ export function closedIngress(view: StepView, key: string): CompiledIngress {
   });
   for (const { hosts = [] } of draft.ingress.spec?.tls ?? []) for (const host of hosts) partOf(draft, host);
   // It keeps as many certificates as a budget allows, so that HTTPS clients get the 503 too.
-  metered((meter) => addTls(view, { ...draft, meter }));
+  if (!isStopped) metered(view, (meter) => addTls(view, { ...draft, meter }));
   return { ...finished(draft), dependsOnScheme: hasMiddlewares(draft.ingress) };
 }
 
@@ -179,7 +179,7 @@ function draftOf(view: StepView, key: string, meter?: RouteMeter): Draft {
     options,
     entrance,
     traefik,
-    meter: meter ?? new RouteMeter(),
+    meter: meter ?? new RouteMeter(view),
     ...problems,
     entries: {},
     parts: new Map(),
@@ -273,6 +273,8 @@ function addPath(
   draft.meter.charge({
     lines: 2 * ruleLines({ ...conditions, route: routeKey(draft.ingress, routeName), path: match }),
   });
+  // Each of the two ports has a copy of the rule.
+  draft.meter.chargeExpressions(ruleExpressions({ ...conditions, path: match }), 2);
   const fault = error ?? ruleFault({ route: '', path: match });
   if (error !== undefined) draft.errors.add(`path ${error}; write exceptions as paths of their own`);
   else if (fault !== undefined) draft.faults.add(fault);
@@ -288,7 +290,7 @@ function addPath(
   pathsOf(draft, host).push({ rank, rule: { ...conditions, ...rule } });
 }
 
-function addTls(view: RouteView, draft: Draft): void {
+function addTls(view: StepView, draft: Draft): void {
   const { entries, errors, ingress, meter, options } = draft;
   const isRequested = !options.isPassthrough && requestsCertificates(view, ingress);
   meter.charge({ steps: ingress.spec?.tls?.length ?? 0 });
@@ -312,7 +314,7 @@ function addTls(view: RouteView, draft: Draft): void {
 
 /** A TLS entry without hosts applies to the hosts of the rules. Of several, only the first and the first valid one count. */
 function tlsHosts(
-  view: RouteView,
+  view: StepView,
   ingress: Stored<Ingress>,
 ): readonly { readonly host: HostPattern; readonly secretName: string }[] {
   const entries = ingress.spec?.tls ?? [];

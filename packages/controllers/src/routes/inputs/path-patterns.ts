@@ -1,10 +1,14 @@
 import { linearPattern, literalPattern, type PathMatch, patternSteps, patternTokens } from '@berth/api';
-import { ruleFault } from '@berth/proxy';
+import { expressionStepsMax, ruleFault } from '@berth/proxy';
 import type { RouteMeter } from './route-meter.ts';
 
 /** Why the pattern is invalid. */
 export function patternError(meter: RouteMeter, pattern: string): string | undefined {
-  meter.charge({ steps: patternSteps(pattern) });
+  const steps = patternSteps(pattern);
+  meter.charge({ steps });
+  if (steps > expressionStepsMax)
+    return `${JSON.stringify(pattern.slice(0, 100))} needs ${steps} steps to compile, but the limit for one regular expression is ${expressionStepsMax}; use + or * in place of large counts`;
+  meter.chargeExpressions([pattern], 0);
   const compiled = linearPattern(pattern);
   if (!('error' in compiled)) return undefined;
   return `${JSON.stringify(pattern)} is not a regular expression in RE2 syntax: ${compiled.error}`;
@@ -26,8 +30,12 @@ export function widerMatch(path: PathMatch, pattern: string = path.value): PathM
   return { ...path, type: 'regex', value: `${start}.*` };
 }
 
-/** For an object over the limit: the match itself if the meter affords it, and otherwise a cheap one that covers it. */
-export function coveringMatch(meter: RouteMeter, path: PathMatch, pattern: string = path.value): PathMatch {
-  const isAffordable = path.type !== 'regex' || meter.affords(patternSteps(pattern));
-  return isAffordable && ruleFault({ route: '', path }) === undefined ? path : widerMatch(path, pattern);
+/**
+ * For an object over the limit: the match itself if the meter affords it, and otherwise a cheap one that covers it.
+ * Without a meter, no expression is read.
+ */
+export function coveringMatch(meter: RouteMeter | undefined, path: PathMatch, pattern: string = path.value): PathMatch {
+  const isUsable =
+    path.type !== 'regex' || (meter?.affords(patternSteps(pattern)) && meter.chargeExpressions([path.value], 0) > 0);
+  return isUsable && ruleFault({ route: '', path }) === undefined ? path : widerMatch(path, pattern);
 }

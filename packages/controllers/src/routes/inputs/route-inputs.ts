@@ -18,8 +18,9 @@ import {
 } from '@berth/api';
 import type { AnyObject, KindView, Resource } from '../../controller.ts';
 import { compareAge, compareText, objectKey } from '../../object-key.ts';
-import { keyPairIn } from './key-pair.ts';
+import { type KeyPair, keyPairIn } from './key-pair.ts';
 import { securityPolicyFields } from './security-policy-kinds.ts';
+import type { StepView } from './step-cache.ts';
 
 /** Identifies the built-in ingress in an IngressClass and in a GatewayClass. */
 export const controllerName = 'berth.dev/ingress';
@@ -122,19 +123,24 @@ export function servedSecret(view: RouteView, secretKey: string): Stored<Secret>
   const secrets = view.of(resources.secrets);
   const secret = secrets.get(secretKey);
   const copy = secret && secrets.get(`${systemNamespace}/${certificateCopyName(secret)}`);
-  return copy !== undefined && typeof keyPairIn(copy) === 'object' ? copy : secret;
+  return copy !== undefined && typeof keyPairIn(view, copy) === 'object' ? copy : secret;
 }
 
 /**
  * Adds the last good certificate of a Secret to the table, and returns its key. Wrong names and dates are no fault
  * here, because some clients do not verify them; the status reports them.
  */
-export function addCertificate(view: RouteView, table: TableDraft, secretKey: string): string | Fault {
-  const secret = servedSecret(view, secretKey);
-  const pair = secret === undefined ? 'does not exist' : keyPairIn(secret);
+export function addCertificate(view: StepView, table: TableDraft, secretKey: string): string | Fault {
+  const pair = view.result(servedPair, secretKey);
   if (typeof pair === 'string') return { reason: 'InvalidCertificateRef', message: `Secret ${secretKey} ${pair}` };
   table[certificatePrefix + secretKey] = pair.entry;
   return certificatePrefix + secretKey;
+}
+
+/** A step, so that a compilation can yield after each Secret. It reads both versions, because the status needs them. */
+function servedPair(view: StepView, secretKey: string): KeyPair | string {
+  const versions = [servedSecret(view, secretKey), view.of(resources.secrets).get(secretKey)];
+  return versions.map((secret) => secret && keyPairIn(view, secret))[0] ?? 'does not exist';
 }
 
 export function hasCertificate(pem: string): boolean {

@@ -1,22 +1,34 @@
-import type { ProxyRoute } from '@berth/api';
-import { routeFaults, routeLines, sizeLines } from '@berth/proxy';
+import { linearPattern, type ProxyRoute, patternSteps } from '@berth/api';
+import {
+  expressionCopies,
+  expressionStepsMax,
+  filterExpressions,
+  routeFaults,
+  routeLines,
+  sizeLines,
+} from '@berth/proxy';
+import type { StepView } from './step-cache.ts';
+import { objectCpuMsMax } from './step-slices.ts';
 
 export interface RouteCost {
   /** Lines of the proxy's configuration and map files, without endpoints. */
   readonly lines: number;
   /** Work that produces no lines, above all the compilation of regular expressions. */
   readonly steps: number;
+  /** The size of all copies of regular expressions that the proxy compiles. */
+  readonly instructions: number;
 }
 
 /** For one Ingress or route. A larger one is rejected; if it is already stored, its paths respond with 503. */
-const objectCostMax = { lines: 50_000, steps: 30_000 };
+const objectCostMax = { lines: 50_000, steps: 30_000, instructions: 200_000 };
 /** For all Ingresses and routes of a namespace. The oldest objects that fit are served. */
-const namespaceCostMax = { lines: 200_000, steps: 150_000 };
+const namespaceCostMax = { lines: 200_000, steps: 150_000, instructions: 1_000_000 };
 
-export const noCost: RouteCost = { lines: 0, steps: 0 };
+export const noCost: RouteCost = { lines: 0, steps: 0, instructions: 0 };
 
-export function sumOf(costs: readonly RouteCost[]): RouteCost {
-  return costs.reduce((sum, { lines, steps }) => ({ lines: sum.lines + lines, steps: sum.steps + steps }), noCost);
+export function sumOf(costs: readonly Partial<RouteCost>[]): RouteCost {
+  const sum = (unit: keyof RouteCost): number => costs.reduce((total, cost) => total + (cost[unit] ?? 0), 0);
+  return { lines: sum('lines'), steps: sum('steps'), instructions: sum('instructions') };
 }
 
 /** Why an object is over a limit, and what to do. */
@@ -24,11 +36,15 @@ interface Excess {
   readonly excess: string;
 }
 
+const remedy = 'split it, or use fewer hosts, paths, source ranges and regular expressions';
+
 class LimitError extends Error {}
 
 function excessOf(cost: RouteCost, max: RouteCost): string | undefined {
   if (cost.lines > max.lines)
     return `at least ${cost.lines} lines of proxy configuration, but the limit is ${max.lines}`;
+  if (cost.instructions > max.instructions)
+    return `at least ${cost.instructions} instructions for the copies of regular expressions in all paths and backends, but the limit is ${max.instructions}`;
   return cost.steps > max.steps ? `at least ${cost.steps} steps to compile, but the limit is ${max.steps}` : undefined;
 }
 
@@ -39,14 +55,36 @@ export function namespaceExcess(total: RouteCost): string | undefined {
   );
 }
 
+/** A step, so that a compilation can yield after each expression. It is 0 for one that the proxy is not given. */
+function expressionSize(_view: StepView, pattern: string): number {
+  const compiled = patternSteps(pattern) > expressionStepsMax ? undefined : linearPattern(pattern);
+  return compiled === undefined || 'error' in compiled ? 0 : compiled.size;
+}
+
 /** Counts the cost of one object. Charge work before doing it: at the limit, the meter stops the compilation. */
 export class RouteMeter implements RouteCost {
   lines = 0;
   steps = 0;
+  instructions = 0;
+  readonly #view: StepView;
 
-  charge({ lines = 0, steps = 0 }: Partial<RouteCost>): void {
+  constructor(view: StepView) {
+    this.#view = view;
+  }
+
+  /** Charges each expression before it compiles the next. Returns the size of one copy of them. */
+  chargeExpressions(patterns: readonly string[], copies: number): number {
+    return patterns.reduce((sum, pattern) => {
+      const size = this.#view.result(expressionSize, pattern);
+      this.charge({ instructions: copies * size });
+      return sum + size;
+    }, 0);
+  }
+
+  charge({ lines = 0, steps = 0, instructions = 0 }: Partial<RouteCost>): void {
     this.lines += lines;
     this.steps += steps;
+    this.instructions += instructions;
     const excess = excessOf(this, objectCostMax);
     if (excess !== undefined) throw new LimitError(excess);
   }
@@ -55,9 +93,14 @@ export class RouteMeter implements RouteCost {
   chargeRoute(route: ProxyRoute): string | undefined {
     const size = sizeLines(route);
     this.charge({ lines: size });
+    const { filters = [] } = route;
+    const sizes = filters.map((filter) => this.chargeExpressions(filterExpressions(filter), 1));
     const fault = routeFaults({ route }).get('route');
-    if (fault === undefined) this.charge({ lines: Math.max(0, routeLines(route) - size) });
-    return fault;
+    if (fault !== undefined) return fault;
+    this.charge({ lines: Math.max(0, routeLines(route) - size) });
+    for (const [at, filter] of filters.entries())
+      this.charge({ instructions: (sizes[at] ?? 0) * (expressionCopies(route, filter) - 1) });
+    return undefined;
   }
 
   /** Charges the steps only if they fit. */
@@ -70,14 +113,24 @@ export class RouteMeter implements RouteCost {
 
 export type Metered<T> = { readonly value: T; readonly cost: RouteCost } | Excess;
 
-export function metered<T>(compile: (meter: RouteMeter) => T): Metered<T> {
-  const meter = new RouteMeter();
+/** The result for an object whose compilation was stopped. */
+export function stoppedObject(): Excess {
+  return { excess: `the object takes more than ${objectCpuMsMax} ms of CPU time to compile; ${remedy}` };
+}
+
+export function metered<T>(view: StepView, compile: (meter: RouteMeter) => T): Metered<T> {
+  const meter = new RouteMeter(view);
   try {
     return { value: compile(meter), cost: meter };
   } catch (error) {
     if (!(error instanceof LimitError)) throw error;
     return {
-      excess: `the object needs ${error.message}; split it, or use fewer hosts, paths, source ranges and regular expressions`,
+      excess: `the object needs ${error.message}; ${remedy}`,
     };
   }
+}
+
+export interface Closing {
+  /** Even closing the object took too long, so none of its expressions and certificates is read. */
+  readonly isStopped?: boolean;
 }

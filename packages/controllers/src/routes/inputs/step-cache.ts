@@ -1,10 +1,20 @@
 import { deepEqual, type Kind, resources } from '@berth/api';
 import type { Resource } from '../../controller.ts';
+import { type CompilerPorts, portsOf } from './compiler-ports.ts';
 import { namespaceOf, type RouteView } from './route-inputs.ts';
 import { type Reader, ResourceReads, type Source } from './step-graph.ts';
+import type { StepSlices } from './step-slices.ts';
 
 /** A part of a compilation. Its result depends only on its key and on what it reads, and is never modified. */
-export type Step<T> = (view: StepView, key: string) => T;
+export interface Step<T> {
+  (view: StepView, key: string): T;
+  readonly whenStopped?: Step<T>;
+}
+
+/** A step that compiles one object. If it takes too long, `whenStopped` gives its result until its inputs change. */
+export function stoppable<T>(step: Step<T>, whenStopped: Step<T>): Step<T> {
+  return Object.assign((view: StepView, key: string) => step(view, key), { whenStopped });
+}
 
 export interface StepView extends RouteView {
   /** Runs the step, unless everything that it read the last time is unchanged. */
@@ -15,6 +25,7 @@ export interface StepView extends RouteView {
 
 interface RunningView extends StepView {
   readonly previous: unknown;
+  readonly ports: CompilerPorts | undefined;
 }
 
 /** A step that reuses parts of its last result. The new result must not depend on whether it had one. */
@@ -30,7 +41,7 @@ export function comparedByValue<T>(step: Step<T>, isEqual: (left: T, right: T) =
   });
 }
 
-interface Read {
+export interface Read {
   readonly repeat: (view: StepView) => unknown;
   readonly value: unknown;
   /** Undefined in a proposed state. */
@@ -50,6 +61,10 @@ interface Cache {
   readonly resources: Map<Resource, ResourceReads>;
   /** The sources that may have no reader. */
   readonly unread: Set<Source>;
+  /** Counts the changes of what steps have read. */
+  changes: number;
+  /** Still set if a slice was terminated while it stored a result. The graph is then built again. */
+  isWriting: boolean;
 }
 
 /** All views of one object cache return the same index of Ingresses, so all callers in a server share their results. */
@@ -60,9 +75,11 @@ export function isListed(view: RouteView, resource: Resource, namespace: string)
   return caches.get(view.of(resources.ingresses))?.resources.get(resource)?.isRead(`list ${namespace}`) === true;
 }
 
-/** Runs steps on one state of the cluster. Do not keep it across an `await`. */
+/** Runs steps on one state of the cluster. Only one with a proposed state may be kept across an `await`. */
 export class StepPass implements StepView {
   readonly of: RouteView['of'];
+  readonly ports: CompilerPorts | undefined;
+  #slices: StepSlices | undefined;
   readonly #cache: Cache;
   readonly #proposed: ByStep<unknown> | undefined;
 
@@ -71,20 +88,41 @@ export class StepPass implements StepView {
     const view = proposed ?? stored;
     const identity = stored.of(resources.ingresses);
     this.of = view.of.bind(view);
-    this.#cache = caches.get(identity) ?? { entries: new Map(), resources: new Map(), unread: new Set() };
+    this.ports = portsOf(stored);
+    const known = caches.get(identity);
+    this.#cache =
+      known?.isWriting === false
+        ? known
+        : { entries: new Map(), resources: new Map(), unread: new Set(), changes: 0, isWriting: false };
     caches.set(identity, this.#cache);
     this.#proposed = proposed && new Map();
-    if (proposed === undefined) for (const reads of this.#cache.resources.values()) reads.update(stored);
+    if (proposed === undefined)
+      for (const reads of this.#cache.resources.values()) this.#cache.changes += Number(reads.update(stored));
   }
 
   result<T>(step: Step<T>, key = ''): T {
-    const known = this.#cache.entries.get(step)?.get(key);
-    if (this.#proposed === undefined)
-      return (known?.isStale === false ? known : this.#refreshed(step, key, known)).value as T;
-    const results = resultsOf(this.#proposed, step);
-    if (!results.has(key))
-      results.set(key, known?.reads.every(this.#isUnchanged) ? known.value : step(this.#recording(known, []), key));
-    return results.get(key) as T;
+    if (!this.has(step, key)) this.#refresh(step, key);
+    return (
+      this.#proposed === undefined ? this.#cache.entries.get(step)?.get(key)?.value : this.#proposed.get(step)?.get(key)
+    ) as T;
+  }
+
+  /** Whether `result` needs no work. */
+  has(step: Step<unknown>, key = ''): boolean {
+    if (this.#proposed !== undefined) return this.#proposed.get(step)?.has(key) === true;
+    return this.#cache.entries.get(step)?.get(key)?.isStale === false;
+  }
+
+  /** Works on the step for one slice, and returns whether its result is known. */
+  advance(slices: StepSlices, step: Step<unknown>, key = ''): boolean {
+    if (this.has(step, key)) return true;
+    this.#slices = slices;
+    try {
+      slices.run(this.#cache.changes, () => this.result(step, key));
+    } finally {
+      this.#slices = undefined;
+    }
+    return this.has(step, key);
   }
 
   namespacesWith(resource: Resource): readonly string[] {
@@ -100,13 +138,44 @@ export class StepPass implements StepView {
     }
   }
 
-  #refreshed(step: Step<unknown>, key: string, known: Entry | undefined): Entry {
-    if (known?.reads.every(this.#isUnchanged)) return Object.assign(known, { isStale: false });
+  #refresh(step: Step<unknown>, key: string): void {
+    const known = this.#cache.entries.get(step)?.get(key);
     const reads: Read[] = [];
-    const value = step(this.#recording(known, reads), key);
-    const entry = known ?? newEntry(this.#cache, step, key);
-    replaceReads(this.#cache, entry, reads);
-    return Object.assign(entry, { value, isStale: false });
+    const { whenStopped } = step;
+    this.#slices?.begin({
+      key,
+      reads,
+      stop:
+        whenStopped &&
+        ((unfinished) => {
+          this.#slices = undefined;
+          const all = unfinished.flatMap((each) => each.reads);
+          this.#store(step, key, whenStopped(this.#recording(known, all), key), all);
+        }),
+      abandon: () => {
+        for (const { source } of reads) if (source !== undefined) this.#cache.unread.add(source);
+      },
+    });
+    // A step that is stopped during this check must depend on the reads so far.
+    const isSame = known?.reads.every((read) => this.#isUnchanged(read) && reads.push(read) > 0);
+    reads.length = 0;
+    if (known !== undefined && isSame) this.#store(step, key, known.value, known.reads);
+    else this.#store(step, key, step(this.#recording(known, reads), key), reads);
+    this.#slices?.end();
+  }
+
+  #store(step: Step<unknown>, key: string, value: unknown, reads: readonly Read[]): void {
+    const cache = this.#cache;
+    if (this.#proposed !== undefined) {
+      resultsOf(this.#proposed, step).set(key, value);
+      return;
+    }
+    const { isWriting } = cache;
+    cache.isWriting = true;
+    const entry = cache.entries.get(step)?.get(key) ?? newEntry(cache, step, key);
+    if (reads !== entry.reads) replaceReads(cache, entry, reads);
+    Object.assign(entry, { value, isStale: false });
+    cache.isWriting = isWriting;
   }
 
   #readsOf(resource: Resource): ResourceReads | undefined {
@@ -132,6 +201,7 @@ export class StepPass implements StepView {
     };
     return {
       of: of as RouteView['of'],
+      ports: this.ports,
       // A getter, because a result that refers to its view must not keep all earlier results in memory.
       get previous() {
         return known?.value;

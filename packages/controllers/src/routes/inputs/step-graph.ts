@@ -57,11 +57,11 @@ export class ResourceReads {
     return this.#namespaces;
   }
 
-  /** Marks the steps that have read what has changed since the last call. */
-  update(view: RouteView): void {
+  /** Marks the steps that have read what has changed since the last call. Returns whether there is one. */
+  update(view: RouteView): boolean {
     const objects = view.of(this.#resource);
     const index = objects as ChangeLog;
-    if (index === this.#index && index.version === this.#version) return;
+    if (index === this.#index && index.version === this.#version) return false;
     const keys = index === this.#index ? index.changedSince?.(this.#version) : undefined;
     this.#index = index;
     this.#version = index.version ?? 0;
@@ -69,13 +69,18 @@ export class ResourceReads {
       this.#namespaces = undefined;
       for (const source of this.#sources.values()) markReaders(source);
     }
+    let isRead = keys === undefined;
     for (const key of keys ?? []) {
       const { namespace = '' } = splitKey(key);
-      for (const name of [`get ${key}`, `list ${namespace}`, 'list']) markReaders(this.#sources.get(name));
+      for (const name of [`get ${key}`, `list ${namespace}`, 'list']) {
+        isRead ||= this.isRead(name);
+        markReaders(this.#sources.get(name));
+      }
       if (this.#namespaces === undefined || this.#namespaces.has(namespace) === objects.list(namespace).length > 0)
         continue;
       this.#namespaces = undefined;
       markReaders(this.#sources.get('namespaces'));
     }
+    return isRead;
   }
 }

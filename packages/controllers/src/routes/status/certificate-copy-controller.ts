@@ -73,11 +73,11 @@ function planOf(view: View, namespace: string, nowMs: number): Plan {
     const isUsed = compilation.entries.has(certificatePrefix + objectKey(secret));
     const isOutdated =
       copy !== undefined && ['tls.crt', 'tls.key'].some((field) => copy.data?.[field] !== secret.data?.[field]);
-    const served = isOutdated ? keyPairIn(copy) : undefined;
+    const served = isOutdated ? keyPairIn(view, copy) : undefined;
     // The only good certificate also stays while its Ingress is being replaced.
     const isHeld =
       typeof served === 'object' &&
-      reasonToKeep(served, keyPairIn(secret), ownHosts(compilation, secret), nowMs) !== undefined;
+      reasonToKeep(served, keyPairIn(view, secret), ownHosts(compilation, secret), nowMs) !== undefined;
     if (!isUsed && !isHeld) continue;
     copies.delete(name);
     const { resource } = secrets;

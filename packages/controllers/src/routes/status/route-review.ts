@@ -1,4 +1,12 @@
-import { gatewayResources, type Ingress, type Kind, PersistentMap, resources } from '@berth/api';
+import {
+  completed,
+  gatewayResources,
+  type Ingress,
+  type Kind,
+  PersistentMap,
+  type Resumable,
+  resources,
+} from '@berth/api';
 import type { AnyObject, Resource } from '../../controller.ts';
 import { objectKey } from '../../object-key.ts';
 import { gatewayOf } from '../gateway/gateway-listeners.ts';
@@ -12,6 +20,7 @@ import { StepPass, type StepView } from '../inputs/step-cache.ts';
 import { ingressClaim } from '../table/claim-state.ts';
 import { ingressReport } from '../table/ingress-merge.ts';
 import { namespaceFragment, withinBudget } from '../table/namespace-fragment.ts';
+import { inSlices } from '../table/paced-compilation.ts';
 import { entranceWarnings } from './entrance-status.ts';
 
 /** The resources whose objects `reviewRouteObject` judges. */
@@ -33,12 +42,16 @@ export type RouteReview = { readonly excess: string } | { readonly warnings: rea
  * because they often follow in the same set of manifests.
  */
 export function reviewRouteObject(stored: RouteView, resource: Resource, object: AnyObject): RouteReview {
+  return completed(routeReview(stored, resource, object));
+}
+
+export function* routeReview(stored: RouteView, resource: Resource, object: AnyObject): Resumable<RouteReview> {
   const namespace = namespaceOf(object);
   const proposed = viewWith(stored, resource, object);
   if (namespace === '') return { warnings: entranceWarnings(new StepPass(stored, proposed), resource, object) };
-  const before = excessesOf(new StepPass(stored), namespace);
+  const before = yield* inSlices(() => new StepPass(stored), excessesOf, namespace);
   const view = new StepPass(stored, proposed);
-  const excesses = excessesOf(view, namespace);
+  const excesses = yield* inSlices(() => view, excessesOf, namespace);
   const { ingresses, routes } = view.result(withinBudget, namespace);
   const ownId = `${resource} ${objectKey(object)}`;
   const own = excesses.get(ownId);
@@ -46,11 +59,24 @@ export function reviewRouteObject(stored: RouteView, resource: Resource, object:
   for (const [id, excess] of excesses)
     if (!before.has(id)) return { excess: `with this object, ${id} would not be served: ${excess}` };
   const ingress = ingresses.find((each) => each.ingress === object);
-  if (ingress !== undefined) return { warnings: ingressWarnings(new StepPass(stored), ingress) };
+  yield;
+  const current = new StepPass(stored, stored);
+  if (ingress !== undefined)
+    return {
+      warnings: yield* inSlices(
+        () => current,
+        () => ingressWarnings(current, ingress),
+      ),
+    };
   if (resource === resources.ingresses.resource) return { warnings: classWarnings(view, object as Ingress) };
   const route = routes.find((each) => each.route === object);
   if (route !== undefined) return { warnings: routeWarnings(route) };
-  return { warnings: [...listenerWarnings(view, object), ...entranceWarnings(view, resource, object)] };
+  return {
+    warnings: yield* inSlices(
+      () => view,
+      () => [...listenerWarnings(view, object), ...entranceWarnings(view, resource, object)],
+    ),
+  };
 }
 
 function excessesOf(view: StepView, namespace: string): ReadonlyMap<string, string> {

@@ -1,5 +1,6 @@
 import {
   acmeObjectNames,
+  completed,
   gatewayResources,
   type PendingChallenge,
   PersistentMap,
@@ -33,6 +34,7 @@ import { type MergedGateways, mergedGateways } from './gateway-merge.ts';
 import type { HostRefusals } from './host-refusals.ts';
 import { mergedIngresses } from './ingress-merge.ts';
 import { allHostRefusals, type IngressReport, type NamespaceResult, namespaceResults } from './namespace-results.ts';
+import { inSlices, isStepReady } from './paced-compilation.ts';
 import { zoneHosts } from './zone-hosts.ts';
 
 type Entries = PersistentMap<RouteTableEntry>;
@@ -64,10 +66,18 @@ export interface Compilation extends MergedGateways {
  * result is the same value until an object changes that the compiler has read.
  */
 export function compileRoutes(view: RouteView): Compilation {
-  const pass = new StepPass(view);
-  const compilation = pass.result(mergeFragments);
-  pass.dropUnused(mergeFragments);
+  const compilation = completed(inSlices(() => new StepPass(view), mergeFragments));
+  new StepPass(view).dropUnused(mergeFragments);
   return compilation;
+}
+
+/** Whether `compileRoutes` returns at once. A server asks first, so that a long compilation yields to other work. */
+export function areRoutesCompiled(view: RouteView, onCompiled: () => void): boolean {
+  return isStepReady(view, mergeFragments, onCompiled);
+}
+
+export function untilRoutesCompiled(view: RouteView): Promise<void> {
+  return new Promise((resolve) => areRoutesCompiled(view, resolve) && resolve());
 }
 
 function mergeFragments(view: StepView): Compilation {
