@@ -32,6 +32,7 @@ export { publicZone } from './public-zone.ts';
 export type { CertificateRequest } from './routes/certificates/certificate-requests.ts';
 export { suggestsInternal } from './routes/entrances/entrances.ts';
 export { connectRouteCompiler } from './routes/inputs/compiler-ports.ts';
+export { parsedKeyPair } from './routes/inputs/key-pair.ts';
 export {
   controllerName,
   dnsZone,

@@ -13,6 +13,7 @@ const securityLevel = 'DEFAULT:@SECLEVEL=2';
 
 interface CertificateFacts {
   readonly names: ReadonlySet<string>;
+  readonly leaf: X509Certificate;
   readonly notBeforeMs: number;
   readonly notAfterMs: number;
   readonly defect: string | undefined;
@@ -47,7 +48,7 @@ export function readKeyPair(chainPem: string, keyPem: string): CertificateFacts 
     .toLowerCase()
     .split(', ')
     .flatMap((name) => (name.startsWith('dns:') ? name.slice(4) : []));
-  return { names: new Set(names), notBeforeMs, notAfterMs, defect: defectOf(leaf, others) };
+  return { leaf, names: new Set(names), notBeforeMs, notAfterMs, defect: defectOf(leaf, others) };
 }
 
 function privateKeyOf(blocks: string): KeyObject | string {

@@ -148,6 +148,10 @@ export class ScriptedAgent implements Disposable {
     return this.#error;
   }
 
+  onEnd(listener: () => void): void {
+    this.#session.on('status', listener);
+  }
+
   leave(): void {
     this.#session.end();
   }

@@ -59,8 +59,8 @@ export async function openTeamCluster({ flags = [], retention = {} }: TeamCluste
   const { path: dataDir } = starting.use(await temporaryDirectory());
   const ports = await freePorts(3);
   let aheadMs = 0;
-  const { monotonicMs, wallMs } = realWorld.clock;
-  const world: World = { ...realWorld, clock: { monotonicMs, wallMs: () => wallMs() + aheadMs } };
+  const { wallMs } = realWorld.clock;
+  const world: World = { ...realWorld, clock: { ...realWorld.clock, wallMs: () => wallMs() + aheadMs } };
   const routes: Route[] = [];
   const addresses = {
     name: 's1',

@@ -38,6 +38,8 @@ export function certificateRoute(app: FastifyInstance, server: HandlerDependenci
       const [namespace = '', secret = ''] = key.split('/');
       if (namespace !== (wanted ?? namespace)) continue;
       if ((await visibility.scopeOf(ingresses.resource, { namespace })) === undefined) continue;
+      // A Secret that no route uses has not been read yet.
+      await new Promise<void>((resolve) => server.world.timers.soon(resolve));
       const certificate = certificateIn(servedSecret(cache, key));
       if (certificate === undefined) continue;
       const notAfter = formatTime(certificate.validToDate.getTime());

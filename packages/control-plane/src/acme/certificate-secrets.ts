@@ -1,29 +1,23 @@
-import { createPrivateKey, X509Certificate } from 'node:crypto';
+import type { X509Certificate } from 'node:crypto';
 import type { Secret } from '@berth/api';
-import { type CertificateRequest, servedCertificates, servedSecret, untilRoutesCompiled } from '@berth/controllers';
+import {
+  type CertificateRequest,
+  parsedKeyPair,
+  servedCertificates,
+  servedSecret,
+  untilRoutesCompiled,
+} from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
+import { readKeyPair } from '@berth/world';
 import { Gauge, type Registry } from 'prom-client';
 
 /** On a Secret: the ACME directory that issued its certificate. */
 export const directoryAnnotation = 'berth.dev/acme-directory';
 
-const parsedSecrets = new WeakMap<Secret, X509Certificate | undefined>();
-
-/** The leaf certificate of a Secret. Undefined if it is missing or malformed, or does not match the key. */
+/** The leaf certificate of a Secret. Undefined if it is missing, or if the proxy cannot serve it. */
 export function certificateIn(secret: Secret | undefined): X509Certificate | undefined {
-  if (secret === undefined) return undefined;
-  if (!parsedSecrets.has(secret)) parsedSecrets.set(secret, parseCertificate(secret));
-  return parsedSecrets.get(secret);
-}
-
-function parseCertificate({ data }: Secret): X509Certificate | undefined {
-  try {
-    const certificate = new X509Certificate(Buffer.from(data?.['tls.crt'] ?? '', 'base64'));
-    const key = createPrivateKey(Buffer.from(data?.['tls.key'] ?? '', 'base64'));
-    return certificate.checkPrivateKey(key) ? certificate : undefined;
-  } catch {
-    return undefined;
-  }
+  const pair = secret && parsedKeyPair(secret, { readKeyPair });
+  return typeof pair === 'object' ? (pair.leaf as X509Certificate) : undefined;
 }
 
 /**

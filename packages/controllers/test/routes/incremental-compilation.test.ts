@@ -10,9 +10,11 @@ import { SectionFeed, sectionUpdates } from '../../../control-plane/src/sections
 import type { SectionContext } from '../../../control-plane/src/sections/section-provider.ts';
 import { ObjectIndex } from '../../../registry/src/cache/object-index.ts';
 import type { ObjectChange } from '../../../registry/src/index.ts';
+import { readKeyPair } from '../../../world/src/index.ts';
 import type { AnyObject } from '../../src/controller.ts';
 import { objectKey } from '../../src/object-key.ts';
 import { proxyServiceController } from '../../src/proxy/proxy-service-controller.ts';
+import { connectRouteCompiler } from '../../src/routes/inputs/compiler-ports.ts';
 import type { RouteView } from '../../src/routes/inputs/route-inputs.ts';
 import { reviewedResources, reviewRouteObject } from '../../src/routes/status/route-review.ts';
 import { compileRoutes, routeCompiler } from '../../src/routes/table/route-compiler.ts';
@@ -152,7 +154,7 @@ class Server {
   readonly view: RouteView;
   reads = 0;
 
-  constructor(cluster: RouteCluster, provider = proxyProvider(routeCompiler)) {
+  constructor(cluster: RouteCluster, provider = proxyProvider(routeCompiler), isSliced = false) {
     const of = (kind: Kind | string) => {
       const resource = typeof kind === 'string' ? kind : kind.resource;
       const index = this.#indexes.get(resource) ?? new ObjectIndex(resource);
@@ -163,12 +165,22 @@ class Server {
       return index;
     };
     this.view = { of } as unknown as RouteView;
+    // Each reading of this clock takes time, so that the compilations yield at many points.
+    let cpuMs = 0;
+    const runFor = (_timeoutMs: number, work: () => void): boolean => {
+      work();
+      return true;
+    };
+    connectRouteCompiler(this.view, {
+      readKeyPair,
+      thread: isSliced ? { cpuMs: () => cpuMs++, runFor, soon: () => undefined } : undefined,
+    });
     const context = { cache: this.view, world: new FakeWorld() } as unknown as SectionContext;
     this.#feed = new SectionFeed(provider, context, () => undefined);
   }
 
-  static following(cluster: RouteCluster, provider = proxyProvider(routeCompiler)): Server {
-    const server = new Server(cluster, provider);
+  static following(cluster: RouteCluster, provider = proxyProvider(routeCompiler), isSliced = false): Server {
+    const server = new Server(cluster, provider, isSliced);
     cluster.onChange((resource, before, after) => {
       const key = objectKey((after ?? before) as AnyObject);
       if (after === undefined) server.#indexes.get(resource)?.delete(key);
@@ -194,7 +206,10 @@ test('after any changes, the cached compilation and the entries of a node equal 
     fc.property(fc.noBias(fc.infiniteStream(fc.nat())), (numbers) => {
       const one: Choose = (...values) => values[numbers.next().value % values.length] as never;
       const cluster = new RouteCluster();
-      const [server, services] = [Server.following(cluster), proxyServiceController(routeCompiler)];
+      const [server, services] = [
+        Server.following(cluster, undefined, one(true, false)),
+        proxyServiceController(routeCompiler),
+      ];
       cluster.add('Namespace', 'kube-system', {});
       cluster.add('Node', 'n1', { spec: {} });
       cluster.add('ConfigMap', 'kube-system/berth-acme', {

@@ -1,4 +1,5 @@
 import { createPrivateKey, createPublicKey, generateKeyPairSync } from 'node:crypto';
+import { pemText } from '@berth/api';
 import { expect, test } from 'vitest';
 import { certificatePem, tlsData } from '../../../../test/support/controllers/test-certificate.ts';
 import { keyPairIn } from '../../src/routes/inputs/key-pair.ts';
@@ -55,7 +56,7 @@ test('long chains and large certificates are refused', () => {
 test('an RSA key with which handshakes would be slow is refused', () => {
   const jwk = rsa().privateKey.export({ format: 'jwk' });
   const large = Buffer.alloc(2_048, 255).toString('base64url');
-  for (const field of ['n', 'e', 'd', 'p', 'dq', 'qi']) {
+  for (const field of ['e', 'd', 'dp', 'dq', 'qi']) {
     const privateKey = createPrivateKey({ format: 'jwk', key: { ...jwk, [field]: large } });
     const pem = certificatePem('web', { keys: { privateKey, publicKey: createPublicKey(privateKey) } });
     expect(pairOf(pem, privateKey.export(pkcs8)), field).toContain('at most 8192 bits');
@@ -65,4 +66,8 @@ test('an RSA key with which handshakes would be slow is refused', () => {
 test('a name that contains a comma does not count as two', () => {
   const pair = pairOf(certificatePem('web', { names: ['a.test, DNS:b.test, DNS:c.test', 'd.test'] }));
   expect(typeof pair === 'object' && ['b.test', 'd.test'].map((name) => pair.names.has(name))).toEqual([false, true]);
+});
+
+test('an RSA key of 16,384 bits is refused unread', () => {
+  expect(pairOf(certificatePem('web'), pemText('PRIVATE KEY', 'A'.repeat(12_400)))).toContain('at most 8192 bits');
 });

@@ -15,6 +15,7 @@ import {
   certificatePem,
   tlsData,
 } from '../../../../test/support/controllers/test-certificate.ts';
+import { der } from '../../../node-agent/src/identity/der.ts';
 import { certificateCopyController } from '../../src/routes/status/certificate-copy-controller.ts';
 import { routeTable } from '../../src/routes/table/route-compiler.ts';
 import { RouteCluster } from './route-cluster.ts';
@@ -295,8 +296,9 @@ describe('the last good certificate', () => {
   /** Java writes ECDSA keys without their public part. */
   const withoutPublicPart = (key: KeyObject): string => {
     const secret = Buffer.from(key.export({ format: 'jwk' }).d ?? '', 'base64url');
-    const der = Buffer.of(0x30, secret.length + 5, 2, 1, 1, 4, secret.length, ...secret);
-    return pemText('EC PRIVATE KEY', der.toString('base64'));
+    const curve = { 32: '1.2.840.10045.3.1.7', 48: '1.3.132.0.34' }[secret.length] ?? '1.3.132.0.35';
+    const fields = der.sequence(Buffer.of(2, 1, 1, 4, secret.length, ...secret), der.context(0, der.objectId(curve)));
+    return pemText('EC PRIVATE KEY', Buffer.from(fields).toString('base64'));
   };
   const pkcs8 = (key: KeyObject) => key.export({ type: 'pkcs8', format: 'pem' });
 

@@ -5,6 +5,8 @@ import type { RouteView } from './route-inputs.ts';
 export interface CertificateFacts {
   /** The DNS names of the first certificate, in lower case. */
   readonly names: ReadonlySet<string>;
+  /** The first certificate, in the reader's own form. */
+  readonly leaf: unknown;
   readonly notBeforeMs: number;
   readonly notAfterMs: number;
   /** Why many clients reject it at any time. The text follows the words "the certificate". */
