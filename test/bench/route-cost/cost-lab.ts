@@ -6,7 +6,6 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { connect } from 'node:tls';
 import { type ProxySectionEntry, proxySection } from '@berth/api';
 import { freePorts } from '@berth/testing';
-import type { agentV1 } from '@berth/wire';
 import { realWorld } from '@berth/world';
 import { silentLog } from '../../../packages/node-agent/src/logging/log.ts';
 import { NodeSections } from '../../../packages/node-agent/src/session/node-sections.ts';
@@ -66,7 +65,7 @@ export class CostLab {
     const api = new ApiClient(
       server.url,
       await adminIdentity(server.kubeconfigPath),
-      stack.adopt(new Agent({ keepAlive: true }), (each) => each.destroy()),
+      stack.adopt(new Agent({ keepAlive: true, timeout: 2_000 }), (each) => each.destroy()),
     );
     const connect = () => stack.use(new ScriptedAgent(`127.0.0.1:${server.gatewayPort}`, 'n1', server.node));
     const [gatewayPort = 0] = await freePorts(1);
@@ -176,7 +175,7 @@ export class CostLab {
 
   #session(): ScriptedAgent {
     const agent = this.#parts.connect();
-    agent.hello({ features: { sections: [proxySection.name] } as agentV1.Hello['features'] });
+    agent.hello({ features: { sections: [proxySection.name] } });
     agent.keepAlive();
     agent.onEnd(() => {
       this.#agent = undefined;

@@ -20,8 +20,8 @@ const { values } = parseArgs({
     out: { type: 'string', default: join(tmpdir(), 'berth-route-cost.json') },
   },
 });
-const random = new SeededRandom(Number(values.seed));
-const one = <T>(list: readonly T[]): T => list[random.integer(list.length)] as T;
+const random = new SeededRandom(Number(values.seed), 'route-cost');
+const one = <T>(list: readonly T[]): T => list[random.uint32() % list.length] as T;
 const stages = Object.keys(goalsMs) as (keyof Costs)[];
 const starts = values.input?.map((text) => JSON.parse(text) as TeamInput) ?? worstInputs;
 const measured: { readonly input: TeamInput; readonly costs: Costs }[] = [];
@@ -32,8 +32,8 @@ function mutated(input: TeamInput): TeamInput {
   const [choice, options] = one(Object.entries(choices));
   const count = one(Object.keys(countsMax)) as keyof typeof countsMax;
   const grown = Math.min(countsMax[count], Math.ceil((input[count] ?? 1) * one([0.1, 0.5, 1.3, 2, 8, 50, 500])));
-  const next = { ...input, ...(random.integer(3) === 0 ? { [choice]: one(options) } : { [count]: grown }) };
-  return random.integer(5) === 0 ? next : mutated(next);
+  const next = { ...input, ...(random.chance(0.4) ? { [choice]: one(options) } : { [count]: grown }) };
+  return random.chance(0.2) ? next : mutated(next);
 }
 
 await using stack = new AsyncDisposableStack();
@@ -42,7 +42,7 @@ const lab = await CostLab.open(stack);
 for (const kind of choices.kind) await lab.measure({ kind, path: 'regex', paths: 20, filter: 'strip', key: 'P-256' });
 const endMs = performance.now() + Number(values.minutes) * 60_000;
 for (let round = 0; round < starts.length || performance.now() < endMs; round += 1) {
-  const parents = random.integer(2) === 0 ? measured : ranked(one(stages)).slice(0, 3);
+  const parents = random.chance(0.5) ? measured : ranked(one(stages)).slice(0, 3);
   const input = starts[round] ?? mutated(one(parents).input);
   process.stdout.write(`${JSON.stringify(input)}\n`);
   const { accepted, ...costs } = await lab.measure(input);

@@ -1,7 +1,8 @@
+import { connectRouteCompiler } from '@berth/controllers';
 import { type ObjectCache, openObjectCache, type Registry } from '@berth/registry';
 import { type MemoryStore, memoryStore } from '@berth/store';
 import type { agentV1 } from '@berth/wire';
-import { realWorld } from '@berth/world';
+import { readKeyPair, realWorld } from '@berth/world';
 import { type Logger, pino } from 'pino';
 import { Registry as MetricsRegistry } from 'prom-client';
 import { type AgentIdentity, ScriptedAgent } from '../../../../test/support/control-plane/scripted-agent.ts';
@@ -76,6 +77,7 @@ export async function openGatewayFixture(options: GatewayFixtureOptions = {}): P
   const store = options.store ?? memoryStore(world);
   const ca = options.ca ?? (await createCertificateAuthority(world));
   const cache = openObjectCache({ store, world });
+  connectRouteCompiler(cache, { readKeyPair });
   await cache.waitFor(store.status().revision);
   const registry = plainRegistry(store);
   const registrar = identityRegistrar(store, world, () => ca.hash);

@@ -1,6 +1,7 @@
+import { connectRouteCompiler } from '@berth/controllers';
 import { createRegistry, type ObjectCache, openObjectCache, type Requester } from '@berth/registry';
 import { type MemoryStore, memoryStore } from '@berth/store';
-import { realWorld, type World } from '@berth/world';
+import { readKeyPair, realWorld, type World } from '@berth/world';
 import type { FastifyInstance, InjectOptions } from 'fastify';
 import { pino } from 'pino';
 import { Registry as MetricsRegistry } from 'prom-client';
@@ -56,6 +57,7 @@ export async function openServer(
   };
   const store = memoryStore(options.world ?? realWorld);
   const cache = openObjectCache({ store, world });
+  connectRouteCompiler(cache, { readKeyPair });
   const registry = createRegistry({ store, world, admission: [nodeCapacity(cache)] });
   const objects = new PlainObjects(registry);
   const metrics = new MetricsRegistry();
