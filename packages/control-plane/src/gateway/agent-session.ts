@@ -60,6 +60,7 @@ export class AgentSession {
   readonly #outbox: SessionOutbox;
   readonly #ended = new AbortController();
   #reportedImpairment: string | undefined;
+  #owesSynced = false;
   #messagesHeard = 0;
   #ageTicks = 0;
   #silentTicks = 0;
@@ -157,6 +158,7 @@ export class AgentSession {
 
   sectionChanged(name: string): void {
     this.#outbox.mark(sectionMark(name));
+    if (this.#owesSynced) this.sendSynced();
   }
 
   /** Sends a message ahead of all state. Returns false if the agent's queue is full. */
@@ -220,7 +222,11 @@ export class AgentSession {
     if (mark === 'servers') return [{ $case: 'servers', value: this.#options.servers() }];
     if (mark === 'network') return this.feeds.renderNetwork();
     if (mark.startsWith('section:')) return this.feeds.renderSection(mark.slice('section:'.length));
-    if (mark === 'synced') return [{ $case: 'synced', value: { revision: this.#options.confirmedRevision() } }];
+    if (mark === 'synced') {
+      // The agent would take a section that has not arrived for an empty one.
+      this.#owesSynced = this.feeds.hasUnsentSection;
+      return this.#owesSynced ? [] : [{ $case: 'synced', value: { revision: this.#options.confirmedRevision() } }];
+    }
     if (mark.startsWith('report:')) return [{ $case: 'reportPod', value: { uid: mark.slice('report:'.length) } }];
     if (mark.startsWith('folder:')) return this.#assignment.removal(mark.slice('folder:'.length));
     if (mark.startsWith('pod:')) return this.#assignment.pod(mark.slice('pod:'.length));

@@ -48,6 +48,10 @@ export class SessionFeeds {
     return [...this.#sections.keys()];
   }
 
+  get hasUnsentSection(): boolean {
+    return this.#sections.values().some(({ sent }) => sent === undefined);
+  }
+
   hasSection(name: string): boolean {
     return this.#sections.has(name);
   }

@@ -1,7 +1,8 @@
-import { createPrivateKey, createPublicKey, generateKeyPairSync } from 'node:crypto';
+import { generateKeyPairSync } from 'node:crypto';
 import { pemText } from '@berth/api';
 import { expect, test } from 'vitest';
 import { certificatePem, tlsData } from '../../../../test/support/controllers/test-certificate.ts';
+import { der } from '../../../node-agent/src/identity/der.ts';
 import { keyPairIn } from '../../src/routes/inputs/key-pair.ts';
 import { RouteCluster } from './route-cluster.ts';
 
@@ -55,11 +56,14 @@ test('long chains and large certificates are refused', () => {
 
 test('an RSA key with which handshakes would be slow is refused', () => {
   const jwk = rsa().privateKey.export({ format: 'jwk' });
-  const large = Buffer.alloc(2_048, 255).toString('base64url');
-  for (const field of ['e', 'd', 'dp', 'dq', 'qi']) {
-    const privateKey = createPrivateKey({ format: 'jwk', key: { ...jwk, [field]: large } });
-    const pem = certificatePem('web', { keys: { privateKey, publicKey: createPublicKey(privateKey) } });
-    expect(pairOf(pem, privateKey.export(pkcs8)), field).toContain('at most 8192 bits');
+  const fields = ['n', 'e', 'd', 'p', 'q', 'dp', 'dq', 'qi'] as const;
+  const integer = (bytes: Buffer) => Buffer.of(2, ...der.sequence(Buffer.of(0), bytes).subarray(1));
+  for (const field of fields) {
+    const numbers = fields.map((each) =>
+      each === field ? Buffer.alloc(1_100, 255) : Buffer.from(jwk[each] ?? '', 'base64url'),
+    );
+    const key = Buffer.from(der.sequence(der.zero(), ...numbers.map(integer))).toString('base64');
+    expect(pairOf(certificatePem('web'), pemText('RSA PRIVATE KEY', key)), field).toContain('at most 8192 bits');
   }
 });
 
