@@ -237,6 +237,11 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       },
       tests: ['controllers/test/guards/host-ownership.test.ts'],
     },
+    {
+      name: 'issuers of certificates',
+      code: { 'controllers/src/routes/certificates/secret-issuers.ts': {} },
+      tests: ['controllers/test/routes/secret-issuers.test.ts'],
+    },
   ],
   'grant access': [
     {

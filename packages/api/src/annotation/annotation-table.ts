@@ -276,6 +276,7 @@ const clusterRules: readonly AnnotationRule[] = [
   option('cert-manager.io/cluster-issuer', tlsOwners, anyText(), likeTlsAcme),
   option('cert-manager.io/issuer', tlsOwners, anyText(), likeTlsAcme),
   state('berth.dev/acme-directory', ['Secret'], 'The ACME directory that issued the certificate.'),
+  state('berth.dev/certificate-issuers', ['Ingress'], 'The [issuer](automatic-https.md#issuers) of each TLS Secret.'),
   state('berth.dev/ingress-status', ['Ingress'], 'Whether the built-in ingress serves it, and its problems.'),
   option(
     'kubernetes.io/enforce-mountable-secrets',

@@ -22,7 +22,7 @@ export const ingressRules: readonly AnnotationRule[] = [
     ...option,
     key: 'berth.dev/share-hosts',
     schema: anyText('namespaces, separated by commas, or `*`'),
-    effect: 'Ingresses in these namespaces may [use its hosts too](ingress.md).',
+    effect: 'These namespaces get [rights to its hosts](ingress.md#hosts-and-namespaces).',
   },
   {
     ...checked,

@@ -1,4 +1,4 @@
-import { gatewayResources, ingressStatusOf, resources } from '@berth/api';
+import { type ConfigMap, gatewayResources, ingressStatusOf, resources } from '@berth/api';
 import { beforeEach, expect, test } from 'vitest';
 import { certificateRequests, publicHosts } from '../../src/routes/table/route-compiler.ts';
 import { RouteCluster } from './route-cluster.ts';
@@ -75,8 +75,8 @@ test.each([addIngress, addRoute])("a wildcard is ordered only while it covers no
   expect([...publicHosts(cluster).keys()]).toEqual(['a.apps.test']);
   add('b/web', 'b.apps.test');
   expect([orders(), routesOf('b.apps.test')]).toEqual([['a *.apps.test,apps.test'], undefined]);
-  cluster.edit('configmaps', 'kube-system/berth-ingress-hosts', ({ data }) => ({
-    data: { ...(data as object), 'b.apps.test': 'b' },
+  cluster.edit('configmaps', 'kube-system/berth-ingress-hosts', (record) => ({
+    data: { ...(record as ConfigMap).data, 'b.apps.test': 'b' },
   }));
   cluster.settle();
   expect(orders()).toEqual(['a a.apps.test,apps.test']);

@@ -1,4 +1,4 @@
-import { clusterHealth, type Kind, type ListObjects } from '@berth/api';
+import { type ConfigMap, clusterHealth, type Kind, type ListObjects } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { RouteCluster } from './route-cluster.ts';
 
@@ -22,8 +22,8 @@ test('a wildcard in tls.hosts claims no names, and each namespace is served with
   expect(cluster.events.map(({ message }) => message).join()).not.toContain('another namespace');
   publish(cluster, 'e', '*.example.com');
   expect(served('free')).toEqual([404, 'a/tls']);
-  cluster.edit('configmaps', 'kube-system/berth-ingress-hosts', ({ data }) => ({
-    data: { ...(data as object), '_.example.com': 'e' },
+  cluster.edit('configmaps', 'kube-system/berth-ingress-hosts', (record) => ({
+    data: { ...(record as ConfigMap).data, '_.example.com': 'e' },
   }));
   publish(cluster, 'd', 'd.example.com');
   expect(served('d')).toEqual(['e/web', 'e/tls']);

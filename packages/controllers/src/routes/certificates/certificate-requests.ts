@@ -1,4 +1,4 @@
-import { acmeObjectNames, acmeSettingsOf, type HostPattern, resources, tlsAcmeAnnotation } from '@berth/api';
+import { acmeObjectNames, acmeSettingsOf, type HostPattern } from '@berth/api';
 import type { AnyObject } from '../../controller.ts';
 import { everyHost, ingressWildcardOf, isWildcard } from '../inputs/host-patterns.ts';
 import { dnsZone, type RouteView, systemConfigMap } from '../inputs/route-inputs.ts';
@@ -15,17 +15,6 @@ export interface CertificateRequest {
   readonly gateway?: string;
   /** The Gateway has no HTTP listener on port 80, so only DNS-01 can work. */
   readonly lacksHttp?: true;
-}
-
-function hasCertManager(view: RouteView): boolean {
-  return view.of(resources.customResourceDefinitions).get('certificates.cert-manager.io') !== undefined;
-}
-
-/** The annotations of cert-manager count only while it is not installed. */
-export function requestsCertificates(view: RouteView, { metadata: { annotations = {} } }: AnyObject): boolean {
-  if ((annotations['cert-manager.io/cluster-issuer'] ?? annotations['cert-manager.io/issuer']) !== undefined)
-    return !hasCertManager(view) && annotations[tlsAcmeAnnotation] !== 'false';
-  return annotations[tlsAcmeAnnotation] === 'true';
 }
 
 /** Why no certificate can be ordered for a host, if that is known beforehand. */

@@ -9,7 +9,13 @@ import {
   type RouteTable,
   type Stored,
 } from '@berth/api';
-import { type CertificateRequest, orderObstacle, requestsCertificates } from '../certificates/certificate-requests.ts';
+import { type CertificateRequest, orderObstacle } from '../certificates/certificate-requests.ts';
+import {
+  certManagerAdvice,
+  requestsCertificates,
+  type SecretIssuer,
+  secretIssuer,
+} from '../certificates/secret-issuers.ts';
 import { everyHost } from '../inputs/host-patterns.ts';
 import {
   controllerName,
@@ -40,6 +46,8 @@ export interface Listener {
   readonly unresolved: Fault | undefined;
   /** The key of its certificate in the table. */
   readonly certificate: string | undefined;
+  /** The issuer of its first certificate. */
+  readonly issuer: SecretIssuer | undefined;
   /** Undefined without a valid first certificate. */
   readonly certificatesByName: FurtherCertificates['byName'] | undefined;
   /** Accepted, and has a certificate if it needs one. */
@@ -135,7 +143,7 @@ export function compileGateway(view: StepView, key: string): CompiledGateway | u
     ({ host }) => host,
   );
   const requests = (hasPort80 || dnsZone(view) !== undefined ? listeners : [])
-    .flatMap((each) => requestOf(view, key, each, byHost.get(each.host)?.[0]) ?? [])
+    .flatMap((each) => requestOf(key, each, byHost.get(each.host)?.[0]) ?? [])
     .map((request): CertificateRequest => (hasPort80 ? request : { ...request, lacksHttp: true }));
   const owners = new Map([gateway, ...sets].map((owner) => [parentKey(owner.object), owner]));
   return { key, entrance, gateway, sets, listeners, requests, owners, certificates: table };
@@ -213,6 +221,7 @@ function listenerOf(
     host: spec.hostname ?? everyHost,
     kinds: named.length === 0 ? (supported ?? []) : valid.map(({ kind }) => kind),
     rejection,
+    issuer: rejection === undefined ? issuerOf(view, owner, spec) : undefined,
     certificatesByName: further?.byName,
     unresolved:
       certificateFault ?? closed ?? further?.fault ?? (valid.length < named.length ? invalidKinds : undefined),
@@ -242,10 +251,21 @@ function certificateOf(
   spec: GatewayListener,
 ): string | Fault {
   const certificate = referencedCertificate(view, table, owner, spec.tls?.certificateRefs?.[0]);
-  if (typeof certificate === 'string' || !requestsCertificates(view, owner)) return certificate;
+  if (typeof certificate === 'string') return certificate;
+  if (issuerOf(view, owner, spec) === 'cert-manager')
+    return { ...certificate, message: `${certificate.message}; ${certManagerAdvice}` };
+  if (!requestsCertificates(view, owner)) return certificate;
   const condition = dnsZone(view) === undefined ? ' if the Gateway has an HTTP listener on port 80' : '';
   const obstacle = listenerObstacle(view, owner, spec) ?? `ACME orders it${condition}`;
   return { ...certificate, message: `${certificate.message}; ${obstacle}` };
+}
+
+function issuerOf(view: StepView, owner: Listener['owner'], spec: GatewayListener): SecretIssuer | undefined {
+  const [reference] = spec.tls?.certificateRefs ?? [];
+  if (reference === undefined || !terminatesTls(spec) || !isCoreKind(reference, 'Secret')) return undefined;
+  const { name, namespace = namespaceOf(owner) } = reference;
+  const isRequested = requestsCertificates(view, owner) && listenerObstacle(view, owner, spec) === undefined;
+  return namespace === namespaceOf(owner) ? secretIssuer(view, owner, name, { isRequested }) : undefined;
 }
 
 function listenerObstacle(view: StepView, owner: Listener['owner'], spec: GatewayListener): string | undefined {
@@ -256,15 +276,12 @@ function listenerObstacle(view: StepView, owner: Listener['owner'], spec: Gatewa
 }
 
 function requestOf(
-  view: StepView,
   gateway: string,
-  { host, owner, rejection, spec }: Listener,
+  { host, issuer, owner, spec }: Listener,
   first: Listener | undefined,
 ): CertificateRequest | undefined {
   const [reference] = spec.tls?.certificateRefs ?? [];
-  if (rejection !== undefined || !terminatesTls(spec) || !requestsCertificates(view, owner)) return undefined;
-  if (reference === undefined || !isCoreKind(reference, 'Secret') || listenerObstacle(view, owner, spec))
-    return undefined;
+  if (reference === undefined || issuer !== 'ACME') return undefined;
   // A ListenerSet must not get a certificate for a host that an earlier listener of another namespace has.
   if (first === undefined || namespaceOf(first.owner) !== namespaceOf(owner)) return undefined;
   return { about: owner, secretName: reference.name, hosts: [host], gateway };

@@ -12,7 +12,8 @@ import {
 } from '@berth/api';
 import { ruleExpressions, ruleFault, ruleLines } from '@berth/proxy';
 import { objectKey } from '../../object-key.ts';
-import { type CertificateRequest, orderObstacle, requestsCertificates } from '../certificates/certificate-requests.ts';
+import { type CertificateRequest, orderObstacle } from '../certificates/certificate-requests.ts';
+import { certManagerAdvice, requestsCertificates, secretIssuer } from '../certificates/secret-issuers.ts';
 import { defaultIngressClassAnnotation, entranceOf, type IngressEntrance } from '../entrances/entrances.ts';
 import { coveringMatch, patternError, widerMatch } from '../inputs/path-patterns.ts';
 import {
@@ -50,6 +51,8 @@ export interface HostPart {
   /** The keys of its valid certificates. */
   readonly certificates: string[];
   readonly requests: CertificateRequest[];
+  /** The names of its Secrets that cert-manager issues. */
+  readonly managedSecrets: string[];
   /** They apply only if the namespace may use the host. */
   readonly warnings: string[];
   /** A TLS entry for the host names no Secret. */
@@ -222,6 +225,7 @@ function partOf({ parts }: Draft, host: HostPattern): HostPart {
     paths: [],
     certificates: [],
     requests: [],
+    managedSecrets: [],
     warnings: [],
     lacksSecret: false,
   };
@@ -292,7 +296,6 @@ function addPath(
 
 function addTls(view: StepView, draft: Draft): void {
   const { entries, errors, ingress, meter, options } = draft;
-  const isRequested = !options.isPassthrough && requestsCertificates(view, ingress);
   meter.charge({ steps: ingress.spec?.tls?.length ?? 0 });
   for (const { host, secretName } of tlsHosts(view, ingress)) {
     meter.charge({ lines: 1 });
@@ -300,11 +303,19 @@ function addTls(view: StepView, draft: Draft): void {
     if (options.isPassthrough && errors.size === 0) continue;
     part.lacksSecret ||= secretName === '';
     if (secretName === '') continue;
+    const issuer = options.isPassthrough ? undefined : secretIssuer(view, ingress, secretName);
+    const isRequested = issuer === 'ACME';
+    if (issuer === 'cert-manager') {
+      part.managedSecrets.push(secretName);
+      if (requestsCertificates(view, ingress) && orderObstacle(view, host) === undefined)
+        part.warnings.push(`ACME orders nothing for Secret ${secretName}, because its issuer is cert-manager`);
+    }
     const obstacle = isRequested ? orderObstacle(view, host) : undefined;
     if (obstacle !== undefined) part.warnings.push(obstacle);
     else if (isRequested) part.requests.push({ about: ingress, secretName, hosts: [host] });
     const certificate = addCertificate(view, entries, `${namespaceOf(ingress)}/${secretName}`);
     if (typeof certificate === 'string') part.certificates.push(certificate);
+    else if (issuer === 'cert-manager') part.warnings.push(`${certificate.message}; ${certManagerAdvice}`);
     else if (!isRequested || obstacle !== undefined) part.warnings.push(certificate.message);
   }
   const [inherited] = draft.parts.get(ruleHosts(ingress)[0] ?? '')?.certificates ?? [];

@@ -1,5 +1,6 @@
 import { given, type ProxyRoute, type RouteFilter, tlsAcmeAnnotation } from '@berth/api';
 import { type CertificateRequest, orderObstacle } from '../certificates/certificate-requests.ts';
+import { secretIssuer } from '../certificates/secret-issuers.ts';
 import { defaultCovers, entranceEffects, frontendSettings, withEffects } from '../entrances/entrance-effects.ts';
 import { isWildcard } from '../inputs/host-patterns.ts';
 import { addCertificate, type TableDraft } from '../inputs/route-inputs.ts';
@@ -77,11 +78,19 @@ function partsOf(
   return parts.map((part): EntrancePart => {
     const { host, isRouted } = part;
     if (!isRouted || isWildcard(host) || named.has(host) || defaultCovers(effects, host)) return part;
+    // The temporary Ingress of another ACME client.
+    if (part.paths.length > 0 && part.paths.every(({ rule }) => rule.path.value.includes('well-known/acme-challenge')))
+      return part;
     const secretName = `berth-tls-${host}`;
     const tooLong = `host ${host} is too long for the name of a Secret; name a Secret in spec.tls`;
     const obstacle = secretName.length > secretNameLengthMax ? tooLong : orderObstacle(view, host);
     const key = addCertificate(view, entries, `${namespace}/${secretName}`);
-    const request = obstacle === undefined ? { about: ingress, secretName, hosts: [host] } : undefined;
-    return { ...part, automatic: given({ obstacle, request, certificate: typeof key === 'string' ? key : undefined }) };
+    const isOwn = secretIssuer(view, ingress, secretName, { isRequested: true }) === 'ACME';
+    const request = isOwn && obstacle === undefined ? { about: ingress, secretName, hosts: [host] } : undefined;
+    return {
+      ...part,
+      managedSecrets: isOwn ? [] : [secretName],
+      automatic: given({ obstacle, request, certificate: typeof key === 'string' ? key : undefined }),
+    };
   });
 }

@@ -43,6 +43,8 @@ export const middlewareResources: readonly Resource[] = [
   'middlewares.traefik.containo.us',
 ];
 
+export const certManagerCertificates: Resource = 'certificates.cert-manager.io';
+
 /** The resources that the compiler reads. */
 export const routeInputs: readonly Resource[] = [
   ...[
@@ -60,6 +62,7 @@ export const routeInputs: readonly Resource[] = [
   ...Object.values(gatewayResources),
   ...Object.keys(securityPolicyFields),
   ...middlewareResources,
+  certManagerCertificates,
 ];
 
 export function systemConfigMap(view: RouteView, name: string): Stored<ConfigMap> | undefined {

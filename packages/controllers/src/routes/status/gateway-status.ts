@@ -213,14 +213,15 @@ function listenerStatus(
   listener: Listener,
   waiting: Fault | undefined,
 ) {
-  const { isServed, kinds, owner, rejection, spec, unresolved } = listener;
+  const { isServed, issuer, kinds, owner, rejection, spec, unresolved } = listener;
   const conflict = rejection?.reason.endsWith('Conflict') === true ? rejection : undefined;
   const invalid = { reason: 'Invalid', message: (rejection ?? unresolved)?.message ?? '' };
   const refusal = compilation.refusedCertificates.get(owner)?.get(listener.host);
+  const message = refusal ?? unresolved?.message ?? (issuer ? `the issuer of the certificate is ${issuer}` : '');
   const verdicts = [
     unless('Accepted', rejection),
     unless('Programmed', conflict ?? (isServed ? waiting && { ...waiting, reason: 'Pending' } : invalid)),
-    { ...unless('ResolvedRefs', unresolved), ...(refusal !== undefined && { message: refusal }) },
+    { ...unless('ResolvedRefs', unresolved), message },
     {
       type: 'Conflicted',
       status: conflict ? 'True' : 'False',

@@ -1,6 +1,7 @@
 import {
   acmeObjectNames,
   acmeSettingsOf,
+  given,
   type Ingress,
   type IngressState,
   ingressStatusAnnotation,
@@ -9,7 +10,7 @@ import {
 } from '@berth/api';
 import type { EventDraft, Write } from '../../controller.ts';
 import { sameValue } from '../../semantic-equality.ts';
-import { requestsCertificates } from '../certificates/certificate-requests.ts';
+import { requestsCertificates } from '../certificates/secret-issuers.ts';
 import { everyHost, isWildcard } from '../inputs/host-patterns.ts';
 import { namespaceOf, type RouteView, systemConfigMap } from '../inputs/route-inputs.ts';
 import type { IngressReport } from '../table/namespace-results.ts';
@@ -18,6 +19,9 @@ import type { StatusContext } from './gateway-status.ts';
 import { ingressNeeds } from './route-needs.ts';
 
 const problemsMax = 10;
+const issuersAnnotation = 'berth.dev/certificate-issuers';
+/** The annotation leaves out further Secrets. */
+const issuersMax = 100;
 
 /** Those of the compiler's findings because of which requests fail. */
 export function failuresOf(
@@ -72,8 +76,11 @@ export function ingressWrites(context: StatusContext, report: IngressReport): re
   const ips = state === served ? reach.addresses : [];
   const isSameText = ingress.metadata.annotations?.[ingressStatusAnnotation] === text;
   const ipsBefore = ingress.status?.loadBalancer?.ingress?.map(({ ip }) => ip);
-  if (isSameText && sameValue(ips, ipsBefore)) return [];
-  if (isSameText || text === 'Pending') return [statusWrite(ingress, text, ips)];
+  const issuers = issuersOf(report);
+  if (isSameText && sameValue(ips, ipsBefore) && ingress.metadata.annotations?.[issuersAnnotation] === issuers)
+    return [];
+  const write = statusWrite(ingress, given({ [ingressStatusAnnotation]: text, [issuersAnnotation]: issuers }), ips);
+  if (isSameText || text === 'Pending') return [write];
   const event: EventDraft =
     problems.length === 0
       ? { about: ingress, type: 'Normal', reason: state, message: 'The built-in ingress serves all rules' }
@@ -83,7 +90,15 @@ export function ingressWrites(context: StatusContext, report: IngressReport): re
           reason: state === served ? 'PartlyServed' : state,
           message: problems.join('; '),
         };
-  return [{ ...statusWrite(ingress, text, ips), event }];
+  return [{ ...write, event }];
+}
+
+function issuersOf({ requests, usable }: IngressReport): string | undefined {
+  const lines = new Set([
+    ...requests.map(({ secretName }) => `${secretName}=ACME`),
+    ...usable.flatMap(({ managedSecrets }) => managedSecrets.map((name) => `${name}=cert-manager`)),
+  ]);
+  return [...lines].slice(0, issuersMax).join() || undefined;
 }
 
 /** Clears the status of the Ingresses that now belong to another controller, in one namespace or in all. */
@@ -96,17 +111,21 @@ export function releaseWrites(
     const own = new Set(namespaces.get(name)?.reports.map(({ ingress }) => ingress));
     return ingresses
       .filter((ingress) => !own.has(ingress) && ingress.metadata.annotations?.[ingressStatusAnnotation] !== undefined)
-      .map((ingress) => statusWrite(ingress, undefined, []));
+      .map((ingress) => statusWrite(ingress, {}, []));
   });
 }
 
 function statusWrite(
   ingress: Stored<Ingress>,
-  text: string | undefined,
+  own: Readonly<Record<string, string>>,
   ips: readonly string[],
 ): Write & { readonly kind: 'updateStatus' } {
-  const { [ingressStatusAnnotation]: _before, ...others } = ingress.metadata.annotations ?? {};
-  const annotations = text === undefined ? others : { ...others, [ingressStatusAnnotation]: text };
+  const {
+    [ingressStatusAnnotation]: _text,
+    [issuersAnnotation]: _issuers,
+    ...others
+  } = ingress.metadata.annotations ?? {};
+  const annotations = { ...others, ...own };
   const loadBalancer = ips.length === 0 ? {} : { ingress: ips.map((ip) => ({ ip })) };
   const object: Stored<Ingress> = {
     ...ingress,
