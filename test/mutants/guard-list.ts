@@ -97,8 +97,22 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
     },
     {
       name: 'pruning',
-      code: { 'client/src/apply-set.ts': { except: ['place'] }, 'compose/src/deploy/stack-pruning.ts': {} },
-      tests: ['client/test/apply-set.test.ts', 'compose/test/stack-pruning.test.ts'],
+      code: {
+        'client/src/apply-set.ts': { except: ['place'] },
+        'client/src/prune-decision.ts': {},
+        'client/src/pruner.ts': { except: ['remedies', 'surplusText'] },
+        'compose/src/deploy/stack-pruning.ts': { except: ['pruneStack'] },
+        'compose/src/deploy/stack-transition.ts': { only: ['displacedObjects', 'exclusiveNeeds'] },
+      },
+      tests: ['client/test/apply-set.test.ts', 'client/test/pruner.test.ts', 'compose/test/stack-pruning.test.ts'],
+    },
+    {
+      name: 'retained configuration',
+      code: {
+        'api/src/rollout/retained-config.ts': {},
+        'controllers/src/retained-config.ts': { only: ['reconcile', 'neededBy'] },
+      },
+      tests: ['control-plane/test/guards/retained-config.test.ts'],
     },
     {
       name: 'garbage collection',

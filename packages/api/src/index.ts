@@ -931,6 +931,16 @@ export {
   rolledBackAnnotation,
   stepElapsedMs,
 } from './rollout/canary-state.ts';
+export {
+  copyOfAnnotation,
+  isRetainedFor,
+  originalName,
+  resolveConfig,
+  retainedFor,
+  retainedName,
+  retainingRevisions,
+  revisionNeeds,
+} from './rollout/retained-config.ts';
 export { portIndexLabel, portIndexOf, recordedPorts, targetPortsAnnotation } from './rollout/revision-ports.ts';
 export {
   type CanaryStatus,

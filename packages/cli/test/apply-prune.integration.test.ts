@@ -173,3 +173,60 @@ test('a set may create its own namespace, and span others', async () => {
   expect(await run(undefined, configMap('b'))).toBe(0);
   expect(await configMaps('fresh')).toEqual(['a']);
 });
+
+const release = (name: string, image: string, annotations = {}) => [
+  configMap(name),
+  workload('Deployment', 'web', image, { annotations, container: { envFrom: [{ configMapRef: { name } }] } }),
+];
+
+test('without --wait, a Service is pruned only after a success, and a ConfigMap only after its revision', async () => {
+  const left = async () => [...(await configMaps('undo')), ...(await cluster.names(core('undo', 'services')))];
+  await cluster.apply('undo', [...release('v1', 'web:1'), service], { ...pruning, wait: true });
+  expect((await cluster.apply('undo', release('v2', 'web:crashing'), pruning)).code).toBe(0);
+  expect(await left()).toEqual(['v1', 'v2', 'web']);
+  await cluster.apply('undo', release('v2', 'web:2'), pruning);
+  expect(await left()).toEqual(['v1', 'v2']);
+  await cluster.apply('undo', [service], pruning);
+  expect(await left()).toEqual(['web']);
+});
+
+test('the copy of a ConfigMap that another tool has pruned lasts until the next good revision', async () => {
+  const annotations = { 'berth.dev/auto-rollback': '5s' };
+  await cluster.apply('copy', release('v1', 'web:1', annotations), { wait: true });
+  await cluster.client.json({ method: 'DELETE', path: core('copy', 'configmaps/v1') });
+  expect((await cluster.apply('copy', release('v2', 'web:crashing', annotations), { wait: true })).code).toBe(3);
+  expect(await configMaps('copy')).toEqual([expect.stringMatching(/^v1-retained-/), 'v2']);
+  await cluster.apply('copy', release('v2', 'web:2', annotations), { wait: true });
+  await expect.poll(() => configMaps('copy'), { timeout: 30_000 }).toEqual(['v2']);
+});
+
+test('one run takes custom resources before their new or changed definition', async () => {
+  const input = (field: string) => {
+    const schema = { openAPIV3Schema: { type: 'object', properties: { [field]: { type: 'string' } } } };
+    const versions = [{ name: 'v1', served: true, storage: true, schema }];
+    const spec = {
+      group: 'example.com',
+      scope: 'Namespaced',
+      names: { kind: 'Database', plural: 'databases' },
+      versions,
+    };
+    return [
+      object('Database', field, { [field]: 'a' }, 'example.com/v1'),
+      object('CustomResourceDefinition', 'databases.example.com', { spec }, 'apiextensions.k8s.io/v1'),
+    ];
+  };
+  const filename = [
+    await cluster.file('kinds.json', JSON.stringify({ apiVersion: 'v1', kind: 'List', items: input('a') })),
+  ];
+  const context = { client: cluster.client, terminal: recordingTerminal(), world: realWorld };
+  expect((await planRequestOf(context, { ...pruning, applyset: 'kinds', filename })).steps).toMatchObject([
+    { action: { objects: [{ kind: 'CustomResourceDefinition' }, { kind: 'Database' }] } },
+  ]);
+  for (const field of ['first', 'second']) {
+    for (const dryRun of ['client', true, false] as const) {
+      const { code, lines } = await cluster.apply('kinds', input(field), { ...pruning, dryRun });
+      expect([code, lines.join().includes('was not validated')], lines.join()).toEqual([0, dryRun === true]);
+    }
+    expect(await cluster.names('/apis/example.com/v1/databases')).toEqual([field]);
+  }
+});

@@ -1,6 +1,8 @@
 import { chmod } from 'node:fs/promises';
 import { delimiter, dirname } from 'node:path';
 import type { ConfigMap, Deployment, ImageInspection, InspectedImage, Job, Pod, Secret } from '@berth/api';
+import { dnsAliasesAnnotation, type Service } from '@berth/api';
+import { serviceLabel } from '@berth/compose';
 import { realWorld } from '@berth/world';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
 import { ApiClient, type ApiRequest } from '../src/client/api-client.ts';
@@ -73,7 +75,8 @@ async function deployed(stack: string, content: string, options: Partial<DeployO
 }
 
 async function listed<T>(namespace: string, plural: string): Promise<readonly T[]> {
-  const root = { deployments: '/apis/apps', jobs: '/apis/batch' }[plural] ?? '/api';
+  const root =
+    { deployments: '/apis/apps', jobs: '/apis/batch', networkpolicies: '/apis/networking.k8s.io' }[plural] ?? '/api';
   return (await cluster.client.json<{ items: T[] }>({ path: `${root}/v1/namespaces/${namespace}/${plural}` })).items;
 }
 
@@ -277,4 +280,53 @@ test('a node on another machine counts although it is cordoned or not ready', ()
   const here = { name: 'n1', address: '127.0.0.1', ready: true, schedulable: true };
   const away = { name: 'n2', address: '192.0.2.200', ready: false, schedulable: false };
   expect([areLocal([here]), areLocal([here, away]), areLocal(undefined)]).toEqual([true, false, false]);
+});
+
+test.concurrent.each([true, false])(
+  'the serving revision keeps its services, names and networks until a success (wait: %s)',
+  async (wait) => {
+    const stack = `kept-${wait}`;
+    const file = (image: string, backend: string) => `
+services:
+  web: {image: ${image}, ${check}, networks: {back: {aliases: [${backend}.test]}}, deploy: {update_config: {failure_action: rollback}}}
+  ${backend}: {image: a, ${check}, ports: ["${wait ? 7001 : 7002}:80"], networks: {back: {aliases: [db]}}}
+  apart: {image: a, ${check}}
+networks: {back: {internal: true}}`;
+    using _nodes = nodes(stack, ({ spec }) => (spec.containers[0]?.image === 'bad' ? 'crashing' : 'healthy'));
+    const state = async () => {
+      const services = new Map((await listed<Service>(stack, 'services')).map((each) => [each.metadata.name, each]));
+      const policies = (await listed<Pod>(stack, 'networkpolicies')).filter(({ metadata }) =>
+        metadata.name?.startsWith('web'),
+      );
+      return [
+        (await names(stack, 'deployments')).join(),
+        services.get('db')?.spec.selector?.[serviceLabel],
+        services.get('web')?.metadata.annotations?.[dnsAliasesAnnotation],
+        JSON.stringify(policies.map(({ spec }) => spec)).includes('cache'),
+      ];
+    };
+    await deployed(stack, file('v1', 'cache'));
+    expect((await deployed(stack, file('bad', 'store'), { wait })).code).toBe(wait ? 3 : 0);
+    expect(await state()).toEqual(['apart,cache,store,web', 'cache', 'store.test,cache.test', true]);
+    expect((await deployed(stack, file('v2', 'store'), { wait })).code).toBe(0);
+    expect(await state()).toEqual(['apart,store,web', 'store', 'store.test', false]);
+  },
+);
+
+test('a renamed service with a volume replaces the old one before it starts', async () => {
+  const file = (name: string) => `{services: {${name}: {image: a, volumes: ["rows:/data"]}}, volumes: {rows: {}}}`;
+  await deployed('renamed', file('old'), atOnce);
+  expect((await deployed('renamed', file('new'), atOnce)).out.filter((line) => line.startsWith('deployment'))).toEqual([
+    'deployment.apps/old deleted: it is no longer in the file',
+    'deployment.apps/new created',
+  ]);
+});
+
+test('a deploy does not prune the services of a later one', async () => {
+  const first = deployed('race', `services: {web: {image: a, ${check}}}`);
+  await expect.poll(() => names('race', 'deployments'), { timeout: 30_000 }).toEqual(['web']);
+  await deployed('race', `services: {web: {image: a, ${check}}, later: {image: a}}`, atOnce);
+  using _nodes = nodes('race');
+  await first;
+  expect(await names('race', 'deployments')).toEqual(['later', 'web']);
 });

@@ -1,37 +1,17 @@
-import { ApiFailure, found, type JsonClient, lastApplied, type ObjectMeta } from '@berth/api';
+import { type ApiObject, found, type JsonClient, lastApplied, type ObjectMeta } from '@berth/api';
 import type { ManifestObject } from './manifests.ts';
-import { pathOf, qualifiedName, type ResourceInfo, type Target } from './resources.ts';
+import { holdsData, type RolloutOutcome, type Surplus } from './prune-decision.ts';
+import { planPruning, prune, targetName, unlessGone } from './pruner.ts';
+import { pathOf, type ResourceInfo, type Target } from './resources.ts';
 
 const idLabel = 'applyset.kubernetes.io/id';
 const partOfLabel = 'applyset.kubernetes.io/part-of';
 const toolingAnnotation = 'applyset.kubernetes.io/tooling';
 const kindsAnnotation = 'applyset.kubernetes.io/contains-group-kinds';
 const namespacesAnnotation = 'applyset.kubernetes.io/additional-namespaces';
-const helmReleaseAnnotation = 'meta.helm.sh/release-name';
 /** kubectl refuses a set whose tool has another name, and warns about a parent that another field manager has written. */
 const toolName = 'kubectl';
 const fieldManager = 'kubectl-applyset';
-
-/** Deleting an object of these kinds deletes data. */
-const dataKinds: ReadonlySet<string> = new Set([
-  'Namespace',
-  'PersistentVolumeClaim',
-  'PersistentVolume',
-  'CustomResourceDefinition.apiextensions.k8s.io',
-  'VolumeSnapshot.snapshot.storage.k8s.io',
-  'VolumeSnapshotContent.snapshot.storage.k8s.io',
-  'Backup.berth.dev',
-  'BackupTarget.berth.dev',
-]);
-
-/** Routes go first and their guards last, so that nothing is reachable without its protection. Other kinds have 1. */
-const deletionRanks: Readonly<Record<string, number>> = {
-  Ingress: 0,
-  HTTPRoute: 0,
-  GRPCRoute: 0,
-  RouteMiddleware: 2,
-  NetworkPolicy: 2,
-};
 
 export interface ApplySetRequest {
   /** `NAME`, `secrets/NAME` or `configmaps/NAME`. */
@@ -61,16 +41,15 @@ interface Scope {
   readonly namespaces: readonly string[];
 }
 
-/** An object of the set that the input no longer has. */
-export type Surplus = { readonly target: Target; readonly uid: string } & (
-  | { readonly action: 'prune' }
-  /** `release`: it leaves the set, because kubectl would delete it. */
-  | { readonly action: 'release' | 'keep'; readonly reason: string }
-);
-
-interface Listed {
+interface Listed extends ApiObject {
   readonly metadata: ObjectMeta & { readonly name: string; readonly uid: string };
-  readonly spec?: { readonly persistentVolumeClaimRetentionPolicy?: { readonly whenDeleted?: string } };
+}
+
+interface PruneOptions {
+  /** Default: `succeeded`. */
+  readonly rollout?: RolloutOutcome;
+  /** The input of a dry run or a plan. */
+  readonly unwritten?: readonly ManifestObject[];
 }
 
 /** Reads the parent. Rejects a parent of something else, and input that belongs to another set. It writes nothing. */
@@ -96,7 +75,12 @@ export async function openApplySet(client: JsonClient, request: ApplySetRequest)
     },
   };
   const keys = new Set(members.map(keyOf));
-  const contested = { ...wanted, kinds: wanted.kinds.filter((kind) => !dataKinds.has(kind)) };
+  const contested = scopeOf(
+    parent,
+    members.filter(
+      ({ resource: { groupVersion, kind } }) => !holdsData({ apiVersion: groupVersion, kind, metadata: {} }),
+    ),
+  );
   const foreign = await listScope(client, known, contested, `${partOfLabel},${partOfLabel}!=${id}`);
   const taken = foreign.find(({ target }) => keys.has(keyOf(target)))?.target;
   if (taken === undefined) return set;
@@ -125,66 +109,58 @@ export async function recordApplySet(
 }
 
 /** What pruning would do now, in order. */
-export async function surplusOf(client: JsonClient, set: ApplySet): Promise<readonly Surplus[]> {
-  const wanted = new Set(set.members.map(keyOf));
-  const rank = ({ target }: Surplus): number => deletionRanks[target.resource.kind] ?? 1;
-  return (await listScope(client, set.known, set.scope, `${partOfLabel}=${set.id}`))
-    .filter(({ object, target }) => !wanted.has(keyOf(target)) && isPresentAndApplied(object))
-    .map(({ object, target }): Surplus => ({ target, uid: object.metadata.uid, ...actionFor(target, object) }))
-    .sort((one, other) => rank(one) - rank(other));
+export async function surplusOf(
+  client: JsonClient,
+  set: ApplySet,
+  { rollout = 'succeeded', unwritten = [] }: PruneOptions = {},
+): Promise<readonly Surplus[]> {
+  const { id, known, members, parent, scope } = set;
+  const wanted = new Set(members.map(keyOf));
+  const candidates = (await listScope(client, known, scope, `${partOfLabel}=${id}`)).filter(
+    ({ object, target }) => !wanted.has(keyOf(target)) && isPresentAndApplied(object),
+  );
+  const placed = unwritten.map((each) => ({
+    ...each,
+    metadata: { namespace: parent.namespace ?? '', ...each.metadata },
+  }));
+  return await planPruning(client, { known, candidates, rollout, unwritten: placed });
 }
 
-/** Deletes or releases the surplus, and then narrows the record. After a failure the record stays wide. */
+/** Deletes or releases the surplus, and then narrows the record to what is left. After a failure it stays wide. */
 export async function pruneApplySet(
   client: JsonClient,
   set: ApplySet,
-  options: { readonly dryRun: boolean; onDone(surplus: Surplus): void },
+  options: PruneOptions & { readonly dryRun: boolean; onDone(surplus: Surplus): void },
 ): Promise<void> {
-  const surplus = await surplusOf(client, set);
+  const surplus = await surplusOf(client, set, options);
   // The parent is read after the lists, because a later run changes it before it writes any object.
   const { annotations, resourceVersion } = (await found<Listed>(client, pathOfTarget(set.parent)))?.metadata ?? {};
   if (!options.dryRun && annotations?.[toolingAnnotation] !== set.tooling)
     throw new Error(`another run has changed the ApplySet ${targetName(set.parent)} meanwhile; nothing was pruned`);
-  for (const each of surplus) {
-    await settle(client, each, options);
-    options.onDone(each);
-  }
+  await prune(client, surplus, {
+    dryRun: options.dryRun,
+    async onDone(each) {
+      if (each.action === 'release') await release(client, each.target, options);
+      options.onDone(each);
+    },
+  });
   if (options.dryRun) return;
-  await writeParent(
-    client,
-    { ...set, parentVersion: resourceVersion, scope: scopeOf(set.parent, set.members) },
-    options,
-  );
+  const kept = surplus.filter(({ action }) => action === 'keep' || action === 'postpone').map(({ target }) => target);
+  const scope = scopeOf(set.parent, [...set.members, ...kept]);
+  await writeParent(client, { ...set, parentVersion: resourceVersion, scope }, options);
 }
 
-/** For example `deployment.apps/web`. */
-export function targetName({ name, resource }: Target): string {
-  return `${qualifiedName(resource)}/${name}`;
-}
-
-async function settle(
-  client: JsonClient,
-  { action, target, uid }: Surplus,
-  { dryRun }: { readonly dryRun: boolean },
-): Promise<void> {
-  if (action === 'keep') return;
-  const path = pathOfTarget(target);
-  const deletion = { propagationPolicy: 'Background', preconditions: { uid }, ...(dryRun && { dryRun: ['All'] }) };
-  try {
-    await client.json(
-      action === 'prune'
-        ? { method: 'DELETE', path, body: deletion }
-        : {
-            method: 'PATCH',
-            path,
-            query: { dryRun: dryRun ? 'All' : undefined },
-            contentType: 'application/merge-patch+json',
-            body: { metadata: { labels: { [partOfLabel]: null } } },
-          },
-    );
-  } catch (error) {
-    if (!(error instanceof ApiFailure && error.code === 404)) throw error;
-  }
+/** Takes an object out of the set, because kubectl would delete it. */
+async function release(client: JsonClient, target: Target, { dryRun }: { readonly dryRun: boolean }): Promise<void> {
+  await client
+    .json({
+      method: 'PATCH',
+      path: pathOfTarget(target),
+      query: { dryRun: dryRun ? 'All' : undefined },
+      contentType: 'application/merge-patch+json',
+      body: { metadata: { labels: { [partOfLabel]: null } } },
+    })
+    .catch(unlessGone);
 }
 
 async function writeParent(
@@ -243,7 +219,7 @@ function scopeOf(parent: Target, members: readonly Target[]): Scope {
   };
 }
 
-/** A kind that the server no longer serves has no objects. */
+/** A kind that the server does not serve has no objects. */
 async function listScope(
   client: JsonClient,
   known: readonly ResourceInfo[],
@@ -254,8 +230,13 @@ async function listScope(
   for (const resource of kinds.flatMap((kind) => known.find((each) => groupKindOf(each) === kind) ?? [])) {
     for (const namespace of resource.namespaced ? namespaces : [undefined]) {
       const path = pathOf(resource, namespace);
-      const { items } = await client.json<{ readonly items: readonly Listed[] }>({ path, query: { labelSelector } });
-      for (const object of items) listed.push({ target: { resource, namespace, name: object.metadata.name }, object });
+      const list = await client
+        .json<{ readonly items: readonly Listed[] }>({ path, query: { labelSelector } })
+        .catch(unlessGone);
+      for (const item of list?.items ?? []) {
+        const object = { ...item, apiVersion: resource.groupVersion, kind: resource.kind };
+        listed.push({ target: { resource, namespace, name: item.metadata.name }, object });
+      }
     }
   }
   return listed;
@@ -267,20 +248,6 @@ function isPresentAndApplied(object: Listed): boolean {
   const applied: { readonly metadata?: ObjectMeta } | undefined = lastApplied(object);
   const isApplied = applied?.metadata?.name === name || managedFields.some(({ operation }) => operation === 'Apply');
   return isApplied && deletionTimestamp === undefined;
-}
-
-function actionFor(
-  { resource }: Target,
-  { metadata, spec }: Listed,
-): { readonly action: 'prune' } | { readonly action: 'release' | 'keep'; readonly reason: string } {
-  const [owner] = metadata.ownerReferences ?? [];
-  if (owner !== undefined) return { action: 'keep', reason: `it belongs to ${owner.kind} ${owner.name}` };
-  const release = metadata.annotations?.[helmReleaseAnnotation];
-  if (release !== undefined) return { action: 'keep', reason: `it belongs to the Helm release ${release}` };
-  if (dataKinds.has(groupKindOf(resource))) return { action: 'release', reason: 'it can hold data' };
-  return spec?.persistentVolumeClaimRetentionPolicy?.whenDeleted === 'Delete'
-    ? { action: 'release', reason: 'its claims would be deleted with it' }
-    : { action: 'prune' };
 }
 
 function groupKindOf({ group, kind }: ResourceInfo): string {

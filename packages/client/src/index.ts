@@ -13,10 +13,9 @@ export {
   openApplySet,
   pruneApplySet,
   recordApplySet,
-  type Surplus,
   surplusOf,
-  targetName,
 } from './apply-set.ts';
+export { definedResources, discoverKindOf, inApplyOrder, serves } from './definitions.ts';
 export { cordon, evict, isUnmanaged, podsToMove } from './eviction.ts';
 export { type Manifest, type ManifestObject, parseManifests, placeText } from './manifests.ts';
 export { snapshotsOnlyOn, volumesOnlyOn } from './node-data.ts';
@@ -28,7 +27,18 @@ export {
   startDrain,
   stopDrain,
 } from './node-maintenance.ts';
+export {
+  podOf,
+  podSelection,
+  qualifiedKind,
+  type Reference,
+  referenceOf,
+  referencesOf,
+  valuesAt,
+} from './object-references.ts';
 export { inParallel } from './parallel-work.ts';
+export type { RolloutOutcome, Surplus } from './prune-decision.ts';
+export { planPruning, prune, pruneWaitSeconds, surplusText, targetName } from './pruner.ts';
 export {
   discover,
   pathOf,

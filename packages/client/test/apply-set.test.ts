@@ -32,6 +32,7 @@ interface Given {
   /** Changes the parent, which records the places of all live objects. Null if it does not exist. */
   readonly parent?: { readonly id?: string; readonly annotations?: object } | null;
   readonly dryRun?: boolean;
+  readonly rollout?: 'failed';
   readonly isOvertaken?: boolean;
   readonly failure?: Error;
 }
@@ -72,7 +73,7 @@ async function pruned(live: readonly Live[], given: Given = {}) {
   const known = ['Secret.example.com', 'Service', 'Secret', ...kinds].map(resourceOf);
   const set = await openApplySet(client, { reference, namespace: 'shop', known, members, digest });
   await recordApplySet(client, set, { dryRun });
-  await pruneApplySet(client, set, { dryRun, onDone: () => undefined });
+  await pruneApplySet(client, set, { ...given, dryRun, onDone: () => undefined });
   return { records, set, writes, changes: writes.map(({ method, path }) => `${method} ${path.split('/').at(-1)}`) };
 }
 
@@ -174,4 +175,10 @@ test('the pruning of a dry run does not conflict with another run that changes t
     method === undefined ? { items: [] } : Promise.reject(new ApiFailure(409, 'Conflict', ''));
   const { set } = await pruned([]);
   await expect(pruneApplySet({ json } as JsonClient, set, { dryRun: true, onDone() {} })).resolves.toBeUndefined();
+});
+
+test('the record still covers a kept object, but not a released one', async () => {
+  expect((await pruned([{ metadata: { ownerReferences: [{}] } }])).records[1]).toBe('ConfigMap,Service in ');
+  expect((await pruned([{}], { rollout: 'failed' })).records[1]).toBe('ConfigMap,Service in ');
+  expect((await pruned([claimsGo])).records[1]).toBe('Service in ');
 });

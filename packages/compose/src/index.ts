@@ -49,7 +49,7 @@ export {
   repositoryOf,
   type StackPlan,
 } from './deploy/stack-plan.ts';
-export { releaseExternal, removals, surplusObjects, unusedContents } from './deploy/stack-pruning.ts';
+export { releaseExternal, stackSurplus } from './deploy/stack-pruning.ts';
 export { type LiveService, liveServiceOf, liveServices } from './deploy/stack-view.ts';
 export {
   createNamespace,

@@ -2,15 +2,17 @@ import { kindOfName } from '@berth/api';
 import type { JsonRequest } from '@berth/client';
 import { expect, test } from 'vitest';
 import { serviceLabel, stackLabel } from '../src/convert/object-parts.ts';
-import type { Stack } from '../src/convert/stack.ts';
 import type { DeployContext } from '../src/deploy/deploy-context.ts';
-import { releaseExternal, removals, unusedContents } from '../src/deploy/stack-pruning.ts';
+import { stackMembers } from '../src/deploy/stack-kinds.ts';
+import type { StackPlan } from '../src/deploy/stack-plan.ts';
+import { releaseExternal, stackSurplus } from '../src/deploy/stack-pruning.ts';
+import { displacedObjects } from '../src/deploy/stack-transition.ts';
 
 function object(kind: string, name: string, labels: object = {}) {
   return {
     apiVersion: kindOfName(kind)?.apiVersion,
     kind,
-    metadata: { name, labels: { [stackLabel]: 'shop', ...labels } },
+    metadata: { name, namespace: 'default', uid: `${kind}/${name}`, labels: { [stackLabel]: 'shop', ...labels } },
   };
 }
 
@@ -34,11 +36,18 @@ async function deployed(live: readonly ReturnType<typeof object>[], file: object
     namespace: 'default',
     stack: 'shop',
   } as unknown as DeployContext;
-  const stack = { shared: [], services: [], external: [], inactive: new Set(), ...file } as unknown as Stack;
+  const stack = {
+    shared: [],
+    services: [],
+    external: [],
+    inactive: new Set(),
+    members: await stackMembers(context),
+    ...file,
+  } as unknown as StackPlan;
   await releaseExternal(context, stack);
   return {
     released,
-    removed: (await removals(context, stack)).map(({ kind, metadata }) => `${kind}/${metadata.name}`),
+    removed: (await stackSurplus(context, stack)).flatMap(({ action, uid }) => (action === 'prune' ? uid : [])),
   };
 }
 
@@ -65,7 +74,7 @@ test('an object that has become external is released and not removed', async () 
   expect(await deployed(live, { external })).toEqual({ released: ['a'], removed: ['ConfigMap/a', 'Secret/c'] });
 });
 
-const pod = { spec: { volumes: [{ name: 'key', secret: { secretName: 'key' } }] } };
+const pod = { spec: { containers: [], volumes: [{ name: 'key', secret: { secretName: 'key' } }] } };
 const workload = { spec: { template: pod } };
 
 test.each([
@@ -81,7 +90,41 @@ test.each([
   );
 });
 
-test('without a Secret or ConfigMap to remove, no permission to list their users is needed', async () => {
-  const context = { client: { json: () => Promise.reject(new Error('forbidden')) } } as unknown as DeployContext;
-  expect(await unusedContents(context, [object('Service', 'old') as never])).toEqual([]);
+const mounting = (source: object, mount: object = {}) => ({
+  containers: [{ volumeMounts: [{ name: 'other' }, { name: 'data', ...mount }] }],
+  volumes: [{ name: 'data', ...source }],
+});
+
+test.each([
+  [mounting({ persistentVolumeClaim: { claimName: 'data' } }), true],
+  [mounting({ hostPath: { path: '/data' } }), true],
+  [mounting({ hostPath: { path: '/data' } }, { readOnly: true }), false],
+  [mounting({ emptyDir: {} }), false],
+  [{ containers: [{ ports: [{ hostPort: 80 }] }] }, true],
+  [{ containers: [{ ports: [{ containerPort: 80 }] }] }, false],
+  [{ containers: [], hostNetwork: true }, true],
+])('a renamed service with %j stops before the rollout: %s', (spec, isFirst) => {
+  const part = (kind: string, name: string, own?: object) => ({
+    ...object(kind, name, { [serviceLabel]: name }),
+    spec: { template: { spec: own } },
+  });
+  const services = [{ workload: part('Deployment', 'new', spec) }];
+  const always = [part('HorizontalPodAutoscaler', 'new'), part('DaemonSet', 'new', spec)];
+  const old = [part('Deployment', 'old', spec), part('Ingress', 'old')];
+  const surplus = [
+    ...always,
+    ...old,
+    part('Ingress', 'new'),
+    part('Deployment', 'cache', mounting({ hostPath: { path: '/cache' } })),
+  ];
+  const displaced = (before?: object) =>
+    displacedObjects(
+      surplus as never[],
+      {
+        services,
+        live: new Map([['new', before && { workload: part('Deployment', 'new', before) }]]),
+      } as unknown as StackPlan,
+    );
+  const expected = isFirst ? [...always, ...old] : always;
+  expect([displaced(), displaced({ containers: [] }), displaced(spec)]).toEqual([expected, expected, always]);
 });

@@ -44,6 +44,7 @@ import { replicationControllerOwner } from './replica-set/replica-owner.ts';
 import { replicaSetController } from './replica-set/replica-set-controller.ts';
 import { resourceQuotaController } from './resource-quota.ts';
 import { restoreController } from './restore/restore-controller.ts';
+import { retainedConfigController } from './retained-config.ts';
 import { defaultRolesController } from './roles/default-roles-controller.ts';
 import { roleAggregationController } from './roles/role-aggregation-controller.ts';
 import { ingressClassController } from './routes/ingress/default-classes.ts';
@@ -98,6 +99,7 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     autoscalerController,
     sleepingWorkloadController,
     configRolloutController,
+    retainedConfigController,
     imagePinningController,
     podDependencyController,
     replicaSetController(settings),

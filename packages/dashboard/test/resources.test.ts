@@ -1,10 +1,10 @@
 import type { ApiObject, ChangeRecord } from '@berth/api';
+import { podSelection, referencesOf } from '@berth/client';
 import { describe, expect, test } from 'vitest';
 import type { ApiKind } from '../src/page/model/api-kind.ts';
 import { groupKinds, kindTitle } from '../src/page/model/kind-groups.ts';
 import { lineDiff } from '../src/page/model/line-diff.ts';
 import { historyEntries } from '../src/page/model/object-history.ts';
-import { podSelection, referencesOf } from '../src/page/model/object-references.ts';
 import { comparedYaml, objectYaml } from '../src/page/model/object-yaml.ts';
 import { type Column, cellText, type Row, sortedRows } from '../src/page/model/resource-table.ts';
 import { searchHits } from '../src/page/model/search.ts';

@@ -5,6 +5,7 @@ import { Admission } from './admission/admission.ts';
 import type { AdmissionStep } from './admission/admission-step.ts';
 import { annotationAdmission, appArmorAnnotations, type MayOverride } from './admission/annotations.ts';
 import { claimExpansion, defaultStorageClass } from './admission/claim-classes.ts';
+import { configRetention } from './admission/config-retention.ts';
 import { customResourceLifecycle } from './admission/custom-resource-lifecycle.ts';
 import type { DynamicAdmission } from './admission/dynamic-admission.ts';
 import { defaultIngressClass } from './admission/ingress-classes.ts';
@@ -179,6 +180,7 @@ function builtInSteps(options: RegistryOptions): readonly AdmissionStep[] {
     nodePodCidrs(options, options.world),
     serviceAddresses(options),
     serviceEndpoints,
+    configRetention(options.world),
     podSecurityLabels,
     podSecurity,
     annotationAdmission(options.mayOverrideAnnotation),

@@ -184,6 +184,8 @@ const workloadRules: readonly AnnotationRule[] = [
   state('berth.dev/proven', revisions, 'The revision has run successfully, and is a target for rollbacks.'),
   state('berth.dev/undone', revisions, 'The revision was rolled back, and why.'),
   state('deployment.kubernetes.io/revision', ['Deployment', 'ReplicaSet'], 'The number of the revision.'),
+  state('berth.dev/copy-of', ['ConfigMap', 'Secret', 'ServiceAccount'], 'The deleted object of which this is a copy.'),
+  state('berth.dev/retained-for', ['ConfigMap', 'Secret', 'ServiceAccount'], 'The revisions that get this copy.'),
   state('deployment.kubernetes.io/revision-history', ['ReplicaSet'], 'The earlier revision numbers of the ReplicaSet.'),
   state('deployment.kubernetes.io/desired-replicas', ['ReplicaSet'], 'The desired replica count of the Deployment.'),
   state('deployment.kubernetes.io/max-replicas', ['ReplicaSet'], 'The replica count of the Deployment plus its surge.'),

@@ -1,5 +1,14 @@
 import { hash } from 'node:crypto';
-import { type ApplySet, discover, type Manifest, openApplySet, type Target, targetOf } from '@berth/client';
+import {
+  type ApplySet,
+  definedResources,
+  discover,
+  inApplyOrder,
+  type Manifest,
+  openApplySet,
+  type Target,
+  targetOf,
+} from '@berth/client';
 import type { ApiClient } from '../client/api-client.ts';
 import { type LoadedManifests, loadManifests } from '../client/manifest-files.ts';
 import type { ManifestRun } from './manifest-run.ts';
@@ -18,10 +27,14 @@ export function checkPruneFlags({ applyset, filename, kustomize, prune = false }
 
 /** With `--prune`, each `-f` must have an object: a generator that has failed must not delete what it made before. */
 export async function loadInput(flags: PruneFlags, warn: (message: string) => void): Promise<LoadedManifests> {
-  if (flags.prune !== true || flags.kustomize !== undefined) return loadManifests(flags, warn);
+  const isSplit = flags.prune === true && flags.kustomize === undefined;
+  const sources = isSplit ? (flags.filename ?? []).map((name) => ({ ...flags, filename: [name] })) : [flags];
   const parts: LoadedManifests[] = [];
-  for (const name of flags.filename ?? []) parts.push(await loadManifests({ ...flags, filename: [name] }, warn));
-  return { manifests: parts.flatMap(({ manifests }) => manifests), errors: parts.flatMap(({ errors }) => errors) };
+  for (const source of sources) parts.push(await loadManifests(source, warn));
+  return {
+    manifests: inApplyOrder(parts.flatMap(({ manifests }) => manifests)),
+    errors: parts.flatMap(({ errors }) => errors),
+  };
 }
 
 /** Undefined without `--applyset`. */
@@ -31,7 +44,7 @@ export async function applySetOf(
   manifests: readonly Manifest[],
 ): Promise<ApplySet | undefined> {
   if (reference === undefined) return undefined;
-  const known = await discover(client);
+  const known = [...(await discover(client)), ...definedResources(manifests)];
   const members = manifests.flatMap(({ object }): readonly Target[] => {
     try {
       return [targetOf(known, object, { asked: namespace, usual: client.namespace })];

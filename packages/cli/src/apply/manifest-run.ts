@@ -1,7 +1,26 @@
-import { discover, type Manifest, type Target, targetOf } from '@berth/client';
+import {
+  type Applied,
+  type ApplyCommand,
+  applyOne,
+  definedResources,
+  discover,
+  discoverKindOf,
+  type Manifest,
+  type ManifestObject,
+  qualifiedKind,
+  type ResourceInfo,
+  serves,
+  type Target,
+  targetName,
+  targetOf,
+} from '@berth/client';
+import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure, failureLine, ServerUnreachable } from '../client/api-client.ts';
 import { type LoadedManifests, loadManifests, type ManifestChoice } from '../client/manifest-files.ts';
 import type { Terminal } from '../terminal/terminal.ts';
+
+/** How long a server may take to use a changed schema. A rejection after that time is final. */
+const schemaDelayMs = 1_000;
 
 /** The manifest sources and the namespace for their objects. */
 export interface ManifestRun extends ManifestChoice {
@@ -31,13 +50,14 @@ export async function runLoadedManifests(
   work: (manifest: Manifest, target: Target) => Promise<string>,
 ): Promise<number> {
   for (const failure of errors) terminal.error(failure);
-  const known = await discover(client);
+  const known = [...(await discover(client))];
   const counts = new Map<string, number>();
   const count = (word: string, more = 1): unknown => counts.set(word, (counts.get(word) ?? 0) + more);
   for (const [index, manifest] of manifests.entries()) {
     try {
       const target = targetOf(known, manifest.object, { asked: run.namespace, usual: client.namespace });
       count(await work(manifest, target));
+      known.push(...definedResources([manifest]));
     } catch (error) {
       for (const line of errorLines(manifest, error)) terminal.error(line);
       count('failed');
@@ -51,6 +71,46 @@ export async function runLoadedManifests(
   const objects = manifests.length === 1 ? '1 object' : `${manifests.length} objects`;
   if (manifests.length + errors.length > 1) terminal.error(`${objects}: ${parts.join(', ')}`);
   return errors.length > 0 || counts.has('failed') ? 1 : 0;
+}
+
+/**
+ * Returns a function like `applyOne` for the objects of one run, which may need the namespaces and definitions before
+ * them. A dry run stores none of those, so the server cannot validate such an object.
+ */
+export function runApplier(
+  command: ApplyCommand,
+  world: World,
+): (object: ManifestObject, target: Target) => Promise<Applied> {
+  const { client, options, terminal } = command;
+  const newNamespaces = new Set<string | undefined>();
+  const changedKinds: ResourceInfo[] = [];
+  const discoveries = new Map<ResourceInfo, Promise<unknown>>();
+  return async (object, target) => {
+    const { namespace, resource } = target;
+    // Only a resource that comes from discovery has verbs.
+    const isNewKind = resource.verbs === undefined;
+    const unvalidated = (reason: string): Promise<Applied> => {
+      terminal.error(`Warning: ${targetName(target)} was not validated, because ${reason}`);
+      return applyOne({ ...command, options: { dryRun: 'client' } }, world, object, target);
+    };
+    if (options.dryRun === true && (isNewKind || newNamespaces.has(namespace)))
+      return await unvalidated(`its ${isNewKind ? 'definition' : 'namespace'} does not exist yet`);
+    if (options.dryRun === false && isNewKind) {
+      discoveries.set(resource, discoveries.get(resource) ?? discoverKindOf(client, object, world.timers));
+      await discoveries.get(resource);
+    }
+    const applied = await applyOne(command, world, object, target).catch(async (error: unknown) => {
+      if (!(error instanceof ApiFailure && [400, 422].includes(error.code) && serves(changedKinds, object)))
+        throw error;
+      if (options.dryRun)
+        return await unvalidated(`its definition changes, and the present one rejects it: ${error.message}`);
+      await world.timers.sleep(schemaDelayMs);
+      return await applyOne(command, world, object, target);
+    });
+    if (applied.outcome === 'configured') changedKinds.push(...definedResources([{ object }]));
+    if (applied.outcome === 'created' && qualifiedKind(object) === 'Namespace') newNamespaces.add(target.name);
+    return applied;
+  };
 }
 
 /** Formats an error together with the file positions of the fields that it refers to. */

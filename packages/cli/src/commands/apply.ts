@@ -1,22 +1,25 @@
 import {
   type ApplyCommand,
   type ApplySet,
-  applyOne,
   asMember,
   found,
   type Manifest,
   pruneApplySet,
+  pruneWaitSeconds,
+  type RolloutOutcome,
   recordApplySet,
   type Surplus,
   surplusOf,
+  surplusText,
   type Target,
   targetName,
 } from '@berth/client';
 import type { World } from '@berth/world';
 import { applySetOf, checkPruneFlags, loadInput, type PruneFlags } from '../apply/apply-set-input.ts';
-import { runLoadedManifests } from '../apply/manifest-run.ts';
+import { runApplier, runLoadedManifests } from '../apply/manifest-run.ts';
 import type { ApiClient } from '../client/api-client.ts';
 import type { AppliedObject } from '../stack/applied-workloads.ts';
+import type { RolloutContext } from '../stack/rollout.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 
 export interface ApplyOptions extends PruneFlags, Pick<ApplyCommand['options'], 'dryRun'> {
@@ -41,19 +44,14 @@ export async function apply(
   const { dryRun, timeout: timeoutSeconds = defaultTimeoutSeconds, wait = false } = options;
   checkPruneFlags(options);
   if (options.timeout !== undefined && !wait) throw new Error('--timeout requires --wait');
-  const command: ApplyCommand = { client, terminal, options };
+  const applyObject = runApplier({ client, terminal, options }, world);
   const input = await loadInput(options, (message) => terminal.error(`Warning: ${message}`));
   if (options.prune === true && input.errors.length > 0)
     throw new Error([...input.errors, 'nothing was applied or pruned'].join('\n'));
   const set = await applySetOf(client, options, input.manifests);
   const applied: AppliedObject[] = [];
   const applyManifest = async ({ object }: Manifest, target: Target): Promise<string> => {
-    const { after, outcome } = await applyOne(
-      command,
-      world,
-      set === undefined ? object : asMember(set, object),
-      target,
-    );
+    const { after, outcome } = await applyObject(set === undefined ? object : asMember(set, object), target);
     applied.push({ target, object: after });
     terminal.line(`${targetName(target)} ${outcome}${suffixOf(options)}`);
     return outcome;
@@ -66,9 +64,17 @@ export async function apply(
     code = await awaitWorkloads({ client, terminal, world }, applied, timeoutSeconds);
   }
   if (set === undefined) return code;
-  if (code === 0) await prune(client.withRetries(world), terminal, set, options);
-  else terminal.error('berth: nothing was pruned');
-  return code;
+  if (code !== 0) {
+    terminal.error('berth: nothing was pruned');
+    return code;
+  }
+  const retrying = client.withRetries(world);
+  const rollout = wait || dryRun ? 'succeeded' : await awaitForPruning({ client, terminal, world }, set, applied);
+  const unwritten = dryRun ? input.manifests.map(({ object }) => object) : [];
+  const onDone = (surplus: Surplus): void => terminal.line(`${surplusText(surplus)}${suffixOf(options)}`);
+  if (dryRun === 'client') for (const surplus of await surplusOf(retrying, set, { unwritten })) onDone(surplus);
+  else await pruneApplySet(retrying, set, { dryRun, onDone, rollout, unwritten });
+  return 0;
 }
 
 /** Writes the parent of the set. If the input creates the parent's namespace, applies and returns that manifest first. */
@@ -88,18 +94,19 @@ async function record(
   return isNew ? manifest : undefined;
 }
 
-async function prune(client: ApiClient, terminal: Terminal, set: ApplySet, options: ApplyOptions): Promise<void> {
-  const { dryRun } = options;
-  const onDone = (surplus: Surplus): void => terminal.line(`${surplusText(surplus)}${suffixOf(options)}`);
-  if (dryRun === 'client') for (const surplus of await surplusOf(client, set)) onDone(surplus);
-  else await pruneApplySet(client, set, { dryRun, onDone });
-}
-
-function surplusText(surplus: Surplus): string {
-  const name = targetName(surplus.target);
-  if (surplus.action === 'prune') return `${name} pruned`;
-  const remedy = surplus.action === 'release' ? '; it leaves the set, and `berth delete` removes it' : '';
-  return `${name} kept, because ${surplus.reason}${remedy}`;
+/** Without `--wait`, the rollout decides only what is pruned, and not the exit code. */
+async function awaitForPruning(
+  context: RolloutContext,
+  set: ApplySet,
+  applied: readonly AppliedObject[],
+): Promise<RolloutOutcome> {
+  const surplus = await surplusOf(context.client, set, { rollout: 'unknown' });
+  if (!surplus.some(({ action }) => action === 'postpone')) return 'unknown';
+  const { awaitWorkloads } = await import('../stack/applied-workloads.ts');
+  const code = await awaitWorkloads(context, applied, pruneWaitSeconds).catch((error: Error) =>
+    context.terminal.error(`Warning: ${error.message}`),
+  );
+  return code === 0 ? 'succeeded' : 'failed';
 }
 
 function suffixOf({ dryRun }: ApplyOptions): string {

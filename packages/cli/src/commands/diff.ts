@@ -1,7 +1,8 @@
 import type { ComparedObject } from '@berth/api';
-import { applyOne, discover, pathOf, qualifiedName, selectionsOf } from '@berth/client';
+import { discover, pathOf, qualifiedName, selectionsOf } from '@berth/client';
 import type { World } from '@berth/world';
-import { type ManifestRun, runManifests } from '../apply/manifest-run.ts';
+import { loadInput } from '../apply/apply-set-input.ts';
+import { type ManifestRun, runApplier, runLoadedManifests } from '../apply/manifest-run.ts';
 import { objectDiff, printDiff } from '../apply/object-difference.ts';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { localTime } from '../client/point-in-time.ts';
@@ -24,10 +25,11 @@ export async function diffFiles(
   world: World,
   run: ManifestRun,
 ): Promise<number> {
-  const planning = { client, terminal, options: { dryRun: true } };
+  const tryObject = runApplier({ client, terminal, options: { dryRun: true } }, world);
+  const input = await loadInput(run, (message) => terminal.error(`Warning: ${message}`));
   let differences = 0;
-  const code = await runManifests(client, terminal, run, async ({ object }, target) => {
-    const { after, before } = await applyOne(planning, world, object, target);
+  const code = await runLoadedManifests(client, terminal, input, run, async ({ object }, target) => {
+    const { after, before } = await tryObject(object, target);
     const title = `${qualifiedName(target.resource)}/${target.name}`;
     const lines = objectDiff(
       title,

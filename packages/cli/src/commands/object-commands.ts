@@ -109,7 +109,7 @@ function addWriting(berth: Command, { terminal, withClient, world }: ObjectComma
     .option('--timeout <time>', 'with --wait: how long to wait, e.g. 90s, 10m (default 10m)', seconds)
     .option(
       '--prune',
-      'then delete the objects of the ApplySet that the files no longer have, except claims and namespaces',
+      'then delete the objects of the ApplySet that the files no longer have, except data and what is in use',
     )
     .option('--applyset <name>', 'with --prune: the Secret that records the set, or configmaps/NAME')
     .action(async (given: Omit<ApplyOptions, 'dryRun'> & { readonly dryRun: DryRun }) => {

@@ -1,5 +1,5 @@
 import type { ApiObject } from '@berth/api';
-import { applyOne, asMember, type ManifestObject, surplusOf } from '@berth/client';
+import { applyOne, asMember, type ManifestObject, type Surplus, surplusOf, surplusText } from '@berth/client';
 import { type PlanRequest, parsePlanRequest, ScenarioError } from '@berth/scenario';
 import { applySetOf, checkPruneFlags, loadInput, type PruneFlags } from '../apply/apply-set-input.ts';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
@@ -120,12 +120,16 @@ async function fileSteps({ client, terminal }: Context, flags: PlanFlags): Promi
   const step = { apply: { objects: manifests.map(({ object }) => (set ? asMember(set, object) : object)) } };
   const flag = flags.kustomize === undefined ? '--filename' : '--kustomize';
   check({ steps: [step] }, 'steps[0].apply.', `${flag}: `);
-  const surplus = client && set ? await surplusOf(client, set) : [];
-  const deletions = surplus.flatMap(({ action, target: { name, namespace, resource } }) => {
+  const surplus = client && set ? await surplusOf(client, set, { unwritten: step.apply.objects }) : [];
+  return [step, ...deletionSteps(terminal, surplus)];
+}
+
+function deletionSteps(terminal: Context['terminal'], surplus: readonly Surplus[]): readonly object[] {
+  for (const each of surplus) if (each.action !== 'prune') terminal.error(surplusText(each));
+  return surplus.flatMap(({ action, target: { name, namespace, resource } }) => {
     const type = resource.group === '' ? resource.plural : `${resource.plural}.${resource.group}`;
     return action === 'prune' ? [{ delete: [type, namespace ?? [], name].flat().join('/') }] : [];
   });
-  return [step, ...deletions];
 }
 
 /** What `berth stack deploy` would write and delete. No image is built or pulled. */
@@ -140,7 +144,7 @@ async function stackSteps(
     import('../stack/stack-context.ts'),
     import('@berth/compose'),
   ]);
-  const { hasNamespace, objectsIn, objectsOfNewStack, removals } = compose;
+  const { hasNamespace, objectsIn, objectsOfNewStack, stackSurplus } = compose;
   const namespace =
     client === undefined ? (flags.namespace ?? stack) : await namespaceOf(client, stack, flags.namespace);
   const nodes = client === undefined ? undefined : await knownNodes({ client, namespace });
@@ -159,11 +163,7 @@ async function stackSteps(
   const context = { client, terminal, world, stack, namespace };
   const plan = await planLocally(context, read, { nodes: nodes ?? [], registryAuth: true });
   if (plan === undefined) throw new Error('the Compose files have errors');
-  const surplus = await removals(context, plan);
-  return [
-    apply(objectsIn(plan)),
-    ...surplus.map(({ kind, metadata }) => ({ delete: `${kind}/${namespace}/${metadata.name}` })),
-  ];
+  return [apply(objectsIn(plan)), ...deletionSteps(terminal, await stackSurplus(context, plan))];
 }
 
 /**

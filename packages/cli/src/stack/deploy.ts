@@ -1,3 +1,4 @@
+import { surplusText } from '@berth/client';
 import {
   applyObject,
   createNamespace,
@@ -12,8 +13,8 @@ import {
   type ReadStack,
   rejectForeignObjects,
   releaseExternal,
-  removals,
   type StackPlan,
+  stackSurplus,
   writeStack,
 } from '@berth/compose';
 import { type OutgoingImage, outgoingImage, sendImages } from '../image/image-transfer.ts';
@@ -32,6 +33,14 @@ export interface DeployOptions extends WaitOptions {
   /** False: the user's `docker login` is not stored in the namespace. */
   readonly registryAuth?: boolean;
 }
+
+const rolloutOutcomes = {
+  ready: 'succeeded',
+  failed: 'failed',
+  rolledBack: 'failed',
+  timedOut: 'unknown',
+  manualStep: 'unknown',
+} as const;
 
 /**
  * Deploys the stack and returns the exit code. The server validates everything first. Then all objects are written at
@@ -64,7 +73,7 @@ export async function deploy(given: StackContext, read: ReadStack, options: Depl
   const result = options.wait
     ? await rollOut(given, plan.services, { timeoutMs: options.timeoutSeconds * 1_000 })
     : undefined;
-  await finishDeploy(context, plan, result?.outcome === 'ready' ? deferred : []);
+  await finishDeploy(context, plan, deferred, result && rolloutOutcomes[result.outcome]);
   return result === undefined ? exitCodes.ready : await reportRollout(context, result, options);
 }
 
@@ -76,8 +85,8 @@ async function dryRun(context: StackContext, read: ReadStack, options: DeployOpt
     const { outcome } = await applyObject(context, manifestOf(object), options);
     if (!isVersion(object)) context.terminal.line(`${nameOf(object, context)} ${outcome} (dry run)`);
   }
-  for (const object of await removals(context, plan))
-    context.terminal.line(`${nameOf(object, context)} deleted (dry run)`);
+  for (const each of await stackSurplus(context, plan))
+    context.terminal.line(`${surplusText(each, 'deleted')} (dry run)`);
   return exitCodes.ready;
 }
 

@@ -44,11 +44,18 @@ export function reportOutcome(
 
 /** Prints the addresses of published ports. Returns false if a port is in use or needs a grant. */
 async function showAddresses(context: StackContext): Promise<boolean> {
-  const services = await objectsOf<StackObject & Service>(context, resources.services, selectorOf(context.stack));
+  const read = () => objectsOf<StackObject & Service>(context, resources.services, selectorOf(context.stack));
+  const portsError = ({ status }: Service) => status?.conditions?.find(({ type }) => type === 'LoadBalancerPortsError');
+  let services = await read();
+  // The port of a Service that was just pruned is assigned again a moment later. After 3 s, it counts as taken.
+  for (let attempt = 0; attempt < 12 && services.some(portsError); attempt++) {
+    await context.world.timers.sleep(250);
+    services = await read();
+  }
   let isOpen = true;
   for (const object of services) {
     const { metadata, spec, status } = object;
-    const taken = status?.conditions?.find(({ type }) => type === 'LoadBalancerPortsError');
+    const taken = portsError(object);
     if (taken !== undefined) {
       context.terminal.error(`berth: ${metadata.name}: ${taken.message ?? 'a port is not available'}`);
       isOpen = false;

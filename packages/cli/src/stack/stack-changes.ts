@@ -1,5 +1,5 @@
 import type { ComparedObject } from '@berth/api';
-import type { LiveObject } from '@berth/client';
+import { type LiveObject, surplusText } from '@berth/client';
 import {
   applyObject,
   hasNamespace,
@@ -9,7 +9,7 @@ import {
   objectsIn,
   objectsOfNewStack,
   type ReadStack,
-  removals,
+  stackSurplus,
 } from '@berth/compose';
 import { objectDiff, printDiff } from '../apply/object-difference.ts';
 import { knownNodes, planLocally } from './local-plan.ts';
@@ -41,9 +41,9 @@ export async function showChanges(
     const { after, before, outcome } = await applyObject(context, manifestOf(object), { dryRun: true });
     if (outcome !== 'unchanged') show(nameOf(object, context), before, after);
   }
-  const surplus = await removals(context, plan);
-  for (const object of surplus) terminal.line(`${nameOf(object, context)} will be deleted: it is not in the file`);
-  return changes + surplus.length === 0 ? 0 : 1;
+  const surplus = await stackSurplus(context, plan);
+  for (const each of surplus) terminal.line(surplusText(each, 'will be deleted: it is not in the file'));
+  return changes > 0 || surplus.some(({ action }) => action === 'prune') ? 1 : 0;
 }
 
 const serverManaged = /^(?:kubectl|deployment|deprecated\.daemonset)\.kubernetes\.io\//;

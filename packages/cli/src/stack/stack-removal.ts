@@ -2,6 +2,7 @@ import { resources } from '@berth/api';
 import { discover, found, pathOf, qualifiedName } from '@berth/client';
 import {
   beginRemoval,
+  isContent,
   isPolicy,
   isRouting,
   isVersion,
@@ -35,9 +36,9 @@ export async function removeStack(given: StackContext, { volumes }: { readonly v
     await removeObject(context, targetOfObject(object, namespace));
     if (!isVersion(object)) terminal.line(`${nameOf(object, context)} deleted`);
   };
-  // Claims are held by the pods that use them.
+  // Claims are held by the pods that use them, and a revision would keep a copy of its configuration.
   const isLast = (object: StackObject): boolean =>
-    object.kind === 'PersistentVolumeClaim' || isPolicy(object) || isRouting(object);
+    object.kind === 'PersistentVolumeClaim' || isContent(object) || isPolicy(object) || isRouting(object);
   await Promise.all(objects.filter((object) => !isLast(object)).map(remove));
   await Promise.all(objects.filter(isLast).map(remove));
   const claims = (await objectsOf(context, resources.persistentVolumeClaims, selectorOf(stack))).filter(

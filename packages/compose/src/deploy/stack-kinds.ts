@@ -1,7 +1,7 @@
 import { type Kind, resources } from '@berth/api';
 import { found, pathOf } from '@berth/client';
 import type { DeployContext } from './deploy-context.ts';
-import { replaceableKinds, resourceOf } from './stack-objects.ts';
+import { objectsOf, replaceableKinds, resourceOf, type StackObject, selectorOf } from './stack-objects.ts';
 
 const { horizontalPodAutoscalers, ingresses, networkPolicies, routeMiddlewares } = resources;
 
@@ -38,6 +38,12 @@ export async function managedKinds(context: DeployContext): Promise<readonly Kin
     ...replaceableKinds,
     ...(hasPolicies ? [networkPolicies] : []),
   ];
+}
+
+/** The stored objects of the stack, except volumes. */
+export async function stackMembers(context: DeployContext): Promise<readonly StackObject[]> {
+  const kinds = await managedKinds(context);
+  return (await Promise.all(kinds.map((kind) => objectsOf(context, kind, selectorOf(context.stack))))).flat();
 }
 
 /** Earlier servers lack the kind. */

@@ -9,7 +9,7 @@ import { withDeployedRevisions } from './deployed-revisions.ts';
 import { type ImageInspections, inspectImages } from './image-inspection.ts';
 import { ingressFacts } from './ingress-facts.ts';
 import { accountPullSecrets, registryAuth } from './registry-auth.ts';
-import { isPolicy, mayWritePolicies } from './stack-kinds.ts';
+import { isPolicy, mayWritePolicies, stackMembers } from './stack-kinds.ts';
 import { objectsOf, type StackObject } from './stack-objects.ts';
 import { type LiveService, liveServices } from './stack-view.ts';
 
@@ -27,6 +27,8 @@ export interface PlanOptions {
 /** A stack as it has to be written into this cluster. */
 export interface StackPlan extends Stack {
   readonly live: ReadonlyMap<string, LiveService>;
+  /** The objects of the stack before this deploy. */
+  readonly members: readonly StackObject[];
 }
 
 /** A pod annotation that changes when a tag points to a different image, so that the pods are replaced. */
@@ -93,7 +95,7 @@ export async function planStack(
     );
   const own = stack.shared.filter((object) => isIsolated || !isPolicy(object));
   const shared: readonly ApiObject[] = [...(auth === undefined ? [] : [auth.secret]), ...own, ...versions];
-  return withDeployedRevisions(context, { ...stack, shared, services, live });
+  return withDeployedRevisions(context, { ...stack, shared, services, live, members: await stackMembers(context) });
 }
 
 function deployedWorkloads(live: ReadonlyMap<string, LiveService>): ClusterFacts['workloads'] {

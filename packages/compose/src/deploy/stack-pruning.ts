@@ -1,53 +1,52 @@
-import { type ApiObject, kindOfName, type PodTemplateSpec, resources } from '@berth/api';
-import { found, pathOf } from '@berth/client';
+import { type ApiObject, kindOfName, kinds } from '@berth/api';
+import { found, pathOf, planPruning, prune, type RolloutOutcome, type Surplus, surplusText } from '@berth/client';
 import { serviceLabel, stackLabel } from '../convert/object-parts.ts';
 import type { Stack } from '../convert/stack.ts';
-import { contentKey, contentsOf, isContent, isVersion } from './content-versions.ts';
+import { isVersion } from './content-versions.ts';
 import type { DeployContext } from './deploy-context.ts';
-import { managedKinds } from './stack-kinds.ts';
-import { nameOf, objectsOf, resourceOf, type StackObject, selectorOf } from './stack-objects.ts';
-import { objectsIn } from './stack-plan.ts';
+import { nameOf, resourceOf, type StackObject, targetOfObject } from './stack-objects.ts';
+import { objectsIn, type StackPlan } from './stack-plan.ts';
 
-/** Objects of the stack that the file no longer has. Volumes, external objects and the services of other profiles are not among them. */
-export async function surplusObjects(context: DeployContext, stack: Stack): Promise<readonly StackObject[]> {
+const pollIntervalMs = 100;
+
+/** The members that the file no longer has. External objects and the services of other profiles are not among them. */
+export function surplusObjects(
+  context: DeployContext,
+  stack: Stack,
+  members: readonly StackObject[],
+): readonly StackObject[] {
   const wanted = new Set(objectsIn(stack).map((object) => nameOf(object, context)));
-  const present = await Promise.all(
-    (await managedKinds(context)).map((kind) => objectsOf(context, kind, selectorOf(context.stack))),
-  );
-  return present.flat().filter((object) => {
+  return members.filter((object) => {
     const { labels, name } = object.metadata;
     const isExternal = stack.external.some((each) => each.kind === object.kind && each.name === name);
     return !wanted.has(nameOf(object, context)) && !isExternal && !stack.inactive.has(labels?.[serviceLabel] ?? '');
   });
 }
 
-/** What a deploy would delete and report. */
-export async function removals(context: DeployContext, stack: Stack): Promise<readonly StackObject[]> {
-  const surplus = (await surplusObjects(context, stack)).filter((object) => !isVersion(object));
-  return [...surplus.filter((object) => !isContent(object)), ...(await unusedContents(context, surplus))];
+export function planRemoval(
+  { client, namespace }: DeployContext,
+  objects: readonly StackObject[],
+  rollout: RolloutOutcome,
+  unwritten?: readonly ApiObject[],
+): Promise<readonly Surplus[]> {
+  const candidates = objects.map((object) => ({ object, target: targetOfObject(object, namespace) }));
+  return planPruning(client, { known: kinds.map(resourceOf), candidates, rollout, unwritten });
 }
 
-interface PodSource extends StackObject {
-  readonly spec?: PodTemplateSpec['spec'] & { readonly template?: PodTemplateSpec };
-  /** Of a ControllerRevision. */
-  readonly data?: { readonly spec?: { readonly template?: PodTemplateSpec } };
+/** What a successful deploy would report as deleted or kept. */
+export async function stackSurplus(context: DeployContext, plan: StackPlan): Promise<readonly Surplus[]> {
+  const surplus = await planRemoval(context, surplusObjects(context, plan, plan.members), 'succeeded', objectsIn(plan));
+  return surplus.filter(({ object }) => !isVersion(object));
 }
 
-const { controllerRevisions, daemonSets, deployments, jobs, pods, replicaSets } = resources;
-
-/** The ConfigMaps and Secrets among `objects` that no pod needs, and no revision that a rollback could return to. */
-export async function unusedContents<T extends ApiObject>(
-  context: DeployContext,
-  objects: readonly T[],
-): Promise<readonly T[]> {
-  const contents = objects.filter((object) => isContent(object));
-  if (contents.length === 0) return [];
-  const kinds = [deployments, daemonSets, jobs, replicaSets, controllerRevisions, pods];
-  const sources = await Promise.all(kinds.map((kind) => objectsOf<PodSource>(context, kind)));
-  const used = new Set(
-    sources.flat().flatMap(({ data, spec }) => contentsOf((data?.spec ?? spec)?.template?.spec ?? spec)),
-  );
-  return contents.filter((object) => !used.has(contentKey(object)));
+export function pruneStack({ client, terminal, world }: DeployContext, surplus: readonly Surplus[]): Promise<void> {
+  return prune(client, surplus, {
+    dryRun: false,
+    pause: () => world.timers.sleep(pollIntervalMs),
+    onDone(each) {
+      if (!isVersion(each.object)) terminal.line(surplusText(each, 'deleted: it is no longer in the file'));
+    },
+  });
 }
 
 /**

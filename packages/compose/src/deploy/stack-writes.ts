@@ -4,19 +4,31 @@ import {
   deepEqual,
   formatMicroTime,
   kindOfName,
+  lastApplied,
   type PodTemplateSpec,
   volumeHandoverAnnotation,
+  waitsForPromotion,
+  withLastApplied,
 } from '@berth/api';
-import { found, type LiveObject, pathOf } from '@berth/client';
+import {
+  found,
+  type LiveObject,
+  pathOf,
+  podOf,
+  pruneWaitSeconds,
+  type RolloutOutcome,
+  surplusText,
+  valuesAt,
+} from '@berth/client';
 import type { ExpectedObject } from '../convert/expected-objects.ts';
-import { stackLabel } from '../convert/object-parts.ts';
+import { serviceLabel, stackLabel } from '../convert/object-parts.ts';
 import type { Stack, StackService } from '../convert/stack.ts';
 import type { Workload } from '../convert/workloads.ts';
 import { autoscalerOf, isAutoscaler, replicasRelease } from './autoscaled-replicas.ts';
 import { contentKey, contentsOf, isContent, isVersion, plainKey } from './content-versions.ts';
 import type { DeployContext } from './deploy-context.ts';
 import { serviceState } from './service-state.ts';
-import { isPolicy, isRouting, managedKinds } from './stack-kinds.ts';
+import { isPolicy, managedKinds, stackMembers } from './stack-kinds.ts';
 import {
   applyObject,
   created,
@@ -28,7 +40,11 @@ import {
   targetOfObject,
 } from './stack-objects.ts';
 import { objectsIn, type StackPlan } from './stack-plan.ts';
-import { surplusObjects, unusedContents } from './stack-pruning.ts';
+import { planRemoval, pruneStack, surplusObjects } from './stack-pruning.ts';
+import { displacedObjects, earlierPolicies, movedNames, withEarlierAliases } from './stack-transition.ts';
+import { liveServices } from './stack-view.ts';
+
+const pollIntervalMs = 500;
 
 interface WaitOptions {
   /** Whether the caller waits for the rollout before it calls `finishDeploy`. */
@@ -42,26 +58,73 @@ export async function writeStack(
   options: WaitOptions,
 ): Promise<readonly ApiObject[]> {
   const unchanged = await checkPlan(context, plan);
-  const surplus = (await surplusObjects(context, plan)).filter((object) => !isContent(object));
-  await remove(
-    context,
-    surplus.filter((object) => !isRouting(object)),
-  );
+  const obstacles = displacedObjects(surplusObjects(context, plan, plan.members), plan);
+  const displaced = await planRemoval(context, obstacles, 'succeeded', objectsIn(plan));
+  const kept = displaced.find(({ action, object }) => action !== 'prune' && podOf(object) !== undefined);
+  if (kept !== undefined)
+    throw new Error(`${surplusText(kept)}, but another service needs its name, volume or host port; delete it first`);
+  for (const policy of earlierPolicies(plan)) await write(context, policy);
   const deferred = await applyShared(context, plan, options);
-  await remove(context, surplus.filter(isRouting));
+  await pruneStack(
+    context,
+    displaced.filter(({ action }) => action === 'prune'),
+  );
   await applyWorkloads(context, plan, { ...options, unchanged });
   for (const autoscaler of plan.shared.filter(isAutoscaler)) await write(context, autoscaler);
   return deferred;
 }
 
-/** Writes the deferred objects, and deletes the configs and secrets that nothing uses any more. */
+/**
+ * After a successful rollout, writes the deferred objects and prunes the stack. If the caller has not waited for the
+ * `outcome`, and something depends on it, this waits for a short time.
+ */
 export async function finishDeploy(
   context: DeployContext,
   plan: StackPlan,
   deferred: readonly ApiObject[],
+  outcome?: RolloutOutcome,
 ): Promise<void> {
-  for (const object of deferred) await write(context, object);
-  await remove(context, await unusedContents(context, await surplusObjects(context, plan)));
+  const members = await stackMembers(context);
+  const surplus = surplusObjects(context, plan, members);
+  if (isOvertaken(plan, members))
+    return context.terminal.error('Warning: another deploy has changed the stack meanwhile; nothing was pruned');
+  const decided = await planRemoval(context, surplus, outcome ?? 'unknown');
+  const moved = movedNames(plan).filter(({ spec }) =>
+    members.some((each) => podOf(each) !== undefined && each.metadata.name === spec.selector?.[serviceLabel]),
+  );
+  const isOpen = decided.some(({ action }) => action === 'postpone') || ![...deferred, ...moved].every(isContent);
+  if (outcome === undefined && isOpen)
+    return await finishDeploy(context, plan, deferred, await awaitOutcome(context, plan));
+  for (const object of { succeeded: deferred, failed: moved, unknown: [] }[outcome ?? 'unknown'])
+    await write(context, object);
+  await pruneStack(context, decided);
+}
+
+/** Whether a later deploy has added an object or applied another pod template. */
+function isOvertaken(plan: StackPlan, members: readonly ApiObject[]): boolean {
+  const wanted = new Map(objectsIn(plan).map((object) => [contentKey(object), object]));
+  const earlier = new Set(plan.members.map(contentKey));
+  const templateOf = (object: ApiObject) => valuesAt(lastApplied(object), 'spec.template');
+  return members.some((member) => {
+    const own = wanted.get(contentKey(member));
+    if (own === undefined)
+      return !earlier.has(contentKey(member)) && !isPolicy(member) && lastApplied(member) !== undefined;
+    return podOf(own) !== undefined && !deepEqual(templateOf(member), templateOf(withLastApplied(own, undefined)));
+  });
+}
+
+async function awaitOutcome(context: DeployContext, { services }: StackPlan): Promise<RolloutOutcome> {
+  context.terminal.line(`waiting up to ${pruneWaitSeconds} s for the rollout, to remove what the file no longer has`);
+  for (let waitedMs = 0; waitedMs < pruneWaitSeconds * 1_000; waitedMs += pollIntervalMs) {
+    await context.world.timers.sleep(pollIntervalMs);
+    const all = await liveServices(context);
+    const live = services.flatMap(({ workload }) => all.get(workload.metadata.name ?? '') ?? []);
+    const states = live.map(({ autoscaler, pods, workload }) => serviceState(workload, pods, autoscaler));
+    if (states.some(({ isRolledBack, phase }) => isRolledBack || phase === 'failed')) return 'failed';
+    if (live.some(({ workload }) => workload.kind === 'Deployment' && waitsForPromotion(workload))) break;
+    if (states.filter(({ phase }) => phase === 'ready').length === services.length) return 'succeeded';
+  }
+  return 'unknown';
 }
 
 /** Validates every object with a dry run. Returns the names of the workloads whose pod template is unchanged. */
@@ -114,16 +177,6 @@ export async function rejectForeignObjects(context: DeployContext, stack: Stack)
   }
 }
 
-async function remove(context: DeployContext, objects: readonly ApiObject[]): Promise<void> {
-  // Delete concurrently: a pod keeps running until the pods that depend on it are gone.
-  for (const group of [objects.filter((object) => !isPolicy(object)), objects.filter(isPolicy)])
-    await Promise.all(
-      group.map((object) => removeObject(context, targetOfObject(manifestOf(object), context.namespace))),
-    );
-  for (const object of objects)
-    if (!isVersion(object)) context.terminal.line(`${nameOf(object, context)} deleted: it is no longer in the file`);
-}
-
 async function write(context: DeployContext, object: ApiObject): Promise<void> {
   const { outcome } = await applyObject(context, manifestOf(object), { dryRun: false });
   if (outcome === 'unchanged' || isVersion(object)) return;
@@ -154,7 +207,11 @@ async function applyShared(
   const { later = [], now = [] } = Object.groupBy(plan.shared, (object) =>
     held.includes(contentKey(object)) && !isVersion(object) ? 'later' : 'now',
   );
-  for (const object of now.filter((each) => !isAutoscaler(each))) await write(context, object);
+  for (const object of now.filter((each) => !isAutoscaler(each))) {
+    const widened = withEarlierAliases(object, plan);
+    await write(context, widened);
+    if (widened !== object) later.push(object);
+  }
   return later;
 }
 

@@ -1,5 +1,5 @@
 import type { ConfigKind } from '@berth/api';
-import { backoffDelay, resources } from '@berth/api';
+import { backoffDelay, originalName, resources } from '@berth/api';
 import { heartbeatFactor, reconnectDelayMs } from '@berth/controllers';
 import type { ObjectChange, Registry } from '@berth/registry';
 import type { Store } from '@berth/store';
@@ -329,7 +329,9 @@ export class AgentGateway implements AsyncDisposable {
     const kind = kindOfResource.get(resource);
     if (kind === undefined) return;
     const [name = '', namespace = ''] = key.split('/').reverse();
+    const original = originalName(change.before ?? change.after ?? { metadata: {} });
     for (const session of this.#sessions.values()) {
+      if (original !== undefined) session.configChanged({ kind, namespace, name: original });
       session.configChanged({ kind, namespace, name });
       if (kind === 'PersistentVolume') session.volumeChanged(name);
     }

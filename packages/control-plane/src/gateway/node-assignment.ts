@@ -11,6 +11,7 @@ import {
   type PersistentVolumeClaim,
   type Pod,
   podReferences,
+  resolveConfig,
   resources,
   type Stored,
   volumeCopiesOf,
@@ -151,7 +152,12 @@ export class NodeAssignment {
     const config = this.#configs.get(key);
     if (config === undefined) return [];
     const { kind, namespace, name } = config.reference;
-    const object = this.#source.of(configKinds[kind]).get(namespace === '' ? name : `${namespace}/${name}`);
+    const object = resolveConfig(
+      name,
+      (wanted) => this.#source.of(configKinds[kind]).get(namespace === '' ? wanted : `${namespace}/${wanted}`),
+      () =>
+        /^(?:ConfigMap|Secret)$/.test(kind) ? [...config.users].flatMap((user) => this.#pods.get(user)?.pod ?? []) : [],
+    );
     if (object === config.sent) return [];
     config.sent = object;
     const before = config.references;
@@ -159,7 +165,10 @@ export class NodeAssignment {
     config.references = references.map(configKey);
     const others = this.#refer(key, references, before);
     if (object === undefined) return [...others, { $case: 'configGone', value: { kind, namespace, name } }];
-    return [...others, { $case: 'config', value: { kind, object: encode(object) } }];
+    return [
+      ...others,
+      { $case: 'config', value: { kind, object: encode({ ...object, metadata: { ...object.metadata, name } }) } },
+    ];
   }
 
   #rememberPod(key: string, pod: Stored<Pod>): readonly Message[] {
@@ -193,7 +202,9 @@ export class NodeAssignment {
   #dropReference(key: string, user: string): readonly Message[] {
     const config = this.#configs.get(key);
     config?.users.delete(user);
-    if (config === undefined || config.users.size > 0) return [];
+    if (config === undefined) return [];
+    // A retained copy leaves the node with the last pod of its revision.
+    if (config.users.size > 0) return this.config(key);
     this.#configs.delete(key);
     const messages = config.references.flatMap((known) => this.#dropReference(known, key));
     if (config.sent === undefined) return messages;

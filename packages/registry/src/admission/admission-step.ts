@@ -42,5 +42,9 @@ export interface AdmissionStep {
   /** Checks a valid object and allocates what it needs. For a deletion, it receives the stored object. */
   admit?(draft: ObjectDraft, request: AdmissionRequest, errors: FieldErrorList): Promise<void> | void;
   /** Releases the allocations of a deleted object. Called for kinds whose `delete` operation `concerns` accepts. */
-  release?(object: StoredObject, additionalOps: AdditionalOperations): void;
+  release?(
+    object: StoredObject,
+    additionalOps: AdditionalOperations,
+    request: Pick<AdmissionRequest, 'context' | 'kind'>,
+  ): Promise<void> | void;
 }

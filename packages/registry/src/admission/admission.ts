@@ -40,8 +40,13 @@ export class Admission {
     rejectIfInvalid(request.kind, draft, errors.errors);
   }
 
-  release(kind: Kind, object: StoredObject, additionalOps: AdditionalOperations): void {
-    for (const step of this.#of(kind, 'delete')) step.release?.(object, additionalOps);
+  async release(
+    request: Pick<AdmissionRequest, 'context' | 'kind'>,
+    object: StoredObject,
+    additionalOps: AdditionalOperations,
+  ): Promise<void> {
+    for (const step of this.#of(request.kind, 'delete'))
+      if (step.release !== undefined) await step.release(object, additionalOps, request);
   }
 
   #of(kind: Kind, operation: WriteOperation): readonly AdmissionStep[] {

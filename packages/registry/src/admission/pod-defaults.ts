@@ -1,8 +1,10 @@
 import {
   forbidden,
+  isRetainedFor,
   type PodSpec,
   type PriorityClass,
   resources,
+  retainedName,
   type ServiceAccount,
   type Stored,
   systemPriorities,
@@ -114,19 +116,25 @@ export const podServiceAccount: AdmissionStep = {
     const spec = podSpecOf(draft);
     const { namespace = '', name = '', uid = '' } = draft.metadata;
     const account = spec.serviceAccountName ?? spec.serviceAccount ?? defaultServiceAccount;
-    const kv = await reader.get(storageKey(resources.serviceAccounts, { namespace, name: account }));
-    if (kv === undefined && account !== defaultServiceAccount)
+    const read = async (wanted: string) => {
+      const kv = await reader.get(storageKey(resources.serviceAccounts, { namespace, name: wanted }));
+      return kv && decodeStored<ServiceAccount>(kv);
+    };
+    const original = await read(account);
+    // No binding names the copy of a deleted account, so the pod starts without the account's rights.
+    const copy = original === undefined ? await read(retainedName(account)) : undefined;
+    const found = copy !== undefined && isRetainedFor(copy, draft) ? copy : original;
+    if (found === undefined && account !== defaultServiceAccount)
       throw forbidden(
         pods,
         name,
         `error looking up service account ${namespace}/${account}: serviceaccount "${account}" not found`,
       );
-    const found = kv === undefined ? undefined : decodeStored<ServiceAccount>(kv);
     const { imagePullSecrets } = found ?? {};
     draft['spec'] = {
       ...withTokenVolume(spec, found, uid),
-      serviceAccountName: account,
-      serviceAccount: account,
+      serviceAccountName: found?.metadata.name ?? account,
+      serviceAccount: found?.metadata.name ?? account,
       ...((spec.imagePullSecrets?.length ?? 0) === 0 && imagePullSecrets !== undefined ? { imagePullSecrets } : {}),
     };
   },
@@ -148,7 +156,7 @@ export const podServiceAccount: AdmissionStep = {
 };
 
 /** An account with this annotation limits its pods to the Secrets that it lists. */
-const mountableAnnotation = 'kubernetes.io/enforce-mountable-secrets';
+export const mountableAnnotation = 'kubernetes.io/enforce-mountable-secrets';
 
 function unlistedSecret(
   spec: PodSpec,

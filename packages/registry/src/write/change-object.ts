@@ -168,7 +168,7 @@ async function changeWhole(
     );
   await dynamic.validate(draft, stored);
   if (isFinished(draft) && kind.deletion?.isHeld?.(draft) !== true) {
-    admission.release(kind, before, additionalOps);
+    await admission.release({ context, kind }, before, additionalOps);
     return { kind: 'delete', last: encodeObject(kind, draft) };
   }
   if (isUnchanged(draft, decodeStored(stored))) return { kind: 'keep' };

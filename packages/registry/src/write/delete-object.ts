@@ -70,7 +70,7 @@ export function deleteObject<T extends ApiObject>(
       if (finalizers.length === 0) delete draft.metadata.finalizers;
       else draft.metadata.finalizers = [...finalizers];
       if (graceSeconds === 0 && finalizers.length === 0 && kind.deletion?.isHeld?.(draft) !== true) {
-        admission.release(kind, before, additionalOps);
+        await admission.release({ context, kind }, before, additionalOps);
         return { kind: 'delete' };
       }
       const nowMs = world.clock.wallMs();

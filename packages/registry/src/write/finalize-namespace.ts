@@ -43,7 +43,7 @@ export function finalizeNamespace(
         (metadata.finalizers?.length ?? 0) === 0 &&
         finalizersOf(draft).length === 0
       ) {
-        dependencies.admission.release(kind, before, additionalOps);
+        await dependencies.admission.release({ context, kind }, before, additionalOps);
         return { kind: 'delete' };
       }
       return deepEqual(draft, before) ? { kind: 'keep' } : putDecision(kind, draft);

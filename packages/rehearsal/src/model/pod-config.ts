@@ -6,6 +6,7 @@ import {
   keyedFiles,
   type MissingConfig,
   type Pod,
+  resolveConfig,
   resources,
   type Volume,
 } from '@berth/api';
@@ -44,7 +45,12 @@ export function containersOf({ spec }: Pod): readonly Container[] {
 export function podConfig(pod: Pod, { cache, withheld }: Objects): PodConfig {
   const { namespace = '' } = pod.metadata;
   const missing: MissingConfig[] = [];
-  const find: Find = (kind, name) => cache.of(kinds[kind].resource).get(`${namespace}/${name}`);
+  const find: Find = (kind, name) =>
+    resolveConfig(
+      name,
+      (wanted) => cache.of(kinds[kind].resource).get(`${namespace}/${wanted}`),
+      () => [pod],
+    );
   const sources: ConfigSources = {
     namespace,
     dataOf: (kind, name) => (find(kind, name) === undefined ? undefined : (find(kind, name)?.data ?? {})),

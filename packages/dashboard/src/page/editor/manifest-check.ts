@@ -1,9 +1,8 @@
 import { nameSuggestion } from '@berth/api';
-import { type Manifest, parseManifests } from '@berth/client';
+import { definedResources, type Manifest, parseManifests, serves } from '@berth/client';
 import { messageOf } from '../cluster/api-request.ts';
 import type { ApiSchemas } from '../cluster/api-schemas.ts';
 import { type ApiKind, findKind } from '../model/api-kind.ts';
-import { fieldsOf } from '../model/object-yaml.ts';
 import { fieldProblem, problemOf, type TextProblem } from '../model/text-problem.ts';
 
 interface ReadManifests {
@@ -31,18 +30,6 @@ export function isComposeFile(text: string): boolean {
   );
 }
 
-/** Whether a CustomResourceDefinition among the manifests defines the kind of this one. */
-export function isDefinedIn(manifests: readonly Manifest[], { object: { apiVersion, kind } }: Manifest): boolean {
-  return manifests.some(({ object }) => {
-    const { group, names } = fieldsOf(object['spec']);
-    return (
-      object.kind === 'CustomResourceDefinition' &&
-      fieldsOf(names)['kind'] === kind &&
-      apiVersion.startsWith(`${group}/`)
-    );
-  });
-}
-
 /** Checks a text against the schemas of the server. */
 export async function checkManifests(
   { manifests, problems }: ReadManifests,
@@ -50,7 +37,7 @@ export async function checkManifests(
   kinds: readonly ApiKind[],
 ): Promise<readonly TextProblem[]> {
   const check = async (manifest: Manifest): Promise<readonly TextProblem[]> => {
-    if (isDefinedIn(manifests, manifest)) return [];
+    if (serves(definedResources(manifests), manifest.object)) return [];
     const { object } = manifest;
     const schema = await schemas.ofKind(object.apiVersion, object.kind);
     if (schema !== undefined)

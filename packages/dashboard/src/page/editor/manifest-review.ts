@@ -2,17 +2,21 @@ import {
   ApiFailure,
   type Applied,
   applyOne,
+  definedResources,
   discover,
+  discoverKindOf,
+  inApplyOrder,
   type JsonClient,
   type Manifest,
   type ResourceInfo,
+  serves,
   targetOf,
 } from '@berth/client';
 import { messageOf } from '../cluster/api-request.ts';
 import { jsonClient } from '../cluster/json-client.ts';
 import { pause } from '../cluster/use-task.ts';
 import { fieldProblem, rejectionProblems, type TextProblem } from '../model/text-problem.ts';
-import { isDefinedIn, readManifests } from './manifest-check.ts';
+import { readManifests } from './manifest-check.ts';
 import {
   type AppliedStep,
   changeWarnings,
@@ -21,12 +25,6 @@ import {
   type Review,
   titleOf,
 } from './review.ts';
-
-/** Other objects may need these, so they are applied first. */
-const firstKinds = ['Namespace', 'CustomResourceDefinition'];
-/** How long a new definition may take to be served. */
-const definitionAttemptsMax = 60;
-const definitionRetryMs = 500;
 
 interface Run {
   readonly client: JsonClient;
@@ -43,16 +41,14 @@ export async function reviewManifests(text: string, namespace: string, signal: A
       kind: 'rejected',
       problems: read.problems.length > 0 ? read.problems : [{ severity: 'error', message: 'the text has no object' }],
     };
-  const manifests = read.manifests.toSorted(
-    (one, other) => Number(firstKinds.includes(other.object.kind)) - Number(firstKinds.includes(one.object.kind)),
-  );
+  const manifests = inApplyOrder(read.manifests);
   const warnings = new Set<string>();
   const run = { client: jsonClient({ signal, onWarning: (message) => warnings.add(message) }), manifests, namespace };
   const known = await discover(run.client);
   const changes: ObjectChange[] = [];
   const problems: TextProblem[] = [];
   for (const manifest of manifests) {
-    const named = namedObject(manifest, known, namespace);
+    const named = namedObject(manifest, [...known, ...definedResources(manifests)], namespace);
     if (changes.some((each) => each.apiVersion === named.apiVersion && titleOf(each) === titleOf(named)))
       problems.push(fieldProblem(manifest, 'metadata.name', `${titleOf(named)} is in the text twice`));
     else
@@ -107,7 +103,7 @@ async function tryManifest(
   known: readonly ResourceInfo[],
   earlier: readonly ObjectChange[],
 ): Promise<ObjectChange> {
-  const named = namedObject(manifest, known, run.namespace);
+  const named = namedObject(manifest, [...known, ...definedResources(run.manifests)], run.namespace);
   const untried = (needed: string): ObjectChange => ({
     ...named,
     outcome: 'created',
@@ -115,7 +111,7 @@ async function tryManifest(
     after: manifest.object,
     warnings: [`The server validates this object only when it is applied, because ${needed} does not exist yet.`],
   });
-  if (resourceOf(manifest, known) === undefined && isDefinedIn(run.manifests, manifest))
+  if (!serves(known, manifest.object) && serves(definedResources(run.manifests), manifest.object))
     return untried('its definition');
   try {
     const notes: string[] = [];
@@ -135,13 +131,9 @@ async function tryManifest(
 /** As with `berth apply`, a rejected object does not stop the others. */
 async function applyManifests(run: Run, report: (step: AppliedStep) => void): Promise<'finished'> {
   let known = await discover(run.client);
-  let attempts = 0;
   for (const manifest of run.manifests) {
     try {
-      while (resourceOf(manifest, known) === undefined && attempts++ < definitionAttemptsMax) {
-        await pause(definitionRetryMs);
-        known = await discover(run.client);
-      }
+      if (!serves(known, manifest.object)) known = await discoverKindOf(run.client, manifest.object, { sleep: pause });
       const { outcome } = await write(run, manifest, known, { dryRun: false });
       report({ outcome: 'applied', text: `${titleOf(namedObject(manifest, known, run.namespace))} ${outcome}` });
     } catch (error) {

@@ -1,5 +1,5 @@
 import { type ApiObject, type ImageNode, type InspectedImage, nodeImages } from '@berth/api';
-import { ApiFailure } from '@berth/client';
+import { ApiFailure, surplusText } from '@berth/client';
 import {
   applyObject,
   checkStackName,
@@ -20,9 +20,9 @@ import {
   type ReadStack,
   rejectForeignObjects,
   releaseExternal,
-  removals,
   type SingleFile,
   type StackPlan,
+  stackSurplus,
   writeStack,
 } from '@berth/compose';
 import { messageOf } from '../cluster/api-request.ts';
@@ -177,7 +177,9 @@ async function changesInNamespace(run: StackRun) {
   const changes: ObjectChange[] = [];
   for (const object of objects.filter((each) => !isVersion(each)))
     changes.push(changeOf(object, await applyObject(context, manifestOf(object), { dryRun: true })));
-  const surplus = await removals(context, plan);
+  const decided = await stackSurplus(context, plan);
+  for (const each of decided) if (each.action !== 'prune') context.terminal.error(surplusText(each));
+  const surplus = decided.flatMap(({ action, object }) => (action === 'prune' ? [object] : []));
   return {
     changes: [
       ...changes,
@@ -198,7 +200,6 @@ async function deployStack(file: SingleFile, report: (step: AppliedStep) => void
     context.terminal.line(`namespace/${context.namespace} created`);
   }
   const plan = await run.plan({ dryRun: false });
-  await writeStack(context, plan, { wait: false });
-  await finishDeploy(context, plan, []);
+  await finishDeploy(context, plan, await writeStack(context, plan, { wait: false }));
   return 'finished';
 }

@@ -1,6 +1,6 @@
 import type { ApiObject } from '@berth/api';
+import { qualifiedKind, valuesAt } from '@berth/client';
 import type { Health } from './health.ts';
-import { qualifiedKind, valuesAt } from './object-references.ts';
 import { fieldsOf } from './object-yaml.ts';
 
 /** A small table of texts. */

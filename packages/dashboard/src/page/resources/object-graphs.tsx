@@ -1,9 +1,9 @@
 import type { ApiObject, Stored } from '@berth/api';
+import { referencesOf } from '@berth/client';
 import type { ReactElement } from 'react';
 import { RouteGraphs, UsageGraphs } from '../graphs/usage-graphs.tsx';
 import type { ApiKind } from '../model/api-kind.ts';
 import type { Subject } from '../model/charts.ts';
-import { referencesOf } from '../model/object-references.ts';
 import { Section } from './detail-parts.tsx';
 
 interface ObjectGraphsProps {

@@ -1,8 +1,8 @@
+import type { Reference } from '@berth/client';
 import type { ReactElement } from 'react';
 import { useApiKinds } from '../cluster/discovery.ts';
 import { usePermissions } from '../cluster/permissions.ts';
 import { objectRoute } from '../model/api-kind.ts';
-import type { Reference } from '../model/object-references.ts';
 import type { Routing } from '../shell/routing.ts';
 
 interface ObjectLinkProps {

@@ -1,10 +1,10 @@
 import { type ApiObject, formatDuration, repeatsSecret } from '@berth/api';
+import { podOf, valuesAt } from '@berth/client';
 import { type ReactElement, type ReactNode, useState } from 'react';
 import { useClock } from '../cluster/viewing.ts';
 import { ageText } from '../model/amount-text.ts';
 import type { ApiKind } from '../model/api-kind.ts';
 import { conditionHealth, factTables, plainFields, textAt } from '../model/object-facts.ts';
-import { podOf, valuesAt } from '../model/object-references.ts';
 import { isSecret } from '../model/object-yaml.ts';
 import { type Column, cellHealth, cellText, type Row } from '../model/resource-table.ts';
 import { ConditionText } from '../shell/mark.tsx';

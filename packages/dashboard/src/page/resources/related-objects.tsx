@@ -1,4 +1,5 @@
 import type { ApiObject, Stored } from '@berth/api';
+import { podSelection, type Reference, referenceOf, referencesOf } from '@berth/client';
 import { type ReactElement, useState } from 'react';
 import { useApiKinds } from '../cluster/discovery.ts';
 import { printMoment } from '../cluster/moment.ts';
@@ -7,7 +8,6 @@ import { useResourceTable } from '../cluster/resource-table.ts';
 import { useApiQuery } from '../cluster/use-api-query.ts';
 import { useViewing } from '../cluster/viewing.ts';
 import { collectionPath } from '../model/api-kind.ts';
-import { podSelection, type Reference, referenceOf, referencesOf } from '../model/object-references.ts';
 import type { Order } from '../model/resource-table.ts';
 import type { FoundObjects } from '../model/search.ts';
 import type { Routing } from '../shell/routing.ts';

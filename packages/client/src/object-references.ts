@@ -6,7 +6,6 @@ import {
   podReferences,
   printLabelRequirements,
 } from '@berth/api';
-import { fieldsOf } from './object-yaml.ts';
 
 /** Another object that an object names. */
 export interface Reference {
@@ -16,6 +15,10 @@ export interface Reference {
   readonly group?: string | undefined;
   /** Undefined for the namespace of the referring object. */
   readonly namespace?: string | undefined;
+}
+
+function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
+  return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {};
 }
 
 /** The values at a dotted path. A list on the way stands for each of its items. */
@@ -35,7 +38,7 @@ const bindingFields = { roleRef: 'Role', subjects: 'ServiceAccount' };
 
 /** By kind, the fields that hold a name or a reference, with the kind that they refer to unless they name another. */
 const referringFields: Readonly<Record<string, Readonly<Record<string, string>>>> = {
-  Pod: { 'spec.nodeName': 'Node', 'spec.priorityClassName': 'PriorityClass' },
+  Pod: { 'spec.nodeName': 'Node' },
   StatefulSet: { 'spec.serviceName': 'Service' },
   HorizontalPodAutoscaler: { 'spec.scaleTargetRef': 'Deployment' },
   Endpoints: { 'metadata.name': 'Service', 'subsets.addresses.targetRef': 'Pod' },
@@ -55,9 +58,17 @@ const referringFields: Readonly<Record<string, Readonly<Record<string, string>>>
   PersistentVolume: { 'spec.claimRef': 'PersistentVolumeClaim', 'spec.storageClassName': 'StorageClass' },
   VolumeAttachment: { 'spec.nodeName': 'Node', 'spec.source.persistentVolumeName': 'PersistentVolume' },
   ServiceAccount: { secrets: 'Secret', imagePullSecrets: 'Secret' },
+  RouteMiddleware: { 'spec.basicAuth.secret': 'Secret' },
+  'Middleware.traefik.io': { 'spec.basicAuth.secret': 'Secret' },
   RoleBinding: bindingFields,
   ClusterRoleBinding: bindingFields,
   Event: { involvedObject: 'Pod', regarding: 'Pod', related: 'Pod' },
+};
+
+const referringAnnotations = {
+  'auth-secret': 'Secret',
+  'auth-proxy-set-headers': 'ConfigMap',
+  'custom-headers': 'ConfigMap',
 };
 
 /** The pod itself, or the pod that a workload's template describes. */
@@ -65,9 +76,10 @@ export function podOf(object: ApiObject): Pod | undefined {
   if (qualifiedKind(object) === 'Pod') return object as Pod;
   // The template of a custom resource has not been validated as a pod.
   if (qualifiedKind(object).includes('.')) return undefined;
-  const paths = ['spec.template.spec', 'spec.jobTemplate.spec.template.spec', 'template.spec'];
-  const [spec] = paths.flatMap((path) => valuesAt(object, path));
-  return spec === undefined ? undefined : ({ metadata: object.metadata, spec } as Pod);
+  const paths = ['spec.template', 'spec.jobTemplate.spec.template', 'template', 'data.spec.template'];
+  const { metadata, spec } = fieldsOf(paths.flatMap((path) => valuesAt(object, path))[0]);
+  if (!Array.isArray(fieldsOf(spec)['containers'])) return undefined;
+  return { metadata: { ...object.metadata, labels: fieldsOf(metadata)['labels'] }, spec } as Pod;
 }
 
 /** The objects that an object names, besides its owners, each once. */
@@ -78,6 +90,12 @@ export function referencesOf(object: ApiObject): readonly Reference[] {
       valuesAt(object, path).map((value) => referenceOf(value, kind)),
     ),
     ...(pod === undefined ? [] : podReferences(pod)).map(({ kind, name }) => ({ kind, name })),
+    { kind: 'PriorityClass', name: pod?.spec.priorityClassName ?? '' },
+    ...Object.entries(referringAnnotations).map(([key, kind]) => {
+      const [name = '', namespace] =
+        object.metadata.annotations?.[`nginx.ingress.kubernetes.io/${key}`]?.split('/').reverse() ?? [];
+      return { kind, name, namespace };
+    }),
   ];
   const named = references.filter(({ name }) => name !== '');
   return [...new Map(named.map((each) => [`${each.kind}/${each.namespace}/${each.name}`, each])).values()];
