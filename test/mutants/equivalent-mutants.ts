@@ -4,6 +4,11 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'covers: verbs.every -> some': 'A single permission has one verb.',
     'covers: resourceNames.every -> some': 'A single permission has at most one name, and none is handled before.',
   },
+  'controllers/src/retained-config.ts': {
+    'retainedConfigController: copy === undefined -> false': 'Narrows the type: without a copy there is no name.',
+    'retainedConfigController: name === undefined -> false':
+      'Narrows the type: an object that is no copy lists no revisions.',
+  },
   'control-plane/src/admission/pod-certificates.ts': {
     'checkTimes: time === undefined -> false': 'Narrows the type: undefined does not parse as a time.',
   },

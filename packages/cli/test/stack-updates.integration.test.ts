@@ -1,7 +1,7 @@
 import { chmod } from 'node:fs/promises';
 import { delimiter, dirname } from 'node:path';
 import type { ConfigMap, Deployment, ImageInspection, InspectedImage, Job, Pod, Secret } from '@berth/api';
-import { dnsAliasesAnnotation, type Service } from '@berth/api';
+import { dnsAliasesAnnotation, type Ingress, type Service, targetPortsAnnotation } from '@berth/api';
 import { serviceLabel } from '@berth/compose';
 import { realWorld } from '@berth/world';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
@@ -76,7 +76,12 @@ async function deployed(stack: string, content: string, options: Partial<DeployO
 
 async function listed<T>(namespace: string, plural: string): Promise<readonly T[]> {
   const root =
-    { deployments: '/apis/apps', jobs: '/apis/batch', networkpolicies: '/apis/networking.k8s.io' }[plural] ?? '/api';
+    {
+      deployments: '/apis/apps',
+      jobs: '/apis/batch',
+      ingresses: '/apis/networking.k8s.io',
+      networkpolicies: '/apis/networking.k8s.io',
+    }[plural] ?? '/api';
   return (await cluster.client.json<{ items: T[] }>({ path: `${root}/v1/namespaces/${namespace}/${plural}` })).items;
 }
 
@@ -329,4 +334,46 @@ test('a deploy does not prune the services of a later one', async () => {
   using _nodes = nodes('race');
   await first;
   expect(await names('race', 'deployments')).toEqual(['later', 'web']);
+});
+
+test('hosts and published ports close only after a success, and keep their restrictions until then', async () => {
+  const file = (image: string, port: number, more = '') => `
+services:
+  web: {image: ${image}, ${check}, ports: ["${port}:${port}"], x-berth-host: web${port}.test}
+  admin: {image: a, ${check}, labels: ["traefik.http.routers.admin.rule=Host(\`admin${port}.test\`)", ${more}]}`;
+  using _nodes = nodes('open', ({ spec }) => (spec.containers[0]?.image === 'bad' ? 'crashing' : 'healthy'));
+  const open = async () =>
+    [
+      ...(await listed<Service>('open', 'services')).flatMap(({ spec }) =>
+        spec.type === 'LoadBalancer' ? spec.ports?.map(({ port }) => port) : [],
+      ),
+      ...(await listed<Ingress>('open', 'ingresses')).flatMap(({ metadata, spec }) =>
+        spec?.rules?.map(({ host }) =>
+          JSON.stringify(metadata).includes('router.middlewares') ? `${host} restricted` : host,
+        ),
+      ),
+    ].sort();
+  await deployed(
+    'open',
+    file(
+      'v1',
+      7003,
+      'traefik.http.routers.admin.middlewares=lan, traefik.http.middlewares.lan.ipallowlist.sourcerange=192.0.2.0/24',
+    ),
+  );
+  for (const _attempt of [1, 2]) {
+    expect((await deployed('open', file('bad', 7004))).code).toBe(1);
+    const published = (await listed<Service>('open', 'services')).find(({ spec }) => spec.type === 'LoadBalancer');
+    expect(published?.metadata.annotations?.[targetPortsAnnotation]).toContain('"tcp-7003":[7003,7004]');
+    expect(await open()).toEqual([
+      7003,
+      7004,
+      'admin7003.test restricted',
+      'admin7004.test',
+      'web7003.test',
+      'web7004.test',
+    ]);
+  }
+  expect((await deployed('open', file('v2', 7004))).code).toBe(0);
+  expect(await open()).toEqual([7004, 'admin7004.test', 'web7004.test']);
 });

@@ -185,7 +185,7 @@ function servedBy(object: ApiObject): readonly string[] {
 /** Only kept objects count: removing the binding of an account that stays in the files revokes its rights. */
 function beneficiary(object: ApiObject, kept: readonly ApiObject[]): ApiObject | undefined {
   const served = servedBy(object);
-  return kept.find((each) => namesOf(each).some((name) => served.includes(name)));
+  return kept.find((each) => served.includes(namesOf(each).join()));
 }
 
 /** A policy or budget is needed by a pod for which no other one takes its place. */

@@ -96,7 +96,7 @@ export function surplusText(surplus: Surplus, deleted = 'pruned'): string {
 
 /** Open routes go first, and restricted routes and guards last, so that nothing is reachable without its protection. */
 function inStages(surplus: readonly Surplus[]): readonly (readonly Surplus[])[] {
-  const stopsPods = surplus.some(({ action, object }) => action === 'prune' && podOf(object) !== undefined);
+  const stopsPods = surplus.some(({ action, object }) => action === 'prune' && podOf(object));
   const stageOf = ({ object }: Surplus): number => {
     const kind = qualifiedKind(object);
     if (middlewareKind.test(kind) || podGuardKind.test(kind) || (stopsPods && configKind.test(kind))) return 3;

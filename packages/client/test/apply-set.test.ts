@@ -136,6 +136,7 @@ test('the namespace of the parent is searched although neither the record nor th
 test.each([true, false])('only a dry run marks its requests and leaves the record: %s', async (dryRun) => {
   const { records, writes } = await pruned([{}, claimsGo], { dryRun });
   expect(writes.map((write) => JSON.stringify(write).includes('"All"'))).toEqual([dryRun, dryRun]);
+  expect(writes[0]?.body).toMatchObject({ propagationPolicy: 'Background' });
   expect(records).toHaveLength(dryRun ? 0 : 2);
 });
 

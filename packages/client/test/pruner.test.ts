@@ -234,3 +234,17 @@ test('restricted routes, guards and configuration are deleted only when the pods
   await prune({ json } as JsonClient, surplus, { dryRun: false, pause, onDone() {} });
   expect(steps).toEqual(['open', 'pods', 'pause', 'web', 'admin', 'old', 'policy']);
 });
+
+test('an object does not hide a user of the same name, and without a stopped pod the order stays', async () => {
+  const unwritten = [object('Service/web'), object('Pod/web', { spec }, { namespace: 'bank' })];
+  const removed = [
+    secret,
+    object('Service/old'),
+    object('Job/kept', { spec: { template: { spec: { containers: [] } } } }, ownedBy('Shard/a')),
+  ];
+  expect((await planned(removed, [pod()], { unwritten })).map(({ action }) => action)).toEqual([
+    'keep',
+    'prune',
+    'keep',
+  ]);
+});

@@ -3,10 +3,12 @@ import {
   type ApiObject,
   deepEqual,
   dnsAliasesAnnotation,
+  type Ingress,
   lastApplied,
   type NetworkPolicy,
   podTemplateHash,
   type Service,
+  targetPortsAnnotation,
 } from '@berth/api';
 import { podOf } from '@berth/client';
 import { serviceLabel } from '../convert/object-parts.ts';
@@ -20,8 +22,34 @@ function previous<T extends ApiObject>({ kind, metadata }: T, { members }: Stack
   return live && (lastApplied(live) as T | undefined);
 }
 
+/** Further objects that keep what an update would close. The file does not have them, so they are pruned. */
+export function earlierCopies(plan: StackPlan): readonly ApiObject[] {
+  const routes = plan.shared.flatMap((object) => {
+    const lost = lostRoutes(object, plan);
+    if (lost === undefined || hasSameRestrictions(lost, object)) return [];
+    return [{ ...lost, metadata: { ...lost.metadata, name: `${lost.metadata.name}.${podTemplateHash(lost.spec)}` } }];
+  });
+  return [...earlierPolicies(plan), ...routes];
+}
+
+/** The earlier form of an Ingress, with only the paths that it loses. */
+function lostRoutes(object: ApiObject, plan: StackPlan): Ingress | undefined {
+  const before = object.kind === 'Ingress' ? previous(object as Ingress, plan) : undefined;
+  const wanted = (object as Ingress).spec?.rules ?? [];
+  const rules = (before?.spec?.rules ?? []).flatMap((rule) => {
+    const kept = wanted.filter(({ host }) => host === rule.host).flatMap(({ http }) => http?.paths ?? []);
+    const paths = rule.http?.paths.filter(({ path }) => !kept.some((each) => each.path === path)) ?? [];
+    return paths.length === 0 ? [] : [{ ...rule, http: { paths } }];
+  });
+  return before && rules.length > 0 ? { ...before, spec: { ...before.spec, rules } } : undefined;
+}
+
+function hasSameRestrictions(one: ApiObject, other: ApiObject): boolean {
+  return deepEqual(one.metadata.annotations ?? {}, other.metadata.annotations ?? {});
+}
+
 /** Policies add up, so a copy of each changed one keeps the earlier connections open until it is pruned. */
-export function earlierPolicies(plan: StackPlan): readonly NetworkPolicy[] {
+function earlierPolicies(plan: StackPlan): readonly NetworkPolicy[] {
   const applied = plan.members
     .filter(isPolicy)
     .flatMap((each) => (lastApplied(each) as NetworkPolicy | undefined) ?? []);
@@ -45,8 +73,40 @@ export function earlierPolicies(plan: StackPlan): readonly NetworkPolicy[] {
   );
 }
 
-/** A Service with the DNS aliases that it loses. Returns the same object if there are none. */
-export function withEarlierAliases(object: ApiObject, plan: StackPlan): ApiObject {
+/** An object with the hosts, paths, ports and DNS aliases that it loses. Returns the same object if there are none. */
+export function widened(object: ApiObject, plan: StackPlan): ApiObject {
+  if (object.kind === 'Service') return withEarlierAliases(withEarlierPorts(object as Service, plan), plan);
+  const lost = lostRoutes(object, plan);
+  if (lost === undefined || !hasSameRestrictions(lost, object)) return object;
+  const { spec } = object as Ingress;
+  const rules = [...(spec?.rules ?? []), ...(lost.spec?.rules ?? [])];
+  const tls = new Map([...(spec?.tls ?? []), ...(lost.spec?.tls ?? [])].map((each) => [String(each.hosts), each]));
+  return { ...object, spec: { ...spec, rules, tls: [...tls.values()] } } as Ingress;
+}
+
+/** The name of a port in a stack contains its number. A headless Service does not restrict ports. */
+function withEarlierPorts(service: Service, plan: StackPlan): Service {
+  const { clusterIP, ports = [] } = service.spec;
+  const before = previous(service, plan);
+  const lost = before?.spec.ports?.filter(({ name }) => !ports.some((each) => each.name === name)) ?? [];
+  if (lost.length === 0 || clusterIP === 'None') return service;
+  const recordOf = (each?: Service): Readonly<Record<string, readonly unknown[]>> =>
+    JSON.parse(each?.metadata.annotations?.[targetPortsAnnotation] ?? '{}');
+  const record = { ...recordOf(before), ...recordOf(service) };
+  // The port that replaces a lost one knows the container port of each revision.
+  for (const { name = '', port, targetPort = port } of lost) {
+    const [, successor] =
+      Object.entries(recordOf(service)).find(
+        ([key, targets]) => targets.includes(targetPort) && !before?.spec.ports?.some((each) => each.name === key),
+      ) ?? [];
+    if (successor !== undefined) record[name] = successor;
+  }
+  const annotations = { ...service.metadata.annotations, [targetPortsAnnotation]: JSON.stringify(record) };
+  const metadata = { ...service.metadata, ...(Object.keys(record).length > 0 && { annotations }) };
+  return { ...service, metadata, spec: { ...service.spec, ports: [...ports, ...lost] } };
+}
+
+function withEarlierAliases(object: ApiObject, plan: StackPlan): ApiObject {
   const aliasesOf = (each?: ApiObject) => each?.metadata.annotations?.[dnsAliasesAnnotation]?.split(',') ?? [];
   const aliases = [...new Set([...aliasesOf(object), ...aliasesOf(previous(object, plan))])];
   if (aliases.length === aliasesOf(object).length) return object;
@@ -75,7 +135,7 @@ export function displacedObjects<T extends ApiObject>(
   const names = services.map(({ workload }) => workload.metadata.name);
   const taken = services.flatMap(({ workload }) => {
     const before = live.get(workload.metadata.name ?? '')?.workload;
-    return exclusiveNeeds(workload).filter((need) => before === undefined || !exclusiveNeeds(before).includes(need));
+    return exclusiveNeeds(workload).filter((need) => !(before && exclusiveNeeds(before))?.includes(need));
   });
   const serviceOf = ({ metadata }: ApiObject) => metadata.labels?.[serviceLabel];
   const stopped = surplus

@@ -28,7 +28,7 @@ import { autoscalerOf, isAutoscaler, replicasRelease } from './autoscaled-replic
 import { contentKey, contentsOf, isContent, isVersion, plainKey } from './content-versions.ts';
 import type { DeployContext } from './deploy-context.ts';
 import { serviceState } from './service-state.ts';
-import { isPolicy, managedKinds, stackMembers } from './stack-kinds.ts';
+import { managedKinds, stackMembers } from './stack-kinds.ts';
 import {
   applyObject,
   created,
@@ -41,7 +41,7 @@ import {
 } from './stack-objects.ts';
 import { objectsIn, type StackPlan } from './stack-plan.ts';
 import { planRemoval, pruneStack, surplusObjects } from './stack-pruning.ts';
-import { displacedObjects, earlierPolicies, movedNames, withEarlierAliases } from './stack-transition.ts';
+import { displacedObjects, earlierCopies, movedNames, widened } from './stack-transition.ts';
 import { liveServices } from './stack-view.ts';
 
 const pollIntervalMs = 500;
@@ -63,7 +63,7 @@ export async function writeStack(
   const kept = displaced.find(({ action, object }) => action !== 'prune' && podOf(object) !== undefined);
   if (kept !== undefined)
     throw new Error(`${surplusText(kept)}, but another service needs its name, volume or host port; delete it first`);
-  for (const policy of earlierPolicies(plan)) await write(context, policy);
+  for (const copy of earlierCopies(plan)) await write(context, copy);
   const deferred = await applyShared(context, plan, options);
   await pruneStack(
     context,
@@ -88,7 +88,7 @@ export async function finishDeploy(
   const surplus = surplusObjects(context, plan, members);
   if (isOvertaken(plan, members))
     return context.terminal.error('Warning: another deploy has changed the stack meanwhile; nothing was pruned');
-  const decided = await planRemoval(context, surplus, outcome ?? 'unknown');
+  const decided = await planRemoval(context, surplus, outcome ?? 'unknown', outcome === 'succeeded' ? deferred : []);
   const moved = movedNames(plan).filter(({ spec }) =>
     members.some((each) => podOf(each) !== undefined && each.metadata.name === spec.selector?.[serviceLabel]),
   );
@@ -97,18 +97,22 @@ export async function finishDeploy(
     return await finishDeploy(context, plan, deferred, await awaitOutcome(context, plan));
   for (const object of { succeeded: deferred, failed: moved, unknown: [] }[outcome ?? 'unknown'])
     await write(context, object);
+  if (outcome !== 'succeeded')
+    for (const object of deferred.filter((each) => !isContent(each)))
+      context.terminal.line(
+        `${nameOf(object, context)} keeps its earlier hosts, ports and aliases until a deploy succeeds`,
+      );
   await pruneStack(context, decided);
 }
 
 /** Whether a later deploy has added an object or applied another pod template. */
 function isOvertaken(plan: StackPlan, members: readonly ApiObject[]): boolean {
   const wanted = new Map(objectsIn(plan).map((object) => [contentKey(object), object]));
-  const earlier = new Set(plan.members.map(contentKey));
+  const earlier = new Set([...plan.members, ...earlierCopies(plan)].map(contentKey));
   const templateOf = (object: ApiObject) => valuesAt(lastApplied(object), 'spec.template');
   return members.some((member) => {
     const own = wanted.get(contentKey(member));
-    if (own === undefined)
-      return !earlier.has(contentKey(member)) && !isPolicy(member) && lastApplied(member) !== undefined;
+    if (own === undefined) return !earlier.has(contentKey(member)) && lastApplied(member) !== undefined;
     return podOf(own) !== undefined && !deepEqual(templateOf(member), templateOf(withLastApplied(own, undefined)));
   });
 }
@@ -208,9 +212,9 @@ async function applyShared(
     held.includes(contentKey(object)) && !isVersion(object) ? 'later' : 'now',
   );
   for (const object of now.filter((each) => !isAutoscaler(each))) {
-    const widened = withEarlierAliases(object, plan);
-    await write(context, widened);
-    if (widened !== object) later.push(object);
+    const interim = widened(object, plan);
+    await write(context, interim);
+    if (interim !== object) later.push(object);
   }
   return later;
 }

@@ -1,6 +1,12 @@
-import { resources, retainedName } from '@berth/api';
+import { isRetainedFor, originalName, resolveConfig, resources, retainedName } from '@berth/api';
 import { afterEach, expect, test } from 'vitest';
-import { admin, type Fixture, newest, openTestRegistry } from '../../../../test/support/registry/registry-fixture.ts';
+import {
+  admin,
+  at,
+  type Fixture,
+  newest,
+  openTestRegistry,
+} from '../../../../test/support/registry/registry-fixture.ts';
 import type { Now, View } from '../../../controllers/src/controller.ts';
 import { retainedConfigController } from '../../../controllers/src/retained-config.ts';
 import { NodeAssignment } from '../../src/gateway/node-assignment.ts';
@@ -38,9 +44,14 @@ async function rollingOut({ kind = 'Deployment', rollback = 'true', secretOfV2 =
     spec: { selector, template: template('v2', secretOfV2) },
   });
   const owner = { apiVersion: 'apps/v1', kind, name: 'web', uid: metadata.uid, controller: true };
-  const addRevision = (version: string, annotations: object, secret = version) => {
+  const addRevision = (
+    version: string,
+    annotations: object,
+    secret = version,
+    pods: object = template(version, secret),
+  ) => {
     const own = { name: `web-${version}`, annotations, ownerReferences: [owner] };
-    const spec = { selector, template: template(version, secret) };
+    const spec = { selector, template: pods };
     return kind === 'Deployment'
       ? create('replicasets.apps', { metadata: own, spec })
       : create('controllerrevisions.apps', { metadata: own, revision: 1, data: { spec } });
@@ -50,7 +61,10 @@ async function rollingOut({ kind = 'Deployment', rollback = 'true', secretOfV2 =
       metadata: {
         name: version,
         labels: { 'controller-revision-hash': kind === 'DaemonSet' ? version : `web-${version}` },
-        ownerReferences: [kind === 'Deployment' ? { ...owner, kind: 'ReplicaSet', name: `web-${version}` } : owner],
+        ownerReferences: [
+          { ...owner, kind: 'Other', uid: 'other', controller: false },
+          kind === 'Deployment' ? { ...owner, kind: 'ReplicaSet', name: `web-${version}` } : owner,
+        ],
       },
       spec: { ...template('v1').spec, nodeName: 'n1' },
     });
@@ -167,4 +181,55 @@ test('after its account is deleted, only the good revision starts pods, and unde
   expect(await plannedWrites('serviceaccounts')).toEqual([]);
   await remove('pods', 'v1');
   expect(await plannedWrites('serviceaccounts')).toMatchObject([{ kind: 'delete' }]);
+});
+
+test.each(['Deployment', 'StatefulSet', 'DaemonSet'])(
+  'the stable and the new revision of a %s share a copy',
+  async (kind) => {
+    const { addPod, addRevision } = await rollingOut({ kind, secretOfV2: 'v1' });
+    const [workload] = await listed(`${kind.toLowerCase()}s.apps`);
+    await addRevision('v2', {}, 'v1', at(workload, 'spec', 'template') as object);
+    await Promise.all([remove('secrets', 'v1'), remove('serviceaccounts', 'v1')]);
+    const pod = await addPod('v2');
+    expect([(await listed('secrets')).map((copy) => isRetainedFor(copy, pod)), await plannedWrites()]).toEqual([
+      [true],
+      [],
+    ]);
+    await remove(kind === 'Deployment' ? 'replicasets.apps' : 'controllerrevisions.apps', 'web-v1');
+    expect(await plannedWrites()).toMatchObject([{ kind: 'update' }]);
+    const original = await create('secrets', {
+      metadata: { name: 'v1', annotations: { 'berth.dev/copy-of': 'other' } },
+    });
+    expect(originalName(original)).toBeUndefined();
+    expect(
+      resolveConfig(
+        'v1',
+        () => original,
+        () => [],
+      ),
+    ).toBe(original);
+    expect(await plannedWrites()).toMatchObject([{ kind: 'delete' }]);
+  },
+);
+
+test('the restart of the stable revision after a rollback gets its copy', async () => {
+  const { addRevision } = await rollingOut();
+  await remove('secrets', 'v1');
+  const [[workload], [stable]] = [await listed('deployments.apps'), await listed('replicasets.apps')];
+  const annotations = {
+    ...workload?.metadata.annotations,
+    'berth.dev/follow-config': 'true',
+    'berth.dev/stable-config-hash': 'a',
+  };
+  await fixture.registry.update(
+    ref('deployments.apps', 'web'),
+    { ...workload, metadata: { name: 'web', annotations } },
+    admin,
+  );
+  await addRevision('v2', { 'berth.dev/undone': 'Crashed: revision 2' });
+  const metadata = { labels: { app: 'web' }, annotations: { 'berth.dev/config-hash': 'a' } };
+  await addRevision('v3', {}, 'v1', { metadata, spec: at(stable, 'spec', 'template', 'spec') });
+  expect(await plannedWrites()).toMatchObject([
+    { object: { metadata: { ownerReferences: [{ name: 'web-v1' }, { name: 'web-v3' }] } } },
+  ]);
 });
