@@ -287,7 +287,7 @@ test('a node on another machine counts although it is cordoned or not ready', ()
   expect([areLocal([here]), areLocal([here, away]), areLocal(undefined)]).toEqual([true, false, false]);
 });
 
-test.concurrent.each([true, false])(
+test.each([true, false])(
   'the serving revision keeps its services, names and networks until a success (wait: %s)',
   async (wait) => {
     const stack = `kept-${wait}`;

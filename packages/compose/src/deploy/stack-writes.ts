@@ -92,7 +92,12 @@ export async function finishDeploy(
   const moved = movedNames(plan).filter(({ spec }) =>
     members.some((each) => podOf(each) !== undefined && each.metadata.name === spec.selector?.[serviceLabel]),
   );
-  const isOpen = decided.some(({ action }) => action === 'postpone') || ![...deferred, ...moved].every(isContent);
+  const hasStarted = [...plan.live.values()].some(
+    ({ allPods, workload }) =>
+      serviceState(workload, allPods).isStarted || valuesAt(workload, 'spec.replicas').includes(0),
+  );
+  const isOpen =
+    decided.some(({ action }) => action === 'postpone') || (hasStarted && ![...deferred, ...moved].every(isContent));
   if (outcome === undefined && isOpen)
     return await finishDeploy(context, plan, deferred, await awaitOutcome(context, plan));
   for (const object of { succeeded: deferred, failed: moved, unknown: [] }[outcome ?? 'unknown'])
