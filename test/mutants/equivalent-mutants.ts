@@ -84,6 +84,12 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
   'controllers/src/routes/inputs/host-claims.ts': {
     'changedHosts: before === after -> false': 'A record does not differ from itself.',
   },
+  'controllers/src/routes/table/host-refusals.ts': {
+    'hostRefusals: zone !== undefined -> true': 'Narrows the type: without a zone, no name is reserved.',
+    'hostRefusals: zone === undefined -> false': 'Saves work: without a zone, no wildcard is requested.',
+    'hostRefusals: !isWildcard(host) -> false': 'Saves work: an exact host covers no other.',
+    'hostRefusals: zone === undefined -> false (3)': 'Narrows the type: without a zone, no host is in it.',
+  },
   'controllers/src/snapshot/content-controller.ts': {
     "follow: task.kind === 'clone' -> true": 'Narrows the type: only a clone has a source.',
   },

@@ -1,4 +1,4 @@
-import { gatewayResources, type Kind, PersistentMap } from '@berth/api';
+import { buildVersionAnnotation, gatewayResources, type Kind, PersistentMap } from '@berth/api';
 import { FakeWorld, randomCases } from '@berth/testing';
 import fc from 'fast-check';
 import { expect, onTestFinished, test } from 'vitest';
@@ -291,6 +291,20 @@ test('a new host changes the results of only its own namespace', () => {
   const after = compileRoutes(server.view);
   expect(after.owners.byHost.changedKeys(before.owners.byHost).sort()).toEqual(['h1.test', 'new.test']);
   expect(after.namespaces.changedKeys(before.namespaces)).toEqual(['n1']);
+});
+
+test("proxies get the cluster's addresses only while a node lacks the packet rules", () => {
+  const cluster = new RouteCluster();
+  const server = Server.following(cluster);
+  cluster.add('Node', 'n1', { metadata: { annotations: { [buildVersionAnnotation]: '0.3.0' } }, spec: {} });
+  cluster.add('Node', 'n2', { spec: {} });
+  addSites(cluster, 1);
+  for (const version of ['0.2.0', '0.3.0', '0.2.0']) {
+    cluster.edit('nodes', 'n2', ({ metadata }) => ({
+      metadata: { ...metadata, annotations: { [buildVersionAnnotation]: version } },
+    }));
+    expect('+cluster' in server.updateNode()).toBe(version === '0.2.0');
+  }
 });
 
 test("a node learns at once that a policy has begun to protect an authentication server's pod", () => {
