@@ -232,6 +232,28 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: ['node-agent/test/ingress/traffic-meter.test.ts'],
     },
     {
+      name: 'serving revisions',
+      code: {
+        'api/src/rollout/serving-revisions.ts': {},
+        'api/src/rollout/workload-revision.ts': { only: ['isAborted', 'isProven'] },
+      },
+      tests: ['api/test/serving-revisions.test.ts'],
+    },
+    {
+      name: 'rollout verdicts',
+      code: {
+        'controllers/src/rollout/rollout-verdict.ts': { only: ['evaluateRollout'] },
+        'controllers/src/deployment/auto-rollback.ts': { only: ['markWrites', 'rolloutTargetOf'] },
+        'controllers/src/config-rollout.ts': { only: ['followed', 'servedInstead'] },
+      },
+      tests: [
+        'controllers/test/guards/verdicts.test.ts',
+        'controllers/test/auto-rollback.test.ts',
+        'controllers/test/rollout-verdict.test.ts',
+        'controllers/test/traffic-rollback.test.ts',
+      ],
+    },
+    {
       name: 'canaries',
       code: {
         'controllers/src/deployment/canary.ts': {},

@@ -250,6 +250,7 @@ export {
   restoreIncompleteAnnotation,
   restoreOwnersAnnotation,
   restoreProgressAnnotation,
+  restoreRevisionsAnnotation,
   restoreSourceOf,
   restoringAnnotation,
   resumeFailedCondition,
@@ -921,7 +922,9 @@ export { replacementDirectory, restoreTaskOf, restoreTaskSource } from './restor
 export { restoreWarnings } from './restore/restore-warnings.ts';
 export { awaitedOwners, mergedOwners, seededUid, withOwnerUids } from './restore/restored-owners.ts';
 export { completed, mapResumably, type Resumable } from './resumable-work.ts';
+export { revisionRestoration } from './restore/revision-restoration.ts';
 export {
+  atStepStart,
   type CanaryState,
   canaryPromotedAnnotation,
   canaryStateAnnotation,

@@ -2,24 +2,26 @@ import {
   type ApiObject,
   type ConfigReference,
   configKey,
+  followsConfig,
+  given,
+  isAborted,
+  configAnnotations as keys,
   type PodTemplateSpec,
   podReferences,
   podTemplateHash,
   resources,
+  revisionTemplate,
+  type ServingRevisions,
   type Stored,
+  sameTemplate,
+  sameValue,
+  type WorkloadRevision,
+  withConfigHash,
 } from '@berth/api';
 import type { AnyObject, Controller, Plan, View } from './controller.ts';
 import { keyOf, objectKey } from './object-key.ts';
 import { isDeleting } from './ownership.ts';
-
-/** When set to `true` on a workload, a change of its ConfigMaps or Secrets starts a rollout. */
-const followAnnotation = 'berth.dev/follow-config';
-/** On the workload: a hash of the configuration that was last rolled out. */
-const seenAnnotation = 'berth.dev/config-seen';
-/** On the workload: a hash of the names of the referenced objects. */
-const sourcesAnnotation = 'berth.dev/config-sources';
-/** On the pod template, where a new value creates a new revision. */
-const hashAnnotation = 'berth.dev/config-hash';
+import { awaitsRevisions, revisionsOf } from './revision-history.ts';
 
 interface Workload extends Stored<ApiObject> {
   readonly spec: { readonly template: PodTemplateSpec };
@@ -45,48 +47,75 @@ export const configRolloutController: Controller = {
   reconcile(view, key): Plan {
     const [resource = '', objectKeyText = ''] = key.split(' ');
     const found = view.of(resource).get(objectKeyText);
-    if (found === undefined || isDeleting(found) || !followsConfig(found)) return { writes: [] };
+    if (found === undefined || isDeleting(found) || !followsConfig(found) || awaitsRevisions(found))
+      return { writes: [] };
     const workload = found as Workload;
-    const now = configurationHash(workload, view);
-    const { annotations } = workload.metadata;
-    const seen = annotations?.[seenAnnotation];
-    const sources = podTemplateHash(referencesOf(workload).map(configKey));
-    const seenSources = annotations?.[sourcesAnnotation];
-    if (now === undefined || (now === seen && sources === seenSources)) return { writes: [] };
-    const metadata = {
-      ...workload.metadata,
-      annotations: { ...annotations, [seenAnnotation]: now, [sourcesAnnotation]: sources },
-    };
-    // The initial configuration needs no restart. Neither does a template that refers to different objects: that change
-    // causes its own rollout.
-    const hasChanged = (seen ?? now) !== now && (seenSources ?? sources) === sources;
-    const object: Workload = {
-      ...workload,
-      metadata,
-      spec: hasChanged ? rolledOut(workload.spec, now) : workload.spec,
-    };
+    const object = followed(workload, view);
+    if (sameValue(object, workload)) return { writes: [] };
+    const [restart, before] = [object, workload].map(({ metadata }) => metadata.annotations?.[keys.stableHash]);
+    const hasChanged = object.spec !== workload.spec || (restart ?? before) !== before;
     const message = 'Started a rollout because a referenced ConfigMap or Secret changed';
     const event = { about: workload, type: 'Normal', reason: 'ConfigurationChanged', message } as const;
     return { writes: [{ kind: 'update', resource, object, ...(hasChanged ? { event } : {}) }] };
   },
 };
 
+/** The workload with the present configuration recorded, and with a restart if that has changed. */
+function followed(workload: Workload, view: View): Workload {
+  const { metadata, spec } = workload;
+  const { [keys.stableSeen]: stableSeen, [keys.stableHash]: stableHash, ...others } = metadata.annotations ?? {};
+  const recorded = (state: Readonly<Record<string, string | undefined>>): Workload => ({
+    ...workload,
+    metadata: { ...metadata, annotations: { ...others, ...(given(state) as Record<string, string>) } },
+  });
+  // The initial configuration needs no restart. Neither does a template that refers to different objects: that change
+  // causes its own rollout.
+  const seenBy = (each: Workload) =>
+    (others[keys.sources] ?? sourcesOf(each)) === sourcesOf(each) ? others[keys.seen] : undefined;
+  const now = configurationHash(workload, view);
+  const own = now === undefined ? {} : { [keys.seen]: now, [keys.sources]: sourcesOf(workload) };
+  const hasChanged = now !== undefined && (seenBy(workload) ?? now) !== now;
+  const rolledOut = {
+    ...recorded(own),
+    spec: hasChanged ? { ...spec, template: withConfigHash(spec.template, now) } : spec,
+  };
+  const serving = revisionsOf(workload, view);
+  const stable = servedInstead(workload, serving);
+  if (stable === undefined) return rolledOut;
+  const before = stableSeen ?? seenBy(stable);
+  const stableNow = configurationHash(stable, view) ?? before;
+  const isRestarted = (before ?? stableNow) !== stableNow;
+  // The change may correct a configuration that came with the failed template, or that only this template reads.
+  const mayCorrect = !isRestarted || (serving.isConfigRejected && stableHash === undefined);
+  if (hasChanged && mayCorrect && !isAborted(serving.rejected)) return rolledOut;
+  return recorded({ ...own, [keys.stableSeen]: stableNow, [keys.stableHash]: isRestarted ? stableNow : stableHash });
+}
+
+/** The workload with its stable template, if the user's own template is rejected. */
+function servedInstead(
+  workload: Workload,
+  { rejected, stable }: ServingRevisions<WorkloadRevision>,
+): Workload | undefined {
+  const template = rejected && stable && revisionTemplate(stable);
+  if (template === undefined || sameTemplate(template, workload.spec.template, [keys.hash])) return undefined;
+  return { ...workload, spec: { template } };
+}
+
+function sourcesOf(workload: Workload): string {
+  return podTemplateHash(referencesOf(workload).map(configKey));
+}
+
 /** The workload as if it had rolled out the configuration in `view`. For a fork, whose Secrets have no values. */
 export function withCurrentConfiguration(workload: AnyObject, view: Pick<View, 'of'>): AnyObject {
   const { annotations } = workload.metadata;
-  if (annotations?.[seenAnnotation] === undefined) return workload;
-  const now = configurationHash(workload as Workload, view) ?? annotations[seenAnnotation];
-  return { ...workload, metadata: { ...workload.metadata, annotations: { ...annotations, [seenAnnotation]: now } } };
-}
-
-export function followsConfig({ metadata }: AnyObject): boolean {
-  return metadata.annotations?.[followAnnotation] === 'true';
-}
-
-function rolledOut<Spec extends Workload['spec']>(spec: Spec, hash: string): Spec {
-  const { metadata } = spec.template;
-  const annotations = { ...metadata?.annotations, [hashAnnotation]: hash };
-  return { ...spec, template: { ...spec.template, metadata: { ...metadata, annotations } } };
+  if (annotations?.[keys.seen] === undefined) return workload;
+  const own = workload as Workload;
+  const stable = keys.stableSeen in annotations ? servedInstead(own, revisionsOf(own, view)) : undefined;
+  const hashes = given({
+    [keys.seen]: configurationHash(own, view),
+    [keys.stableSeen]: stable && configurationHash(stable, view),
+  });
+  return { ...workload, metadata: { ...workload.metadata, annotations: { ...annotations, ...hashes } } };
 }
 
 function workloadsUsing({ metadata }: AnyObject, kind: ConfigReference['kind'], view: View): readonly string[] {
@@ -95,8 +124,11 @@ function workloadsUsing({ metadata }: AnyObject, kind: ConfigReference['kind'], 
       .of(resource)
       .list(metadata.namespace)
       .filter(followsConfig)
-      .filter((workload) =>
-        referencesOf(workload as Workload).some((each) => each.kind === kind && each.name === metadata.name),
+      .filter(
+        (workload) =>
+          // The stable revision may refer to other objects than the spec.
+          workload.metadata.annotations?.[keys.stableSeen] !== undefined ||
+          referencesOf(workload as Workload).some((each) => each.kind === kind && each.name === metadata.name),
       )
       .map((workload) => `${resource} ${objectKey(workload)}`),
   );

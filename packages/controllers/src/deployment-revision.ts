@@ -1,19 +1,20 @@
-import type { ObjectMeta } from '@berth/api';
+import { type ReplicaSet, resources, revisionAnnotation, type Stored } from '@berth/api';
+import type { AnyObject, View } from './controller.ts';
+import { keyOf } from './object-key.ts';
+import { controllerOf } from './ownership.ts';
 
 /** The label that identifies the template of a Deployment's ReplicaSets and pods. */
 export const templateHashLabel = 'pod-template-hash';
 
-/** What `kubectl rollout history` and `undo` read. */
-export const revisionAnnotation = 'deployment.kubernetes.io/revision';
-
 export type Annotations = Readonly<Record<string, string>>;
-
-/** Returns 0 if there is no revision. Kubernetes uses 64 bits, and migrated objects may have high revisions. */
-export function revisionOf({ metadata }: { readonly metadata: ObjectMeta }): bigint {
-  return revisionIn(metadata.annotations) ?? 0n;
-}
 
 export function revisionIn(annotations: Annotations | undefined): bigint | undefined {
   const text = annotations?.[revisionAnnotation] ?? '';
   return /^[0-9]{1,19}$/.test(text) ? BigInt(text) : undefined;
+}
+
+export function replicaSetOf(pod: AnyObject, view: View): Stored<ReplicaSet> | undefined {
+  const owner = controllerOf(pod);
+  if (owner?.kind !== 'ReplicaSet') return undefined;
+  return view.of(resources.replicaSets).get(keyOf(pod.metadata.namespace, owner.name));
 }

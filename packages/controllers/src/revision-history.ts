@@ -8,8 +8,13 @@ import {
   type PodTemplateSpec,
   podTemplateHash,
   resources,
+  restoreRevisionsAnnotation,
+  revisionLabelOf,
+  type ServingRevisions,
   type Stored,
+  servingRevisions,
   templateGenerationAnnotation,
+  type WorkloadRevision,
 } from '@berth/api';
 import { claimDependents } from './claim.ts';
 import type { AnyObject, NewObject, View, Write } from './controller.ts';
@@ -70,11 +75,18 @@ function inOrder(value: unknown): unknown {
   return Object.fromEntries(sorted.map(([key, inner]) => [key, inOrder(inner)]));
 }
 
-/** The template that a revision holds. */
-export function templateOf({ data }: ControllerRevision): PodTemplateSpec {
-  const { $patch: _patch, ...template } = (data as { spec: { template: PodTemplateSpec & { $patch?: string } } }).spec
-    .template;
-  return template;
+/** The roles of the revisions of a Deployment, StatefulSet or DaemonSet. */
+export function revisionsOf(
+  workload: AnyObject & Parameters<typeof servingRevisions>[0],
+  view: Pick<View, 'of'>,
+): ServingRevisions<WorkloadRevision> {
+  const revisions = workload.kind === 'Deployment' ? view.of(resources.replicaSets) : view.of(controllerRevisions);
+  return servingRevisions<WorkloadRevision>(workload, revisions.ownedBy(workload.metadata.uid));
+}
+
+/** Until a restore has written the revisions of a workload, nothing says which of them serves. */
+export function awaitsRevisions({ metadata }: AnyObject): boolean {
+  return metadata.annotations?.[restoreRevisionsAnnotation] !== undefined;
 }
 
 /** `live` holds the labels of the revisions that pods use. They are kept regardless of the history limit. */
@@ -86,12 +98,12 @@ export function revisionHistory(workload: Workload, view: View, live: ReadonlySe
   const data = contentOf(workload.spec);
   // Duplicates may exist. They must not cause pods to be replaced or revisions to be renumbered forever.
   const equal = known.filter((revision) => deepEqual(revision.data, data));
-  const same = equal.findLast((revision) => live.has(labelOf(revision))) ?? equal.at(-1);
+  const same = equal.findLast((revision) => live.has(revisionLabelOf(revision))) ?? equal.at(-1);
   const newest = known.at(-1);
   const hash = podTemplateHash(data);
   const name = same?.metadata.name ?? `${workload.metadata.name}-${hash}`;
   // The name of a DaemonSet may be too long for a label; that of a StatefulSet is one of its pods' host names.
-  const updateLabel = same === undefined ? (workload.kind === 'DaemonSet' ? hash : name) : labelOf(same);
+  const updateLabel = same === undefined ? (workload.kind === 'DaemonSet' ? hash : name) : revisionLabelOf(same);
   const number = int64Of(BigInt(newest?.revision ?? 0) + 1n);
   const adopted = adoptions(workload, view);
   const keeping: Write[] = [];
@@ -102,7 +114,7 @@ export function revisionHistory(workload: Workload, view: View, live: ReadonlySe
     const object: Stored<ControllerRevision> = { ...same, revision: number };
     keeping.push({ kind: 'update', resource: controllerRevisions.resource, object });
   }
-  const old = known.filter((revision) => revision.metadata.name !== name && !live.has(labelOf(revision)));
+  const old = known.filter((revision) => revision.metadata.name !== name && !live.has(revisionLabelOf(revision)));
   const limit = workload.spec.revisionHistoryLimit ?? 10;
   const surplus = limit < 0 ? [] : old.slice(0, Math.max(0, old.length - limit));
   return {
@@ -136,18 +148,13 @@ function adoptions(workload: Workload, view: View): readonly Write[] {
   ).writes;
 }
 
-/** What the pods of a revision carry as `revisionLabel`. */
-export function labelOf({ metadata: { labels = {}, name } }: Stored<ControllerRevision>): string {
-  return hashLabel in labels ? name : (labels[revisionLabel] ?? name);
-}
-
 function creation(
   workload: Workload,
   { label, name }: { readonly label: string; readonly name: string },
   data: object,
   revision: Int64,
 ): Write {
-  // A revision without `revisionLabel` goes by its name, see `labelOf`.
+  // A revision without `revisionLabel` goes by its name, see `revisionLabelOf`.
   const own = label === name ? { [hashLabel]: name.slice(name.lastIndexOf('-') + 1) } : { [revisionLabel]: label };
   const labels = { ...workload.spec.template.metadata?.labels, ...own };
   const annotations = Object.entries(workload.metadata.annotations ?? {}).filter(([key]) => copiedAnnotations.has(key));

@@ -1,4 +1,4 @@
-import { podTemplateHash, resources } from '@berth/api';
+import { podTemplateHash, resources, servingRevisions } from '@berth/api';
 import { expect, test } from 'vitest';
 import { condition, replicaSet, settings } from '../../../test/support/controllers/fixtures.ts';
 import { runTwice } from '../../../test/support/controllers/loops.ts';
@@ -231,7 +231,7 @@ test.each<[string, object, object, number]>([
     spec: { ...set.spec, ...spec },
     status: { replicas: 0, ...set.status, ...status },
   }));
-  expect(cleanupWrites({ ...family, old })).toHaveLength(deletions);
+  expect(cleanupWrites({ ...family, old, serving: servingRevisions(family.deployment, old) })).toHaveLength(deletions);
 });
 
 test('a name collision increments collisionCount and produces another name', () => {

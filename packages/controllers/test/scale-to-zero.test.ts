@@ -10,6 +10,7 @@ import {
   resources,
   rolloutStatusOf,
   type ServiceDemand,
+  withConfigHash,
 } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { condition, pod } from '../../../test/support/controllers/fixtures.ts';
@@ -329,5 +330,28 @@ test('a pod that depends on a sleeping workload wakes it, waits for it, and keep
   expect([sleeper.state, isStarted()]).toEqual(['1 Dependents', true]);
   sleeper.cluster.editStatus('pods', 'default/report', { phase: 'Succeeded' });
   sleeper.pass(30);
+  expect(sleeper.state).toBe('0 Idle');
+});
+
+test.each(['Deployment', 'StatefulSet'] as const)('a %s stays awake while its configuration is rejected', (kind) => {
+  const sleeper = new Sleeper({
+    kind,
+    annotations: { 'berth.dev/auto-rollback': '5s', 'berth.dev/follow-config': 'true' },
+  });
+  const configure = (hash: string) =>
+    sleeper.cluster.edit(`${kind.toLowerCase()}s.apps`, key, ({ metadata, spec }) => ({
+      metadata: { ...metadata, annotations: { ...metadata.annotations, 'berth.dev/config-seen': hash } },
+      spec: { ...spec, template: withConfigHash(spec.template, hash) },
+    }));
+  sleeper.request();
+  sleeper.pass(60);
+  configure('bad');
+  sleeper.release('web', 'crashing');
+  sleeper.demand = [];
+  sleeper.pass(200);
+  expect([sleeper.state, sleeper.sleep?.message]).toEqual(['1 Rollout', expect.stringContaining('correct them')]);
+  configure('good');
+  sleeper.release('web', 'v2');
+  sleeper.pass(60);
   expect(sleeper.state).toBe('0 Idle');
 });

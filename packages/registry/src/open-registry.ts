@@ -113,7 +113,7 @@ export function createRegistry(options: RegistryOptions): Registry {
       }),
     patch: (kind, name, part, patch, context) => {
       const make = (current: object): unknown => applyPatch(kind.message, patch, current);
-      const change = { kind, name, part, context: { ...context, isPatched: true }, make } as const;
+      const change = { kind, name, part, context: { ...context, isPatched: true }, make, patch } as const;
       return withApiErrors('write', () => convertOutcome(kind, changeObject(dependencies, change)));
     },
     delete: (kind, name, request, context) =>

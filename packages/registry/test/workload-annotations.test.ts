@@ -1,5 +1,8 @@
+import { resources } from '@berth/api';
+import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { admin, at, type Fixture, openTestRegistry } from '../../../test/support/registry/registry-fixture.ts';
+import { createRegistry, decodeStored } from '../src/index.ts';
 
 let engine: Fixture;
 beforeEach(async () => {
@@ -44,4 +47,31 @@ test('a CronJob that is replaced as a whole keeps the record of its previous sch
   );
   const replaced = await engine.registry.update(ref, { metadata, spec: spec('0 3 * * *') }, admin);
   expect(at(replaced, 'metadata', 'annotations')).toEqual(annotations);
+});
+
+test('an autoscaler keeps its memory unless a patch removes it by name', async () => {
+  const ref = { resource: 'horizontalpodautoscalers.autoscaling', namespace: 'default', name: 'web' };
+  const spec = { maxReplicas: 2, scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: 'web' } };
+  const annotations = { 'berth.dev/autoscaler-memory': '{}', 'berth.dev/scaling-decisions': '[]' };
+  await engine.registry.create(
+    ref.resource,
+    'default',
+    { metadata: { ...metadata, annotations: { ...annotations, own: '' } }, spec },
+    admin,
+  );
+  expect(at(await engine.registry.update(ref, { metadata, spec }, admin), 'metadata', 'annotations')).toEqual(
+    annotations,
+  );
+  const value = {
+    metadata: { annotations: { 'berth.dev/autoscaler-memory': null, 'berth.dev/scaling-decisions': null } },
+  };
+  const registry = createRegistry({ store: engine.store, world: realWorld, admission: [] });
+  const { written } = await registry.patch(
+    resources.horizontalPodAutoscalers,
+    ref,
+    'object',
+    { type: 'merge', value },
+    admin,
+  );
+  expect(at(decodeStored(written), 'metadata', 'annotations')).toEqual({ 'berth.dev/scaling-decisions': '[]' });
 });

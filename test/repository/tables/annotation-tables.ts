@@ -16,7 +16,7 @@ function rowOf(rule: AnnotationRule, columns: readonly string[]): PageRow {
     on: kinds.join(', ') || 'any kind',
     effect,
     value: onInvalid === 'refuse' ? `${schema.description} (checked)` : schema.description,
-    'set by': setBy,
+    'set by': rule.kept === undefined ? setBy : `${setBy} (kept)`,
     'may change': isImmutable === true || setBy === 'binding' ? 'no' : 'yes',
     '`baseline` and `restricted` allow': podSecurity?.allowed ?? 'all values',
   };

@@ -29,10 +29,22 @@ export interface AnnotationRule {
    * - `administrator`: a user with the permission `override` on `annotations.berth.dev`.
    */
   readonly setBy: 'writer' | 'controller' | 'binding' | 'administrator';
+  /** It stays when a client's write drops it. With `unless-named`, `kubectl annotate KEY-` still removes it. */
+  readonly kept?: 'always' | 'unless-named';
   /** Once the pod has the named container, only an administrator may add, change or remove the annotation. */
   readonly isImmutable?: true;
   /** What the Pod Security levels `baseline` and `restricted` allow. */
   readonly podSecurity?: { readonly allowed: string; readonly checks: readonly PodCheck[] };
+}
+
+/** State that a controller writes. */
+export function state(key: string, kinds: readonly string[], effect: string): AnnotationRule {
+  return { key, kinds, effect, schema: anyText(), onInvalid: 'warn', setBy: 'controller' };
+}
+
+/** State that clients cannot remove. */
+export function kept(key: string, kinds: readonly string[], effect: string): AnnotationRule {
+  return { ...state(key, kinds, effect), kept: 'always' };
 }
 
 export function anyText(description = 'any text'): AnnotationSchema {

@@ -7,7 +7,7 @@ import { nfsOptionsError, volumeHandoverError } from '../core/v1/volume-annotati
 import { volumePlacementError } from '../core/v1/volume-placement.ts';
 import { engineChecks, engineLimitsText } from '../pod-security/engine-checks.ts';
 import { isIpv4 } from '../text/ip-address.ts';
-import { type AnnotationRule, anyText, integer, matching, nodeLabel, oneOf } from './annotation-rule.ts';
+import { type AnnotationRule, anyText, integer, kept, matching, nodeLabel, oneOf, state } from './annotation-rule.ts';
 import { applySetRules } from './apply-annotation-rules.ts';
 import { autoRollbackError } from './auto-rollback.ts';
 import { backupRules } from './backup-annotation-rules.ts';
@@ -37,11 +37,6 @@ function option(key: string, kinds: readonly string[], schema: Schema, effect: s
 /** Like `option`, but an invalid value is rejected. */
 function checked(key: string, kinds: readonly string[], schema: Schema, effect: string): AnnotationRule {
   return { ...option(key, kinds, schema, effect), onInvalid: 'refuse' };
-}
-
-/** State that a controller writes. */
-function state(key: string, kinds: readonly string[], effect: string): AnnotationRule {
-  return { ...option(key, kinds, anyText(), effect), setBy: 'controller' };
 }
 
 function podSecuritySetting(name: string, schema: Schema, effect: string): AnnotationRule {
@@ -150,7 +145,7 @@ const podRules: readonly AnnotationRule[] = [
   option('prometheus.io/path', pod, anyText('a path'), "The path of the pod's metrics."),
   state('batch.kubernetes.io/job-completion-index', pod, 'The index of a pod of an indexed Job.'),
   state('batch.kubernetes.io/job-index-failure-count', pod, 'How often that index has failed.'),
-  state('berth.dev/config-hash', pod, 'Changes the pod template when a watched ConfigMap or Secret changes.'),
+  kept('berth.dev/config-hash', pod, 'Changes the pod template when a watched ConfigMap or Secret changes.'),
   state('berth.dev/contents', pod, "Changes the template when a stack's configs or secrets change."),
   state('berth.dev/image-id', pod, "Changes the template when the tag of a stack's image points to a new image."),
   state('berth.dev/replaces', pod, 'The pod on a lost node that this pod replaces.'),
@@ -178,14 +173,16 @@ const workloadRules: readonly AnnotationRule[] = [
     [...workloads, 'Job'],
     'The `VOLUME`s, ports and `HEALTHCHECK` that `berth stack deploy` found in the images.',
   ),
-  state('berth.dev/config-seen', workloads, 'A hash of the watched ConfigMaps and Secrets.'),
-  state('berth.dev/config-sources', workloads, 'The watched ConfigMaps and Secrets.'),
-  state('berth.dev/image-digests', revisions, 'The digests to which the images of the revision are pinned.'),
-  state('berth.dev/proven', revisions, 'The revision has run successfully, and is a target for rollbacks.'),
-  state('berth.dev/undone', revisions, 'The revision was rolled back, and why.'),
+  kept('berth.dev/config-seen', workloads, 'A hash of the watched ConfigMaps and Secrets.'),
+  kept('berth.dev/config-sources', workloads, 'The watched ConfigMaps and Secrets.'),
+  kept('berth.dev/stable-config-seen', workloads, 'After a rollback: `config-seen` for the stable revision.'),
+  kept('berth.dev/stable-config-hash', workloads, 'After a rollback: restarts the stable revision.'),
+  kept('berth.dev/image-digests', revisions, 'The digests to which the images of the revision are pinned.'),
+  kept('berth.dev/proven', revisions, 'The revision has run successfully, and is a target for rollbacks.'),
+  kept('berth.dev/undone', revisions, 'The revision was rolled back, and why.'),
   state('deployment.kubernetes.io/revision', ['Deployment', 'ReplicaSet'], 'The number of the revision.'),
-  state('berth.dev/copy-of', ['ConfigMap', 'Secret', 'ServiceAccount'], 'The deleted object of which this is a copy.'),
-  state('berth.dev/retained-for', ['ConfigMap', 'Secret', 'ServiceAccount'], 'The revisions that get this copy.'),
+  kept('berth.dev/copy-of', ['ConfigMap', 'Secret', 'ServiceAccount'], 'The deleted object of which this is a copy.'),
+  kept('berth.dev/retained-for', ['ConfigMap', 'Secret', 'ServiceAccount'], 'The revisions that get this copy.'),
   state('deployment.kubernetes.io/revision-history', ['ReplicaSet'], 'The earlier revision numbers of the ReplicaSet.'),
   state('deployment.kubernetes.io/desired-replicas', ['ReplicaSet'], 'The desired replica count of the Deployment.'),
   state('deployment.kubernetes.io/max-replicas', ['ReplicaSet'], 'The replica count of the Deployment plus its surge.'),
@@ -206,9 +203,12 @@ const workloadRules: readonly AnnotationRule[] = [
   ),
   state('autoscaling.alpha.kubernetes.io/conditions', autoscaler, '`status.conditions` in `autoscaling/v1`.'),
   state('autoscaling.alpha.kubernetes.io/current-metrics', autoscaler, '`status.currentMetrics` in `autoscaling/v1`.'),
-  state('berth.dev/sleeping', ['Deployment', 'StatefulSet'], 'Its autoscaler has scaled it to zero.'),
-  state('berth.dev/autoscaler-memory', autoscaler, 'Recent recommendations, for stabilization.'),
-  state('berth.dev/scaling-decisions', autoscaler, 'The last ten scaling decisions.'),
+  kept('berth.dev/sleeping', ['Deployment', 'StatefulSet'], 'Its autoscaler has scaled it to zero.'),
+  {
+    ...state('berth.dev/autoscaler-memory', autoscaler, 'Recent recommendations, for stabilization.'),
+    kept: 'unless-named',
+  },
+  kept('berth.dev/scaling-decisions', autoscaler, 'The last ten scaling decisions.'),
 ];
 
 const volumeCopyRules: readonly AnnotationRule[] = [
@@ -223,8 +223,8 @@ const volumeCopyRules: readonly AnnotationRule[] = [
       ['berth.dev/failover-after', "Switches to the standby copy when the volume's node is lost for this long."],
     ] as const
   ).map(([key, effect]) => checked(key, claim, durationSchema(key), effect)),
-  state('folder.berth.dev/history', volume, 'Its former directories, and a conflict with the records of the nodes.'),
-  state('folder.berth.dev/copies', volume, 'The state of its move and its standby copy.'),
+  kept('folder.berth.dev/history', volume, 'Its former directories, and a conflict with the records of the nodes.'),
+  kept('folder.berth.dev/copies', volume, 'The state of its move and its standby copy.'),
 ];
 
 const storageRules: readonly AnnotationRule[] = [
@@ -255,7 +255,7 @@ const storageRules: readonly AnnotationRule[] = [
   ...volumeCopyRules,
   state('berth.dev/anonymous-volume', claim, "The service and path of a stack's anonymous volume."),
   ...snapshotRules,
-  state('folder.berth.dev/made', volume, 'The directory was created, and is never replaced by an empty one.'),
+  kept('folder.berth.dev/made', volume, 'The directory was created, and is never replaced by an empty one.'),
   state('pv.kubernetes.io/provisioned-by', volume, 'The provisioner that created the volume.'),
   state('pv.kubernetes.io/bound-by-controller', [...claim, ...volume], 'The controller chose the binding.'),
   state('pv.kubernetes.io/bind-completed', claim, 'The claim has been bound.'),
@@ -278,8 +278,8 @@ const clusterRules: readonly AnnotationRule[] = [
   option('cert-manager.io/cluster-issuer', tlsOwners, anyText(), likeTlsAcme),
   option('cert-manager.io/issuer', tlsOwners, anyText(), likeTlsAcme),
   state('berth.dev/acme-directory', ['Secret'], 'The ACME directory that issued the certificate.'),
-  state('berth.dev/certificate-issuers', ['Ingress'], 'The [issuer](automatic-https.md#issuers) of each TLS Secret.'),
-  state('berth.dev/ingress-status', ['Ingress'], 'Whether the built-in ingress serves it, and its problems.'),
+  kept('berth.dev/certificate-issuers', ['Ingress'], 'The [issuer](automatic-https.md#issuers) of each TLS Secret.'),
+  kept('berth.dev/ingress-status', ['Ingress'], 'Whether the built-in ingress serves it, and its problems.'),
   option(
     'kubernetes.io/enforce-mountable-secrets',
     ['ServiceAccount'],

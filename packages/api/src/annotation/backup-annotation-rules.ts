@@ -18,9 +18,10 @@ import {
   restoreIncompleteAnnotation,
   restoreOwnersAnnotation,
   restoreProgressAnnotation,
+  restoreRevisionsAnnotation,
   restoringAnnotation,
 } from '../core/v1/backup-annotations.ts';
-import { type AnnotationRule, anyText, integer, oneOf } from './annotation-rule.ts';
+import { type AnnotationRule, integer, kept, oneOf, state } from './annotation-rule.ts';
 
 const claim = ['PersistentVolumeClaim'];
 const volume = ['PersistentVolume'];
@@ -30,10 +31,6 @@ const byWriter = { onInvalid: 'refuse', setBy: 'writer' } as const;
 function hook(key: string, effect: string): AnnotationRule {
   const schema = { description: 'a command as a JSON list', validate: backupHookError };
   return { key, kinds: ['Pod'], schema, effect, ...byWriter, isImmutable: true };
-}
-
-function state(key: string, kinds: readonly string[], effect: string): AnnotationRule {
-  return { key, kinds, schema: anyText(), effect, onInvalid: 'warn', setBy: 'controller' };
 }
 
 export const backupRules: readonly AnnotationRule[] = [
@@ -64,11 +61,11 @@ export const backupRules: readonly AnnotationRule[] = [
     effect: 'Backups leave out the data of the claim.',
     ...byWriter,
   },
-  state(lastBackupAnnotation, claim, 'The name of the newest backup with its data.'),
-  state(lastBackupTimeAnnotation, claim, 'When that backup began.'),
-  state(lastBackupBytesAnnotation, claim, 'The size of its files in that backup.'),
-  state(lastBackupInconsistencyAnnotation, claim, 'Why its copy in the newest backup is not consistent.'),
-  state(lastBackupErrorAnnotation, claim, 'Why a later backup could not copy its data.'),
+  kept(lastBackupAnnotation, claim, 'The name of the newest backup with its data.'),
+  kept(lastBackupTimeAnnotation, claim, 'When that backup began.'),
+  kept(lastBackupBytesAnnotation, claim, 'The size of its files in that backup.'),
+  kept(lastBackupInconsistencyAnnotation, claim, 'Why its copy in the newest backup is not consistent.'),
+  kept(lastBackupErrorAnnotation, claim, 'Why a later backup could not copy its data.'),
   state(restoreFromAnnotation, claim, 'The data in a backup that the claim waits for, signed by a server.'),
   state(restoreProgressAnnotation, claim, 'The progress of that restore.'),
   state(restoreErrorAnnotation, claim, 'Why the last restore failed.'),
@@ -82,6 +79,11 @@ export const backupRules: readonly AnnotationRule[] = [
     ['any kind'],
     'Owners that a restore has yet to create. Their absence deletes nothing.',
   ),
-  state(restoringAnnotation, volume, 'No pod can mount the volume until it is filled from a backup.'),
-  state(restoredAnnotation, volume, 'Identifies the last completed restore.'),
+  state(
+    restoreRevisionsAnnotation,
+    ['Deployment', 'StatefulSet', 'DaemonSet'],
+    'Its controller waits until a restore has written its revisions.',
+  ),
+  kept(restoringAnnotation, volume, 'No pod can mount the volume until it is filled from a backup.'),
+  kept(restoredAnnotation, volume, 'Identifies the last completed restore.'),
 ];

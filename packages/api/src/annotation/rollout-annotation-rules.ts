@@ -1,4 +1,4 @@
-import { type AnnotationRule, anyText } from './annotation-rule.ts';
+import { type AnnotationRule, kept, state } from './annotation-rule.ts';
 import { canaryAnnotation, canaryError, canaryPreviewAnnotation, previewHeaderError } from './canary.ts';
 
 const orderedDomainsMax = 100;
@@ -13,10 +13,6 @@ function domainOrderError(text: string): string | undefined {
 }
 
 const checked = { onInvalid: 'refuse', setBy: 'writer' } as const;
-
-function state(key: string, kinds: readonly string[], effect: string): AnnotationRule {
-  return { key, kinds, effect, schema: anyText(), onInvalid: 'warn', setBy: 'controller' };
-}
 
 /** The annotations of canary steps and zone steps. */
 export const rolloutStepRules: readonly AnnotationRule[] = [
@@ -41,9 +37,9 @@ export const rolloutStepRules: readonly AnnotationRule[] = [
     schema: { description: '`HEADER=VALUE`', validate: previewHeaderError },
     effect: 'During the steps, the ingress sends requests with this header to the new revision.',
   },
-  state('berth.dev/canary-state', ['ReplicaSet'], "The revision's step, its share and its requests so far."),
-  state('berth.dev/canary-promoted', ['ReplicaSet'], 'The step that a user has promoted, or `all`.'),
-  state('berth.dev/domain-step', ['ReplicaSet', 'ControllerRevision'], 'The upgrade domain that is being updated.'),
+  kept('berth.dev/canary-state', ['ReplicaSet'], "The revision's step, its share and its requests so far."),
+  kept('berth.dev/canary-promoted', ['ReplicaSet'], 'The step that a user has promoted, or `all`.'),
+  kept('berth.dev/domain-step', ['ReplicaSet', 'ControllerRevision'], 'The upgrade domain that is being updated.'),
   state('berth.dev/start-domain', ['Pod'], 'The upgrade domain in which the scheduler must place the pod.'),
   state('berth.dev/traffic-split', ['EndpointSlice'], 'The revisions of the endpoints during a canary, with shares.'),
   state(

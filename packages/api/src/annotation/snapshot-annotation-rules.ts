@@ -16,5 +16,6 @@ export const snapshotRules: readonly AnnotationRule[] = [
     effect: 'The task that fills or removes the directory.',
     onInvalid: 'warn',
     setBy: 'controller',
+    kept: 'always',
   },
 ];

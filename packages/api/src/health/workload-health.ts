@@ -3,9 +3,10 @@ import type { Deployment } from '../apps/v1/deployment.ts';
 import type { StatefulSet } from '../apps/v1/stateful-set.ts';
 import { sleepStateOf, type WakeableWorkload, wakingAutoscaler } from '../autoscaling/scale-to-zero.ts';
 import type { Job } from '../batch/v1/job.ts';
+import { restoreRevisionsAnnotation } from '../core/v1/backup-annotations.ts';
 import type { ApiObject } from '../kind/api-object.ts';
 import * as resources from '../resources.ts';
-import { canaryWeight } from '../rollout/canary-state.ts';
+import { servingPods } from '../rollout/serving-revisions.ts';
 import {
   type HealthProblem,
   healthProblem,
@@ -46,16 +47,15 @@ export function inspectWorkloads(list: ListObjects, nowMs: number, outage?: Heal
     [...podsByOwner].map(([key, pods]) => [key, siblingProblems(pods, (pod) => ownerOf('Pod', pod), warnings, nowMs)]),
   );
   // The pods of a canary at 0% serve nobody, so they must not hide an outage of the stable revision.
-  const idle = new Set(list(resources.replicaSets).flatMap((set) => (canaryWeight(set) === 0 ? set.metadata.uid : [])));
-  const takesTraffic = ({ metadata }: ApiObject): boolean =>
-    metadata.deletionTimestamp === undefined && !metadata.ownerReferences?.some(({ uid }) => idle.has(uid));
+  const sets = new Map(list(resources.replicaSets).map((set) => [set.metadata.uid, set]));
+  const setOf = (pod: ApiObject) => sets.get(controllerOf(pod)?.uid ?? '');
   const workloads: WorkloadReplicas[] = [];
   const problems: HealthProblem[] = [];
   for (const [kind, workload] of workloadsOf(list)) {
     if (workload.metadata.deletionTimestamp !== undefined) continue;
     const subject = subjectOf(kind, workload);
     const pods = podsByOwner.get(keyOf(subject)) ?? [];
-    const ready = pods.filter((pod) => takesTraffic(pod) && isPodHealthy(pod)).length;
+    const ready = servingPods(pods, setOf).filter(isPodHealthy).length;
     const desired = desiredReplicas(kind, workload);
     const rollout = conditionOf(workload, 'Waiting', 'True')?.message;
     const autoscaler = wakingAutoscaler(kind, workload, autoscalers.get(keyOf(subject)) ?? []);
@@ -104,6 +104,8 @@ function conditionProblems(subject: ProblemSubject, workload: Workload): readonl
     const found = conditionOf(workload, type, status);
     return found === undefined ? [] : [healthProblem(code, subject, found.message ?? type, found.lastTransitionTime)];
   });
+  if (workload.metadata.annotations?.[restoreRevisionsAnnotation] !== undefined)
+    return [healthProblem('RolloutStalled', subject, 'it waits for its revisions: repeat an interrupted restore')];
   // The rollback has already dealt with the stalled rollout.
   const isRolledBack = problems.some(({ code }) => code === 'RolledBack');
   return problems.filter(({ code }) => !isRolledBack || code !== 'RolloutStalled');
@@ -147,8 +149,6 @@ function topOwners(list: ListObjects): TopOwner {
       each,
     ]),
   );
-  const controllerOf = (object: ApiObject | undefined) =>
-    object?.metadata.ownerReferences?.find(({ controller }) => controller === true);
   return (kind, object) => {
     const { namespace = '' } = object.metadata;
     const direct = controllerOf(object);
@@ -156,6 +156,10 @@ function topOwners(list: ListObjects): TopOwner {
     const top = controllerOf(between.get(`${namespace}/${direct.uid}`)) ?? direct;
     return { kind: top.kind, namespace, name: top.name };
   };
+}
+
+function controllerOf(object: ApiObject | undefined) {
+  return object?.metadata.ownerReferences?.find(({ controller }) => controller === true);
 }
 
 function subjectOf(kind: string, { metadata: { name = '', namespace = '' } }: ApiObject): ProblemSubject {

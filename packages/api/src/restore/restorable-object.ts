@@ -31,7 +31,7 @@ const stateAnnotations = [
   /^(?:pv|volume(?:\.beta)?)\.kubernetes\.io\/(?!storage-class$)/,
   /^deployment\.kubernetes\.io\//,
   /^kubernetes\.io\/service-account\.uid$/,
-  /^berth\.dev\/(?:autoscaler-memory|scaling-decisions|config-seen|config-sources|devices|replaces)$/,
+  /^berth\.dev\/(?:autoscaler-memory|scaling-decisions|(?:stable-)?config-seen|config-sources|devices|replaces)$/,
   /^berth\.dev\/(?:last-backup|restore-)/,
 ];
 
@@ -172,6 +172,21 @@ export function withSpec(object: ComparedObject, fields: Fields): ComparedObject
 
 export function isSameIncarnation(a: ComparedObject, b: ComparedObject): boolean {
   return a.metadata['uid'] === b.metadata['uid'];
+}
+
+/** The desired state without what controllers record in it, as they do when the restore has changed a ConfigMap. */
+export function declaredState(object: ComparedObject): unknown {
+  const declared = (metadata: Fields | undefined): Fields => ({
+    ...metadata,
+    annotations: without(metadata?.['annotations'], (name) =>
+      /^(?:berth\.dev\/(?:stable-)?config-|deployment\.kubernetes\.io\/)/.test(name),
+    ),
+  });
+  const template = specOf(object)['template'] as { readonly metadata?: Fields } | undefined;
+  const desired = withSpec(desiredState(object), {
+    template: template?.metadata ? { ...template, metadata: declared(template.metadata) } : template,
+  });
+  return { ...desired, metadata: declared(desired.metadata) };
 }
 
 function specFields(...objects: readonly ComparedObject[]): readonly string[] {

@@ -2,7 +2,7 @@ import { ApiFailure } from '../json-client.ts';
 import { deepEqual } from '../schema/deep-equal.ts';
 import {
   type ComparedObject,
-  desiredState,
+  declaredState,
   hasRestoredStatus,
   isSameIncarnation,
   kindOf,
@@ -82,7 +82,7 @@ export async function writeRestoration(
 function isAsShown(now: ComparedObject, shown: ComparedObject | undefined): boolean {
   // The control plane creates this account as soon as the namespace exists.
   if (shown === undefined) return kindOf(now) === 'ServiceAccount' && now.metadata.name === 'default';
-  return isSameIncarnation(now, shown) && deepEqual(desiredState(now), desiredState(shown));
+  return isSameIncarnation(now, shown) && deepEqual(declaredState(now), declaredState(shown));
 }
 
 const allocatedField = /^spec\.(?:clusterIPs?|healthCheckNodePort|ports\[\d+\]\.nodePort)/;

@@ -11,6 +11,7 @@ import {
 } from './restorable-object.ts';
 import type { Restoration } from './restoration.ts';
 import type { RestoreClient } from './restore-client.ts';
+import { revisionRestoration } from './revision-restoration.ts';
 
 /**
  * Why an object cannot be restored, as the rest of a sentence that begins with its name. An object that is restored
@@ -27,11 +28,11 @@ export function restoreObstacle(
   return `is managed by ${owner.kind.toLowerCase()}/${owner.name}, which would change it back: restore that instead`;
 }
 
-/** Decides what to write, without writing anything. */
+/** Decides what to write, without writing anything. `at` is the moment of `past`. */
 export async function planRestoration(
   client: RestoreClient,
   object: Pick<Restoration, 'path' | 'past' | 'present'>,
-  { rerunJobs }: { readonly rerunJobs?: boolean } = {},
+  { at, rerunJobs }: { readonly at?: string; readonly rerunJobs?: boolean } = {},
 ): Promise<Restoration> {
   const { past, present } = object;
   const plain = { ...object, desired: present === undefined ? forCreation(past) : forUpdate(past, present) };
@@ -41,5 +42,6 @@ export async function planRestoration(
       note: 'its status is restored too, but the volumes that it may describe keep their present data',
     };
   if (kindOf(past) === 'PersistentVolumeClaim') return await claimRestoration(client, plain);
-  return kindOf(past) === 'Job' && rerunJobs !== true ? await jobRestoration(client, plain) : plain;
+  if (kindOf(past) === 'Job' && rerunJobs !== true) return await jobRestoration(client, plain);
+  return at === undefined ? plain : await revisionRestoration(client, plain, client.asOf(at));
 }

@@ -65,3 +65,8 @@ export function canaryWeight(replicaSet: Revision): number | undefined {
 export function stepElapsedMs({ timer }: CanaryState, nowMs: number): number {
   return (timer?.elapsedMs ?? 0) + Math.max(0, nowMs - (timer?.sinceMs ?? nowMs));
 }
+
+/** The step begins again without traffic, as it must when its pods are gone. */
+export function atStepStart(state: CanaryState): CanaryState {
+  return { ...state, percent: 0, pods: 0, weight: 0, timer: undefined };
+}

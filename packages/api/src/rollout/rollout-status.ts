@@ -5,15 +5,10 @@ import type { ReplicaSet } from '../apps/v1/replica-set.ts';
 import { type DomainStep, domainStepOf } from '../apps/v1/upgrade-domains.ts';
 import type { ApiObject } from '../kind/api-object.ts';
 import { formatDuration } from '../text/age.ts';
-import {
-  type CanaryState,
-  canaryPromotedAnnotation,
-  canaryStateOf,
-  canaryWeight,
-  provenAnnotation,
-  rolledBackAnnotation,
-} from './canary-state.ts';
+import { type CanaryState, canaryPromotedAnnotation, canaryStateOf, canaryWeight } from './canary-state.ts';
+import { type ServingRevisions, servingRevisions } from './serving-revisions.ts';
 import { type RequestCounts, sumOfPaths, trafficShortage } from './step-traffic.ts';
+import { isProven } from './workload-revision.ts';
 
 /** The reasons of the condition `Waiting` while a step runs for its time, and while it waits for a promotion. */
 export const canaryWaitReasons = { timed: 'CanaryStep', manual: 'Promotion' } as const;
@@ -55,36 +50,33 @@ export interface RevisionFigures extends RequestCounts {
 /** Reads the state of a Deployment's rollout. `replicaSets` may include those of other Deployments. */
 export function rolloutStatusOf(deployment: Deployment, replicaSets: readonly ReplicaSet[]): RolloutStatus {
   const { metadata, status } = deployment;
-  const owned = replicaSets.filter((set) => set.metadata.ownerReferences?.some(({ uid }) => uid === metadata.uid));
-  const revision = revisionOf(deployment);
-  const replicaSet = owned.find((set) => revisionOf(set) === revision);
-  const { [rolledBackAnnotation]: rollback, [provenAnnotation]: proven } = replicaSet?.metadata.annotations ?? {};
+  const serving = servingRevisions(deployment, replicaSets);
+  const { candidate, current, retained, verdict } = serving;
+  // A paused or held rollout has no ReplicaSet for its template yet.
+  const replicaSet = current ?? retained.at(-1);
+  const revision = revisionOf(replicaSet ?? deployment);
   const isPending = (status?.observedGeneration ?? 0) < (metadata.generation ?? 0) || replicaSet === undefined;
-  const phase = isPending ? 'pending' : rollback === undefined ? phaseOf(deployment, replicaSet) : 'rolledBack';
-  const isOpen = phase !== 'pending' && phase !== 'complete' && proven === undefined;
-  const hasEarlier = owned.some(
-    (set) =>
-      set !== replicaSet &&
-      (set.metadata.annotations?.[provenAnnotation] !== undefined || (set.status?.readyReplicas ?? 0) > 0),
-  );
+  const phase = isPending ? 'pending' : verdict === undefined ? phaseOf(deployment, replicaSet) : 'rolledBack';
+  const isOpen = phase !== 'pending' && phase !== 'complete' && !isProven(replicaSet);
   return {
     phase,
     revision,
     replicaSet,
-    message: isPending ? undefined : (rollback ?? conditionOf(deployment, 'Waiting')?.message),
+    message: isPending ? undefined : (verdict ?? conditionOf(deployment, 'Waiting')?.message),
     domain: isOpen ? domainStepOf(replicaSet) : undefined,
-    canary: isOpen ? canaryStatusOf(deployment, replicaSet, owned) : undefined,
-    canAbort: isOpen && rollback === undefined && hasEarlier && monitorSeconds(metadata) !== undefined,
+    canary: isOpen ? canaryStatusOf(deployment, serving) : undefined,
+    canAbort: isOpen && verdict === undefined && candidate !== undefined && monitorSeconds(metadata) !== undefined,
   };
 }
 
 function phaseOf(deployment: Deployment, replicaSet: ReplicaSet): RolloutStatus['phase'] {
   const { availableReplicas = 0, replicas = 0, updatedReplicas = 0 } = deployment.status ?? {};
   const wanted = deployment.spec.replicas ?? 1;
-  if ([availableReplicas, replicas, updatedReplicas].every((count) => count === wanted)) return 'complete';
+  const state = canaryStateOf(replicaSet);
+  if (state?.phase !== 'steps' && [availableReplicas, replicas, updatedReplicas].every((count) => count === wanted))
+    return 'complete';
   if (conditionOf(deployment, 'Progressing')?.reason === 'ProgressDeadlineExceeded') return 'stalled';
   // The condition follows the ReplicaSet, so it may still describe a step that is promoted.
-  const state = canaryStateOf(replicaSet);
   if (state?.phase !== 'steps' || state.timer === undefined || isPromoted(replicaSet, state.step)) return 'progressing';
   const isManual = canarySteps(deployment.metadata)[state.step - 1]?.durationMs === undefined;
   return isManual && waitsForPromotion(deployment) ? 'manual' : 'progressing';
@@ -107,18 +99,17 @@ export function waitsInCanaryStep(deployment: Deployment): boolean {
 
 function canaryStatusOf(
   deployment: Deployment,
-  replicaSet: ReplicaSet | undefined,
-  owned: readonly ReplicaSet[],
+  { current: replicaSet, hasOpenSteps, stable }: ServingRevisions<ReplicaSet>,
 ): CanaryStatus | undefined {
   const state = canaryStateOf(replicaSet);
-  const stable = owned.find(({ metadata }) => metadata.name === state?.stable);
-  if (replicaSet === undefined || state === undefined || stable === undefined) return undefined;
+  if (replicaSet === undefined || state === undefined || stable === undefined || stable === replicaSet)
+    return undefined;
   const weight = canaryWeight(replicaSet);
   const { fresh, old } = sumOfPaths(state.traffic);
   return {
     state,
     steps: canarySteps(deployment.metadata),
-    isInSteps: state.phase === 'steps' && replicaSet.metadata.annotations?.[rolledBackAnnotation] === undefined,
+    isInSteps: hasOpenSteps,
     revisions: [
       { role: 'new', ...sizeOf(replicaSet), ...fresh, percent: weight },
       { role: 'stable', ...sizeOf(stable), ...old, percent: weight === undefined ? undefined : 100 - weight },

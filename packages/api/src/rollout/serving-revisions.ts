@@ -2,7 +2,6 @@ import { monitorSeconds } from '../annotation/auto-rollback.ts';
 import type { ReplicaSet } from '../apps/v1/replica-set.ts';
 import type { Pod } from '../core/v1/pod.ts';
 import type { PodTemplateSpec } from '../core/v1/pod-template.ts';
-import { isPodReady } from '../health/pod-health.ts';
 import { canaryStateOf, canaryWeight } from './canary-state.ts';
 import {
   configAnnotations,
@@ -96,7 +95,7 @@ export function rolesOfRevisions<Revision extends WorkloadRevision>(
     stable,
     candidate,
     share: canaryWeight(candidate),
-    hasOpenSteps: canaryStateOf(candidate)?.phase === 'steps',
+    hasOpenSteps: rejected === undefined && canaryStateOf(current)?.phase === 'steps',
     rejected,
     verdict: rejected && stable && numberedVerdict(rejected, stable),
     restart: restarted === stable || hasRestartFailed ? undefined : wanted,
@@ -115,10 +114,11 @@ function holds(revision: WorkloadRevision, template: PodTemplateSpec, ignored?: 
   return sameTemplate(revisionTemplate(revision), template, ignored);
 }
 
-/** An abort says nothing against a template that is proven with another configuration, or after a restart. */
+/** An abort says nothing against a template that has served with another configuration, or after a restart. */
 function wasReleased(aborted: WorkloadRevision, owned: readonly WorkloadRevision[]): boolean {
   const ignored = [hash, 'kubectl.kubernetes.io/restartedAt'];
-  return owned.some((each) => isProven(each) && holds(each, revisionTemplate(aborted), ignored));
+  const hasServed = (each: WorkloadRevision) => isProven(each) || each.metadata.name === canaryStateOf(aborted)?.stable;
+  return owned.some((each) => hasServed(each) && holds(each, revisionTemplate(aborted), ignored));
 }
 
 /** The revision, other than the current one, to which a rollback would return. */
@@ -184,7 +184,8 @@ function numberedVerdict(rejected: WorkloadRevision, stable: WorkloadRevision): 
 }
 
 function isUp(pod: Pod): boolean {
-  return isPodReady(pod) && pod.metadata.deletionTimestamp === undefined;
+  const isReady = pod.status?.conditions?.find(({ type }) => type === 'Ready')?.status === 'True';
+  return isReady && pod.metadata.deletionTimestamp === undefined;
 }
 
 /** Returns the ReplicaSet that controls a pod, if there is one. */

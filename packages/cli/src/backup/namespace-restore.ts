@@ -22,6 +22,7 @@ import {
   restoreErrorAnnotation,
   restoreFromAnnotation,
   restoreWarnings,
+  revisionRestoration,
   specOf,
   withMetadata,
   withoutVolumeState,
@@ -237,13 +238,12 @@ async function plan(
     if (present?.metadata['deletionTimestamp'] !== undefined)
       throw new Error(`nothing was changed, because ${title} is being deleted: try again when it is gone`);
     if (present !== undefined) result.uids.set(past.metadata['uid'], present.metadata['uid']);
-    const hasFailed = Object.hasOwn(contents.failed, target.name);
     const creation = { past, path, present: undefined, desired: forCreation(past) };
     const isResumed = present !== undefined && isIncomplete(past, present);
     found.push({ past, present, target });
     if (present === undefined || replace) {
       const plain = present === undefined ? creation : { past, path, present, desired: forUpdate(past, present) };
-      add(result, { ...(await planned(client, plain, source, hasFailed)), target }, source);
+      add(result, { ...(await planned(client, plain, source, contents)), target }, source);
     } else if (!isResumed) {
       if (claim !== undefined)
         throw new Error(
@@ -253,7 +253,7 @@ async function plan(
       else result.lines.push(`${title} exists and keeps its present data`);
     }
     if (!isResumed) continue;
-    result.restorations.push({ ...(await planned(client, creation, source, hasFailed)), target, created: present });
+    result.restorations.push({ ...(await planned(client, creation, source, contents)), target, created: present });
     result.lines.push(`${title} ${resumptionNote}`);
   }
   if (kept > 0) result.lines.push(`${kept} other objects exist and stay as they are`);
@@ -277,11 +277,12 @@ async function planned(
   client: ApiClient,
   plain: Restoration,
   source: string | undefined,
-  hasFailed: boolean,
+  { failed, objects }: BackupContents,
 ): Promise<Restoration> {
   const { desired, past, present } = plain;
   if (kindOf(past) === 'Job') return jobResultOf(past) === undefined ? plain : await jobRestoration(client, plain);
-  if (kindOf(past) !== 'PersistentVolumeClaim') return plain;
+  if (kindOf(past) !== 'PersistentVolumeClaim') return await revisionRestoration(client, plain, objects);
+  const hasFailed = Object.hasOwn(failed, past.metadata.name);
   const { [restoreErrorAnnotation]: _error, ...current } = annotationsOf(present ?? desired);
   const annotations = present === undefined ? withoutVolumeState(current) : current;
   const annotated = (object: ComparedObject, from: string | undefined): ComparedObject => ({

@@ -1,7 +1,6 @@
-import { canaryStateOf, canaryWeight, type Pod, resources, type Stored } from '@berth/api';
+import { canaryStateOf, type Pod, type Stored, servingPods } from '@berth/api';
 import type { View } from '../controller.ts';
-import { keyOf } from '../object-key.ts';
-import { controllerOf } from '../ownership.ts';
+import { replicaSetOf } from '../deployment-revision.ts';
 import { isActive, isReady } from '../pod-state.ts';
 import type { ScaledPods } from './resource-metric.ts';
 
@@ -10,9 +9,8 @@ import type { ScaledPods } from './resource-metric.ts';
  * to take all traffic back, so they are measured as if they had the canary's load too. Memory does not move with traffic.
  */
 export function withCanaryLoad(scaled: ScaledPods, view: View): ScaledPods {
-  const bySet = Map.groupBy(scaled.pods, (pod) =>
-    view.of(resources.replicaSets).get(keyOf(pod.metadata.namespace, controllerOf(pod)?.name ?? '')),
-  );
+  const setOf = (pod: Stored<Pod>) => replicaSetOf(pod, view);
+  const bySet = Map.groupBy(scaled.pods, setOf);
   const { canary = [], stable = [] } = Object.groupBy(bySet, ([set]) =>
     canaryStateOf(set)?.phase === 'steps' ? 'canary' : 'stable',
   );
@@ -20,7 +18,7 @@ export function withCanaryLoad(scaled: ScaledPods, view: View): ScaledPods {
   const pods = stable.flatMap(([, own]) => own);
   const count = pods.filter(isServing).length;
   if (canary.length === 0 || count === 0) return scaled;
-  const loaded = canary.flatMap(([set, own]) => (canaryWeight(set) === 0 ? [] : own.filter(isServing)));
+  const loaded = canary.flatMap(([, own]) => servingPods(own, setOf));
   const parts = new Map<unknown, number>();
   const partOf = (key: unknown, amountOf: (pod: Stored<Pod>) => number | undefined): number => {
     const part = parts.get(key) ?? loaded.reduce((sum, pod) => sum + (amountOf(pod) ?? 0), 0) / count;

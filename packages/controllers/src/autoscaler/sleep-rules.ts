@@ -1,6 +1,7 @@
 import {
   type Deployment,
   dependencyName,
+  followsConfig,
   holdSecondsMax,
   type Node,
   type Pod,
@@ -21,6 +22,7 @@ import { readDeploymentState } from '../deployment/deployment-state.ts';
 import { hasUntriedRevision } from '../deployment/rollout-start.ts';
 import { isActive } from '../pod-state.ts';
 import { looksUnhealthy } from '../replica-health.ts';
+import { revisionsOf } from '../revision-history.ts';
 import { isUnschedulable, waiting } from '../rollout/wait-condition.ts';
 import type { StoredWakeable } from '../wakeables.ts';
 import type { AutoscalerCondition } from './autoscaler-status.ts';
@@ -109,6 +111,11 @@ function requestsTo({ workload }: StoredWakeable, view: View): AwakeReason | und
 /** A revision is judged only while it runs. */
 function rolloutOf({ workload }: StoredWakeable, view: View): AwakeReason | undefined {
   const { kind, metadata, spec, status } = workload;
+  if (spec.replicas !== 0 && followsConfig(workload) && revisionsOf(workload, view).isConfigRejected)
+    return {
+      reason: 'Rollout',
+      message: 'a new pod would read the ConfigMaps or Secrets that were rolled back; correct them',
+    };
   const isUnfinished =
     spec.replicas !== 0 &&
     ((status?.observedGeneration ?? 0) < (metadata.generation ?? 0) || conditionOf(workload, waiting) !== undefined);

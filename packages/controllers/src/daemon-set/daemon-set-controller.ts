@@ -4,6 +4,8 @@ import {
   type DaemonSetStatus,
   type Pod,
   resources,
+  revisionLabelOf,
+  revisionTemplate,
   type Stored,
   scaledValue,
   templateGenerationAnnotation,
@@ -14,7 +16,7 @@ import { failedCreateEvents } from '../failed-create-events.ts';
 import { compareAge, keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, controllerReference, isDeleting } from '../ownership.ts';
 import { availableInMs, isFinished, isReady, replacementDelayMs } from '../pod-state.ts';
-import { labelOf, revisionLabel, revisionOfPod, templateOf } from '../revision-history.ts';
+import { awaitsRevisions, revisionLabel, revisionOfPod } from '../revision-history.ts';
 import { progressOf } from '../rollout/set-progress.ts';
 import {
   type RolloutState,
@@ -74,6 +76,7 @@ export const daemonSetController: Controller = {
 
 /** After a `rejection`, only the status is written. */
 function planOf(set: Stored<DaemonSet>, view: View, now: Now, rejection?: string): Plan {
+  if (awaitsRevisions(set)) return { writes: [] };
   const { owned, writes: claims } = claimDependents(view, set, pods, set.spec.selector);
   const rolloutState = rolloutStateOf(set, owned, view, now);
   if (rolloutState.state.kind === 'failed') return { writes: [rolloutState.state.write] };
@@ -99,7 +102,8 @@ function planOf(set: Stored<DaemonSet>, view: View, now: Now, rejection?: string
   const served = nodeStates
     .flatMap((each) => each.pods)
     .find(({ isAvailable, isUpdated }) => isAvailable && !isUpdated);
-  const previous = served && rolloutState.history.known.find((each) => labelOf(each) === revisionOfPod(served.pod));
+  const previous =
+    served && rolloutState.history.known.find((each) => revisionLabelOf(each) === revisionOfPod(served.pod));
   const create = (name: string): readonly Write[] =>
     previous !== undefined && isHeld(name)
       ? earlierCreation(set, name, previous, view)
@@ -266,9 +270,11 @@ function earlierCreation(
   revision: Stored<ControllerRevision>,
   view: View,
 ): readonly Write[] {
-  const earlier = { ...set, spec: { ...set.spec, template: templateOf(revision) } };
+  const earlier = { ...set, spec: { ...set.spec, template: revisionTemplate(revision) } };
   const node = view.of(nodes).get(nodeName);
-  return node !== undefined && nodeFit(earlier, node).shouldRun ? [creation(earlier, nodeName, labelOf(revision))] : [];
+  return node !== undefined && nodeFit(earlier, node).shouldRun
+    ? [creation(earlier, nodeName, revisionLabelOf(revision))]
+    : [];
 }
 
 function creation(daemonSet: Stored<DaemonSet>, nodeName: string, revision: string): Write {

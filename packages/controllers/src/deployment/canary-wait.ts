@@ -25,6 +25,8 @@ export function canaryWait(state: DeploymentState, view: View): Wait | undefined
   const canary = canaryStateOf(current);
   const step = currentStep(state, canary);
   if (canary === undefined || step === undefined || deployment.spec.paused === true) return undefined;
+  if (deployment.spec.replicas === 0)
+    return { reason: canaryWaitReasons.timed, what: 'for a scale-up from zero replicas' };
   const outdated = step.percent > 0 && guaranteedAvailable(current) >= specSize(current) ? outdatedMachines(view) : [];
   if (outdated.length > 0) {
     const more = outdated.length > namedMachinesMax ? ` and ${outdated.length - namedMachinesMax} more` : '';

@@ -1,11 +1,13 @@
 import {
   agentLacks,
+  atStepStart,
   type CanaryState,
   type CanaryStep,
   canaryPromotedAnnotation,
   canaryStateOf,
   canarySteps,
   isPromoted,
+  isProven,
   noRequests,
   type ReplicaSet,
   resources,
@@ -14,7 +16,6 @@ import {
 } from '@berth/api';
 import type { Now, View } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';
-import { isProven } from '../rollout/rollback-annotations.ts';
 import { counted, isCountDue } from './canary-evidence.ts';
 import { type DeploymentState, guaranteedAvailable, specReplicasOf, specSize, total } from './deployment-state.ts';
 import type { DomainBounds } from './domain-step.ts';
@@ -58,10 +59,14 @@ export function nextCanary(
   const canary = canaryStateOf(current);
   if (current === undefined || canary === undefined || canary.phase === 'stopped') return firstState(state, now);
   if (canary.phase === 'done') return finished(state, canary);
-  if (specReplicasOf(deployment) === 0 || specSize(stableOf(state, canary)) === 0) return undefined;
+  const stable = stableOf(state, canary);
+  if (stable === undefined) return undefined;
   const step = steps[canary.step - 1];
   // The user has edited the steps.
   if (step === undefined) return { ...canary, step: steps.length, timer: undefined };
+  if (specReplicasOf(deployment) === 0) return atStepStart(canary);
+  // A restore has returned a promoted revision to its step.
+  if (canary.weight === undefined && guaranteedAvailable(stable) < specReplicasOf(deployment)) return canary;
   if (canary.percent > step.percent || (canary.timer !== undefined && canary.percent !== step.percent))
     return weighted(state, { ...canary, percent: Math.min(canary.percent, step.percent), timer: undefined }, view, now);
   if (deployment.spec.paused === true) return weighted(state, canary, view, now);
@@ -151,11 +156,12 @@ export function canarySizes(
   const wanted = specReplicasOf(state.deployment);
   const missing = Math.max(0, wanted - guaranteedAvailable(stableOf(state, canary)));
   const old = state.old
-    .filter((set) => specSize(set) > 0)
+    .filter((set) => specSize(set) > 0 || set.metadata.name === canary.stable)
     .map(
       (set) =>
         [set.metadata.name, set.metadata.name === canary.stable ? wanted : Math.min(specSize(set), missing)] as const,
     );
   const isFilling = percent === 100 && canary.percent < 100 && domain !== undefined && !domain.isLast;
-  return { current: isFilling ? domain.size : podsFor(percent, state), old: new Map(old) };
+  const size = isFilling ? domain.size : podsFor(percent, state);
+  return { current: Math.min(wanted, canary.weight === undefined ? specSize(state.current) : size), old: new Map(old) };
 }

@@ -1,16 +1,20 @@
 import {
   canaryPromotedAnnotation,
   canaryStateAnnotation,
+  configAnnotations,
   domainStepAnnotation,
   imageDigestsAnnotation,
   type ObjectMeta,
   provenAnnotation,
   type ReplicaSet,
+  restoreIncompleteAnnotation,
+  revisionAnnotation,
+  revisionNumber,
   rolledBackAnnotation,
   type Stored,
   sleepingAnnotation,
 } from '@berth/api';
-import { type Annotations, revisionAnnotation, revisionIn, revisionOf } from '../deployment-revision.ts';
+import { type Annotations, revisionIn } from '../deployment-revision.ts';
 
 const revisionHistoryAnnotation = 'deployment.kubernetes.io/revision-history';
 const desiredReplicasAnnotation = 'deployment.kubernetes.io/desired-replicas';
@@ -25,6 +29,9 @@ const notCopied: ReadonlySet<string> = new Set([
   desiredReplicasAnnotation,
   maxReplicasAnnotation,
   sleepingAnnotation,
+  configAnnotations.stableHash,
+  configAnnotations.stableSeen,
+  restoreIncompleteAnnotation,
   // These describe a single revision, and `kubectl rollout undo` copies them from its ReplicaSet.
   provenAnnotation,
   rolledBackAnnotation,
@@ -37,7 +44,7 @@ const notCopied: ReadonlySet<string> = new Set([
 const historyLengthMax = 2_000;
 
 export function highestRevision(objects: readonly { readonly metadata: ObjectMeta }[]): bigint {
-  const revisions = objects.map(revisionOf).sort((left, right) => (left < right ? -1 : 1));
+  const revisions = objects.map(revisionNumber).sort((left, right) => (left < right ? -1 : 1));
   return revisions.at(-1) ?? 0n;
 }
 

@@ -1,27 +1,27 @@
 import {
-  canaryStateOf,
   type DeploymentCondition,
   type DeploymentStatus,
   type HealthReport,
+  hasAutoRollback,
   labelSelectorTerms,
   matchesLabels,
   monitorSeconds,
   type Pod,
+  type PodTemplateSpec,
   resources,
+  revisionNumber,
   type Stored,
   upgradeDomainLabel,
 } from '@berth/api';
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write, WriteRejection } from '../controller.ts';
-import { revisionOf } from '../deployment-revision.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
 import { looksUnhealthy, replicaLimits } from '../replica-health.ts';
-import { isProven } from '../rollout/rollback-annotations.ts';
+import { awaitsRevisions } from '../revision-history.ts';
 import { evaluateRollout, notEvaluated, type Verdict } from '../rollout/rollout-verdict.ts';
 import { waitEvents } from '../rollout/wait-condition.ts';
 import type { NodeLossSettings } from '../settings.ts';
 import {
-  lastGood,
   markWrites,
   type RolloutTarget,
   renumberingWrites,
@@ -44,12 +44,13 @@ import {
   withRollbackConditions,
 } from './deployment-progress.ts';
 import {
+  allSets,
   type ClaimedDeploymentState,
   type DeploymentState,
   readDeploymentState,
   specSize,
 } from './deployment-state.ts';
-import { deploymentStatus, statusWrites } from './deployment-status.ts';
+import { deploymentStatus, statusWrites, updatedReplicas } from './deployment-status.ts';
 import { isScalingEvent, proportionalSizes } from './proportional-scaling.ts';
 import { type RolloutStep, recreationStep } from './recreation.ts';
 import { creationWrite, currentHash, nextRevision, updateWrites } from './replica-set-writes.ts';
@@ -92,7 +93,7 @@ export function deploymentController(settings: NodeLossSettings): Controller {
     ],
     reconcile(view, key, now): Plan {
       const deployment = view.of(deployments).get(key);
-      if (deployment === undefined) return { writes: [] };
+      if (deployment === undefined || awaitsRevisions(deployment)) return { writes: [] };
       const state = readDeploymentState(view, deployment);
       if (isDeleting(deployment)) return withoutRollout(state, { sized: [], cleaned: [] }, view, now);
       if (awaitsWake(state, view)) return { writes: state.claims, requeueAfterMs: stepPollMs };
@@ -100,15 +101,20 @@ export function deploymentController(settings: NodeLossSettings): Controller {
       const ending = endingWrites(state, target, view, now);
       if (ending.length > 0) return { writes: [...state.claims, ...ending] };
       // A canary keeps its step, and is still evaluated, while the Deployment is paused or scaled.
-      if (canaryStateOf(state.current)?.phase === 'steps') return rollout(state, view, now, settings);
+      if (state.serving.hasOpenSteps) return rollout(state, view, now, settings);
       if (deployment.spec.paused === true || isScalingEvent(state)) {
         const moved = pausedStepWrites(target.state, view);
         if (moved.length > 0) return { writes: [...state.claims, ...moved] };
-        const sized = updateWrites(state, sizesOf(state, target, proportionalSizes(target.state)));
+        const sized = updateWrites(
+          state,
+          sizesOf(state, target, proportionalSizes(target.state, state.serving.stable)),
+        );
         return withoutRollout(state, { sized, cleaned: deployment.spec.paused ? cleanupWrites(state) : [] }, view, now);
       }
       const marks = [...rollbackTargetWrites(state), ...stableStartWrites(state, view)];
       if (marks.length > 0) return { writes: [...state.claims, ...marks] };
+      const { candidate, restart } = state.serving;
+      if (restart !== undefined && candidate === undefined) return restartCreation(state, restart, view);
       if (waitForDependencies(state, view) !== undefined) return heldRollout(state, view, now);
       return rollout(state, view, now, settings);
     },
@@ -159,6 +165,14 @@ function heldRollout(state: ClaimedDeploymentState, view: View, now: Now): Plan 
   return { writes, requeueAfterMs: dependencyPollMs };
 }
 
+/** The stable revision restarts like any other: as a new ReplicaSet, which is monitored. It has no canary steps. */
+function restartCreation(state: ClaimedDeploymentState, template: PodTemplateSpec, view: View): Plan {
+  const deployment = { ...state.deployment, spec: { ...state.deployment.spec, template } };
+  const restarted = { deployment, current: undefined, old: allSets(state) };
+  if (nameIsTaken(restarted, view)) return afterCollision(state);
+  return { writes: [...state.claims, creationWrite(restarted, 0, {})] };
+}
+
 function rollout(state: ClaimedDeploymentState, view: View, now: Now, settings: NodeLossSettings): Plan {
   const { deployment, current } = state;
   const target = rolloutTargetOf(state);
@@ -192,7 +206,7 @@ function rollout(state: ClaimedDeploymentState, view: View, now: Now, settings: 
   const waits = withWaitingCondition(target.state, progress, { isComplete: isDone, isSuspect }, view, now);
   const finished: DeploymentStatus = {
     ...status,
-    updatedReplicas: current?.status?.replicas ?? 0,
+    updatedReplicas: updatedReplicas(state),
     conditions: waits,
   };
   const sized = updateWrites(state, sizesOf(state, target, sizing ?? kept));
@@ -209,8 +223,8 @@ function rollout(state: ClaimedDeploymentState, view: View, now: Now, settings: 
       ...(created ? [creationWrite(state, sizing.current, stepAnnotations(steps))] : []),
       ...sized,
       // Both replace whole ReplicaSets, so they cannot be in the same plan.
-      ...(sized.length === 0 ? markWrites(state, isDone && target.rollback === undefined) : []),
-      ...(isComplete(state, deployment.status ?? {}) ? cleanupWrites(state) : []),
+      ...(sized.length === 0 ? markWrites(state, isDone ? target.state.current : undefined) : []),
+      ...(isComplete(state, deployment.status ?? {}) || (isDone && target.rollback) ? cleanupWrites(state) : []),
       ...statusWrites(state, finished, created || current !== undefined ? currentRevision(state) : undefined),
       ...waitEvents(deployment, waits, reasonsWithoutEvent(deployment)),
     ],
@@ -225,11 +239,11 @@ function soonest(...waits: readonly (number | undefined)[]): number | undefined 
 }
 
 /** Evaluates a rollout only if it is in progress, has automatic rollback enabled, and has a revision to return to. */
-function verdictOn(state: DeploymentState, { rollback }: RolloutTarget, view: View, now: Now): Verdict {
-  const { current, deployment } = state;
-  const isInProgress = !isComplete(state, deployment.status ?? {}) && rollback === undefined;
-  const isMonitored = isInProgress && current !== undefined && !isProven(current) && lastGood(state) !== undefined;
-  if (monitorSeconds(deployment.metadata) === undefined || !isMonitored) return notEvaluated;
+function verdictOn({ serving }: ClaimedDeploymentState, { state }: RolloutTarget, view: View, now: Now): Verdict {
+  const { deployment } = state;
+  const current = serving.candidate;
+  if (!hasAutoRollback(deployment) || current === undefined || isComplete(state, deployment.status ?? {}))
+    return notEvaluated;
   const podsOf = ({ metadata }: AnyObject) => view.of(resources.pods).ownedBy(metadata.uid);
   const replicas = { fresh: podsOf(current), old: state.old.flatMap(podsOf) };
   const comparesZones = upgradeDomainLabel(deployment.metadata) !== undefined;
@@ -248,7 +262,7 @@ function verdictOn(state: DeploymentState, { rollback }: RolloutTarget, view: Vi
 
 function currentRevision(state: DeploymentState): bigint {
   const next = nextRevision(state);
-  const own = state.current === undefined ? 0n : revisionOf(state.current);
+  const own = state.current === undefined ? 0n : revisionNumber(state.current);
   return own > next ? own : next;
 }
 

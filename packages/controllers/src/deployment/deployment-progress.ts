@@ -1,4 +1,4 @@
-import { type DeploymentCondition, type DeploymentStatus, formatTime, parseTime } from '@berth/api';
+import { canaryStateOf, type DeploymentCondition, type DeploymentStatus, formatTime, parseTime } from '@berth/api';
 import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
 import type { Now } from '../controller.ts';
 import { replicaLimits } from '../replica-health.ts';
@@ -63,7 +63,8 @@ export function withProgressCondition(
   if (!hasDeadline(deployment)) return withoutCondition(conditions, progressing);
   const before = findCondition(conditions, progressing);
   if (deployment.spec.paused === true) return conditions;
-  if (before?.reason === 'NewReplicaSetAvailable' && next.replicas === next.updatedReplicas) return conditions;
+  if (!isInStep && before?.reason === 'NewReplicaSetAvailable' && next.replicas === next.updatedReplicas)
+    return conditions;
   const subject =
     current === undefined ? `Deployment "${deployment.metadata.name}"` : `ReplicaSet "${current.metadata.name}"`;
   if (isComplete(state, next)) {
@@ -124,9 +125,10 @@ export function withoutRollbackCondition(conditions: Conditions): Conditions {
   return withoutCondition(conditions, rolledBack);
 }
 
-export function isComplete({ deployment }: DeploymentState, status: DeploymentStatus): boolean {
+export function isComplete({ current, deployment }: DeploymentState, status: DeploymentStatus): boolean {
   const wanted = specReplicasOf(deployment);
   return (
+    canaryStateOf(current)?.phase !== 'steps' &&
     (status.updatedReplicas ?? 0) === wanted &&
     (status.replicas ?? 0) === wanted &&
     (status.availableReplicas ?? 0) === wanted &&

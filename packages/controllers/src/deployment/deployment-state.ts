@@ -1,10 +1,15 @@
-import { type Deployment, type PodTemplateSpec, type ReplicaSet, resources, type Stored } from '@berth/api';
+import {
+  type Deployment,
+  type ReplicaSet,
+  resources,
+  rolesOfRevisions,
+  type ServingRevisions,
+  type Stored,
+} from '@berth/api';
 import { type Claims, claimDependents } from '../claim.ts';
 import type { View, Write } from '../controller.ts';
-import { templateHashLabel } from '../deployment-revision.ts';
 import { compareAge } from '../object-key.ts';
 import { replicaLimits } from '../replica-health.ts';
-import { sameValue } from '../semantic-equality.ts';
 
 /** A Deployment and its ReplicaSets. */
 export interface DeploymentState {
@@ -17,6 +22,7 @@ export interface DeploymentState {
 
 export interface ClaimedDeploymentState extends DeploymentState {
   readonly claims: readonly Write[];
+  readonly serving: ServingRevisions<Stored<ReplicaSet>>;
 }
 
 export function readDeploymentState(view: View, deployment: Stored<Deployment>): ClaimedDeploymentState {
@@ -27,23 +33,13 @@ export function readDeploymentState(view: View, deployment: Stored<Deployment>):
     deployment.spec.selector,
   );
   const byAge = [...owned].sort(compareAge);
-  const current = byAge.find(({ spec }) => sameTemplate(spec.template, deployment.spec.template));
-  return { deployment, current, old: byAge.filter((replicaSet) => replicaSet !== current), claims: writes };
+  const serving = rolesOfRevisions(deployment, byAge);
+  const { current } = serving;
+  return { deployment, current, old: byAge.filter((replicaSet) => replicaSet !== current), claims: writes, serving };
 }
 
 export function allSets({ current, old }: DeploymentState): readonly Stored<ReplicaSet>[] {
   return current === undefined ? old : [...old, current];
-}
-
-/** Equal but for the hash label, which the Deployment's own template does not carry. */
-function sameTemplate(left: PodTemplateSpec | undefined, right: PodTemplateSpec | undefined): boolean {
-  return sameValue(comparable(left), comparable(right));
-}
-
-function comparable(template: PodTemplateSpec | undefined): unknown {
-  const { labels, annotations, creationTimestamp: _dropped, ...metadata } = template?.metadata ?? {};
-  const { [templateHashLabel]: _hash, ...otherLabels } = labels ?? {};
-  return { spec: template?.spec, metadata: { ...metadata, labels: otherLabels, annotations: annotations ?? {} } };
 }
 
 export function specReplicasOf(deployment: Stored<Deployment>): number {

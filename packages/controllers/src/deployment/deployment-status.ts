@@ -1,7 +1,13 @@
-import { type DeploymentCondition, type DeploymentStatus, formatTime, type ReplicaSetCondition } from '@berth/api';
+import {
+  canaryStateOf,
+  type DeploymentCondition,
+  type DeploymentStatus,
+  formatTime,
+  type ReplicaSetCondition,
+  revisionNumber,
+} from '@berth/api';
 import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
 import type { Now, Write } from '../controller.ts';
-import { revisionOf } from '../deployment-revision.ts';
 import { sameValue } from '../semantic-equality.ts';
 import { withRevision } from './deployment-annotations.ts';
 import { allSets, type DeploymentState, specReplicasOf, specSize, total } from './deployment-state.ts';
@@ -13,14 +19,14 @@ export function deploymentStatus(
   conditions: readonly DeploymentCondition[],
   now: Now,
 ): DeploymentStatus {
-  const { deployment, current } = state;
+  const { deployment } = state;
   const sets = allSets(state);
   const available = total(sets, ({ status }) => status?.availableReplicas ?? 0);
   const { collisionCount } = deployment.status ?? {};
   return {
     observedGeneration: deployment.metadata.generation ?? 0,
     replicas: total(sets, ({ status }) => status?.replicas ?? 0),
-    updatedReplicas: current?.status?.replicas ?? 0,
+    updatedReplicas: updatedReplicas(state),
     readyReplicas: total(sets, ({ status }) => status?.readyReplicas ?? 0),
     availableReplicas: available,
     unavailableReplicas: Math.max(0, total(sets, specSize) - available),
@@ -29,13 +35,20 @@ export function deploymentStatus(
   };
 }
 
+/** Clients take a rollout for complete when all replicas are updated, so with open steps one of them never counts. */
+export function updatedReplicas({ current, old }: DeploymentState): number {
+  const count = current?.status?.replicas ?? 0;
+  const isAlone = total(old, ({ status }) => status?.replicas ?? 0) === 0;
+  return isAlone && canaryStateOf(current)?.phase === 'steps' ? Math.max(0, count - 1) : count;
+}
+
 /** Also writes the Deployment's revision annotation, which `kubectl rollout history` and `undo` read. */
 export function statusWrites(
   { deployment }: DeploymentState,
   status: DeploymentStatus,
-  revision: bigint = revisionOf(deployment),
+  revision: bigint = revisionNumber(deployment),
 ): readonly Write[] {
-  const isRevised = revision !== revisionOf(deployment);
+  const isRevised = revision !== revisionNumber(deployment);
   if (!isRevised && sameValue(deployment.status, status)) return [];
   const annotations = withRevision(deployment.metadata.annotations, revision);
   const metadata = isRevised ? { ...deployment.metadata, annotations } : deployment.metadata;

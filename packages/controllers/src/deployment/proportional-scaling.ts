@@ -17,10 +17,10 @@ export function isScalingEvent(state: DeploymentState): boolean {
  * The sizes after `kubectl scale`. A single active ReplicaSet gets all replicas. During a rollout, each ReplicaSet is
  * scaled proportionally, so that the risk stays the same. The largest one gets the rounding remainder.
  */
-export function proportionalSizes(state: DeploymentState): Sizing {
+export function proportionalSizes(state: DeploymentState, stable: Stored<ReplicaSet> | undefined): Sizing {
   const wanted = specReplicasOf(state.deployment);
   const kept: Sizing = { current: specSize(state.current), old: new Map() };
-  const only = onlyActiveSet(state);
+  const only = onlyActiveSet(state, stable);
   if (only !== undefined) return sized(state, kept, new Map([[only.metadata.name, wanted]]));
   if (isSaturated(state) || !isRollingUpdate(state.deployment)) {
     return { ...kept, old: new Map(activeSets(state.old).map(({ metadata }) => [metadata.name, 0])) };
@@ -66,9 +66,9 @@ function activeSets(replicaSets: readonly Stored<ReplicaSet>[]): readonly Stored
 }
 
 /** The only ReplicaSet with replicas or, if none has any, the one that would get them. */
-function onlyActiveSet(state: DeploymentState): Stored<ReplicaSet> | undefined {
+function onlyActiveSet(state: DeploymentState, stable: Stored<ReplicaSet> | undefined): Stored<ReplicaSet> | undefined {
   const sets = activeSets(allSets(state));
-  if (sets.length === 0) return state.current ?? state.old.at(-1);
+  if (sets.length === 0) return state.current ?? stable ?? state.old.at(-1);
   return sets.length === 1 ? sets[0] : undefined;
 }
 

@@ -1,22 +1,20 @@
+import { revisionNumber } from '@berth/api';
 import type { Write } from '../controller.ts';
-import { revisionOf } from '../deployment-revision.ts';
 import { objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
-import { type DeploymentState, isObserved, specSize } from './deployment-state.ts';
+import { type ClaimedDeploymentState, isObserved } from './deployment-state.ts';
 
-/** Deletes the oldest ReplicaSets beyond `revisionHistoryLimit`; one that still has pods, or may get some, is kept. */
-export function cleanupWrites({ deployment, old }: DeploymentState): readonly Write[] {
+/** Deletes the oldest ReplicaSets beyond `revisionHistoryLimit`; one that is retained, or may get pods, is kept. */
+export function cleanupWrites({ deployment, old, serving }: ClaimedDeploymentState): readonly Write[] {
   const limit = deployment.spec.revisionHistoryLimit;
   if (limit === undefined) return [];
-  const candidates = old.filter((replicaSet) => !isDeleting(replicaSet));
+  const candidates = old.filter((replicaSet) => !isDeleting(replicaSet) && !serving.barred.includes(replicaSet));
   const excess = candidates.length - limit;
   if (excess <= 0) return [];
   return [...candidates]
-    .sort((left, right) => Number(revisionOf(left) - revisionOf(right)))
+    .sort((left, right) => Number(revisionNumber(left) - revisionNumber(right)))
     .slice(0, excess)
-    .filter(
-      (replicaSet) => specSize(replicaSet) === 0 && (replicaSet.status?.replicas ?? 0) === 0 && isObserved(replicaSet),
-    )
+    .filter((replicaSet) => !serving.retained.includes(replicaSet) && isObserved(replicaSet))
     .map((replicaSet) => ({
       kind: 'delete',
       resource: 'replicasets.apps',

@@ -1,15 +1,14 @@
-import { canarySteps, monitorSeconds } from '@berth/api';
+import { canarySteps, isProven, monitorSeconds, revisionNumber, verdictOf } from '@berth/api';
 import type { View, Write } from '../controller.ts';
-import { revisionOf } from '../deployment-revision.ts';
 import { unmetDependencies } from '../order/pod-dependency.ts';
 import { isDeleting } from '../ownership.ts';
-import { isProven, rollbackOf } from '../rollout/rollback-annotations.ts';
 import type { Wait } from '../rollout/wait-condition.ts';
 import { wakerOf } from '../wakeables.ts';
-import { lastGood, provenWrite } from './auto-rollback.ts';
+import { provenWrite } from './auto-rollback.ts';
 import { highestRevision } from './deployment-annotations.ts';
 import {
   allSets,
+  type ClaimedDeploymentState,
   type DeploymentState,
   guaranteedAvailable,
   specReplicasOf,
@@ -28,7 +27,7 @@ export const dependencyPollMs = 1_000;
  */
 export function waitForDependencies({ current, deployment, old }: DeploymentState, view: View): Wait | undefined {
   const isServing = old.some((set) => specSize(set) > 0 && (set.status?.readyReplicas ?? 0) > 0);
-  if (!isServing || specSize(current) > 0 || rollbackOf(current) !== undefined) return undefined;
+  if (!isServing || specSize(current) > 0 || verdictOf(current) !== undefined) return undefined;
   if (isRollingUpdate(deployment) && rolloutBounds(deployment).maxSurge > 0) return undefined;
   const { name, namespace } = deployment.metadata;
   const unmet = unmetDependencies(deployment.spec.template, namespace, () => ({ kind: 'Deployment', name }), view);
@@ -45,14 +44,14 @@ export function rollbackTargetWrites({ current, deployment, old }: DeploymentSta
 }
 
 /** Whether the template replaces another one, and has never run or has yet to pass its monitoring. */
-export function hasUntriedRevision({ current, deployment, old }: DeploymentState): boolean {
+export function hasUntriedRevision({ current, deployment, old, serving }: ClaimedDeploymentState): boolean {
   if (old.length === 0 || deployment.spec.paused === true) return false;
-  if (current === undefined) return true;
-  return monitorSeconds(deployment.metadata) !== undefined && !isProven(current) && rollbackOf(current) === undefined;
+  if (current === undefined || serving.restart !== undefined) return true;
+  return monitorSeconds(deployment.metadata) !== undefined && !isProven(current) && verdictOf(current) === undefined;
 }
 
 /** Its autoscaler is about to wake it for a new revision. A status would call the rollout complete meanwhile. */
-export function awaitsWake(state: DeploymentState, view: View): boolean {
+export function awaitsWake(state: ClaimedDeploymentState, view: View): boolean {
   const { deployment } = state;
   return specReplicasOf(deployment) === 0 && hasUntriedRevision(state) && wakerOf(view, deployment) !== undefined;
 }
@@ -61,14 +60,16 @@ export function awaitsWake(state: DeploymentState, view: View): boolean {
  * A Deployment that is woken with a new revision starts the stable one first, if that would have kept serving during the
  * rollout. A failing revision then causes no outage, and no canary step is skipped.
  */
-export function stableStartWrites(state: DeploymentState, view: View): readonly Write[] {
+export function stableStartWrites(state: ClaimedDeploymentState, view: View): readonly Write[] {
   const { deployment } = state;
   const isWoken = specReplicasOf(deployment) > 0 && total(allSets(state), specSize) === 0;
   if (!isWoken || !isRollingUpdate(deployment) || !hasUntriedRevision(state)) return [];
   const keepsServing = rolloutBounds(deployment).maxUnavailable < specReplicasOf(deployment);
   if (!keepsServing && canarySteps(deployment.metadata).length === 0) return [];
-  const latest = highestRevision(state.old);
-  const stable = lastGood(state) ?? state.old.find((set) => revisionOf(set) === latest && !isDeleting(set));
+  const earlier = state.old.filter((set) => !isDeleting(set) && verdictOf(set) === undefined);
+  const latest = highestRevision(earlier);
+  const stable =
+    earlier.find((set) => set === state.serving.stable) ?? earlier.find((set) => revisionNumber(set) === latest);
   if (stable === undefined || wakerOf(view, deployment) === undefined) return [];
   return updateWrites(state, { current: 0, old: new Map([[stable.metadata.name, specReplicasOf(deployment)]]) });
 }

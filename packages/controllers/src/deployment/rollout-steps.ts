@@ -8,12 +8,13 @@ import {
   domainStepAnnotation,
   domainStepOf,
   type ReplicaSet,
+  revisionNumber,
   type Stored,
   sumOfPaths,
   trafficShortage,
 } from '@berth/api';
 import type { Now, View, Write } from '../controller.ts';
-import { type Annotations, revisionOf } from '../deployment-revision.ts';
+import type { Annotations } from '../deployment-revision.ts';
 import { sameValue } from '../semantic-equality.ts';
 import type { RolloutTarget } from './auto-rollback.ts';
 import { canarySizes, currentStep, nextCanary, readyPods, stableOf, stepsOf } from './canary.ts';
@@ -72,7 +73,7 @@ export function stepWrites(state: DeploymentState, steps: RolloutSteps): readonl
   if (current === undefined) return [];
   const messages = [canaryNews(state, steps.canary), domainNews(current, steps.domain)];
   const events = messages.flatMap((news): Write | [] => {
-    const message = `Revision ${revisionOf(current)} ${news}`;
+    const message = `Revision ${revisionNumber(current)} ${news}`;
     return news === undefined
       ? []
       : { kind: 'event', about: deployment, type: 'Normal', reason: 'RolloutStep', message };
@@ -133,7 +134,7 @@ function canaryNews(state: DeploymentState, next: CanaryState | undefined): stri
   const before = canaryStateOf(state.current);
   const step = currentStep(state, before);
   if (before === undefined || step === undefined) return undefined;
-  if (next === undefined) return 'skips its remaining steps, because the stable revision has no replicas';
+  if (next === undefined) return 'skips its remaining steps, because the stable revision was deleted';
   const position = `step ${before.step} of ${stepsOf(state).length}`;
   if (before.timer === undefined && next.timer !== undefined) return `begins ${position}: ${canaryStepText(step)}`;
   if (next.phase === 'steps' && next.step === before.step) return undefined;

@@ -1,5 +1,7 @@
 import {
   type Condition,
+  canaryStateOf,
+  canaryWeight,
   formatTime,
   labelSelectorTerms,
   matchesLabels,
@@ -11,12 +13,14 @@ import {
   resources,
   type Stored,
   scaledValue,
+  servingPods,
 } from '@berth/api';
 import { findCondition, withCondition } from '../conditions.ts';
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write } from '../controller.ts';
+import { replicaSetOf } from '../deployment-revision.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
-import { isFinished, isReady } from '../pod-state.ts';
+import { isFinished } from '../pod-state.ts';
 import { statusWrites } from '../status-write.ts';
 import { remainingDelayMs } from '../stored-time.ts';
 
@@ -34,6 +38,11 @@ export const disruptionBudgetController: Controller = {
   watches: [
     { resource: podDisruptionBudgets.resource, keys: (object) => [objectKey(object)] },
     { resource: pods.resource, keys: budgetsOfPod },
+    // A ReplicaSet has the labels of its pods.
+    {
+      resource: resources.replicaSets.resource,
+      keys: (set, view) => (canaryStateOf(set) ? budgetsOfPod(set, view) : []),
+    },
   ],
   reconcile(view, key, now): Plan {
     const budget = view.of(podDisruptionBudgets).get(key);
@@ -72,7 +81,12 @@ function budgetsOfPod(pod: AnyObject, view: View): readonly ObjectKey[] {
     .map(objectKey);
 }
 
-export function isSelected({ spec }: PodDisruptionBudget, { metadata }: AnyObject): boolean {
+/** As in the Eviction API, a budget does not protect the pods of a revision at 0%. */
+export function isProtected(budget: PodDisruptionBudget, pod: AnyObject, view: View): boolean {
+  return isSelected(budget, pod) && canaryWeight(replicaSetOf(pod, view)) !== 0;
+}
+
+function isSelected({ spec }: PodDisruptionBudget, { metadata }: AnyObject): boolean {
   return spec?.selector !== undefined && matchesLabels(labelSelectorTerms(spec.selector), metadata.labels);
 }
 
@@ -100,7 +114,9 @@ function statusOf(
   view: View,
   now: Now,
 ): PodDisruptionBudgetStatus {
-  const healthy = selected.filter((pod) => isReady(pod) && !isDeleting(pod) && !(pod.metadata.name in disruptedPods));
+  const healthy = servingPods(selected, (pod) => replicaSetOf(pod, view)).filter(
+    (pod) => !(pod.metadata.name in disruptedPods),
+  );
   const expectedPods = expectedCount(budget, selected, view);
   const { maxUnavailable, minAvailable } = budget.spec ?? {};
   const desiredHealthy =
@@ -151,8 +167,7 @@ function expectedCount(budget: PodDisruptionBudget, selected: readonly Stored<Po
 /** Resolves a ReplicaSet to its Deployment, because their replica counts differ during a rollout. */
 function scaledOwner(pod: Stored<Pod>, view: View): OwnerReference | undefined {
   const owner = controllerOf(pod);
-  if (owner?.kind !== 'ReplicaSet') return owner;
-  const replicaSet = view.of(resources.replicaSets).get(keyOf(pod.metadata.namespace, owner.name));
+  const replicaSet = replicaSetOf(pod, view);
   const above = replicaSet === undefined ? undefined : controllerOf(replicaSet);
   return above?.kind === 'Deployment' ? above : owner;
 }

@@ -10,12 +10,13 @@ import {
   resources,
   type Service,
   type Stored,
+  verdictOf,
+  withheldPods,
 } from '@berth/api';
 import type { AnyObject, Controller, ObjectKey, View } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
 import { isReady } from '../pod-state.ts';
-import { rollbackOf } from '../rollout/rollback-annotations.ts';
 import { servicesOfPod } from './service-pods.ts';
 
 const { deployments, replicaSets } = resources;
@@ -93,19 +94,20 @@ function groupEndpoints(
 ): (readonly [string, CanaryEndpoint])[] {
   if (revisions.every(({ weight }) => weight === undefined)) return [];
   const isUp = (pod: Stored<Pod>): boolean => isReady(pod) && !isDeleting(pod);
-  const isSwitched = revisions.some(({ pods, weight }) => weight === 100 && pods.some(isUp));
+  const sets = new Map(revisions.flatMap(({ pods, set }) => pods.map((pod) => [pod, set] as const)));
+  const withheld = withheldPods([...sets.keys()], (pod) => sets.get(pod));
   return revisions.flatMap(({ pods, set, weight }) => {
     const preview = previewOf(set, group, view);
     return pods.map((pod): readonly [string, CanaryEndpoint] => {
-      if (weight === undefined) return [pod.metadata.name, { split: { group }, isWithheld: isSwitched }];
+      if (weight === undefined) return [pod.metadata.name, { split: { group }, isWithheld: withheld.has(pod) }];
       const split = isUp(pod) ? { group, share: weight, ...(preview && { preview }) } : { group, share: 0 };
-      return [pod.metadata.name, { split, isWithheld: split.share === 0 }];
+      return [pod.metadata.name, { split, isWithheld: withheld.has(pod) }];
     });
   });
 }
 
 function previewOf(set: Stored<ReplicaSet>, name: string, view: View): string | undefined {
-  if (canaryStateOf(set)?.phase !== 'steps' || rollbackOf(set) !== undefined) return undefined;
+  if (canaryStateOf(set)?.phase !== 'steps' || verdictOf(set) !== undefined) return undefined;
   const deployment = view.of(deployments).get(keyOf(set.metadata.namespace, name));
   const text = deployment?.metadata.annotations?.[canaryPreviewAnnotation];
   return parsePreviewHeader(text) && text;

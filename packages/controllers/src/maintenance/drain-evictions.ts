@@ -10,7 +10,7 @@ import {
   type Stored,
 } from '@berth/api';
 import type { Now, View, Write } from '../controller.ts';
-import { isSelected } from '../disruption/disruption-budget-controller.ts';
+import { isProtected } from '../disruption/disruption-budget-controller.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
 import { remainingDelayMs } from '../stored-time.ts';
 import type { Maintenance } from './maintenance-state.ts';
@@ -80,7 +80,7 @@ function budgetObstacle(pod: Stored<Pod>, charges: Map<string, number>, view: Vi
   const budget = view
     .of(resources.podDisruptionBudgets)
     .list(pod.metadata.namespace)
-    .find((each) => isSelected(each, pod));
+    .find((each) => isProtected(each, pod, view));
   if (budget === undefined || pod.status?.phase !== 'Running' || !isPodReady(pod)) return undefined;
   const { name, uid } = budget.metadata;
   const { currentHealthy = 0, desiredHealthy = 0, disruptionsAllowed = 0 } = budget.status ?? {};

@@ -4,15 +4,16 @@ import {
   type Int64,
   type Pod,
   resources,
+  revisionLabelOf,
+  revisionNumber,
   type StatefulSet,
   type Stored,
 } from '@berth/api';
 import type { AnyObject, View } from '../controller.ts';
-import { revisionOf } from '../deployment-revision.ts';
 import { keyOf } from '../object-key.ts';
 import { controllerOf } from '../ownership.ts';
 import { isActive, isReady } from '../pod-state.ts';
-import { labelOf, revisionOfPod } from '../revision-history.ts';
+import { revisionOfPod } from '../revision-history.ts';
 
 const { controllerRevisions, pods, replicaSets } = resources;
 
@@ -44,13 +45,13 @@ export function isUpgrade(pod: Stored<Pod>, view: View): boolean {
     const own = view.of(replicaSets).get(keyOf(pod.metadata.namespace, owner.name));
     if (own === undefined) return false;
     const siblings = view.of(replicaSets).ownedBy(controllerOf(own)?.uid ?? '');
-    return siblings.some((set) => revisionOf(set) < revisionOf(own) && (set.status?.readyReplicas ?? 0) > 0);
+    return siblings.some((set) => revisionNumber(set) < revisionNumber(own) && (set.status?.readyReplicas ?? 0) > 0);
   }
   const numbers = new Map(
     view
       .of(controllerRevisions)
       .ownedBy(owner.uid)
-      .map((each) => [labelOf(each), each.revision]),
+      .map((each) => [revisionLabelOf(each), each.revision]),
   );
   const numberOf = (replica: Stored<Pod>): Int64 => numbers.get(revisionOfPod(replica)) ?? 0;
   return view

@@ -1,5 +1,4 @@
-import { provenAnnotation, rolledBackAnnotation } from '@berth/api';
-import { followsConfig } from '../config-rollout.ts';
+import { followsConfig } from '@berth/api';
 import type { AnyObject, EventDraft } from '../controller.ts';
 import type { Failure } from './rollout-verdict.ts';
 
@@ -12,17 +11,11 @@ export interface Rollback {
   readonly why: string;
 }
 
-/** A revision that was rolled out completely is considered good. Later failures do not cause a rollback. */
-export function isProven({ metadata }: AnyObject): boolean {
-  return metadata.annotations?.[provenAnnotation] !== undefined;
-}
-
-export function rollbackOf(revision: AnyObject | undefined): Rollback | undefined {
-  const text = revision?.metadata.annotations?.[rolledBackAnnotation];
+/** Parses a verdict. */
+export function rollbackOf(text: string | undefined): Rollback | undefined {
   if (text === undefined) return undefined;
   const [signal = '', ...why] = text.split(': ');
-  // Earlier releases wrote that the revision "goes on", whether or not it ran.
-  return { signal, why: why.join(': ').replace(/; revision (\d+) goes on$/, '; rolling back to revision $1') };
+  return { signal, why: why.join(': ') };
 }
 
 /**

@@ -70,7 +70,8 @@ export function progressOf(rollout: SetRollout, view: View, now: Now): SetProgre
     ...pods.map(
       (pod) => availableInMs(pod, readySecondsOf(set, rolloutState, pod), now) || replacementDelayMs(pod, now),
     ),
-    ...('deadlineInMs' in state ? [state.deadlineInMs, state.recheckInMs ?? 0] : []),
+    'deadlineInMs' in state ? state.deadlineInMs : 0,
+    'recheckInMs' in state ? (state.recheckInMs ?? 0) : 0,
     wait?.lastsMs ?? 0,
   ].filter((ms) => ms > 0);
   const isRolledOut = pods.length >= rollout.wanted && pods.every((pod) => revisionOfPod(pod) === rolloutState.label);

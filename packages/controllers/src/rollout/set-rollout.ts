@@ -1,25 +1,28 @@
 import {
   type ControllerRevision,
   type DaemonSet,
-  monitorSeconds,
+  hasAutoRollback,
   type Pod,
   type PodTemplateSpec,
   parseTime,
   provenAnnotation,
   resources,
+  revisionLabelOf,
+  revisionTemplate,
   rolledBackAnnotation,
+  type ServingRevisions,
   type StatefulSet,
   type Stored,
+  servingRevisions,
   upgradeDomainLabel,
 } from '@berth/api';
 import type { AnyObject, Controller, Now, View, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import { controllerOf } from '../ownership.ts';
-import { isActive, isReady } from '../pod-state.ts';
 import { type ReplicaLimits, replicaLimits } from '../replica-health.ts';
-import { labelOf, type RevisionHistory, revisionHistory, revisionOfPod, templateOf } from '../revision-history.ts';
+import { type RevisionHistory, revisionHistory, revisionOfPod } from '../revision-history.ts';
 import { sameValue } from '../semantic-equality.ts';
-import { isProven, type Rollback, rollbackEvent, rollbackOf } from './rollback-annotations.ts';
+import { type Rollback, rollbackEvent, rollbackOf } from './rollback-annotations.ts';
 import { evaluateRollout } from './rollout-verdict.ts';
 
 const { controllerRevisions } = resources;
@@ -33,9 +36,10 @@ export type MonitorState =
   | { readonly kind: 'unmonitored' }
   /** `suspect`: no serving old replica may be deleted for now. */
   | { readonly kind: 'open' | 'suspect'; readonly deadlineInMs: number; readonly recheckInMs: number | undefined }
-  /** A write that must come before anything else: the failure mark, or the renumbering that precedes it. */
+  /** A write that must come before anything else: the failure mark, a renumbering, or the revision of a restart. */
   | { readonly kind: 'failed'; readonly write: Write }
-  | ({ readonly kind: 'rollback' } & Rollback);
+  /** `recheckInMs` is set while the stable revision restarts. */
+  | ({ readonly kind: 'rollback'; readonly recheckInMs?: number | undefined } & Rollback);
 
 /** The revision that the pods of a set should run: that of its template or, after a rollback, the last good one. */
 export interface RolloutState {
@@ -44,7 +48,7 @@ export interface RolloutState {
   readonly label: string;
   readonly template: PodTemplateSpec;
   readonly limits: ReplicaLimits;
-  readonly good: Revision | undefined;
+  readonly serving: ServingRevisions<Revision>;
 }
 
 /** `kept` is the label of a revision to keep even if no pod uses it. */
@@ -55,32 +59,44 @@ export function rolloutStateOf(
   now: Now,
   kept = '',
 ): RolloutState {
-  const good = isMonitored(set) ? lastGood(view.of(controllerRevisions).ownedBy(set.metadata.uid), pods) : undefined;
-  const live = new Set([...pods.map(revisionOfPod), kept, good === undefined ? '' : labelOf(good)]);
+  const owned = view.of(controllerRevisions).ownedBy(set.metadata.uid);
+  const serving = servingRevisions(set, owned, pods);
+  const { candidate, restart, stable: good } = serving;
+  const retained = hasAutoRollback(set) ? serving.retained.map(revisionLabelOf) : [];
+  const live = new Set([...pods.map(revisionOfPod), kept, ...retained]);
   const history = revisionHistory(set, view, live);
-  const { present, updateLabel: label } = history;
   const limits = replicaLimits(set);
-  const requested = { history, label, template: set.spec.template, limits, good };
-  if (good === undefined || good === present || (present !== undefined && isProven(present)))
-    return { ...requested, state: { kind: 'unmonitored' } };
-  const rollback = rollbackOf(present);
-  const renumbering = present === undefined ? undefined : renumberingWrite(history.known, present, good);
-  if (rollback !== undefined && renumbering !== undefined)
-    return { ...requested, state: { kind: 'failed', write: renumbering } };
-  if (rollback !== undefined)
-    return { ...requested, label: labelOf(good), template: templateOf(good), state: { kind: 'rollback', ...rollback } };
+  const own = { history, label: history.updateLabel, template: set.spec.template, limits, serving };
+  if (!hasAutoRollback(set) || good === undefined || good === serving.current || good === history.present)
+    return { ...own, state: { kind: 'unmonitored' } };
+  const rollback = rollbackOf(serving.verdict);
+  const renumbering = history.present && renumberingWrite(history.known, history.present, good);
+  const [first = rollback && renumbering] =
+    restart && !candidate
+      ? revisionHistory({ ...set, spec: { ...set.spec, template: restart } }, view, live).writes
+      : [];
+  if (first !== undefined) return { ...own, state: { kind: 'failed', write: first } };
+  const requested = rollback
+    ? { ...own, label: revisionLabelOf(candidate ?? good), template: revisionTemplate(candidate ?? good) }
+    : own;
+  if (rollback && !candidate) return { ...requested, state: { kind: 'rollback', ...rollback } };
+  const { label } = requested;
   const { fresh = [], old = [] } = Object.groupBy(pods, (pod) => (revisionOfPod(pod) === label ? 'fresh' : 'old'));
-  const progressedMs = present === undefined ? now.wallMs : Math.max(...[present, ...fresh].map(createdMs));
+  const progressedMs = candidate === undefined ? now.wallMs : Math.max(...[candidate, ...fresh].map(createdMs));
   const deadlineInMs = progressedMs + limits.deadlineMs - now.wallMs;
   const comparesZones = upgradeDomainLabel(set.metadata) !== undefined;
   const verdict = evaluateRollout({ fresh, old, limits, comparesZones, isOverdue: deadlineInMs <= 0 }, view, now);
-  if (verdict.kind !== 'failed') return { ...requested, state: { ...verdict, deadlineInMs } };
+  if (verdict.kind !== 'failed')
+    return {
+      ...requested,
+      state: rollback ? { ...verdict, ...rollback, kind: 'rollback' } : { ...verdict, deadlineInMs },
+    };
   // The ControllerRevision was deleted. It has to be created again first.
-  if (present === undefined) return { ...requested, state: { kind: 'suspect', deadlineInMs, recheckInMs: 1_000 } };
+  if (candidate === undefined) return { ...requested, state: { kind: 'suspect', deadlineInMs, recheckInMs: 1_000 } };
   if (renumbering !== undefined) return { ...requested, state: { kind: 'failed', write: renumbering } };
-  const event = rollbackEvent(set, verdict, { failed: present.revision, good: good.revision });
+  const event = rollbackEvent(set, verdict, { failed: candidate.revision, good: good.revision });
   const write = {
-    ...annotated(present, { ...present.metadata.annotations, [rolledBackAnnotation]: event.message }),
+    ...annotated(candidate, { ...candidate.metadata.annotations, [rolledBackAnnotation]: event.message }),
     event,
   };
   return { ...requested, state: { kind: 'failed', write } };
@@ -106,32 +122,30 @@ export function readySecondsOf(
   { label, limits, state }: RolloutState,
   pod: Stored<Pod>,
 ): number {
-  const isInMonitoring = (state.kind === 'open' || state.kind === 'suspect') && revisionOfPod(pod) === label;
+  const isInMonitoring = 'recheckInMs' in state && revisionOfPod(pod) === label;
   return isInMonitoring ? limits.minReadySeconds : (spec.minReadySeconds ?? 0);
 }
 
 /**
- * Maintains the history, marks good revisions, and clears the rollback mark of a revision that is no longer current, so
- * that it can be tried again.
+ * Maintains the history, marks good revisions, and clears the rollback mark of a revision that may be tried again.
  */
 export function revisionWrites(
   set: RevisionedSet,
-  { good, history, state }: RolloutState,
+  { history, label, serving: { barred, stable } }: RolloutState,
   { isComplete }: { readonly isComplete: boolean },
 ): readonly Write[] {
-  const { known, present, writes } = history;
+  const { known, writes } = history;
   // Both replace whole revisions, so they cannot be in the same plan.
   if (writes.some(({ kind }) => kind === 'update')) return writes;
   const marks = known.flatMap((revision) => {
     const { annotations = {} } = revision.metadata;
     const { [provenAnnotation]: proven, [rolledBackAnnotation]: rollback, ...others } = annotations;
-    const isPresent = revision === present;
-    const isGood = proven !== undefined || (isPresent ? isComplete && state.kind !== 'rollback' : revision === good);
+    const isGood = proven !== undefined || (revisionLabelOf(revision) === label ? isComplete : revision === stable);
     const own = {
       ...(isGood ? { [provenAnnotation]: 'true' } : {}),
-      ...(isPresent && rollback !== undefined ? { [rolledBackAnnotation]: rollback } : {}),
+      ...(barred.includes(revision) && rollback !== undefined ? { [rolledBackAnnotation]: rollback } : {}),
     };
-    const next = isMonitored(set) ? { ...others, ...own } : others;
+    const next = hasAutoRollback(set) ? { ...others, ...own } : others;
     return sameValue(annotations, next) ? [] : [annotated(revision, next)];
   });
   return [...marks, ...writes];
@@ -146,19 +160,6 @@ export function revisionWatch(kind: 'DaemonSet' | 'StatefulSet'): Controller['wa
       return owner?.kind === kind ? [keyOf(revision.metadata.namespace, owner.name)] : [];
     },
   };
-}
-
-/** With `OnDelete`, only the user replaces pods. */
-function isMonitored({ metadata, spec }: RevisionedSet): boolean {
-  return monitorSeconds(metadata) !== undefined && spec.updateStrategy?.type !== 'OnDelete';
-}
-
-/** The latest revision that was rolled out completely or, if there is none, the oldest that has a ready pod. */
-function lastGood(revisions: readonly Revision[], pods: readonly Stored<Pod>[]): Revision | undefined {
-  const inOrder = revisions.toSorted((left, right) => Number(BigInt(left.revision) - BigInt(right.revision)));
-  const serves = (revision: Revision): boolean =>
-    pods.some((pod) => revisionOfPod(pod) === labelOf(revision) && isActive(pod) && isReady(pod));
-  return inOrder.findLast(isProven) ?? inOrder.find(serves);
 }
 
 function createdMs({ metadata }: AnyObject): number {

@@ -1,11 +1,19 @@
-import { type Pod, resources, type StatefulSet, type StatefulSetStatus, type Stored, scaledValue } from '@berth/api';
+import {
+  type Pod,
+  resources,
+  revisionTemplate,
+  type StatefulSet,
+  type StatefulSetStatus,
+  type Stored,
+  scaledValue,
+} from '@berth/api';
 import { claimDependents } from '../claim.ts';
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
 import { disconnection, wasReadyWhenDisconnected } from '../pod-disconnection.ts';
 import { availableInMs, isFinished, isReady, replacementDelayMs } from '../pod-state.ts';
-import { revisionOfPod, templateOf } from '../revision-history.ts';
+import { awaitsRevisions, revisionOfPod } from '../revision-history.ts';
 import { progressOf } from '../rollout/set-progress.ts';
 import {
   type RolloutState,
@@ -68,6 +76,7 @@ export const statefulSetController: Controller = {
 
 /** After a `rejection` only the status is written. */
 function planOf(statefulSet: Stored<StatefulSet>, view: View, now: Now, rejection?: string): Plan {
+  if (awaitsRevisions(statefulSet)) return { writes: [] };
   const { replicas: wanted = 1, selector, updateStrategy } = statefulSet.spec;
   const isNumbered = (pod: Stored<Pod>): boolean => ordinalOf(statefulSet, pod) !== undefined;
   const { owned, writes: claims } = claimDependents(view, statefulSet, pods, selector, isNumbered);
@@ -237,14 +246,14 @@ function canScaleDown(last: Replica, replicas: readonly Replica[]): boolean {
 function missingPod(
   statefulSet: Stored<StatefulSet>,
   ordinal: number,
-  { history, isHeld, label, template }: RolloutState & { readonly isHeld: boolean },
+  { history, isHeld, label, serving, template }: RolloutState & { readonly isHeld: boolean },
   view: View,
 ): readonly Write[] {
   const { status } = statefulSet;
-  const current = history.known.find(({ metadata }) => metadata.name === status?.currentRevision);
+  const current = history.known.find(({ metadata }) => metadata.name === status?.currentRevision) ?? serving.stable;
   const keepsOld = current !== undefined && (isHeld || ordinal < partitionOf(statefulSet));
   return keepsOld
-    ? podCreation(statefulSet, ordinal, current.metadata.name, templateOf(current), view)
+    ? podCreation(statefulSet, ordinal, current.metadata.name, revisionTemplate(current), view)
     : podCreation(statefulSet, ordinal, label, template, view);
 }
 
@@ -318,14 +327,16 @@ function updates(
 function statusOf(
   { metadata, spec, status: before }: Stored<StatefulSet>,
   unfinished: readonly Replica[],
-  { history: { updateRevision }, label }: RolloutState,
+  { history: { updateRevision }, label, serving }: RolloutState,
   { isComplete }: { readonly isComplete: boolean },
 ): StatefulSetStatus {
   const countOf = (revision: string): number =>
     unfinished.filter(({ pod }) => revisionOfPod(pod) === revision && !isDeleting(pod)).length;
   // As in Kubernetes, only a rolling update moves the current revision.
   const isRolledOut = isComplete && spec.updateStrategy?.type !== 'OnDelete';
-  const currentRevision = isRolledOut ? label : (before?.currentRevision ?? updateRevision);
+  const currentRevision = isRolledOut
+    ? label
+    : (before?.currentRevision ?? serving.stable?.metadata.name ?? updateRevision);
   return {
     observedGeneration: metadata.generation ?? 0,
     replicas: unfinished.length,

@@ -1,6 +1,6 @@
 import { formatTime, type Pod, type PodDisruptionBudget, resources, type Stored } from '@berth/api';
 import type { Now, View, Write } from '../controller.ts';
-import { isSelected } from '../disruption/disruption-budget-controller.ts';
+import { isProtected } from '../disruption/disruption-budget-controller.ts';
 import { objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
 import { isReady } from '../pod-state.ts';
@@ -22,7 +22,7 @@ export function planStop(users: readonly Stored<Pod>[], message: string, view: V
     };
   const writes: Write[] = [];
   for (const budget of view.of(podDisruptionBudgets).list(users[0]?.metadata.namespace ?? '')) {
-    const charged = running.filter((pod) => isCharged(budget, pod));
+    const charged = running.filter((pod) => isProtected(budget, pod, view) && isCharged(budget, pod));
     if (charged.length === 0) continue;
     const { metadata, status } = budget;
     const isCurrent = (status?.observedGeneration ?? 0) >= (metadata.generation ?? 0);
@@ -42,8 +42,7 @@ export function planStop(users: readonly Stored<Pod>[], message: string, view: V
 /** Follows the rules of the Eviction API. A pod in `disruptedPods` was charged by an interrupted plan. */
 function isCharged(budget: PodDisruptionBudget, pod: Stored<Pod>): boolean {
   const { currentHealthy = 0, desiredHealthy = 0, disruptedPods = {} } = budget.status ?? {};
-  if (!isSelected(budget, pod) || pod.status?.phase === 'Pending' || Object.hasOwn(disruptedPods, pod.metadata.name))
-    return false;
+  if (pod.status?.phase === 'Pending' || Object.hasOwn(disruptedPods, pod.metadata.name)) return false;
   const isEnough = currentHealthy >= desiredHealthy && desiredHealthy > 0;
   return isReady(pod) || !(isEnough || budget.spec?.unhealthyPodEvictionPolicy === 'AlwaysAllow');
 }

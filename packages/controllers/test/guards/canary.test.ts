@@ -96,7 +96,6 @@ const beginning = { canary: null, fresh: { size: 0 } };
 
 test.each<[string, Given]>([
   ['the strategy is Recreate', { spec: { strategy: { type: 'Recreate' } } }],
-  ['the Deployment is scaled to zero', { spec: { replicas: 0 } }],
   ['the stable revision is deleted', { stable: { metadata: deleted } }],
   ['it begins without replicas', { ...beginning, spec: { replicas: 0 } }],
   ['the new revision is proven', { canary: null, fresh: { size: 0, ...proven } }],
@@ -125,6 +124,14 @@ const preview = { steps: '0%:1m', canary: { percent: 0, pods: 1, weight: 0 } };
 
 test.each<[string, Given, Partial<CanaryState>]>([
   ['a step starts when its pods are available', waiting, { percent: 20, weight: 20, ...running(0) }],
+  ['a step begins again after zero replicas', { ...over, spec: { replicas: 0 } }, { step: 1, ...waiting.canary }],
+  [
+    'a restored step waits for the stable pods',
+    { canary: { ...over.canary, weight: undefined }, stable: { ready: 9 } },
+    { step: 1 },
+  ],
+  ['a restored step then has its share', { canary: { weight: undefined } }, { weight: 20 }],
+  ['a lost stable pod stops no step', { ...over, stable: { ready: 9 } }, { step: 2 }],
   ['a step waits for its last pod', { ...waiting, fresh: { ready: 1 } }, { percent: 0, weight: 0 }],
   ['a step waits for an earlier server', { ...waiting, servers: ['s1'] }, { percent: 0 }],
   ['a step waits until the servers are known', { ...waiting, servers: 'unknown' }, { percent: 0 }],
@@ -202,6 +209,9 @@ describe('sizes', () => {
   };
 
   test('the stable revision has all replicas, and older ones replace only its missing pods', () => {
+    expect(sizes({ stable: { size: 0 } }, 20)).toEqual({ current: 2, stable: 10 });
+    expect(sizes({ spec: { replicas: 0 } }, 20)).toEqual({ current: 0, stable: 0 });
+    expect(sizes({ canary: { weight: undefined }, fresh: { size: 9 } }, 20).current).toBe(9);
     expect(sizes({}, 20)).toEqual({ current: 2, stable: 10 });
     expect(sizes({ stable: { size: 7 }, older: { size: 5 } }, 20)).toEqual({ current: 2, stable: 10, older: 3 });
   });

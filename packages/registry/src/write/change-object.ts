@@ -20,7 +20,7 @@ import {
   withStatus,
 } from '@berth/api';
 import type { AdmissionRequest } from '../admission/admission-step.ts';
-import type { ChangedPart, Outcome, WriteContext } from '../contract/registry.ts';
+import type { ChangedPart, ObjectPatch, Outcome, WriteContext } from '../contract/registry.ts';
 import type { ObjectName, StoredBytes, StoredObject } from '../contract/stored-object.ts';
 import { decodeStored } from '../contract/stored-object.ts';
 import {
@@ -37,6 +37,7 @@ import { DynamicAdmissionRun } from './dynamic-admission-run.ts';
 import { type Decision, guardedWrite, putDecision, putDecisionInSteps } from './guarded-write.ts';
 import { isUnchanged, updateManagedFields } from './managed-fields.ts';
 import { rejectOversizedEarly } from './object-size.ts';
+import { keepStateAnnotations } from './state-annotations.ts';
 import { groupResource, type WriteDependencies } from './write-dependencies.ts';
 
 export interface ObjectChange<T extends ApiObject> {
@@ -44,6 +45,8 @@ export interface ObjectChange<T extends ApiObject> {
   readonly name: ObjectName;
   readonly part: ChangedPart;
   readonly context: WriteContext;
+  /** The patch that `make` applies, if any. */
+  readonly patch?: ObjectPatch;
   /** The subresource through which the whole object is changed, such as `scale`. */
   readonly through?: SubresourceForm & { readonly subresource: string };
   /**
@@ -85,6 +88,7 @@ export function changeObject<T extends ApiObject>(
       rejectOversizedEarly(draft, bytes);
       await dependencies.steps.next(bytes);
       checkPreconditions(kind, name, draft, before, context);
+      keepStateAnnotations(draft, before, change);
       const operation = isStatus ? 'status' : part === 'resize' ? 'resize' : 'update';
       const request = { operation, kind, name, context, before, reader: additionalOps.reader, additionalOps } as const;
       await dependencies.admission.permit(request);

@@ -1,5 +1,6 @@
 import {
   ApiError,
+  canaryWeight,
   disruptionBudgetExceeded,
   type Eviction,
   evictionMessage,
@@ -67,7 +68,7 @@ export async function evictPod(
     if (kv === undefined) throw notFound(groupResource(pods), name.name);
     const pod = decodeStored<Pod>(kv);
     const budget = countsForBudgets(pod) ? await budgetOf(pod, reader) : undefined;
-    if (budget !== undefined) await takeFrom(dependencies, budget, pod, context);
+    if (budget !== undefined && !(await isIdleCanary(pod, reader))) await takeFrom(dependencies, budget, pod, context);
     const { resourceVersion, uid } = pod.metadata;
     const asked = { uid, ...request.preconditions };
     // A pod that becomes ready before it is deleted must be judged again.
@@ -98,6 +99,16 @@ function countsForBudgets({ metadata, status }: Stored<Pod>): boolean {
   const phase = status?.phase;
   const over = isFinalPhase(phase) || phase === 'Pending';
   return !over && metadata.deletionTimestamp === undefined;
+}
+
+/** A budget neither counts nor protects the pods of a revision at 0%. */
+async function isIdleCanary(
+  { metadata: { namespace = '', ownerReferences } }: Stored<Pod>,
+  reader: StateReader,
+): Promise<boolean> {
+  const owner = ownerReferences?.find(({ controller, kind }) => controller && kind === 'ReplicaSet');
+  const kv = owner && (await reader.get(storageKey(resources.replicaSets, { namespace, name: owner.name })));
+  return canaryWeight(kv && decodeStored(kv)) === 0;
 }
 
 async function budgetOf(

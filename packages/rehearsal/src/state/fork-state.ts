@@ -195,6 +195,7 @@ function reserveCapacity(values: Values, reserved: NonNullable<ExportHeader['res
 /** Secrets arrive without values, which would look like a change to workloads that follow their configuration. */
 function markConfigurationSeen(values: Values): void {
   const of = (kind: Kind) => ({
+    ownedBy: (uid: string) => values.list(kind).filter((each) => controllerOf(each)?.uid === uid),
     get(key: string) {
       const kv = values.byKey.get(storageRange(kind).from + key);
       return kv === undefined ? undefined : decodeStored(kv);

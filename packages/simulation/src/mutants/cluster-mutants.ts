@@ -115,8 +115,8 @@ const canaryBugs: readonly Mutant[] = [
   ]),
   mutant('K6', 'the pods of a canary at 0% are ready endpoints', [
     'controllers/src/endpoints/canary-endpoints.ts',
-    'isWithheld: split.share === 0',
-    'isWithheld: false',
+    'split, isWithheld: withheld.has(pod)',
+    'split, isWithheld: false',
   ]),
 ].map((each) => ({ ...each, needsCanaries: true }));
 

@@ -23,7 +23,7 @@ export async function planRestore(path: string, revision: number): Promise<Resto
   const present = await findObject(client, path);
   const obstacle = restoreObstacle(past, present);
   if (obstacle !== undefined) throw new Error(`${past.metadata.name} ${obstacle}.`);
-  const plan = await planRestoration(client, { path, past, present });
+  const plan = await planRestoration(client, { path, past, present }, { at: String(revision) });
   if (!(await lacksObjectRestores(client))) return plan;
   return { ...plan, note: [plan.note ?? [], earlierRestoreWarning].flat().join('; ') };
 }

@@ -1,0 +1,163 @@
+import { restoreRevisionsAnnotation } from '../core/v1/backup-annotations.ts';
+import { ApiFailure, noneIfForbidden } from '../json-client.ts';
+import {
+  atStepStart,
+  canaryPromotedAnnotation,
+  canaryStateAnnotation,
+  canaryStateOf,
+  provenAnnotation,
+  rolledBackAnnotation,
+} from '../rollout/canary-state.ts';
+import { hasAutoRollback, type ServingRevisions, servingRevisions } from '../rollout/serving-revisions.ts';
+import {
+  isAborted,
+  isProven,
+  type RevisionedWorkload,
+  revisionAnnotation,
+  revisionNumber,
+  revisionTemplate,
+  verdictOf,
+  type WorkloadRevision,
+} from '../rollout/workload-revision.ts';
+import {
+  annotationsOf,
+  type ComparedObject,
+  desiredState,
+  kindOf,
+  specOf,
+  withMetadata,
+  withSpec,
+} from './restorable-object.ts';
+import type { Restoration } from './restoration.ts';
+import { findObject, patchForRestore, type RestoreClient, restoreQuery } from './restore-client.ts';
+
+type Revision = ComparedObject & WorkloadRevision;
+type Workload = ComparedObject & RevisionedWorkload;
+type Roles = ServingRevisions<Revision>;
+
+/** The history as of the restored moment, or the objects of a backup. */
+export type PastObjects = RestoreClient | readonly object[];
+
+const revisionKinds: ReadonlyMap<string, string> = new Map([
+  ['Deployment', 'ReplicaSet'],
+  ['StatefulSet', 'ControllerRevision'],
+  ['DaemonSet', 'ControllerRevision'],
+]);
+
+/** After this many conflicts with writes of a revision's status, the conflict is reported. */
+const attemptsMax = 8;
+
+/**
+ * Adds the revisions of a workload whose spec does not say what served, or what was aborted. The workload is written with
+ * a mark that makes its controller wait for them.
+ */
+export async function revisionRestoration(
+  client: RestoreClient,
+  plain: Restoration,
+  source: PastObjects,
+): Promise<Restoration> {
+  const { desired, past, path, present } = plain;
+  const kind = revisionKinds.get(kindOf(past));
+  if (kind === undefined) return plain;
+  const collection = path.replace(/[^/]+\/[^/]+$/, `${kind.toLowerCase()}s`);
+  const rolesIn = async (from: PastObjects, workload: ComparedObject): Promise<Roles> => {
+    const revisions =
+      'json' in from
+        ? await from
+            .json<{ readonly items: readonly Revision[] }>({ path: collection })
+            .then(({ items }) => items, noneIfForbidden)
+        : (from as readonly Revision[]).filter((each) => kindOf(each) === kind);
+    return servingRevisions(workload as Workload, revisions);
+  };
+  const { [restoreRevisionsAnnotation]: interrupted, ...annotations } = annotationsOf(desired);
+  const unmarked = { ...plain, desired: withMetadata(desired, { annotations }) };
+  if (!hasAutoRollback(past as Workload)) return unmarked;
+  const roles = await rolesIn(source, past);
+  const { barred, current, stable } = roles;
+  if (stable === undefined || (stable === current && barred.length === 0)) return unmarked;
+  const now = present && interrupted === undefined ? await rolesIn(client, present) : undefined;
+  if (now !== undefined && summary(now) === summary(roles)) return unmarked;
+  const note = `revision ${revisionNumber(stable)} served at that time, and is restored with it`;
+  return {
+    ...plain,
+    ...(stable !== current && { note }),
+    desired: withMetadata(desired, { annotations: { ...annotations, [restoreRevisionsAnnotation]: 'true' } }),
+    async complete(written) {
+      const denial = await writeRevisions(client, collection, written, roles).catch((error: unknown) => {
+        if (error instanceof ApiFailure && error.code === 403) return error.message;
+        throw error;
+      });
+      // Without its revisions, the workload would run the template that did not serve.
+      const body = [{ op: 'replace', path: '/spec/template', value: revisionTemplate(stable) }];
+      if (denial)
+        await client.json({
+          method: 'PATCH',
+          path,
+          query: restoreQuery,
+          contentType: 'application/json-patch+json',
+          body,
+        });
+      await patchForRestore(client, path, { metadata: { annotations: { [restoreRevisionsAnnotation]: null } } });
+      return denial && `it has the template that served, without its other revisions: ${denial}`;
+    },
+  };
+}
+
+function summary({ barred, current, stable }: Roles): string {
+  return String([canaryStateOf(current)?.step, ...[stable, current, ...barred].map((each) => each?.metadata.name)]);
+}
+
+/** The stable and the current revision get the highest numbers, above those that the workload has gained since. */
+async function writeRevisions(
+  client: RestoreClient,
+  collection: string,
+  workload: ComparedObject,
+  roles: Roles,
+): Promise<undefined> {
+  const {
+    apiVersion,
+    kind,
+    metadata: { name, namespace, uid },
+  } = workload;
+  const ownerReferences = [{ apiVersion, kind, name, uid, controller: true, blockOwnerDeletion: true }];
+  const { items } = await client.json<{ readonly items: readonly Revision[] }>({ path: collection });
+  const owned = items.filter(({ metadata }) => metadata.ownerReferences?.some((owner) => owner.uid === uid));
+  const { barred, current, stable } = roles;
+  let number = Math.max(0, ...owned.map((each) => Number(revisionNumber(each))));
+  for (const past of new Set([...barred.filter((each) => each !== current), stable, current])) {
+    if (past === undefined) continue;
+    number = Math.max(number + 1, Number(revisionNumber(past)));
+    const path = `${collection}/${past.metadata.name}`;
+    for (let attempt = 1; ; attempt++) {
+      const present = (await findObject(client, path)) as Revision | undefined;
+      const body = withMetadata(restoredRevision(past, present, roles, number), { namespace, ownerReferences });
+      const request = present ? { method: 'PUT' as const, path } : { method: 'POST' as const, path: collection };
+      try {
+        await client.json({ ...request, query: { ...restoreQuery, restore: true }, body });
+        break;
+      } catch (error) {
+        if (!(error instanceof ApiFailure && error.code === 409) || attempt === attemptsMax) throw error;
+      }
+    }
+  }
+}
+
+/** A new ReplicaSet has no replicas until its controller scales it. An abort since the restored moment still holds. */
+function restoredRevision(past: Revision, present: Revision | undefined, roles: Roles, number: number): ComparedObject {
+  const canary = past === roles.candidate && roles.hasOpenSteps ? canaryStateOf(past) : undefined;
+  // A revision that was promoted since keeps its traffic until the stable one runs again.
+  const isPromoted = present !== undefined && (isProven(present) || canaryStateOf(present)?.phase === 'done');
+  const weight = isPromoted && specOf(present)['replicas'] !== 0 ? undefined : 0;
+  const isStable = past === roles.stable;
+  const annotations = {
+    ...annotationsOf(past),
+    [provenAnnotation]: isStable ? 'true' : undefined,
+    [rolledBackAnnotation]: verdictOf(isAborted(present) && !isStable ? present : past),
+    [canaryStateAnnotation]: canary && JSON.stringify({ ...atStepStart(canary), weight }),
+    [canaryPromotedAnnotation]: undefined,
+  };
+  if ('revision' in past)
+    return withMetadata({ ...(present ?? desiredState(past)), revision: number }, { annotations });
+  const object = present ?? withSpec(desiredState(past), { replicas: 0 });
+  return withMetadata(object, { annotations: { ...annotations, [revisionAnnotation]: String(number) } });
+}

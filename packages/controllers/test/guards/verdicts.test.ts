@@ -1,0 +1,121 @@
+import { configAnnotations, isProven, resources, rolledBackAnnotation } from '@berth/api';
+import { describe, expect, test } from 'vitest';
+import { Loops } from '../../../../test/support/controllers/loops.ts';
+import { type RolledKind, RunningWorkloads } from '../../../../test/support/controllers/running-workloads.ts';
+import { configRolloutController } from '../../src/config-rollout.ts';
+import { revisionsOf } from '../../src/revision-history.ts';
+
+/** A workload whose proven revision `v1` reads the ConfigMaps `shared` and `old`. */
+function following(kind: RolledKind, autoRollback = '5s') {
+  const running = new RunningWorkloads(kind);
+  const { cluster } = running;
+  const loops = new Loops(cluster, [configRolloutController]);
+  const pass = (seconds: number) => {
+    loops.settle();
+    running.pass(seconds, () => loops.settle());
+  };
+  const revisions = kind === 'Deployment' ? resources.replicaSets : resources.controllerRevisions;
+  const roles = () => revisionsOf(running.at('web') as Parameters<typeof revisionsOf>[0], cluster);
+  const release = (image: string, names = ['shared', 'old']) => {
+    const containers = [{ name: 'web', image, envFrom: names.map((name) => ({ configMapRef: { name } })) }];
+    cluster.edit(`${kind.toLowerCase()}s.apps`, 'default/web', ({ spec }) => ({
+      spec: { ...spec, template: { ...spec.template, spec: { containers } } },
+    }));
+    pass(1);
+  };
+  const configure = (name: string, value: string) => {
+    cluster.edit('configmaps', `default/${name}`, () => ({ data: { value } }));
+    pass(1);
+  };
+  const reject = (signal = 'Crash') => {
+    cluster.edit(revisions.resource, `default/${roles().candidate?.metadata.name}`, ({ metadata }) => ({
+      metadata: { ...metadata, annotations: { ...metadata.annotations, [rolledBackAnnotation]: `${signal}: why` } },
+    }));
+    pass(30);
+  };
+  /** The images that serve after a while, and whether they have a configuration hash. */
+  const outcome = () => {
+    pass(60);
+    const isRestarted = running.pods('web').every(({ metadata }) => metadata.annotations?.[configAnnotations.hash]);
+    return `${[...new Set(running.serving('web'))]}${isRestarted ? ' restarted' : ''}`;
+  };
+  for (const name of ['shared', 'old', 'new'])
+    cluster.create('configmaps', { metadata: { namespace: 'default', name } });
+  running.create('web', {
+    annotations: { 'berth.dev/auto-rollback': autoRollback, 'berth.dev/follow-config': 'true' },
+  });
+  release('v1');
+  pass(60);
+  return { cluster, configure, outcome, reject, release, roles };
+}
+
+describe.each(['Deployment', 'StatefulSet', 'DaemonSet'] as const)('a %s', (kind) => {
+  test.each([
+    ['Crash', 'shared', 'v1 restarted'],
+    ['Crash', 'old', 'v1 restarted'],
+    ['Crash', 'new', 'v2 restarted'],
+    ['Aborted', 'new', 'v1'],
+  ])('after the verdict %s, a change of the %s ConfigMap gives %s', (signal, name, expected) => {
+    const web = following(kind);
+    web.release('v2', ['shared', 'new']);
+    web.reject(signal);
+    web.configure(name, 'changed');
+    expect(web.outcome()).toBe(expected);
+  });
+
+  test.each([
+    ['Aborted', 'v1', 'v1 restarted', false],
+    ['Crash', 'v2', 'v2 restarted', false],
+    ['Aborted', 'v2', 'v1 restarted', true],
+  ])('a configuration that had the verdict %s with %s is corrected', (signal, image, ...expected) => {
+    const web = following(kind);
+    web.release(image);
+    web.configure('shared', 'bad');
+    web.reject(signal);
+    web.configure('shared', 'good');
+    expect([web.outcome(), web.roles().rejected !== undefined]).toEqual(expected);
+  });
+
+  test('the correction of a failed restart does not release the rejected template', () => {
+    const web = following(kind);
+    web.release('v2');
+    web.reject();
+    web.configure('shared', 'bad');
+    web.reject();
+    expect([web.outcome(), web.roles().isConfigRejected]).toEqual(['v1', true]);
+    web.configure('shared', 'good');
+    expect([web.outcome(), web.roles().isConfigRejected]).toEqual(['v1 restarted', false]);
+  });
+
+  test.each([
+    ['Crash', 'v2'],
+    ['Aborted', 'v1'],
+  ])('after the verdict %s, an undo and an apply give %s', (signal, expected) => {
+    const web = following(kind);
+    web.release('v2');
+    web.reject(signal);
+    web.release('v1');
+    web.release('v2');
+    expect(web.outcome()).toBe(expected);
+  });
+});
+
+test('a ConfigMap that is deleted and created again restarts nothing', () => {
+  const web = following('Deployment');
+  const before = web.roles().current?.metadata.name;
+  web.cluster.delete('configmaps', 'default/old');
+  expect([web.outcome(), web.roles().current?.metadata.name]).toEqual(['v1', before]);
+  expect(web.cluster.at('deployments.apps', 'default/web').spec.template.metadata.annotations).not.toHaveProperty([
+    configAnnotations.hash,
+  ]);
+  web.release('v2', ['old']);
+  web.cluster.create('configmaps', { metadata: { namespace: 'default', name: 'old' } });
+  expect(web.outcome()).toBe('v2');
+});
+
+test('only a monitored revision is proven', () => {
+  expect(['5s', 'false'].map((value) => isProven(following('Deployment', value).roles().current))).toEqual([
+    true,
+    false,
+  ]);
+});
