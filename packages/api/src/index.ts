@@ -921,8 +921,8 @@ export { requestRestore, restoresPath } from './restore/restore-request.ts';
 export { replacementDirectory, restoreTaskOf, restoreTaskSource } from './restore/restore-tasks.ts';
 export { restoreWarnings } from './restore/restore-warnings.ts';
 export { awaitedOwners, mergedOwners, seededUid, withOwnerUids } from './restore/restored-owners.ts';
-export { completed, mapResumably, type Resumable } from './resumable-work.ts';
 export { revisionRestoration } from './restore/revision-restoration.ts';
+export { completed, mapResumably, type Resumable } from './resumable-work.ts';
 export {
   atStepStart,
   type CanaryState,

@@ -6,9 +6,11 @@ import {
   ApiFailure,
   type ComparedObject,
   type Deployment,
+  forCreation,
   type JsonRequest,
   type Pod,
   planRestoration,
+  revisionRestoration,
   servingRevisions,
   type WorkloadRevision,
   writeRestoration,
@@ -102,7 +104,7 @@ beforeAll(async () => {
   await setTarget(admin, terminal, target, { name: 'default', passwordFile });
   await useCheapKeys(join(target, 'cluster'), ['right']);
   await create(admin, terminal, realWorld, 'first', flags);
-}, 120_000);
+});
 
 afterAll(async () => {
   admin?.[Symbol.dispose]();
@@ -159,4 +161,30 @@ test('a restart for a restored ConfigMap does not count as a change since the pl
   const plan = await planRestoration(admin, { path, past, present: past });
   await patch(path, { spec: { template: { metadata: { annotations: { 'berth.dev/config-hash': 'new' } } } } });
   expect(await writeRestoration(admin, plan, { restoreAt: at })).toMatchObject({ outcome: 'restored' });
+});
+
+test('a stuck rollout without automatic rollback gets its old pods back', async () => {
+  const labels = { app: 'stuck' };
+  const spec = (image: string) => ({
+    replicas: 1,
+    selector: { matchLabels: labels },
+    template: { metadata: { labels }, spec: podSpec(image) },
+  });
+  const past = {
+    apiVersion: 'apps/v1',
+    kind: 'Deployment',
+    metadata: { name: 'stuck', uid: 'past' },
+    spec: spec('v2'),
+  };
+  const metadata = { name: 'stuck-1', labels, ownerReferences: [{ uid: 'past' }] };
+  const old = { ...past, kind: 'ReplicaSet', metadata, spec: spec('v1'), status: { availableReplicas: 1 } };
+  const plan = await revisionRestoration(
+    admin,
+    { path: apps('deployments/stuck'), past, present: undefined, desired: forCreation(past) },
+    [old],
+  );
+  await plan.complete?.((await writeRestoration(admin, plan, { restoreAt: at })).written);
+  await eventually(async () =>
+    expect((await rolesOf('deployments/stuck')).retained.map(imageOf)).toEqual(['v1', 'v2']),
+  );
 });

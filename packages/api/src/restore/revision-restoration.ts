@@ -71,7 +71,6 @@ export async function revisionRestoration(
   };
   const { [restoreRevisionsAnnotation]: interrupted, ...annotations } = annotationsOf(desired);
   const unmarked = { ...plain, desired: withMetadata(desired, { annotations }) };
-  if (!hasAutoRollback(past as Workload)) return unmarked;
   const roles = await rolesIn(source, past);
   const { barred, current, stable } = roles;
   if (stable === undefined || (stable === current && barred.length === 0)) return unmarked;
@@ -130,7 +129,10 @@ async function writeRevisions(
     const path = `${collection}/${past.metadata.name}`;
     for (let attempt = 1; ; attempt++) {
       const present = (await findObject(client, path)) as Revision | undefined;
-      const body = withMetadata(restoredRevision(past, present, roles, number), { namespace, ownerReferences });
+      const body = withMetadata(
+        restoredRevision(past, present, roles, { number, isMonitored: hasAutoRollback(workload as Workload) }),
+        { namespace, ownerReferences },
+      );
       const request = present ? { method: 'PUT' as const, path } : { method: 'POST' as const, path: collection };
       try {
         await client.json({ ...request, query: { ...restoreQuery, restore: true }, body });
@@ -142,8 +144,13 @@ async function writeRevisions(
   }
 }
 
-/** A new ReplicaSet has no replicas until its controller scales it. An abort since the restored moment still holds. */
-function restoredRevision(past: Revision, present: Revision | undefined, roles: Roles, number: number): ComparedObject {
+/** An abort since the restored moment still holds. */
+function restoredRevision(
+  past: Revision,
+  present: Revision | undefined,
+  roles: Roles,
+  { isMonitored, number }: { readonly isMonitored: boolean; readonly number: number },
+): ComparedObject {
   const canary = past === roles.candidate && roles.hasOpenSteps ? canaryStateOf(past) : undefined;
   // A revision that was promoted since keeps its traffic until the stable one runs again.
   const isPromoted = present !== undefined && (isProven(present) || canaryStateOf(present)?.phase === 'done');
@@ -151,13 +158,16 @@ function restoredRevision(past: Revision, present: Revision | undefined, roles: 
   const isStable = past === roles.stable;
   const annotations = {
     ...annotationsOf(past),
-    [provenAnnotation]: isStable ? 'true' : undefined,
+    [provenAnnotation]: isStable && isMonitored ? 'true' : undefined,
     [rolledBackAnnotation]: verdictOf(isAborted(present) && !isStable ? present : past),
     [canaryStateAnnotation]: canary && JSON.stringify({ ...atStepStart(canary), weight }),
     [canaryPromotedAnnotation]: undefined,
   };
   if ('revision' in past)
     return withMetadata({ ...(present ?? desiredState(past)), revision: number }, { annotations });
-  const object = present ?? withSpec(desiredState(past), { replicas: 0 });
+  // Without automatic rollback, only its replicas make a revision stable. Otherwise its controller scales it.
+  const replicas =
+    (present && specOf(present)['replicas']) || (isStable && !isMonitored ? specOf(past)['replicas'] : 0);
+  const object = withSpec(present ?? desiredState(past), { replicas });
   return withMetadata(object, { annotations: { ...annotations, [revisionAnnotation]: String(number) } });
 }
