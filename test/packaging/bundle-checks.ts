@@ -76,6 +76,8 @@ export function bundleChecks(home: string): void {
     }
     const question = { hash: '{SHA}hvfkN/qlp/zhXR3cuerq6jd2Z7g=', passwordHex: '61' };
     expect(await answer('ingress/password-worker.js', question)).toBe(true);
+    const job = { settings: { socketPath: 'socket' }, rejected: new Map(), closed: new Map() };
+    expect(await answer('ingress/plan-worker.js', { job, cpuMsMax: 10_000 })).toMatchObject({ plan: { ports: [] } });
     const update = { addresses: [], changes: [['c', { kind: 'challenge', name: 'a', value: 'text' }]] };
     expect(await answer('public-dns/listener-worker.js', update)).toMatchObject({ challenges: ['text'] });
   });

@@ -27,15 +27,26 @@ const weightMax = 1_000_000;
  */
 export function routeFaults(entries: ProxyEntries): Map<string, string> {
   const faults = new Map<string, string>();
-  const record = (key: string, fault: string | undefined): void => {
-    if (fault !== undefined && !faults.has(key)) faults.set(key, fault);
-  };
   for (const [key, entry] of Object.entries(entries)) {
-    record(key, faultOf(entry, checkEntry));
-    if (faults.has(key) || entry.kind !== 'host') continue;
-    for (const rule of entry.rules) record(rule.route, ruleFault(rule));
+    const found = checked.get(entry) ?? faultsOf(entry);
+    checked.set(entry, found);
+    for (const { fault, route = key } of found) if (!faults.has(route)) faults.set(route, fault);
   }
   return faults;
+}
+
+type EntryFaults = readonly { readonly route?: string; readonly fault: string }[];
+
+/** An entry keeps its identity until it changes, so only changes are checked. */
+const checked = new WeakMap<ProxySectionEntry, EntryFaults>();
+
+function faultsOf(entry: ProxySectionEntry): EntryFaults {
+  const own = faultOf(entry, checkEntry);
+  if (own !== undefined) return [{ fault: own }];
+  return (entry.kind === 'host' ? entry.rules : []).flatMap((rule) => {
+    const fault = ruleFault(rule);
+    return fault === undefined ? [] : { route: rule.route, fault };
+  });
 }
 
 export function ruleFault(rule: ProxyRule): string | undefined {

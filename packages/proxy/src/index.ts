@@ -1,5 +1,6 @@
 export { parseAuthUrl } from './auth-url.ts';
 export type { ChosenEndpoints } from './backend-servers.ts';
+export { namespaceOfEntry, rulesOfEntry, withClosedNamespaces } from './closed-namespaces.ts';
 export {
   expressionCopies,
   filterExpressions,

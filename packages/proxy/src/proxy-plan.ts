@@ -158,7 +158,7 @@ function withServedRules(host: ProxyHost, faults: ProxyPlan['faults'], rejected:
 }
 
 /** A valid rule that matches at least the requests that a rule with a faulty match was meant for. */
-function widened({ route, path }: ProxyRule): ProxyRule {
+export function widened({ route, path }: ProxyRule): ProxyRule {
   if (path?.type !== 'regex' && ruleFault({ route, path }) === undefined) return { route, path };
   const text = String(path?.value);
   // An alternative may begin with other text, and a quantifier may leave out the character before it.

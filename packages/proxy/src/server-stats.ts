@@ -1,3 +1,5 @@
+import { mapResumably, type Resumable } from '@berth/api';
+
 /** One server or backend in the output of `show stat`. The counters begin at 0 in each worker process. */
 export interface StatRow {
   readonly backend: string;
@@ -21,7 +23,7 @@ export interface StatRow {
 /** Lists backends and servers. */
 export const statCommand = 'show stat -1 6 -1';
 
-export function parseStats(csv: string): StatRow[] {
+export function parseStats(csv: string): Resumable<StatRow[]> {
   const [header = '', ...lines] = csv.trim().split('\n');
   const columns = new Map(
     header
@@ -29,7 +31,7 @@ export function parseStats(csv: string): StatRow[] {
       .split(',')
       .map((name, index) => [name, index]),
   );
-  return lines.map((line) => {
+  return mapResumably(lines, (line) => {
     const cells = line.split(',');
     const text = (name: string) => cells[columns.get(name) ?? -1] ?? '';
     const count = (name: string) => Number(text(name)) || 0;

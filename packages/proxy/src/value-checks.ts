@@ -43,7 +43,12 @@ export function checkToken(field: string, text: string): void {
 
 export function checkText(field: string, text: string, bytesMax: number = textBytesMax): void {
   expect(!/[^\t -~\u{80}-\u{10ffff}]/u.test(text), field, text, 'text without control characters');
-  expect(hexOf(text).length <= 2 * bytesMax, field, text, `at most ${bytesMax} bytes long`);
+  expect(
+    3 * text.length <= bytesMax || hexOf(text).length <= 2 * bytesMax,
+    field,
+    text,
+    `at most ${bytesMax} bytes long`,
+  );
 }
 
 export function checkPath(field: string, path: string): void {

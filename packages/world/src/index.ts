@@ -26,7 +26,7 @@ export { RetryLoop } from './retry-loop.ts';
 export { hashText, SeededRandom } from './seeded-random.ts';
 export { onSharedTick } from './shared-tick.ts';
 export { responseTimeout, StallDetector } from './stall-detector.ts';
-export { runInTurns } from './thread-control.ts';
+export { realThread, runInTurns, type ThreadControl } from './thread-control.ts';
 export type { Timers } from './timers.ts';
 export { timersOver, VirtualWorld, type VirtualWorldOptions } from './virtual-world.ts';
 export { failureText, KeyedWorkStatus, type WorkOptions, WorkStatus } from './work-status.ts';

@@ -122,6 +122,7 @@ export class CostLab {
       const port = { 80: lab.httpPort, 443: lab.tlsPort }[entry.port] ?? gatewayPort;
       entries[`bind ${key}`] = { kind: 'binding', frontend: key, port };
     }
+    await sleep(5);
     await lab.proxy.apply(entries);
     if (lab.report?.status?.state !== 'ready')
       throw new Error(`the proxy is not ready: ${JSON.stringify(lab.report?.status)}`);

@@ -78,10 +78,14 @@ export class HostCommands {
     throw new Error(`the agent needs the programs ${missing.join(', ')} (packages ${packages})`);
   }
 
-  /** Resolves with the program's standard output. */
-  async run(program: string, args: readonly string[], input?: string): Promise<string> {
+  /** Resolves with the program's standard output. After `cpuSecondsMax`, the kernel ends it with SIGXCPU. */
+  async run(program: string, args: readonly string[], input?: string, cpuSecondsMax?: number): Promise<string> {
     try {
-      const [first, ...rest] = this.#commandFor(program);
+      const limit =
+        cpuSecondsMax === undefined
+          ? []
+          : ['/bin/sh', '-c', `ulimit -c 0; ulimit -St ${cpuSecondsMax}; exec "$0" "$@"`];
+      const [first = '', ...rest] = [...limit, ...this.#commandFor(program)];
       return await runProcess(first, [...rest, ...args], { env: environment, input, timeoutMs });
     } catch (error) {
       if (!(error instanceof ProcessError)) throw error;

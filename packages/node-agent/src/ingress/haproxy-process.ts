@@ -1,22 +1,12 @@
-import { createHash } from 'node:crypto';
 import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import {
-  configFileName,
-  configText,
-  type ProxyPlan,
-  parseStats,
-  ratesCommand,
-  ratesFileName,
-  type StatRow,
-  statCommand,
-  structureOf,
-} from '@berth/proxy';
-import { messageOf, raiseDaemonPriority, type World } from '@berth/world';
+import { configFileName, parseStats, ratesCommand, ratesFileName, type StatRow, statCommand } from '@berth/proxy';
+import { messageOf, raiseDaemonPriority, runInTurns, type World } from '@berth/world';
 import { CommandError, type HostCommands } from '../host/host-commands.ts';
 import { readKernelFile } from '../host/kernel-files.ts';
 import type { Log } from '../logging/log.ts';
+import type { RenderedPlan } from './plan-job.ts';
 
 export interface HaproxyOptions {
   readonly commands: Pick<HostCommands, 'run'>;
@@ -40,10 +30,6 @@ const pollMs = 10;
 const signalAgainMs = 3000;
 /** HAProxy reads a line of commands into one buffer. */
 const commandLineBytesMax = 8000;
-
-export function structureId(plan: ProxyPlan): string {
-  return createHash('sha256').update(structureOf(plan)).digest('hex');
-}
 
 /** HAProxy in master-worker mode, as a daemon. All state is in its directory, so a later agent can adopt it. */
 export class HaproxyProcess {
@@ -94,7 +80,7 @@ export class HaproxyProcess {
   }
 
   async stats(): Promise<StatRow[]> {
-    return parseStats(await this.#send(statCommand));
+    return runInTurns(this.#options.world, parseStats(await this.#send(statCommand)));
   }
 
   /** Resolves with HAProxy's messages. A command that fails does not reject. */
@@ -127,15 +113,15 @@ export class HaproxyProcess {
   }
 
   /** Writes the plan for the next start or reload. If HAProxy rejects it, resolves with the messages instead. */
-  async install(plan: ProxyPlan): Promise<string | undefined> {
+  async install(plan: RenderedPlan, cpuSecondsMax: number): Promise<string | undefined> {
     const { commands, directory } = this.#options;
     const [next, current] = [join(directory, 'next'), join(directory, 'current')];
     await rm(next, { recursive: true, force: true });
     for (const path of [next, this.emptyDirectory]) await mkdir(path, { recursive: true, mode: 0o700 });
     for (const [name, { content }] of plan.files) await writeFile(join(next, name), content, { mode: 0o600 });
-    await writeFile(join(next, configFileName), `${configText(plan)}global\n  description ${structureId(plan)}\n`);
+    await writeFile(join(next, configFileName), `${plan.config}global\n  description ${plan.structureId}\n`);
     try {
-      await commands.run('haproxy', ['-c', '-f', join(next, configFileName)]);
+      await commands.run('haproxy', ['-c', '-f', join(next, configFileName)], undefined, cpuSecondsMax);
     } catch (error) {
       if (error instanceof CommandError && error.exitCode !== undefined) return error.message.replace(/^.*?: /, '');
       throw error;

@@ -5,11 +5,8 @@ import {
   hasPreviews,
   lastServers,
   type ProxyEntries,
-  type ProxyPlan,
   type ProxySettings,
   parseNotice,
-  proxyPlan,
-  rejectedEntries,
   reportedFaults,
   type StatRow,
   serverCommands,
@@ -21,16 +18,17 @@ import type { Log } from '../logging/log.ts';
 import { changesChoice } from '../network/endpoint-choice.ts';
 import type { ReachSource } from '../network/node-reach.ts';
 import { DemandMeter } from './demand-meter.ts';
-import { HaproxyProcess, structureId, type Worker } from './haproxy-process.ts';
-import { keyFaults } from './key-faults.ts';
+import { HaproxyProcess, type Worker } from './haproxy-process.ts';
 import { type MachineOptions, machineSettings, noticeSocket, passwordSocket } from './machine-settings.ts';
+import { type IsolationOptions, NamespaceIsolation } from './namespace-isolation.ts';
 import { PasswordChecks } from './password-checks.ts';
-import { type ProxyOffer, proxyChoice, proxyOffers } from './proxy-endpoints.ts';
+import type { RenderedPlan } from './plan-job.ts';
+import { type ProxyOffer, proxyOffers } from './proxy-endpoints.ts';
 import type { ProxyNetwork } from './proxy-network.ts';
 import { type TrafficInstruments, TrafficMeter } from './traffic-meter.ts';
 import { WorkerSocket } from './worker-socket.ts';
 
-export interface IngressProxyOptions extends MachineOptions {
+export interface IngressProxyOptions extends MachineOptions, Pick<IsolationOptions, 'loadCpuSeconds'> {
   /** Resolves when the node's network is set up. */
   readonly network: Promise<ProxyNetwork>;
   readonly reach: ReachSource;
@@ -54,7 +52,7 @@ const drainMsMax = 2000;
 const drainPollMs = 100;
 
 interface Running {
-  readonly plan: ProxyPlan;
+  readonly plan: RenderedPlan;
   readonly workerPid: number;
   readonly counter: TrafficCounter;
   /** Version 2.4 cannot delete the servers of its configuration file. They stay disabled until the next reload. */
@@ -78,8 +76,7 @@ export class IngressProxy implements AsyncDisposable {
   #offers: ReadonlyMap<string, ProxyOffer> = new Map();
   #status: ProxyStatus | undefined;
   #running: Running | undefined;
-  /** The entries that HAProxy refused. Each is tried again when it, or a rule that names it, changes. */
-  readonly #rejected = new Map<string, { readonly content: string; readonly reason: string }>();
+  readonly #isolation: NamespaceIsolation;
   /** Runs one operation on HAProxy at a time. */
   #queue: Promise<unknown> = Promise.resolve();
   #isChecking = false;
@@ -94,6 +91,7 @@ export class IngressProxy implements AsyncDisposable {
   constructor(options: IngressProxyOptions) {
     this.#options = options;
     this.#loop = new RetryLoop('ingressProxy', () => this.#attempt(), { ...options, retryMsMax: 10_000 });
+    this.#isolation = new NamespaceIsolation(options, () => this.#loop.request());
     this.#haproxy = new HaproxyProcess(options);
     this.#passwords = new PasswordChecks(this.#haproxy.emptyDirectory + passwordSocket, options.world);
     this.#meter = new TrafficMeter(options.metrics, options.world.clock);
@@ -116,6 +114,7 @@ export class IngressProxy implements AsyncDisposable {
     this.#timer[Symbol.dispose]();
     this.#loop[Symbol.dispose]();
     await this.#queue;
+    await this.#isolation[Symbol.asyncDispose]();
     this.#passwords[Symbol.dispose]();
     this.#notices[Symbol.dispose]();
   }
@@ -248,6 +247,7 @@ export class IngressProxy implements AsyncDisposable {
       this.#meter.clear();
       this.#passwords[Symbol.dispose]();
       this.#notices[Symbol.dispose]();
+      await this.#isolation[Symbol.asyncDispose]();
       await this.#haproxy.remove();
       return undefined;
     }
@@ -260,12 +260,13 @@ export class IngressProxy implements AsyncDisposable {
     }
     this.#settings ??= await machineSettings(this.#options, this.#haproxy, network);
     const settings = this.#settings;
-    let plan = this.#plan(entries, settings);
+    const prepared = await this.#isolation.prepare({ entries, settings, reach: this.#options.reach.current });
+    let { plan } = prepared;
     await this.#passwords.listen();
     await this.#notices.listen();
     if (masterPid !== undefined && this.#running === undefined) this.#demand.adopt();
     if (masterPid === undefined) {
-      plan = await this.#install(entries, settings, plan);
+      plan = await prepared.install();
       this.#needsConnecting = true;
       masterPid = await this.#haproxy.start(network.launcher);
       await this.#adopt(plan, await this.#haproxy.worker());
@@ -277,8 +278,8 @@ export class IngressProxy implements AsyncDisposable {
     if (plan.backends.values().some(({ externalRoute }) => externalRoute !== undefined))
       this.#connections.rulesError = await network.restrict?.(masterPid).then(() => undefined, failureText);
     const worker = await this.#haproxy.worker().catch((error: unknown) => this.#replaceHung(error));
-    if (worker.structureId !== structureId(plan) || !(await this.#updateServers(plan, worker))) {
-      plan = await this.#install(entries, settings, plan);
+    if (worker.structureId !== plan.structureId || !(await this.#updateServers(plan, worker))) {
+      plan = await prepared.install();
       await this.#reload(masterPid, plan, worker);
     }
     return { state: 'ready', ports: plan.ports, challenges: plan.challenges, ...(settings.holding && { holds: true }) };
@@ -289,28 +290,8 @@ export class IngressProxy implements AsyncDisposable {
     throw error;
   }
 
-  #plan(entries: ProxyEntries, settings: ProxySettings): ProxyPlan {
-    for (const [key, { content }] of this.#rejected)
-      if (content !== contentOf(entries, key)) this.#rejected.delete(key);
-    const rejected = [...this.#rejected].map(([key, { reason }]) => [key, reason] as const);
-    return proxyPlan(entries, settings, new Map([...keyFaults(entries), ...rejected]), (entry) =>
-      proxyChoice(entry, this.#options.reach.current),
-    );
-  }
-
-  /** Leaves out the entries that HAProxy refuses, and returns the plan that it accepted. */
-  async #install(entries: ProxyEntries, settings: ProxySettings, first: ProxyPlan): Promise<ProxyPlan> {
-    for (let plan = first; ; plan = this.#plan(entries, settings)) {
-      const output = await this.#haproxy.install(plan);
-      if (output === undefined) return plan;
-      const found = [...rejectedEntries(plan, output)].filter(([key, why]) => this.#rejected.get(key)?.reason !== why);
-      if (found.length === 0) throw new Error(`haproxy rejects its configuration: ${output}`);
-      for (const [key, reason] of found) this.#rejected.set(key, { content: contentOf(entries, key), reason });
-    }
-  }
-
   /** Resolves with false if runtime commands cannot make the change, as with TLS endpoints in version 2.4. */
-  async #updateServers(plan: ProxyPlan, worker: Worker): Promise<boolean> {
+  async #updateServers(plan: RenderedPlan, worker: Worker): Promise<boolean> {
     const before = this.#running;
     const running = before?.workerPid === worker.pid ? before : await this.#adopt(plan, worker);
     const rows = await this.#haproxy.stats();
@@ -324,19 +305,19 @@ export class IngressProxy implements AsyncDisposable {
     return false;
   }
 
-  async #reload(masterPid: number, plan: ProxyPlan, worker: Worker): Promise<void> {
+  async #reload(masterPid: number, plan: RenderedPlan, worker: Worker): Promise<void> {
     const { metrics, world } = this.#options;
     const waitMs = this.#reloadedMs + reloadGapMs - world.clock.monotonicMs();
     if (waitMs > 0) await world.timers.sleep(waitMs, this.#stop.signal);
     if (this.#running?.workerPid === worker.pid) await this.#count(this.#running);
-    await this.#haproxy.reload(masterPid, structureId(plan), worker);
+    await this.#haproxy.reload(masterPid, plan.structureId, worker);
     this.#reloadedMs = world.clock.monotonicMs();
     metrics.ingressReloads.inc();
     this.#begin(plan, await this.#haproxy.worker());
   }
 
   /** Skips what the worker has counted so far, which an earlier agent may have reported. */
-  async #adopt(plan: ProxyPlan, worker: Worker): Promise<Running> {
+  async #adopt(plan: RenderedPlan, worker: Worker): Promise<Running> {
     const running = this.#begin(plan, worker);
     const rows = await this.#haproxy.stats();
     running.counter.read(plan, rows);
@@ -345,7 +326,7 @@ export class IngressProxy implements AsyncDisposable {
     return running;
   }
 
-  #begin(plan: ProxyPlan, worker: Worker): Running {
+  #begin(plan: RenderedPlan, worker: Worker): Running {
     for (const [entry, fault] of plan.faults)
       if (this.#running?.plan.faults.get(entry) !== fault)
         this.#options.log.warn({ entry, fault }, 'the ingress proxy cannot serve an entry of the route table');
@@ -364,9 +345,4 @@ export class IngressProxy implements AsyncDisposable {
 
 function isNeeded(entries: ProxyEntries): boolean {
   return Object.values(entries).some(({ kind }) => kind === 'binding');
-}
-
-function contentOf(entries: ProxyEntries, key: string): string {
-  const rules = Object.values(entries).flatMap((entry) => (entry.kind === 'host' ? entry.rules : []));
-  return JSON.stringify([entries[key], rules.filter(({ route }) => route === key)]);
 }

@@ -158,7 +158,7 @@ test('certificates with a wrong key are all found before HAProxy checks the conf
     [`tls-${at}`]: { kind: 'tlsHost', frontend: 'tls', host: `h${at}.test`, certificate: `certificate-${at}` },
   }));
   await own.serve(Object.assign({}, ...hosts));
-  expect(JSON.stringify(own.warnings).match(/the key does not belong to the certificate/g)).toHaveLength(40);
+  expect(JSON.stringify(own.warnings).match(/that does not belong to the certificate/g)).toHaveLength(40);
 });
 
 test('a proxy that cannot load new routes reports that it serves earlier ones', async () => {

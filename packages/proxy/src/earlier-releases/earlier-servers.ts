@@ -16,8 +16,17 @@ export interface EarlierRoute extends ProxyRoute {
 /** An agent before 0.2.0 ignores unknown fields. It serves the outer entry, and newer agents `current`. */
 export type SentEntry = ProxySectionEntry & { readonly current?: ProxySectionEntry };
 
-/** The entry is not validated yet. An unknown shape must not throw here, or it would stop all other routes. */
+const converted = new WeakMap<SentEntry, ProxySectionEntry>();
+
+/** Returns the same value for the same entry. */
 export function currentEntry(sent: SentEntry): ProxySectionEntry {
+  const entry = converted.get(sent) ?? convert(sent);
+  converted.set(sent, entry);
+  return entry;
+}
+
+/** The entry is not validated yet. An unknown shape must not throw here, or it would stop all other routes. */
+function convert(sent: SentEntry): ProxySectionEntry {
   const entry = sent.current ?? sent;
   if (entry.kind !== 'route') return entry;
   const { allowSources, denySources, bodyBytesMax, cors, auth, ...changes }: EarlierRoute = entry;
