@@ -1,4 +1,4 @@
-import { PersistentMap } from '@berth/api';
+import { completed, PersistentMap, type Resumable } from '@berth/api';
 
 type Entries<V> = Iterable<readonly [string, V]>;
 
@@ -13,18 +13,27 @@ export class CountedMap<V> {
   }
 
   replacing(removed: readonly Entries<V>[], added: readonly Entries<V>[]): CountedMap<V> {
+    return completed(this.replacingResumably(removed, added));
+  }
+
+  *replacingResumably(removed: readonly Entries<V>[], added: readonly Entries<V>[]): Resumable<CountedMap<V>> {
     const [values, counts] = [new Map<string, V | undefined>(), new Map<string, number | undefined>()];
     const count = (key: string, change: number): number => {
       const sum = ((counts.has(key) ? counts : this.#counts).get(key) ?? 0) + change;
       counts.set(key, sum || undefined);
       return sum;
     };
-    for (const entries of removed) for (const [key] of entries) if (count(key, -1) === 0) values.set(key, undefined);
-    for (const entries of added)
+    for (const entries of removed) {
+      for (const [key] of entries) if (count(key, -1) === 0) values.set(key, undefined);
+      yield;
+    }
+    for (const entries of added) {
       for (const [key, value] of entries) {
         count(key, 1);
         values.set(key, value);
       }
-    return new CountedMap(this.values.with(values), this.#counts.with(counts));
+      yield;
+    }
+    return new CountedMap(yield* this.values.withResumably(values), yield* this.#counts.withResumably(counts));
   }
 }

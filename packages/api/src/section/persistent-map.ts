@@ -1,3 +1,4 @@
+import { completed, type Resumable } from '../resumable-work.ts';
 import { MapView } from './map-view.ts';
 
 type Leaf<V> = ReadonlyMap<string, V>;
@@ -5,6 +6,7 @@ type Branch<V> = readonly (Leaf<V> | undefined)[];
 
 /** The tree has two levels of this width. Keys with equal hashes only make their leaf slower to copy. */
 const width = 64;
+const changesPerYield = 8;
 
 /** FNV-1a. */
 export function bucketOf(key: string, count: number): number {
@@ -41,8 +43,14 @@ export class PersistentMap<V> extends MapView<V> implements ReadonlyMap<string, 
 
   /** The value undefined deletes a key. Returns this map if no value differs. */
   with(changes: Iterable<readonly [string, V | undefined]>): PersistentMap<V> {
+    return completed(this.withResumably(changes));
+  }
+
+  *withResumably(changes: Iterable<readonly [string, V | undefined]>): Resumable<PersistentMap<V>> {
     const leaves = new Map<number, Map<string, V>>();
+    let count = 0;
     for (const [key, value] of changes) {
+      if (++count % changesPerYield === 0) yield;
       const at = bucketOf(key, width * width);
       if ((leaves.get(at) ?? this.#leafAt(at))?.get(key) === value) continue;
       const leaf = leaves.get(at) ?? new Map(this.#leafAt(at));
@@ -54,6 +62,7 @@ export class PersistentMap<V> extends MapView<V> implements ReadonlyMap<string, 
     const branches = [...this.#branches];
     let { size } = this;
     for (const [at, leaf] of leaves) {
+      if (++count % changesPerYield === 0) yield;
       const branch = [...(branches[Math.floor(at / width)] ?? [])];
       size += leaf.size - (branch[at % width]?.size ?? 0);
       branch[at % width] = leaf.size > 1 ? new Map([...leaf].sort((a, b) => (a[0] < b[0] ? -1 : 1))) : leaf;

@@ -1,12 +1,20 @@
 import { mkdir, readFile, rename, rm, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';
-import { configFileName, parseStats, ratesCommand, ratesFileName, type StatRow, statCommand } from '@berth/proxy';
+import {
+  configFileName,
+  type ProxyPlan,
+  parseStats,
+  ratesCommand,
+  ratesFileName,
+  type StatRow,
+  statCommand,
+} from '@berth/proxy';
 import { messageOf, raiseDaemonPriority, runInTurns, type World } from '@berth/world';
 import { CommandError, type HostCommands } from '../host/host-commands.ts';
 import { readKernelFile } from '../host/kernel-files.ts';
 import type { Log } from '../logging/log.ts';
-import type { RenderedPlan } from './plan-job.ts';
+import { rendered } from './plan-job.ts';
 
 export interface HaproxyOptions {
   readonly commands: Pick<HostCommands, 'run'>;
@@ -113,13 +121,14 @@ export class HaproxyProcess {
   }
 
   /** Writes the plan for the next start or reload. If HAProxy rejects it, resolves with the messages instead. */
-  async install(plan: RenderedPlan, cpuSecondsMax: number): Promise<string | undefined> {
+  async install(plan: ProxyPlan, cpuSecondsMax?: number): Promise<string | undefined> {
+    const { config, structureId } = rendered(plan);
     const { commands, directory } = this.#options;
     const [next, current] = [join(directory, 'next'), join(directory, 'current')];
     await rm(next, { recursive: true, force: true });
     for (const path of [next, this.emptyDirectory]) await mkdir(path, { recursive: true, mode: 0o700 });
     for (const [name, { content }] of plan.files) await writeFile(join(next, name), content, { mode: 0o600 });
-    await writeFile(join(next, configFileName), `${plan.config}global\n  description ${plan.structureId}\n`);
+    await writeFile(join(next, configFileName), `${config}global\n  description ${structureId}\n`);
     try {
       await commands.run('haproxy', ['-c', '-f', join(next, configFileName)], undefined, cpuSecondsMax);
     } catch (error) {

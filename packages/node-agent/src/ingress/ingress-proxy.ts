@@ -5,7 +5,6 @@ import {
   hasPreviews,
   lastServers,
   type ProxyEntries,
-  type ProxySettings,
   parseNotice,
   reportedFaults,
   type StatRow,
@@ -22,7 +21,7 @@ import { HaproxyProcess, type Worker } from './haproxy-process.ts';
 import { type MachineOptions, machineSettings, noticeSocket, passwordSocket } from './machine-settings.ts';
 import { type IsolationOptions, NamespaceIsolation } from './namespace-isolation.ts';
 import { PasswordChecks } from './password-checks.ts';
-import type { RenderedPlan } from './plan-job.ts';
+import type { MachineSettings, RenderedPlan } from './plan-job.ts';
 import { type ProxyOffer, proxyOffers } from './proxy-endpoints.ts';
 import type { ProxyNetwork } from './proxy-network.ts';
 import { type TrafficInstruments, TrafficMeter } from './traffic-meter.ts';
@@ -71,7 +70,7 @@ export class IngressProxy implements AsyncDisposable {
   readonly #stop = new AbortController();
   readonly #timer: Disposable;
   readonly #subscription: Disposable;
-  #settings: ProxySettings | undefined;
+  #settings: MachineSettings | undefined;
   #entries: ProxyEntries = {};
   #offers: ReadonlyMap<string, ProxyOffer> = new Map();
   #status: ProxyStatus | undefined;

@@ -1,10 +1,10 @@
-import { createHash } from 'node:crypto';
 import { access, readFile } from 'node:fs/promises';
 import { availableParallelism } from 'node:os';
-import { type ProxySettings, parseBuild } from '@berth/proxy';
+import { parseBuild } from '@berth/proxy';
 import { messageOf } from '@berth/world';
 import { restrictedSources } from '../network/destination-rules.ts';
 import type { HaproxyOptions, HaproxyProcess } from './haproxy-process.ts';
+import type { MachineSettings } from './plan-job.ts';
 import type { ProxyNetwork } from './proxy-network.ts';
 
 /** HAProxy's threads wait for each other by spinning, which wastes much CPU time when pods compete for the CPUs. */
@@ -30,7 +30,7 @@ export async function machineSettings(
   { clusterDomain, commands, cpus = availableParallelism() }: MachineOptions,
   haproxy: HaproxyProcess,
   { listenAddress, ipv6ListenAddress, nameServer, restrict }: ProxyNetwork,
-): Promise<ProxySettings> {
+): Promise<MachineSettings> {
   const output = await commands.run('haproxy', ['-vv']).catch((cause: unknown) => {
     if (!messageOf(cause).includes('ENOENT')) throw cause;
     const advice = '`apt-get install haproxy` or `dnf install haproxy`';
@@ -41,12 +41,12 @@ export async function machineSettings(
   const build = parseBuild(output);
   const isConfined = process.getuid?.() === 0;
   const root = isConfined ? '' : emptyDirectory;
-  const digest = (text: string) => createHash('sha256').update(`${socketPath} ${text}`).digest('hex');
+
   return {
     ...build,
     ...(isConfined && { confinement: { uid: workerUid, emptyDirectory } }),
     passwordSocket: root + passwordSocket,
-    ...(build.hasLua && { holding: { noticeSocket: root + noticeSocket, digest } }),
+    ...(build.hasLua && { holding: { noticeSocket: root + noticeSocket } }),
     keepsIdleConnections: await haproxy.accepts('option idle-close-on-response'),
     threads: Math.min(Math.ceil(cpus / cpusPerThread), threadsMax),
     // Each connection needs two file descriptors.

@@ -15,9 +15,14 @@ import { readKeyPair, type ThreadControl } from '@berth/world';
 import type { Reach } from '../network/endpoint-choice.ts';
 import { proxyChoice } from './proxy-endpoints.ts';
 
+/** Plain data, which can be sent to a thread. */
+export interface MachineSettings extends Omit<ProxySettings, 'holding'> {
+  readonly holding?: { readonly noticeSocket: string };
+}
+
 export interface PlanJob {
   readonly entries: ProxyEntries;
-  readonly settings: ProxySettings;
+  readonly settings: MachineSettings;
   readonly reach: Reach;
   /** Why entries are left out, by key. */
   readonly rejected: ReadonlyMap<string, string>;
@@ -37,13 +42,23 @@ export interface RenderedPlan extends ProxyPlan {
   readonly blamed: ReadonlyMap<string, string>;
 }
 
-export function renderedPlan({ closed, output = '', reach, rejected, settings, ...job }: PlanJob): RenderedPlan {
+export function renderedPlan({ closed, output = '', reach, rejected, ...job }: PlanJob): RenderedPlan {
   const { entries, faults } = withClosedNamespaces(job.entries, closed);
+  const { holding, ...machine } = job.settings;
+  const digest = (text: string) => sha256(`${machine.socketPath} ${text}`);
+  const settings = { ...machine, ...(holding && { holding: { ...holding, digest } }) };
   const plan = proxyPlan(entries, settings, new Map([...keyFaults(entries), ...rejected, ...faults]), (entry) =>
     proxyChoice(entry, reach),
   );
-  const structureId = createHash('sha256').update(structureOf(plan)).digest('hex');
-  return { ...plan, lines: [], config: configText(plan), structureId, blamed: rejectedEntries(plan, output) };
+  return { ...plan, ...rendered(plan), lines: [], blamed: rejectedEntries(plan, output) };
+}
+
+export function rendered(plan: ProxyPlan | RenderedPlan): Pick<RenderedPlan, 'config' | 'structureId'> {
+  return 'config' in plan ? plan : { config: configText(plan), structureId: sha256(structureOf(plan)) };
+}
+
+function sha256(text: string): string {
+  return createHash('sha256').update(text).digest('hex');
 }
 
 /** The plan is undefined if it was stopped at the timeout. */

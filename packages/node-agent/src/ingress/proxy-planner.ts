@@ -36,10 +36,11 @@ export class ProxyPlanner implements Disposable {
       timers,
     } = this.#world;
     if (thread === undefined) return renderedPlan(job);
-    // The first attempt may have waited for a CPU, or have checked new entries, which the second need not repeat.
-    for (let attempt = 0; attempt < 2 && this.#worker === undefined; attempt += 1) {
+    // An attempt may have waited for a CPU, or have checked new entries, which the next need not repeat.
+    for (let spentMs = 0; spentMs < 3 * mainThreadMsMax && this.#worker === undefined; ) {
       await timers.sleep(0);
-      const { plan } = planWithin(thread, mainThreadMsMax, job);
+      const { cpuMs, plan } = planWithin(thread, mainThreadMsMax, job);
+      spentMs += Math.max(1, cpuMs);
       if (plan !== undefined) return plan;
     }
     try {

@@ -1,4 +1,4 @@
-import { deepEqual, type Kind, resources } from '@berth/api';
+import { completed, deepEqual, type Kind, type Resumable, resources } from '@berth/api';
 import type { Resource } from '../../controller.ts';
 import { type CompilerPorts, portsOf } from './compiler-ports.ts';
 import { namespaceOf, type RouteView } from './route-inputs.ts';
@@ -25,12 +25,26 @@ export interface StepView extends RouteView {
 
 interface RunningView extends StepView {
   readonly previous: unknown;
+  readonly slices: StepSlices | undefined;
   readonly ports: CompilerPorts | undefined;
 }
 
 /** A step that reuses parts of its last result. The new result must not depend on whether it had one. */
 export function incremental<T>(step: (view: StepView, previous: T | undefined, key: string) => T): Step<T> {
   return (view, key) => step(view, (view as RunningView).previous as T | undefined, key);
+}
+
+/**
+ * An incremental step that can end a slice at each `yield`. It must do all its reads before the first one. The next slice
+ * repeats only those, and continues the work if they are unchanged.
+ */
+export function resumable<T>(step: (view: StepView, previous: T | undefined) => Resumable<T>): Step<T> {
+  return incremental((view, previous) => {
+    const [work, { slices }] = [step(view, previous), view as RunningView];
+    const first = work.next();
+    if (first.done === true) return first.value;
+    return slices === undefined ? completed(work) : slices.resume(step, work);
+  });
 }
 
 /** For a step that returns plain data: if a new result equals the last one, the steps that read it do not run again. */
@@ -202,6 +216,7 @@ export class StepPass implements StepView {
     return {
       of: of as RouteView['of'],
       ports: this.ports,
+      slices: this.#slices,
       // A getter, because a result that refers to its view must not keep all earlier results in memory.
       get previous() {
         return known?.value;

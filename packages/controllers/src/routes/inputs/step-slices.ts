@@ -1,5 +1,6 @@
+import type { Resumable } from '@berth/api';
 import type { CompilerThread } from './compiler-ports.ts';
-import type { Read } from './step-cache.ts';
+import { isIdentical, type Read } from './step-cache.ts';
 
 /** A compilation yields when it has finished steps that took this much CPU time. */
 const sliceMs = 15;
@@ -29,6 +30,7 @@ export class StepSlices {
   readonly #thread: CompilerThread;
   readonly #running: { readonly step: RunningStep; readonly startMs: number; readonly keptBeforeMs: number }[] = [];
   readonly #slowKeys = new Set<string>();
+  readonly #suspended = new Map<object, { readonly work: Resumable<unknown>; readonly reads: readonly Read[] }>();
   #lengthMs = sliceMs;
   #timeoutMs = firstTimeoutMs;
   /** The CPU time of this slice that the next one need not repeat. */
@@ -62,6 +64,23 @@ export class StepSlices {
     const { keptBeforeMs = 0, startMs = 0 } = this.#running.pop() ?? {};
     this.#keptMs = keptBeforeMs + this.#thread.cpuMs() - startMs;
     if (this.#keptMs >= this.#lengthMs) throw new EndOfSlice();
+  }
+
+  /** Runs the work of the innermost step, or else its earlier work, if that has read the same values. */
+  resume<T>(id: object, fresh: Resumable<T>): T {
+    const [reads, known] = [this.#running.at(-1)?.step.reads ?? [], this.#suspended.get(id)];
+    const isCurrent =
+      known?.reads.length === reads.length &&
+      reads.every(({ value }, at) => isIdentical(value, known.reads[at]?.value));
+    const work = isCurrent ? (known.work as Resumable<T>) : fresh;
+    this.#suspended.delete(id);
+    const endMs = this.#thread.cpuMs() + this.#lengthMs - this.#keptMs;
+    do {
+      const next = work.next();
+      if (next.done === true) return next.value;
+    } while (this.#thread.cpuMs() < endMs);
+    this.#suspended.set(id, { work, reads });
+    throw new EndOfSlice();
   }
 
   /** The timeout also passes on a busy or paused machine, so only CPU time counts against an object. */

@@ -1,4 +1,4 @@
-import { deepEqual, type HostPattern, PersistentMap } from '@berth/api';
+import { deepEqual, type HostPattern, PersistentMap, type Resumable } from '@berth/api';
 import type { CompiledIngress, HostPart } from '../ingress/ingress-compiler.ts';
 import {
   changedHosts,
@@ -10,7 +10,7 @@ import {
 } from '../inputs/host-claims.ts';
 import { ingressWildcardOf, isWildcard } from '../inputs/host-patterns.ts';
 import { comparePrecedence } from '../inputs/route-inputs.ts';
-import { incremental, type Step, type StepView } from '../inputs/step-cache.ts';
+import { resumable, type Step, type StepView } from '../inputs/step-cache.ts';
 import { allFragments } from './cluster-fragments.ts';
 import { listenerClaims } from './gateway-hosts.ts';
 import type { NamespaceFragment } from './namespace-fragment.ts';
@@ -34,17 +34,18 @@ interface ClaimState {
 const comparedGuestsMax = 100;
 
 /** Decides again only about the hosts whose claims or entries in the record have changed. */
-export const claimState: Step<ClaimState> = incremental((view, previous) => {
+export const claimState: Step<ClaimState> = resumable(function* (view, previous) {
   const [fragments, recorded] = [view.result(allFragments).byNamespace, recordedHosts(view)];
   const { claimants: before = new PersistentMap<readonly Claimant[]>(), owners = new PersistentMap<HostOwner>() } =
     previous ?? {};
   const ofListeners = view.result(listenerClaims);
+  yield;
   const listened =
     ofListeners === previous?.ofListeners ? [] : [...ofListeners.keys(), ...(previous?.ofListeners.keys() ?? [])];
   const namespaces = fragments.changedKeys(previous?.fragments);
   const sourcesIn = (state: typeof fragments | undefined) =>
     new Set(namespaces.flatMap((each) => state?.get(each)?.ingresses ?? []));
-  const claimants = withSources(before, sourcesIn(previous?.fragments), sourcesIn(fragments));
+  const claimants = yield* withSources(before, sourcesIn(previous?.fragments), sourcesIn(fragments));
   const hosts = new Set([
     ...claimants.changedKeys(before).filter((host) => !asksTheSame(before.get(host), claimants.get(host))),
     ...listened.filter((host) => !deepEqual(ofListeners.get(host), previous?.ofListeners.get(host))),
@@ -54,19 +55,24 @@ export const claimState: Step<ClaimState> = incremental((view, previous) => {
   if (hosts.values().some(isWildcard))
     for (const host of [...claimants.keys(), ...ofListeners.keys()])
       if (hosts.has(ingressWildcardOf(host) ?? '')) hosts.add(host);
+  yield;
   const relevant = [...new Set([...hosts].flatMap((host) => [host, ingressWildcardOf(host) ?? host]))];
-  const decided = hostOwners(recorded, [
+  yield;
+  const claims = [
     ...relevant
       .flatMap((host) => claimants.get(host) ?? [])
       .sort(compareClaimants)
       .map(ingressClaim),
     ...relevant.flatMap((host) => ofListeners.get(host) ?? []),
-  ]);
+  ];
+  yield;
+  const decided = hostOwners(recorded, claims);
+  yield;
   const changes = hosts
     .values()
     .filter((host) => !isSameOwner(owners.get(host), decided.get(host)))
     .map((host) => [host, decided.get(host)] as const);
-  return { fragments, recorded, claimants, ofListeners, owners: owners.with(changes) };
+  return { fragments, recorded, claimants, ofListeners, owners: yield* owners.withResumably(changes) };
 });
 
 /** The result is the same value until the owner of a host, or the sum of its claims, changes. */
@@ -83,11 +89,11 @@ function compareClaimants(left: Claimant, right: Claimant): number {
   return comparePrecedence(left.source.ingress, right.source.ingress) || left.at - right.at;
 }
 
-function withSources(
+function* withSources(
   claimants: ClaimState['claimants'],
   before: ReadonlySet<CompiledIngress>,
   after: ReadonlySet<CompiledIngress>,
-): ClaimState['claimants'] {
+): Resumable<ClaimState['claimants']> {
   const [removed, added] = [before.difference(after), after.difference(before)];
   const lists = new Map<HostPattern, Claimant[]>();
   for (const { hosts } of [...removed, ...added])
@@ -95,7 +101,7 @@ function withSources(
       if (!lists.has(host)) lists.set(host, claimants.get(host)?.filter(({ source }) => !removed.has(source)) ?? []);
   for (const source of added)
     for (const [at, { host }] of source.parts.entries()) lists.get(host)?.push({ source, at });
-  return claimants.with(
+  return yield* claimants.withResumably(
     lists.entries().map(([host, list]) => [host, list.length === 0 ? undefined : list.sort(compareClaimants)] as const),
   );
 }

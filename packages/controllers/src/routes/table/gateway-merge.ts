@@ -1,4 +1,11 @@
-import { deepEqual, type HostPattern, PersistentMap, type RouteTableEntry } from '@berth/api';
+import {
+  deepEqual,
+  type HostPattern,
+  mapResumably,
+  PersistentMap,
+  type Resumable,
+  type RouteTableEntry,
+} from '@berth/api';
 import { withEffects } from '../entrances/entrance-effects.ts';
 import type { CompiledGateway, Listener } from '../gateway/gateway-listeners.ts';
 import type { CompiledRoute } from '../gateway/gateway-routes.ts';
@@ -7,7 +14,7 @@ import { hasRight, isFreeFor } from '../inputs/host-claims.ts';
 import { coveringPatterns } from '../inputs/host-patterns.ts';
 import { frontendKey, namespaceOf, type TableDraft } from '../inputs/route-inputs.ts';
 import { namespaceExcess, noCost, type RouteCost, sumOf } from '../inputs/route-meter.ts';
-import { comparedByValue, incremental, type Step } from '../inputs/step-cache.ts';
+import { comparedByValue, resumable, type Step } from '../inputs/step-cache.ts';
 import { allHostOwners } from './claim-state.ts';
 import { allAttachments, allGateways, gatewayHosts } from './gateway-hosts.ts';
 
@@ -44,21 +51,27 @@ const refusedUses: Step<readonly string[]> = comparedByValue((view) =>
 );
 
 /** An entry that equals the last one keeps its identity, so that it is not sent again. */
-export const mergedGateways: Step<MergedGateways & { readonly entries: PersistentMap<RouteTableEntry> }> = incremental(
-  (view, previous) => {
+export const mergedGateways: Step<MergedGateways & { readonly entries: PersistentMap<RouteTableEntry> }> = resumable(
+  function* (view, previous) {
     const table: TableDraft = {};
     const merged = { attachments: view.result(allAttachments), omissions: new Map<CompiledRoute, string>() };
     const merge: Merge = { ...merged, table, refused: new Set(view.result(refusedUses)), copied: new Map() };
-    for (const gateway of view.result(allGateways)) addGateway(merge, gateway);
+    for (const gateway of view.result(allGateways)) yield* addGateway(merge, gateway);
     const before = previous?.entries ?? new PersistentMap<RouteTableEntry>();
     const removed = before.keys().filter((key) => !Object.hasOwn(table, key));
-    const changed = Object.keys(table).filter((key) => !deepEqual(before.get(key), table[key]));
-    return { ...merged, entries: before.with([...removed, ...changed].map((key) => [key, table[key]])) };
+    const changed = (yield* mapResumably(Object.keys(table), (key) =>
+      deepEqual(before.get(key), table[key]) ? [] : key,
+    )).flat();
+    return {
+      ...merged,
+      entries: yield* before.withResumably([...removed, ...changed].map((key) => [key, table[key]])),
+    };
   },
 );
 
 /** Adds the ports, hosts and routes of a Gateway to the table. */
-function addGateway(merge: Merge, { certificates, entrance, key, listeners }: CompiledGateway): void {
+function* addGateway(merge: Merge, { certificates, entrance, key, listeners }: CompiledGateway): Resumable<void> {
+  yield;
   const { attachments, table } = merge;
   const { effects } = entrance;
   // A route can have parents with different Entrances.
@@ -96,7 +109,7 @@ function addGateway(merge: Merge, { certificates, entrance, key, listeners }: Co
           if (isStream) table[routeKey] = route;
           else table[keyPrefix + routeKey] ??= withEffects(route, effects);
       if (isStream) addStreams(table, frontend, listener, attached);
-      else if (isOpen) addHosts(merge, { frontend, keyPrefix }, listener, attached);
+      else if (isOpen) yield* addHosts(merge, { frontend, keyPrefix }, listener, attached);
       for (const { host } of refused) closeHost(table, frontend, listener, host);
       for (const [host, [certificate = '', ...others]] of listener.certificatesByName ?? [])
         if (ownerOf(host) === listener)
@@ -144,12 +157,12 @@ function addStreams(
       };
 }
 
-function addHosts(
+function* addHosts(
   merge: Merge,
   { frontend, keyPrefix }: { readonly frontend: string; readonly keyPrefix: string },
   owner: Listener,
   attached: readonly AttachedHost[],
-): void {
+): Resumable<void> {
   const { table } = merge;
   // The hostname identifies a listener on its port.
   const { certificate, host: listener } = owner;
@@ -166,6 +179,7 @@ function addHosts(
   );
   table[`host ${frontend} ${listener}`] = { kind: 'host', frontend, host: listener, listener, rules: [] };
   for (const [host, own] of byHost) {
+    yield;
     // Routes with a more specific hostname come first. A request that none of them matches tries the others.
     const others = coveringPatterns(host)
       .slice(1)

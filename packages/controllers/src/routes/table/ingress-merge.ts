@@ -6,7 +6,7 @@ import { type CompiledIngress, shareHostsAnnotation } from '../ingress/ingress-c
 import { type HostOwner, hasForeignWildcard, hasRight } from '../inputs/host-claims.ts';
 import { everyHost, isWildcard } from '../inputs/host-patterns.ts';
 import { comparePrecedence } from '../inputs/route-inputs.ts';
-import { incremental, isIdentical, type Step, type StepView } from '../inputs/step-cache.ts';
+import { isIdentical, resumable, type Step, type StepView } from '../inputs/step-cache.ts';
 import { claimState } from './claim-state.ts';
 import { type HostUse, type MergedHost, mergeHost } from './host-merge.ts';
 import type { NamespaceFragment } from './namespace-fragment.ts';
@@ -62,8 +62,9 @@ export function ingressReport(owners: PersistentMap<HostOwner>, source: Compiled
   return { ingress, source, errors: [...errors, 'none of its hosts is available'], warnings, usable: [] };
 }
 
-const placements: Step<Placements> = incremental((view, previous) => {
+const placements: Step<Placements> = resumable(function* (view, previous) {
   const { claimants, owners, fragments } = view.result(claimState);
+  yield;
   const reassigned = owners.changedKeys(previous?.owners).flatMap((host) => claimants.get(host) ?? []);
   const affected = new Set(reassigned.map(({ source }) => source));
   const namespaces = new Set([
@@ -85,7 +86,7 @@ const placements: Step<Placements> = incremental((view, previous) => {
   return {
     fragments,
     owners,
-    byNamespace: (previous?.byNamespace ?? new PersistentMap<readonly PlacedIngress[]>()).with(changes),
+    byNamespace: yield* (previous?.byNamespace ?? new PersistentMap<readonly PlacedIngress[]>()).withResumably(changes),
   };
 });
 
@@ -94,8 +95,10 @@ function allEffects(view: StepView): MergedIngresses['effects'] {
 }
 
 /** Decides which namespace gets each host, and merges the hosts that a change affects. */
-export const mergedIngresses: Step<MergedIngresses> = incremental((view, previous) => {
+export const mergedIngresses: Step<MergedIngresses> = resumable(function* (view, previous) {
   const [placed, effects] = [view.result(placements), view.result(allEffects)];
+  const settings = view.result(allEntrances);
+  yield;
   const {
     hosts = new PersistentMap<Host>(),
     entries = new CountedMap<RouteTableEntry>(),
@@ -107,9 +110,10 @@ export const mergedIngresses: Step<MergedIngresses> = incremental((view, previou
   const [before, after] = [ingressesOf(previous), ingressesOf(placed)];
   const [removed, added] = [[...before.difference(after)], [...after.difference(before)]];
   const uses = changedUses(hosts, removed, added);
+  yield;
   const entrancesOf = (list: typeof added) => [list.map(({ source }) => [source.entrance.name, true] as const)];
   const used = entrances.replacing(entrancesOf(removed), entrancesOf(added));
-  const listening = view.result(allEntrances).filter(({ name }) => used.values.has(name));
+  const listening = settings.filter(({ name }) => used.values.has(name));
   // The certificate of a wildcard also serves the other hosts of its namespace, and those of its guests.
   const wildcards = [...removed, ...added].filter(({ source }) => hasWildcardCertificate(source));
   const reassigned = placed.owners.changedKeys(previous?.owners);
@@ -121,7 +125,7 @@ export const mergedIngresses: Step<MergedIngresses> = incremental((view, previou
   const neighbours = wildcards.length > 0 ? [...after].flatMap(({ source }) => source.hosts) : [];
   const merge = hostMerger(placed, effects, listening);
   const names = new Set([...uses.keys(), ...reassigned, ...(affectsAll ? placed.owners.keys() : neighbours)]);
-  const merged = hosts.with(
+  const merged = yield* hosts.withResumably(
     names.values().map((host) => [host, merge(host, hosts.get(host), uses.get(host))] as const),
   );
   const changed = merged.changedKeys(hosts);
@@ -130,7 +134,7 @@ export const mergedIngresses: Step<MergedIngresses> = incremental((view, previou
     ...placed,
     effects,
     hosts: merged,
-    entries: entries.replacing(entriesOf(hosts), entriesOf(merged)),
+    entries: yield* entries.replacingResumably(entriesOf(hosts), entriesOf(merged)),
     entrances: used,
     listening,
   };

@@ -2,7 +2,7 @@ import { type HostPattern, PersistentMap } from '@berth/api';
 import type { CertificateRequest } from '../certificates/certificate-requests.ts';
 import type { CompiledRoute } from '../gateway/gateway-routes.ts';
 import { dnsZone, namespaceOf } from '../inputs/route-inputs.ts';
-import { incremental, isIdentical, type Step, type StepView } from '../inputs/step-cache.ts';
+import { isIdentical, resumable, type Step, type StepView } from '../inputs/step-cache.ts';
 import { allHostOwners } from './claim-state.ts';
 import { gatewayHosts } from './gateway-hosts.ts';
 import { type MergedGateways, mergedGateways } from './gateway-merge.ts';
@@ -48,14 +48,15 @@ function routeDnsRefusals(view: StepView): Results['dnsRefusals'] {
   return refusals;
 }
 
-export const namespaceResults: Step<Results> = incremental((view, previous) => {
+export const namespaceResults: Step<Results> = resumable(function* (view, previous) {
   const [ingresses, owners] = [view.result(mergedIngresses), view.result(allHostRefusals)];
   const { omissions } = view.result(mergedGateways);
+  const dnsRefusals = view.result(routeDnsRefusals);
+  yield;
   const { byNamespace, fragments, hosts } = ingresses;
   const merged = hosts.changedKeys(previous?.ingresses.hosts).flatMap((host) => hosts.get(host)?.uses ?? []);
   const mergedSources = new Set(merged.map(({ source }) => source));
   const omitted = omissions === previous?.omissions ? [] : [...omissions.keys(), ...(previous?.omissions.keys() ?? [])];
-  const dnsRefusals = view.result(routeDnsRefusals);
   const refused = [...dnsRefusals.keys(), ...(previous?.dnsRefusals.keys() ?? [])].filter(
     (route) => dnsRefusals.get(route) !== previous?.dnsRefusals.get(route),
   );
@@ -67,6 +68,7 @@ export const namespaceResults: Step<Results> = incremental((view, previous) => {
     ...[...omitted, ...refused].map(({ route }) => namespaceOf(route)),
     ...reassigned.flatMap((host) => hosts.get(host)?.uses ?? []).map(({ source }) => source.namespace),
   ]);
+  yield;
   const resultOf = (namespace: string): NamespaceResult | undefined => {
     const [before, routes] = [previous?.byNamespace.get(namespace), fragments.get(namespace)?.routes];
     if (routes === undefined) return undefined;
@@ -96,7 +98,7 @@ export const namespaceResults: Step<Results> = incremental((view, previous) => {
     omissions,
     dnsRefusals,
     owners,
-    byNamespace: (previous?.byNamespace ?? new PersistentMap<NamespaceResult>()).with(changes),
+    byNamespace: yield* (previous?.byNamespace ?? new PersistentMap<NamespaceResult>()).withResumably(changes),
   };
 });
 

@@ -27,7 +27,7 @@ import {
   type TableDraft,
 } from '../inputs/route-inputs.ts';
 import { readsPods } from '../inputs/service-reach.ts';
-import { incremental, type Step, StepPass, type StepView } from '../inputs/step-cache.ts';
+import { resumable, type Step, StepPass, type StepView } from '../inputs/step-cache.ts';
 import { allRoutes } from './cluster-fragments.ts';
 import { allGateways } from './gateway-hosts.ts';
 import { type MergedGateways, mergedGateways } from './gateway-merge.ts';
@@ -157,16 +157,20 @@ function serviceAddresses(view: StepView): Compilation['addresses'] {
   return addresses;
 }
 
-const allEntries: Step<{ readonly parts: readonly Entries[]; readonly entries: Entries }> = incremental(
-  (view, previous) => {
+const allEntries: Step<{ readonly parts: readonly Entries[]; readonly entries: Entries }> = resumable(
+  function* (view, previous) {
     const parts = [
       view.result(mergedIngresses).entries.values,
       view.result(mergedGateways).entries,
       view.result(commonEntries),
     ];
+    yield;
     const keys = parts.flatMap((part, at) => part.changedKeys(previous?.parts[at]));
-    const changes = keys.map((key) => [key, parts.find((part) => part.has(key))?.get(key)] as const);
-    return { parts, entries: (previous?.entries ?? new PersistentMap<RouteTableEntry>()).with(changes) };
+    const changes = keys.values().map((key) => [key, parts.find((part) => part.has(key))?.get(key)] as const);
+    return {
+      parts,
+      entries: yield* (previous?.entries ?? new PersistentMap<RouteTableEntry>()).withResumably(changes),
+    };
   },
 );
 

@@ -12,7 +12,7 @@ import {
 import type { EntranceSettings } from '../entrances/entrances.ts';
 import { coveringPatterns, isWildcard } from '../inputs/host-patterns.ts';
 import { dnsZone } from '../inputs/route-inputs.ts';
-import { incremental, type Step, type StepView } from '../inputs/step-cache.ts';
+import { resumable, type Step, type StepView } from '../inputs/step-cache.ts';
 import { type GatewayHost, gatewayHosts } from './gateway-hosts.ts';
 import type { HostRefusals } from './host-refusals.ts';
 import { type MergedIngresses, mergedIngresses } from './ingress-merge.ts';
@@ -50,12 +50,13 @@ function gatewaysByHost(view: StepView): Inputs['ofGateways'] {
 }
 
 /** The hosts in the zone of public DNS. Only those whose routes or owners have changed are computed again. */
-export const zoneHosts: Step<ZoneHosts> = incremental((view, previous) => {
+export const zoneHosts: Step<ZoneHosts> = resumable(function* (view, previous) {
   const zone = dnsZone(view);
   if (zone === undefined) return noHosts;
   const { hosts, inputs: before } = previous?.inputs?.owners.zone === zone ? previous : noHosts;
   const [owners, ofGateways] = [view.result(allHostRefusals), view.result(gatewaysByHost)];
   const inputs = { owners, ofGateways, ofIngresses: view.result(mergedIngresses).hosts };
+  yield;
   const names = new Set([
     ...inputs.ofIngresses.changedKeys(before?.ofIngresses),
     ...owners.changedHosts(before?.owners),
@@ -67,7 +68,7 @@ export const zoneHosts: Step<ZoneHosts> = incremental((view, previous) => {
     .filter((name) => isInZone(zone, name) && !isReservedName(zone, name))
     .map((name) => [name, publicHost(inputs, name)] as const)
     .filter(([name, host]) => !deepEqual(hosts.get(name), host));
-  return { inputs, hosts: hosts.with(changes) };
+  return { inputs, hosts: yield* hosts.withResumably(changes) };
 });
 
 function publicHost(inputs: Inputs, name: HostPattern): PublicHost | undefined {
