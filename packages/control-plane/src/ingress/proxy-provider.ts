@@ -15,6 +15,7 @@ import {
   proxyNodeLabel,
   proxyNodes,
   proxySection,
+  type Resumable,
   type RouteTableEntry,
   resources,
   type ServicePortReference,
@@ -35,22 +36,40 @@ import {
 } from '@berth/controllers';
 import { routeServices, sectionEntry } from '@berth/proxy';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
-import type { OpenSectionProvider } from '../sections/section-provider.ts';
+import { runInTurns } from '@berth/world';
+import type { OpenSectionProvider, SectionContext } from '../sections/section-provider.ts';
 import { latestRoutes } from './latest-routes.ts';
 
 const { endpointSlices, nodes, pods, serviceCidrs, services } = resources;
 const serviceNameLabel = 'kubernetes.io/service-name';
+/** A larger change of the table is applied in several turns, and sent when it is complete. */
+const entriesPerTurn = 500;
 const noEntries: ReadonlyMap<string, ProxySectionEntry> = new Map();
 
 /** Sends the route table, its listen ports and its endpoints to the proxy nodes. Other nodes get nothing. */
 export function proxyProvider({ readsPods, routeTable, routeInputs }: RouteCompiler): OpenSectionProvider {
   const inputs = new Set([...routeInputs, services.resource, serviceCidrs.resource]);
   return (context) => {
-    const { cache } = context;
+    const { cache, invalidate, prepare, world } = context;
     const section = new ProxyEntries(cache);
     const compiled = () => PersistentMap.from(routeTable(cache));
     const latest = latestRoutes(context, compiled);
     let hasChangedInputs = true;
+    let staged: Table | 'in progress' | undefined;
+    const isReady = (): boolean => {
+      if (staged !== undefined) return staged !== 'in progress';
+      const table = latest();
+      if (table === undefined) return false;
+      if (world.clock.thread === undefined || !section.isFarFrom(table)) return true;
+      staged = 'in progress';
+      // After an error, `build` does the rest and reports it.
+      const finish = (): void => {
+        staged = table;
+        invalidate();
+      };
+      runInTurns(world, section.approach(table, prepare)).then(finish, finish);
+      return false;
+    };
     const concerns = ({ resource, key, before, after }: ObjectChange): boolean => {
       if (resource === endpointSlices.resource) {
         const keys = [before, after].map(
@@ -77,10 +96,13 @@ export function proxyProvider({ readsPods, routeTable, routeInputs }: RouteCompi
       section: proxySection,
       directsTraffic: true,
       concerns,
-      isReady: () => latest() !== undefined,
+      isReady,
       build() {
         hasChangedInputs = false;
-        const entries = section.update(latest() ?? compiled());
+        const entries = section.update(typeof staged === 'object' ? staged : (latest() ?? compiled()));
+        // The routes may have changed again in the meantime.
+        if (staged !== undefined) world.timers.soon(invalidate);
+        staged = undefined;
         const names = new Set(proxyNodes(cache.of(nodes).list()).map(({ metadata }) => metadata.name));
         return (nodeName) => (names.has(nodeName) ? entries : noEntries);
       },
@@ -129,6 +151,19 @@ class ProxyEntries {
 
   invalidateAddresses(): void {
     this.#hasStaleAddresses = true;
+  }
+
+  isFarFrom(table: Table): boolean {
+    return table.changedKeys(this.#table).length > entriesPerTurn;
+  }
+
+  /** The tables in between lack entries, so they must not be sent. */
+  *approach(table: Table, prepare: SectionContext['prepare']): Resumable<void> {
+    for (const keys = table.changedKeys(this.#table); keys.length > 0; ) {
+      yield;
+      const entries = this.update(this.#table.with(keys.splice(-entriesPerTurn).map((key) => [key, table.get(key)])));
+      prepare?.(entries);
+    }
   }
 
   update(table: Table): PersistentMap<ProxySectionEntry> {

@@ -15,9 +15,16 @@ export function routeAdmission(cache: Pick<ObjectCache, 'of'>, world: World): Ad
   const namespaces = new KeyedMutex();
   return {
     name: 'route-limits',
-    appliesTo: ({ resource }, operation) =>
-      reviewedResources.includes(resource) && (operation === 'create' || operation === 'update'),
-    async admit(draft, { before, context, kind }, errors) {
+    appliesTo: ({ resource }) => reviewedResources.includes(resource),
+    async permit({ before }) {
+      if (before === undefined || world.clock.thread === undefined) return;
+      await namespaces.run(
+        before.metadata.namespace ?? '',
+        () => new Promise<void>((resolve) => world.timers.soon(resolve)),
+      );
+    },
+    async admit(draft, { before, context, kind, operation }, errors) {
+      if (operation !== 'create' && operation !== 'update') return;
       // The finalizers of an object that is over a limit can still be removed.
       if (before !== undefined && deepEqual(contentOf(before), contentOf(draft as AnyObject))) return;
       const review = await namespaces.run(draft.metadata.namespace ?? '', () =>

@@ -38,7 +38,11 @@ export class SectionFeed implements Disposable {
     onChange: () => void,
     sessionCount: () => number = () => 0,
   ) {
-    this.#context = { ...context, invalidate: () => this.#invalidate() };
+    this.#context = {
+      ...context,
+      invalidate: () => this.#invalidate(),
+      prepare: (entries) => void this.#textsOf(entries),
+    };
     this.#announcer = new PacedAnnouncer(context.world, sessionCount, onChange);
     this.#provider = open(this.#context);
     this.name = this.#provider.section.name;

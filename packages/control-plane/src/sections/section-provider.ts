@@ -27,6 +27,8 @@ export interface SectionContext {
   readonly reports: NodeReports;
   /** Rebuilds the section, after a change of an input that is not in the cache. */
   invalidate(): void;
+  /** Serializes entries ahead of a `build` that shares most of them. */
+  prepare?(entries: SectionEntries<unknown>): void;
 }
 
 export type OpenSectionProvider = (context: SectionContext) => SectionProvider;

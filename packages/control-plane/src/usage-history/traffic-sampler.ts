@@ -1,5 +1,12 @@
-import { canaryStateOf, judgesBackend, type RouteSource, type RouteTraffic, resources } from '@berth/api';
-import { areRoutesCompiled, routeInputs, routeTable } from '@berth/controllers';
+import {
+  canaryStateOf,
+  judgesBackend,
+  PersistentMap,
+  type RouteSource,
+  type RouteTraffic,
+  resources,
+} from '@berth/api';
+import { areRoutesCompiled, routeCompiler, routeInputs } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
 import { slotAt } from './series.ts';
 import { seriesKeys } from './series-keys.ts';
@@ -87,7 +94,7 @@ function trafficValues(rows: readonly RouteTraffic[]): readonly number[] {
 
 function backendsOf(cache: ObjectCache): ReadonlyMap<string, RouteBackend> {
   const backends = new Map<string, RouteBackend>();
-  for (const entry of Object.values(routeTable(cache))) {
+  for (const entry of PersistentMap.from(routeCompiler.routeTable(cache)).values()) {
     // The proxy does not see the requests inside a TLS connection that it passes on.
     if (entry.kind !== 'route' || entry.source.kind === 'TLSRoute') continue;
     const { action, source } = entry;

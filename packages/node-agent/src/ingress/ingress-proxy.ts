@@ -19,7 +19,7 @@ import type { ReachSource } from '../network/node-reach.ts';
 import { DemandMeter } from './demand-meter.ts';
 import { HaproxyProcess, type Worker } from './haproxy-process.ts';
 import { type MachineOptions, machineSettings, noticeSocket, passwordSocket } from './machine-settings.ts';
-import { type IsolationOptions, NamespaceIsolation } from './namespace-isolation.ts';
+import { NamespaceIsolation } from './namespace-isolation.ts';
 import { PasswordChecks } from './password-checks.ts';
 import type { MachineSettings, RenderedPlan } from './plan-job.ts';
 import { type ProxyOffer, proxyOffers } from './proxy-endpoints.ts';
@@ -27,7 +27,7 @@ import type { ProxyNetwork } from './proxy-network.ts';
 import { type TrafficInstruments, TrafficMeter } from './traffic-meter.ts';
 import { WorkerSocket } from './worker-socket.ts';
 
-export interface IngressProxyOptions extends MachineOptions, Pick<IsolationOptions, 'loadCpuSeconds'> {
+export interface IngressProxyOptions extends MachineOptions {
   /** Resolves when the node's network is set up. */
   readonly network: Promise<ProxyNetwork>;
   readonly reach: ReachSource;
@@ -335,7 +335,9 @@ export class IngressProxy implements AsyncDisposable {
 
   async #count({ plan, counter, workerPid }: Running): Promise<readonly StatRow[]> {
     const rows = await this.#haproxy.stats();
-    this.#meter.record(counter.read(plan, rows));
+    const deltas = counter.read(plan, rows);
+    await this.#options.world.timers.sleep(0);
+    this.#meter.record(deltas);
     for (const subject of counter.used(plan, rows)) this.#demand.used(subject);
     this.#connections.read(plan, workerPid, rows, this.#options.world.clock.monotonicMs());
     return rows;

@@ -12,15 +12,13 @@ const loadCpuSecondsMax = 10;
 /** A closed namespace that has not changed is tried again after this time. */
 const retrialMs = 600_000;
 
-export interface IsolationOptions extends HaproxyOptions {
+interface IsolationOptions extends HaproxyOptions {
   readonly world: World;
-  /** Default: `loadCpuSecondsMax`. */
-  readonly loadCpuSeconds?: number | undefined;
 }
 
 type Routes = Omit<LoadJob, 'closed' | 'cpuSecondsMax'>;
 
-export interface PreparedPlan {
+interface PreparedPlan {
   readonly plan: RenderedPlan;
   /** Writes it for the next start or reload, and returns the plan that HAProxy accepted. */
   install(): Promise<RenderedPlan>;
@@ -42,19 +40,17 @@ export class NamespaceIsolation implements AsyncDisposable {
   readonly #onReopened: () => void;
   readonly #loader: ConfigLoader;
   readonly #closed = new Map<string, Closure>();
-  readonly #secondsEach: number;
   /** Grows if all namespaces together need more. */
-  #secondsInAll: number;
+  #secondsInAll = loadCpuSecondsMax;
   #installed: ProxyEntries = {};
   #retrial: Promise<void> | undefined;
+  #untried: Routes | undefined;
   #trials = 0;
 
   constructor(options: IsolationOptions, onReopened: () => void) {
     this.#options = options;
     this.#onReopened = onReopened;
     this.#loader = new ConfigLoader(options);
-    this.#secondsEach = options.loadCpuSeconds ?? loadCpuSecondsMax;
-    this.#secondsInAll = this.#secondsEach;
   }
 
   /** Releases the threads and forgets the routes. It can be used again. */
@@ -66,12 +62,8 @@ export class NamespaceIsolation implements AsyncDisposable {
   }
 
   async prepare(routes: Routes): Promise<PreparedPlan> {
-    // A trial that cannot run leaves the namespace closed, and the next update repeats it.
-    this.#retrial ??= this.#retry(routes)
-      .catch(() => undefined)
-      .then(() => {
-        this.#retrial = undefined;
-      });
+    this.#untried = routes;
+    this.#retrial ??= this.#retryLatest();
     const { job, plan } = await this.#isolating(routes, (each) => this.#loader.plan(each));
     const install = async (): Promise<RenderedPlan> => {
       const result = await this.#isolating(
@@ -103,7 +95,7 @@ export class NamespaceIsolation implements AsyncDisposable {
       const closeChanged = async (before: ProxyEntries) =>
         this.#closeFailing(routes, [...(await this.#changed(before, routes.entries)).difference(job.closed)]);
       if (!(await closeChanged(this.#installed)) && !(await closeChanged({}))) {
-        if (error.reason !== 'slow' || this.#secondsInAll > 2 * this.#secondsEach) throw error;
+        if (error.reason !== 'slow' || this.#secondsInAll > 2 * loadCpuSecondsMax) throw error;
         this.#secondsInAll *= 2;
       }
       return this.#isolating(routes, load);
@@ -127,6 +119,15 @@ export class NamespaceIsolation implements AsyncDisposable {
     return group.length > 0;
   }
 
+  async #retryLatest(): Promise<void> {
+    for (let routes = this.#untried; routes !== undefined; routes = this.#untried) {
+      this.#untried = undefined;
+      // A trial that cannot run leaves the namespace closed with its error, and the next update repeats it.
+      await this.#retry(routes).catch(() => undefined);
+    }
+    this.#retrial = undefined;
+  }
+
   async #retry(routes: Routes): Promise<void> {
     for (const [namespace, { entries, triedMs }] of [...this.#closed]) {
       const isDue =
@@ -144,12 +145,12 @@ export class NamespaceIsolation implements AsyncDisposable {
     const directory = join(this.#options.directory, `trial-${this.#trials++}`);
     using loader = new ConfigLoader({ ...this.#options, directory });
     try {
-      await loader.install({ ...routes, closed: new Map(others.entries()), cpuSecondsMax: this.#secondsEach });
+      await loader.install({ ...routes, closed: new Map(others.entries()), cpuSecondsMax: loadCpuSecondsMax });
       return undefined;
     } catch (error) {
       if (!(error instanceof UnloadableError)) throw error;
       return error.reason === 'slow'
-        ? `the routes of the namespace take more than ${this.#secondsEach} s of CPU time to load; use fewer regular expressions, backends and certificates`
+        ? `the routes of the namespace take more than ${loadCpuSecondsMax} s of CPU time to load; use fewer regular expressions, backends and certificates`
         : 'HAProxy cannot load the routes of the namespace; undo the last change of its routes or certificates';
     } finally {
       await rm(directory, { recursive: true, force: true });

@@ -32,6 +32,10 @@ interface Subscription {
   partial?: Map<string, unknown> | undefined;
 }
 
+/** The JSON of long entries is kept, so that a change of another entry does not serialize them again. */
+const longTexts = new WeakMap<object, string>();
+const keptLengthMin = 1_000;
+
 /** The sections that servers send to this node. Components subscribe before the agent opens its first session. */
 export class NodeSections {
   readonly #options: NodeSectionsOptions;
@@ -79,11 +83,18 @@ export class NodeSections {
     if (subscription === undefined) return undefined;
     const entries = complete ? new Map() : (subscription.partial ?? new Map(subscription.content?.entries));
     for (const key of removedKeys) entries.delete(key);
-    for (const { json, key } of changed) entries.set(key, JSON.parse(json));
+    for (const { json, key } of changed) {
+      const entry: unknown = JSON.parse(json);
+      entries.set(key, entry);
+      if (json.length > keptLengthMin && typeof entry === 'object') longTexts.set(entry as object, json);
+    }
     subscription.partial = hasMoreParts === true ? entries : undefined;
     if (hasMoreParts === true) return undefined;
     this.#set(name, { version, entries });
-    return JSON.stringify([version, [...entries]]);
+    const texts = [...entries].map(
+      ([key, entry]) => `[${JSON.stringify(key)},${longTexts.get(entry) ?? JSON.stringify(entry)}]`,
+    );
+    return `[${version},[${texts.join()}]]`;
   }
 
   /** Applies what `take` has returned to an earlier process. */

@@ -2,7 +2,7 @@ import { type GatewayReference, type GatewayRoute, gatewayResources, type HostPa
 import type { Resource } from '../../controller.ts';
 import { intersection } from '../inputs/host-patterns.ts';
 import type { Fault } from '../inputs/route-inputs.ts';
-import { type Metered, metered, RouteMeter } from '../inputs/route-meter.ts';
+import { hostPaths, type Metered, metered, RouteMeter } from '../inputs/route-meter.ts';
 import { type StepView, stoppable } from '../inputs/step-cache.ts';
 import { foreignProtection, type PolicyParent } from './attached-policies.ts';
 import { type CompiledGateway, gatewayOf, type Listener, type ListenerOwner } from './gateway-listeners.ts';
@@ -137,7 +137,11 @@ function attach(
 
 function chargeHosts(meter: RouteMeter, hosts: CompiledRoute['hosts'], { hostCost }: CompiledRules): void {
   for (const { length } of hosts.values())
-    meter.charge({ lines: length * (hostLines + hostCost.lines), instructions: length * hostCost.instructions });
+    meter.charge({
+      lines: length * (hostLines + hostCost.lines),
+      paths: length * (hostPaths + hostCost.paths),
+      instructions: length * hostCost.instructions,
+    });
 }
 
 function listenersFor(

@@ -176,6 +176,7 @@ function hostCostOf(meter: RouteMeter | undefined, rules: readonly RankedRule[])
   return {
     lines: rules.reduce((sum, { rule }) => sum + ruleLines(rule), 0),
     steps: 0,
+    paths: rules.length,
     instructions:
       meter?.chargeExpressions(
         rules.flatMap(({ rule }) => ruleExpressions(rule)),

@@ -24,7 +24,7 @@ import {
   type RouteView,
   type TableDraft,
 } from '../inputs/route-inputs.ts';
-import { type Closing, type Metered, metered, RouteMeter } from '../inputs/route-meter.ts';
+import { type Closing, hostPaths, type Metered, metered, RouteMeter } from '../inputs/route-meter.ts';
 import type { StepView } from '../inputs/step-cache.ts';
 import { hostGuardError } from '../nginx/host-neighbours.ts';
 import { type TraefikOptions, traefikOptions, traefikRouter } from '../traefik/traefik-options.ts';
@@ -125,7 +125,7 @@ export function compileIngress(view: StepView, key: string): Metered<CompiledIng
     if (draft.options.isCanary) return finished(draft);
     addPaths(view, draft);
     addTls(view, draft);
-    meter.charge({ lines: hostLines * draft.parts.size });
+    meter.charge({ lines: hostLines * draft.parts.size, paths: hostPaths * draft.parts.size });
     addRoute(draft, 'https', () => ({ action: { type: 'redirect', status: 308, scheme: 'https' } }));
     // The paths of an Ingress that is not served must not fall to a shorter path of another Ingress.
     if (draft.errors.size > 0)
@@ -275,6 +275,7 @@ function addPath(
   const { conditions } = draft.traefik;
   const error = pattern === undefined ? undefined : patternError(draft.meter, pattern);
   draft.meter.charge({
+    paths: 1,
     lines: 2 * ruleLines({ ...conditions, route: routeKey(draft.ingress, routeName), path: match }),
   });
   // Each of the two ports has a copy of the rule.

@@ -15,20 +15,24 @@ export interface RouteCost {
   readonly lines: number;
   /** Work that produces no lines, above all the compilation of regular expressions. */
   readonly steps: number;
+  /** The paths of all hosts. Servers merge and send those of one host without a pause. */
+  readonly paths: number;
   /** The size of all copies of regular expressions that the proxy compiles. */
   readonly instructions: number;
 }
 
 /** For one Ingress or route. A larger one is rejected; if it is already stored, its paths respond with 503. */
-const objectCostMax = { lines: 50_000, steps: 30_000, instructions: 200_000 };
+const objectCostMax = { lines: 50_000, steps: 30_000, instructions: 200_000, paths: 10_000 };
 /** For all Ingresses and routes of a namespace. The oldest objects that fit are served. */
-const namespaceCostMax = { lines: 200_000, steps: 150_000, instructions: 1_000_000 };
+const namespaceCostMax = { lines: 200_000, steps: 150_000, instructions: 1_000_000, paths: 25_000 };
 
-export const noCost: RouteCost = { lines: 0, steps: 0, instructions: 0 };
+export const hostPaths = 2;
+
+export const noCost: RouteCost = { lines: 0, steps: 0, instructions: 0, paths: 0 };
 
 export function sumOf(costs: readonly Partial<RouteCost>[]): RouteCost {
   const sum = (unit: keyof RouteCost): number => costs.reduce((total, cost) => total + (cost[unit] ?? 0), 0);
-  return { lines: sum('lines'), steps: sum('steps'), instructions: sum('instructions') };
+  return { lines: sum('lines'), steps: sum('steps'), instructions: sum('instructions'), paths: sum('paths') };
 }
 
 /** Why an object is over a limit, and what to do. */
@@ -43,6 +47,8 @@ class LimitError extends Error {}
 function excessOf(cost: RouteCost, max: RouteCost): string | undefined {
   if (cost.lines > max.lines)
     return `at least ${cost.lines} lines of proxy configuration, but the limit is ${max.lines}`;
+  if (cost.paths > max.paths)
+    return `at least ${cost.paths} paths, where each host counts as ${hostPaths} more, but the limit is ${max.paths}`;
   if (cost.instructions > max.instructions)
     return `at least ${cost.instructions} instructions for the copies of regular expressions in all paths and backends, but the limit is ${max.instructions}`;
   return cost.steps > max.steps ? `at least ${cost.steps} steps to compile, but the limit is ${max.steps}` : undefined;
@@ -66,6 +72,7 @@ export class RouteMeter implements RouteCost {
   lines = 0;
   steps = 0;
   instructions = 0;
+  paths = 0;
   readonly #view: StepView;
 
   constructor(view: StepView) {
@@ -81,7 +88,8 @@ export class RouteMeter implements RouteCost {
     }, 0);
   }
 
-  charge({ lines = 0, steps = 0, instructions = 0 }: Partial<RouteCost>): void {
+  charge({ lines = 0, steps = 0, instructions = 0, paths = 0 }: Partial<RouteCost>): void {
+    this.paths += paths;
     this.lines += lines;
     this.steps += steps;
     this.instructions += instructions;

@@ -184,7 +184,8 @@ function ordered(site: Site, scheme: Scheme): readonly HostRule[] {
     const keepsClosed = !source.dependsOnScheme && (source.options.isRestricted || source.errors.length > 0);
     if (isStrict && !isMeant && !keepsClosed) return [];
     return part.paths.map(({ rank, rule }) => {
-      const match = JSON.stringify([rule.path.type, rule.path.value, rule.method, rule.headers, rule.query]);
+      const { headers, method, path, query } = rule;
+      const match = `${(method ?? headers ?? query) && JSON.stringify([method, headers, query])} ${path.type} ${path.value}`;
       return { rank, rule, source, isMeant, match };
     });
   });
