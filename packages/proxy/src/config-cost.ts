@@ -84,5 +84,8 @@ export function expressionCopies(route: ProxyRoute, filter: RouteFilter): number
     countingContext(route, () => 'name'),
   );
   const backends = route.action.type === 'forward' ? route.action.targets.length || 1 : 1;
-  return backends * Math.ceil((lines.join().match(/\(\*LIMIT_MATCH=/g)?.length ?? 1) / length);
+  // Only origins are compiled one by one.
+  return (
+    backends * Math.ceil((lines.join().match(/\(\*LIMIT_MATCH=/g)?.length ?? 1) / (filter.type === 'cors' ? length : 1))
+  );
 }

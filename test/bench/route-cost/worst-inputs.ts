@@ -2,9 +2,9 @@ import type { TeamInput } from './team-input.ts';
 
 /** The costliest inputs that are known. The search begins with them. */
 export const worstInputs: readonly TeamInput[] = [
-  { filter: 'strip', items: 25, bound: 1_000 },
-  { condition: 'headers', conditions: 25, bound: 1_000, textLength: 4_000, values: 50 },
-  { path: 'regex', paths: 7, repeats: 4, bound: 1_000, objects: 6 },
+  { filter: 'strip', items: 20, bound: 1_000 },
+  { condition: 'headers', conditions: 24, bound: 1_000, textLength: 4_000, values: 50 },
+  { path: 'regex', paths: 6, repeats: 4, bound: 1_000, objects: 6 },
   { path: 'regex', paths: 600, atom: '.*[a-z]*', textLength: 4_000, objects: 5, host: 'shared' },
   { hosts: 2_700, objects: 3 },
   { paths: 8_000, objects: 3, host: 'shared' },

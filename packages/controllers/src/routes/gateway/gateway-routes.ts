@@ -140,7 +140,8 @@ function chargeHosts(meter: RouteMeter, hosts: CompiledRoute['hosts'], { hostCos
     meter.charge({
       lines: length * (hostLines + hostCost.lines),
       paths: length * (hostPaths + hostCost.paths),
-      instructions: length * hostCost.instructions,
+      // Each host has the match, and the check of its limit.
+      instructions: 2 * length * hostCost.instructions,
     });
 }
 

@@ -278,8 +278,8 @@ function addPath(
     paths: 1,
     lines: 2 * ruleLines({ ...conditions, route: routeKey(draft.ingress, routeName), path: match }),
   });
-  // Each of the two ports has a copy of the rule.
-  draft.meter.chargeExpressions(ruleExpressions({ ...conditions, path: match }), 2);
+  // Each of the two ports has the match, and the check of its limit.
+  draft.meter.chargeExpressions(ruleExpressions({ ...conditions, path: match }), 4);
   const fault = error ?? ruleFault({ route: '', path: match });
   if (error !== undefined) draft.errors.add(`path ${error}; write exceptions as paths of their own`);
   else if (fault !== undefined) draft.faults.add(fault);
