@@ -182,6 +182,7 @@ export {
 } from './berth/v1/drill.ts';
 export { defaultEntranceName, type Entrance, type EntranceSpec, sharesDefaultPorts } from './berth/v1/entrance.ts';
 export { type HealthReport, healthReportExpiryMs } from './berth/v1/health-report.ts';
+export type { ImageBackup, LoadedImage, LoadedImageSpec } from './berth/v1/loaded-image.ts';
 export {
   currentMaintenanceStatus,
   type DrainItem,
@@ -556,6 +557,18 @@ export {
   objectDifference,
   repeatsSecret,
 } from './history/object-difference.ts';
+export { architectureOf, awaitedCopy, imagePlacement, imageSources, isOnlyCopy } from './images/image-placement.ts';
+export {
+  type ImageEntry,
+  ImageReports,
+  imageRecordKey,
+  imageReportLengthMax,
+  imageSection,
+  type ReportedImage,
+  withCopy,
+  withImage,
+} from './images/image-records.ts';
+export { imageUserKinds, imageUses, loadedImagesOf } from './images/image-uses.ts';
 export {
   type AcmeSettings,
   acmeObjectNames,

@@ -18,7 +18,7 @@ export {
 export { definedResources, discoverKindOf, inApplyOrder, serves } from './definitions.ts';
 export { cordon, evict, isUnmanaged, podsToMove } from './eviction.ts';
 export { type Manifest, type ManifestObject, parseManifests, placeText } from './manifests.ts';
-export { snapshotsOnlyOn, volumesOnlyOn } from './node-data.ts';
+export { imagesOnlyOn, listLoadedImages, snapshotsOnlyOn, volumesOnlyOn } from './node-data.ts';
 export {
   deleteMaintenance,
   drainStatus,

@@ -1,10 +1,13 @@
 import {
   ApiFailure,
+  awaitedCopy,
   formatTime,
   found,
   hostnameLabel,
+  isOnlyCopy,
   isPinnedTo,
   type JsonClient,
+  type LoadedImage,
   type Node,
   type PersistentVolume,
   snapshotGroup,
@@ -46,4 +49,35 @@ export async function snapshotsOnlyOn(client: JsonClient, nodeName: string): Pro
     if (error instanceof ApiFailure && error.code === 403) return undefined;
     throw error;
   }
+}
+
+/** The records of a namespace, or of all. Undefined if the user may not list them. Servers before 0.3.0 have none. */
+export async function listLoadedImages(
+  client: JsonClient,
+  namespace?: string,
+): Promise<readonly LoadedImage[] | undefined> {
+  const scope = namespace === undefined ? '' : `/namespaces/${encodeURIComponent(namespace)}`;
+  try {
+    const path = `/apis/berth.dev/v1${scope}/loadedimages`;
+    return (await found<{ readonly items: readonly LoadedImage[] }>(client, path))?.items ?? [];
+  } catch (error) {
+    if (error instanceof ApiFailure && error.code === 403) return undefined;
+    throw error;
+  }
+}
+
+/** The images in use that are lost with the node, even after a `drain`. Undefined if the user may not list them. */
+export async function imagesOnlyOn(
+  client: JsonClient,
+  nodeName: string,
+  { drain }: { readonly drain: boolean },
+): Promise<readonly string[] | undefined> {
+  const images = await listLoadedImages(client);
+  if (!images?.length) return images && [];
+  const { items: nodes } = await client.json<{ readonly items: readonly Node[] }>({ path: '/api/v1/nodes' });
+  // The drain of a cordoned node may be over, and then waits for nothing.
+  const waits = drain && nodes.some(({ metadata, spec }) => metadata.name === nodeName && !spec.unschedulable);
+  return images
+    .filter((image) => isOnlyCopy(image, nodes, nodeName) && !(waits && awaitedCopy(image, nodes, nodeName)))
+    .map(({ spec }) => spec.image);
 }

@@ -25,6 +25,7 @@ import { healthReportExpiryController } from './health-report-expiry.ts';
 import { imagePinningController } from './image-pinning.ts';
 import { jobController } from './job/job-controller.ts';
 import { loadBalancerController } from './load-balancer/load-balancer-controller.ts';
+import { loadedImageController } from './loaded-images.ts';
 import { nodeMaintenanceController } from './maintenance/maintenance-controller.ts';
 import { extensionAuthenticationController } from './namespace/extension-authentication.ts';
 import { namespaceController } from './namespace/namespace-controller.ts';
@@ -101,6 +102,7 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     configRolloutController,
     retainedConfigController,
     imagePinningController,
+    loadedImageController,
     podDependencyController,
     replicaSetController(settings),
     replicaSetController(settings, replicationControllerOwner),

@@ -65,6 +65,7 @@ export const usedBy: Readonly<Record<Feature, readonly (StoredUse | ((view: Obje
     value: ({ metadata }: ApiObject) => awaitedOwners(metadata.annotations).length,
   })),
   directoryRecords: [],
+  imageCopies: [],
   itemChanges: [],
   revisionPorts: [servicesAtEarlierPorts],
   hostnameOverride: [

@@ -8,7 +8,6 @@ import { openHostLink } from './host-link.ts';
 import { keepCertificateFresh, renew } from './identity/certificate-renewal.ts';
 import { lockDataDirectory } from './identity/directory-lock.ts';
 import { IdentityFiles, type KnownServer, type NodeIdentity, type ServerList } from './identity/node-identity.ts';
-import { ImageAllowance } from './image/image-allowance.ts';
 import { requireIpv6 } from './ipv6/host-ipv6.ts';
 import type { Log } from './logging/log.ts';
 import { processLog } from './logging/process-log.ts';
@@ -23,6 +22,7 @@ import type { NodeFacts } from './node/node-status.ts';
 import { openVolumeTasks } from './node-backups.ts';
 import { nodeEndpoints } from './node-endpoints.ts';
 import { describeNode } from './node-facts.ts';
+import { nodeImages } from './node-images.ts';
 import { openOfflineStart, registerOfflineMetrics } from './node-offline-start.ts';
 import { openMemoryGuard, shutDownNode } from './node-protection.ts';
 import { readNodeRecord, writeNodeRecord } from './node-record.ts';
@@ -161,11 +161,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     ...work.notReady(),
     ...(session.connected ? [] : [session.rejection ?? 'no server can be reached']),
   ];
-  const allowance = new ImageAllowance(host.engine, (namespace) => work.imageCleaner.makeRoom(namespace));
-  const { architecture } = host.engineFacts.fixed;
-  const onLoaded = (namespace: string | undefined) => work.podManager.imageLoaded(namespace);
-  const provide = work.images.provide.bind(work.images);
-  const images = { engine: host.engine, architecture, allowance, onLoaded, provide };
+  const images = nodeImages(work, world, log);
   const kubelet = nodeEndpoints({ options, work, metrics, identity: () => identityRef.current, world });
   const containersOf = (uid: string) => work.containers.ofPod(uid);
   // Users take this state as the confirmation of a policy, so a boot must not return to a weaker one.

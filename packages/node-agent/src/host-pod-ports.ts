@@ -107,7 +107,7 @@ export function hostPodPorts(context: NodeContext, components: PodComponents): P
       scope,
       sandboxImage,
       hasSpare: context.hasSpareSandbox,
-      keptImage: (pod, container) => components.images.keptImage(pod, container),
+      keptImage: (pod, container) => components.images.checkedImage(pod, container),
       directories,
       mounts,
       access: components.storage.access,

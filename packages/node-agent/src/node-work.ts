@@ -1,6 +1,6 @@
 import { cpus, loadavg } from 'node:os';
 import { join } from 'node:path';
-import { isFinalPhase, type Pod, policySection } from '@berth/api';
+import { imageSection, isFinalPhase, loadedImagesOf, type Pod, policySection } from '@berth/api';
 import { KernelOomLog } from './cgroup/kernel-oom-log.ts';
 import { CgroupUsage } from './cgroup/usage-source.ts';
 import { openContainerLogs } from './container-logs/open-container-logs.ts';
@@ -11,6 +11,7 @@ import { ImageCleaner } from './image/image-cleaner.ts';
 import { EngineImageProvider } from './image/image-provider.ts';
 import { ImageUse } from './image/image-use.ts';
 import { PrivateImages } from './image/private-images.ts';
+import { RecordedImages } from './image/recorded-images.ts';
 import type { AgentGauges } from './metrics/agent-metrics.ts';
 import { diskSpace } from './node/host-facts.ts';
 import { nodeStatus } from './node/node-status.ts';
@@ -76,6 +77,7 @@ export interface NodeWork extends AsyncDisposable {
   readonly containers: ContainerTable;
   readonly images: EngineImageProvider;
   readonly imageCleaner: ImageCleaner;
+  readonly recordedImages: RecordedImages;
   readonly podManager: PodManager;
   readonly watch: NodeWatch;
   readonly usage: { readonly groups: CgroupUsage; readonly meter: UsageMeter };
@@ -137,7 +139,18 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     log,
   });
   const files = createPodFiles(context, network, config, { storage, tokens, certificates });
+  const recorded = new RecordedImages({
+    engine: host.engine,
+    nodeName: scope.nodeName,
+    report: (report) => sections.report(imageSection, report),
+    onChange: (namespace): void => podManager.imageLoaded(namespace),
+    world,
+    log,
+  });
+  stack.use(recorded);
+  stack.use(sections.subscribe(imageSection, (entries) => recorded.assign(entries)));
   const images = new EngineImageProvider({
+    recorded,
     engine: host.engine,
     defaultRegistry: host.engineFacts.fixed.defaultRegistry,
     config,
@@ -174,6 +187,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     ...options.imageCleaning,
     engine: host.engine,
     use: imageUse,
+    recorded,
     usedNow: () => imagesOf(containers.existing()),
     wanted: () => podManager.pods().flatMap(imageReferences),
     disk: () => diskSpace(host.directories.own(host.engineFacts.fixed.imageDirectory)),
@@ -260,6 +274,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     containers,
     images,
     imageCleaner,
+    recordedImages: recorded,
     podManager,
     watch,
     usage: { groups, meter },
@@ -286,7 +301,8 @@ function runningPods(podManager: PodManager): readonly AddressedPod[] {
 function imageReferences(pod: Pod): readonly string[] {
   if (isFinalPhase(pod.status?.phase)) return [];
   const volumeImages = (pod.spec.volumes ?? []).flatMap(({ image }) => image?.reference ?? []);
-  return [...specifiedContainers(pod).flatMap(({ spec }) => spec.image ?? []), ...volumeImages];
+  const loaded = loadedImagesOf(pod.metadata.namespace ?? '', pod);
+  return [...specifiedContainers(pod).flatMap(({ spec }) => spec.image ?? []), ...volumeImages, ...loaded];
 }
 
 /** Excludes the sandbox image, which the agent rebuilds when it is missing. */

@@ -1,5 +1,6 @@
 import { lstat } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
+import { PassThrough, type Readable } from 'node:stream';
 import { formatBytes } from '@berth/api';
 import { transferredBytes } from './activity-watch.ts';
 import { ResticError, resticError, upgradeAdvice } from './restic-error.ts';
@@ -136,6 +137,32 @@ export class Repository {
     );
     if (copy === undefined) throw this.#error(finished);
     return copy;
+  }
+
+  /** Stores a stream as the only file of a snapshot, and returns at least the first 8 digits of the snapshot's ID. */
+  async backupStream(input: Readable, file: string, tag: string): Promise<string> {
+    let snapshot: string | undefined;
+    const finished = await this.#run({
+      args: ['backup', '--json', '--host', 'berth', `--tag=${tag}`, '--stdin', `--stdin-filename=${file}`],
+      input,
+      keepsCache: true,
+      isBackground: true,
+      onLine(line) {
+        snapshot ??= backupMessage(line).snapshot_id;
+      },
+    }).catch((error: unknown) => Promise.reject(input.errored ?? error));
+    if (snapshot === undefined) throw this.#error(finished);
+    return snapshot;
+  }
+
+  /** One file of a snapshot. The stream fails unless restic has read and checked all of it. */
+  readStream(snapshot: string, file: string): Readable {
+    const sink = new PassThrough().on('error', () => undefined);
+    this.#run({ args: ['dump', ...reading, '--', snapshot, `/${file}`], sink }).then(
+      () => sink.end(),
+      (error: Error) => sink.destroy(error),
+    );
+    return sink;
   }
 
   /** Otherwise a restore writes zeros for the holes of sparse files. */

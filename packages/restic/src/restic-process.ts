@@ -4,6 +4,7 @@ import { mkdir, mkdtemp, readdir, rm, writeFile } from 'node:fs/promises';
 import { getPriority } from 'node:os';
 import { basename, join } from 'node:path';
 import { createInterface } from 'node:readline';
+import { finished as onEnd, type Readable, type Writable } from 'node:stream';
 import { targetLocation, targetUrlError } from '@berth/api';
 import { normalPriority, type Timers, type World } from '@berth/world';
 import { ActivityWatch, idleMaxMs } from './activity-watch.ts';
@@ -45,7 +46,10 @@ export interface Invocation {
   readonly isBackground?: true;
   /** A command that prepares the process and then executes the rest of its arguments. */
   readonly wrapper?: readonly string[];
-  readonly input?: string;
+  /** If a stream fails, restic is stopped before it sees the end of its input. */
+  readonly input?: Readable | string;
+  /** Receives the standard output as bytes, and is not ended. */
+  readonly sink?: Writable;
   /** Receives the standard output instead of `Finished.output`. */
   readonly onLine?: (line: string) => void;
   readonly onStart?: (pid: number) => void;
@@ -159,7 +163,7 @@ async function supervise(
   [program = '', ...args]: readonly string[],
   env: NodeJS.ProcessEnv,
   timers: Timers,
-  { input = '', onLine, onStart, signal, timeoutMs = callMaxMs }: Invocation,
+  { input = '', onLine, onStart, signal, sink, timeoutMs = callMaxMs }: Invocation,
 ): Promise<Finished & { readonly exceeded: string | undefined }> {
   signal.throwIfAborted();
   const child = spawn(program, args, { env });
@@ -190,12 +194,27 @@ async function supervise(
     errors += message;
     resolve(undefined);
   });
-  child.stdin.on('error', () => undefined).end(input);
-  createInterface({ input: child.stdout }).on('line', (line) => {
-    activity.printed(line);
-    if (onLine === undefined) output += `${line}\n`;
-    else onLine(line);
-  });
+  child.stdin.on('error', () => undefined);
+  if (typeof input === 'string') child.stdin.end(input);
+  else {
+    cleanup.defer(onEnd(input, (error) => error && stop()));
+    input.pipe(child.stdin);
+  }
+  if (sink !== undefined) {
+    child.stdout.pipe(sink, { end: false });
+    // Unread output would keep the process from closing.
+    cleanup.defer(
+      onEnd(sink, () => {
+        stop();
+        child.stdout.destroy();
+      }),
+    );
+  } else
+    createInterface({ input: child.stdout }).on('line', (line) => {
+      activity.printed(line);
+      if (onLine === undefined) output += `${line}\n`;
+      else onLine(line);
+    });
   createInterface({ input: child.stderr }).on('line', (line) => {
     if (!isStopping && errors.length < errorsLengthMax) errors += `${line}\n`;
     if (isFinalError(line)) stop();

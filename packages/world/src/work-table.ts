@@ -26,6 +26,8 @@ export const workTable = {
   kubeletPort: { effect: 'warning', failure: 'cannot serve the port of --kubelet-port' },
   storageDrivers: { effect: 'warning', failure: 'cannot scan for CSI driver sockets' },
   imageCollection: { effect: 'warning', failure: 'cannot remove unused images' },
+  imageReport: { effect: 'warning', failure: 'cannot list the loaded images' },
+  imageRecords: { effect: 'warning', failure: 'cannot update the record of a loaded image' },
   volumeExpiry: { effect: 'warning', failure: 'cannot remove expired volume directories' },
   memoryChecks: { effect: 'warning', failure: 'cannot check for memory pressure' },
   usage: { effect: 'warning', failure: "cannot measure the node's resource usage" },

@@ -77,6 +77,7 @@ export const healthKinds: readonly Kind[] = [
   resources.healthReports,
   resources.horizontalPodAutoscalers,
   resources.jobs,
+  resources.loadedImages,
   resources.nodes,
   resources.persistentVolumeClaims,
   resources.pods,
@@ -119,6 +120,7 @@ export function clusterHealth(
     ...lostClaims(list),
     ...unavailableVolumes(list),
     ...backupProblems(list, nowMs),
+    ...imageProblems(list),
     ...staleStandbys,
     ...refusedCopies(list, nowMs),
     ...list(resources.healthReports).flatMap((report) => reportProblems(report, nowMs)),
@@ -189,6 +191,14 @@ function unavailableVolumes(list: ListObjects): readonly HealthProblem[] {
     const code = fault.reason === 'DirectoryOutdated' ? 'VolumeOutdated' : 'VolumeUnavailable';
     const problem = healthProblem(code, subject, `it waits ${fault.message}`, fault.lastTransitionTime);
     return fault.reason === 'DirectoryMayBeMissing' ? { ...problem, severity: 'Warning' } : problem;
+  });
+}
+
+function imageProblems(list: ListObjects): readonly HealthProblem[] {
+  return list(resources.loadedImages).flatMap(({ metadata: { name, namespace = '' }, placement = {}, spec }) => {
+    const { message, since, state } = placement;
+    if (state !== 'Unavailable' && state !== 'Degraded') return [];
+    return healthProblem(`Image${state}`, { kind: 'LoadedImage', namespace, name }, `${spec.image}: ${message}`, since);
   });
 }
 

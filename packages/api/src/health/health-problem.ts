@@ -87,6 +87,8 @@ export type ProblemCode =
   | 'BackupFailed'
   | 'BackupInconsistent'
   | 'BackupOverdue'
+  | 'ImageUnavailable'
+  | 'ImageDegraded'
   | 'StandbyStale'
   | 'StandbyInconsistent'
   | 'StandbyIncomplete'
@@ -288,6 +290,14 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   BackupOverdue: warning(
     'A BackupSchedule has had no complete and consistent backup at its last two times.',
     'Run "berth backup list" to see why its backups fail or do not finish.',
+  ),
+  ImageUnavailable: warning(
+    'No ready node has a loaded image that a workload or a retained revision names.',
+    'Start a node that has it, load it again, or restore a backup. If it is not needed, an administrator runs "berth delete {object}".',
+  ),
+  ImageDegraded: warning(
+    'A loaded image does not have its second copy yet, or could not be copied to a node.',
+    'Wait for the copy, or remove the cause in the message.',
   ),
   StandbyStale: warning(
     "A claim's standby copy is older than twice its interval or than a restore, or no node can take it.",

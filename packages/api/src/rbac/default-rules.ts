@@ -34,7 +34,11 @@ export const viewRules: readonly PolicyRule[] = [
   on('apps', withSubresources(scaled, ['scale', 'status']), read),
   on('autoscaling', withSubresources(['horizontalpodautoscalers'], ['status']), read),
   on('batch', withSubresources(['cronjobs', 'jobs'], ['status']), read),
-  on('berth.dev', ['backups', 'backupschedules', 'healthreports', 'restores', 'routemiddlewares'], read),
+  on(
+    'berth.dev',
+    ['backups', 'backupschedules', 'healthreports', 'loadedimages', 'restores', 'routemiddlewares'],
+    read,
+  ),
   on('berth.dev', ['storedbackups'], ['list']),
   on('discovery.k8s.io', ['endpointslices'], read),
   on('events.k8s.io', ['events'], read),

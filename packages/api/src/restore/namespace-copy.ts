@@ -12,8 +12,12 @@ const passiveKind = /^(?:NetworkPolicy|PersistentVolumeClaim|ReferenceGrant|Role
 /** Fields that may resemble a reference, but make no controller act. */
 const passiveKey = /^(?:affinity|image|imageName|labels|path|repository)$/;
 
-/** The object for a copy of its namespace. Its labels, annotations and subjects name the copy instead of the source. */
-export function copiedObject(object: ComparedObject, source: string, copy: string): ComparedObject {
+/** The object for a copy of its namespace. Its labels, annotations, subjects and images name the copy instead of the source. */
+export function copiedObject(original: ComparedObject, source: string, copy: string): ComparedObject {
+  // The quote also finds the names in annotations that contain JSON, such as the seeds of volumes.
+  const object: ComparedObject = isConfiguration(original)
+    ? original
+    : JSON.parse(JSON.stringify(original).replaceAll(`"berth.local/${source}/`, `"berth.local/${copy}/`));
   const redirected = (map: unknown): object =>
     Object.fromEntries(
       Object.entries((map ?? {}) as Readonly<Record<string, string>>)

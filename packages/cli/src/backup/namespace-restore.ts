@@ -81,7 +81,9 @@ export async function restoreNamespace(
   let planned = await plan(client, known, contents, into, flags);
   const withheld = claim === undefined ? contents.withheld : [];
   for (const line of [...planned.lines, ...withheld.map((reason) => `Not restored: ${reason}`)]) terminal.line(line);
-  if (planned.restorations.length + planned.replaced.size === 0 && !isNew) {
+  const { images = [] } = contents;
+  for (const image of new Set(images)) terminal.line(`image ${image} will be restored`);
+  if (planned.restorations.length + planned.replaced.size + images.length === 0 && !isNew) {
     terminal.line('Nothing was restored, because every object exists. Pass --replace to overwrite them.');
     return 0;
   }
@@ -111,6 +113,7 @@ export async function restoreNamespace(
     contents = await read();
     planned = await plan(client, known, contents, into, flags);
   }
+  if (images.length > 0) await client.json({ method: 'POST', path, query: { target, into, replace, images: true } });
   return (await execute(client, terminal, world, planned, { ...flags, into, source: source() })) ? 0 : 1;
 }
 

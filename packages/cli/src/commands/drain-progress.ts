@@ -62,7 +62,7 @@ export async function followDrain(context: VolumeContext, drain: FollowedDrain):
       await stop(new Error(`${nodeName} is cordoned but ${outcome}: ${titleOf(denied)}: ${denied.message}`));
     if (world.clock.monotonicMs() <= endMs) continue;
     const why = isCordoned
-      ? `${nodeName} is cordoned but ${outcome}, because it still has pods after ${timeoutSeconds} s: ${message}`
+      ? `${nodeName} is cordoned but ${outcome}, because it still has ${pods.length + claims.length === 0 ? 'images to copy' : 'pods'} after ${timeoutSeconds} s: ${message}`
       : `the drain of ${nodeName} has not begun after ${timeoutSeconds} s: check with "berth upgrade status" that all servers run this release`;
     await stop(new Error(why));
   }

@@ -1,4 +1,4 @@
-import { podsToMove, snapshotsOnlyOn, volumesOnlyOn } from '@berth/client';
+import { imagesOnlyOn, podsToMove, snapshotsOnlyOn, volumesOnlyOn } from '@berth/client';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
 import type { JoinToken } from '../client/token.ts';
@@ -11,7 +11,7 @@ export interface NodeRemovalFlags {
   readonly drain: boolean;
   /** The drain timeout in seconds. */
   readonly timeout: number;
-  /** Do not ask for confirmation before abandoning volumes and snapshots. */
+  /** Do not ask for confirmation before abandoning volumes, snapshots and images. */
   readonly yes?: boolean;
 }
 
@@ -23,7 +23,7 @@ export async function removeNode(
   { drain, timeout, yes }: NodeRemovalFlags,
 ): Promise<number> {
   const node = encodeURIComponent(name);
-  const warnings = await printLosses(client, terminal, name);
+  const warnings = await printLosses(client, terminal, name, { drain });
   if (warnings.length > 0 && !(await confirmed(terminal, warnings.join(' '), yes === true))) return 1;
   const credentials = await credentialsOnNode(client, name);
   if (drain) {
@@ -48,7 +48,12 @@ export async function removeNode(
 }
 
 /** Lists the data that only this node has, and returns the warnings that need a confirmation. */
-async function printLosses(client: ApiClient, terminal: Terminal, name: string): Promise<readonly string[]> {
+async function printLosses(
+  client: ApiClient,
+  terminal: Terminal,
+  name: string,
+  flags: Pick<NodeRemovalFlags, 'drain'>,
+): Promise<readonly string[]> {
   const section = (kind: string, lines: readonly string[], warning: string): readonly string[] => {
     if (lines.length === 0) return [];
     terminal.line(`${name} holds the only copy of these ${kind}:`);
@@ -57,7 +62,15 @@ async function printLosses(client: ApiClient, terminal: Terminal, name: string):
   };
   const volumes = await volumesOnlyOn(client, name);
   const snapshots = await snapshotsOnlyOn(client, name);
+  const images = await imagesOnlyOn(client, name, flags);
   return [
+    ...(images === undefined
+      ? [`The images on ${name} were not checked, because you may not list loadedimages.`]
+      : section(
+          'images',
+          images,
+          'Pods that use the images cannot start until you load them again or restore a backup.',
+        )),
     ...section(
       'volumes',
       volumes,

@@ -1,5 +1,5 @@
 import { type ImageNode, imageNamespace, type ListedImage, namespaceImage, runsOn } from '@berth/api';
-import { inParallel } from '@berth/client';
+import { inParallel, listLoadedImages } from '@berth/client';
 import { repositoryOf } from '@berth/compose';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
@@ -57,7 +57,8 @@ export async function loadImages(context: ImageContext, names: readonly string[]
 
 /** `berth image ls`: one row for each name and image ID. Exit code 1 if a ready node did not respond. */
 export async function listImages({ client, terminal }: ImageContext, flags: ImageFlags): Promise<number> {
-  const { images, nodes } = await scopeOf(client, flags);
+  const { images, namespace, nodes } = await scopeOf(client, flags);
+  const records = (await listLoadedImages(client, namespace)) ?? [];
   const found: (ListedImage & { readonly node: string })[] = [];
   let code = 0;
   await inParallel(nodes, listsAtOnce, async ({ name: node, ready }) => {
@@ -75,16 +76,21 @@ export async function listImages({ client, terminal }: ImageContext, flags: Imag
     .sort(([one], [other]) => (one < other ? -1 : 1))
     .flatMap(([, [first, ...others]]) => {
       if (first === undefined) return [];
-      const { id, name, sizeBytes } = first;
-      return [{ name, id, sizeBytes, nodes: [first, ...others].map(({ node }) => node).sort() }];
+      const { contentId, id, name, sizeBytes } = first;
+      const named = records.filter(({ spec }) => spec.image === name);
+      const own = named.find(({ spec }) => spec.contentId === contentId);
+      const state = own === undefined && named.length > 0 ? 'Outdated' : own?.placement?.state;
+      return [{ name, id, sizeBytes, nodes: [first, ...others].map(({ node }) => node).sort(), state }];
     });
-  const rows = items.map(({ id, name, nodes: holders, sizeBytes }) => {
+  for (const { placement, spec } of records)
+    if (placement?.message !== undefined) terminal.error(cellText(`Warning: ${spec.image}: ${placement.message}`));
+  const rows = items.map(({ id, name, nodes: holders, sizeBytes, state = '' }) => {
     const where = holders.length === nodes.length && nodes.length > 1 ? `all ${nodes.length}` : holders.join(',');
-    return [name, shortId(id), `${megabytes(sizeBytes)} MB`, where].map(cellText);
+    return [name, shortId(id), `${megabytes(sizeBytes)} MB`, where, state].map(cellText);
   });
   if (flags.output === 'json') printJson(terminal, { items });
   else if (rows.length === 0) terminal.error('No images found');
-  else for (const line of formatTable([['IMAGE', 'ID', 'SIZE', 'NODES'], ...rows])) terminal.line(line);
+  else for (const line of formatTable([['IMAGE', 'ID', 'SIZE', 'NODES', 'COPIES'], ...rows])) terminal.line(line);
   return code;
 }
 

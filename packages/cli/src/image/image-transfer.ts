@@ -1,5 +1,5 @@
 import { pipeline, type Readable, Transform } from 'node:stream';
-import { type ImageNode, type ListedImage, runsOn } from '@berth/api';
+import { type ImageNode, imageNamespace, type ListedImage, runsOn } from '@berth/api';
 import { inParallel } from '@berth/client';
 import type { World } from '@berth/world';
 import { terminalSteps } from '../terminal/steps.ts';
@@ -64,7 +64,10 @@ export async function sendImages(
   for (const group of [ready.slice(0, 1), ready.slice(1)]) await inParallel(group, transfersAtOnce, sendTo);
   if (away.length > 0) {
     const names = away.map(({ name }) => name).join(', ');
-    terminal.error(`Warning: no images were sent to ${names} (not ready); run this command again when that changes`);
+    const advice = images.every(({ name }) => imageNamespace(name) !== undefined)
+      ? 'from 0.3.0 on, nodes get them from each other when they need them'
+      : 'run this command again when that changes, or pass -n so that the cluster keeps copies';
+    terminal.error(`Warning: no images were sent to ${names} (not ready); ${advice}`);
   }
 }
 

@@ -128,6 +128,7 @@ function skipReason(
   if (kind === 'Backup' || kind === 'Restore') return 'it would run again';
   if (kind === 'VolumeSnapshot' && isLocalSnapshot(object as ComparedObject & VolumeSnapshot))
     return 'it would be taken again, with other data';
+  if (kind === 'LoadedImage') return 'load the image again, or restore it from a backup';
   if (kind === 'HealthReport') return 'its health check reports again';
   const { phase } = (object['status'] ?? {}) as { readonly phase?: string };
   if (kind === 'Pod' && (phase === 'Succeeded' || phase === 'Failed')) return 'it had finished and would run again';

@@ -1,4 +1,10 @@
-import { type ApiObject, clusterBackupNamespace, formatTime, type StoredBackup } from '@berth/api';
+import {
+  type ApiObject,
+  clusterBackupNamespace,
+  formatTime,
+  type LoadedImageSpec,
+  type StoredBackup,
+} from '@berth/api';
 import type { CopiedVolume, Repository, Snapshot } from '@berth/restic';
 
 // A target holds the repository `cluster`, with one snapshot for each backup, and a repository `volumes/NAMESPACE` for
@@ -21,12 +27,32 @@ export interface CatalogEntry extends StoredBackup {
   readonly timeMs: number;
   /** Earlier snapshots of the same backup, which it stored while it was running. */
   readonly superseded: readonly string[];
+  /** The snapshots of its images, as in `SavedImage`. Backups share them. */
+  readonly images?: readonly string[];
   /** Absent if every copy is consistent. */
   readonly inconsistentByNamespace?: ReadonlyMap<string, number>;
 }
 
 /** Followed by a namespace. A list reads only tags, so that its requests do not grow with the number of backups. */
 const inconsistentPrefix = 'inconsistent.';
+
+/** Followed by the snapshot of an image. */
+const imagePrefix = 'image.';
+
+export interface SavedImage {
+  readonly namespace: string;
+  readonly spec: LoadedImageSpec;
+  /** The ID of its snapshot in the repository of the namespace. */
+  readonly snapshot: string;
+}
+
+export interface MissingImage {
+  readonly namespace: string;
+  readonly image: string;
+  readonly reason: string;
+  /** The cluster had the image and a workload named it, so the backup is incomplete. */
+  readonly isRequired: boolean;
+}
 
 export interface SavedVolume extends CopiedVolume {
   readonly namespace: string;
@@ -49,6 +75,9 @@ export interface Manifest {
   readonly namespaces: Readonly<Record<string, string>>;
   readonly volumes: readonly SavedVolume[];
   readonly failed: readonly MissingVolume[];
+  /** Backups before 0.3.0 have no images. */
+  readonly images?: readonly SavedImage[];
+  readonly missingImages?: readonly MissingImage[];
 }
 
 /** The content of `contentFiles.objects`. */
@@ -81,6 +110,7 @@ export function tagsOf(entry: Omit<CatalogEntry, 'snapshot' | 'superseded' | 'ta
     `inconsistent=${entry.inconsistentVolumes ?? 0}`,
     ...[...(entry.inconsistentByNamespace ?? [])].map(([name, count]) => `${inconsistentPrefix}${name}=${count}`),
     `bytes=${entry.bytes}`,
+    ...(entry.images ?? []).map((snapshot) => `${imagePrefix}${snapshot}=`),
   ];
 }
 
@@ -101,6 +131,7 @@ export function entriesOf(snapshots: readonly Snapshot[], target: string): reado
         ...identity,
         ...sizes,
         ...(inconsistentVolumes > 0 && { inconsistentVolumes, inconsistentByNamespace: countsByNamespace(tags) }),
+        images: Object.keys(tags).flatMap((key) => (key.startsWith(imagePrefix) ? key.slice(imagePrefix.length) : [])),
         superseded: ordered.map((each) => each.id),
         scope,
         schedule,

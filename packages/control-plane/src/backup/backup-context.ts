@@ -6,16 +6,18 @@ import type { ResticHost } from '@berth/restic';
 import type { Fence } from '@berth/store';
 import type { World } from '@berth/world';
 import type { Logger } from 'pino';
+import type { ImageAgents } from '../images/agent-images.ts';
 import { groups } from '../pki/identity.ts';
 import type { RunOnNode } from './node-tasks.ts';
 import { accessOf, OpenedTarget } from './opened-target.ts';
 
 export interface BackupDependencies {
   readonly cache: Pick<ObjectCache, 'of' | 'onChange' | 'synced' | 'waitFor'>;
-  readonly registry: Pick<Registry, 'delete' | 'kinds' | 'modify'>;
+  readonly registry: Pick<Registry, 'create' | 'delete' | 'kinds' | 'modify'>;
   /** Resolves once the cache has every write that was acknowledged before. */
   readonly catchUp: () => Promise<void>;
   readonly runOnNode: RunOnNode;
+  readonly outbound: ImageAgents['outbound'];
   /** Saves the whole state to a file. Undefined if the store is etcd. */
   readonly saveState: ((file: string) => Promise<unknown>) | undefined;
   readonly dataDir: string;

@@ -1,5 +1,6 @@
 import { isBackupFinished, isRestoreFinished, resources, restoreFromAnnotation, restoreSourceOf } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
+import type { Snapshot } from '@berth/restic';
 import { type CatalogEntry, readManifest } from './backup-catalog.ts';
 import type { BackupContext, ObjectWriter } from './backup-context.ts';
 import type { OpenedTarget } from './opened-target.ts';
@@ -7,7 +8,7 @@ import type { OpenedTarget } from './opened-target.ts';
 /** Copies without a backup are left by interruptions. Younger ones may belong to a backup that is still running. */
 const abandonedAfterMs = 7 * 86_400_000;
 
-/** The UIDs of the backups that claims and Restores still wait for. */
+/** The UIDs of the backups that claims, images and Restores still wait for. */
 export function backupsInUse(cache: Pick<ObjectCache, 'of'>): Set<string> {
   const claims = cache.of(resources.persistentVolumeClaims).list();
   const restores = cache
@@ -18,7 +19,14 @@ export function backupsInUse(cache: Pick<ObjectCache, 'of'>): Set<string> {
     ...claims.map(({ metadata }) => metadata.annotations?.[restoreFromAnnotation]),
     ...restores.flatMap(({ spec }) => spec.claims.map(({ source }) => source)),
   ];
-  return new Set(sources.flatMap((text) => restoreSourceOf(text)?.backupUid ?? []));
+  const images = cache
+    .of(resources.loadedImages)
+    .list()
+    .filter(({ placement }) => placement?.state !== 'Unused');
+  return new Set([
+    ...sources.flatMap((text) => restoreSourceOf(text)?.backupUid ?? []),
+    ...images.flatMap(({ copies }) => copies?.backup?.backupUid ?? []),
+  ]);
 }
 
 /**
@@ -35,8 +43,10 @@ export async function removeBackups(
   if (removed.length === 0) return;
   const { cache, world } = context.dependencies;
   const namespaces = new Set<string>();
-  for (const entry of removed)
-    for (const { namespace } of (await readManifest(target.catalog, entry)).volumes) namespaces.add(namespace);
+  for (const entry of removed) {
+    const { images = [], volumes } = await readManifest(target.catalog, entry);
+    for (const { namespace } of [...volumes, ...images]) namespaces.add(namespace);
+  }
   const remaining = await context.exclusively(target.catalog.access.url, async () => {
     await target.catalog.remove(removed.flatMap(({ snapshot, superseded }) => [...superseded, snapshot]));
     return new Set((await target.entries()).map(({ uid }) => uid));
@@ -55,13 +65,33 @@ export async function removeBackups(
     await context
       .exclusively(repository.access.url, async () => {
         if (isBusy(namespace)) return;
-        const unused = (await repository.snapshots()).filter(({ tags: { uid }, timeMs }) => {
+        const snapshots = await repository.snapshots();
+        const unused = snapshots.filter(({ tags: { uid }, timeMs }) => {
           if (uid === undefined || remaining.has(uid) || running.has(uid)) return false;
           return ended.has(uid) || timeMs < world.clock.wallMs() - abandonedAfterMs;
         });
+        unused.push(...(await unusedImages(context, target, namespace, snapshots)));
         await repository.remove(unused.map(({ id }) => id));
       })
       .catch((error: unknown) => failures.push(error));
   }
   if (failures.length > 0) throw failures[0];
+}
+
+/** Backups share the snapshots of images. A running backup may count on one that the catalog does not name yet. */
+async function unusedImages(
+  context: BackupContext,
+  target: OpenedTarget,
+  namespace: string,
+  snapshots: readonly Snapshot[],
+): Promise<readonly Snapshot[]> {
+  const images = snapshots.filter(({ tags }) => tags['image'] !== undefined);
+  const isStoring = context.dependencies.cache
+    .of(resources.backups)
+    .list()
+    .filter(({ metadata, spec }) => spec.scope === 'Cluster' || metadata.namespace === namespace)
+    .some(({ status }) => status?.phase === 'Running' && status.step !== 'Expiring');
+  if (images.length === 0 || isStoring) return [];
+  const entries = await context.exclusively(target.catalog.access.url, () => target.entries());
+  return images.filter(({ id }) => !entries.some((entry) => entry.images?.includes(id)));
 }

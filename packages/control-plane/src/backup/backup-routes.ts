@@ -28,6 +28,7 @@ import { backupContents } from './backup-contents.ts';
 import type { BackupContext } from './backup-context.ts';
 import { backupsInUse, removeBackups } from './backup-removal.ts';
 import { verifyBackup } from './backup-verification.ts';
+import { imagesToRestore, restoreImages } from './image-restore.ts';
 import { findTarget, OpenedTarget } from './opened-target.ts';
 
 export interface BackupRoutesOptions {
@@ -145,7 +146,7 @@ export async function visibleEntries({
 
 function described({ isAdministrator, namespace = '' }: Call, entry: CatalogEntry): StoredBackup {
   const { namespaceUid: _namespaceUid, superseded: _superseded, timeMs: _timeMs, uid: _uid, ...rest } = entry;
-  const { inconsistentByNamespace, ...stored } = rest;
+  const { images: _images, inconsistentByNamespace, ...stored } = rest;
   if (!isOfCluster(entry) || isAdministrator) return stored;
   // The size of a cluster backup describes other namespaces.
   return { ...stored, volumes: 0, inconsistentVolumes: inconsistentByNamespace?.get(namespace) ?? 0, bytes: 0 };
@@ -187,15 +188,11 @@ async function contents(call: Call): Promise<unknown> {
   const from = queryText(query, 'claim');
   const claim = from === undefined ? undefined : { from, to: queryText(query, 'as') ?? from };
   const replaces = queryFlag(query, 'replace') === true;
-  return await backupContents({
-    ...call,
-    entry,
-    manifest: await manifestFor(call, entry),
-    namespace,
-    into,
-    claim,
-    replaces,
-  });
+  const request = { ...call, entry, manifest: await manifestFor(call, entry), namespace, into, claim, replaces };
+  if (queryFlag(query, 'images') === true) return await restoreImages(request);
+  const saved = await backupContents(request);
+  const { images, withheld } = await imagesToRestore(request);
+  return { ...saved, images: images.map(({ spec }) => spec.image), withheld: [...saved.withheld, ...withheld] };
 }
 
 async function remove(call: Call): Promise<unknown> {
@@ -208,7 +205,7 @@ async function remove(call: Call): Promise<unknown> {
     );
   if (object.spec.readOnly === true) throw new Error(`the backup target ${target.name} is read-only`);
   if (backupsInUse(context.dependencies.cache).has(entry.uid))
-    throw new Error(`a claim still waits for its data from ${entry.name}`);
+    throw new Error(`an image or a claim still waits for its data from ${entry.name}`);
   await removeBackups(context, context.writer(), target, [entry]);
   return described(call, entry);
 }

@@ -17,6 +17,7 @@ import { nextBatch, rotationMargin, type TargetResult, unfilledReason } from '@b
 import { messageOf } from '@berth/world';
 import { type CatalogEntry, contentFiles, isOfCluster, type Manifest, readManifest, tagsOf } from './backup-catalog.ts';
 import type { BackupContext, ObjectWriter } from './backup-context.ts';
+import { imagesText, lacksImages, missingImages, storeImages } from './backup-images.ts';
 import { manifestOf, resultsIn } from './manifest-volumes.ts';
 import { findTarget, type OpenedTarget } from './opened-target.ts';
 import { type ObjectFiles, writeJson } from './saved-objects.ts';
@@ -102,7 +103,7 @@ export async function storeBackup(work: BackupWork, files: ObjectFiles): Promise
   );
   // A backup of a namespace is worth little without any of its data. That of the cluster still has the state and keys.
   const isUseless = spec.scope !== 'Cluster' && hasFailures && manifest.volumes.length === 0;
-  const stored = isUseless && batches === undefined ? {} : { stored: await writeEntry(work, files, manifest) };
+  const stored = isUseless && batches === undefined ? {} : await writeWithImages(work, files, manifest);
   const settled = volumes.filter(({ state }) => state === 'Stored' || state === 'Failed');
   const saved = new Set(files.volumes.map(({ claimUid }) => claimUid)).difference(earlier);
   for (const volume of settled) if (saved.has(volume.claimUid)) await annotateClaim(work, volume);
@@ -185,6 +186,16 @@ export function seriesOf({
   return { namespace, namespaceUid, schedule, scope };
 }
 
+/** Images are stored in the last step, so that they delay no interim result. */
+async function writeWithImages(work: BackupWork, files: ObjectFiles, manifest: Manifest): Promise<TargetResult> {
+  const images =
+    work.backup.status?.step === 'Storing'
+      ? await storeImages(work, files.images)
+      : { missingImages: missingImages(files.images, 'its copy was not finished') };
+  const stored = await writeEntry(work, files, { ...manifest, ...images });
+  return { stored: stored + imagesText(images), lacksImages: lacksImages(images) };
+}
+
 /** Returns a description of what is stored. */
 async function writeEntry(work: BackupWork, { directory }: ObjectFiles, manifest: Manifest): Promise<string> {
   const { backup, context, target } = work;
@@ -200,8 +211,9 @@ async function writeEntry(work: BackupWork, { directory }: ObjectFiles, manifest
   };
   // The time decides who may read the Secrets, so a status cannot move it into the future.
   const timeMs = Math.min(parseTime(backup.status?.startedAt ?? '') ?? 0, world.clock.wallMs());
-  const isComplete = manifest.failed.length === 0;
-  const tags = tagsOf({ ...seriesOf(work), name, uid, timeMs, isComplete, volumes, ...counts, bytes });
+  const isComplete = manifest.failed.length === 0 && !lacksImages(manifest);
+  const images = (manifest.images ?? []).map(({ snapshot }) => snapshot);
+  const tags = tagsOf({ ...seriesOf(work), name, uid, timeMs, isComplete, volumes, ...counts, bytes, images });
   await writeJson(join(directory, contentFiles.manifest), manifest);
   await context.exclusively(target.catalog.access.url, async () => {
     const entries = await target.entries();

@@ -13,6 +13,7 @@ import {
   type SavedVolume,
 } from './backup-catalog.ts';
 import type { BackupContext } from './backup-context.ts';
+import { verifyImage } from './backup-images.ts';
 import { followReferences, savedClaims } from './backup-references.ts';
 import type { OpenedTarget } from './opened-target.ts';
 import { taskOwner } from './task-owner.ts';
@@ -72,6 +73,10 @@ export async function verifyBackup(verification: Verification): Promise<readonly
       context.dependencies.runOnNode(nodeFor(context, volume), task, signal, progress),
     );
   }
+  for (const image of (manifest.images ?? []).filter(isCovered))
+    await step(`image ${image.spec.image} (${image.spec.architecture})`, () => verifyImage(verification, image));
+  for (const { image, isRequired, reason } of (manifest.missingImages ?? []).filter(isCovered))
+    if (isRequired) await step(`image ${image}`, () => Promise.reject(new Error(`it is not in the backup: ${reason}`)));
   const missing = new Map(
     manifest.failed.filter(isCovered).map((each) => [`${each.namespace}/${each.claim}`, each.reason]),
   );

@@ -5,6 +5,7 @@ import {
   type BackupTarget,
   backupExcludeAnnotation,
   directoryCreatedAnnotation,
+  imageRecordKey,
   isFinalPhase,
   type Kind,
   localVolumeLocation,
@@ -22,6 +23,8 @@ import { revoke } from '../authn/identity-records.ts';
 import { parsed } from '../cluster/stored-settings.ts';
 import type { CatalogEntry, Manifest } from './backup-catalog.ts';
 import { signedSource } from './backup-contents.ts';
+import { missingImageText } from './backup-images.ts';
+import { restoredImage } from './image-restore.ts';
 import type { OpenedTarget } from './opened-target.ts';
 
 export interface ClusterRestore {
@@ -77,7 +80,19 @@ export function restoredClusterChanges(
     removeNodes(state, restore);
     unbindClaims(state, restore, targetName);
   }
+  resetImages(state, restore, targetName);
   return state.operations;
+}
+
+function resetImages(state: StateChanges, { entry, keepsNodes, manifest, note }: ClusterRestore, target: string): void {
+  const saved = new Map(manifest.images?.map((image) => [imageRecordKey(image.spec), image]));
+  for (const { placement: _placement, ...record } of state.list(resources.loadedImages)) {
+    const before = keepsNodes ? record : { ...record, copies: {} };
+    const image = saved.get(imageRecordKey(record.spec));
+    const restored = image && restoredImage(before, image, { target, uid: entry.uid });
+    state.put(resources.loadedImages, { ...before, ...restored, metadata: record.metadata });
+  }
+  for (const image of manifest.missingImages ?? []) note(missingImageText(image));
 }
 
 /** Returns the name of the target that the backup was made to. */

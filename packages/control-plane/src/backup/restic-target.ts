@@ -1,7 +1,10 @@
 import { type Backup, given, type Stored, unreachable } from '@berth/api';
 import { firstBatch, type TargetResult, type TargetTask, verificationBatch } from '@berth/controllers';
+import { messageOf } from '@berth/world';
+import { readManifest, type SavedImage } from './backup-catalog.ts';
 import type { BackupContext, ObjectWriter } from './backup-context.ts';
 import { expireBackups, openWithRoom } from './backup-expiry.ts';
+import { verifyImage } from './backup-images.ts';
 import { type BackupWork, recordedResults, storeBackup } from './backup-storage.ts';
 import { verifyObjects } from './backup-verification.ts';
 import { findWritableTarget } from './opened-target.ts';
@@ -62,15 +65,20 @@ async function verify(work: BackupWork): Promise<TargetResult> {
   const { batches } = work.backup.status ?? {};
   const { unverifiedClaims = 0 } = batches ?? {};
   if (unverifiedClaims === 0)
-    await work.context.exclusively(work.target.catalog.access.url, () => verifyOwnObjects(work));
+    for (const image of await work.context.exclusively(work.target.catalog.access.url, () => verifyOwnObjects(work)))
+      await verifyImage(work, image).catch((cause: unknown) => {
+        throw new Error(`image ${image.spec.image}: ${messageOf(cause)}`, { cause });
+      });
   if (batches === undefined) return {};
   const stored = (await recordedResults(work)).filter(({ state }) => state === 'Stored');
   if (stored.length < unverifiedClaims) throw new Error('the backup is no longer in the target');
   return verificationBatch(stored, batches);
 }
 
-async function verifyOwnObjects({ backup, context, target }: BackupWork): Promise<void> {
+/** Returns the images that remain to be verified. */
+async function verifyOwnObjects({ backup, context, target }: BackupWork): Promise<readonly SavedImage[]> {
   const entry = (await target.entries()).find(({ uid }) => uid === backup.metadata.uid);
   if (entry === undefined) throw new Error('the backup is no longer in the target');
   await verifyObjects({ context, entry, target });
+  return entry.images?.length ? ((await readManifest(target.catalog, entry)).images ?? []) : [];
 }

@@ -4,6 +4,7 @@ import { type Backup, type BackupVolume, resources } from '@berth/api';
 import { expectedVolumes } from '@berth/controllers';
 import { contentDirectory, contentFiles, type Manifest, type SavedObjects } from './backup-catalog.ts';
 import type { BackupContext, BackupDependencies } from './backup-context.ts';
+import { type UsedImage, usedImages } from './backup-images.ts';
 import { withStatusSignature } from './saved-status.ts';
 
 /** The objects of a running backup, in a temporary directory of the leader. */
@@ -12,6 +13,7 @@ export interface ObjectFiles extends AsyncDisposable {
   readonly namespaces: Manifest['namespaces'];
   /** The claims among the objects whose data belongs in the backup. */
   readonly volumes: readonly BackupVolume[];
+  readonly images: readonly UsedImage[];
 }
 
 export async function saveObjects(context: BackupContext, { metadata, spec }: Backup): Promise<ObjectFiles> {
@@ -22,18 +24,20 @@ export async function saveObjects(context: BackupContext, { metadata, spec }: Ba
   if (spec.scope === 'Cluster') await saveCluster(dependencies, directory);
   const namespaces: Record<string, string> = {};
   const volumes: BackupVolume[] = [];
+  const images: UsedImage[] = [];
   for (const namespace of dependencies.cache.of(resources.namespaces).list()) {
     const { name, uid } = namespace.metadata;
     if (spec.scope !== 'Cluster' && name !== metadata.namespace) continue;
     namespaces[name] = uid;
     volumes.push(...expectedVolumes(dependencies.cache, name));
+    images.push(...usedImages(context, name, uid));
     await writeJson(
       join(directory, contentFiles.objects(name)),
       await withStatusSignature(dependencies, { namespace, objects: objectsIn(dependencies, name) }),
     );
   }
   const kept = cleanup.move();
-  return { directory, namespaces, volumes, [Symbol.asyncDispose]: () => kept.disposeAsync() };
+  return { directory, namespaces, volumes, images, [Symbol.asyncDispose]: () => kept.disposeAsync() };
 }
 
 /** The keys are copied after the state, so that they include every key that it needs. */
@@ -50,7 +54,10 @@ function objectsIn({ cache, registry }: BackupDependencies, namespace: string): 
       .map(({ resource }) => resource),
   );
   return [...new Set([...names].map((resource) => registry.kinds.of(resource)))]
-    .filter(({ resource }) => resource !== resources.events.resource && resource !== resources.backups.resource)
+    .filter(
+      ({ resource }) =>
+        ![resources.events, resources.backups, resources.loadedImages].some((kind) => kind.resource === resource),
+    )
     .flatMap(({ apiVersion, kind, resource }) =>
       cache
         .of(resource)

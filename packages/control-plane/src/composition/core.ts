@@ -30,6 +30,7 @@ import { drillAdmission } from '../drill/drill-admission.ts';
 import { AdmissionFailures } from '../health/admission-failures.ts';
 import { healthReportTimes } from '../health/health-report-times.ts';
 import { type Outbound, refusingOutbound } from '../http/outbound-port.ts';
+import { imageRecordRights } from '../images/record-writes.ts';
 import { routeAdmission } from '../ingress/route-admission.ts';
 import type { ClusterSettings } from '../join/join-messages.ts';
 import { createEventRecorder, type EventRecorder } from '../loops/event-recorder.ts';
@@ -123,6 +124,7 @@ export function openCore(store: Store, world: World, ports: CorePorts): Core & A
       podCertificates({ authorize, world }),
       trustBundles(authorize),
       maintenanceRights(authorize),
+      imageRecordRights,
       drillAdmission({ cache, authorize, newest }),
       serviceAddressOwners({ cache, newest, authorize, servers: () => serverList(store, self), podCidr, serviceCidr }),
       balancerAdmission(cache, authorize),

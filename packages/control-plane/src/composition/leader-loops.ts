@@ -2,7 +2,9 @@ import { defaultTimings } from '@berth/controllers';
 import type { Fence } from '@berth/store';
 import { CertificateManager } from '../acme/certificate-manager.ts';
 import type { BackupContext } from '../backup/backup-context.ts';
+import { imageBackupReader } from '../backup/backup-images.ts';
 import { apiServerAddresses } from '../cluster/server-list.ts';
+import { ImageCopier } from '../images/image-copier.ts';
 import { whileLeader } from '../loops/while-leader.ts';
 import { PlacementQuestions } from '../scheduling/placement-questions.ts';
 import { RebalanceLoop } from '../scheduling/rebalance-loop.ts';
@@ -40,6 +42,7 @@ function leaderTasks(
   const tasks: LeaderTask[] = [
     (fence) => new CertificateManager({ ...shared, reports, fence }),
     (fence) => startTargetTasks(backups, fence),
+    (fence) => new ImageCopier({ ...shared, reports, readBackup: imageBackupReader(backups), fence }),
     (fence) => startUpgradeLoop({ ...shared, store, reports, machines, fence }),
   ];
   if (everyMs === undefined) return tasks;

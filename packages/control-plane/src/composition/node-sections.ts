@@ -1,5 +1,6 @@
 import { routeCompiler } from '@berth/controllers';
 import { drillProvider } from '../drill/drill-provider.ts';
+import { imageProvider } from '../images/image-section.ts';
 import { proxyProvider } from '../ingress/proxy-provider.ts';
 import { overlayProvider } from '../overlay/overlay-provider.ts';
 import { poolAddressProvider } from '../overlay/pool-address-provider.ts';
@@ -16,6 +17,7 @@ export const sectionProviders: readonly OpenSectionProvider[] = [
   ({ cache }) => new PolicyProvider(cache),
   volumeTaskProvider,
   directoryProvider,
+  imageProvider,
   proxyProvider(routeCompiler),
   publicDnsProvider,
   drillProvider,

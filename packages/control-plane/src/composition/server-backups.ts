@@ -17,7 +17,7 @@ export function startTargetTasks(context: BackupContext, fence: Fence): AsyncDis
 /** What the routes and the leader's tasks need for backups. Forks have neither. */
 export function openBackups(
   { dataDirectory, log, metrics, world }: ServerContext,
-  { cache, group, newest, registry }: ServerState,
+  { cache, group, newest, outbound, registry }: ServerState,
   runOnNode: RunOnNode,
 ): BackupContext {
   new Gauge({
@@ -39,6 +39,7 @@ export function openBackups(
     registry,
     catchUp: newest,
     runOnNode,
+    outbound,
     saveState: group && ((file) => saveSnapshot(group.snapshot('linearizable'), file)),
     dataDir: dataDirectory.dataDir,
     world,

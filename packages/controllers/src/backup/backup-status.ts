@@ -73,8 +73,9 @@ export function withConsistency(status: BackupStatus, nowMs: number): BackupStat
 /** Ends the backup. Its phase follows from what is stored. */
 export function finished(status: BackupStatus, nowMs: number): BackupStatus {
   const { progress: _progress, step: _step, ...rest } = status;
-  const isStored = findCondition(status.conditions, 'Stored')?.status === 'True';
-  const phase = isStored ? (status.volumes?.some(inState('Failed')) ? 'PartiallyFailed' : 'Completed') : 'Failed';
+  const stored = findCondition(status.conditions, 'Stored');
+  const isPartial = stored?.reason === 'ImagesMissing' || status.volumes?.some(inState('Failed'));
+  const phase = stored?.status === 'True' ? (isPartial ? 'PartiallyFailed' : 'Completed') : 'Failed';
   const verdict = [phase === 'Completed' ? 'True' : 'False', phase, status.message ?? phase] as const;
   return withBackupCondition({ ...rest, phase, finishedAt: formatTime(nowMs) }, 'Complete', verdict, nowMs);
 }

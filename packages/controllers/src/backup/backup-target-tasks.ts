@@ -42,6 +42,8 @@ export interface TargetResult {
   readonly batches?: BackupBatches;
   /** What is now in the catalog. It is absent if no volume of a namespace's backup could be stored. */
   readonly stored?: string;
+  /** The backup lacks a loaded image of a workload. `stored` names it. */
+  readonly lacksImages?: boolean;
   /** Says that backups were removed earlier than their schedule asks. */
   readonly rotation?: string;
 }
@@ -121,12 +123,16 @@ function afterInterim(status: BackupStatus, result: TargetResult, nowMs: number)
   return withBackupCondition({ ...next, step }, 'Stored', ['False', 'InterimFailed', result.error], nowMs);
 }
 
-function afterStoring(backup: Backup, { error, stored }: TargetResult, nowMs: number): BackupStatus {
+function afterStoring(backup: Backup, { error, lacksImages, stored }: TargetResult, nowMs: number): BackupStatus {
   const message = [failureText(volumesOf(backup)), error ?? stored].filter(Boolean).join('; ');
   // The retention also runs after a failure, which makes room on a full target once the schedule keeps less.
   const status = { ...backup.status, message, step: 'Expiring' } as const;
   if (stored === undefined) return withBackupCondition(status, 'Stored', ['False', 'Failed', message], nowMs);
-  const reason = volumesOf(backup).some(inState('Failed')) ? 'VolumesMissing' : 'Stored';
+  const reason = volumesOf(backup).some(inState('Failed'))
+    ? 'VolumesMissing'
+    : lacksImages
+      ? 'ImagesMissing'
+      : 'Stored';
   const next = withConsistency(withBackupCondition(status, 'Stored', ['True', reason, stored], nowMs), nowMs);
   return backup.spec.verify === true ? { ...next, step: 'VerifyingObjects' } : next;
 }

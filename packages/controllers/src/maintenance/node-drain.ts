@@ -1,4 +1,5 @@
 import {
+  awaitedCopy,
   cordonHoldersOf,
   currentMaintenanceStatus,
   type DrainItem,
@@ -43,7 +44,11 @@ export function drainPlan(maintenance: Maintenance, view: View, now: Now): Plan 
   // Pods run while their volumes are copied. But a move waits for pods that would not be recreated.
   const evicted = evictions(maintenance, (pod) => moved.kind === 'done' || controllerOf(pod) === undefined, view, now);
   const { pods } = evicted;
-  if (moved.kind === 'done' && pods.length === 0) {
+  const [image] = view
+    .of(resources.loadedImages)
+    .list()
+    .flatMap((each) => awaitedCopy(each, view.of(resources.nodes).list(), nodeName) ?? []);
+  if (moved.kind === 'done' && pods.length === 0 && image === undefined) {
     // The clock of an earlier leader may have been ahead.
     const isCached =
       Math.abs(now.wallMs - Date.parse(drainingSince(node) ?? '')) < dnsExpiryMs && isWithdrawn(view, nodeName);
@@ -51,7 +56,7 @@ export function drainPlan(maintenance: Maintenance, view: View, now: Now): Plan 
     const message = "waiting for the node's addresses to expire in DNS caches";
     return { ...report({ phase: 'Draining', message, claims }), requeueAfterMs: recheckMs };
   }
-  const { message, writes } = moved.kind === 'moving' ? moved : { message: summaryOf(pods), writes: [] };
+  const { message, writes } = moved.kind === 'moving' ? moved : { message: summaryOf(pods, image), writes: [] };
   // A move is requested before the status says so. Otherwise an interruption would look like its cancellation.
   const status = progressWrites(maintenance, { phase: 'Draining', message, pods, claims }, now);
   return { writes: [...writes, ...status, ...evicted.writes], requeueAfterMs: recheckMs };

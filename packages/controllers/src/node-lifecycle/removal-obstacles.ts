@@ -1,5 +1,6 @@
 import {
   hostnameLabel,
+  isOnlyCopy,
   isPinnedTo,
   type Node,
   type PersistentVolume,
@@ -70,6 +71,11 @@ function dataOn({ metadata: { labels, name }, status }: Stored<Node>, view: View
   return [
     ...volumes,
     ...snapshotsOn(view.of(snapshotResources.contents).list(), name).map(snapshotText),
+    ...view
+      .of(resources.loadedImages)
+      .list()
+      .filter((image) => isOnlyCopy(image, view.of(resources.nodes).list(), name))
+      .map(({ spec }) => `image ${spec.image}`),
     ...(hasOrphans ? ['directories without a PersistentVolume'] : []),
   ];
 }

@@ -44,7 +44,7 @@ async function seedVolume(request: SeedRequest, source: string, { fromPod, image
     if (usedId !== undefined) return await engine.imageFiles(...args);
     // The pod had nothing to hand over.
     if (fromPod !== undefined) return undefined;
-    throw new Error('this node does not have the image: deploy the stack again');
+    throw new Error('this node does not have the image: deploy the stack again if no other node has a copy');
   };
   await fillFromImage({ ...request, engine: { imageFiles }, image }, { source, target: path });
   if (fromPod !== undefined && usedId !== undefined) await engine.removeImage(usedId);

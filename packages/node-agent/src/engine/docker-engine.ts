@@ -274,6 +274,12 @@ export class DockerEngine implements Engine {
     return this.#call(`reading ${path} of image ${reference}`, () => this.#imageFiles.open(reference, path, labels));
   }
 
+  async saveImage(imageId: string): Promise<Readable> {
+    return (await this.#call(`saving image ${imageId}`, () =>
+      this.#docker.streams.getImage(imageId).get(),
+    )) as Readable;
+  }
+
   loadImages(archive: Readable): Promise<void> {
     return this.#call('loading images', () => loadDockerImages(this.#docker.streams, archive));
   }

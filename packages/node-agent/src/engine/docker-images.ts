@@ -78,11 +78,13 @@ export async function listDockerImages(
 
 /** Converts the response of `GET /images/NAME/json`. */
 export function imageRecordOf(image: Docker.ImageInspectInfo, pulled: PulledImages | undefined): ImageRecord {
+  const taggedAtMs = Date.parse((image as { Metadata?: { LastTagTime?: string } }).Metadata?.LastTagTime ?? '');
   return {
     id: image.Id,
     names: [...(image.RepoTags ?? []), ...(image.RepoDigests ?? [])],
     ...originOf(image, pulled),
     contentId: createHash('sha256').update(imageContent(image)).digest('hex'),
+    ...(taggedAtMs > 0 && { taggedAtMs }),
     sizeBytes: image.Size,
     user: image.Config?.User ?? '',
     entrypoint: [image.Config?.Entrypoint ?? []].flat(),

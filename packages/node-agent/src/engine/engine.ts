@@ -60,6 +60,8 @@ export interface Engine {
   ): Promise<AsyncIterable<Uint8Array> | undefined>;
   /** Loads images and their tags from a `docker save` archive. */
   loadImages(archive: Readable): Promise<void>;
+  /** The output of `docker save`, without the image's names. */
+  saveImage(imageId: string): Promise<Readable>;
   /** Makes an image of one layer out of a tar archive. */
   importImage(archive: Uint8Array | Readable, reference: string, content: ImageContent): Promise<void>;
   /** Gives an image another name, with a tag. */
@@ -210,6 +212,8 @@ export interface ImageRecord {
   readonly isLocal?: true;
   /** As `ListedImage.contentId`; only known from `inspectImage`. */
   readonly contentId?: string;
+  /** When the image last got a name. Only known from `inspectImage`, and not after a plain `docker load`. */
+  readonly taggedAtMs?: number;
   readonly sizeBytes: number;
   /** `uid[:gid]`, a user's name, or empty. Only known from `inspectImage`. */
   readonly user: string;

@@ -309,6 +309,10 @@ export class FakeEngine implements Engine {
   }
 
   /** Reads only the first name of each image in the archive's manifest. */
+  saveImage(_imageId: string): Promise<Readable> {
+    return Promise.reject(new EngineError('failed', 'the images of this engine have no content'));
+  }
+
   async loadImages(archive: Readable): Promise<void> {
     await this.#begin('loadImages');
     for (const [name] of (await text(archive)).matchAll(/(?<="RepoTags":\[")[^"]+/g)) this.#images.set(name, {});

@@ -51,7 +51,7 @@ export class ImageAllowance {
         usage.bytes += chunk.length;
         if (usage.bytes > namespaceImageBytesMax)
           throw new ArchiveError(
-            `the images of the namespace ${namespace} on this node need at least ${usage.bytes} bytes, but the limit is ${namespaceImageBytesMax}; delete pods that use other images and try again in a few minutes, or use a registry`,
+            `the images of the namespace ${namespace} on this node need at least ${usage.bytes} bytes, but the limit is ${namespaceImageBytesMax}; delete pods and revisions that use other images and try again in a few minutes, or use a registry`,
           );
         yield chunk;
       }

@@ -7,6 +7,7 @@ import type { Log } from '../logging/log.ts';
 import type { DiskSpace } from '../node/host-facts.ts';
 import { imageBytes, imagesOfNamespace, namespaceImageBytesKept } from './image-allowance.ts';
 import type { ImageUse } from './image-use.ts';
+import type { RecordedImages } from './recorded-images.ts';
 
 /** As often as the kubelet. */
 const scanIntervalMs = 300_000;
@@ -28,6 +29,7 @@ export interface ImageCleanerOptions extends ImageCleaningOptions {
   readonly usedNow: () => readonly string[];
   /** References of the images that the pods of this node name, whether they have containers yet or not. */
   readonly wanted: () => readonly string[];
+  readonly recorded?: Pick<RecordedImages, 'isKept' | 'refresh'>;
   /** The space of the image file system. */
   readonly disk: () => Promise<DiskSpace>;
   readonly world: World;
@@ -79,6 +81,8 @@ export class ImageCleaner implements AsyncDisposable {
     const { use, usedNow, highPercent, lowPercent, minimumAgeMs, world, log } = this.#options;
     for (const imageId of usedNow()) use.record(imageId);
     await this.#recordLoaded();
+    // Other tools may have removed a copy.
+    void this.#options.recorded?.refresh();
     await use.save();
     if (highPercent >= 100 || (await this.#percentUsed()) < highPercent) return;
     for (const imageId of await this.#removalOrder(use.before(world.clock.wallMs() - minimumAgeMs))) {
@@ -98,7 +102,9 @@ export class ImageCleaner implements AsyncDisposable {
   }
 
   async #isWanted(imageId: string): Promise<boolean> {
-    const { engine, wanted } = this.#options;
+    const { engine, recorded, wanted } = this.#options;
+    const own = await engine.inspectImage(imageId);
+    if (own !== undefined && recorded?.isKept(own)) return true;
     for (const reference of new Set(wanted())) {
       const image = await engine.inspectImage(reference).catch((error: unknown) => {
         if (!(error instanceof EngineError) || error.code !== 'invalid') throw error;
@@ -130,6 +136,7 @@ export class ImageCleaner implements AsyncDisposable {
       if (outcome === 'missing') return;
       log.info({ image: imageId }, 'removed an unused image');
       onRemoved();
+      void this.#options.recorded?.refresh();
     } catch (error) {
       log.warn({ error: messageOf(error), image: imageId }, 'an unused image could not be removed');
     }

@@ -1,5 +1,5 @@
 import type { IncomingMessage, ServerResponse } from 'node:http';
-import { Readable } from 'node:stream';
+import { pipeline, Readable } from 'node:stream';
 import {
   type ImageInspection,
   type InspectedImage,
@@ -11,11 +11,11 @@ import type { Engine, ImageRecord } from '../engine/engine.ts';
 import { EngineError, messageOf } from '../engine/engine-error.ts';
 import type { ImageAllowance } from './image-allowance.ts';
 import { ArchiveError, bounded, confinedArchive } from './image-archive.ts';
+import { type ImageCopyOptions, receiveCopy, sendCopy, storeArchive } from './image-copies.ts';
 import { findImageFor, type ImageOwner, markOwner, mayUse } from './image-ownership.ts';
 
-export interface ImageEndpointsOptions {
-  readonly engine: Pick<Engine, 'importImage' | 'inspectImage' | 'listImages' | 'loadImages' | 'tagImage'>;
-  readonly architecture: string;
+export interface ImageEndpointsOptions extends ImageCopyOptions {
+  readonly engine: ImageCopyOptions['engine'] & Pick<Engine, 'importImage' | 'listImages'>;
   readonly allowance: ImageAllowance;
   /** The namespace is undefined for the images of an administrator. */
   readonly onLoaded: (namespace: string | undefined) => void;
@@ -39,6 +39,7 @@ const inspectionBytesMax = 1024 * 1024;
  *
  * - `/images` is for administrators. GET lists all images, or with `name` checks whether one exists; POST loads any archive.
  * - `/images/NAMESPACE?uid=UID` lists the images of a namespace. POST to `…/load` stores one, and POST to `…/inspect` describes one.
+ * - `…/copy` is for the leader. GET reads a recorded image, and POST stores one.
  */
 export async function serveImages(
   options: ImageEndpointsOptions,
@@ -58,6 +59,9 @@ export async function serveImages(
   const [code, body] = await answering.catch(
     (error: unknown): Reply => [isClientError(error) ? 400 : 500, messageOf(error)],
   );
+  if (body instanceof Readable) return void pipeline(body, response, () => undefined);
+  // A client that shares the node's engine only tags its image, and then lists the images.
+  await options.recorded.refresh();
   const isText = typeof body === 'string';
   response
     .writeHead(code, { 'content-type': isText ? 'text/plain; charset=utf-8' : 'application/json' })
@@ -102,10 +106,18 @@ async function handleNamespaceImages(
   action: string,
 ): Promise<Reply> {
   const owner = { namespace, uid: call.query.get('uid') ?? undefined };
+  const { contentId = '', name = '', sizeBytes } = Object.fromEntries(call.query);
+  const copy = { name, contentId, sizeBytes: Number(sizeBytes), owner };
   switch (`${call.method} ${action}`) {
+    case 'GET copy':
+      return [200, await sendCopy(options, copy)];
+    case 'POST copy':
+      await options.allowance.load(namespace, call.upload, (upload) => receiveCopy(options, copy, upload, call.signal));
+      options.onLoaded(namespace);
+      return [200, 'copied'];
     case 'GET ': {
       const own = (await options.engine.listImages()).filter((image) => mayUse(image, owner));
-      return [200, await listOf(options.engine, own, (name) => isNamespaceImage(namespace, name))];
+      return [200, await listOf(options.engine, own, (each) => isNamespaceImage(namespace, each))];
     }
     case 'POST load':
       await options.allowance.load(namespace, call.upload, (upload) => load(options, { ...call, upload }, owner));
@@ -151,17 +163,9 @@ async function load(
     throw new BadRequest(`name: must be berth.local/${owner.namespace}/NAME:TAG, got ${JSON.stringify(name)}`);
   if (content !== 'image' && content !== 'files')
     throw new BadRequest(`content: must be image or files, got ${JSON.stringify(content)}`);
-  const archive =
-    content === 'image' ? confinedArchive(upload, { architecture, name }) : Readable.from(bounded(upload));
-  archive.on('error', () => undefined);
-  try {
-    await (content === 'image' ? engine.loadImages(archive) : engine.importImage(archive, name, filesImage));
-  } catch (error) {
-    // The engine only sees a truncated archive, so prefer the archive's own error.
-    throw archive.errored ?? error;
-  } finally {
-    archive.destroy();
-  }
+  await (content === 'image'
+    ? storeArchive(confinedArchive(upload, { architecture, name }), (archive) => engine.loadImages(archive))
+    : storeArchive(Readable.from(bounded(upload)), (archive) => engine.importImage(archive, name, filesImage)));
   await markOwner(engine, name, owner);
 }
 

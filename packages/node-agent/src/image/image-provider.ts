@@ -9,6 +9,7 @@ import { imageVolumesOf } from '../volume/image-volumes.ts';
 import { findImageFor, type ImageOwner, ownerOfPod } from './image-ownership.ts';
 import { ImagePulls } from './image-pulls.ts';
 import type { PrivateImages } from './private-images.ts';
+import type { RecordedImages } from './recorded-images.ts';
 import { credentialsIn, missingPullSecrets, registryCredentials } from './registry-credentials.ts';
 
 const pullsAtOnce = 3;
@@ -21,6 +22,7 @@ export interface EngineImageProviderOptions {
   readonly events: EventSink;
   readonly world: World;
   readonly privateImages?: PrivateImages;
+  readonly recorded?: Pick<RecordedImages, 'entryOf' | 'refresh'>;
   /** A pod may use a private image that is on the node only if it has credentials for it. */
   readonly verifiesCredentials?: boolean;
   readonly previous?: Pick<PreviousRuns, 'imageOf' | 'isOffline'> | undefined;
@@ -75,6 +77,27 @@ export class EngineImageProvider implements ImageProvider {
     return id === undefined ? undefined : (await engine.inspectImage(id))?.id;
   }
 
+  /** Like `keptImage`, for the creation of a container. A restart skips `ensure`, but the record may have changed. */
+  async checkedImage(pod: Pod, container: Container): Promise<string | undefined> {
+    const kept = await this.keptImage(pod, container);
+    if (kept === undefined) await this.#checkRecord(container.image ?? '', ownerOfPod(pod, this.#options.config));
+    return kept;
+  }
+
+  /** Rejects while the node lacks the image that the cluster has recorded under this name. */
+  async #checkRecord(image: string, owner: ImageOwner): Promise<void> {
+    const { recorded } = this.#options;
+    const entry = imageNamespace(image) === owner.namespace ? recorded?.entryOf(image) : undefined;
+    if (entry === undefined) return;
+    const found = await this.#find(image, owner);
+    if (found?.contentId === entry.contentId) return;
+    void recorded?.refresh();
+    throw new PodStepError(
+      entry.state === 'Unavailable' ? 'ErrImageNeverPull' : 'ContainerCreating',
+      `Container image "${image}" is ${found ? 'outdated' : 'not present'} on this node: ${entry.message ?? 'waiting for a copy'}`,
+    );
+  }
+
   async #ensureImage(pod: Pod, container: SpecifiedContainer, wanted: WantedImage, signal: AbortSignal): Promise<void> {
     const { config, defaultRegistry, engine, events, onUse } = this.#options;
     const { name } = container.spec;
@@ -84,6 +107,7 @@ export class EngineImageProvider implements ImageProvider {
       events.emit(pod, { type, container: name, role: container.role, reason, message });
     const isLoaded = imageNamespace(image) !== undefined;
     const owner = ownerOfPod(pod, config);
+    if (isLoaded) await this.#checkRecord(image, owner);
     const mustPull = imagePullPolicy === 'Always' && !isLoaded && this.#options.previous?.isOffline !== true;
     const found = mustPull ? undefined : await this.#find(image, owner);
     if (found !== undefined && (isLoaded || (await this.#hasCredentialsFor(found, credentials)))) {

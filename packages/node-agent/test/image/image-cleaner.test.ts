@@ -3,6 +3,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { FakeWorld } from '@berth/testing';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { ImageStore } from '../../../../test/support/node-agent/image-store.ts';
 import type { RegistryCredentials } from '../../src/engine/engine.ts';
 import { EngineError } from '../../src/engine/engine-error.ts';
 import { FakeEngine } from '../../src/engine/fake-engine.ts';
@@ -12,7 +13,6 @@ import { ImageUse } from '../../src/image/image-use.ts';
 import { silentLog } from '../../src/logging/log.ts';
 import { ConfigStore } from '../../src/pod-spec/config-store.ts';
 import { aPod, bareSpec } from '../support/fake-node.ts';
-import { ImageStore } from '../support/image-store.ts';
 
 const minute = 60_000;
 let directory: string;

@@ -3,13 +3,19 @@ import { gzipSync, zstdCompressSync } from 'node:zlib';
 import { realWorld } from '@berth/world';
 import { Registry } from 'prom-client';
 import { afterEach, beforeEach, describe, expect, test } from 'vitest';
+import {
+  type ArchiveFiles,
+  archiveOf,
+  digestOf,
+  ImageStore,
+  savedImage,
+} from '../../../../test/support/node-agent/image-store.ts';
 import { EngineError } from '../../src/engine/engine-error.ts';
 import { ImageAllowance } from '../../src/image/image-allowance.ts';
 import { EngineImageProvider } from '../../src/image/image-provider.ts';
 import { agentEndpoints } from '../../src/metrics/metrics-server.ts';
 import { ConfigStore } from '../../src/pod-spec/config-store.ts';
 import { aPod } from '../support/fake-node.ts';
-import { type ArchiveFiles, archiveOf, digestOf, ImageStore, savedImage } from '../support/image-store.ts';
 
 const known = { registry: new Registry(), notReady: () => [] };
 
@@ -50,6 +56,8 @@ beforeEach(async () => {
       images: {
         engine,
         architecture: 'amd64',
+        recorded: { entryOf: () => undefined, refresh: async () => undefined },
+        space: { write: () => expect.unreachable() },
         allowance: new ImageAllowance(engine, async () => undefined),
         onLoaded: (namespace) => loadedFor.push(namespace),
         provide: provider.provide.bind(provider),

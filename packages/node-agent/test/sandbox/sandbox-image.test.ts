@@ -1,8 +1,8 @@
 import type { Readable } from 'node:stream';
 import { expect, test } from 'vitest';
+import { ImageStore } from '../../../../test/support/node-agent/image-store.ts';
 import { EngineError } from '../../src/engine/engine-error.ts';
 import { ensureSandboxImage } from '../../src/sandbox/sandbox-image.ts';
-import { ImageStore } from '../support/image-store.ts';
 
 const reference = 'berth.dev/sandbox:2832c34a7fc85d91';
 

@@ -6,12 +6,12 @@ import { join } from 'node:path';
 import { Readable } from 'node:stream';
 import type { Volume, VolumeSeed } from '@berth/api';
 import { afterEach, beforeEach, expect, test } from 'vitest';
+import { archiveOf, ImageStore } from '../../../../test/support/node-agent/image-store.ts';
 import { handOver, seedVolumes } from '../../src/container/volume-seeds.ts';
 import { directAccess } from '../../src/volume/files/volume-operations.ts';
 import { PodDirectories } from '../../src/volume/pod-directories.ts';
 import { volumePath } from '../../src/volume/pod-files.ts';
 import { aPod, FakeNode } from '../support/fake-node.ts';
-import { archiveOf, ImageStore } from '../support/image-store.ts';
 
 const image = 'berth.local/default/volumes/data:1';
 const owner = { namespace: 'default', uid: 'u1' };

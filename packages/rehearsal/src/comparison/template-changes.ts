@@ -101,6 +101,8 @@ class NodeImages {
     for (const { names = [] } of lists.flat())
       for (const name of names.map(shortName))
         this.#pulled.set(name, this.#pulled.get(name) === true || names.some((each) => each.includes('@')));
+    for (const { copies, spec } of state.of(resources.loadedImages).list())
+      if (copies?.nodes?.length) this.#pulled.set(shortName(spec.image), false);
     this.isComplete = lists.every(({ length }) => length < reportedImagesMax);
   }
 

@@ -2,6 +2,7 @@ import {
   cidrSize,
   formatIpv4,
   formatTime,
+  imageNamespace,
   type Node,
   type Pod,
   type PodStatus,
@@ -22,6 +23,7 @@ import {
 } from '@berth/control-plane';
 import type { World } from '@berth/world';
 import type { Withheld } from '../state/withheld.ts';
+import type { ModelledImages } from './modelled-images.ts';
 import { ModelledPod, type PodHost } from './modelled-pod.ts';
 import { podConfig } from './pod-config.ts';
 import type { LearnedTimes } from './pod-times.ts';
@@ -33,6 +35,7 @@ export interface NodeDependencies {
   readonly core: Core;
   readonly times: LearnedTimes;
   readonly withheld: Withheld;
+  readonly images: ModelledImages;
   readonly podWriter: PodStatusWriter;
   readonly volumeWriter: LocalVolumeReports;
 }
@@ -146,7 +149,12 @@ export class ModelledNode implements PodHost, Disposable {
     this.#parts.volumeWriter.report(this.#session.reporter, { name, uid, gone: mustRemove(volume, this.name) });
   }
 
-  obstacleOf(pod: Stored<Pod>): string | undefined {
+  obstacleOf(pod: Stored<Pod>): ReturnType<PodHost['obstacleOf']> {
+    const message = this.#missingObject(pod);
+    return message ? { reason: 'CreateContainerConfigError', message } : this.#parts.images.obstacleOf(pod, this.node);
+  }
+
+  #missingObject(pod: Stored<Pod>): string | undefined {
     const { core, withheld } = this.#parts;
     const { namespace } = pod.metadata;
     const [missing] = podConfig(pod, { cache: core.cache, withheld }).missing;
@@ -168,7 +176,8 @@ export class ModelledNode implements PodHost, Disposable {
     ]);
     const images = this.#images;
     const missing = pod.spec.containers.filter(
-      ({ image = '', imagePullPolicy }) => imagePullPolicy !== 'Never' && !images.has(image),
+      ({ image = '', imagePullPolicy }) =>
+        imagePullPolicy !== 'Never' && imageNamespace(image) === undefined && !images.has(image),
     );
     const { pullMs } = this.times.of(pod);
     // Pods that start during the pull wait for the image too.

@@ -10,7 +10,7 @@ export interface PodHost {
   readonly times: LearnedTimes;
   readonly hostIp: string | undefined;
   /** Why the pod cannot start yet, such as a missing ConfigMap. */
-  obstacleOf(pod: Stored<Pod>): string | undefined;
+  obstacleOf(pod: Stored<Pod>): { readonly reason: string; readonly message: string } | undefined;
   /** Prepares images, volumes and an address. `pulls` is whether an image is missing on the node. */
   prepare(pod: Stored<Pod>): { readonly pulls: boolean; readonly podIp: string | undefined };
   report(pod: Stored<Pod>, status: PodStatus | undefined, isGone: boolean): void;
@@ -83,13 +83,13 @@ export class ModelledPod implements Disposable {
   }
 
   start(): void {
-    const message = this.#host.obstacleOf(this.pod);
+    const obstacle = this.#host.obstacleOf(this.pod);
     const wasBlocked = this.isBlocked;
-    this.isBlocked = message !== undefined;
-    if (message !== undefined) {
+    this.isBlocked = obstacle !== undefined;
+    if (obstacle !== undefined) {
       // A pod that was already waiting in the source keeps the message of its agent.
       const isReported = wasBlocked || this.#status?.phase === 'Pending';
-      if (!isReported) this.#enter({ kind: 'waiting', reason: 'CreateContainerConfigError', message });
+      if (!isReported) this.#enter({ kind: 'waiting', ...obstacle });
       return;
     }
     const { initMs, pullMs, readyMs, startMs } = this.#host.times.ofNewPod(this.pod);

@@ -10,17 +10,18 @@ import {
 import { heartbeatFactor } from '@berth/controllers';
 import type { ObjectChange } from '@berth/registry';
 import type { Withheld } from '../state/withheld.ts';
+import { ModelledImages } from './modelled-images.ts';
 import { ModelledNode, type NodeDependencies, type NodePower } from './modelled-node.ts';
 import type { LearnedTimes } from './pod-times.ts';
 import type { ServerModel } from './server-model.ts';
 
-const { configMaps, nodes, persistentVolumeClaims, persistentVolumes, pods, secrets } = resources;
+const { configMaps, loadedImages, nodes, persistentVolumeClaims, persistentVolumes, pods, secrets } = resources;
 
 /** How long a server takes to notice that an agent has gone silent. */
 const detectionMs = (nodeCount: number): number =>
   defaultGatewayLimits.silenceMs * heartbeatFactor(nodeCount) + silenceTickMs / 2;
 const referencedResources: ReadonlySet<string> = new Set(
-  [configMaps, secrets, persistentVolumeClaims].map(({ resource }) => resource),
+  [configMaps, loadedImages, secrets, persistentVolumeClaims].map(({ resource }) => resource),
 );
 
 /** All modelled nodes, and their sessions as the leader sees them. There are no heartbeats, so idle nodes cost nothing. */
@@ -39,6 +40,7 @@ export class NodeModel implements Disposable {
       core,
       times,
       withheld,
+      images: new ModelledImages(core, (name) => this.nodes.get(name)?.isConnected === true),
       podWriter: new PodStatusWriter(core),
       volumeWriter: new LocalVolumeReports(core),
     };
@@ -46,6 +48,7 @@ export class NodeModel implements Disposable {
     this.#term = servers.term;
     this.sessions = new SessionDirectory(core.world.clock);
     for (const node of core.cache.of(nodes).list()) this.#takeNode(node.metadata.name, node);
+    this.#parts.images.follow();
     this.#following.use(core.cache.onChange((change) => this.#take(change)));
     this.#following.use(servers.onChange(() => this.#followServers()));
   }
@@ -90,6 +93,7 @@ export class NodeModel implements Disposable {
   }
 
   #take({ after, before, key, resource }: ObjectChange): void {
+    if (resource === nodes.resource || resource === loadedImages.resource) this.#parts.images.follow();
     if (resource === pods.resource) {
       const pod = (after ?? before) as unknown as Stored<Pod>;
       const node = this.nodes.get(pod.spec.nodeName ?? '');

@@ -95,7 +95,7 @@ const status: Message<BackupStatus> = message({
   name: 'berth.v1.BackupStatus',
   description: 'The progress and the result of a backup.',
   fields: {
-    phase: choice(1, 'Absent while the backup waits. With PartiallyFailed, everything but some volumes is stored.', {
+    phase: choice(1, 'Absent while the backup waits. With PartiallyFailed, some volumes or images are missing.', {
       values: ['Running', 'Completed', 'PartiallyFailed', 'Failed'],
     }),
     attempts: int32(2, 'How often the backup was started. A leader of an older version starts it again.'),

@@ -53,6 +53,8 @@ export interface BackupContents {
   readonly sources: Readonly<Record<string, string>>;
   /** By claim. Servers of earlier releases omit it. */
   readonly caveats?: Readonly<Record<string, CopyCaveats>>;
+  /** The loaded images that a second request with `images=true` restores. Servers before 0.3.0 omit it. */
+  readonly images?: readonly string[];
   /** By claim: why its data is not in the backup. */
   readonly failed: Readonly<Record<string, string>>;
 }

@@ -1,7 +1,22 @@
 import { text } from 'node:stream/consumers';
-import { ApiError, badRequest, imageNodeOf, nodeImages, notFound, resources, serviceUnavailable } from '@berth/api';
+import {
+  ApiError,
+  architectureOf,
+  badRequest,
+  imageNodeOf,
+  imageRecordKey,
+  isNamespaceImage,
+  type ListedImage,
+  nodeImages,
+  notFound,
+  resources,
+  serviceUnavailable,
+  withCopy,
+  withImage,
+} from '@berth/api';
 import { storageKey } from '@berth/registry';
 import type { FastifyInstance, FastifyReply, FastifyRequest } from 'fastify';
+import { writeImageRecord } from '../../images/record-writes.ts';
 import { clientPresence } from '../../streams/client-presence.ts';
 import { exchange } from '../../streams/proxy/proxy-exchange.ts';
 import type { HandlerDependencies } from '../handler-dependencies.ts';
@@ -17,33 +32,87 @@ interface Route {
 export function nodeImageRoutes(app: FastifyInstance, server: HandlerDependencies): void {
   const root = `/apis/${nodeImages.group}/v1/namespaces/:namespace/${nodeImages.plural}`;
   app.get(root, async () => ({ items: server.cache.of(resources.nodes).list().map(imageNodeOf) }));
-  app.get<Route>(`${root}/:name`, (request, reply) => askAgent(server, request, reply, ''));
-  for (const action of ['/load', '/inspect'])
-    app.post<Route>(`${root}/:name${action}`, (request, reply) => askAgent(server, request, reply, action));
+  const serve =
+    (handle: (call: Call) => Promise<unknown>) => async (request: FastifyRequest<Route>, reply: FastifyReply) => {
+      const uid = await namespaceUid(server, request.params.namespace);
+      const node = server.cache.of(resources.nodes).get(request.params.name);
+      if (node === undefined) throw notFound({ group: '', resource: 'nodes' }, request.params.name);
+      const given = new URL(request.url, 'http://server').searchParams;
+      const query = { uid, name: given.get('name') ?? '', content: given.get('content') ?? 'image' };
+      using presence = clientPresence({ reply, server });
+      const body = await handle({
+        server,
+        request,
+        query,
+        architecture: architectureOf(node),
+        signal: presence.signal,
+      });
+      return reply.code(body === undefined ? 204 : 200).send(body);
+    };
+  app.get<Route>(`${root}/:name`, serve(list));
+  app.post<Route>(`${root}/:name/load`, serve(load));
+  app.post<Route>(
+    `${root}/:name/inspect`,
+    serve(async (call) => {
+      const response = await askAgent(call, '/inspect');
+      return response && JSON.parse(response);
+    }),
+  );
 }
 
-async function askAgent(
-  server: HandlerDependencies,
-  request: FastifyRequest<Route>,
-  reply: FastifyReply,
-  action: string,
-): Promise<FastifyReply> {
+interface Call {
+  readonly server: HandlerDependencies;
+  readonly request: FastifyRequest<Route>;
+  readonly query: Readonly<Record<'content' | 'name' | 'uid', string>>;
+  readonly architecture: string;
+  readonly signal: AbortSignal;
+}
+
+async function imagesOnNode(call: Call): Promise<readonly ListedImage[]> {
+  return (JSON.parse((await askAgent(call, '')) ?? '') as { readonly items: readonly ListedImage[] }).items;
+}
+
+/** Leaves out images that differ from their record. Clients skip the load of a listed image, which would record it. */
+async function list(call: Call): Promise<object> {
+  const { architecture, server } = call;
+  const isCurrent = ({ contentId, name: image }: ListedImage): boolean => {
+    const recorded = server.cache.of(resources.loadedImages).get(imageRecordKey({ architecture, image }));
+    return recorded === undefined || contentId === undefined || recorded.spec.contentId === contentId;
+  };
+  return { items: (await imagesOnNode(call)).filter(isCurrent) };
+}
+
+async function load(call: Call): Promise<object> {
+  const {
+    architecture,
+    query: { name: image, uid },
+    request,
+    server,
+  } = call;
+  await askAgent(call, '/load');
+  const { contentId, sizeBytes = 0 } = (await imagesOnNode(call)).find(({ name }) => name === image) ?? {};
+  // Agents before 0.2.0 report no ID of the content.
+  if (contentId === undefined || !isNamespaceImage(request.params.namespace, image)) return {};
+  const loadedAtMs = Math.floor(server.world.clock.wallMs());
+  const spec = { image, architecture, contentId, namespaceUid: uid, sizeBytes, loadedAtMs };
+  await writeImageRecord(server, imageRecordKey(spec), (before) =>
+    withCopy(withImage(before, spec), request.params.name),
+  );
+  return {};
+}
+
+/** An action gets the body of the client's request. Resolves with undefined if the response has no content. */
+async function askAgent({ query, request, server, signal }: Call, action: string): Promise<string | undefined> {
   const { name: nodeName, namespace } = request.params;
-  const uid = await namespaceUid(server, namespace);
-  if (server.cache.of(resources.nodes).get(nodeName) === undefined)
-    throw notFound({ group: '', resource: 'nodes' }, nodeName);
-  const given = new URL(request.url, 'http://server').searchParams;
-  const query = new URLSearchParams({ uid, name: given.get('name') ?? '', content: given.get('content') ?? 'image' });
-  using presence = clientPresence({ reply, server });
   const route = { kind: 'node', nodeName, podUid: '' } as const;
-  const connection = await server.outbound.connectToTarget({ port: 0, route }, presence.signal);
-  const body = request.method === 'POST' ? request.raw : undefined;
+  const connection = await server.outbound.connectToTarget({ port: 0, route }, signal);
+  const body = action === '' ? undefined : request.raw;
   const unreachable = (error: Error): never => {
     throw serviceUnavailable(`error trying to reach the agent of ${nodeName}: ${error.message}`);
   };
-  const path = `/images/${namespace}${action}?${query}`;
+  const path = `/images/${namespace}${action}?${new URLSearchParams(query)}`;
   const { message } = await exchange(connection, 'localhost', {
-    method: request.method,
+    method: body === undefined ? 'GET' : 'POST',
     path,
     headers: {},
     body,
@@ -53,9 +122,9 @@ async function askAgent(
   body?.unpipe().resume();
   switch (message.statusCode) {
     case 200:
-      return reply.type('application/json').send(action === '/load' ? '{}' : response);
+      return response;
     case 204:
-      return reply.code(204).send();
+      return undefined;
     case 400:
       throw badRequest(response);
     case 404:

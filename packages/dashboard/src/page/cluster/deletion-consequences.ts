@@ -1,5 +1,5 @@
 import type { ApiObject, ObjectList, PersistentVolume, PersistentVolumeClaim, Pod, Stored } from '@berth/api';
-import { inParallel, snapshotsOnlyOn, volumesOnlyOn } from '@berth/client';
+import { imagesOnlyOn, inParallel, snapshotsOnlyOn, volumesOnlyOn } from '@berth/client';
 import { counted } from '@berth/scenario';
 import { type ApiKind, collectionPath, objectPath } from '../model/api-kind.ts';
 import {
@@ -145,6 +145,7 @@ async function nodeConsequences(name: string, signal: AbortSignal): Promise<read
   const pods = await itemsAt<Stored<Pod>>(`/api/v1/pods?${query}`, signal);
   const volumes = await volumesOnlyOn(jsonClient({ signal }), name);
   const snapshots = await snapshotsOnlyOn(jsonClient({ signal }), name);
+  const images = await imagesOnlyOn(jsonClient({ signal }), name, { drain: false });
   const consequences = [
     {
       text: `Only this node can reach the data of ${counted(volumes.length, 'volume')}.`,
@@ -157,12 +158,19 @@ async function nodeConsequences(name: string, signal: AbortSignal): Promise<read
       isDataLoss: true,
     },
     {
+      text: `Only this node has ${counted(images?.length ?? 0, 'image')} in use.`,
+      names: images ?? [],
+      isDataLoss: true,
+    },
+    {
       text: `Deletes ${counted(pods.length, 'pod')} without regard to disruption budgets. Drain the node first.`,
       names: pods.map(qualified),
     },
     ...podLosses(pods),
   ].filter(({ names = [] }) => names.length > 0);
-  return snapshots
-    ? consequences
-    : [...consequences, { text: 'Not checked: the snapshots on this node.', isDataLoss: true }];
+  const unchecked = Object.entries({ snapshots, images }).filter(([, names]) => names === undefined);
+  return [
+    ...consequences,
+    ...unchecked.map(([kind]) => ({ text: `Not checked: the ${kind} on this node.`, isDataLoss: true })),
+  ];
 }

@@ -3,8 +3,8 @@ import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 import { realWorld } from '@berth/world';
 import { extract, pack } from 'tar-stream';
-import type { ImageRecord } from '../../src/engine/engine.ts';
-import { FakeEngine } from '../../src/engine/fake-engine.ts';
+import type { ImageRecord } from '../../../packages/node-agent/src/engine/engine.ts';
+import { FakeEngine } from '../../../packages/node-agent/src/engine/fake-engine.ts';
 
 export const digestOf = (content: string | Buffer): string =>
   `sha256:${createHash('sha256').update(content).digest('hex')}`;
@@ -43,13 +43,17 @@ export class ImageStore extends FakeEngine {
   /** By id: the archive of an imported image. */
   readonly #imported = new Map<string, Buffer>();
 
+  /** By id: the archive of a loaded image. */
+  readonly archives: Map<string, Buffer> = new Map();
+
   constructor() {
     super({ world: realWorld });
   }
 
   override async loadImages(archive: Readable): Promise<void> {
     const entries = extract();
-    entries.end(await buffer(archive));
+    const bytes = await buffer(archive);
+    entries.end(bytes);
     const files = new Map<string, string>();
     for await (const entry of entries)
       files.set(entry.header.name, (await buffer(entry as AsyncIterable<Buffer>)).toString());
@@ -58,7 +62,15 @@ export class ImageStore extends FakeEngine {
       Config: string;
       RepoTags: string[];
     }[])
-      for (const name of RepoTags) this.names.set(name, digestOf(files.get(Config) ?? ''));
+      for (const name of RepoTags) {
+        const id = digestOf(files.get(Config) ?? '');
+        this.names.set(name, id);
+        this.archives.set(id, bytes);
+      }
+  }
+
+  override async saveImage(imageId: string): Promise<Readable> {
+    return Readable.from([this.archives.get(imageId)]);
   }
 
   override async importImage(archive: Uint8Array | Readable, name: string): Promise<void> {
@@ -82,7 +94,10 @@ export class ImageStore extends FakeEngine {
 
   override async inspectImage(reference: string): Promise<ImageRecord | undefined> {
     const name = reference.replace(/^default\.example\//, '');
-    return (await this.listImages()).find(({ id, names }) => names.includes(name) || id.startsWith(`sha256:${name}`));
+    const found = (await this.listImages()).find(
+      ({ id, names }) => [id, ...names].includes(name) || id.startsWith(`sha256:${name}`),
+    );
+    return found && { ...found, contentId: found.id.replace('sha256:', '') };
   }
 
   override async removeImage(imageId: string): Promise<'removed'> {

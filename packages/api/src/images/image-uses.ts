@@ -1,0 +1,68 @@
+import { engineSettingsPrefix, parseEngineSettings } from '../core/v1/engine-settings.ts';
+import { isFields } from '../core/v1/json-annotation.ts';
+import { imageNamespace, namespaceImage } from '../core/v1/namespace-images.ts';
+import { isFinalPhase } from '../core/v1/pod-phase.ts';
+import type { ListObjects } from '../health/health-problem.ts';
+import type { Kind } from '../kind/kind.ts';
+import * as resources from '../resources.ts';
+
+export interface ImageUse {
+  readonly usedBy: 'Revision' | 'Workload';
+  /** The nodes of the pods that name the image. */
+  readonly podNodes?: ReadonlySet<string>;
+}
+
+const { controllerRevisions, cronJobs, daemonSets, deployments, jobs, pods } = resources;
+const { replicaSets, replicationControllers, statefulSets } = resources;
+const workloads: readonly Kind[] = [daemonSets, deployments, replicationControllers, statefulSets];
+
+/** The kinds that `imageUses` reads. */
+export const imageUserKinds: readonly Kind[] = [...workloads, controllerRevisions, cronJobs, jobs, pods, replicaSets];
+
+/** The loaded images that the objects of one namespace name. `list` returns only those objects. */
+export function imageUses(namespace: string, list: ListObjects): ReadonlyMap<string, ImageUse> {
+  const uses = new Map<string, { usedBy: ImageUse['usedBy']; readonly podNodes: Set<string> }>();
+  const add = (template: unknown, usedBy: ImageUse['usedBy'], nodeName?: string): void => {
+    for (const image of loadedImagesOf(namespace, template)) {
+      const use = uses.get(image) ?? { usedBy, podNodes: new Set() };
+      uses.set(image, use);
+      if (usedBy === 'Workload') use.usedBy = usedBy;
+      if (nodeName !== undefined) use.podNodes.add(nodeName);
+    }
+  };
+  for (const { data } of list(controllerRevisions)) add(valueAt(data, 'spec', 'template'), 'Revision');
+  for (const kind of workloads) for (const each of list(kind)) add(valueAt(each, 'spec', 'template'), 'Workload');
+  for (const each of list(cronJobs)) add(valueAt(each, 'spec', 'jobTemplate', 'spec', 'template'), 'Workload');
+  for (const { spec } of list(replicaSets)) add(spec.template, spec.replicas === 0 ? 'Revision' : 'Workload');
+  for (const { spec, status } of list(jobs)) {
+    const isOver = status?.conditions?.some((each) => /^(?:Complete|Failed) True$/.test(`${each.type} ${each.status}`));
+    add(spec.template, isOver ? 'Revision' : 'Workload');
+  }
+  for (const pod of list(pods)) if (!isFinalPhase(pod.status?.phase)) add(pod, 'Workload', pod.spec.nodeName);
+  return uses;
+}
+
+/**
+ * The loaded images of the containers, image volumes and volume seeds of a pod or template, each with its tag. The
+ * template may be any value, because the data of a ControllerRevision is not validated.
+ */
+export function loadedImagesOf(namespace: string, template: unknown): readonly string[] {
+  const items = (field: string): readonly unknown[] => [valueAt(template, 'spec', field)].flat();
+  const seeds = Object.entries(valueAt(template, 'metadata', 'annotations') ?? {}).flatMap(([key, text]) =>
+    key.startsWith(engineSettingsPrefix) && typeof text === 'string'
+      ? Object.values(parseEngineSettings(text)?.seeds ?? {})
+      : [],
+  );
+  return [
+    ...['initContainers', 'containers', 'ephemeralContainers'].flatMap(items).map((each) => valueAt(each, 'image')),
+    ...items('volumes').map((each) => valueAt(each, 'image', 'reference')),
+    // The data that a pod hands over stays on its node, and is removed after use.
+    ...seeds.filter(({ fromPod }) => fromPod === undefined).map(({ image }) => image),
+  ].flatMap((name) =>
+    typeof name === 'string' && imageNamespace(name) === namespace ? namespaceImage(namespace, name) : [],
+  );
+}
+
+function valueAt(value: unknown, ...path: readonly string[]): unknown {
+  return path.reduce((found, field) => (isFields(found) ? found[field] : undefined), value);
+}

@@ -1,0 +1,58 @@
+import {
+  imageRecordKey,
+  imageSources,
+  type LoadedImage,
+  namespaceImage,
+  nodeImages,
+  resources,
+  withImage,
+} from '@berth/api';
+import { writeImageRecord } from '../images/record-writes.ts';
+import type { CatalogEntry, SavedImage } from './backup-catalog.ts';
+import type { ContentsRequest } from './backup-contents.ts';
+import { missingImageText } from './backup-images.ts';
+
+/** The record with the saved image, which nodes then get from the backup. */
+export function restoredImage(
+  before: LoadedImage | undefined,
+  { namespace, snapshot, spec }: SavedImage,
+  { target, uid: backupUid }: Pick<CatalogEntry, 'target' | 'uid'>,
+): LoadedImage {
+  const image = withImage(before, spec);
+  return { ...image, copies: { ...image.copies, backup: { target, backupUid, namespace, snapshot } } };
+}
+
+/** The images that the destination lacks, under their names there, and why others are not restored. */
+export async function imagesToRestore(
+  request: ContentsRequest,
+): Promise<{ readonly images: readonly SavedImage[]; readonly withheld: readonly string[] }> {
+  const { authorize, claim, context, into, manifest, namespace, replaces, requester } = request;
+  const { cache, world } = context.dependencies;
+  const isOwn = (each: { readonly namespace: string }): boolean => claim === undefined && each.namespace === namespace;
+  const namespaceUid = cache.of(resources.namespaces).get(into)?.metadata.uid ?? '';
+  const resource = { ...nodeImages, version: 'v1', subresource: 'load', namespace: into };
+  const images: SavedImage[] = [];
+  const withheld = (manifest.missingImages ?? []).filter(isOwn).map(missingImageText);
+  for (const saved of (manifest.images ?? []).filter(isOwn)) {
+    const image = namespaceImage(into, saved.spec.image);
+    const spec = { ...saved.spec, image, namespaceUid, loadedAtMs: Math.floor(world.clock.wallMs()) };
+    const present = cache.of(resources.loadedImages).get(imageRecordKey(spec));
+    const isSame = present?.spec.contentId === spec.contentId;
+    if (isSame && imageSources(present, cache.of(resources.nodes).list()).length > 0) continue;
+    if (present !== undefined && !isSame && !replaces)
+      withheld.push(`image ${image}: another image has this name now; --replace overwrites it`);
+    else if ((await authorize(requester, { verb: 'create', path: '', resource })).allowed)
+      images.push({ ...saved, spec });
+    else withheld.push(`image ${image}: you may not create nodeimages/load in ${into}`);
+  }
+  return { images, withheld };
+}
+
+export async function restoreImages(request: ContentsRequest): Promise<object> {
+  const { images } = await imagesToRestore(request);
+  for (const saved of images)
+    await writeImageRecord(request.context.dependencies, imageRecordKey(saved.spec), (before) =>
+      restoredImage(before, saved, request.entry),
+    );
+  return { images: images.map(({ spec }) => spec.image) };
+}

@@ -1,0 +1,90 @@
+import type { IncomingMessage } from 'node:http';
+import { finished, type Readable } from 'node:stream';
+import { text } from 'node:stream/consumers';
+import {
+  type ImageBackup,
+  imageNamespace,
+  imageSources,
+  type LoadedImage,
+  type LoadedImageSpec,
+  resources,
+} from '@berth/api';
+import type { ObjectCache } from '@berth/registry';
+import { messageOf, type World } from '@berth/world';
+import type { Outbound } from '../http/outbound-port.ts';
+import { exchange } from '../streams/proxy/proxy-exchange.ts';
+
+export interface ImageAgents {
+  readonly cache: Pick<ObjectCache, 'of' | 'onChange'>;
+  readonly outbound: Pick<Outbound, 'connectToTarget'>;
+  readonly world: World;
+}
+
+export type ReadImageBackup = (backup: ImageBackup, signal: AbortSignal) => Readable;
+
+/** A copy fails after this time plus its size at the lowest rate. The engines are silent while they pack and unpack. */
+const copyMsMin = 10 * 60_000;
+const bytesPerMsMin = 100;
+/** Further nodes are not asked in one attempt. */
+const sourcesMax = 3;
+
+/** Reads the image from a node, or with `archive` stores it there. The node checks the namespace and the ID. */
+export async function transferImage(
+  { outbound }: ImageAgents,
+  nodeName: string,
+  { contentId, image: name, namespaceUid: uid, sizeBytes = 0 }: LoadedImageSpec,
+  signal: AbortSignal,
+  archive?: Readable,
+): Promise<IncomingMessage> {
+  const connection = await outbound.connectToTarget({ port: 0, route: { kind: 'node', nodeName, podUid: '' } }, signal);
+  const query = new URLSearchParams({ uid, name, contentId, sizeBytes: String(sizeBytes) });
+  const path = `/images/${imageNamespace(name)}/copy?${query}`;
+  const response = exchange(connection, 'localhost', {
+    method: archive ? 'POST' : 'GET',
+    path,
+    headers: {},
+    body: archive,
+  });
+  if (archive !== undefined) finished(archive, (error) => error && connection.destroy(error));
+  const { message } = await response;
+  if (message.statusCode !== 200) throw new Error((await text(message)).trim());
+  return message;
+}
+
+/** Calls `use` with the archive from one node after another, and last from `readBackup`, until it succeeds. */
+export async function withArchive<T>(
+  agents: ImageAgents,
+  image: LoadedImage,
+  signal: AbortSignal,
+  readBackup: ReadImageBackup,
+  use: (archive: Readable, signal: AbortSignal) => Promise<T>,
+): Promise<T> {
+  const { cache, world } = agents;
+  const nodes = () => imageSources(image, cache.of(resources.nodes).list());
+  const { backup } = image.copies ?? {};
+  const limitMs = Math.min(2 ** 30, copyMsMin + (image.spec.sizeBytes ?? 0) / bytesPerMsMin);
+  let failure = 'no ready node with an agent of 0.3.0 or later has it';
+  for (const source of [...nodes().slice(0, sourcesMax), ...(backup ? [backup] : [])]) {
+    const isNode = typeof source === 'string';
+    const ended = new AbortController();
+    const own = AbortSignal.any([signal, ended.signal]);
+    using _limit = world.timers.after(limitMs, () => ended.abort(new Error('the copy did not finish in time')));
+    // The connection to a node that has lost its power stays open.
+    using _watch = cache.onChange(({ key, resource }) => {
+      if (resource === resources.nodes.resource && key === source && !nodes().includes(key))
+        ended.abort(new Error('the source is no longer ready'));
+    });
+    let archive: Readable | undefined;
+    try {
+      archive = isNode ? await transferImage(agents, source, image.spec, own) : readBackup(source, own);
+      return await use(archive, own);
+    } catch (error) {
+      signal.throwIfAborted();
+      failure = `${messageOf(ended.signal.reason ?? error)} (from ${isNode ? source : 'the backup'})`;
+    } finally {
+      ended.abort();
+      archive?.destroy();
+    }
+  }
+  throw new Error(failure);
+}

@@ -1,0 +1,52 @@
+import { formatTime, imagePlacement, imageUserKinds, imageUses, parseTime, resources } from '@berth/api';
+import type { AnyObject, Controller, ReconcileKey, View, Write } from './controller.ts';
+import { objectKey } from './object-key.ts';
+import { sameValue } from './semantic-equality.ts';
+import { remainingDelayMs } from './stored-time.ts';
+
+const { loadedImages, namespaces, nodes } = resources;
+const { resource } = loadedImages;
+
+/** A record without a copy and a use stays this long after its load, because a restore writes it before the workloads. */
+const unusedMs = 3_600_000;
+
+/** Records where the loaded images of a namespace must be, and deletes the records of images that are gone. */
+export const loadedImageController: Controller = {
+  name: 'loaded-image',
+  watches: [loadedImages, nodes, ...imageUserKinds].map((kind) => ({
+    resource: kind.resource,
+    keys: namespacesWithImages,
+  })),
+  reconcile(view, namespace, now) {
+    const uses = imageUses(namespace, (kind) => view.of(kind).list(namespace));
+    const namespaceUid = view.of(namespaces).get(namespace)?.metadata.uid;
+    const writes: Write[] = [];
+    const delays: number[] = [];
+    for (const image of view.of(loadedImages).list(namespace)) {
+      const { copies, metadata, placement: before, spec } = image;
+      // Servers of 0.2.0 delete a namespace without these records.
+      const use = spec.namespaceUid === namespaceUid ? uses.get(spec.image) : undefined;
+      if (use === undefined && !copies?.nodes?.length && !copies?.outdatedNodes?.length) {
+        const delayMs = remainingDelayMs(spec.loadedAtMs ?? parseTime(metadata.creationTimestamp) ?? 0, unusedMs, now);
+        if (delayMs === 0) {
+          const { resourceVersion, uid } = metadata;
+          writes.push({ kind: 'delete', resource, key: objectKey(image), uid, resourceVersion });
+          continue;
+        }
+        delays.push(delayMs);
+      }
+      const next = imagePlacement(image, view.of(nodes).list(), use);
+      const since = before?.state === next.state ? before?.since : formatTime(now.wallMs);
+      const object = { ...image, placement: { ...next, since } };
+      if (!sameValue(before, object.placement)) writes.push({ kind: 'update', resource, object });
+    }
+    return { writes, ...(delays.length > 0 && { requeueAfterMs: Math.min(...delays) }) };
+  },
+};
+
+/** A node concerns all namespaces. */
+function namespacesWithImages({ metadata: { namespace } }: AnyObject, view: View): readonly ReconcileKey[] {
+  const images = view.of(loadedImages).list(namespace);
+  if (images.length === 0) return [];
+  return namespace === undefined ? [...new Set(images.map(({ metadata }) => metadata.namespace ?? ''))] : [namespace];
+}

@@ -1,0 +1,119 @@
+import {
+  type ImageEntry,
+  imageNamespace,
+  imageReportLengthMax,
+  isNamespaceImage,
+  namespaceImage,
+  ownerTagPrefix,
+  type ReportedImage,
+  type SectionEntries,
+} from '@berth/api';
+import { RetryLoop, type World } from '@berth/world';
+import type { Engine, ImageRecord } from '../engine/engine.ts';
+import { isUnreachable } from '../engine/engine-error.ts';
+import type { Log } from '../logging/log.ts';
+
+interface RecordedImagesOptions {
+  readonly engine: Pick<Engine, 'inspectImage' | 'listImages'>;
+  readonly nodeName: string;
+  readonly report: (report: { readonly images: readonly ReportedImage[] }) => void;
+  /** The pods of the namespace that wait for an image should look again. */
+  readonly onChange: (namespace: string | undefined) => void;
+  readonly world: World;
+  readonly log: Log;
+}
+
+/** The cluster's records of loaded images, and this node's report of its copies. */
+export class RecordedImages implements Disposable {
+  readonly #options: RecordedImagesOptions;
+  readonly #loop: RetryLoop;
+  /** Undefined until a server has sent them. */
+  #entries: SectionEntries<ImageEntry> | undefined;
+  /** By ID and names. */
+  #inspected = new Map<string, ImageRecord | undefined>();
+  #reported: string | undefined;
+
+  constructor(options: RecordedImagesOptions) {
+    this.#options = options;
+    this.#loop = new RetryLoop('imageReport', () => this.#report(), options);
+  }
+
+  [Symbol.dispose](): void {
+    this.#loop[Symbol.dispose]();
+  }
+
+  assign(entries: SectionEntries<ImageEntry>): void {
+    const before = this.#entries;
+    this.#entries = entries;
+    const changed = [...entries.keys(), ...(before?.keys() ?? [])].filter(
+      (name) => before?.get(name) !== entries.get(name),
+    );
+    for (const namespace of new Set(changed.map(imageNamespace))) this.#options.onChange(namespace);
+    void this.refresh();
+  }
+
+  entryOf(reference: string): ImageEntry | undefined {
+    const namespace = imageNamespace(reference);
+    return namespace === undefined ? undefined : this.#entries?.get(namespaceImage(namespace, reference));
+  }
+
+  /** Whether image collection must spare the image. It spares every loaded one until the servers have decided. */
+  isKept({ contentId, names }: ImageRecord): boolean {
+    return names.some((name) => {
+      if (this.#entries === undefined) return imageNamespace(name) !== undefined;
+      const entry = this.#entries.get(name);
+      if (entry === undefined || entry.contentId !== contentId) return false;
+      return entry.state === undefined || entry.keptOn?.includes(this.#options.nodeName) === true;
+    });
+  }
+
+  /** Reports the node's copies if they have changed. Never rejects. */
+  async refresh(): Promise<void> {
+    this.#loop.request();
+    await this.#loop.running;
+  }
+
+  async #report(): Promise<void> {
+    const isUnused = ({ image }: ReportedImage): number =>
+      Number((this.entryOf(image)?.state ?? 'Unused') === 'Unused');
+    const all = (await this.#list()).sort((a, b) => isUnused(a) - isUnused(b) || b.loadedAtMs - a.loadedAtMs);
+    const images = [...Map.groupBy(all, ({ image }) => imageNamespace(image)).values()]
+      .flatMap((own) => [...own.entries()])
+      .sort(([a], [b]) => a - b)
+      .slice(0, imageReportLengthMax)
+      .map(([, image]) => image);
+    const text = JSON.stringify(images);
+    // Servers keep sharing each report, so a cluster without loaded images has none.
+    if (text === (this.#reported ?? (this.#entries?.size ? undefined : '[]'))) return;
+    this.#reported = text;
+    this.#options.report({ images });
+  }
+
+  async #list(): Promise<ReportedImage[]> {
+    const { engine } = this.#options;
+    const inspected = new Map<string, ImageRecord | undefined>();
+    const found: ReportedImage[] = [];
+    for (const { id, names, sizeBytes } of await engine.listImages()) {
+      const loaded = names.filter((name) => isNamespaceImage(imageNamespace(name) ?? '', name));
+      if (loaded.length === 0) continue;
+      const key = [id, ...names].join();
+      // A damaged image is no copy, and must not hide the others.
+      const details =
+        this.#inspected.get(key) ??
+        (await engine
+          .inspectImage(id)
+          .catch((error: unknown) => (isUnreachable(error) ? Promise.reject(error) : undefined)));
+      inspected.set(key, details);
+      const { contentId, taggedAtMs: loadedAtMs = 0 } = details ?? {};
+      if (contentId === undefined) continue;
+      for (const image of loaded) {
+        const prefix = ownerTagPrefix(imageNamespace(image) ?? '');
+        const tags = names.filter((name) => name.startsWith(prefix));
+        const owners = [...new Set(tags.map((tag) => tag.slice(prefix.length, tag.lastIndexOf('-'))))];
+        found.push({ image, contentId, sizeBytes, loadedAtMs, owners });
+      }
+    }
+    this.#inspected = inspected;
+    return found;
+  }
+}

@@ -1,0 +1,34 @@
+import { stat } from 'node:fs/promises';
+import { dirname } from 'node:path';
+import type { World } from '@berth/world';
+import { ImageAllowance } from './image/image-allowance.ts';
+import type { ImageEndpointsOptions } from './image/image-endpoints.ts';
+import type { Log } from './logging/log.ts';
+import { diskSpace } from './node/host-facts.ts';
+import type { NodeWork } from './node-work.ts';
+import { VolumeSpace } from './volume/space/volume-space.ts';
+
+/** What the node needs to serve loads and copies of images. */
+export function nodeImages(work: NodeWork, world: World, log: Log): ImageEndpointsOptions {
+  const { directories, engine, engineFacts } = work.host;
+  const { architecture, imageDirectory: path } = engineFacts.fixed;
+  const measure = () => diskSpace(directories.own(path));
+  const separate = new VolumeSpace({ path, measure, sizeOf: async () => 0, world, log });
+  const deviceOf = async (directory: string) => (await stat(directories.own(directory)).catch(() => undefined))?.dev;
+  return {
+    engine,
+    architecture,
+    recorded: work.recordedImages,
+    allowance: new ImageAllowance(engine, (namespace) => work.imageCleaner.makeRoom(namespace)),
+    space: {
+      // The free space of a file system has one owner. The directory of the volumes is created with the first one.
+      async write(request, run) {
+        const volumes = (await deviceOf(directories.persistent)) ?? (await deviceOf(dirname(directories.persistent)));
+        const images = (await deviceOf(path)) ?? volumes;
+        return await (images === volumes ? work.storage.space : separate).write(request, run);
+      },
+    },
+    onLoaded: (namespace) => work.podManager.imageLoaded(namespace),
+    provide: work.images.provide.bind(work.images),
+  };
+}

@@ -1,0 +1,94 @@
+import {
+  agentLacks,
+  architectureOf,
+  imagePlacement,
+  imageSources,
+  imageUses,
+  type LoadedImage,
+  loadedImagesOf,
+  type Node,
+  type Pod,
+  resources,
+  withCopy,
+} from '@berth/api';
+import type { Core } from '@berth/control-plane';
+
+const { loadedImages, nodes } = resources;
+
+/** A copy takes as long as a pull does by default. */
+const copyMs = 5_000;
+
+/** Copies loaded images as the leader does: only between nodes that it reaches. */
+export class ModelledImages {
+  readonly #core: Core;
+  readonly #isConnected: (nodeName: string) => boolean;
+  #isDue = false;
+
+  constructor(core: Core, isConnected: (nodeName: string) => boolean) {
+    this.#core = core;
+    this.#isConnected = isConnected;
+  }
+
+  /** Why the pod waits for a recorded image on this node. */
+  obstacleOf(pod: Pod, node: Node): { readonly reason: string; readonly message: string } | undefined {
+    const { namespace = '' } = pod.metadata;
+    const records = this.#core.cache.of(loadedImages).list(namespace);
+    const isEarlier = agentLacks(node, 'imageCopies');
+    for (const name of records.length === 0 ? [] : loadedImagesOf(namespace, pod)) {
+      const named = records.filter(({ spec }) => spec.image === name);
+      const image = named.find(({ spec }) => spec.architecture === architectureOf(node));
+      if (named.length === 0 || image?.copies?.nodes?.includes(node.metadata.name ?? '')) continue;
+      if (isEarlier && node.status?.images?.some(({ names }) => names?.includes(name))) continue;
+      if (image === undefined || isEarlier || !this.#hasSource(image))
+        return { reason: 'ErrImageNeverPull', message: `no reachable node can supply the image ${name}` };
+      this.follow();
+      return { reason: 'ContainerCreating', message: `waiting for a copy of the image ${name}` };
+    }
+    return undefined;
+  }
+
+  /** Call when a node or a record has changed. */
+  follow(): void {
+    if (this.#isDue || this.#core.cache.of(loadedImages).list().length === 0) return;
+    this.#isDue = true;
+    this.#core.world.timers.after(copyMs, () => {
+      this.#isDue = false;
+      this.#copy();
+    });
+  }
+
+  /** Decides the placement itself, because the controller does not run in the fork of a user who may not list nodes. */
+  #copy(): void {
+    const { cache, registry } = this.#core;
+    const context = { requester: { user: 'system:berth:images', groups: [] }, cause: 'controller:image-copies' };
+    const available = cache
+      .of(loadedImages)
+      .list()
+      .filter((image) => this.#hasSource(image));
+    for (const [namespace, images] of Map.groupBy(available, ({ metadata }) => metadata.namespace ?? '')) {
+      const uses = imageUses(namespace, (kind) => cache.of(kind).list(namespace));
+      for (const image of images) {
+        const { pendingNodes = [] } = imagePlacement(image, cache.of(nodes).list(), uses.get(image.spec.image));
+        // A copy that fails in the cluster fails here too.
+        const targets = pendingNodes.filter(
+          (name) => this.#isConnected(name) && !image.copies?.failures?.some(({ node }) => node === name),
+        );
+        if (targets.length > 0)
+          void registry
+            .modify(
+              loadedImages,
+              image.metadata,
+              'object',
+              (now) => targets.reduce<LoadedImage>(withCopy, now),
+              context,
+            )
+            .catch(() => this.follow());
+      }
+    }
+  }
+
+  #hasSource(image: LoadedImage): boolean {
+    const sources = imageSources(image, this.#core.cache.of(nodes).list());
+    return image.copies?.backup !== undefined || sources.some(this.#isConnected);
+  }
+}
