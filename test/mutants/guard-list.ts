@@ -13,6 +13,22 @@ export interface GuardGroup {
 export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
   'delete data': [
     {
+      name: 'placement of images',
+      code: {
+        'api/src/images/image-placement.ts': { except: ['architectureOf', 'unavailability', 'listed'] },
+        'api/src/images/image-records.ts': { only: ['withImage', '#replaces', '#silent'] },
+      },
+      tests: ['controllers/test/loaded-images.test.ts'],
+    },
+    {
+      name: 'images on a node',
+      code: {
+        'node-agent/src/image/recorded-images.ts': { only: ['isKept'] },
+        'node-agent/src/image/image-copies.ts': { except: ['storeArchive'] },
+      },
+      tests: ['node-agent/test/image/recorded-images.test.ts'],
+    },
+    {
       name: 'retention',
       code: {
         'controllers/src/backup/backup-retention.ts': {},

@@ -127,3 +127,14 @@ test('a manager keeps the reference to an owner that has a new UID', () => {
   });
   expect(withOwnerUids(object('old'), new Map([['old', 'new']]))).toEqual(object('new'));
 });
+
+test('a copy of a namespace uses its own loaded images, and keeps the text of its configuration', () => {
+  const content = (namespace: string) => ({
+    image: `berth.local/${namespace}/web:1`,
+    seeds: `{"image":"berth.local/${namespace}/files:1"}`,
+    other: 'berth.local/shop-2/web:1',
+  });
+  const copied = (kind: string) =>
+    copiedObject({ apiVersion: 'v1', kind, metadata: { name: 'web' }, data: content('shop') }, 'shop', 'copy')['data'];
+  expect(['Pod', 'ConfigMap'].map(copied)).toEqual([content('copy'), content('shop')]);
+});

@@ -65,7 +65,7 @@ export async function joinImageNode(
   const pages = createServer((request, response) => void serveImages(images, request, response));
   const tunnels = new TunnelHandler({ pages, identity: () => identity, find: ignore, world, log } as never);
   agent.hello(
-    { features: { sections: [imageSection.name] } },
+    { opensStreams: true, features: { sections: [imageSection.name] } },
     { metadata: { annotations: { 'berth.dev/version': '0.3.0' } } },
   );
   agent.keepAlive();

@@ -1,6 +1,5 @@
 // Requires: restic
 
-import { OpenedTarget } from '../../control-plane/src/backup/opened-target.ts';
 import { mkdir, readdir, rm, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { Readable } from 'node:stream';
@@ -11,6 +10,7 @@ import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { archiveOf, savedImage } from '../../../test/support/node-agent/image-store.ts';
 import { deployment } from '../../../test/support/rehearsal/forked-state.ts';
+import { OpenedTarget } from '../../control-plane/src/backup/opened-target.ts';
 import { storedPath } from '../src/backup/backups.ts';
 import { restoreNamespace } from '../src/backup/namespace-restore.ts';
 import { setTarget } from '../src/backup/targets.ts';
@@ -87,7 +87,12 @@ beforeAll(async () => {
   await setTarget(admin, terminal, pathIn('target'), { name: 'default', passwordFile: pathIn('password') });
   await useCheapKeys(pathIn('target/cluster'), ['right']);
   const access = { url: pathIn('target'), password: 'right', credentials: {} };
-  const target = new OpenedTarget('', access, { world: realWorld, temporaryDirectory: pathIn('restic') }, new AbortController().signal);
+  const target = new OpenedTarget(
+    '',
+    access,
+    { world: realWorld, temporaryDirectory: pathIn('restic') },
+    new AbortController().signal,
+  );
   await target.volumes('shop').create();
   await useCheapKeys(pathIn('target/volumes/shop'), ['right', target.nodeAccess('shop').password]);
 });

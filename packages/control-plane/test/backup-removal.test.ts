@@ -35,7 +35,7 @@ function cacheWith(kind: object, objects: readonly object[]): BackupContext['dep
   return { of: (asked: object) => ({ list: () => (asked === kind ? objects : []) }) } as never;
 }
 
-function scene() {
+function scene(more: readonly object[] = []) {
   const catalog = repositoryWith({ removed: 1, other: 30 });
   const volumes = repositoryWith({
     removed: 1,
@@ -55,7 +55,10 @@ function scene() {
   };
   const backups = Object.entries(phases).map(([uid, phase]) => ({ metadata: { uid }, spec: {}, status: { phase } }));
   const context = {
-    dependencies: { cache: cacheWith(resources.backups, backups), world: { clock: { wallMs: () => nowMs } } },
+    dependencies: {
+      cache: cacheWith(resources.backups, [...backups, ...more]),
+      world: { clock: { wallMs: () => nowMs } },
+    },
     exclusively: (_url: string, work: () => unknown) => work(),
   } as unknown as BackupContext;
   const deleted: string[] = [];
@@ -120,4 +123,36 @@ test('the catalog is not pruned if there is nothing to remove', async () => {
   const { catalog, remove } = scene();
   catalog.failure = new Error('locked');
   await expect(remove(0)).resolves.toBeUndefined();
+});
+
+test.each([
+  ['shop', 'Namespace', 'Running', 'Storing', true],
+  ['kube-system', 'Cluster', 'Running', 'Opening', true],
+  ['shop', 'Namespace', 'Running', 'Expiring', false],
+  ['shop', 'Namespace', 'Completed', undefined, false],
+  ['other', 'Namespace', 'Running', 'Storing', false],
+])(
+  'a backup in %s (%s, %s, %s) keeps images that no stored backup names: %s',
+  async (namespace, scope, phase, step, isKept) => {
+    const { catalog, copies, remove, volumes } = scene([
+      { metadata: { namespace }, spec: { scope }, status: { phase, step } },
+      { metadata: { namespace }, spec: {} },
+    ]);
+    catalog.stored.push({
+      id: 'new',
+      timeMs: nowMs,
+      tags: { uid: 'new', backup: 'new', started: '1', 'image.shared': '' },
+    });
+    volumes.stored = ['shared', 'unnamed'].map((id) => ({ id, timeMs: 0, tags: { image: id } }));
+    await remove();
+    expect(copies()).toEqual(isKept ? ['shared', 'unnamed'] : ['shared']);
+  },
+);
+
+test('a backup is in use while a workload waits for an image from it', () => {
+  const images = ['Degraded', 'Unused'].map((state) => ({
+    placement: { state },
+    copies: { backup: { backupUid: state } },
+  }));
+  expect([...backupsInUse(cacheWith(resources.loadedImages, images))]).toEqual(['Degraded']);
 });

@@ -95,7 +95,8 @@ export class ImageStore extends FakeEngine {
   override async inspectImage(reference: string): Promise<ImageRecord | undefined> {
     const name = reference.replace(/^default\.example\//, '');
     const found = (await this.listImages()).find(
-      ({ id, names }) => [id, ...names].includes(name) || id.startsWith(`sha256:${name}`),
+      ({ id, names }) =>
+        [id, ...names].includes(name) || names.includes(`${name}:latest`) || id.startsWith(`sha256:${name}`),
     );
     return found && { ...found, contentId: found.id.replace('sha256:', '') };
   }

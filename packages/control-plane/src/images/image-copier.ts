@@ -1,5 +1,5 @@
 import { ImageReports, imageSection, type LoadedImage, resources, type Stored, sameValue } from '@berth/api';
-import { objectKey } from '@berth/registry';
+import { type ObjectCache, objectKey } from '@berth/registry';
 import { failureText, RetryLoop } from '@berth/world';
 import type { Logger } from 'pino';
 import type { NodeReports } from '../sections/node-reports.ts';
@@ -8,6 +8,7 @@ import { type RecordStore, writeImageRecord } from './record-writes.ts';
 
 type ImageCopierOptions = ImageAgents &
   RecordStore & {
+    readonly cache: Pick<ObjectCache, 'synced'>;
     readonly reports: NodeReports;
     readonly readBackup: ReadImageBackup;
     readonly log: Logger;
@@ -67,6 +68,7 @@ export class ImageCopier implements AsyncDisposable {
 
   async #record(): Promise<void> {
     const { cache, reports } = this.#options;
+    if (!cache.synced) return this.#recording.requestAfter(retryMsMin);
     const reported = new ImageReports(
       cache.of(nodes).list(),
       (name) => reports.get(imageSection, name)?.report,

@@ -37,3 +37,15 @@ test.each([
       status,
     );
 });
+
+test('no role in a namespace allows writing the record of an image', async () => {
+  await cluster.grant('team', 'owner', 'cluster-admin');
+  const owner = await cluster.user('owner');
+  const path = '/apis/berth.dev/v1/namespaces/team/loadedimages';
+  await owner.until(path, ({ status }) => status === 200);
+  const spec = { image: 'berth.local/others/web:1', architecture: 'amd64', contentId: 'a', namespaceUid: 'u' };
+  expect(await owner.send(path, { method: 'POST', body: { metadata: { name: 'web' }, spec } })).toMatchObject({
+    status: 403,
+    body: { message: expect.stringContaining('the servers write these records') },
+  });
+});

@@ -83,8 +83,8 @@ export function rejectionWrites(maintenance: Maintenance, rejection: WriteReject
   return progressWrites(maintenance, { phase, message: summaryOf(pods), pods, claims }, now);
 }
 
-function summaryOf(pods: readonly DrainItem[]): string {
+function summaryOf(pods: readonly DrainItem[], image?: string): string {
   const blocked = pods.find(({ message }) => message !== undefined);
   if (blocked !== undefined) return `${blocked.namespace}/${blocked.name}: ${blocked.message}`;
-  return `${pods.length} ${pods.length === 1 ? 'pod is' : 'pods are'} still terminating`;
+  return image ?? `${pods.length} ${pods.length === 1 ? 'pod is' : 'pods are'} still terminating`;
 }

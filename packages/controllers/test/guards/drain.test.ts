@@ -149,3 +149,18 @@ describe('a rejection', () => {
     expect(cluster.of(resources.nodeMaintenances).get('m')?.status).toMatchObject({ phase: 'Failed', message: 'no' });
   });
 });
+
+test('a drain waits until another node has the loaded images', () => {
+  const { cluster, step } = draining({ pods: {} });
+  const { resource } = resources.loadedImages;
+  cluster.create(resource, {
+    metadata: { namespace: 'default', name: 'web' },
+    spec: { image: 'berth.local/default/web:1', architecture: 'unknown', contentId: '0' },
+    copies: { nodes: ['a'] },
+    placement: { usedBy: 'Revision' },
+  });
+  expect(step().phase).toBe('Draining');
+  expect(cluster.of(resources.nodeMaintenances).get('m')?.status?.message).toContain('web:1: it is being copied to b');
+  cluster.edit(resource, 'default/web', () => ({ copies: { nodes: ['a', 'b', 'c'] } }));
+  expect(step().phase).toBe('Drained');
+});

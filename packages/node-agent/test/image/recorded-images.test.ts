@@ -1,0 +1,133 @@
+import type { ImageEntry, ReportedImage } from '@berth/api';
+import { FakeWorld, temporaryDirectory } from '@berth/testing';
+import { expect, test } from 'vitest';
+import { archiveOf, digestOf, ImageStore, savedImage } from '../../../../test/support/node-agent/image-store.ts';
+import { ImageCleaner } from '../../src/image/image-cleaner.ts';
+import { type ImageCopyOptions, receiveCopy, sendCopy } from '../../src/image/image-copies.ts';
+import { EngineImageProvider } from '../../src/image/image-provider.ts';
+import { ImageUse } from '../../src/image/image-use.ts';
+import { RecordedImages } from '../../src/image/recorded-images.ts';
+import { silentLog as log } from '../../src/logging/log.ts';
+import { ConfigStore } from '../../src/pod-spec/config-store.ts';
+import { aPod } from '../support/fake-node.ts';
+
+const name = 'berth.local/default/web:latest';
+const owner = { namespace: 'default', uid: 'u' };
+
+/** The node `n1` has the image `old` under the name. */
+function nodeWith(entry: ImageEntry | undefined) {
+  const [engine, world] = [new ImageStore(), new FakeWorld()];
+  engine.names.set(name, 'old').set('berth.local/default:u-old', 'old');
+  const reports: (readonly ReportedImage[])[] = [];
+  const recorded = new RecordedImages({
+    engine,
+    nodeName: 'n1',
+    report: ({ images }) => reports.push(images),
+    onChange: () => undefined,
+    world,
+    log,
+  });
+  if (entry !== undefined) recorded.assign(new Map([[name, entry]]));
+  const space: ImageCopyOptions['space'] = {
+    write: ({ signal }, run) => run({ signal, check: async () => undefined }),
+  };
+  return { architecture: 'amd64', engine, log, recorded, reports, space, world };
+}
+
+test.each([
+  ['Copying', 'ContainerCreating'],
+  ['Unavailable', 'ErrImageNeverPull'],
+] as const)(
+  'no container starts or restarts from an outdated image: if the record is %s, it waits with %s',
+  async (state, reason) => {
+    const node = nodeWith({ contentId: 'new', state, message: 'why' });
+    const provider = new EngineImageProvider({
+      ...node,
+      config: new ConfigStore(),
+      events: { emit: () => undefined },
+      defaultRegistry: '',
+    });
+    const spec = { name: 'web', image: 'berth.local/default/web' };
+    const pod = { ...aPod(), metadata: { namespace: 'default' } };
+    const starts = [() => provider.ensure(pod, { role: 'container', spec }), () => provider.checkedImage(pod, spec)];
+    const message = `Container image "${spec.image}" is outdated on this node: why`;
+    for (const start of starts) await expect(start()).rejects.toMatchObject({ reason, message });
+    node.engine.names.set(name, 'new');
+    for (const start of starts) await start();
+  },
+);
+
+test.each([
+  [undefined, true],
+  [{ contentId: 'old' }, true],
+  [{ contentId: 'old', state: 'Stored', keptOn: ['n1'] }, true],
+  [{ contentId: 'old', state: 'Stored', keptOn: ['n2'] }, false],
+  [{ contentId: 'new', state: 'Degraded', keptOn: ['n1'] }, false],
+] as const)('with the record %j, a full disk keeps the image: %s', async (entry, isKept) => {
+  await using directory = await temporaryDirectory('images');
+  const node = nodeWith(entry);
+  const use = await ImageUse.open(`${directory.path}/images.json`, node.world, log);
+  node.engine.names.set('pulled:1', 'pulled');
+  use.record('pulled');
+  const full = {
+    highPercent: 85,
+    lowPercent: 80,
+    minimumAgeMs: 0,
+    disk: async () => ({ totalBytes: 9, freeBytes: 0 }),
+  };
+  await using cleaner = new ImageCleaner({
+    ...node,
+    ...full,
+    use,
+    usedNow: () => [],
+    wanted: () => [],
+    onRemoved: () => undefined,
+  });
+  await cleaner.scan();
+  expect([name, 'pulled:1'].map((each) => node.engine.names.has(each))).toEqual([isKept, false]);
+});
+
+test('a node reports only changes, and the images of one namespace displace no others', async () => {
+  const { engine, recorded, reports } = nodeWith(undefined);
+  engine.names.clear();
+  await recorded.refresh();
+  for (let tag = 0; tag < 1_100; tag++) engine.names.set(`berth.local/busy/web:${tag}`, 'busy');
+  engine.names.set(name, 'old').set('berth.local/default:u-1-old', 'old');
+  await recorded.refresh();
+  await recorded.refresh();
+  expect(reports.map(({ length }) => length)).toEqual([1_000]);
+  expect(reports[0]).toContainEqual({ image: name, contentId: 'old', sizeBytes: 1, loadedAtMs: 0, owners: ['u-1'] });
+});
+
+test('a node sends only the recorded image, and only for its own namespace', async () => {
+  const send = (change: object) =>
+    sendCopy(nodeWith(undefined), { name, contentId: 'old', sizeBytes: 1, owner, ...change });
+  await send({});
+  for (const change of [{ contentId: 'new' }, { owner: { ...owner, uid: 'later' } }, { owner: { namespace: 'other' } }])
+    await expect(send(change)).rejects.toThrow('no longer has the image');
+});
+
+const contentId = digestOf(String(savedImage('right')['config.json'])).slice('sha256:'.length);
+const wrongId = digestOf(String(savedImage('wrong')['config.json']));
+type TestNode = ReturnType<typeof nodeWith>;
+
+test.each([
+  ['gets the name', 'right', () => undefined, `sha256:${contentId}`, 2],
+  ['with another ID is removed', 'wrong', () => undefined, 'old', 1],
+  ['with the ID of another image leaves that one', 'wrong', ({ engine }) => engine.names.set('x:1', wrongId), 'old', 2],
+  ['gives way to a load', 'right', ({ engine }) => engine.names.set(name, 'loaded'), 'loaded', 3],
+  ['gives way to a new record', 'right', ({ recorded }) => recorded.assign(new Map()), 'old', 2],
+] as [string, string, (node: TestNode) => unknown, string, number][])(
+  'a copy %s',
+  async (_title, layer, meanwhile, ...expected) => {
+    const node = nodeWith({ contentId });
+    async function* upload() {
+      meanwhile(node);
+      yield await archiveOf(savedImage(layer, name));
+    }
+    await Promise.allSettled([
+      receiveCopy(node, { name, contentId, sizeBytes: 1, owner }, upload(), new AbortController().signal),
+    ]);
+    expect([node.engine.names.get(name), (await node.engine.listImages()).length]).toEqual(expected);
+  },
+);
