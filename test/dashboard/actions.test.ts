@@ -93,6 +93,21 @@ test('a drain waits for a disruption budget and can be stopped, and deleting a c
       volumeSnapshotRef: { namespace: 'shop', name: 'before' },
     },
   });
+  const image = 'berth.local/shop/report:1';
+  const { uid: namespaceUid } = (await get<Pick<Node, 'metadata'>>('/api/v1/namespaces/shop')).metadata;
+  await create('/api/v1/namespaces/shop/replicationcontrollers', {
+    metadata: { name: 'report' },
+    spec: {
+      replicas: 0,
+      template: { metadata: { labels: { app: 'report' } }, spec: { containers: [{ name: 'report', image }] } },
+    },
+  });
+  await create('/apis/berth.dev/v1/namespaces/shop/loadedimages', {
+    metadata: { name: 'report' },
+    // No other node has this architecture, so the drain cannot copy the image.
+    spec: { image, architecture: 'riscv64', contentId: '0', namespaceUid },
+    copies: { nodes: ['spare'] },
+  });
   await goTo(page, '#/resources/nodes/-/spare');
   await page.getByRole('heading', { name: /^spare/ }).waitFor();
   await press(page, 'Drain');
@@ -102,6 +117,7 @@ test('a drain waits for a disruption budget and can be stopped, and deleting a c
   await press(page, 'Done');
   await press(page, 'Delete');
   await shows(page, 'Only this node has the data of 1 snapshot.');
+  await shows(page, 'Only this node has 1 image in use.');
   await page.getByRole('textbox', { name: 'Type spare to confirm' }).fill('spare');
   const left = Promise.withResolvers<void>();
   await page.route('**/api/v1/nodes/spare', (route) => left.promise.then(() => route.continue()));

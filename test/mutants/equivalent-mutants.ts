@@ -1,5 +1,9 @@
 /** The mutants that change no behaviour: by file, the name that `npm run test:mutants` prints, and the reason. */
 export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, string>>>> = {
+  'api/src/images/image-placement.ts': {
+    'chosenNodes: first === undefined -> false': 'Narrows the type: without a first zone there is no second.',
+    'awaitedCopy: { usedBy } -> true': 'The message depends only on whether there is a use.',
+  },
   'api/src/rbac/rule-cover.ts': {
     'covers: verbs.every -> some': 'A single permission has one verb.',
     'covers: resourceNames.every -> some': 'A single permission has at most one name, and none is handled before.',
@@ -11,6 +15,9 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
   },
   'control-plane/src/admission/pod-certificates.ts': {
     'checkTimes: time === undefined -> false': 'Narrows the type: undefined does not parse as a time.',
+  },
+  'control-plane/src/backup/backup-removal.ts': {
+    'unusedImages: images.length === 0 -> false': 'It only saves a call of restic.',
   },
   'control-plane/src/authz/role-escalation.ts': {
     "roleEscalation: operation === 'create' || operation === 'update' -> true":

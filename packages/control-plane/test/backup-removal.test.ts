@@ -143,6 +143,7 @@ test.each([
       timeMs: nowMs,
       tags: { uid: 'new', backup: 'new', started: '1', 'image.shared': '' },
     });
+    catalog.read = async () => JSON.stringify({ version: 1, volumes: [], images: [{ namespace: 'shop' }] });
     volumes.stored = ['shared', 'unnamed'].map((id) => ({ id, timeMs: 0, tags: { image: id } }));
     await remove();
     expect(copies()).toEqual(isKept ? ['shared', 'unnamed'] : ['shared']);

@@ -13,13 +13,14 @@ const unusedMs = 3_600_000;
 /** Records where the loaded images of a namespace must be, and deletes the records of images that are gone. */
 export const loadedImageController: Controller = {
   name: 'loaded-image',
-  watches: [loadedImages, nodes, ...imageUserKinds].map((kind) => ({
+  watches: [loadedImages, namespaces, nodes, ...imageUserKinds].map((kind) => ({
     resource: kind.resource,
     keys: namespacesWithImages,
   })),
   reconcile(view, namespace, now) {
     const uses = imageUses(namespace, (kind) => view.of(kind).list(namespace));
-    const namespaceUid = view.of(namespaces).get(namespace)?.metadata.uid;
+    const owner = view.of(namespaces).get(namespace)?.metadata;
+    const namespaceUid = owner?.deletionTimestamp === undefined ? owner?.uid : undefined;
     const writes: Write[] = [];
     const delays: number[] = [];
     for (const image of view.of(loadedImages).list(namespace)) {
@@ -44,7 +45,7 @@ export const loadedImageController: Controller = {
   },
 };
 
-/** A node concerns all namespaces. */
+/** An object outside namespaces concerns all of them. */
 function namespacesWithImages({ metadata: { namespace } }: AnyObject, view: View): readonly ReconcileKey[] {
   const images = view.of(loadedImages).list(namespace);
   if (images.length === 0) return [];

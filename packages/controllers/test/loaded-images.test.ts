@@ -95,6 +95,17 @@ test.each([
   },
 );
 
+test('the copies of different images begin on different nodes', () => {
+  const record = { ...recordOn('', '', { backup }), spec: { ...spec, contentId: '000002' } };
+  expect(imagePlacement(record, words('a1 a2 a3').map(nodeOf), { usedBy: 'Workload' }).keptOn).toEqual(['a1', 'a3']);
+});
+
+test('a load keeps the copies of the same image, and makes those of another outdated', () => {
+  const before = recordOn('a1', '', { outdatedNodes: ['a2'] });
+  expect(withImage(before, spec).copies).toEqual(before.copies);
+  expect(withImage(before, { ...spec, contentId: idOf(2) }).copies).toEqual({ outdatedNodes: ['a1', 'a2'] });
+});
+
 const template = { spec: { containers: [{ name: 'web', image: 'berth.local/default/web' }] } };
 const seeded = (seed: object) => ({
   annotations: { 'engine.berth.dev/web': JSON.stringify({ seeds: { v: { image, path: '/files', ...seed } } }) },
@@ -140,6 +151,12 @@ describe('the reports of nodes', () => {
     ['give a later namespace nothing', undefined, { a1: copy(1, 1, ['earlier']) }, undefined],
     ['may be malformed', undefined, { a1: { images: [null, { image }] }, a2: { images: 1 } }, undefined],
     ['correct the record when a node is upgraded later', known('a1'), { a2: copy(2, 2_000) }, '2 on a2'],
+    [
+      'take the last of several loads before the record',
+      known('a1'),
+      { a1: copy(1, 3_000), a2: copy(2, 2_000) },
+      '1 on a1',
+    ],
     ['follow a load during a downgrade', known('a1 a3'), { a1: copy(2, 9_000) }, '2 on a1'],
     ['never bring an older image back', known(''), { a2: copy(2, 1_000) }, '1 on '],
     ['do not replace the copy of another node', known('a1'), { a1: copy(1, 1), a2: copy(2, 5_000) }, '1 on a1'],
@@ -179,6 +196,13 @@ test('a lost node with the only copy is not removed automatically', () => {
     .list()
     .map((node) => obstacleOf(node, cluster)?.message);
   expect(obstacles).toEqual([`it holds image ${image}`, undefined]);
+});
+
+test('the images of a terminating namespace are no problem while its pods stop', () => {
+  const { cluster, loops, record } = clusterWith(['a1:lost'], 'a1');
+  cluster.delete('namespaces', 'default');
+  loops.settle();
+  expect(record().placement?.state).toBe('Unused');
 });
 
 test('a record is deleted when nothing uses its name, and no node has any image under it', () => {

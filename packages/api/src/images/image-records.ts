@@ -124,7 +124,7 @@ export class ImageReports {
   #replaces({ isFromAgent, spec }: Copy, image: LoadedImage, reported: readonly Copy[]): boolean {
     const { contentId, loadedAtMs = 0 } = image.spec;
     if (spec.namespaceUid !== image.spec.namespaceUid) return true;
-    if (spec.contentId === contentId || spec.loadedAtMs <= loadedAtMs) return false;
+    if (spec.loadedAtMs <= loadedAtMs) return false;
     if (spec.loadedAtMs < (parseTime(image.metadata.creationTimestamp ?? '') ?? 0)) return true;
     return (
       isFromAgent &&

@@ -296,6 +296,7 @@ describe('a team with the role admin in its namespace', () => {
           "podtemplates",
           "resourcequotas",
           "controllerrevisions",
+          "loadedimages",
           "podcertificaterequests",
           "endpointslices",
           "csistoragecapacities",

@@ -380,13 +380,8 @@ export class FakeEngine implements Engine {
   }
 }
 
-function imageRecord(reference: string): ImageRecord {
-  return { id: imageIdOf(reference), names: [reference], sizeBytes: 1000, user: '' };
-}
-
-function imageIdOf(reference: string): string {
-  return `sha256:${Buffer.from(reference).toString('hex').padEnd(64, '0').slice(0, 64)}`;
-}
+const imageIdOf = (name: string): string => `sha256:${Buffer.from(name).toString('hex').padEnd(64, '0').slice(0, 64)}`;
+const imageRecord = (name: string): ImageRecord => ({ id: imageIdOf(name), names: [name], sizeBytes: 1000, user: '' });
 
 /** A process that has already written all of its output and exited. */
 function finishedProcess(output: string, exitCode: number | undefined): LiveProcess {

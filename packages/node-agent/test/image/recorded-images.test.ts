@@ -115,6 +115,20 @@ test.each([
   ['gets the name', 'right', () => undefined, `sha256:${contentId}`, 2],
   ['with another ID is removed', 'wrong', () => undefined, 'old', 1],
   ['with the ID of another image leaves that one', 'wrong', ({ engine }) => engine.names.set('x:1', wrongId), 'old', 2],
+  [
+    'with another ID is removed with its digest',
+    'wrong',
+    ({ engine }) => engine.names.set(`berth.local/default@${wrongId}`, wrongId),
+    'old',
+    1,
+  ],
+  [
+    'succeeds beside a load of the same image',
+    'right',
+    ({ engine }) => engine.names.set(name, `sha256:${contentId}`),
+    `sha256:${contentId}`,
+    2,
+  ],
   ['gives way to a load', 'right', ({ engine }) => engine.names.set(name, 'loaded'), 'loaded', 3],
   ['gives way to a new record', 'right', ({ recorded }) => recorded.assign(new Map()), 'old', 2],
 ] as [string, string, (node: TestNode) => unknown, string, number][])(
@@ -125,9 +139,10 @@ test.each([
       meanwhile(node);
       yield await archiveOf(savedImage(layer, name));
     }
-    await Promise.allSettled([
+    const [{ status }] = await Promise.allSettled([
       receiveCopy(node, { name, contentId, sizeBytes: 1, owner }, upload(), new AbortController().signal),
     ]);
+    expect(status).toBe(expected[0].endsWith(contentId) ? 'fulfilled' : 'rejected');
     expect([node.engine.names.get(name), (await node.engine.listImages()).length]).toEqual(expected);
   },
 );
