@@ -8,6 +8,13 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'covers: verbs.every -> some': 'A single permission has one verb.',
     'covers: resourceNames.every -> some': 'A single permission has at most one name, and none is handled before.',
   },
+  'compose/src/deploy/stack-transition.ts': {
+    'displacedObjects: before -> true': 'Narrows the type: a missing workload has no needs.',
+  },
+  'api/src/rollout/retained-config.ts': {
+    'requiredConfig: /^(?:ConfigMap|Secret|ServiceAccount)$/.test(kind) -> true':
+      'Saves requests: other kinds have no copies.',
+  },
   'controllers/src/retained-config.ts': {
     'retainedConfigController: copy === undefined -> false': 'Narrows the type: without a copy there is no name.',
     'retainedConfigController: name === undefined -> false':

@@ -6,6 +6,7 @@ import { ApiClient, type ApiRequest } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { apply } from '../src/commands/apply.ts';
 import { planRequestOf } from '../src/plan/plan-request.ts';
+import { restore } from '../src/restore/restore.ts';
 import { type CiCluster, configMap, openCiCluster, workload } from './ci-cluster.ts';
 import { recordingTerminal } from './cluster-fixture.ts';
 
@@ -196,6 +197,13 @@ test('the copy of a ConfigMap that another tool has pruned lasts until the next 
   await cluster.client.json({ method: 'DELETE', path: core('copy', 'configmaps/v1') });
   expect((await cluster.apply('copy', release('v2', 'web:crashing', annotations), { wait: true })).code).toBe(3);
   expect(await configMaps('copy')).toEqual([expect.stringMatching(/^v1-retained-/), 'v2']);
+  const at = (await cluster.client.json<Secret>({ path: core('copy', 'pods') })).metadata.resourceVersion ?? '';
+  await cluster.client.json({ method: 'DELETE', path: '/apis/apps/v1/namespaces/copy/deployments/web' });
+  await expect.poll(() => configMaps('copy'), { timeout: 30_000 }).toEqual(['v2']);
+  await restore(cluster.client, recordingTerminal(), ['deployment/web'], { at, namespace: 'copy', yes: true });
+  await expect
+    .poll(() => cluster.client.text({ path: core('copy', 'configmaps') }), { timeout: 30_000 })
+    .toContain('ReplicaSet');
   await cluster.apply('copy', release('v2', 'web:2', annotations), { wait: true });
   await expect.poll(() => configMaps('copy'), { timeout: 30_000 }).toEqual(['v2']);
 });

@@ -131,7 +131,7 @@ test.each([
   expect(reason).toMatch(isKept ? 'you may not read' : 'pruned');
 });
 
-test.each([
+test.each<readonly [string, ApiObject]>([
   ['Secret/old', pod()],
   ['PriorityClass/old', pod()],
   ...['Deployment', 'ReplicaSet', 'StatefulSet', 'DaemonSet', 'Job'].map(

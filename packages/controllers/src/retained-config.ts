@@ -14,6 +14,7 @@ import {
 } from '@berth/api';
 import type { AnyObject, Controller, Plan, View } from './controller.ts';
 import { keyOf, objectKey } from './object-key.ts';
+import { awaitsRevisions } from './revision-history.ts';
 
 const { configMaps, controllerRevisions, daemonSets, deployments, pods } = resources;
 const { replicaSets, secrets, serviceAccounts, statefulSets } = resources;
@@ -66,7 +67,7 @@ export const retainedConfigController: Controller = {
   },
 };
 
-/** Undefined if none of its revisions has a workload: a restore is under way, or the garbage collector deletes it. */
+/** Undefined during a restore, and if its revisions are gone, in which case the garbage collector deletes it. */
 function neededBy(copy: AnyObject, name: string, view: View): readonly WorkloadRevision[] | undefined {
   const { namespace } = copy.metadata;
   const isListed = ({ metadata }: WorkloadRevision): boolean => retainingRevisions(copy).includes(metadata.name ?? '');
@@ -75,7 +76,7 @@ function neededBy(copy: AnyObject, name: string, view: View): readonly WorkloadR
     ...view.of(statefulSets).list(namespace),
     ...view.of(daemonSets).list(namespace),
   ].filter((workload) => revisionsOf(workload.metadata.uid, view).some(isListed));
-  if (workloads.length === 0) return undefined;
+  if (workloads.length === 0 || workloads.some(awaitsRevisions)) return undefined;
   return workloads.filter(hasAutoRollback).flatMap((workload) => {
     const { uid } = workload.metadata;
     const { candidate, restart, stable } = servingRevisions(

@@ -8,6 +8,7 @@ import {
   provenAnnotation,
   rolledBackAnnotation,
 } from '../rollout/canary-state.ts';
+import { requiredConfig, retainedName } from '../rollout/retained-config.ts';
 import { hasAutoRollback, type ServingRevisions, servingRevisions } from '../rollout/serving-revisions.ts';
 import {
   isAborted,
@@ -23,6 +24,7 @@ import {
   annotationsOf,
   type ComparedObject,
   desiredState,
+  forCreation,
   kindOf,
   specOf,
   withMetadata,
@@ -96,10 +98,34 @@ export async function revisionRestoration(
           contentType: 'application/json-patch+json',
           body,
         });
+      else await writeRetainedConfig(client, source, written, stable);
       await patchForRestore(client, path, { metadata: { annotations: { [restoreRevisionsAnnotation]: null } } });
       return denial && `it has the template that served, without its other revisions: ${denial}`;
     },
   };
+}
+
+/** The copies of deleted configuration went with their revision. Those that exist, or are forbidden, are skipped. */
+async function writeRetainedConfig(
+  client: RestoreClient,
+  source: PastObjects,
+  { metadata: { namespace } }: ComparedObject,
+  revision: Revision,
+): Promise<void> {
+  for (const { kind, name: original = '' } of requiredConfig(revision)) {
+    const [path, name] = [`/api/v1/namespaces/${namespace}/${kind.toLowerCase()}s`, retainedName(original)];
+    const isCopy = (each: ComparedObject): boolean =>
+      kindOf(each) === kind && each.metadata.name === name && each.metadata['namespace'] === namespace;
+    try {
+      const copy =
+        'json' in source
+          ? await findObject(source, `${path}/${name}`)
+          : (source as readonly ComparedObject[]).find(isCopy);
+      if (copy !== undefined) await client.json({ method: 'POST', path, query: restoreQuery, body: forCreation(copy) });
+    } catch (error) {
+      if (!(error instanceof ApiFailure && [403, 409].includes(error.code))) throw error;
+    }
+  }
 }
 
 function summary({ barred, current, stable }: Roles): string {

@@ -40,11 +40,17 @@ export function retainedFor(metadata: ObjectMeta, revisions: readonly WorkloadRe
 }
 
 /** Optional references do not count, because deleting their object is a way to change the configuration. */
-export function revisionNeeds(revision: WorkloadRevision, kind: string, name: string): boolean {
+export function requiredConfig(
+  revision: WorkloadRevision,
+): readonly { readonly kind: string; readonly name?: string }[] {
   const { spec = { containers: [] } } = revisionTemplate(revision);
   const pullSecrets = (spec.imagePullSecrets ?? []).map((secret) => ({ ...secret, kind: 'Secret' }));
   const required = podReferences({ metadata: {}, spec } as Pod, { withOptional: false });
-  return [...required, ...pullSecrets].some((each) => each.kind === kind && each.name === name);
+  return [...required.filter(({ kind }) => /^(?:ConfigMap|Secret|ServiceAccount)$/.test(kind)), ...pullSecrets];
+}
+
+export function revisionNeeds(revision: WorkloadRevision, kind: string, name: string): boolean {
+  return requiredConfig(revision).some((each) => each.kind === kind && each.name === name);
 }
 
 export function isRetainedFor(copy: Described, { metadata }: Described): boolean {

@@ -1,4 +1,11 @@
-import { isRetainedFor, originalName, resolveConfig, resources, retainedName } from '@berth/api';
+import {
+  isRetainedFor,
+  originalName,
+  resolveConfig,
+  resources,
+  restoreRevisionsAnnotation,
+  retainedName,
+} from '@berth/api';
 import { afterEach, expect, test } from 'vitest';
 import {
   admin,
@@ -232,4 +239,22 @@ test('the restart of the stable revision after a rollback gets its copy', async 
   expect(await plannedWrites()).toMatchObject([
     { object: { metadata: { ownerReferences: [{ name: 'web-v1' }, { name: 'web-v3' }] } } },
   ]);
+});
+
+test('a copy stays while the revisions of its workload are being restored', async () => {
+  await rollingOut();
+  const spec = { selector: { matchLabels: { app: 'web' } }, template: template('v1') };
+  const other = await create('deployments.apps', {
+    metadata: { name: 'worker', annotations: { 'berth.dev/auto-rollback': 'true' } },
+    spec,
+  });
+  const ownerReferences = [
+    { apiVersion: 'apps/v1', kind: 'Deployment', name: 'worker', uid: other.metadata.uid, controller: true },
+  ];
+  await create('replicasets.apps', { metadata: { name: 'worker-v1', ownerReferences }, spec });
+  await remove('secrets', 'v1');
+  const [workload] = await listed('deployments.apps');
+  const metadata = { name: 'web', annotations: { [restoreRevisionsAnnotation]: 'true' } };
+  await fixture.registry.update(ref('deployments.apps', 'web'), { ...workload, metadata }, admin);
+  expect(await plannedWrites()).toEqual([]);
 });
