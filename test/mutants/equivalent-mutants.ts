@@ -64,6 +64,24 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
   'control-plane/src/gateway/report-check.ts': {
     'podStatus: bytes.length === 0 -> false': 'An empty text does not parse, which gives the same result.',
   },
+  'api/src/rollout/serving-revisions.ts': {
+    'rolesOfRevisions: good -> true': 'Narrows the type: a rejection needs a good revision.',
+    'rolesOfRevisions: rejected -> true (2)': 'Narrows the type: no revision, no verdict.',
+    'rolesOfRevisions: stable -> true': 'Narrows the type: a rejection needs a stable revision.',
+    'rolesOfRevisions: current -> removed': 'The current revision is stable, the candidate, or barred.',
+  },
+  'controllers/src/config-rollout.ts': {
+    'servedInstead: stable -> true': 'Narrows the type: a rejection needs a stable revision.',
+  },
+  'controllers/src/deployment/auto-rollback.ts': {
+    'markWrites: completed === undefined -> false': 'Narrows the type: a missing ReplicaSet has no replicas.',
+    'markWrites: ...cleared -> removed': 'The next plan clears the marks.',
+  },
+  'controllers/src/rollout/rollout-verdict.ts': {
+    'evaluateRollout: problem !== undefined -> true': 'Narrows the type: a revision without problems is not worse.',
+    'evaluateRollout: hasTraffic -> true': 'Changes only the polling interval.',
+    'evaluateRollout: hasTraffic -> false': 'Changes only the polling interval.',
+  },
   'controllers/src/deployment/canary.ts': {
     'nextCanary: current === undefined -> false': 'Narrows the type: without a ReplicaSet there is no state.',
     'nextCanary: step.durationMs !== undefined -> true': 'A comparison with undefined is false.',

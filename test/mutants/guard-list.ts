@@ -253,7 +253,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'api/src/rollout/serving-revisions.ts': {},
         'api/src/rollout/workload-revision.ts': { only: ['isAborted', 'isProven'] },
       },
-      tests: ['api/test/serving-revisions.test.ts'],
+      tests: ['api/test/serving-revisions.test.ts', 'controllers/test/guards/canary.test.ts'],
     },
     {
       name: 'rollout verdicts',

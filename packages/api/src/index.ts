@@ -990,7 +990,9 @@ export {
 } from './rollout/step-traffic.ts';
 export { type EndpointSplit, endpointSplits, isStandby, splitAnnotations } from './rollout/traffic-split.ts';
 export {
-  configAnnotations,
+  configHashAnnotation,
+  configSeenAnnotation,
+  configSourcesAnnotation,
   followsConfig,
   isAborted,
   isProven,
@@ -999,6 +1001,8 @@ export {
   revisionNumber,
   revisionTemplate,
   sameTemplate,
+  stableHashAnnotation,
+  stableSeenAnnotation,
   verdictOf,
   type WorkloadRevision,
   withConfigHash,

@@ -242,10 +242,27 @@ test.each([
   const all = sets({
     v1: {},
     v2: canary('steps', weight),
-    other: { ...canary('steps'), metadata: { ownerReferences: [] } },
+    other: { ...canary('steps'), metadata: { ownerReferences: [{ uid: 'web' }] } },
   });
   const setOf = ({ metadata }: Pod) => all.find((set) => set.metadata.name === metadata.name);
   const pods = [pod('v1'), fresh, pod('other'), pod('unready', 'False')];
   const found = [servingPods(pods, setOf), [...withheldPods(pods, setOf)]];
   expect(found.map((each) => String(each.map(({ metadata }) => metadata.name)))).toEqual(expected);
+});
+
+test('each role retains its revision', () => {
+  expect(roles('v2', sets({ v0: aborted, v1: proven, v2: failed, 'v1+b': {} }), restarting).retained).toHaveLength(4);
+});
+
+test('the current revision is no rollback target, and an orphan is no revision', () => {
+  const orphan = { ...proven, metadata: { ownerReferences: [] } };
+  expect(roles('v2', sets({ v0: orphan, v1: { size: 1 }, v2: { size: 2 } })).stable).toBe('v1');
+});
+
+test('a proven restart releases an abort', () => {
+  const restarted = JSON.stringify(sets({ v2: aborted, 'v2+now': proven })).replace(
+    'berth.dev/config-hash',
+    'kubectl.kubernetes.io/restartedAt',
+  );
+  expect(roles('v3', JSON.parse(restarted)).barred).toEqual([]);
 });

@@ -1,20 +1,25 @@
 import {
   type ApiObject,
   type ConfigReference,
+  configHashAnnotation,
   configKey,
+  configSeenAnnotation,
+  configSourcesAnnotation,
   followsConfig,
   given,
   isAborted,
-  configAnnotations as keys,
   type PodTemplateSpec,
   podReferences,
   podTemplateHash,
   resources,
+  retainedName,
   revisionTemplate,
   type ServingRevisions,
   type Stored,
   sameTemplate,
   sameValue,
+  stableHashAnnotation,
+  stableSeenAnnotation,
   type WorkloadRevision,
   withConfigHash,
 } from '@berth/api';
@@ -52,7 +57,7 @@ export const configRolloutController: Controller = {
     const workload = found as Workload;
     const object = followed(workload, view);
     if (sameValue(object, workload)) return { writes: [] };
-    const [restart, before] = [object, workload].map(({ metadata }) => metadata.annotations?.[keys.stableHash]);
+    const [restart, before] = [object, workload].map(({ metadata }) => metadata.annotations?.[stableHashAnnotation]);
     const hasChanged = object.spec !== workload.spec || (restart ?? before) !== before;
     const message = 'Started a rollout because a referenced ConfigMap or Secret changed';
     const event = { about: workload, type: 'Normal', reason: 'ConfigurationChanged', message } as const;
@@ -63,7 +68,11 @@ export const configRolloutController: Controller = {
 /** The workload with the present configuration recorded, and with a restart if that has changed. */
 function followed(workload: Workload, view: View): Workload {
   const { metadata, spec } = workload;
-  const { [keys.stableSeen]: stableSeen, [keys.stableHash]: stableHash, ...others } = metadata.annotations ?? {};
+  const {
+    [stableSeenAnnotation]: stableSeen,
+    [stableHashAnnotation]: stableHash,
+    ...others
+  } = metadata.annotations ?? {};
   const recorded = (state: Readonly<Record<string, string | undefined>>): Workload => ({
     ...workload,
     metadata: { ...metadata, annotations: { ...others, ...(given(state) as Record<string, string>) } },
@@ -71,9 +80,9 @@ function followed(workload: Workload, view: View): Workload {
   // The initial configuration needs no restart. Neither does a template that refers to different objects: that change
   // causes its own rollout.
   const seenBy = (each: Workload) =>
-    (others[keys.sources] ?? sourcesOf(each)) === sourcesOf(each) ? others[keys.seen] : undefined;
+    (others[configSourcesAnnotation] ?? sourcesOf(each)) === sourcesOf(each) ? others[configSeenAnnotation] : undefined;
   const now = configurationHash(workload, view);
-  const own = now === undefined ? {} : { [keys.seen]: now, [keys.sources]: sourcesOf(workload) };
+  const own = now === undefined ? {} : { [configSeenAnnotation]: now, [configSourcesAnnotation]: sourcesOf(workload) };
   const hasChanged = now !== undefined && (seenBy(workload) ?? now) !== now;
   const rolledOut = {
     ...recorded(own),
@@ -83,12 +92,16 @@ function followed(workload: Workload, view: View): Workload {
   const stable = servedInstead(workload, serving);
   if (stable === undefined) return rolledOut;
   const before = stableSeen ?? seenBy(stable);
-  const stableNow = configurationHash(stable, view) ?? before;
+  const stableNow = configurationHash(stable, view, { withCopies: true }) ?? before;
   const isRestarted = (before ?? stableNow) !== stableNow;
   // The change may correct a configuration that came with the failed template, or that only this template reads.
   const mayCorrect = !isRestarted || (serving.isConfigRejected && stableHash === undefined);
   if (hasChanged && mayCorrect && !isAborted(serving.rejected)) return rolledOut;
-  return recorded({ ...own, [keys.stableSeen]: stableNow, [keys.stableHash]: isRestarted ? stableNow : stableHash });
+  return recorded({
+    ...own,
+    [stableSeenAnnotation]: stableNow,
+    [stableHashAnnotation]: isRestarted ? stableNow : stableHash,
+  });
 }
 
 /** The workload with its stable template, if the user's own template is rejected. */
@@ -97,7 +110,8 @@ function servedInstead(
   { rejected, stable }: ServingRevisions<WorkloadRevision>,
 ): Workload | undefined {
   const template = rejected && stable && revisionTemplate(stable);
-  if (template === undefined || sameTemplate(template, workload.spec.template, [keys.hash])) return undefined;
+  if (template === undefined || sameTemplate(template, workload.spec.template, [configHashAnnotation]))
+    return undefined;
   return { ...workload, spec: { template } };
 }
 
@@ -108,12 +122,12 @@ function sourcesOf(workload: Workload): string {
 /** The workload as if it had rolled out the configuration in `view`. For a fork, whose Secrets have no values. */
 export function withCurrentConfiguration(workload: AnyObject, view: Pick<View, 'of'>): AnyObject {
   const { annotations } = workload.metadata;
-  if (annotations?.[keys.seen] === undefined) return workload;
+  if (annotations?.[configSeenAnnotation] === undefined) return workload;
   const own = workload as Workload;
-  const stable = keys.stableSeen in annotations ? servedInstead(own, revisionsOf(own, view)) : undefined;
+  const stable = stableSeenAnnotation in annotations ? servedInstead(own, revisionsOf(own, view)) : undefined;
   const hashes = given({
-    [keys.seen]: configurationHash(own, view),
-    [keys.stableSeen]: stable && configurationHash(stable, view),
+    [configSeenAnnotation]: configurationHash(own, view),
+    [stableSeenAnnotation]: stable && configurationHash(stable, view, { withCopies: true }),
   });
   return { ...workload, metadata: { ...workload.metadata, annotations: { ...annotations, ...hashes } } };
 }
@@ -127,7 +141,7 @@ function workloadsUsing({ metadata }: AnyObject, kind: ConfigReference['kind'], 
       .filter(
         (workload) =>
           // The stable revision may refer to other objects than the spec.
-          workload.metadata.annotations?.[keys.stableSeen] !== undefined ||
+          workload.metadata.annotations?.[stableSeenAnnotation] !== undefined ||
           referencesOf(workload as Workload).some((each) => each.kind === kind && each.name === metadata.name),
       )
       .map((workload) => `${resource} ${objectKey(workload)}`),
@@ -145,13 +159,19 @@ function referencesOf({ metadata, spec }: Workload, options = { withOptional: tr
  * A hash of the configuration. Undefined while a required object is missing, since it may be created soon. The uid of a
  * Secret is included as a salt, so that users who cannot read the Secret cannot use the hash to guess its contents.
  */
-function configurationHash(workload: Workload, view: Pick<View, 'of'>): string | undefined {
+function configurationHash(
+  workload: Workload,
+  view: Pick<View, 'of'>,
+  { withCopies = false } = {},
+): string | undefined {
   const contents: unknown[] = [];
   const needed = new Set(referencesOf(workload, { withOptional: false }).map(configKey));
   for (const reference of referencesOf(workload)) {
     const { kind, name, namespace } = reference;
-    const at = keyOf(namespace, name);
-    const found = kind === 'Secret' ? view.of(secrets).get(at) : view.of(configMaps).get(at);
+    const objects = kind === 'Secret' ? view.of(secrets) : view.of(configMaps);
+    const found =
+      objects.get(keyOf(namespace, name)) ??
+      (withCopies ? objects.get(keyOf(namespace, retainedName(name))) : undefined);
     if (found === undefined && needed.has(configKey(reference))) return undefined;
     if (found === undefined) continue;
     const { data, metadata } = found;

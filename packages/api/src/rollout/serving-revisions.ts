@@ -4,7 +4,8 @@ import type { Pod } from '../core/v1/pod.ts';
 import type { PodTemplateSpec } from '../core/v1/pod-template.ts';
 import { canaryStateOf, canaryWeight } from './canary-state.ts';
 import {
-  configAnnotations,
+  configHashAnnotation,
+  configSeenAnnotation,
   followsConfig,
   isAborted,
   isProven,
@@ -13,6 +14,7 @@ import {
   revisionNumber,
   revisionTemplate,
   sameTemplate,
+  stableHashAnnotation,
   verdictOf,
   type WorkloadRevision,
   withConfigHash,
@@ -47,8 +49,6 @@ export interface ServingRevisions<Revision> {
 /** Beyond this number, the oldest abort of a workload is forgotten. */
 const abortsMax = 20;
 
-const { hash, seen, stableHash } = configAnnotations;
-
 /**
  * Says which revisions of a workload serve. `revisions` may include those of other workloads. `pods` are the pods of a
  * StatefulSet or DaemonSet, whose revisions have no counts. Without them, only marks decide.
@@ -75,7 +75,7 @@ export function rolesOfRevisions<Revision extends WorkloadRevision>(
   const inOrder = owned.toSorted((left, right) => Number(revisionNumber(left) - revisionNumber(right)));
   const aborted = inOrder.filter((each) => isAborted(each) && !wasReleased(each, owned)).slice(-abortsMax);
   const current =
-    aborted.findLast((each) => isMonitored && holds(each, template, [hash])) ??
+    aborted.findLast((each) => isMonitored && holds(each, template, [configHashAnnotation])) ??
     owned.find((each) => holds(each, template));
   const good = lastGood(current, inOrder, pods, { isMonitored });
   const rejected = isMonitored && good !== undefined && verdictOf(current) !== undefined ? current : undefined;
@@ -116,7 +116,7 @@ function holds(revision: WorkloadRevision, template: PodTemplateSpec, ignored?: 
 
 /** An abort says nothing against a template that has served with another configuration, or after a restart. */
 function wasReleased(aborted: WorkloadRevision, owned: readonly WorkloadRevision[]): boolean {
-  const ignored = [hash, 'kubectl.kubernetes.io/restartedAt'];
+  const ignored = [configHashAnnotation, 'kubectl.kubernetes.io/restartedAt'];
   const hasServed = (each: WorkloadRevision) => isProven(each) || each.metadata.name === canaryStateOf(aborted)?.stable;
   return owned.some((each) => hasServed(each) && holds(each, revisionTemplate(aborted), ignored));
 }
@@ -160,16 +160,20 @@ function isPodOf(revision: WorkloadRevision, { metadata }: Pod): boolean {
 }
 
 function restartTemplate(workload: RevisionedWorkload, good: WorkloadRevision): PodTemplateSpec | undefined {
-  const wanted = workload.metadata.annotations?.[stableHash];
+  const wanted = workload.metadata.annotations?.[stableHashAnnotation];
   return wanted !== undefined && followsConfig(workload) ? withConfigHash(revisionTemplate(good), wanted) : undefined;
 }
 
 /** Whether the user's template was rejected with the present configuration, which the stable revision has not run. */
 function hasRejectedConfig(revision: WorkloadRevision, workload: RevisionedWorkload, stable = revision): boolean {
   if (verdictOf(revision) === undefined || !followsConfig(workload)) return false;
-  const [own, good] = [revision, stable].map((each) => revisionTemplate(each).metadata?.annotations?.[hash]);
+  const [own, good] = [revision, stable].map(
+    (each) => revisionTemplate(each).metadata?.annotations?.[configHashAnnotation],
+  );
   return (
-    own !== good && own === workload.metadata.annotations?.[seen] && holds(revision, workload.spec.template, [hash])
+    own !== good &&
+    own === workload.metadata.annotations?.[configSeenAnnotation] &&
+    holds(revision, workload.spec.template, [configHashAnnotation])
   );
 }
 

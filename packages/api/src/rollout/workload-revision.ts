@@ -14,14 +14,14 @@ export interface RevisionedWorkload {
   readonly spec: { readonly template: PodTemplateSpec; readonly updateStrategy?: { readonly type?: string } };
 }
 
-/** The state of `berth.dev/follow-config`. `hash` is on the pod template, and the others are on the workload. */
-export const configAnnotations = {
-  hash: 'berth.dev/config-hash',
-  seen: 'berth.dev/config-seen',
-  sources: 'berth.dev/config-sources',
-  stableHash: 'berth.dev/stable-config-hash',
-  stableSeen: 'berth.dev/stable-config-seen',
-} as const;
+/** On the pod template, where a new value creates a new revision. */
+export const configHashAnnotation = 'berth.dev/config-hash';
+/** On the workload: hashes of the configuration that was last seen, and of the names of its objects. */
+export const configSeenAnnotation = 'berth.dev/config-seen';
+export const configSourcesAnnotation = 'berth.dev/config-sources';
+/** On a workload whose template is rejected: the same as the first two, for its stable revision. */
+export const stableHashAnnotation = 'berth.dev/stable-config-hash';
+export const stableSeenAnnotation = 'berth.dev/stable-config-seen';
 
 export const revisionAnnotation = 'deployment.kubernetes.io/revision';
 
@@ -67,7 +67,7 @@ export function sameTemplate(left: PodTemplateSpec, right: PodTemplateSpec, igno
 }
 
 export function withConfigHash(template: PodTemplateSpec, hash: string): PodTemplateSpec {
-  const annotations = { ...template.metadata?.annotations, [configAnnotations.hash]: hash };
+  const annotations = { ...template.metadata?.annotations, [configHashAnnotation]: hash };
   return { ...template, metadata: { ...template.metadata, annotations } };
 }
 

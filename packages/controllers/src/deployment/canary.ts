@@ -83,7 +83,7 @@ export function nextCanary(
 /** A revision skips the steps if it is proven or already has pods, or if no earlier revision serves. */
 function firstState({ current, deployment, old }: DeploymentState, { wallMs }: Now): CanaryState | undefined {
   if (specReplicasOf(deployment) === 0) return undefined;
-  if (current !== undefined && (isProven(current) || specSize(current) > 0)) return undefined;
+  if (isProven(current) || specSize(current) > 0) return undefined;
   const [stable] = old
     .filter((set) => !isDeleting(set) && specSize(set) > 0 && (isProven(set) || readyPods(set) > 0))
     .toSorted((a, b) => Number(isProven(b)) - Number(isProven(a)) || readyPods(b) - readyPods(a));

@@ -1,7 +1,6 @@
 import {
   canaryPromotedAnnotation,
   canaryStateAnnotation,
-  configAnnotations,
   domainStepAnnotation,
   imageDigestsAnnotation,
   type ObjectMeta,
@@ -13,6 +12,8 @@ import {
   rolledBackAnnotation,
   type Stored,
   sleepingAnnotation,
+  stableHashAnnotation,
+  stableSeenAnnotation,
 } from '@berth/api';
 import { type Annotations, revisionIn } from '../deployment-revision.ts';
 
@@ -29,8 +30,8 @@ const notCopied: ReadonlySet<string> = new Set([
   desiredReplicasAnnotation,
   maxReplicasAnnotation,
   sleepingAnnotation,
-  configAnnotations.stableHash,
-  configAnnotations.stableSeen,
+  stableHashAnnotation,
+  stableSeenAnnotation,
   restoreIncompleteAnnotation,
   // These describe a single revision, and `kubectl rollout undo` copies them from its ReplicaSet.
   provenAnnotation,

@@ -267,6 +267,14 @@ describe('endpoints', () => {
     expect(endpoints(full, { fresh: { metadata: deleted } }).serving).toEqual(['stable']);
   });
 
+  test('a terminating canary pod has no share', () => {
+    expect(endpoints({}, { fresh: { metadata: deleted } }).split?.share).toBe(0);
+  });
+
+  test('an unready stable pod is no idle canary', () => {
+    expect(endpoints({}, { stable: { status: {} } }).counted).toContain('stable');
+  });
+
   test('the share applies while stable pods exist or are expected', () => {
     expect(endpoints({}, { stable: null }).split?.share).toBe(20);
     expect(endpoints({ stable: { size: 0 } }).split?.share).toBe(20);

@@ -1,9 +1,11 @@
-import { configAnnotations, isProven, resources, rolledBackAnnotation } from '@berth/api';
+import { configHashAnnotation, isProven, resources, retainedName, rolledBackAnnotation } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { Loops } from '../../../../test/support/controllers/loops.ts';
-import { type RolledKind, RunningWorkloads } from '../../../../test/support/controllers/running-workloads.ts';
+import { imageOf, type RolledKind, RunningWorkloads } from '../../../../test/support/controllers/running-workloads.ts';
 import { configRolloutController } from '../../src/config-rollout.ts';
+import { replicaLimits } from '../../src/replica-health.ts';
 import { revisionsOf } from '../../src/revision-history.ts';
+import { evaluateRollout } from '../../src/rollout/rollout-verdict.ts';
 
 /** A workload whose proven revision `v1` reads the ConfigMaps `shared` and `old`. */
 function following(kind: RolledKind, autoRollback = '5s') {
@@ -36,7 +38,7 @@ function following(kind: RolledKind, autoRollback = '5s') {
   /** The images that serve after a while, and whether they have a configuration hash. */
   const outcome = () => {
     pass(60);
-    const isRestarted = running.pods('web').every(({ metadata }) => metadata.annotations?.[configAnnotations.hash]);
+    const isRestarted = running.pods('web').every(({ metadata }) => metadata.annotations?.[configHashAnnotation]);
     return `${[...new Set(running.serving('web'))]}${isRestarted ? ' restarted' : ''}`;
   };
   for (const name of ['shared', 'old', 'new'])
@@ -106,7 +108,7 @@ test('a ConfigMap that is deleted and created again restarts nothing', () => {
   web.cluster.delete('configmaps', 'default/old');
   expect([web.outcome(), web.roles().current?.metadata.name]).toEqual(['v1', before]);
   expect(web.cluster.at('deployments.apps', 'default/web').spec.template.metadata.annotations).not.toHaveProperty([
-    configAnnotations.hash,
+    configHashAnnotation,
   ]);
   web.release('v2', ['old']);
   web.cluster.create('configmaps', { metadata: { namespace: 'default', name: 'old' } });
@@ -117,5 +119,56 @@ test('only a monitored revision is proven', () => {
   expect(['5s', 'false'].map((value) => isProven(following('Deployment', value).roles().current))).toEqual([
     true,
     false,
+  ]);
+});
+
+test('the stable revision also restarts with the copy of a deleted ConfigMap', () => {
+  const web = following('Deployment');
+  web.release('v2', ['shared', 'new']);
+  web.cluster.delete('configmaps', 'default/old');
+  web.cluster.create('configmaps', { metadata: { namespace: 'default', name: retainedName('old') } });
+  web.reject();
+  web.configure('shared', 'changed');
+  expect(web.outcome()).toBe('v1 restarted');
+});
+
+test('a ConfigMap that is deleted after a change keeps the template', () => {
+  const web = following('Deployment');
+  web.configure('old', 'changed');
+  web.cluster.delete('configmaps', 'default/old');
+  expect(web.outcome()).toBe('v1 restarted');
+});
+
+test('a revision without replicas is not proven', () => {
+  const web = following('Deployment');
+  web.cluster.edit('deployments.apps', 'default/web', ({ spec }) => ({ spec: { ...spec, replicas: 0 } }));
+  web.release('v2');
+  expect([web.outcome().includes('v2'), isProven(web.roles().current)]).toEqual([false, false]);
+});
+
+test('a report fails a rollout, and a minority of failing pods does so after the deadline', () => {
+  const running = new RunningWorkloads('Deployment');
+  running.create('web', {});
+  running.pass(10);
+  running.release('web', 'crashing');
+  running.pass(10);
+  const { cluster } = running;
+  const fresh = cluster.of(resources.pods).list();
+  const limits = replicaLimits(cluster.of(resources.deployments).get('default/web') ?? expect.unreachable());
+  const judge = (more: object) => {
+    const verdict = evaluateRollout(
+      { fresh, old: [], limits, isOverdue: false, comparesZones: false, ...more },
+      cluster,
+      cluster.now,
+    );
+    return verdict.kind === 'failed' ? verdict.why : verdict.kind;
+  };
+  expect(judge({})).toBe('open');
+  expect(judge({ isOverdue: true })).toContain('1 of 4 new replicas are failing;');
+  expect(judge({ isOverdue: true, old: fresh.filter((pod) => imageOf(pod) === 'v1') })).toContain('0 of 3 old ones');
+  const reported = (message?: string) => judge({ reports: [{ metadata: { name: 'orders' }, spec: { message } }] });
+  expect([reported(), reported('none')]).toEqual([
+    'the report orders is critical',
+    'the report orders is critical: none',
   ]);
 });

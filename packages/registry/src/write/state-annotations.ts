@@ -24,7 +24,7 @@ export function keepStateAnnotations(draft: ObjectDraft, before: StoredObject, {
   const withState = (ownKind: string, sent: ObjectMeta | undefined, stored: ObjectMeta | undefined) => {
     const state = Object.entries(stored?.annotations ?? {}).filter(([key]) => {
       // An undo sends the outdated copies that its ReplicaSet has.
-      if (sent?.annotations?.[key] !== undefined && !isUndo) return false;
+      if (Object.hasOwn(sent?.annotations ?? {}, key) && !isUndo) return false;
       const rule = annotationRule(key);
       return (
         rule?.kept !== undefined && rule.kinds.includes(ownKind) && (rule.kept === 'always' || named?.[key] !== null)
