@@ -297,6 +297,11 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
   ],
   'grant access': [
     {
+      name: 'closed namespaces',
+      code: { 'proxy/src/closed-namespaces.ts': {} },
+      tests: ['proxy/test/closed-namespaces.test.ts'],
+    },
+    {
       name: 'restored objects',
       code: { 'api/src/restore/namespace-copy.ts': {}, 'api/src/restore/restored-owners.ts': {} },
       tests: ['api/test/restore-rules.test.ts'],

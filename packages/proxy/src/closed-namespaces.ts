@@ -1,4 +1,4 @@
-import type { ProxyRule, ProxySectionEntry } from '@berth/api';
+import type { ProxyHost, ProxyRule, ProxySectionEntry } from '@berth/api';
 import { currentEntry } from './earlier-releases/earlier-servers.ts';
 import type { ProxyEntries } from './entry-faults.ts';
 import { widened } from './proxy-plan.ts';
@@ -28,8 +28,12 @@ export function withClosedNamespaces(
   for (const [key, sent] of Object.entries(all)) {
     const [entry, reason] = [currentEntry(sent), reasons.get(namespaceOfEntry(all, key))];
     if (reason !== undefined) faults.set(key, reason);
-    else if (entry.kind !== 'host' || !rulesOfEntry(entry).some(isClosed)) entries[key] = sent;
-    else entries[key] = { ...entry, rules: entry.rules.map((rule) => (isClosed(rule) ? widened(rule) : rule)) };
+    else if (!rulesOfEntry(entry).some(isClosed)) entries[key] = sent;
+    else
+      entries[key] = {
+        ...(entry as ProxyHost),
+        rules: rulesOfEntry(entry).map((rule) => (isClosed(rule) ? widened(rule) : rule)),
+      };
   }
   return { entries, faults };
 }

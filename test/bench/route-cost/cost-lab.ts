@@ -31,6 +31,7 @@ const parents = [
   [`${networking}/ingressclasses`, { controller: 'berth.dev/ingress' }],
   [`${gateways}/gateways`, { gatewayClassName: 'berth', listeners: [{ name: 'http', port: 8080, protocol: 'HTTP' }] }],
 ] as const;
+const bodyBytesMax = 3_000_000;
 const others = `${networking}/namespaces/other/ingresses`;
 
 interface Parts {
@@ -126,6 +127,8 @@ export class CostLab {
     await lab.proxy.apply(entries);
     if (lab.report?.status?.state !== 'ready')
       throw new Error(`the proxy is not ready: ${JSON.stringify(lab.report?.status)}`);
+    for (const fault of Object.values(lab.report.status.faults ?? {}).slice(0, 1))
+      process.stdout.write(`  fault: ${fault.slice(0, 100)}\n`);
     await lab.proxy.measure();
     const agent = this.#agentPeakMs();
     return { agent, request: await this.#requestMs(input, isGateway ? gatewayPort : lab.httpPort) };
@@ -185,9 +188,12 @@ export class CostLab {
   }
 
   async #create(path: string, name: string, content: TeamObject['content']): Promise<boolean> {
+    if (JSON.stringify(content).length > bodyBytesMax) return false;
     const request = { method: 'POST', body: { ...content, metadata: { ...content.metadata, name } } };
-    const { body, status } = await this.#parts.api.send(path, request);
-    if (![201, 413, 422].includes(status)) throw new Error(`${path} responded with ${status}: ${body.message}`);
+    const send = () => this.#parts.api.send(path, request);
+    // The server may just have closed an idle connection.
+    const { body, status } = await send().catch(send);
+    if (![201, 400, 413, 422].includes(status)) throw new Error(`${path} responded with ${status}: ${body.message}`);
     return status === 201;
   }
 

@@ -6,7 +6,7 @@ import { join } from 'node:path';
 import { parseArgs } from 'node:util';
 import { SeededRandom } from '../../../packages/world/src/seeded-random.ts';
 import { CostLab, type Costs, goalsMs } from './cost-lab.ts';
-import { choices, countsMax, type TeamInput } from './team-input.ts';
+import { choices, countsMax, type TeamInput, teamObjects } from './team-input.ts';
 import { worstInputs } from './worst-inputs.ts';
 
 const { values } = parseArgs({
@@ -36,6 +36,8 @@ function mutated(input: TeamInput): TeamInput {
   return random.chance(0.2) ? next : mutated(next);
 }
 
+// Generating a key takes so long that open connections would expire.
+for (const key of choices.key) teamObjects({ key }).next();
 await using stack = new AsyncDisposableStack();
 const lab = await CostLab.open(stack);
 // The first requests load modules and schemas.

@@ -137,7 +137,7 @@ function checkText(
 
 function matches(pattern: string, text: string): boolean {
   const compiled = linearPattern(pattern);
-  return 'error' in compiled || compiled.test(text);
+  return !('error' in compiled) && compiled.test(text);
 }
 
 function checkItems(

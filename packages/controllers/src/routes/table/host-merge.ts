@@ -1,4 +1,4 @@
-import type { HostPattern, ProxyRule, RouteTableEntry } from '@berth/api';
+import type { HostPattern, ProxyRule, Resumable, RouteTableEntry } from '@berth/api';
 import type { CertificateRequest } from '../certificates/certificate-requests.ts';
 import { defaultCovers, type EntranceEffects } from '../entrances/entrance-effects.ts';
 import type { EntranceSettings, IngressEntrance } from '../entrances/entrances.ts';
@@ -49,7 +49,7 @@ interface SiteCertificate {
 }
 
 /** Merges the rules that all Ingresses have for one host. */
-export function mergeHost(inputs: HostInputs): MergedHost {
+export function* mergeHost(inputs: HostInputs): Resumable<MergedHost> {
   const outcomes = new Map(
     inputs.uses.map(({ part, source }) => [source, { warnings: new Set(part.warnings), requests: [...part.requests] }]),
   );
@@ -57,7 +57,7 @@ export function mergeHost(inputs: HostInputs): MergedHost {
   for (const [gateway, uses] of Map.groupBy(inputs.uses, ({ source }) => source.entrance.gateway)) {
     const { ports } = (uses[0] as HostUse).source.entrance;
     const frontends = { http: frontendKey(gateway, ports.http), https: frontendKey(gateway, ports.https) };
-    addSite({ ...inputs, ...merged, uses, frontends });
+    yield* addSite({ ...inputs, ...merged, uses, frontends });
   }
   for (const entrance of inputs.closedAt) closeHost(merged, inputs, entrance);
   return merged;
@@ -74,11 +74,11 @@ function closeHost({ entries }: MergedHost, { host, uses }: HostInputs, { gatewa
   if (!isWildcard(host)) add(`tls ${secure} ${host}`, { kind: 'tlsHost', frontend: secure, host });
 }
 
-function addSite(site: Site): void {
+function* addSite(site: Site): Resumable<void> {
   const { entries, frontends, host, uses } = site;
   const certificate = certificateOf(site);
   const isRouted = uses.some(({ part }) => part.isRouted);
-  const stream = isRouted ? addRules(site, certificate) : undefined;
+  const stream = isRouted ? yield* addRules(site, certificate) : undefined;
   const isPassed = stream !== undefined && certificate?.fit !== 'named';
   const use = isPassed ? { route: stream } : certificate && { certificate: certificate.key };
   // An entry with neither closes the host, which another namespace's wildcard would otherwise serve.
@@ -176,7 +176,7 @@ interface HostRule {
 }
 
 /** Of two equal matches, the one that is meant for this frontend wins, and else the one of the earlier use. */
-function ordered(site: Site, scheme: Scheme): readonly HostRule[] {
+function* ordered(site: Site, scheme: Scheme): Resumable<readonly HostRule[]> {
   // Where a protected path is left out, the unprotected ones of its entry point must not receive its requests.
   const isStrict = scheme === 'https' && site.uses.some(({ source }) => source.dependsOnScheme);
   const paths = site.uses.flatMap(({ part, source }) => {
@@ -190,6 +190,7 @@ function ordered(site: Site, scheme: Scheme): readonly HostRule[] {
     });
   });
   const meant = new Set(paths.filter(({ isMeant, rank }) => isMeant && rank > -1).map(({ match }) => match));
+  yield;
   const winners = new Map<string, HostRule>();
   for (const { isMeant, match, rank, rule, source } of paths.sort((left, right) => right.rank - left.rank)) {
     if (!isMeant && meant.has(match)) continue;
@@ -198,6 +199,7 @@ function ordered(site: Site, scheme: Scheme): readonly HostRule[] {
     else if (winner.source !== source && rank > -1)
       outcomeOf(site, source).warnings.add(`path ${rule.path.value} of host ${site.host} is served by another Ingress`);
   }
+  yield;
   return [...winners.values()];
 }
 
@@ -215,12 +217,12 @@ function plainRoute(each: HostRule, certificate: SiteCertificate | undefined): s
 }
 
 /** Returns the key of the route that receives the host's TLS connections as they are. */
-function addRules(site: Site, certificate: SiteCertificate | undefined): string | undefined {
+function* addRules(site: Site, certificate: SiteCertificate | undefined): Resumable<string | undefined> {
   const { entries, frontends, host } = site;
   const wildcard = isWildcard(host) && host !== everyHost && { singleLabel: true };
   const addHost = (frontend: string, rules: readonly ProxyRule[]) =>
     entries.set(`host ${frontend} ${host}`, { kind: 'host', frontend, host, ...wildcard, rules });
-  const secure = ordered(site, 'https');
+  const secure = yield* ordered(site, 'https');
   for (const { rule, source } of secure) addEntry(site, source, rule.route);
   addHost(
     frontends.https,
@@ -228,7 +230,7 @@ function addRules(site: Site, certificate: SiteCertificate | undefined): string 
   );
   addHost(
     frontends.http,
-    ordered(site, 'http').map((each) => ({
+    (yield* ordered(site, 'http')).map((each) => ({
       ...each.rule,
       route: addEntry(site, each.source, plainRoute(each, certificate)),
     })),

@@ -1,4 +1,11 @@
-import { type HostPattern, type Ingress, PersistentMap, type RouteTableEntry, type Stored } from '@berth/api';
+import {
+  type HostPattern,
+  type Ingress,
+  PersistentMap,
+  type Resumable,
+  type RouteTableEntry,
+  type Stored,
+} from '@berth/api';
 import { CountedMap } from '../../counted-map.ts';
 import { type EntranceEffects, entranceEffects } from '../entrances/entrance-effects.ts';
 import { allEntrances, type EntranceSettings } from '../entrances/entrances.ts';
@@ -125,9 +132,9 @@ export const mergedIngresses: Step<MergedIngresses> = resumable(function* (view,
   const neighbours = wildcards.length > 0 ? [...after].flatMap(({ source }) => source.hosts) : [];
   const merge = hostMerger(placed, effects, listening);
   const names = new Set([...uses.keys(), ...reassigned, ...(affectsAll ? placed.owners.keys() : neighbours)]);
-  const merged = yield* hosts.withResumably(
-    names.values().map((host) => [host, merge(host, hosts.get(host), uses.get(host))] as const),
-  );
+  const results = new Map<HostPattern, Host | undefined>();
+  for (const host of names) results.set(host, yield* merge(host, hosts.get(host), uses.get(host)));
+  const merged = yield* hosts.withResumably(results);
   const changed = merged.changedKeys(hosts);
   const entriesOf = (state: typeof hosts) => changed.map((host) => state.get(host)?.entries ?? []);
   return {
@@ -158,7 +165,12 @@ function changedUses(
 function hostMerger(placed: Placements, effects: MergedIngresses['effects'], listening: MergedIngresses['listening']) {
   const certificatesOf = wildcardCertificates(placed.owners, placed.fragments);
   const effectsOf = (name: string) => effects.get(name) as EntranceEffects;
-  return (host: HostPattern, known: Host | undefined, changed: readonly HostUse[] | undefined): Host | undefined => {
+  return function* (
+    host: HostPattern,
+    known: Host | undefined,
+    changed: readonly HostUse[] | undefined,
+  ): Resumable<Host | undefined> {
+    yield;
     const [owner, wildcards] = [placed.owners.get(host)?.namespace, certificatesOf(host)];
     const certificates = [wildcards.covering, wildcards.fallback];
     const closedAt = hasForeignWildcard(placed.owners, host) ? listening : [];
@@ -175,6 +187,6 @@ function hostMerger(placed: Placements, effects: MergedIngresses['effects'], lis
     );
     return uses.length + closedAt.length === 0
       ? undefined
-      : { uses, inputs, ...mergeHost({ host, uses, closedAt, ...wildcards, effectsOf }) };
+      : { uses, inputs, ...(yield* mergeHost({ host, uses, closedAt, ...wildcards, effectsOf })) };
   };
 }
