@@ -1,7 +1,7 @@
 export { unfinishedSuffix, writeFileAtomically, writeFileAtomicallySync } from './atomic-file.ts';
 export { CertificateTrust, type TrustSettings } from './certificate-trust.ts';
 export { ProcessError, runProcess } from './child-process.ts';
-export type { Clock } from './clock.ts';
+export type { Clock, ThreadControl } from './clock.ts';
 export { scheduleCompileCacheFlush } from './compile-cache.ts';
 export { type CountedTimers, countedTimers } from './counted-timers.ts';
 export { EventQueue } from './event-queue.ts';
@@ -26,7 +26,7 @@ export { RetryLoop } from './retry-loop.ts';
 export { hashText, SeededRandom } from './seeded-random.ts';
 export { onSharedTick } from './shared-tick.ts';
 export { responseTimeout, StallDetector } from './stall-detector.ts';
-export { realThread, runInTurns, type ThreadControl } from './thread-control.ts';
+export { realThread, runInTurns } from './thread-control.ts';
 export type { Timers } from './timers.ts';
 export { timersOver, VirtualWorld, type VirtualWorldOptions } from './virtual-world.ts';
 export { failureText, KeyedWorkStatus, type WorkOptions, WorkStatus } from './work-status.ts';

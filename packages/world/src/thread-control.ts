@@ -1,13 +1,6 @@
 import { createContext, Script } from 'node:vm';
+import type { ThreadControl } from './clock.ts';
 import type { World } from './world.ts';
-
-/** Measures and interrupts the synchronous work of this thread. */
-export interface ThreadControl {
-  /** It does not advance while the thread waits for a CPU, or while the process is paused. */
-  cpuMs(): number;
-  /** Returns false if the work was terminated at the timeout. None of its `catch` or `finally` blocks has then run. */
-  runFor(timeoutMs: number, work: () => void): boolean;
-}
 
 let runner: { readonly script: Script; readonly context: { work?: (() => void) | undefined } } | undefined;
 

@@ -4,8 +4,8 @@ import { certificatePem, tlsData } from '../../support/controllers/test-certific
 /** The largest value of each count. */
 export const countsMax = {
   objects: 1_000,
-  hosts: 8_000,
-  paths: 8_000,
+  hosts: 6_000,
+  paths: 6_000,
   backends: 4_000,
   conditions: 48,
   items: 10_000,

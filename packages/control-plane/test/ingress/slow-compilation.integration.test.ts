@@ -7,10 +7,8 @@ import { openTeamCluster } from '../../../../test/support/control-plane/team-clu
 
 const networking = '/apis/networking.k8s.io/v1';
 
-test('an endless loop is terminated', () => {
-  const spin = (): void => {
-    for (;;) realThread.cpuMs();
-  };
+test('work that would take years is terminated', () => {
+  const spin = (): void => void /^(a+)+$/.test(`${'a'.repeat(60)}b`);
   expect(realThread.runFor(20, spin)).toBe(false);
 });
 

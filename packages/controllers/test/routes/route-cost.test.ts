@@ -40,8 +40,8 @@ test.each<[TeamInput, string]>([
   [{ kind: 'HTTPRoute', condition: 'query', conditions: 8, bound: 1_000, hosts: 16 }, 'instructions'],
   [{ filter: 'origins', items: 25, bound: 1_000, objects: 6 }, 'routes of the namespace need'],
   [{ path: 'regex', paths: 2, bound: 1_000, repeats: 6 }, 'the limit for one regular expression is 5000'],
-  [{ hosts: 3_400 }, '10200 paths'],
-  [{ paths: 7_000, objects: 4, host: 'shared' }, '28008 paths'],
+  [{ hosts: 2_001 }, '6003 paths'],
+  [{ paths: 5_000, objects: 5, host: 'shared' }, '25010 paths'],
 ])('%j is over a limit, with or without cached expressions', (input, text) => {
   const first = errorsOf(clusterWith(input));
   expect(first).toContain(text);
@@ -51,7 +51,7 @@ test.each<[TeamInput, string]>([
 test.each<TeamInput>([
   { path: 'regex', paths: 500, filter: 'rewrite', bound: 8 },
   { filter: 'strip', items: 2, bound: 8, paths: 300, backends: 300 },
-  { hosts: 3_000 },
+  { hosts: 2_000 },
 ])('%j is served', (input) => {
   expect(errorsOf(clusterWith(input))).toBe('');
 });

@@ -120,7 +120,8 @@ function rulePaths(
   const own = ownPath(draft, destination, rule);
   const ofTraefik = options.usesRegex ? undefined : traefikMatch(traefik, rule);
   const paths = ofTraefik === undefined ? [own, ...widerPath(view, draft, own, rule)] : [{ ...own, ...ofTraefik }];
-  return paths.map((path) => ({ ...path, rank: traefikRank(traefik, host) ?? path.rank }));
+  const rank = traefikRank(traefik, host);
+  return rank === undefined ? paths : paths.map((path) => ({ ...path, rank }));
 }
 
 /** Of two paths with the same length, plain text wins over an expression such as `/.*`. */
@@ -148,7 +149,7 @@ function ownPath(
     return { ...exact, match: { type: 'exact', value }, rank: exactRank };
   }
   const rank = rankOf(value);
-  if (!usesRegex) return { ...destination, match: { type: 'prefix', value }, rank };
+  if (!usesRegex) return { match: { type: 'prefix', value }, rank, ...destination };
   // As in ingress-nginx, the expression matches the beginning of the path, in any case.
   const start = startingWith(value, { ignoreCase: true });
   // Each expression has its own route, because the proxy gives up the route of one that HAProxy rejects.

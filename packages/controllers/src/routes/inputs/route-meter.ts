@@ -22,7 +22,7 @@ export interface RouteCost {
 }
 
 /** For one Ingress or route. A larger one is rejected; if it is already stored, its paths respond with 503. */
-const objectCostMax = { lines: 50_000, steps: 30_000, instructions: 200_000, paths: 10_000 };
+const objectCostMax = { lines: 50_000, steps: 30_000, instructions: 200_000, paths: 6_000 };
 /** For all Ingresses and routes of a namespace. The oldest objects that fit are served. */
 const namespaceCostMax = { lines: 200_000, steps: 150_000, instructions: 1_000_000, paths: 25_000 };
 
