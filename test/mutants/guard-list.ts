@@ -337,6 +337,14 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: ['control-plane/test/guards/node-authorization.test.ts'],
     },
     {
+      name: 'protected paths',
+      code: {
+        'proxy/src/counted-patterns.ts': { only: ['requiredStart', 'patternStart'] },
+        'proxy/src/path-lookups.ts': { only: ['exceptionsOf', 'pathStart', 'lookupPath'] },
+      },
+      tests: ['proxy/test/path-lookups.test.ts'],
+    },
+    {
       name: 'pod certificates',
       code: {
         'control-plane/src/admission/pod-certificates.ts': {},

@@ -2,7 +2,7 @@ import type { BasicAuthFilter, ExternalAuth } from '@berth/api';
 import { checkedAuthUrl } from './auth-url.ts';
 import { hexOf, literal, word } from './config-text.ts';
 import { exemption, type FilterContext, isSet, namespaceId, when } from './filter-context.ts';
-import { headerValue } from './header-rules.ts';
+import { headerValue, lookalikeRules } from './header-rules.ts';
 import { urlEncoding, withVariables } from './request-variables.ts';
 
 const forwardedHeaders = [
@@ -88,6 +88,12 @@ export function forwardAuthRules(auth: ExternalAuth, context: FilterContext): st
     "http-request deny deny_status 400 unless { var(txn.authority) -m reg '^([\\w.-]+|\\[[\\w:.]+\\])(:\\d*)?$' }",
     ...rules,
     clearing,
+    ...lookalikeRules([
+      'x-original-url',
+      'x-original-method',
+      'x-auth-request-redirect',
+      ...(auth.setHeaders ?? []).map(({ name }) => name),
+    ]),
     ...questionHeaders(auth).map(([name, value]) => `http-request set-header ${word(name)} ${value}`),
     'http-request unset-var(txn.verdict)',
     `http-request lua.authenticate ${args.join(' ')}${when(...applies)}`,

@@ -35,8 +35,9 @@ export function clientRules(out: ConfigWriter, frontend: ProxyFrontend): string[
       : [`deny deny_status 403 unless ${inRanges(out, 'var(txn.client)', allowSources)} ${isFromClient}`]),
     // What a client claims about earlier proxies is dropped.
     'del-header x-forwarded- -m beg',
-    'del-header forwarded',
-    'del-header proxy',
+    // One search spares most requests the rules that compare each name.
+    "set-var(txn.odd_names) bool(1) if { req.hdr_names -m reg '[_.]|forwarded|proxy' }",
+    `del-header '^(forwarded$|proxy$|x[-_.](forwarded[-_.]|real[-_.]ip$|request[_.]id$)|x[_.]request-id$)' -m reg if ${isSet('odd_names')}`,
     `add-header x-forwarded-for ${forwarded.client}`,
     `add-header x-forwarded-proto ${forwarded.scheme}`,
     `add-header x-forwarded-port ${forwarded.port}`,

@@ -10,7 +10,7 @@ const lineLength = 200;
 const backendLines = 5;
 const authBackendLines = 12;
 const externalLines = 6;
-/** The ACLs of a conditional rule, and its lines for each spelling of the path. */
+/** The ACLs of a conditional rule, and its lines for each form of the path. */
 const conditionLines = 9;
 const tableLines = 2;
 

@@ -27,29 +27,6 @@ export function namedFetch(fetch: string, name: string, converters = ''): string
   return word(`${fetch}(${name.replaceAll("'", "\\'")})${converters}`);
 }
 
-/** Bounds the backtracking of one match to about a millisecond. At the limit, the expression does not match. */
-const matchLimit = '(*LIMIT_MATCH=100000)';
-
-/** A user's regular expression, anchored at the start and, for `whole`, at the end. */
-export function regex(pattern: string, extent: 'whole' | 'start', options: { ignoreCase?: boolean } = {}): string {
-  const group = `(?${options.ignoreCase === true ? 'i' : ''}:${pattern})`;
-  return word(`${matchLimit}^${group}${extent === 'whole' ? '$' : ''}`);
-}
-
-/** A regular expression that matches the text. */
-export function quotedPattern(text: string): string {
-  return text.replaceAll(/[\\^$.*+?()[\]{}|]/g, '\\$&');
-}
-
-/** A sample expression that replaces the first match, or each one with `g`. `value` has `$1` to `$9` for groups. */
-export function substitution(sample: string, pattern: string, value: string, flag?: 'g'): string {
-  const replacement = value.replaceAll(/\$([1-9])|[^\w/.:-]/gu, (text, group?: string) =>
-    group === undefined ? hexOf(text).replaceAll(/../g, '\\x$&') : `\\${group}`,
-  );
-  const quoted = `${matchLimit}(?:${pattern})`.replaceAll("'", "'\\''");
-  return word(`${sample},regsub('${quoted}','${replacement}'${flag === undefined ? '' : `,${flag}`})`);
-}
-
 /** Percent-encodes what cannot occur in the path of a request line, and backslashes. */
 export function encodedPath(path: string): string {
   return path.replaceAll(/(?:[^!-~]|[?#\\]|%(?![0-9A-Fa-f]{2}))+/gu, (run) => hexOf(run).replaceAll(/../g, '%$&'));

@@ -22,6 +22,8 @@ export interface FilterContext extends RouteContext {
   readonly id: string;
   /** How many filters of the same type precede this one. */
   readonly ordinal: number;
+  /** The steps for one evaluation of one of its regular expressions. */
+  readonly steps: number;
 }
 
 export interface FilterRules {
@@ -29,6 +31,9 @@ export interface FilterRules {
   /** Actions of `http-after-response`, each followed by its conditions. */
   readonly response?: readonly (readonly [action: string, ...conditions: string[]])[];
 }
+
+/** The sample with the backend that `RouteSelection` has chosen. */
+export const chosenBackend = 'var(txn.route),field(1,@)';
 
 /** A configuration line has at most 64 words. */
 const inlineRangesMax = 8;

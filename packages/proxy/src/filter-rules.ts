@@ -1,6 +1,8 @@
 import { type ProxyRoute, type RouteFilter, type SourcesFilter, unreachable } from '@berth/api';
 import { basicAuthRules, forwardAuthRules } from './auth-rules.ts';
-import { regex, word } from './config-text.ts';
+import { BoundedExpression, requestStepsMax } from './bounded-expression.ts';
+import { word } from './config-text.ts';
+import { decodedPaths, rewrittenPathRules } from './decoded-paths.ts';
 import {
   type FilterContext,
   type FilterRules,
@@ -29,14 +31,17 @@ export function filterRules(filters: readonly RouteFilter[], context: RouteConte
   const counts = new Map<string, number>();
   const requests: (readonly string[])[] = [];
   const responses: string[][] = [];
+  const steps = requestStepsMax / filters.reduce((sum, filter) => sum + evaluationsOf(filter), 1);
+  const lastRewrite = filters.findLastIndex(cutsPath);
   for (const [position, filter] of filters.entries()) {
     const [id, ordinal] = [`${prefix}${position}`, counts.get(filter.type) ?? 0];
     counts.set(filter.type, ordinal + 1);
-    const { request, response = [] } = rulesOf(filter, { ...context, id, ordinal });
+    const { request, response = [] } = rulesOf(filter, { ...context, id, ordinal, steps });
     const reached = response.length > 0 && requests.some(({ length }) => length > 0) ? [isSet(id)] : [];
     requests.push(
       reached.map(() => `http-request set-var(txn.${id}) bool(1)`),
       request,
+      position === lastRewrite ? rewrittenPathRules : [],
     );
     // `http-after-response` also covers the responses that the proxy makes itself.
     responses.unshift(
@@ -44,6 +49,24 @@ export function filterRules(filters: readonly RouteFilter[], context: RouteConte
     );
   }
   return [...requests, ...responses].flat();
+}
+
+function cutsPath(filter: RouteFilter): boolean {
+  return filter.type === 'rewritePath'
+    ? filter.path.type === 'regex'
+    : ['replaceInPath', 'stripPrefix'].includes(filter.type);
+}
+
+/** How often a filter evaluates regular expressions at most, with their guards. */
+function evaluationsOf(filter: RouteFilter): number {
+  if (filter.type === 'cors')
+    return (
+      2 * (filter.allowOrigins.filter((each) => each.includes('*')).length + (filter.allowOriginPatterns?.length ?? 0))
+    );
+  if (filter.type === 'respond') return filter.pathPattern === undefined ? 0 : 2 * (1 + decodedPaths.length);
+  if (filter.type === 'redirectUrl')
+    return 4 + (filter.hasVariables === true ? new Set(filter.value.match(/\$[1-9]/g)).size : 0);
+  return cutsPath(filter) ? 4 : 0;
 }
 
 function rulesOf(filter: RouteFilter, context: FilterContext): FilterRules {
@@ -81,10 +104,11 @@ function rulesOf(filter: RouteFilter, context: FilterContext): FilterRules {
     case 'respond': {
       const { status, body = '', pathPattern } = filter;
       const content = body === '' ? '' : ` content-type text/plain string ${word(body)}`;
-      // The double negation also responds if the match reaches its limit.
-      const condition =
-        pathPattern === undefined ? '' : ` unless { path -m reg -- ${regex(`(?!.*?(?:${pathPattern}))`, 'start')} }`;
-      return { request: [`http-request return status ${status}${content}${condition}`] };
+      const response = `http-request return status ${status}${content}`;
+      if (pathPattern === undefined) return { request: [response] };
+      const expression = new BoundedExpression(pathPattern, 'part', context.steps, { path: 'decoded' });
+      const rules = (path: string) => [expression.guard(path), `${response} if ${expression.matches(path)}`];
+      return { request: ['path', ...decodedPaths].flatMap(rules) };
     }
     default:
       return unreachable(filter);

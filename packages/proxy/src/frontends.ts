@@ -2,6 +2,7 @@ import type { ProxyChallenge, ProxyFrontend, ProxyHost, ProxyTlsHost } from '@be
 import type { Backends } from './backends.ts';
 import { clientRules, proxyProtocolRules } from './client-rules.ts';
 import type { ConfigWriter } from './config-writer.ts';
+import { hidesParentSegment } from './decoded-paths.ts';
 import { inRanges } from './filter-context.ts';
 import type { ProxySettings } from './proxy-settings.ts';
 import { type HostValue, hostLookup, RouteSelection } from './route-selection.ts';
@@ -184,7 +185,7 @@ function writeHttp(
 
 /** Routes are chosen by the normalized path, or a client could pass a route's access rules with `/public/../admin`. */
 const normalizationRules: readonly string[] = [
-  "http-request set-var(txn.unusual) bool(1) if { path -m reg '[%;\\\\]|/[/.]' }",
+  "http-request set-var(txn.unusual) bool(1) if { path -m reg '[%;#\\\\]|[^!-~]|/[/.]' }",
   'acl unusual var(txn.unusual) -m found',
   // Pods resolve dot segments in different ways, and some read a path that begins with two slashes as a host name.
   "http-request set-var(txn.raw) path if unusual !{ path -m reg -i '^//|/(\\.|%2E){1,2}(/|$)' }",
@@ -199,8 +200,7 @@ const normalizationRules: readonly string[] = [
     'path-strip-dotdot full',
   ].map((normalizer) => `http-request normalize-uri ${normalizer} if unusual`),
   'http-request set-pathq %[path]?%[var(txn.query)] if unusual { var(txn.query) -m found }',
-  // Some servers read these as dot segments too.
-  "http-request deny deny_status 400 if unusual { path -m reg '(/|%2F|%5C|\\\\)\\.\\.(/|%2F|%5C|\\\\|;|$)' }",
+  `http-request deny deny_status 400 if unusual ${hidesParentSegment} || unusual { path -m sub '#' }`,
 ];
 
 function challengeRules(out: ConfigWriter, { challenges }: FrontendInput): string[] {

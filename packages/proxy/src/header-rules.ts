@@ -1,6 +1,13 @@
-import type { CorsPolicy, HeaderChanges, HeaderValue, ResponseHeadersFilter } from '@berth/api';
-import { literal, namedFetch, regex, word } from './config-text.ts';
-import { type FilterContext, type FilterRules, formatInto, isSet } from './filter-context.ts';
+import {
+  type CorsPolicy,
+  type HeaderChanges,
+  type HeaderValue,
+  literalPattern,
+  type ResponseHeadersFilter,
+} from '@berth/api';
+import { BoundedExpression } from './bounded-expression.ts';
+import { literal, namedFetch, word } from './config-text.ts';
+import { type FilterContext, type FilterRules, formatInto, isSet, when } from './filter-context.ts';
 import { withVariables } from './request-variables.ts';
 
 type ResponseRules = NonNullable<FilterRules['response']>;
@@ -9,11 +16,26 @@ export function headerValue({ value, hasVariables }: HeaderValue): string {
   return hasVariables === true ? withVariables(value) : literal(value);
 }
 
+/** Keeps an expression below PCRE's limit of size. */
+const namesPerRule = 32;
+
+/** Removes the other spellings of these headers. Many application servers read `_` and `.` in a name as `-`. */
+export function lookalikeRules(headers: readonly string[]): string[] {
+  const names = headers.filter((name) => /[-_.]/.test(name)).map((name) => literalPattern(name.toLowerCase()));
+  const spellings = [...Map.groupBy(names, (name) => name.replaceAll(/[-_]|\\\./g, '[-_.]'))];
+  const patterns = spellings.map(([any, own]) => `(?=${any}$)(?!${[...new Set(own)].join('|')})`);
+  const condition = when(...(/[_.]/.test(names.join('')) ? [] : [isSet('odd_names')]));
+  return [...Map.groupBy(patterns, (_, at) => Math.floor(at / namesPerRule)).values()].map(
+    (group) => `http-request del-header ${word(`^(?:${group.join('|')})`)} -m reg${condition}`,
+  );
+}
+
 export function requestHeaderRules({ set = [], add = [], remove = [] }: HeaderChanges): string[] {
   return [
     ...remove.map((name) => `http-request del-header ${word(name)}`),
     ...set.map((header) => `http-request set-header ${word(header.name)} ${headerValue(header)}`),
     ...add.map((header) => `http-request add-header ${word(header.name)} ${headerValue(header)}`),
+    ...lookalikeRules([...remove, ...[...set, ...add].map(({ name }) => name)]),
   ];
 }
 
@@ -42,18 +64,23 @@ export function responseHeaderRules(filter: ResponseHeadersFilter, { id }: Filte
   return { request, response };
 }
 
-export function corsRules(cors: CorsPolicy, { id }: FilterContext): FilterRules {
+export function corsRules(cors: CorsPolicy, { id, list, steps }: FilterContext): FilterRules {
   const { allowOrigins, allowOriginPatterns = [] } = cors;
   const isTraefik = cors.dialect === 'traefik';
-  const patterns = [
-    ...allowOrigins.map(originPattern),
-    ...allowOriginPatterns.map((each) => regex(`.*?(?:${each})`, 'start')),
+  const origins = allowOrigins.map((each) => each.replace(/^(http:.*):80$|^(https:.*):443$/, '$1$2').toLowerCase());
+  const exact = origins.filter((each) => !each.includes('*'));
+  const expressions = [
+    ...origins
+      .filter((each) => each.includes('*'))
+      .map((each) => new BoundedExpression(originPattern(each), 'whole', steps, { ignoreCase: true })),
+    ...allowOriginPatterns.map((each) => new BoundedExpression(each, 'part', steps)),
   ];
+  const origin = `var(txn.${id}_sent)`;
   const remember = (name: string, sample: string) => `http-request set-var(txn.${id}_${name}) ${sample}`;
   const request = [
-    ...patterns.map(
-      (pattern) => `${remember('origin', 'req.fhdr(origin)')} if { req.fhdr(origin) -m reg -- ${pattern} }`,
-    ),
+    remember('sent', 'req.fhdr(origin)'),
+    ...(exact.length === 0 ? [] : [`${remember('origin', origin)} if { ${origin},lower -m str -f ${list(exact)} }`]),
+    ...expressions.flatMap((each) => [each.guard(origin), `${remember('origin', origin)} if ${each.matches(origin)}`]),
     ...(isTraefik && allowOrigins.includes('*') ? [remember('origin', 'str(*)')] : []),
     `${remember('method', 'req.fhdr(access-control-request-method)')} if METH_OPTIONS { req.fhdr(origin) -m found }`,
     remember('headers', 'req.fhdr(access-control-request-headers)'),
@@ -104,10 +131,5 @@ function traefikCorsHeaders(cors: CorsPolicy, id: string): ResponseRules {
 }
 
 function originPattern(origin: string): string {
-  if (origin === '*') return regex('.+', 'whole');
-  const pattern = origin
-    .replace(/^(http:.*):80$|^(https:.*):443$/, '$1$2')
-    .replaceAll(/[.[\]]/g, '\\$&')
-    .replaceAll('*', '[a-z0-9.-]+');
-  return regex(pattern, 'whole', { ignoreCase: true });
+  return origin === '*' ? '.+' : origin.split('*').map(literalPattern).join('[a-z0-9.-]+');
 }

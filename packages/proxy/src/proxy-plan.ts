@@ -233,6 +233,7 @@ function writeDefaults(out: ConfigWriter, settings: ProxySettings): void {
     `http-request return status ${status} content-type text/plain string "${text}\\n"`,
   ];
   out.section('backend unmatched', respond(404, 'No route matches this request.'));
+  out.section('backend undecided', respond(400, 'The path is too long for the regular expressions of this host.'));
   out.section('backend invalid', respond(500, 'The route for this request is invalid.'));
 }
 
@@ -260,7 +261,7 @@ export function rejectedEntries({ lines, files }: ProxyPlan, output: string): Ma
       .replace(/^.*?haproxy\.cfg:\d+\]?\s*:?\s*/, '')
       .trim()
       .slice(0, 300);
-    const isMatch = /^\s*acl match\d/.test(line?.text ?? '');
+    const isMatch = /^\s*(?:acl match\d|http-request set-var\(txn\.route\))/.test(line?.text ?? '');
     rejected.set(owner, `${isMatch ? rejectedMatch : 'HAProxy rejects it'}: ${reason}`);
   }
   return rejected;

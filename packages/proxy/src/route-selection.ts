@@ -1,10 +1,22 @@
-import type { HostPattern, PathMatch, ProxyRoute, ProxyRule, ValueMatch } from '@berth/api';
+import type { HostPattern, ProxyRoute, ProxyRule } from '@berth/api';
 import type { Backends } from './backends.ts';
-import { hexOf, namedFetch, regex, word } from './config-text.ts';
+import { refusal } from './bounded-expression.ts';
 import type { ConfigLine, ConfigWriter } from './config-writer.ts';
-import { isSet } from './filter-context.ts';
-import { isConditional, lookupPath, pathLookups } from './path-lookups.ts';
+import { decodedPaths, decodingRules, hasStages } from './decoded-paths.ts';
+import { chosenBackend, isSet } from './filter-context.ts';
+import { exceptionsOf, isConditional, type PathForm, pathHex, pathLookups } from './path-lookups.ts';
 import { isProtected, keepsPath } from './route-filters.ts';
+import { HostConditions, meterRules } from './rule-conditions.ts';
+
+/** With more protected conditional rules, a namespace's further hosts refuse the paths whose decoded forms differ. */
+const stagedRulesMax = 1000;
+
+/** The rules of all hosts, for one form of the path. */
+interface Lookup {
+  readonly exact: Map<string, string>;
+  readonly prefix: Map<string, string>;
+  readonly conditions: ConfigLine[];
+}
 
 export interface HostValue {
   readonly host: HostPattern;
@@ -53,6 +65,7 @@ function firstFound(variable: string, expressions: readonly string[]): string[] 
  * there are. Where further conditions or weights apply, the maps return the name of a choice, which rules then resolve.
  * A choice by conditions is `choice:HOST:POSITION:DESTINATION`: the conditional rules of the host before that position
  * are tried, and the destination applies if none matches. Each rule is therefore written once for its host.
+ * The destination of an exception to a protected rule ends in `@POSITION`, which tells it from other rules of its route.
  */
 export class RouteSelection {
   /** The valid routes that can be chosen, by the names of their backends. */
@@ -62,15 +75,24 @@ export class RouteSelection {
   readonly #mode: 'http' | 'tcp';
   readonly #backends: Backends;
   readonly #definitions: ConfigLine[] = [];
-  /** The destinations that keep some clients out. */
+  /** The destinations that keep some clients out, and the exceptions to them. */
   readonly #protected = new Set<string>();
+  readonly #protectedHosts: string[] = [];
+  /** The hosts that protect a path with an escape, which a client can also send without it. */
+  readonly #escapingHosts: string[] = [];
+  /** The conditions for the stages of decoding, their numbers by namespace, and the hosts whose conditions are missing. */
+  readonly #staged: ConfigLine[] = [];
+  readonly #stagedCounts = new Map<string | undefined, number>();
+  readonly #unstagedHosts = new Set<string>();
   #keepsPaths = false;
-  readonly #exact = new Map<string, string>();
-  readonly #prefixes = new Map<string, string>();
-  readonly #conditions: ConfigLine[] = [];
+  #isMetered = false;
+  readonly #lookups: Record<PathForm, Lookup> = {
+    encoded: { exact: new Map(), prefix: new Map(), conditions: [] },
+    decoded: { exact: new Map(), prefix: new Map(), conditions: [] },
+  };
   readonly #weights: ConfigLine[] = [];
   readonly #weighted = new Map<string, string>();
-  readonly #acls = new Map<ProxyRule, string>();
+  readonly #acls = new Map<string, string>();
 
   constructor(out: ConfigWriter, mode: 'http' | 'tcp', backends: Backends) {
     this.#out = out;
@@ -81,32 +103,51 @@ export class RouteSelection {
 
   /** `id` is the value of `txn.vhost` for this host. */
   addHost(id: string, rules: readonly ProxyRule[]): void {
-    for (const { type, path, certain, conditional } of pathLookups(rules)) {
-      const route = rules[certain]?.route;
-      const destination = route === undefined ? 'unmatched' : this.#pathDestination(route);
-      const value = conditional < certain ? `choice:${id}:${certain}:${destination}` : destination;
-      (type === 'exact' ? this.#exact : this.#prefixes).set(id + path, value);
-    }
+    const routeOf = (rule: ProxyRule) => this.#backends.route(rule.route);
+    const guarded = new Set(rules.filter((rule) => isProtected(routeOf(rule))));
+    const exceptions = exceptionsOf(rules, (rule) => guarded.has(rule));
+    const destinationAt = (position: number): string => {
+      const rule = rules[position];
+      if (rule === undefined) return 'unmatched';
+      const destination = this.destination(rule.route) + (exceptions.has(rule) ? `@${position}` : '');
+      if (guarded.has(rule) || exceptions.has(rule)) this.#protected.add(destination);
+      this.#keepsPaths ||= keepsPath(routeOf(rule));
+      return destination;
+    };
+    const conditions = new HostConditions({
+      rules: rules.filter(isConditional),
+      lookups: 2 + (guarded.size > 0 ? decodedPaths.length : 0),
+      namespaceOf: (rule) => routeOf(rule)?.source.namespace,
+      acl: (criteria, owner) => this.#acl(criteria, owner),
+    });
+    this.#isMetered ||= conditions.isMetered;
     if (rules.some(isConditional)) this.#definitions.push({ text: `acl ${id} var(txn.route) -m beg choice:${id}:` });
-    for (const [position, rule] of rules.entries()) {
-      if (!isConditional(rule)) continue;
-      const { route: owner, path } = rule;
-      const isCandidate = `${id} { var(txn.route),field(3,:) -m int gt ${position} }`;
-      const destination = this.#pathDestination(owner);
-      const text = `http-request set-var(txn.route) str(${destination}) if ${isCandidate}${this.#aclsOf(rule)}`;
-      this.#conditions.push({ text, owner });
-      if (path.type !== 'regex' || !this.#protected.has(destination)) continue;
-      // This expression fails only at the limit of backtracking, where the request must not go on to the next rule.
-      const isDecided = this.#acl(`var(txn.path) -m reg -- ${regex(`(?:${path.value})$|`, 'start', path)}`, owner);
-      this.#conditions.push({ text: `http-request deny deny_status 400 if ${isCandidate} !${isDecided}`, owner });
-    }
+    const add = (form: PathForm): void => {
+      const lookup = this.#lookups[form];
+      for (const { type, path, certain, conditional } of pathLookups(rules, form)) {
+        const value = (conditional < certain ? `choice:${id}:${certain}:` : '') + destinationAt(certain);
+        lookup[type].set(form === 'decoded' ? pathHex(id + path) : id + path, value);
+      }
+      for (const [position, rule] of rules.entries()) {
+        if (!isConditional(rule) || (form === 'decoded' && !guarded.has(rule) && !exceptions.has(rule))) continue;
+        const applies = `${id} ${conditions.of(rule, position, form)}`;
+        const text = `http-request set-var(txn.route) str(${destinationAt(position)}) if ${applies}`;
+        lookup.conditions.push({ text, owner: rule.route });
+        if (form === 'decoded') this.#addStaged(id, routeOf(rule)?.source.namespace, { text, owner: rule.route });
+      }
+    };
+    add('encoded');
+    if (guarded.size === 0) return;
+    add('decoded');
+    this.#protectedHosts.push(id);
+    if (guarded.values().some(({ path }) => path.value.includes('%'))) this.#escapingHosts.push(id);
   }
 
-  #pathDestination(key: string): string {
-    const [route, destination] = [this.#backends.route(key), this.destination(key)];
-    if (isProtected(route)) this.#protected.add(destination);
-    this.#keepsPaths ||= keepsPath(route);
-    return destination;
+  #addStaged(host: string, namespace: string | undefined, line: ConfigLine): void {
+    const count = this.#stagedCounts.get(namespace) ?? 0;
+    this.#stagedCounts.set(namespace, count + 1);
+    if (count < stagedRulesMax) this.#staged.push(line);
+    else this.#unstagedHosts.add(host);
   }
 
   /** The backend of a route, or the choice among its backends. */
@@ -130,95 +171,105 @@ export class RouteSelection {
 
   /** Writes the lookups by `txn.vhost` and `txn.path` into the current section. */
   writePathLookup(): void {
-    const key = 'var(txn.vhost),concat(,txn.path';
-    const expressions = [
-      ...(this.#exact.size === 0 ? [] : [`${key}),map_str(${this.#out.map(this.#exact)})`]),
-      ...(this.#prefixes.size === 0 ? [] : [`${key},/),map_beg(${this.#out.map(this.#prefixes)})`]),
-    ];
-    const lookup = firstFound('txn.route', expressions).map((action) => `http-request ${action}`);
+    const out = this.#out;
+    const encoded = this.#mapSamples('encoded');
     const finish = 'http-request allow unless unusual || { var(txn.route) -m beg choice }';
-    this.#out.add([...lookup, finish]);
+    if (this.#escapingHosts.length > 0)
+      out.add([`http-request set-var(txn.unusual) bool(1) if ${this.#isOneOf('vhost', this.#escapingHosts)}`]);
+    out.add([...firstFound('txn.route', encoded).map((action) => `http-request ${action}`), finish]);
+    // It always holds. The rule's own action replaces this choice if the conditions after it hold too.
+    out.add(['acl choose_undecided str(undecided),set-var(txn.route) -m found']);
     this.#write(this.#definitions);
-    this.#writeConditions();
-    this.#out.add([finish]);
-    if (this.#protected.size > 0) {
-      // Some servers decode slashes, read a backslash as a slash, or leave out path parameters.
-      const decoded = word("path,regsub(';[^/]*','',g),regsub('%2F|%5C|\\\\','/',g),regsub('/(?:\\.?/)++','/',g)");
-      const isKeptOut = `{ var(txn.route) -m str -f ${this.#out.list([...this.#protected])} }`;
-      this.#writeComparison(decoded, 'unusual', expressions, `deny deny_status 400 if ${isKeptOut}`);
+    if (this.#isMetered) out.add([meterRules.first]);
+    const { conditions } = this.#lookups.encoded;
+    this.#writeConditions(conditions);
+    out.add([finish, 'http-request set-var(txn.chosen) var(txn.route) if unusual']);
+    const forget = 'http-request unset-var(txn.raw)';
+    if (this.#keepsPaths) this.#writeComparison('var(txn.raw)', encoded, conditions, `${forget} if`);
+    else out.add([forget]);
+    if (this.#protectedHosts.length > 0) this.#writeProtection();
+  }
+
+  /** Refuses a request whose decoded path belongs to another, protected route. */
+  #writeProtection(): void {
+    const maps = this.#mapSamples('decoded');
+    const [full = '', ...stages] = decodedPaths;
+    const consequence = `${refusal} if ${this.#isOneOf('route', [...this.#protected, 'undecided'])}`;
+    this.#out.add(decodingRules(`unusual ${this.#isOneOf('vhost', this.#protectedHosts)}`));
+    this.#writeComparison(full, maps, this.#lookups.decoded.conditions, consequence);
+    this.#out.add([`http-request allow unless ${hasStages} || { var(txn.route) -m beg choice }`]);
+    for (const stage of stages) {
+      this.#out.add([`http-request unset-${stage} if { ${stage},strcmp(txn.full) eq 0 }`]);
+      if (this.#unstagedHosts.size > 0)
+        this.#out.add([`${refusal} if { ${stage} -m found } ${this.#isOneOf('vhost', this.#unstagedHosts)}`]);
+      this.#writeComparison(stage, maps, this.#staged, consequence);
     }
-    if (this.#keepsPaths) this.#writeComparison('var(txn.raw)', isSet('raw'), expressions, 'unset-var(txn.raw) if');
-    else this.#out.add(['http-request unset-var(txn.raw)']);
   }
 
-  /** Chooses the route again for another spelling of the path, and applies `consequence` if the choice differs. */
-  #writeComparison(spelling: string, condition: string, expressions: readonly string[], consequence: string): void {
-    const add = (actions: readonly string[]) =>
-      this.#out.add(actions.map((action) => `http-request ${action} ${condition}`));
-    add([
-      'set-var(txn.chosen) var(txn.route) if',
-      'unset-var(txn.route) if',
-      `set-var(txn.path) ${spelling} if`,
-      ...expressions.map((expression) => `set-var(txn.route) ${expression} if !${isSet('route')}`),
+  #isOneOf(variable: string, values: Iterable<string>): string {
+    return `{ var(txn.${variable}) -m str -f ${this.#out.list([...values])} }`;
+  }
+
+  #mapSamples(form: PathForm): string[] {
+    const { exact, prefix } = this.#lookups[form];
+    const key = (end: string) => `var(txn.vhost),concat(,txn.path${end})${form === 'decoded' ? ',hex' : ''}`;
+    return [
+      ...(exact.size === 0 ? [] : [`${key('')},map_str(${this.#out.map(exact)})`]),
+      ...(prefix.size === 0 ? [] : [`${key(',/')},map_beg(${this.#out.map(prefix)})`]),
+    ];
+  }
+
+  /** Chooses the route again for the sample `path`, if it exists, and applies `consequence` if the choice differs. */
+  #writeComparison(
+    path: string,
+    maps: readonly string[],
+    conditions: readonly ConfigLine[],
+    consequence: string,
+  ): void {
+    const exists = `{ ${path} -m found }`;
+    this.#out.add([
+      `http-request unset-var(txn.route) if ${exists}`,
+      `http-request set-var(txn.path) ${path}`,
+      ...maps.map((sample) => `http-request set-var(txn.route) ${sample} unless ${isSet('route')}`),
     ]);
-    this.#writeConditions();
-    add([`${consequence} !{ var(txn.route),strcmp(txn.chosen) eq 0 }`]);
-    this.#out.add(['http-request set-var(txn.route) var(txn.chosen)', 'http-request set-var(txn.path) path']);
+    this.#writeConditions(conditions);
+    this.#out.add([
+      `${consequence} ${exists} !{ var(txn.route),strcmp(txn.chosen) eq 0 }`,
+      'http-request set-var(txn.route) var(txn.chosen)',
+      `http-request set-var(txn.path) path if ${exists}`,
+    ]);
   }
 
-  #writeConditions(): void {
-    if (this.#conditions.length === 0) return;
-    this.#write(this.#conditions);
+  #writeConditions(conditions: readonly ConfigLine[]): void {
+    if (conditions.length === 0) return;
+    if (this.#isMetered) this.#out.add([meterRules.before]);
+    this.#write(conditions);
+    if (this.#isMetered) this.#out.add([meterRules.after]);
     this.#out.add(['http-request set-var(txn.route) var(txn.route),field(4,:) if { var(txn.route) -m beg choice: }']);
   }
 
   /** Writes the rules that choose by weight into the current section. They must be its last rules. */
   writeChoices(exceptions: readonly string[] = []): void {
     this.#write(this.#weights);
-    this.#out.add([...exceptions, 'use_backend %[var(txn.route)]']);
+    this.#out.add([...exceptions, `use_backend %[${chosenBackend}]`]);
   }
 
   #write(lines: readonly ConfigLine[]): void {
     for (const { text, owner } of lines) this.#out.add([text], owner);
   }
 
-  #acl(criterion: string, owner: string): string {
+  #acl(criteria: readonly string[], owner: string): string {
+    // HAProxy can reject an expression, which must then be traced to each of its routes.
+    const key = [/ -m reg |regsub/.test(criteria.join()) ? owner : '', ...criteria].join('\n');
+    const known = this.#acls.get(key);
+    if (known !== undefined) return known;
     const name = this.#out.name('match');
-    this.#definitions.push({ text: `acl ${name} ${criterion}`, owner });
+    this.#acls.set(key, name);
+    for (const criterion of criteria) this.#definitions.push({ text: `acl ${name} ${criterion}`, owner });
     return name;
   }
 
   #resolve(choice: string, destination: string, conditions: string): string {
-    return `${this.#phase} set-var(txn.route) str(${destination}) if { var(txn.route) -m str ${choice} }${conditions}`;
+    return `${this.#phase} set-var(txn.route) str(${destination}) if { ${chosenBackend} -m str ${choice} }${conditions}`;
   }
-
-  #aclsOf(rule: ProxyRule): string {
-    const names =
-      this.#acls.get(rule) ??
-      criteriaOf(rule)
-        .map((criterion) => ` ${this.#acl(criterion, rule.route)}`)
-        .join('');
-    this.#acls.set(rule, names);
-    return names;
-  }
-}
-
-function pathCriterion(path: PathMatch): string {
-  if (path.type === 'regex') return `var(txn.path) -m reg -- ${regex(path.value, 'whole', path)}`;
-  const hex = hexOf(lookupPath(path));
-  return path.type === 'exact' ? `var(txn.path) -m bin ${hex}` : `var(txn.path),concat(/),hex -m beg ${hex}`;
-}
-
-function criteriaOf({ path, method, headers = [], query = [] }: ProxyRule): string[] {
-  return [
-    ...(method === undefined ? [] : [`method,hex -m str ${hexOf(method)}`]),
-    pathCriterion(path),
-    ...headers.map((match) => `${namedFetch('req.fhdr', match.name)} ${comparison(match)}`),
-    ...query.map((match) => `${namedFetch('urlp', match.name, ',url_dec(1)')} ${comparison(match)}`),
-  ];
-}
-
-function comparison({ type, value }: ValueMatch): string {
-  if (type === 'regex') return `-m reg -- ${regex(value, 'whole')}`;
-  return value === '' ? '-m len 0' : `-m bin ${hexOf(value)}`;
 }

@@ -1,6 +1,6 @@
 import type { ProxyRoute } from '@berth/api';
 import type { ConfigWriter } from './config-writer.ts';
-import { isSet } from './filter-context.ts';
+import { chosenBackend, isSet } from './filter-context.ts';
 import { countsBodies, type ProxySettings } from './proxy-settings.ts';
 import { keptPathRule } from './url-rules.ts';
 
@@ -115,7 +115,7 @@ export function writeBodyCount(
     return own.length === 0 ? [] : [[backend, `${Math.min(...own)}`] as const];
   });
   if (limits.length === 0 || !countsBodies(settings)) return noLines;
-  const limit = `var(txn.route),map_str(${out.map(limits)})`;
+  const limit = `${chosenBackend},map_str(${out.map(limits)})`;
   const [before, after] = [`count-${listenPort}`, `counted-${listenPort}`];
   const entry = writeInternal(out, before, [...returnRules, `http-request set-header ${limitHeader} %[${limit}]`]);
   const exit = writeInternal(out, after, []);
@@ -160,7 +160,7 @@ export function redirectChoices(
   if (pairs.length === 0) return [];
   const map = out.map(pairs);
   return ['', ',txn.host'].map((host) => {
-    const target = `var(txn.version),concat(:,txn.route),concat(:${host}),map_str(${map})`;
+    const target = `var(txn.version),concat(:,txn.route),field(1,@),concat(:${host}),map_str(${map})`;
     return `use_backend %[${target}] if { var(txn.scheme) -m str https } { ${target} -m found }`;
   });
 }

@@ -1,22 +1,23 @@
-import type { PathFilter, PathRewrite, RouteAction, SchemeRedirectFilter, UrlRedirectFilter } from '@berth/api';
 import {
-  encodedPath,
-  hexOf,
-  literal,
-  normalizedPath,
-  normalizedPrefix,
-  quotedPattern,
-  regex,
-  substitution,
-  word,
-} from './config-text.ts';
+  literalPattern,
+  type PathFilter,
+  type PathRewrite,
+  type RouteAction,
+  type SchemeRedirectFilter,
+  type UrlRedirectFilter,
+} from '@berth/api';
+import { BoundedExpression, requestStepsMax } from './bounded-expression.ts';
+import { encodedPath, hexOf, literal, normalizedPath, normalizedPrefix, word } from './config-text.ts';
+import { rewrittenPathRules } from './decoded-paths.ts';
 import { type FilterContext, formatInto, isSet, when } from './filter-context.ts';
+import { lookalikeRules } from './header-rules.ts';
 import { withVariables } from './request-variables.ts';
 
-/** A group can begin in the middle of a segment, and so make a dot segment that the request did not have. */
-const dotSegmentRule = "http-request deny deny_status 400 if { path -m reg '/\\.\\.(/|%2F|%5C|\\\\|;|$)' }";
+function rewriteExpression(rewrite: Extract<PathRewrite, { type: 'regex' }>, steps: number): BoundedExpression {
+  return new BoundedExpression(rewrite.pattern, 'start', steps, { ignoreCase: rewrite.ignoreCase, path: 'encoded' });
+}
 
-function pathRules(rewrite: PathRewrite | undefined): string[] {
+function pathRules(rewrite: PathRewrite | undefined, steps: number): string[] {
   if (rewrite === undefined) return [];
   if (rewrite.type === 'full') return [`http-request set-path ${literal(encodedPath(rewrite.value) || '/')}`];
   if (rewrite.type === 'prefix') {
@@ -30,10 +31,11 @@ function pathRules(rewrite: PathRewrite | undefined): string[] {
   }
   const parts = `/${rewrite.value.replace(/^\//, '')}`.split(/(\$[1-9])/).filter((part) => part !== '');
   const to = parts.map((part) => (/^\$[1-9]$/.test(part) ? `\\${part[1]}` : literal(encodedPath(part)))).join('');
+  const expression = rewriteExpression(rewrite, steps);
   return [
-    `http-request replace-path ${regex(rewrite.pattern, 'start', rewrite)} '${to}'`,
+    expression.guard('path'),
+    `http-request replace-path ${expression.matching} '${to}'`,
     'http-request normalize-uri path-merge-slashes',
-    dotSegmentRule,
   ];
 }
 
@@ -44,7 +46,8 @@ export function redirectRules(redirect: Extract<RouteAction, { type: 'redirect' 
   const origin = `%[var(txn.scheme)]://${host ?? '%[var(txn.host)]'}`;
   const send = (authority: string) => `http-request redirect location ${authority}%[pathq] code ${status}`;
   return [
-    ...pathRules(redirect.path),
+    ...pathRules(redirect.path, requestStepsMax / 16),
+    ...(redirect.path?.type === 'regex' ? rewrittenPathRules : []),
     `http-request set-var(txn.scheme) ${scheme === undefined ? 'req.fhdr(x-forwarded-proto)' : `str(${scheme})`}`,
     `http-request set-var(txn.port) ${fixedPort === undefined ? 'req.fhdr(x-forwarded-port)' : `str(${fixedPort})`}`,
     `${send(origin)} if { var(txn.scheme),concat(:,txn.port) -m str http:80 https:443 }`,
@@ -52,18 +55,20 @@ export function redirectRules(redirect: Extract<RouteAction, { type: 'redirect' 
   ];
 }
 
-export function pathFilterRules(filter: PathFilter, { id }: FilterContext): string[] {
+export function pathFilterRules(filter: PathFilter, { id, steps }: FilterContext): string[] {
   const result = `${id}_path`;
-  const setPath = [`http-request set-path /%[var(txn.${result}),ltrim(/)] if ${isSet(result)}`, dotSegmentRule];
+  const setPath = [`http-request set-path /%[var(txn.${result}),ltrim(/)] if ${isSet(result)}`];
   if (filter.type === 'stripPrefix') {
     const { prefixes = [], patterns = [] } = filter;
-    const pattern = [...prefixes.map((text) => quotedPattern(normalizedPath(text))), ...patterns]
+    const pattern = [...prefixes.map((text) => literalPattern(normalizedPath(text))), ...patterns]
       .map((each) => `(?:${each})`)
       .join('|');
-    const matches = `{ path -m reg -- ${regex(pattern, 'start')} }`;
+    const expression = new BoundedExpression(`(${pattern})`, 'start', steps, { path: 'encoded' });
     return [
-      `http-request set-var(txn.${result}) ${substitution('path', `^(?:${pattern})`, '/')} if ${matches}`,
-      `http-request set-var(txn.prefix) ${substitution('path', `^(${pattern}).*`, '$1')} if ${isSet(result)}`,
+      // Plain prefixes take fewer steps than they have characters.
+      ...(patterns.length === 0 && pattern.length < steps ? [] : [expression.guard('path')]),
+      `http-request set-var(txn.${result}) ${expression.substitution('path', 'match', '/')} if ${expression.matches('path')}`,
+      `http-request set-var(txn.prefix) ${expression.substitution('path', 'text', '$1')} if ${isSet(result)}`,
       `http-request add-header x-forwarded-prefix %[var(txn.prefix)] if ${isSet(result)}`,
       ...setPath,
     ];
@@ -71,33 +76,34 @@ export function pathFilterRules(filter: PathFilter, { id }: FilterContext): stri
   const remember = (...conditions: string[]) =>
     filter.originalHeader === undefined
       ? []
-      : [`http-request set-header ${word(filter.originalHeader)} %[path]${when(...conditions)}`];
+      : [
+          `http-request set-header ${word(filter.originalHeader)} %[path]${when(...conditions)}`,
+          ...lookalikeRules([filter.originalHeader]),
+        ];
   if (filter.type === 'replaceInPath')
     return [
-      ...replacementRules(result, 'path', filter.pattern, encodedPath(filter.value)),
+      ...replacementRules(
+        result,
+        'path',
+        new BoundedExpression(filter.pattern, 'part', steps, { path: 'encoded' }),
+        encodedPath(filter.value),
+      ),
       ...remember(isSet(result)),
       ...setPath,
     ];
   const { path } = filter;
-  const conditions = path.type === 'regex' ? [`{ path -m reg -- ${regex(path.pattern, 'start', path)} }`] : [];
-  return [...remember(...conditions), ...pathRules(path)];
+  const conditions = path.type === 'regex' ? [rewriteExpression(path, steps).matches('path')] : [];
+  return [...remember(...conditions), ...pathRules(path, steps)];
 }
 
 /** If the sample has a match, sets the variable to the sample with all matches replaced. */
-function replacementRules(variable: string, sample: string, pattern: string, value: string): string[] {
+function replacementRules(variable: string, sample: string, expression: BoundedExpression, value: string): string[] {
+  const replaced = expression.substitution(sample, 'matches', value);
   return [
-    scanRule(sample, pattern),
-    `http-request set-var(txn.${variable}) ${substitution(sample, pattern, value, 'g')} if ${contains(sample, pattern)}`,
+    ...expression.globalGuards(sample),
+    // The guards have shown that the search ends, so a reached limit must not skip the replacement.
+    `http-request set-var(txn.${variable}) ${replaced} unless { ${sample} -m reg -- ${expression.differing} }`,
   ];
-}
-
-/** The limit of backtracking applies to each match alone. This expression finds all matches within one such limit. */
-function scanRule(sample: string, pattern: string): string {
-  return `http-request deny deny_status 400 unless { ${sample} -m reg -- ${regex(`(?:(?:(?>${pattern})|.)*+.?)*+`, 'whole')} }`;
-}
-
-function contains(sample: string, pattern: string): string {
-  return `{ ${sample} -m reg -- ${regex(`.*?(?:${pattern})`, 'start')} }`;
 }
 
 function redirects(filter: SchemeRedirectFilter | UrlRedirectFilter, location: string, conditions: string): string[] {
@@ -114,27 +120,28 @@ export function schemeRedirectRules(filter: SchemeRedirectFilter): string[] {
   return [keptPathRule(conditions), ...redirects(filter, `${scheme}://%[var(txn.host)]${suffix}%[pathq]`, conditions)];
 }
 
-export function urlRedirectRules(filter: UrlRedirectFilter, { id }: FilterContext): string[] {
+export function urlRedirectRules(filter: UrlRedirectFilter, { id, steps }: FilterContext): string[] {
   const { pattern, value } = filter;
+  const expression = new BoundedExpression(pattern, 'part', steps);
   const [url, result] = ['var(txn.url)', `${id}_url`];
   const start = formatInto('url', '%[var(txn.scheme)]://%[req.fhdr(host)]%[pathq]');
   const send = (matches: string) =>
     redirects(filter, `%[var(txn.${result})]`, `${matches} !{ ${url},strcmp(txn.${result}) eq 0 }`);
   if (filter.hasVariables !== true)
-    return [...start, ...replacementRules(result, url, pattern, value), ...send(isSet(result))];
+    return [...start, ...replacementRules(result, url, expression, value), ...send(isSet(result))];
   // HAProxy reads backslashes in a replacement as escapes, so the client's text must not become part of one.
   const groups = [...new Set(value.match(/\$[1-9]/g))].map(
-    (group) => `http-request set-var(txn.group${group[1]}) ${substitution(url, `^.*?(?:${pattern}).*`, group)}`,
+    (group) => `http-request set-var(txn.group${group[1]}) ${expression.substitution(url, 'text', group)}`,
   );
   const parts = value
     .split(/\$([1-9])/)
     .map((part, at) => (at % 2 === 1 ? `%[var(txn.group${part})]` : withVariables(part)));
   return [
     ...start,
-    scanRule(url, pattern),
+    expression.guard(url),
     ...groups,
     ...formatInto(result, parts.join('')),
-    ...send(contains(url, pattern)),
+    ...send(expression.matches(url)),
   ];
 }
 

@@ -14,6 +14,7 @@ import { messageOf, raiseDaemonPriority, runInTurns, type World } from '@berth/w
 import { CommandError, type HostCommands } from '../host/host-commands.ts';
 import { readKernelFile } from '../host/kernel-files.ts';
 import type { Log } from '../logging/log.ts';
+import { oldWorkersMax, surplusWorkers } from './old-workers.ts';
 import { rendered } from './plan-job.ts';
 
 export interface HaproxyOptions {
@@ -45,6 +46,7 @@ export class HaproxyProcess {
   readonly emptyDirectory: string;
   readonly #options: HaproxyOptions;
   readonly #pidFile: string;
+  readonly #masterSocket: string;
   #raisedPid: number | undefined;
   #foundPid: number | undefined;
 
@@ -53,6 +55,7 @@ export class HaproxyProcess {
     this.socketPath = join(options.directory, 'socket');
     this.emptyDirectory = join(options.directory, 'empty');
     this.#pidFile = join(options.directory, 'haproxy.pid');
+    this.#masterSocket = join(options.directory, 'master');
   }
 
   /** Undefined if it does not run. */
@@ -128,7 +131,8 @@ export class HaproxyProcess {
     await rm(next, { recursive: true, force: true });
     for (const path of [next, this.emptyDirectory]) await mkdir(path, { recursive: true, mode: 0o700 });
     for (const [name, { content }] of plan.files) await writeFile(join(next, name), content, { mode: 0o600 });
-    await writeFile(join(next, configFileName), `${config}global\n  description ${structureId}\n`);
+    const workerLimit = (await this.#lacksMasterSocket()) ? `  mworker-max-reloads ${oldWorkersMax}\n` : '';
+    await writeFile(join(next, configFileName), `${config}global\n${workerLimit}  description ${structureId}\n`);
     try {
       await commands.run('haproxy', ['-c', '-f', join(next, configFileName)], undefined, cpuSecondsMax);
     } catch (error) {
@@ -145,7 +149,7 @@ export class HaproxyProcess {
     const { commands, directory } = this.#options;
     const config = join(directory, 'current', configFileName);
     const [program = '', ...args] = [...launcher, 'haproxy', '-W', '-D', '-p', this.#pidFile, '-f', config];
-    await commands.run(program, args);
+    await commands.run(program, [...args, '-S', `${this.#masterSocket},mode,600`]);
     return this.#until(startLimitMs, 'haproxy did not start', async () => {
       await this.worker();
       return this.masterPid();
@@ -165,6 +169,7 @@ export class HaproxyProcess {
   async reload(masterPid: number, wantedId: string, before: Worker): Promise<void> {
     const { directory, world } = this.#options;
     const { clock } = world;
+    if (!(await this.#lacksMasterSocket())) await this.#stopSurplusWorkers();
     // A worker that cannot list its rate limits must not keep the routes from changing.
     await writeFile(join(directory, ratesFileName), await this.#send(ratesCommand).catch(() => ''));
     let signalledMs = Number.NEGATIVE_INFINITY;
@@ -175,6 +180,20 @@ export class HaproxyProcess {
       }
       const worker = await this.worker();
       return worker.pid !== before.pid && worker.structureId === wantedId ? true : undefined;
+    });
+  }
+
+  /** A master that 0.2.0 started cannot list its old workers, so it stops the oldest one itself. */
+  async #lacksMasterSocket(): Promise<boolean> {
+    const pid = await this.masterPid();
+    return pid !== undefined && !(await readFile(`/proc/${pid}/cmdline`, 'utf8')).includes('\0-S\0');
+  }
+
+  /** Tries again if a worker has exited in the meantime. */
+  async #stopSurplusWorkers(): Promise<void> {
+    await this.#until(stopLimitMs, 'haproxy did not list its old workers', async () => {
+      const pids = await surplusWorkers((command) => this.#send(command, this.#masterSocket));
+      return pids.map((pid) => process.kill(pid, 'SIGTERM'));
     });
   }
 
@@ -207,10 +226,11 @@ export class HaproxyProcess {
     throw new Error(`${failure} within ${limitMs / 1000} s`, { cause });
   }
 
-  #send(line: string): Promise<string> {
+  #send(line: string, path = this.socketPath): Promise<string> {
     const { promise, resolve, reject } = Promise.withResolvers<string>();
     const parts: Buffer[] = [];
-    const socket = connect(this.socketPath, () => socket.write(`${line}\n`));
+    // The master keeps a connection open for further commands.
+    const socket = connect(path, () => socket.write(path === this.socketPath ? `${line}\n` : `${line}; quit\n`));
     socket.setTimeout(socketTimeoutMs, () => socket.destroy(new Error('haproxy does not respond at its socket')));
     socket.on('data', (part: Buffer) => parts.push(part));
     socket.on('error', reject);

@@ -1,0 +1,150 @@
+// Requires: haproxy
+
+import { posix } from 'node:path';
+import { unescape as decode } from 'node:querystring';
+import type { PathMatch, RouteFilter } from '@berth/api';
+import { randomCases } from '@berth/testing';
+import fc from 'fast-check';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { type Echo, filtered, host, ProxyLab, prefix, route } from '../../../../test/support/node-agent/proxy-lab.ts';
+
+let lab: ProxyLab;
+const secrets = ['/admin', '/büro', '/wiki/Special:Export', '/@private/a b', '/a+b'];
+const quoted = (path: string) => path.replace('+', '\\+');
+const escaped = (path: string) => path.split('/').map(encodeURIComponent).join('/');
+const isBelow = (path: string) => secrets.some((secret) => `${path}/`.startsWith(`${secret}/`));
+
+/** How each host writes its protected paths. */
+const matches: Record<string, (path: string) => PathMatch> = {
+  prefix: (value) => ({ type: 'prefix', value }),
+  exact: (value) => ({ type: 'exact', value }),
+  regex: (value) => ({ type: 'regex', value: `${quoted(value)}(/.*)?` }),
+  'escaped-prefix': (value) => ({ type: 'prefix', value: escaped(value) }),
+  'escaped-regex': (value) => ({ type: 'regex', value: `${escaped(value)}(/.*)?` }),
+};
+
+beforeAll(async () => {
+  lab = await ProxyLab.open();
+  const open = [prefix('/files', 'rewritten'), prefix('/', 'public')];
+  const rewrite: RouteFilter = { type: 'replaceInPath', pattern: '^/files/x', value: '/static/' };
+  const hosts = Object.entries(matches).map(([name, match]) =>
+    host(name, [...secrets.map((path) => ({ route: 'private', path: match(path) })), ...open]),
+  );
+  await lab.serve({
+    ...(await lab.service('a')),
+    public: route('a', { keepPath: true }),
+    rewritten: route('a', { filters: [rewrite] }),
+    private: route('a', { filters: [{ type: 'sources', allow: [] }] }),
+    ...Object.assign({}, ...hosts),
+    ...host('method', [...secrets.map((path) => prefix(path, 'private', { method: 'GET' })), ...open]),
+    ...filtered('filter', { type: 'respond', status: 403, pathPattern: `^(${secrets.map(quoted).join('|')})(/|$)` }),
+    ...host('nested', [
+      prefix('/admin/open', 'public'),
+      prefix('/admin', 'private'),
+      { route: 'private', path: { type: 'regex', value: '/@u/[^/]+/[eä]dit' } },
+      ...open,
+    ]),
+    ...filtered('headers', {
+      type: 'requestHeaders',
+      set: [{ name: 'X-Tenant', value: 'a' }],
+      remove: ['Ssl-Client-Cert'],
+    }),
+  });
+});
+
+afterAll(() => lab[Symbol.asyncDispose]());
+
+const withoutParameters = (path: string) => path.replaceAll(/;[^/]*/g, '');
+/** A server takes any of these steps, in this order. */
+const serverSteps: readonly ((path: string) => string)[] = [
+  withoutParameters,
+  decode,
+  decode,
+  decode,
+  (path) => path.split('\0')[0] ?? '',
+  (path) => path.replaceAll('\\', '/'),
+  withoutParameters,
+  posix.normalize,
+];
+
+function readings(url: string): string[] {
+  const path = url.replace(/^http:\/\/[^/]*/, '');
+  return serverSteps.reduce((paths, step) => [...new Set([...paths, ...paths.map((each) => step(each))])], [path]);
+}
+
+const mostly = (usual: string, ...others: string[]) =>
+  fc.oneof({ weight: 4, arbitrary: fc.constant(usual) }, fc.constantFrom(...others));
+
+function spelling(character: string): fc.Arbitrary<string> {
+  const encoded = (text: string) => Buffer.from(text).toString('hex').replaceAll(/../g, '%$&');
+  const once = encoded(character);
+  const escapes = [once, once.toUpperCase(), encodeURIComponent(once), encoded(once)];
+  if (character !== '/') return mostly(encodeURI(character), ...escapes);
+  const detours = ['//', '/./', '/%252e/', '/x/../', '/x/%2e%2E/', '/x/..;/', '/x%252f%252e.%252f', '/%25zz/..%5c'];
+  return fc.constantFrom(
+    '/',
+    '/',
+    '/',
+    '\\',
+    '%5C',
+    '%255c',
+    ';a/',
+    '%3Ba/',
+    ';a%2Fb/',
+    ';a%2F',
+    ...escapes,
+    ...detours,
+  );
+}
+
+const target = fc
+  .tuple(
+    mostly('/', '//', '/;a/', '/%2F', '/\\', '/.%2f', '/files/x../', '/files/x.%252e/', '/files/x..%252F'),
+    fc.constantFrom(...secrets).chain((path) => fc.tuple(...[...path.slice(1)].map(spelling))),
+    fc.oneof(mostly('', ';a', ';a%2Fb', '%00', '%2500.css', '/%', '/%25zz', '/%ff', '%2525252F'), spelling('/')),
+  )
+  .map((parts) => parts.flat().join(''));
+
+test.each([...Object.keys(matches), 'method', 'filter'])(
+  'no spelling of a protected path reaches the pod of the host %s',
+  async (name) => {
+    const isSecret = name === 'exact' ? (path: string) => secrets.includes(path) : isBelow;
+    const property = fc.asyncProperty(mostly('', `http://${name}`), target, async (origin, path) => {
+      const { status, body } = await lab.get(name, origin + path);
+      if (status === 200) expect(readings((JSON.parse(body) as Echo).url).filter(isSecret)).toEqual([]);
+      else expect([400, 403]).toContain(status);
+    });
+    await fc.assert(property, { numRuns: randomCases(400) });
+  },
+);
+
+test.each([
+  ['regex', '/b%C3%BCro', 403],
+  ['prefix', '/wiki/Special%3AExport', 400],
+  ['escaped-prefix', '/wiki/Special:Export', 400],
+  ['nested', '/admin%252Fopen;a', 400],
+  ['nested', '/@u/a/%C3%A4dit', 403],
+  ['nested', '/@u/a%252Fb%2Fedit', 400],
+  ['nested', '/%40u/a%2Fb/edit;a', 400],
+])('%s%s gets status %i', async (name, path, status) => {
+  expect((await lab.get(name, path)).status).toBe(status);
+});
+
+test.each([
+  '/api/projects/group%2fadmin',
+  '/job/feature%252Fa',
+  '/100%25',
+  '/%40scope%2Fname',
+  '/caf%C3%A9/%E9;from=a%2Fb',
+  '/admin/open/a%20b%2Fc',
+])('the pod receives the public path %s as it was sent', async (path) => {
+  expect((await lab.echo('nested', path)).url).toBe(path);
+});
+
+test('a client cannot send a header that the proxy sets or removes under another spelling', async () => {
+  const names = 'X_Real_IP X-Forwarded_For x.forwarded.host X_Request-ID X-Request_ID X_Tenant Ssl_Client_Cert X_Own';
+  const sent = Object.fromEntries(names.split(' ').map((name) => [name, 'client']));
+  const { headers } = await lab.echo('headers', '/', { headers: sent });
+  expect(Object.keys(headers).filter((name) => headers[name] === 'client')).toEqual(['x_own']);
+  expect(headers).toMatchObject({ 'x-real-ip': '127.0.0.1', 'x-tenant': 'a' });
+});
