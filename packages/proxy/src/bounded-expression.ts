@@ -19,17 +19,17 @@ export class BoundedExpression {
   readonly #options: PatternOptions;
   readonly #group: string;
   readonly #match: string;
-  readonly #isOpen: boolean;
+  readonly #matchesAtStart: boolean;
   readonly #limit: number;
 
   /** One evaluation takes at most `steps`. */
   constructor(pattern: string, extent: Extent, steps: number, options: PatternOptions = {}) {
-    const { text, weight, isOpen } = countedPattern(pattern, options);
+    const { text, weight, matchesAtStart } = countedPattern(pattern, options);
     this.#pattern = pattern;
     this.#options = options;
     this.#group = text;
-    this.#isOpen = isOpen;
-    this.#match = `${extent === 'part' && !isOpen ? '(?s:.*?)' : ''}${text}${extent === 'whole' ? '$' : ''}`;
+    this.#matchesAtStart = matchesAtStart;
+    this.#match = `${extent === 'part' && !matchesAtStart ? '(?s:.*?)' : ''}${text}${extent === 'whole' ? '$' : ''}`;
     this.#limit = Math.ceil(steps / weight);
   }
 
@@ -61,7 +61,7 @@ export class BoundedExpression {
   globalGuards(sample: string): string[] {
     const guard = this.#guard(
       sample,
-      `(?:(?:(?>${this.#group})${replacementSteps}|${this.#isOpen ? '.++' : '.'})*+.?)*+$`,
+      `(?:(?:(?>${this.#group})${replacementSteps}|${this.#matchesAtStart ? '.++' : '.'})*+.?)*+$`,
     );
     const { text } = countedPattern(this.#pattern, { ...this.#options, ignoresBoundaries: true });
     // HAProxy cuts the text after each match, which moves boundaries. Every way to match must then fit the limit.
@@ -70,7 +70,7 @@ export class BoundedExpression {
 
   /** A sample expression that replaces the match, all matches or the whole text. `value` has `$1` to `$9` for groups. */
   substitution(sample: string, replaced: 'match' | 'matches' | 'text', value: string): string {
-    const matches = (this.#isOpen ? '\\A' : '') + this.#group;
+    const matches = (this.#matchesAtStart ? '\\A' : '') + this.#group;
     const pattern = { match: `^${this.#match}`, matches, text: `^${this.#match}.*` }[replaced];
     return word(`${sample},${regsub(this.#limited(pattern), value, replaced === 'matches' ? ',g' : '')}`);
   }

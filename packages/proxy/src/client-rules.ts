@@ -34,15 +34,15 @@ export function clientRules(out: ConfigWriter, frontend: ProxyFrontend): string[
       ? []
       : [`deny deny_status 403 unless ${inRanges(out, 'var(txn.client)', allowSources)} ${isFromClient}`]),
     // What a client claims about earlier proxies is dropped.
-    'del-header x-forwarded- -m beg',
+    ...(trustedProxies.length === 0 ? [] : ['del-header x-forwarded- -m beg', 'del-header x-real-ip']),
     // One search spares most requests the rules that compare each name.
-    "set-var(txn.odd_names) bool(1) if { req.hdr_names -m reg '[_.]|forwarded|proxy' }",
+    "set-var(txn.odd_names) bool(1) if { req.hdr_names -m reg '[_.]|forwarded|proxy|real-ip|x-berth' }",
     `del-header '^(forwarded$|proxy$|x[-_.](forwarded[-_.]|real[-_.]ip$|request[_.]id$)|x[_.]request-id$)' -m reg if ${isSet('odd_names')}`,
     `add-header x-forwarded-for ${forwarded.client}`,
     `add-header x-forwarded-proto ${forwarded.scheme}`,
     `add-header x-forwarded-port ${forwarded.port}`,
     'add-header x-forwarded-host %[req.fhdr(host)]',
-    `set-header x-real-ip ${forwarded.client}`,
+    'add-header x-real-ip %[req.fhdr(x-forwarded-for)]',
     // The hash costs less than a regular expression that removes the hyphens.
     'set-header x-request-id %[uuid,sha1,bytes(0,16),hex,lower] unless { req.fhdr(x-request-id) -m len gt 0 }',
   ].map((action) => `http-request ${action}`);

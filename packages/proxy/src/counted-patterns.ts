@@ -31,7 +31,7 @@ export interface CountedPattern {
   /** How many ordinary steps its slowest step takes. */
   readonly weight: number;
   /** If it matches anywhere in a text, it also matches at the start. */
-  readonly isOpen: boolean;
+  readonly matchesAtStart: boolean;
 }
 
 function tokensOf(pattern: string): readonly string[] {
@@ -45,7 +45,7 @@ function tokensOf(pattern: string): readonly string[] {
 export function countedPattern(pattern: string, options: PatternOptions): CountedPattern {
   const all = tokensOf(pattern);
   // Two such repetitions in a row would take quadratic time.
-  const isDoubled = options.isLazy === true && all.slice(0, 2).join('') === '.*' && isOpen(all.slice(2));
+  const isDoubled = options.isLazy === true && all.slice(0, 2).join('') === '.*' && matchesAtStart(all.slice(2));
   const tokens = all.slice(isDoubled ? 2 : 0);
   let [text, uncounted] = ['', 0];
   // Each attempt clears the groups.
@@ -68,7 +68,11 @@ export function countedPattern(pattern: string, options: PatternOptions): Counte
     uncounted += characters;
   }
   const flags = `${options.ignoreCase === true ? 'i' : ''}${options.path === undefined ? '' : 's'}`;
-  return { text: `(?${flags}:${text})`, weight: Math.max(1, slowest / charactersPerStep), isOpen: isOpen(tokens) };
+  return {
+    text: `(?${flags}:${text})`,
+    weight: Math.max(1, slowest / charactersPerStep),
+    matchesAtStart: matchesAtStart(tokens),
+  };
 }
 
 function translated(token: string, { path, ignoresBoundaries, isLazy }: PatternOptions): string {
@@ -85,8 +89,10 @@ function translated(token: string, { path, ignoresBoundaries, isLazy }: PatternO
   return spellings.length === 0 ? token : `(?:${[...new Set([...spellings, token])].join(`|${step}`)})`;
 }
 
-function isOpen(tokens: readonly string[]): boolean {
-  return /^\.[*+]/.test(requiredStart(tokens));
+function matchesAtStart(tokens: readonly string[]): boolean {
+  const start = requiredStart(tokens);
+  const isAnchored = tokens.join('').slice(0, -start.length).endsWith('^') && !quantifier.test(start);
+  return isAnchored || /^\.[*+]/.test(start);
 }
 
 /** The expression from its first character on, or nothing if a match can begin in another way. */

@@ -29,8 +29,8 @@ const forms: Readonly<Record<string, string>> = {
 /** The samples on which protection is judged. They are absent if the path has nothing to decode. */
 export const decodedPaths: readonly string[] = Object.keys(forms).map((name) => `var(txn.${name})`);
 
-/** The condition that decoding reveals the segment `..`, which servers resolve in different ways. */
-export const hidesParentSegment: string = `{ path,url_dec -m reg '${parentSegment}' }`;
+/** The criterion that decoding reveals the segment `..`, which servers resolve in different ways. */
+export const hidesParentSegment: string = `path,url_dec -m reg '${parentSegment}'`;
 
 function lengthRule(condition: string): string {
   return `http-request return status 414 if { path -m len gt ${decodedBytesMax} } ${condition}`;

@@ -3,7 +3,7 @@ import type { Backends } from './backends.ts';
 import { clientRules, proxyProtocolRules } from './client-rules.ts';
 import type { ConfigWriter } from './config-writer.ts';
 import { hidesParentSegment } from './decoded-paths.ts';
-import { inRanges } from './filter-context.ts';
+import { inRanges, isSet } from './filter-context.ts';
 import type { ProxySettings } from './proxy-settings.ts';
 import { type HostValue, hostLookup, RouteSelection } from './route-selection.ts';
 import {
@@ -176,7 +176,7 @@ function writeHttp(
     ...clientRules(out, frontend),
     ...hostLookup(out, 'txn.vhost', 'var(txn.host)', ids).map((action) => `http-request ${action}`),
     ...misdirectionRules(out, input),
-    `http-request del-header ${sniHeader}`,
+    `http-request del-header ${sniHeader} if ${isSet('odd_names')}`,
   ]);
   selection.writePathLookup();
   selection.writeChoices([...redirects, ...counting.choices]);
@@ -200,7 +200,9 @@ const normalizationRules: readonly string[] = [
     'path-strip-dotdot full',
   ].map((normalizer) => `http-request normalize-uri ${normalizer} if unusual`),
   'http-request set-pathq %[path]?%[var(txn.query)] if unusual { var(txn.query) -m found }',
-  `http-request deny deny_status 400 if unusual ${hidesParentSegment} || unusual { path -m sub '#' }`,
+  `acl ambiguous ${hidesParentSegment}`,
+  "acl ambiguous path -m sub '#'",
+  'http-request deny deny_status 400 if unusual ambiguous',
 ];
 
 function challengeRules(out: ConfigWriter, { challenges }: FrontendInput): string[] {

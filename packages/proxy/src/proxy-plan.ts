@@ -23,7 +23,7 @@ export const configFileName = 'haproxy.cfg';
  * Frontends set these for the routes that may read them, and each one costs time in every request. `counted` comes
  * before `client`, from which it is made.
  */
-const optionalVariables = ['asker', 'authority', 'uri', 'counted', 'client', 'scheme', 'port'];
+const optionalVariables = ['asker', 'authority', 'uri', 'counted', 'client', 'scheme', 'port', 'version'];
 
 /** Everything that HAProxy needs to serve a set of entries. */
 export interface ProxyPlan {

@@ -250,8 +250,9 @@ export class RouteSelection {
 
   /** Writes the rules that choose by weight into the current section. They must be its last rules. */
   writeChoices(exceptions: readonly string[] = []): void {
+    const hasPositions = this.#protected.values().some((destination) => destination.includes('@'));
     this.#write(this.#weights);
-    this.#out.add([...exceptions, `use_backend %[${chosenBackend}]`]);
+    this.#out.add([...exceptions, `use_backend %[${hasPositions ? chosenBackend : 'var(txn.route)'}]`]);
   }
 
   #write(lines: readonly ConfigLine[]): void {

@@ -58,13 +58,19 @@ const noLines: PassLines = { binds: [], choices: [] };
 /** Undo what the first pass has changed. They do nothing for a request that an old worker passes on at once. */
 const returnRules = [keptPathRule(), `http-request set-header ${sniHeader} %[var(txn.host)] if ${isSet('host')}`];
 
+const keepsVersion = [
+  'method GET HEAD',
+  'req.hdr(content-length) -m found',
+  'req.hdr(content-type) -m beg application/grpc',
+];
+
 /**
  * Chooses the HTTP version of a second pass. HAProxy 2.6.12 ends an aborted HTTP/2 request like a complete one, so a body
  * without a declared length goes on in HTTP/1. gRPC needs HTTP/2, and its messages declare their lengths.
  */
 export const versionRules: readonly string[] = [
   'set-var(txn.version) fc_http_major',
-  'set-var(txn.version) int(1) if !METH_GET !{ req.hdr(content-length) -m found } !{ req.hdr(content-type) -m beg application/grpc }',
+  `set-var(txn.version) int(1) unless { ${keepsVersion.join(' } || { ')} }`,
 ];
 
 /** Writes the backends `NAME-h1` and `NAME-h2`, which keep the client's address. */
@@ -98,7 +104,8 @@ export function handoverRules(listenPort: number): string[] {
     ...versionRules,
     `set-var(txn.route) str(http-${listenPort}-h1) if { stopping }`,
     'acl handed_over var(txn.route) -m found',
-    `set-var(txn.route) str(http-${listenPort}-h2) if handed_over { var(txn.version) -m int 2 }`,
+    ...keepsVersion.map((criterion) => `acl keeps_version ${criterion}`),
+    `set-var(txn.route) str(http-${listenPort}-h2) if handed_over { fc_http_major 2 } keeps_version`,
     `set-header ${sniHeader} %[ssl_fc_sni] if handed_over ${isFirstPass}`,
     'allow if handed_over',
   ].map((line) => (line.startsWith('acl') ? line : `http-request ${line}`));

@@ -14,6 +14,7 @@ test.each([
   ['(/a)(b)|/c', ''],
   ['(?P<name>/a|/b)', ''],
   ['/büro', '/b'],
+  ['()|/a', ''],
 ])('every path that matches %s begins with "%s"', (value, start) => {
   expect(pathStart({ type: 'regex', value })).toBe(start);
 });
@@ -31,4 +32,8 @@ test('a public rule is an exception if it precedes a protected rule and can matc
   const rules = paths.map((value): ProxyRule => ({ route: value, path: { type: 'prefix', value } }));
   const exceptions = exceptionsOf(rules, ({ route }) => route === '/admin' || route === '/a/b');
   expect([...exceptions].map(({ route }) => route)).toEqual(['/admin/open', '/a', '/a/c']);
+});
+
+test('a prefix is plain text', () => {
+  expect(pathStart({ type: 'prefix', value: '/%61b*' })).toBe('/ab');
 });

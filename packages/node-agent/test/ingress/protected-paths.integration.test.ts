@@ -68,8 +68,9 @@ const serverSteps: readonly ((path: string) => string)[] = [
 ];
 
 function readings(url: string): string[] {
-  const path = url.replace(/^http:\/\/[^/]*/, '');
-  return serverSteps.reduce((paths, step) => [...new Set([...paths, ...paths.map((each) => step(each))])], [path]);
+  const paths = new Set([url.replace(/^http:\/\/[^/]*/, '')]);
+  for (const step of serverSteps) for (const path of [...paths]) paths.add(step(path));
+  return [...paths];
 }
 
 const mostly = (usual: string, ...others: string[]) =>
@@ -114,7 +115,7 @@ test.each([...Object.keys(matches), 'method', 'filter'])(
       if (status === 200) expect(readings((JSON.parse(body) as Echo).url).filter(isSecret)).toEqual([]);
       else expect([400, 403]).toContain(status);
     });
-    await fc.assert(property, { numRuns: randomCases(400) });
+    await fc.assert(property, { numRuns: randomCases(1000) });
   },
 );
 

@@ -42,6 +42,7 @@ beforeAll(async () => {
     b: route('b', { source: { kind: 'Ingress', namespace: 'blog', name: 'web' } }),
     ...Object.assign({}, ...Object.entries(filters).map(([name, filter]) => filtered(name, filter))),
     ...host('path', [pattern(slow), rest]),
+    ...host('alternatives', [pattern(`/${'(?:a|.)(?:.|a)'.repeat(12)}b`), rest]),
     ...host('ungreedy', [pattern(`(?U)${slow}`), rest]),
     ...host('header', [prefix('/', 'b', { headers: value('origin', slow) }), rest]),
     ...host('query', [prefix('/', 'b', { query: value('q', slow) }), rest]),
@@ -59,7 +60,7 @@ beforeAll(async () => {
 
 afterAll(() => lab[Symbol.asyncDispose]());
 
-test.each(['path', 'ungreedy', 'header', 'query', 'many', ...Object.keys(filters)])(
+test.each(['path', 'alternatives', 'ungreedy', 'header', 'query', 'many', ...Object.keys(filters)])(
   'a request that reaches the limit of the host %s is refused, and a short one is served',
   async (name) => {
     const statusOf = async (text: string) =>
@@ -89,7 +90,7 @@ test('long URLs and cookies pass ordinary expressions', async () => {
   expect((await lab.get('ordinary', `/${long}/old`)).headers.location).toBe(`http://ordinary/${long}/new`);
 });
 
-test('a namespace that keeps too many old workers loses its own streams', { timeout: 120_000 }, async () => {
+test('a namespace that keeps too many old workers loses its own streams', async () => {
   await using own = await ProxyLab.open();
   const streams = new Map<ServerResponse, string | undefined>();
   const service = await own.service('a', ({ headers }, response) => {
