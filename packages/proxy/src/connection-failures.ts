@@ -9,7 +9,7 @@ const memoryMs = 60_000;
 export const tlsFailure =
   'TLS connections to a backend fail; check its port, and that it serves TLS with the expected certificate';
 
-const externalFailure =
+export const externalFailure =
   'connections to its external backend or authentication server fail; that host must be reachable and outside the cluster, so use the name of a Service for a pod or node';
 
 interface Failure {

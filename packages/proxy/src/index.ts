@@ -10,7 +10,7 @@ export {
   sizeLines,
 } from './config-cost.ts';
 export { pemOf } from './config-text.ts';
-export { ConnectionFailures, tlsFailure } from './connection-failures.ts';
+export { ConnectionFailures, externalFailure, tlsFailure } from './connection-failures.ts';
 export { needsNewAgent, sectionEntry } from './earlier-releases/earlier-agents.ts';
 export { type ProxyEntries, routeFaults, ruleFault } from './entry-faults.ts';
 export { reportedFaults } from './fault-report.ts';

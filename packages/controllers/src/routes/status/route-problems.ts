@@ -6,7 +6,7 @@ import {
   type ServicePortReference,
   servingProxyOf,
 } from '@berth/api';
-import { needsNewAgent, tlsFailure } from '@berth/proxy';
+import { externalFailure, needsNewAgent, tlsFailure } from '@berth/proxy';
 import type { View } from '../../controller.ts';
 import type { ProxyAddresses } from '../../proxy/proxy-addresses.ts';
 import { certificateProblems } from '../certificates/certificate-problems.ts';
@@ -83,7 +83,7 @@ export class RouteProblems {
       if (this.#hasOldAgent && needsNewAgent(entry)) yield outdated;
       const subject =
         entry.kind === 'certificate' ? secretText(needs, key) : `a ${entry.kind === 'route' ? 'rule' : 'port'}`;
-      if (fault === tlsFailure) yield { reason: 'ProxyFault', message: fault };
+      if (fault === tlsFailure || fault === externalFailure) yield { reason: 'ProxyFault', message: fault };
       else if (fault !== undefined) yield { reason: 'ProxyFault', message: `a proxy rejects ${subject}: ${fault}` };
     }
   }
