@@ -94,6 +94,16 @@ const creation = fc
   .filter(({ form, host }) => host !== '*' || form === 'rule');
 /** A number deletes an object. */
 const sequences = fc.array(fc.oneof(creation, creation, fc.nat(9)), { minLength: 6, maxLength: 14 });
+/** Each form of a claim, followed by each rule of another team that matches its host. */
+const examples = forms.flatMap((form) =>
+  ['shop.apps.test', wildcard, '*'].map((host): [boolean, Omit<Claim, 'name'>[]] => [
+    false,
+    [
+      { team: 'a', host: 'shop.apps.test', form },
+      { team: 'b', host, form: 'rule' },
+    ],
+  ]),
+);
 
 test('a host stays with its owner, and no other namespace gets its requests, DNS answers or certificates', () => {
   fc.assert(
@@ -129,6 +139,6 @@ test('a host stays with its owner, and no other namespace gets its requests, DNS
         }
       }
     }),
-    { numRuns: randomCases(300) },
+    { examples, numRuns: examples.length + randomCases(300) },
   );
 });
