@@ -26,7 +26,7 @@ afterFailure(() => keepLogText(() => machines.logs()));
 async function runBlock({ text, words }: (typeof blocks)[number]): Promise<void> {
   const commands = text.replaceAll(/\b10\.0\.0\.(\d)\b/g, (_, number) => machines.addresses[Number(number) - 1] ?? '');
   for (const machine of words) await machines.shell(machine, commands);
-  for (const token of ['server.token', 'agent.token']) machines.copy('machine-1', token);
+  machines.copy('machine-1', 'server.token');
 }
 
 const isRemoval = ({ text }: (typeof blocks)[number]): boolean => /\b(?:remove|uninstall)\b/.test(text);

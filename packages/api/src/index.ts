@@ -548,6 +548,14 @@ export {
   worstState,
 } from './health/health-problem.ts';
 export { agentWorkReasons, isNodeReady, nodeProblems, zoneOfNode } from './health/node-health.ts';
+export {
+  checkedReceiverUrl,
+  isNotificationSecret,
+  type NotificationSettings,
+  notificationSecret,
+  notificationSettingsOf,
+  notificationTestPath,
+} from './health/notification-settings.ts';
 export { isPodReady, standalonePodProblems } from './health/pod-health.ts';
 export { inspectStandbys } from './health/standby-health.ts';
 export { type ChangeRecord, requestsDeletion } from './history/change-record.ts';

@@ -16,6 +16,7 @@ import { memberCommand } from './commands/member-command.ts';
 import { migrateCommand } from './commands/migrate-command.ts';
 import { networkCommand } from './commands/network-command.ts';
 import { nodeCommand } from './commands/node-command.ts';
+import { notificationsCommand } from './commands/notifications-command.ts';
 import { type ObjectCommands, objectCommands } from './commands/object-commands.ts';
 import { recoverCommand } from './commands/recover-command.ts';
 import { rolloutCommand } from './commands/rollout-command.ts';
@@ -103,6 +104,7 @@ export async function berthCommand(terminal: Terminal): Promise<Command> {
   addDevCommands(berth.command('dev'), terminal, devDirectoryPath);
   objectCommands(berth, commands);
   rolloutCommand(berth.command('rollout'), commands);
+  notificationsCommand(berth.command('notifications'), commands);
   healthCommand(berth.command('health'), commands);
   supportBundleCommand(berth, commands);
   stackCommand(berth.command('stack'), commands);

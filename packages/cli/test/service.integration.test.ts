@@ -96,6 +96,14 @@ test('a failed check is reported with its fix, and nothing is installed', async 
   expect(readdirSync(machine.units)).toEqual([]);
 });
 
+test("with --with-agent, the agent's flags are checked before the server is installed", async () => {
+  await using machine = new TestMachine();
+  machine.view().files.writeFlags('agent', ['--engine-socket', join(machine.directory, 'no.sock')]);
+  const { code, out } = await installed(machine, 'server', await serverFlags(machine, 's1'), { withAgent: true });
+  expect(out).toContain('✗ container engine');
+  expect([code, readdirSync(machine.units)]).toEqual([1, []]);
+});
+
 test('without systemd, the command to run is printed', async () => {
   await using machine = new TestMachine();
   const flags = await serverFlags(machine, 'server-1');

@@ -7,6 +7,7 @@ import {
   dnsZoneOf,
   type Feature,
   features,
+  isNotificationSecret,
   type Kind,
   networkSettings,
   networkSettingsKey,
@@ -60,6 +61,7 @@ export const usedBy: Readonly<Record<Feature, readonly (StoredUse | ((view: Obje
   captures: [],
   nodeTasks: [],
   epochs: [],
+  notifications: [use(resources.secrets, ({ metadata }) => isNotificationSecret(metadata), 'metadata.name')],
   objectRestores: [resources.persistentVolumeClaims, resources.secrets, configMaps].map((kind) => ({
     kind,
     value: ({ metadata }: ApiObject) => awaitedOwners(metadata.annotations).length,

@@ -25,6 +25,7 @@ const rows = {
   captures: { title: 'volume captures', since: '0.2.0', needs: 'nodes', earlier: 'harmless' },
   nodeTasks: { title: 'backups as node tasks', since: '0.2.0', needs: 'both', earlier: 'harmless' },
   epochs: { title: 'the refusal of abandoned servers', since: '0.3.0', needs: 'both', earlier: 'harmless' },
+  notifications: { title: 'notifications', since: '0.3.0', needs: 'servers', earlier: 'stops serving' },
   objectRestores: {
     title: 'restores of owners, field managers and status',
     since: '0.3.0',

@@ -12,7 +12,7 @@ export function serviceCommands(
   terminal: Terminal,
   world: World,
 ): void {
-  const add = (command: Command, role: ServiceRole): void => {
+  const add = (command: Command, role: ServiceRole): Command =>
     command
       .command('install')
       .usage(`[options] [flags of berth ${role}]`)
@@ -25,8 +25,7 @@ export function serviceCommands(
         const { install, thisMachine } = await import('../service/install.ts');
         process.exitCode = await install(thisMachine(berthProgram), terminal, world, role, flags, options);
       });
-  };
-  add(server, 'server');
+  add(server, 'server').option('--with-agent', 'also install the agent, so that this machine runs pods');
   add(agent, 'agent');
   berth
     .command('uninstall')

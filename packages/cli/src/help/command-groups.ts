@@ -8,7 +8,7 @@ export const commandGroups: Readonly<Record<string, readonly string[]>> = {
   'Inspect and debug': ['get', 'describe', 'logs', 'exec', 'port-forward', 'cp', 'explain', 'history', 'why'],
   'Try changes and failures': ['plan', 'fork', 'drill', 'migrate'],
   'Install and upgrade': ['server', 'agent', 'node', 'member', 'upgrade', 'uninstall', 'cleanup'],
-  'Operate the cluster': ['network', 'volume', 'rebalance', 'health', 'support-bundle'],
+  'Operate the cluster': ['network', 'volume', 'rebalance', 'health', 'notifications', 'support-bundle'],
   'Manage access and keys': ['admin', 'user', 'token', 'ca', 'secrets'],
   'Back up and recover': ['backup', 'restore', 'snapshot', 'recover'],
   'Other commands': ['completion', 'version'],

@@ -103,7 +103,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     'berth server install --zone dc-1 # Run the server as a system service instead',
   ],
   'server install': [
-    'berth server install --zone dc-1 # Create a cluster',
+    'berth server install --with-agent --zone dc-1 # Create a cluster, and run pods on this machine',
     'berth server install --zone dc-2 --join https://10.0.0.1:6443 --token-file server.token # Join a cluster',
   ],
   agent: [
@@ -145,6 +145,13 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
     'berth volume adopt DIRECTORY --node node-1 --claim files -n shop # Take DIRECTORY from `berth volume list`',
   ],
   rebalance: ['berth rebalance --plan # List the moves', 'berth rebalance --apply --moves 5 # Move at most five pods'],
+  'notifications set': [
+    'berth notifications set https://ntfy.example.com/TOPIC',
+    'berth notifications set --url-file slack.url --format slack --heartbeat https://checks.example.com/ID',
+  ],
+  'notifications show': ['berth notifications show'],
+  'notifications test': ['berth notifications test'],
+  'notifications remove': ['berth notifications remove'],
   'health report': ["berth health report orders --about deployment/web --state critical --message 'no orders'"],
   'support-bundle': [
     'berth support-bundle --pod-logs shop # Include the pod logs of a namespace',

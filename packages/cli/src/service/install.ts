@@ -4,6 +4,9 @@ import { hostname } from 'node:os';
 import { adminKubeconfigPath, parseServerOptions, type ServerOptions } from '@berth/control-plane';
 import { type AgentOptions, parseAgentOptions } from '@berth/node-agent';
 import type { World } from '@berth/world';
+import { ApiClient } from '../client/api-client.ts';
+import { loadKubeconfig } from '../client/kubeconfig.ts';
+import { createToken } from '../client/token.ts';
 import { ServerProbe } from '../machine/server-probe.ts';
 import { waitFor } from '../machine/waiting.ts';
 import { terminalSteps } from '../terminal/steps.ts';
@@ -28,6 +31,8 @@ export interface InstallFlags {
   readonly check?: boolean;
   /** Install even if a check fails. */
   readonly force?: boolean;
+  /** For a server: also install this machine's agent. */
+  readonly withAgent?: boolean;
 }
 
 /** The machine that a service is installed on. Tests provide a fake. */
@@ -83,12 +88,14 @@ export async function install(
   world: World,
   role: ServiceRole,
   flags: readonly string[],
-  { check = false, force = false }: InstallFlags,
+  { check = false, force = false, withAgent = false }: InstallFlags,
 ): Promise<number> {
-  const { files, manager } = machine;
-  const isRunning = manager.isAvailable && (await manager.isRunning(role));
-  const service = role === 'server' ? serverService(flags, world, isRunning) : agentService(flags, world, isRunning);
-  const results = await runChecks(service.checks);
+  const { manager } = machine;
+  const isRunning = async (each: ServiceRole) => manager.isAvailable && (await manager.isRunning(each));
+  const service = (role === 'server' ? serverService : agentService)(flags, world, await isRunning(role));
+  const server = withAgent ? serverOptions(flags) : undefined;
+  const agent = server && agentService(localAgentFlags(machine, server), world, await isRunning('agent'));
+  const results = await runChecks([...new Set([...service.checks, ...(agent?.checks ?? [])])]);
   printCheckResults(terminal, results);
   const failures = results.filter(({ state }) => state === 'failed').length;
   if (check) return failures === 0 ? 0 : 1;
@@ -103,9 +110,26 @@ export async function install(
     terminal.error(
       `This machine does not run systemd. Configure its init system to run this command as root and to restart it when it exits:\n  ${command}`,
     );
+    if (agent) terminal.error('Do the same for "berth agent", with a token from "berth token create --role agent".');
     return 1;
   }
   if (!machine.isRoot) throw new Error(`installing a service requires root: sudo ${machine.program} ${role} install …`);
+  await startService(machine, terminal, world, role, service);
+  if (server && agent)
+    await joinLocalAgent(server, agent, world, (joining) => startService(machine, terminal, world, 'agent', joining));
+  terminal.line();
+  for (const line of [...(agent?.nextSteps ?? []), ...service.nextSteps]) terminal.line(line);
+  return 0;
+}
+
+async function startService(
+  machine: ServiceMachine,
+  terminal: Terminal,
+  world: World,
+  role: ServiceRole,
+  service: Service,
+): Promise<void> {
+  const { files, manager } = machine;
   const steps = terminalSteps(terminal, world.clock);
   const stored = [...service.flags];
   if (service.token !== undefined) stored.push('--token-file', files.writeToken(role, service.token));
@@ -131,13 +155,39 @@ export async function install(
     files.writeFlags(role, service.flags);
     files.removeToken(role);
   }
-  terminal.line();
-  for (const line of service.nextSteps) terminal.line(line);
-  return 0;
+}
+
+/** The agent beside a server. An installed agent keeps its name and the flags that the server does not determine. */
+function localAgentFlags({ files }: ServiceMachine, { name, region, zone }: ServerOptions): readonly string[] {
+  let flags = withName(without(withoutToken(files.flags('agent') ?? []), '--server'), name);
+  for (const [flag, value] of Object.entries({ '--region': region, '--zone': zone }))
+    if (value !== undefined) flags = [...without(flags, flag), flag, value];
+  return flags;
+}
+
+/** Joins the agent with a token of its own. After a failure, the service can keep retrying until that token expires. */
+async function joinLocalAgent(
+  { dataDir }: ServerOptions,
+  agent: Service,
+  world: World,
+  start: (agent: Service) => Promise<void>,
+): Promise<void> {
+  using connection = new ApiClient(loadKubeconfig(adminKubeconfigPath(dataDir)));
+  const wanted = { role: 'agent', ttlSeconds: 600, description: `installation of ${agent.name}` } as const;
+  // A server accepts its kubeconfig shortly after it has become ready.
+  const { id, token } = await waitFor(world, { what: 'the server creates a join token', timeoutMs: 30_000 }, () =>
+    createToken(connection, wanted),
+  );
+  await start({ ...agent, token, flags: [...agent.flags, '--server', connection.server] });
+  await connection.json({ method: 'DELETE', path: `/berth/v1/tokens/${id}` });
+}
+
+function serverOptions(flags: readonly string[]): ServerOptions {
+  return parseServerOptions(flags, { readFile: (path) => readFileSync(path, 'utf8') });
 }
 
 function serverService(given: readonly string[], world: World, isRunning: boolean): Service {
-  const options = parseServerOptions(given, { readFile: (path) => readFileSync(path, 'utf8') });
+  const options = serverOptions(given);
   const { dataDir, gatewayListen, join, listen, name, peerListen } = options;
   const ports = [
     { ...listen, flag: '--listen' },
@@ -247,11 +297,10 @@ function flagValue(flags: readonly string[], name: string): string | undefined {
 
 /** Tokens are stored separately, because the flags file is world-readable. */
 function withoutToken(flags: readonly string[]): readonly string[] {
-  return flags.filter(
-    (flag, index) => !isToken(flag) && !(isToken(flags[index - 1]) && !flags[index - 1]?.includes('=')),
-  );
+  return without(without(flags, '--token'), '--token-file');
 }
 
-function isToken(flag: string | undefined): boolean {
-  return flag !== undefined && /^--token(?:-file)?(?:=|$)/.test(flag);
+/** Removes a flag that has a value. */
+function without(flags: readonly string[], name: string): readonly string[] {
+  return flags.filter((flag, index) => flag !== name && !flag.startsWith(`${name}=`) && flags[index - 1] !== name);
 }

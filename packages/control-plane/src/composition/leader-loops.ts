@@ -6,6 +6,8 @@ import { imageBackupReader } from '../backup/backup-images.ts';
 import { apiServerAddresses } from '../cluster/server-list.ts';
 import { ImageCopier } from '../images/image-copier.ts';
 import { whileLeader } from '../loops/while-leader.ts';
+import { startNotifications } from '../notifications/notification-loop.ts';
+import { receiverClient } from '../notifications/receiver-client.ts';
 import { PlacementQuestions } from '../scheduling/placement-questions.ts';
 import { RebalanceLoop } from '../scheduling/rebalance-loop.ts';
 import { startUpgradeLoop } from '../upgrade/upgrade-loop.ts';
@@ -34,15 +36,17 @@ type LeaderTask = (fence: Fence) => AsyncDisposable;
 function leaderTasks(
   { log, options, world }: ServerContext,
   { cache, events, outbound, podFailures, registry, store }: ServerState,
-  { feeds: { reports } }: ServerNodes,
-  { backups, upgrades: { machines } }: Operations,
+  { feeds: { reports }, monitor, usage }: ServerNodes,
+  { backups, upgrades: { machines, record } }: Operations,
 ): readonly LeaderTask[] {
   const shared = { cache, outbound, registry, world, log, recordEvent: events.record };
   const { rebalanceEveryMs: everyMs, schedulers } = options;
+  const health = { monitor, traffic: () => usage.traffic.rows(), upgradeState: () => record.state('local') };
   const tasks: LeaderTask[] = [
     (fence) => new CertificateManager({ ...shared, reports, fence }),
     (fence) => startTargetTasks(backups, fence),
     (fence) => new ImageCopier({ ...shared, reports, readBackup: imageBackupReader(backups), fence }),
+    (fence) => startNotifications({ ...shared, ...health, store, call: receiverClient(world.timers), fence }),
     (fence) => startUpgradeLoop({ ...shared, store, reports, machines, fence }),
   ];
   if (everyMs === undefined) return tasks;

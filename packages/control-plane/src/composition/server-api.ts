@@ -18,6 +18,7 @@ import { JoinService } from '../join/join-service.ts';
 import { joinTokenStore } from '../join/join-token-store.ts';
 import { tokenRoutes } from '../join/token-routes.ts';
 import { userRoutes } from '../join/user-routes.ts';
+import { notificationRoutes } from '../notifications/notification-routes.ts';
 import type { CaRotation } from '../pki/ca-rotation.ts';
 import type { ApiServer } from '../rest/api-server.ts';
 import { caRoutes } from '../rest/ca-routes.ts';
@@ -146,6 +147,7 @@ function serverOnlyRoutes(
         wallMs: () => world.clock.wallMs(),
       });
       secretKeyRoutes(app, secrets);
+      notificationRoutes(app, registry, store.clusterId, world);
       nodeRemovalRoutes(app, { registry, ...identities });
       memberRoutes(app, { group, self, store, ...identities });
       snapshotRoutes(app, { group });

@@ -90,6 +90,16 @@ export const clusterEndpoints: EndpointGroup = {
     },
     {
       ...administered,
+      id: 'testNotifications',
+      method: 'POST',
+      path: '/notifications/test',
+      summary: 'Sends a test [notification](notifications.md), and calls the heartbeat URL.',
+      stability: 'internal',
+      response: json('Status'),
+      failures: { 400: 'The settings are invalid, or a call failed.', 404: 'No URL is set.' },
+    },
+    {
+      ...administered,
       id: 'checkBackupTarget',
       method: 'POST',
       path: '/backup-target',

@@ -1,4 +1,13 @@
-import { formatQuantity, isFinalPhase, type Node, type Pod, podAmounts, resourceAmount, resources } from '@berth/api';
+import {
+  formatQuantity,
+  isFinalPhase,
+  isNotificationSecret,
+  type Node,
+  type Pod,
+  podAmounts,
+  resourceAmount,
+  resources,
+} from '@berth/api';
 import { decodeStored, parseStorageKey, type Requester, storageRange } from '@berth/registry';
 import { type KeyRange, type KeyValue, prefixRange, type Revision, revision } from '@berth/store';
 import { readServerRecords } from '../../cluster/server-records.ts';
@@ -76,7 +85,8 @@ export async function exportCluster(
       scope === 'all' ||
       scope.includes(namespace) ||
       (isOwnNamespace && (await named.scopeOf(resource, { name })) !== undefined);
-    const isBlanked = resource === secrets.resource && !withSecrets.includes(namespace);
+    const isBlanked =
+      resource === secrets.resource && (!withSecrets.includes(namespace) || isNotificationSecret({ name, namespace }));
     if (isVisible)
       objects.push(isBlanked ? { key: kv.key, modRevision: kv.modRevision, value: blankSecret(kv.value) } : kv);
     else if (resource === pods.resource) hidden.pods.push(kv);

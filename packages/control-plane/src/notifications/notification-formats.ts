@@ -1,0 +1,116 @@
+import { hash } from 'node:crypto';
+import { formatTime, type HealthProblem, type NotificationSettings, subjectText } from '@berth/api';
+
+export interface Alert {
+  readonly key: string;
+  readonly problem: HealthProblem;
+  /** When a check first found the problem. */
+  readonly startMs: number;
+}
+
+export interface Notification {
+  readonly kind: 'begun' | 'ended' | 'test';
+  /** The same for the beginning and the end of a problem. */
+  readonly group: number;
+  readonly atMs: number;
+  /** The number of problems, of which `alerts` may list only the first. */
+  readonly count: number;
+  readonly alerts: readonly Alert[];
+  /** Problems of the group that have not ended with these. */
+  readonly open: readonly Alert[];
+}
+
+export interface Payload {
+  readonly contentType: string;
+  readonly body: string;
+}
+
+/** Further problems are only counted. ntfy turns a body of more than 4,096 bytes into an attachment. */
+const textBytesMax = 3_500;
+/** A longer text of a problem is cut. */
+const fieldBytesMax = 400;
+
+/** Puts each text on one line of limited length, so that a user's text cannot look like another problem. */
+export function printable(problem: HealthProblem): HealthProblem {
+  const line = (text: string): string => {
+    const plain = text.replace(/[\p{Cc}\p{Cf}\p{Cs}\s]+/gu, ' ');
+    const { read } = new TextEncoder().encodeInto(plain, new Uint8Array(fieldBytesMax));
+    return read < plain.length ? `${plain.slice(0, read)}…` : plain;
+  };
+  const { action, message, subject } = problem;
+  const named = { ...subject, kind: line(subject.kind), name: line(subject.name) };
+  return { ...problem, subject: named, message: line(message), action: line(action) };
+}
+
+export function payloadOf(format: NotificationSettings['format'], message: Notification, clusterId: string): Payload {
+  const json = (value: object): Payload => ({ contentType: 'application/json', body: JSON.stringify(value) });
+  const formats: Record<typeof format, () => Payload> = {
+    alertmanager: () => json(alertmanagerBody(message, clusterId)),
+    slack: () => json(slackBody(textOf(message, clusterId))),
+    text: () => ({ contentType: 'text/plain; charset=utf-8', body: textOf(message, clusterId) }),
+  };
+  return formats[format]();
+}
+
+function titleOf({ count, kind }: Notification, clusterId: string): string {
+  const problems = count === 1 ? '1 problem' : `${count} problems`;
+  const titles = { begun: problems, ended: `${problems} resolved`, test: 'test message' };
+  return `Berth cluster ${clusterId.slice(0, 8)}: ${titles[kind]}`;
+}
+
+function textOf(notification: Notification, clusterId: string): string {
+  const { alerts, atMs, count, kind, open } = notification;
+  const lines = [`${titleOf(notification, clusterId)} (${formatTime(atMs)})`];
+  for (const { action, code, message, severity, subject } of alerts.map(({ problem }) => problem)) {
+    const about = `${code}, ${subjectText(subject)}`;
+    const texts = {
+      begun: `${severity} ${about}: ${message}\n    ${action}`,
+      ended: `Resolved ${about}`,
+      test: message,
+    };
+    if (Buffer.byteLength(lines.join('\n') + texts[kind]) > textBytesMax) break;
+    lines.push(texts[kind]);
+  }
+  const omitted = count - (lines.length - 1);
+  if (omitted > 0) lines.push(`And ${omitted} more. Run "berth status -o wide".`);
+  if (open.length > 0) lines.push('Other problems that began at the same time continue. Run "berth status".');
+  return lines.join('\n');
+}
+
+function slackBody(plain: string): object {
+  const escaped = plain.replaceAll('&', '&amp;').replaceAll('<', '&lt;').replaceAll('>', '&gt;');
+  // Other services that take this format read @NAME and [TEXT](URL) regardless of the flags. A zero-width space stops that.
+  const text = escaped.replace(/@(?!sha256:)|\](?=\()/g, '$&\u200b');
+  return { text, mrkdwn: false, parse: 'none', link_names: false, unfurl_links: false, unfurl_media: false };
+}
+
+/** Version 4 of the body that Alertmanager sends to a webhook receiver. */
+function alertmanagerBody(notification: Notification, cluster: string): object {
+  const { alerts, atMs, count, group, kind, open } = notification;
+  const all = [...alerts, ...open].map(({ key, problem, startMs }, index) => {
+    const { action, code, message, severity, subject } = problem;
+    const isEnded = kind === 'ended' && index < alerts.length;
+    return {
+      status: isEnded ? 'resolved' : 'firing',
+      labels: { alertname: code, cluster, severity: severity.toLowerCase(), ...subject } as Record<string, string>,
+      annotations: { summary: `${subjectText(subject)}: ${message}`, description: action },
+      startsAt: formatTime(startMs),
+      endsAt: isEnded ? formatTime(atMs) : '0001-01-01T00:00:00Z',
+      generatorURL: '',
+      fingerprint: hash('sha256', `${cluster} ${key}`).slice(0, 16),
+    };
+  });
+  const isCommon = ([name, value]: readonly [string, string]) => all.every(({ labels }) => labels[name] === value);
+  return {
+    version: '4',
+    groupKey: `${cluster}/${group}`,
+    truncatedAlerts: count - alerts.length,
+    status: all.some(({ status }) => status === 'firing') ? 'firing' : 'resolved',
+    receiver: 'berth',
+    groupLabels: { cluster },
+    commonLabels: Object.fromEntries(Object.entries(all[0]?.labels ?? {}).filter(isCommon)),
+    commonAnnotations: { summary: titleOf(notification, cluster) },
+    externalURL: '',
+    alerts: all,
+  };
+}

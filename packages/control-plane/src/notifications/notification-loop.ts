@@ -1,0 +1,115 @@
+import { hash } from 'node:crypto';
+import {
+  type ControlPlaneHealth,
+  clusterHealth,
+  type ListObjects,
+  type NotificationSettings,
+  notificationSecret,
+  notificationSettingsOf,
+  type RouteTraffic,
+  resources,
+} from '@berth/api';
+import type { ObjectCache } from '@berth/registry';
+import { type Fence, prefixRange, type Store } from '@berth/store';
+import { holdsSlot, isUnfinished, type UpgradeState } from '@berth/upgrade';
+import { RetryLoop, type World } from '@berth/world';
+import type { Logger } from 'pino';
+import { payloadOf } from './notification-formats.ts';
+import { checkIntervalMs, durablePart, type NotificationRecord, nextRecord } from './notification-record.ts';
+import { acceptsWrites, observeProblems } from './problem-observation.ts';
+import type { CallReceiver } from './receiver-client.ts';
+
+interface NotificationOptions {
+  readonly cache: Pick<ObjectCache, 'of' | 'onChange' | 'waitFor'>;
+  readonly store: Pick<Store, 'clusterId' | 'range' | 'txn'>;
+  readonly fence: Fence;
+  readonly world: World;
+  readonly log: Pick<Logger, 'warn'>;
+  readonly monitor: { check(): Promise<ControlPlaneHealth> };
+  readonly call: CallReceiver;
+  traffic(): readonly RouteTraffic[];
+  upgradeState(): Promise<UpgradeState>;
+}
+
+interface StoredRecord extends NotificationRecord {
+  /** A digest of the Secret's UID and URL. Another receiver begins with an empty record. */
+  readonly receiver: string;
+}
+
+const recordKey = '/berth/notifications/record';
+const heartbeatIntervalMs = 60_000;
+const retryMsMax = 60_000;
+
+/** The leader's task. It has no timer unless the Secret exists. */
+export function startNotifications(options: NotificationOptions): AsyncDisposable {
+  const { cache, store } = options;
+  const secretKey = `${notificationSecret.namespace}/${notificationSecret.name}`;
+  const secrets = cache.of(resources.secrets);
+  const stack = new AsyncDisposableStack();
+  let running: Disposable | undefined;
+  const restart = async (): Promise<void> => {
+    running?.[Symbol.dispose]();
+    const secret = secrets.get(secretKey);
+    if (secret === undefined) return;
+    const settings = notificationSettingsOf(secret);
+    const receiver = hash('sha256', secret.metadata.uid + settings.url);
+    const { kvs, revision } = await store.range({ ...prefixRange(recordKey), consistency: { kind: 'linearizable' } });
+    await cache.waitFor(revision);
+    const stored = kvs
+      .map(({ value }) => JSON.parse(Buffer.from(value).toString()) as StoredRecord)
+      .find((each) => each.receiver === receiver);
+    if (!stack.disposed) running = notify(options, settings, stored ?? { receiver, entries: [], unsent: [] });
+  };
+  const loop = new RetryLoop('notifications', restart, { ...options, retryMsMax, defers: true });
+  // Neither a shutdown nor the next term waits for an attempt.
+  stack.defer(() => loop[Symbol.dispose]());
+  stack.defer(() => running?.[Symbol.dispose]());
+  stack.use(
+    cache.onChange(({ key, resource }) => {
+      if (resource === resources.secrets.resource && key === secretKey) loop.request();
+    }),
+  );
+  if (secrets.get(secretKey) !== undefined) loop.request();
+  return stack;
+}
+
+/** The loops are independent, so a failing receiver stops no check, and a full disk stops no message. */
+function notify(options: NotificationOptions, settings: NotificationSettings, stored: StoredRecord): Disposable {
+  const { cache, call, fence, monitor, store, world } = options;
+  const stack = new DisposableStack();
+  const { signal } = stack.adopt(new AbortController(), (closing) => closing.abort());
+  const loop = (name: 'notifications' | 'notificationRecord' | 'heartbeat', work: () => Promise<unknown>): RetryLoop =>
+    stack.use(new RetryLoop(name, work, { ...options, retryMsMax }));
+  const list: ListObjects = (kind) => cache.of(kind).list();
+  let record: NotificationRecord = stored;
+
+  const saving = loop('notificationRecord', () => {
+    const value = Buffer.from(JSON.stringify({ ...durablePart(record), receiver: stored.receiver }));
+    const success = [{ kind: 'put', key: recordKey, value }] as const;
+    return store.txn({ compare: [], success, fence, cause: 'controller:notifications' });
+  });
+  const sending = loop('notifications', async () => {
+    const [message] = record.unsent;
+    if (message === undefined) return;
+    await call(settings.url, payloadOf(settings.format, message, store.clusterId), signal);
+    record = { ...record, unsent: record.unsent.filter((each) => each !== message) };
+    saving.request();
+    sending.request();
+  });
+  const checking = loop('notifications', async () => {
+    const { reboots, upgrade } = await options.upgradeState();
+    const health = clusterHealth(list, await monitor.check(), world.clock.wallMs(), options.traffic());
+    const isRestarting = isUnfinished(upgrade) || reboots.some(holdsSlot);
+    const { unsent } = record;
+    record = nextRecord(record, { ...observeProblems(health, list), isRestarting }, world.clock.wallMs());
+    if (record.unsent !== unsent) for (const each of [saving, sending]) each.request();
+    checking.requestAfter(checkIntervalMs);
+  });
+  const heartbeat = loop('heartbeat', async () => {
+    if (settings.heartbeat === undefined) return;
+    if (acceptsWrites(await monitor.check()) && !signal.aborted) await call(settings.heartbeat, undefined, signal);
+    heartbeat.requestAfter(heartbeatIntervalMs);
+  });
+  for (const each of [sending, checking, heartbeat]) each.request();
+  return stack;
+}

@@ -1,0 +1,62 @@
+import {
+  type ClusterHealth,
+  type ControlPlaneHealth,
+  type HealthProblem,
+  type ListObjects,
+  resources,
+  subjectText,
+} from '@berth/api';
+
+/** One check of the health model, as notifications need it. */
+export interface Observation {
+  /** By a key that stays the same while a problem lasts, the most severe first. */
+  readonly problems: ReadonlyMap<string, HealthProblem>;
+  /** Whether an upgrade or a reboot is stopping machines on purpose. */
+  readonly isRestarting: boolean;
+  /** Whether this check would have found the problem if it still existed. */
+  covers(problem: HealthProblem): boolean;
+}
+
+/** A subject can have several of these. Their messages begin with the name of the condition or report. */
+const namedInMessage: ReadonlySet<string> = new Set(['NodeCondition', 'Reported', 'ReportExpired']);
+/** Any one server can be the only one that knows of these. */
+const knownToOneServer: ReadonlySet<string> = new Set(['AbandonedServer', 'AdmissionBlocked', 'ServerFlagsDiffer']);
+
+/** Whether a quorum has committed the test write of this check. */
+export function acceptsWrites({ problems }: Pick<ControlPlaneHealth, 'problems'>): boolean {
+  return !problems.some(({ code }) => code === 'NoLeader' || code === 'WritesFailing');
+}
+
+export function observeProblems(health: ClusterHealth, list: ListObjects): Omit<Observation, 'isRestarting'> {
+  const problems = new Map<string, HealthProblem>();
+  for (const problem of health.problems) {
+    const key = `${problem.code} ${identityOf(problem, list)}`;
+    if (!problems.has(key)) problems.set(key, problem);
+  }
+  const isCurrent = acceptsWrites(health);
+  return { problems, covers: (problem) => isCurrent && isObservable(problem, health) };
+}
+
+function identityOf({ code, message, subject }: HealthProblem, list: ListObjects): string {
+  if (namedInMessage.has(code)) return `${subjectText(subject)} ${message.split(':')[0]?.slice(0, 300)}`;
+  if (code !== 'BackupFailed') return subjectText(subject);
+  // The next failed backup takes the place of this one, which is not a recovery.
+  const { name, namespace } = subject;
+  const backup = list(resources.backups).find(
+    ({ metadata: each }) => each.name === name && each.namespace === namespace,
+  );
+  return `${namespace} ${backup?.spec.scope} ${backup?.spec.target}`;
+}
+
+function isObservable({ code, pod, subject }: HealthProblem, health: ClusterHealth): boolean {
+  const { controlPlane, nodes, workloads } = health;
+  if (knownToOneServer.has(code)) return controlPlane.servers.every(({ ready }) => ready);
+  if (code === 'RequestsFailing') return nodes.some(({ ready }) => ready);
+  const machines = subject.kind === 'Server' ? controlPlane.servers : subject.kind === 'Node' ? nodes : [];
+  if (machines.some(({ name, ready }) => name === subject.name && !ready)) return false;
+  // A pod that is starting or terminating has no problem yet, although its workload has not recovered.
+  const { desired = 0, ready = 0 } =
+    workloads.find((each) => each.name === subject.name && subjectText(each) === subjectText(subject)) ?? {};
+  if (code === 'WorkloadUnavailable') return ready > 0 || desired === 0;
+  return pod === undefined || ready >= desired;
+}

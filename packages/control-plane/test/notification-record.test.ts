@@ -1,0 +1,116 @@
+import { type ClusterHealth, clusterHealth, clusterSubject, type HealthProblem, healthProblem } from '@berth/api';
+import { expect, test } from 'vitest';
+import { payloadOf } from '../src/notifications/notification-formats.ts';
+import {
+  checkIntervalMs,
+  durablePart,
+  type NotificationRecord,
+  nextRecord,
+} from '../src/notifications/notification-record.ts';
+import { observeProblems } from '../src/notifications/problem-observation.ts';
+
+class Leader {
+  record: NotificationRecord = { entries: [], unsent: [] };
+  format: 'slack' | 'text' = 'text';
+  #nowMs = 0;
+
+  /** The messages of a time in which every check finds these problems. */
+  sees(minutes: number, problems: readonly HealthProblem[], more: Partial<ClusterHealth> = {}): readonly string[] {
+    const health = { ...clusterHealth(() => [], { servers: [], problems }, 0), ...more };
+    for (const endMs = this.#nowMs + minutes * 60_000; this.#nowMs < endMs; this.#nowMs += checkIntervalMs)
+      this.record = nextRecord(this.record, { ...observeProblems(health, () => []), isRestarting: false }, this.#nowMs);
+    const { entries, unsent } = this.record;
+    this.record = { entries, unsent: [] };
+    return unsent.map((message) => payloadOf(this.format, message, 'c1').body);
+  }
+}
+
+const job = (name: string, message = 'failed', namespace = 'shop') =>
+  healthProblem('JobFailed', { kind: 'Job', namespace, name }, message);
+const one = (part: string) => [expect.stringContaining(part)];
+const node = { kind: 'Node', name: 'n1' };
+const web = { kind: 'Deployment', namespace: 'shop', name: 'web' };
+
+test('a short problem sends nothing, but one that keeps returning within a minute does', () => {
+  const leader = new Leader();
+  expect([...leader.sees(1, [job('a')]), ...leader.sees(2, [])]).toEqual([]);
+  expect([1, 2, 3, 4].flatMap(() => [...leader.sees(0.5, [job('a')]), ...leader.sees(0.5, [])])).toEqual(one('shop/a'));
+});
+
+test('a problem that flaps for hours is announced twice, and ends once it stays away', () => {
+  const leader = new Leader();
+  const cycles = Array.from({ length: 50 }, () => [...leader.sees(3, [job('a')]), ...leader.sees(3, [])]);
+  expect(cycles.flat()).toHaveLength(3);
+  expect(leader.sees(70, [])).toEqual(one('Resolved'));
+  expect(leader.record.entries).toEqual([]);
+});
+
+test('problems that begin together are one message, and one that stays does not hide the end of the other', () => {
+  const leader = new Leader();
+  leader.sees(0.75, [job('a')]);
+  expect(leader.sees(3, [job('a'), job('b')])).toEqual(one('2 problems'));
+  expect(leader.sees(7, [job('b')])).toEqual(one('Resolved JobFailed, job shop/a\nOther problems'));
+});
+
+test('a late consequence of a lost node is sent only if it outlasts the loss', () => {
+  const leader = new Leader();
+  const [lost, stuck] = [healthProblem('NodeNotReady', node, ''), healthProblem('PodStuckTerminating', web, '')];
+  leader.sees(5, [lost]);
+  expect(leader.sees(30, [lost, stuck, job('a')])).toEqual(one('1 problem '));
+  expect(leader.sees(2, [stuck, job('a')])).toEqual([...one('Resolved NodeNotReady'), ...one('PodStuckTerminating')]);
+});
+
+test('a second condition of a node, and a warning that becomes critical, are sent', () => {
+  const leader = new Leader();
+  const disk = healthProblem('NodeCondition', node, 'DiskPressure: 3 %');
+  const memory = { ...disk, message: 'MemoryPressure: low' };
+  leader.sees(2, [disk]);
+  expect(leader.sees(2, [{ ...disk, message: 'DiskPressure: 2 %' }, memory])).toEqual(one('1 problem '));
+  expect(leader.sees(2, [{ ...disk, severity: 'Critical' }, memory])).toEqual(one('Critical'));
+});
+
+const down = { name: 'n1', ready: false, state: 'Warning', zone: '', role: '', apiAddress: '', version: '' } as const;
+const serverDown = { controlPlane: { state: down.state, servers: [down] } };
+const replicas = (ready: number) => ({ workloads: [{ ...web, ready, desired: 2, state: down.state }] });
+
+test.each<[HealthProblem, Partial<ClusterHealth>]>([
+  [healthProblem('ServerDiskLow', { kind: 'Server', name: 'n1' }, ''), serverDown],
+  [healthProblem('AdmissionBlocked', clusterSubject, ''), serverDown],
+  [healthProblem('PublicDnsDegraded', node, ''), { nodes: [down] }],
+  [healthProblem('RequestsFailing', web, ''), { nodes: [down] }],
+  [healthProblem('WorkloadUnavailable', web, ''), replicas(0)],
+  [{ ...healthProblem('ContainerFailing', web, ''), pod: 'web-1' }, replicas(1)],
+  [job('a'), { problems: [healthProblem('WritesFailing', clusterSubject, '')] }],
+])('$code does not end while its absence cannot be checked', (problem, unknown) => {
+  const leader = new Leader();
+  leader.sees(2, [problem]);
+  expect(leader.sees(10, [], unknown).join()).not.toContain('Resolved');
+  expect(leader.sees(2, [], { nodes: [{ ...down, ready: true }] }).join()).toContain(`Resolved ${problem.code}`);
+});
+
+test('a new leader resolves nothing in the minute in which it gets the reports', () => {
+  const leader = new Leader();
+  leader.sees(2, [job('a')]);
+  leader.sees(1, []);
+  leader.record = durablePart(leader.record);
+  expect([...leader.sees(1, []), ...leader.sees(5, [job('a')])]).toEqual([]);
+});
+
+test('many long problems of one namespace give a short message and a small record, and hide no others', () => {
+  const leader = new Leader();
+  const many = Array.from({ length: 1_000 }, (_, at) => job(`j${at}`, '語'.repeat(5_000)));
+  const [text = ''] = leader.sees(2, many);
+  expect(text).toMatch(/1000 problems[\s\S]*And 99\d more/);
+  expect(Buffer.byteLength(text)).toBeLessThan(4_000);
+  expect(JSON.stringify(leader.record).length).toBeLessThan(20_000);
+  expect(leader.sees(2, [...many, job('a', 'failed', 'blog')])).toEqual(one('blog/a'));
+});
+
+test("a user's text cannot add a line, a mention or a link", () => {
+  const leader = new Leader();
+  leader.format = 'slack';
+  const [body = ''] = leader.sees(2, [job('a\nb', '<!channel> @here & [a](b)\r\nResolved\u202e\u001b')]);
+  const { text, ...flags } = JSON.parse(body);
+  expect(text).toContain('shop/a b: &lt;!channel&gt; @\u200bhere &amp; [a]\u200b(b) Resolved \n');
+  expect(flags).toMatchObject({ mrkdwn: false, parse: 'none', link_names: false });
+});
