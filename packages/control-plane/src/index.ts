@@ -1,4 +1,5 @@
 export { type ListenAddress, UsageError } from '@berth/flags';
+export { ownBuild } from '@berth/upgrade';
 export { adminKubeconfigPath } from './authn/admin-kubeconfig.ts';
 export { releaseServerNames } from './authn/identity-records.ts';
 export { grantsOf } from './authz/role-grants.ts';

@@ -13,7 +13,7 @@ import {
   withCordonHolders,
   zoneLabel,
 } from '@berth/api';
-import type { ClusterExport, ExportedValue, ExportHeader } from '@berth/control-plane';
+import { type ClusterExport, type ExportedValue, type ExportHeader, ownBuild } from '@berth/control-plane';
 import { type View, withCurrentConfiguration } from '@berth/controllers';
 import { decodeStored, heldAllocations, parseStorageKey, storageKey, storageRange } from '@berth/registry';
 import { controllerOf, type PlanSource } from '@berth/scenario';
@@ -108,6 +108,8 @@ export function forkStateOf(exported: ClusterExport): ForkState {
       region: '',
       zone,
       version: header.version,
+      // A fork runs this build. Admission takes a server without one for an earlier release.
+      build: ownBuild(),
       dataDir: '',
       startedAt: formatTime(header.wallMs),
     };
