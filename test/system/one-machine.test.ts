@@ -40,7 +40,9 @@ test('the documented commands give an application with HTTPS, backups and notifi
   const authority = stack.use(await startPebble((relay.address() as AddressInfo).port, { host: ownAddress }));
   const receiver = stack.use(await startReceiver(ownAddress));
   const files = await writeTestImageFiles(stack.use(await temporaryDirectory('image')).path);
-  await shell(`docker -H unix:///run/docker.sock import -c 'ENV PATH=/bin PORT=80 VERSION=1' -c 'CMD ["/bin/web"]' ${files} nginx:1.27`);
+  await shell(
+    `docker -H unix:///run/docker.sock import -c 'ENV PATH=/bin PORT=80 VERSION=1' -c 'CMD ["/bin/web"]' ${files} nginx:1.27`,
+  );
   await save('compose.yaml', blocks.find(({ language }) => language === 'yaml')?.text);
   await save('backup.password', 'password of the test');
   await save('authority.crt', authority.ca);

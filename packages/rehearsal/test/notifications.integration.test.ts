@@ -1,5 +1,4 @@
 import { formatTime, notificationSecret, resources, zoneLabel } from '@berth/api';
-import { initialUpgradeState, type Upgrade } from '../../upgrade/src/index.ts';
 import { realWorld, withFailureRegistry } from '@berth/world';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
 import { startReceiver } from '../../../test/support/control-plane/test-receiver.ts';
@@ -9,6 +8,7 @@ import { workCheck } from '../../control-plane/src/health/server-checks.ts';
 import { whileLeader } from '../../control-plane/src/loops/while-leader.ts';
 import { startNotifications } from '../../control-plane/src/notifications/notification-loop.ts';
 import { type CallReceiver, receiverClient } from '../../control-plane/src/notifications/receiver-client.ts';
+import { initialUpgradeState, type Upgrade } from '../../upgrade/src/index.ts';
 import { machinesOf, modelContext, setPower } from '../src/fork/machines.ts';
 import { type ForkState, openFork, openSimulatedCluster } from '../src/forks.ts';
 import { edited } from './compared-shop.ts';

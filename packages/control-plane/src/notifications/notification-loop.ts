@@ -100,9 +100,10 @@ function notify(options: NotificationOptions, settings: NotificationSettings, st
     const { reboots, upgrade } = await options.upgradeState();
     const health = clusterHealth(list, await monitor.check(), world.clock.wallMs(), options.traffic());
     const isRestarting = isUnfinished(upgrade) || reboots.some(holdsSlot);
-    const { unsent } = record;
+    const { entries, unsent } = durablePart(record);
     record = nextRecord(record, { ...observeProblems(health, list), isRestarting }, world.clock.wallMs());
     if (record.unsent !== unsent) for (const each of [saving, sending]) each.request();
+    else if (durablePart(record).entries.length !== entries.length) saving.request();
     checking.requestAfter(checkIntervalMs);
   });
   const heartbeat = loop('heartbeat', async () => {

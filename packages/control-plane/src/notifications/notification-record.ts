@@ -43,13 +43,15 @@ export interface NotificationRecord {
   readonly unsent: readonly Notification[];
 }
 
-/** What the next leader continues with. It confirms every beginning and end by its own checks. */
+/** What the next leader continues with. It confirms every end by its own checks. */
 export function durablePart({ entries, unsent }: NotificationRecord): NotificationRecord {
-  const kept = entries.filter(({ ends, state }) => state === 'announced' || ends > 0);
-  return {
-    entries: kept.map((each) => ({ ...each, absent: 0, ...(each.state === 'pending' && { seen: 0 }) })),
-    unsent,
-  };
+  const losses = entries.filter(isNodeLoss);
+  const kept = entries.flatMap((entry): Entry | readonly [] => {
+    // The next leader could not tell when a consequence of a lost node began.
+    if (entry.state === 'announced' || (entry.seen > minute && followsFrom(losses, entry))) return entry;
+    return entry.ends > 0 ? { ...entry, seen: 0 } : [];
+  });
+  return { entries: kept.map((entry) => ({ ...entry, absent: 0 })), unsent };
 }
 
 /** Applies one check. `unsent` stays the same array unless there are new messages. */
