@@ -24,7 +24,8 @@ stop() {
 
 keep_running() {
   set -a
-  while [ -e "$state.wanted" ]; do
+  # The file names the latest start, so that the loop of an earlier one ends.
+  while [ "$(cat "$state.wanted" 2>/dev/null)" = $$ ]; do
     . "$(sed -n 's/^EnvironmentFile=//p' "$file")"
     eval "exec $(sed -n 's/^ExecStart=//p' "$file")" &
     echo $! >"$state.pid"
@@ -40,7 +41,7 @@ case $verb in
   restart)
     stop
     mkdir -p "$UNIT_STATE"
-    touch "$state.wanted"
+    echo $$ >"$state.wanted"
     keep_running </dev/null >>"$state.log" 2>&1 &
     disown
     ;;
