@@ -80,7 +80,6 @@ export class Shop implements Disposable {
   async restore(backup: string): Promise<void> {
     await this.#cluster.kubectl.run('delete', 'namespace', 'shop');
     await this.#cluster.kubectl.run('apply', '-f', join(shopDirectory, 'cluster-admin.yaml'));
-    await this.berth('image', 'load', ...shopImages);
     await this.#cluster.berth('backup', 'restore', backup, '-n', 'shop', '--yes');
     await this.#untilMembers(
       'the database has a running primary and two other members',

@@ -66,7 +66,7 @@ export async function sendImages(
     const names = away.map(({ name }) => name).join(', ');
     const advice = images.every(({ name }) => imageNamespace(name) !== undefined)
       ? 'from 0.3.0 on, nodes get them from each other when they need them'
-      : 'run this command again when that changes, or pass -n so that the cluster keeps copies';
+      : 'run this command again when that changes';
     terminal.error(`Warning: no images were sent to ${names} (not ready); ${advice}`);
   }
 }
