@@ -341,7 +341,7 @@ test.each(['Deployment', 'StatefulSet'] as const)('a %s stays awake while its co
   const configure = (hash: string) =>
     sleeper.cluster.edit(`${kind.toLowerCase()}s.apps`, key, ({ metadata, spec }) => ({
       metadata: { ...metadata, annotations: { ...metadata.annotations, 'berth.dev/config-seen': hash } },
-      spec: { ...spec, template: withConfigHash(spec.template, hash) },
+      spec: { ...spec, template: withConfigHash(spec.template ?? {}, hash) },
     }));
   sleeper.request();
   sleeper.pass(60);

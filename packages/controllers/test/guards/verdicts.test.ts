@@ -107,7 +107,7 @@ test('a ConfigMap that is deleted and created again restarts nothing', () => {
   const before = web.roles().current?.metadata.name;
   web.cluster.delete('configmaps', 'default/old');
   expect([web.outcome(), web.roles().current?.metadata.name]).toEqual(['v1', before]);
-  expect(web.cluster.at('deployments.apps', 'default/web').spec.template.metadata.annotations).not.toHaveProperty([
+  expect(web.cluster.at('deployments.apps', 'default/web').spec.template?.metadata?.annotations).not.toHaveProperty([
     configHashAnnotation,
   ]);
   web.release('v2', ['old']);
