@@ -626,6 +626,9 @@ test('berth status reports a route whose ready pods fail requests, until those p
   await expectProblem(
     client,
     'RequestsFailing',
+    // See loaded-images.integration.test.ts.
+    'ImageDegraded',
+    'ImageUnavailable',
     /^! Warning ingress default\/failing: ready pods of Service web failed 5 of 100 requests/,
   );
   const failing = async (namespace: string) =>
@@ -644,6 +647,9 @@ test('every problem of the health model is provoked by a test', () => {
     ...Object.keys(provocations),
     ...Object.keys(onSeveralServers),
     'RequestsFailing',
+    // See loaded-images.integration.test.ts.
+    'ImageDegraded',
+    'ImageUnavailable',
   ];
   expect(provoked.toSorted()).toEqual(Object.keys(problemCodes).toSorted());
 });
