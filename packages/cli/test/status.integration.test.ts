@@ -626,9 +626,6 @@ test('berth status reports a route whose ready pods fail requests, until those p
   await expectProblem(
     client,
     'RequestsFailing',
-    // See loaded-images.integration.test.ts.
-    'ImageDegraded',
-    'ImageUnavailable',
     /^! Warning ingress default\/failing: ready pods of Service web failed 5 of 100 requests/,
   );
   const failing = async (namespace: string) =>
