@@ -17,6 +17,7 @@ const unsentMax = 10;
 
 /** Warnings that the loss of a node causes, some of them minutes later. */
 const consequences: ReadonlySet<string> = new Set([
+  'ImageDegraded',
   'PodNodeLost',
   'PodNotReady',
   'PodStuckTerminating',
