@@ -1,7 +1,6 @@
-import { resources } from '@berth/api';
+import { resources, sameValue } from '@berth/api';
 import type { View, Write } from './controller.ts';
 import { compareText } from './object-key.ts';
-import { sameValue } from './semantic-equality.ts';
 
 /** Who holds what, as the data of a ConfigMap in `kube-system`. A value is a namespace, or starts with one and `/`. */
 export type ClaimRecord = Readonly<Record<string, string>>;

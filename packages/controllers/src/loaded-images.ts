@@ -1,7 +1,6 @@
-import { formatTime, imagePlacement, imageUserKinds, imageUses, parseTime, resources } from '@berth/api';
+import { formatTime, imagePlacement, imageUserKinds, imageUses, parseTime, resources, sameValue } from '@berth/api';
 import type { AnyObject, Controller, ReconcileKey, View, Write } from './controller.ts';
 import { objectKey } from './object-key.ts';
-import { sameValue } from './semantic-equality.ts';
 import { remainingDelayMs } from './stored-time.ts';
 
 const { loadedImages, namespaces, nodes } = resources;

@@ -1,6 +1,5 @@
-import type { ApiObject, Kind, Stored } from '@berth/api';
+import { type ApiObject, type Kind, type Stored, sameValue } from '@berth/api';
 import type { Write } from './controller.ts';
-import { sameValue } from './semantic-equality.ts';
 
 /** Updates the status of an object, unless it is unchanged. */
 export function statusWrites<T extends ApiObject & { readonly status?: object }>(

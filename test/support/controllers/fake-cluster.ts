@@ -16,6 +16,7 @@ import {
   type ReplicaSetStatus,
   type Service,
   type Stored,
+  sameValue,
   selectorKeys,
 } from '@berth/api';
 import type {
@@ -36,7 +37,6 @@ import type {
   Write,
 } from '../../../packages/controllers/src/controller.ts';
 import { compareText, keyOf, objectKey } from '../../../packages/controllers/src/object-key.ts';
-import { sameValue } from '../../../packages/controllers/src/semantic-equality.ts';
 
 type Fields<T, Other extends string = never> = Partial<Omit<T, Other>>;
 

@@ -8,6 +8,7 @@ import {
   resources,
   type ScalingDecision,
   type Stored,
+  sameValue,
   scaledToZeroCondition,
   scalingDecisionsAnnotation,
   wakeFailedReason,
@@ -15,7 +16,6 @@ import {
 } from '@berth/api';
 import { findCondition, withCondition } from '../conditions.ts';
 import type { Now, Write } from '../controller.ts';
-import { sameValue } from '../semantic-equality.ts';
 import type { KnownRecommendation } from './metric-recommendation.ts';
 import { withDecision } from './scaling-decisions.ts';
 import { type ScalingHistory, scalingHistoryAnnotation } from './scaling-history.ts';

@@ -5,10 +5,10 @@ import {
   given,
   type ResticTask,
   resources,
+  sameValue,
   type TaskReport,
   type TaskSource,
 } from '@berth/api';
-import { sameValue } from '../semantic-equality.ts';
 import { inState, stepOf, volumesOf, withProgress, withState } from './backup-status.ts';
 
 /** A longer reason from a node is truncated, because it is stored. */

@@ -5,10 +5,10 @@ import {
   formatTime,
   type ReplicaSetCondition,
   revisionNumber,
+  sameValue,
 } from '@berth/api';
 import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
 import type { Now, Write } from '../controller.ts';
-import { sameValue } from '../semantic-equality.ts';
 import { withRevision } from './deployment-annotations.ts';
 import { allSets, type DeploymentState, specReplicasOf, specSize, total } from './deployment-state.ts';
 import { rolloutBounds } from './rollout-bounds.ts';

@@ -1,8 +1,7 @@
-import { podTemplateHash, type ReplicaSet, resources, type Stored } from '@berth/api';
+import { podTemplateHash, type ReplicaSet, resources, type Stored, sameValue } from '@berth/api';
 import type { EventDraft, NewObject, Write } from '../controller.ts';
 import { type Annotations, templateHashLabel } from '../deployment-revision.ts';
 import { controllerReference } from '../ownership.ts';
-import { sameValue } from '../semantic-equality.ts';
 import { currentAnnotations, desiredReplicas, highestRevision, withSizes } from './deployment-annotations.ts';
 import { type DeploymentState, readySeconds, specReplicasOf, specSize } from './deployment-state.ts';
 import type { Sizing } from './rolling-update.ts';

@@ -10,12 +10,12 @@ import {
   type ReplicaSet,
   revisionNumber,
   type Stored,
+  sameValue,
   sumOfPaths,
   trafficShortage,
 } from '@berth/api';
 import type { Now, View, Write } from '../controller.ts';
 import type { Annotations } from '../deployment-revision.ts';
-import { sameValue } from '../semantic-equality.ts';
 import type { RolloutTarget } from './auto-rollback.ts';
 import { canarySizes, currentStep, nextCanary, readyPods, stableOf, stepsOf } from './canary.ts';
 import { counted } from './canary-evidence.ts';

@@ -7,11 +7,11 @@ import {
   resources,
   type Service,
   type Stored,
+  sameValue,
 } from '@berth/api';
 import type { Controller, Plan, Write } from '../controller.ts';
 import { compareText, objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
-import { sameValue } from '../semantic-equality.ts';
 import { type CanaryEndpoints, canaryEndpoints, canaryWatches, withoutIdleCanaries } from './canary-endpoints.ts';
 import { hasSelector, podsBehind, servicesOfPod, servingTest, targetPort } from './service-pods.ts';
 import { headlessLabel } from './slice-labels.ts';

@@ -1,7 +1,14 @@
-import { type Endpoint, type EndpointSlice, type Endpoints, resources, type Service, type Stored } from '@berth/api';
+import {
+  type Endpoint,
+  type EndpointSlice,
+  type Endpoints,
+  resources,
+  type Service,
+  type Stored,
+  sameValue,
+} from '@berth/api';
 import type { ApiServerAddress, Controller, NewObject, ObjectKey, Plan, View, Write } from '../controller.ts';
 import { compareText, keyOf, objectKey } from '../object-key.ts';
-import { sameValue } from '../semantic-equality.ts';
 import type { ControllerSettings } from '../settings.ts';
 import { addressFamily } from './endpoint-slice-controller.ts';
 import { serviceNameLabel, serviceOf } from './slice-labels.ts';

@@ -1,6 +1,5 @@
-import type { Endpoint, EndpointSlice, Stored } from '@berth/api';
+import { type Endpoint, type EndpointSlice, type Stored, sameValue } from '@berth/api';
 import { compareText } from '../object-key.ts';
-import { sameValue } from '../semantic-equality.ts';
 
 export interface Packing {
   /** The endpoints for each new slice. */

@@ -1,8 +1,14 @@
-import type { Endpoint, EndpointSlice, EndpointSlicePort, ObjectMeta, Stored } from '@berth/api';
+import {
+  type Endpoint,
+  type EndpointSlice,
+  type EndpointSlicePort,
+  type ObjectMeta,
+  type Stored,
+  sameValue,
+} from '@berth/api';
 import type { AnyObject, Write } from '../controller.ts';
 import { compareText, objectKey } from '../object-key.ts';
 import { controllerReference, isDeleting } from '../ownership.ts';
-import { sameValue } from '../semantic-equality.ts';
 import { packSlices } from './slice-packing.ts';
 
 export const sliceResource = 'endpointslices.discovery.k8s.io';

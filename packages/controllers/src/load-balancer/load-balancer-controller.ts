@@ -11,6 +11,7 @@ import {
   resources,
   type Service,
   type Stored,
+  sameValue,
 } from '@berth/api';
 import { claimRecord, claimWrites } from '../claim-record.ts';
 import { withCondition, withoutCondition } from '../conditions.ts';
@@ -19,7 +20,6 @@ import { serviceNameLabel, serviceOf } from '../endpoints/slice-labels.ts';
 import { sliceResource } from '../endpoints/slice-writes.ts';
 import { compareAge, keyOf, objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
-import { sameValue } from '../semantic-equality.ts';
 import { balancerClaimsName, claimState } from './balancer-claims.ts';
 import { type BalancerProblem, balancerWarning } from './balancer-warnings.ts';
 import { balancerOf } from './balancers.ts';

@@ -4,11 +4,11 @@ import {
   drainingSinceAnnotation,
   formatTime,
   resources,
+  sameValue,
   userCordonHolder,
   withCordonHolders,
 } from '@berth/api';
 import type { Now, Plan, View } from '../controller.ts';
-import { sameValue } from '../semantic-equality.ts';
 import { endWrite, isAdmitted, isOpenDrill, type Maintenance, maintenancesOf } from './maintenance-state.ts';
 
 const { nodes } = resources;

@@ -1,8 +1,7 @@
-import { type ConfigMap, frontProxyName, type Role, resources } from '@berth/api';
+import { type ConfigMap, frontProxyName, type Role, resources, sameValue } from '@berth/api';
 import type { Controller, Plan, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
-import { sameValue } from '../semantic-equality.ts';
 import type { ControllerSettings } from '../settings.ts';
 
 const { configMaps, namespaces, roles } = resources;

@@ -1,8 +1,7 @@
-import { type ConfigMap, resources, type ServiceAccount, type Stored } from '@berth/api';
+import { type ConfigMap, resources, type ServiceAccount, type Stored, sameValue } from '@berth/api';
 import type { AnyObject, Controller, NewObject, Plan, ReconcileKey, Resource, View } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
-import { sameValue } from '../semantic-equality.ts';
 import type { ControllerSettings } from '../settings.ts';
 
 /** Gives each namespace the service account that pods use when they name none. */

@@ -1,8 +1,7 @@
-import { type Node, type NodeCondition, type Pod, resources, type Stored, unreachable } from '@berth/api';
+import { type Node, type NodeCondition, type Pod, resources, type Stored, sameValue, unreachable } from '@berth/api';
 import { findCondition } from '../conditions.ts';
 import type { AnyObject, Controller, Now, Plan, View, Write } from '../controller.ts';
 import { disconnection, outageDelayMs } from '../pod-disconnection.ts';
-import { sameValue } from '../semantic-equality.ts';
 import type { NodeLossSettings } from '../settings.ts';
 import { wantedTaints } from './condition-taints.ts';
 import { evictionDelayMs } from './eviction-rate.ts';

@@ -7,11 +7,11 @@ import {
   removeAfterMs,
   resources,
   type Stored,
+  sameValue,
   zoneLabel,
 } from '@berth/api';
 import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
 import type { Controller, Now, Plan, View, Write } from '../controller.ts';
-import { sameValue } from '../semantic-equality.ts';
 import type { NodeLossSettings } from '../settings.ts';
 import { isInFuture } from '../stored-time.ts';
 import { livenessOf } from './node-liveness.ts';

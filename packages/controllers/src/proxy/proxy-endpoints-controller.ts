@@ -6,13 +6,13 @@ import {
   proxyNodes,
   resources,
   type Stored,
+  sameValue,
   servingProxyOf,
 } from '@berth/api';
 import type { AnyObject, Controller, Plan, Write } from '../controller.ts';
 import { managedByLabel, managerOf, serviceNameLabel } from '../endpoints/slice-labels.ts';
 import { sliceResource } from '../endpoints/slice-writes.ts';
 import { objectKey } from '../object-key.ts';
-import { sameValue } from '../semantic-equality.ts';
 import { listenPortOf, proxyNamespace, proxyServices } from './proxy-services.ts';
 
 const allSlices = '*proxy-endpoints';

@@ -10,11 +10,11 @@ import {
   type Service,
   type ServicePort,
   type Stored,
+  sameValue,
 } from '@berth/api';
 import type { Controller, NewObject, Plan, View, Write } from '../controller.ts';
 import { compareText, objectKey, splitKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
-import { sameValue } from '../semantic-equality.ts';
 import {
   allProxyServices,
   freeListenPorts,

@@ -1,7 +1,13 @@
-import { formatTime, type ReplicaSet, type ReplicaSetCondition, type ReplicaSetStatus, type Stored } from '@berth/api';
+import {
+  formatTime,
+  type ReplicaSet,
+  type ReplicaSetCondition,
+  type ReplicaSetStatus,
+  type Stored,
+  sameValue,
+} from '@berth/api';
 import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
 import type { Now, Write, WriteRejection } from '../controller.ts';
-import { sameValue } from '../semantic-equality.ts';
 import type { PodCounts } from './pod-counts.ts';
 import type { ReplicaOwner } from './replica-owner.ts';
 

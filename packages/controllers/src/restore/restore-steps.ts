@@ -16,12 +16,12 @@ import {
   restoreWarnings,
   restoringAnnotation,
   type Stored,
+  sameValue,
   volumeLock,
 } from '@berth/api';
 import type { Now, Plan, View, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
-import { sameValue } from '../semantic-equality.ts';
 import { remainingDelayMs } from '../stored-time.ts';
 import { isUnreachable } from '../volume/claim-wait.ts';
 import { companionsOf, copiesWrite } from '../volume-copy/claimed-volume.ts';

@@ -12,10 +12,10 @@ import {
   missingRules,
   resources,
   type Stored,
+  sameValue,
 } from '@berth/api';
 import type { Controller, Plan, View, Write } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
-import { sameValue } from '../semantic-equality.ts';
 
 const { clusterRoleBindings, clusterRoles, namespaces, roleBindings, roles } = resources;
 

@@ -1,7 +1,6 @@
-import { aggregatedRules, type ClusterRole, isAggregated, resources, type Stored } from '@berth/api';
+import { aggregatedRules, type ClusterRole, isAggregated, resources, type Stored, sameValue } from '@berth/api';
 import type { AnyObject, Controller, Plan, View } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';
-import { sameValue } from '../semantic-equality.ts';
 
 const { clusterRoles } = resources;
 

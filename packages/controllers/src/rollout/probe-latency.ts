@@ -1,7 +1,6 @@
-import type { Pod, Stored } from '@berth/api';
+import { type Pod, type Stored, sameValue } from '@berth/api';
 import type { Now, ProbeTimes, View } from '../controller.ts';
 import { availableInMs, isReady } from '../pod-state.ts';
-import { sameValue } from '../semantic-equality.ts';
 
 /**
  * A new replica is slow if its fastest probe exceeds the slowest probe of an old replica by both this factor and this

@@ -13,6 +13,7 @@ import {
   type ServingRevisions,
   type StatefulSet,
   type Stored,
+  sameValue,
   servingRevisions,
   upgradeDomainLabel,
 } from '@berth/api';
@@ -21,7 +22,6 @@ import { keyOf } from '../object-key.ts';
 import { controllerOf } from '../ownership.ts';
 import { type ReplicaLimits, replicaLimits } from '../replica-health.ts';
 import { type RevisionHistory, revisionHistory, revisionOfPod } from '../revision-history.ts';
-import { sameValue } from '../semantic-equality.ts';
 import { type Rollback, rollbackEvent, rollbackOf } from './rollback-annotations.ts';
 import { evaluateRollout } from './rollout-verdict.ts';
 

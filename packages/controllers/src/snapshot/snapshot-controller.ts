@@ -2,6 +2,7 @@ import {
   formatTime,
   localVolumeDriver,
   resources,
+  sameValue,
   snapshotGroup,
   snapshotResources,
   spaceRefusalText,
@@ -10,7 +11,6 @@ import {
 import type { Controller, Now, Plan, View, Write } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
-import { sameValue } from '../semantic-equality.ts';
 import { localClaim, recheckMs } from './clone-source.ts';
 import {
   type Content,

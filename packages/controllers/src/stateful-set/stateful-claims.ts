@@ -9,11 +9,11 @@ import {
   resources,
   type StatefulSet,
   type Stored,
+  sameValue,
 } from '@berth/api';
 import type { NewObject, View, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import { controllerReference, isDeleting, withOwners } from '../ownership.ts';
-import { sameValue } from '../semantic-equality.ts';
 
 const { persistentVolumeClaims } = resources;
 

@@ -1,6 +1,5 @@
-import { type StandbyRequest, standbyRequestOf, type VolumeStandby } from '@berth/api';
+import { type StandbyRequest, sameValue, standbyRequestOf, type VolumeStandby } from '@berth/api';
 import type { View, Write } from '../controller.ts';
-import { sameValue } from '../semantic-equality.ts';
 import { type ClaimedVolume, companionsOf, copiesWrite } from './claimed-volume.ts';
 
 export interface StandbyMember extends ClaimedVolume {

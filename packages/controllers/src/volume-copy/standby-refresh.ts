@@ -4,11 +4,11 @@ import {
   directoryCreatedAnnotation,
   hasSucceeded,
   refreshTarget,
+  sameValue,
   standbyLocations,
   withRefreshAttempt,
 } from '@berth/api';
 import type { Now, View, Write } from '../controller.ts';
-import { sameValue } from '../semantic-equality.ts';
 import { remainingDelayMs } from '../stored-time.ts';
 import { copiesWrite, isReady, newAttempt, newDirectory, sourceObstacle, uniqueSuffix } from './claimed-volume.ts';
 import {

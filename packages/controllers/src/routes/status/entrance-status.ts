@@ -7,9 +7,9 @@ import {
   type IngressClass,
   resources,
   type Stored,
+  sameValue,
 } from '@berth/api';
 import type { AnyObject, Controller, View } from '../../controller.ts';
-import { sameValue } from '../../semantic-equality.ts';
 import { orderObstacle } from '../certificates/certificate-requests.ts';
 import { entranceEffects } from '../entrances/entrance-effects.ts';
 import {

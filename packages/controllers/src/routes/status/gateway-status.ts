@@ -6,11 +6,11 @@ import {
   gatewayGroup,
   gatewayResources,
   isProblemCondition,
+  sameValue,
 } from '@berth/api';
 import { findCondition } from '../../conditions.ts';
 import type { AnyObject, Resource, Write } from '../../controller.ts';
 import type { ProxyAddresses } from '../../proxy/proxy-addresses.ts';
-import { sameValue } from '../../semantic-equality.ts';
 import {
   type CompiledGateway,
   classRejection,

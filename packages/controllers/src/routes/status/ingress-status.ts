@@ -7,9 +7,9 @@ import {
   ingressStatusAnnotation,
   resources,
   type Stored,
+  sameValue,
 } from '@berth/api';
 import type { EventDraft, Write } from '../../controller.ts';
-import { sameValue } from '../../semantic-equality.ts';
 import { requestsCertificates } from '../certificates/secret-issuers.ts';
 import { everyHost, isWildcard } from '../inputs/host-patterns.ts';
 import { namespaceOf, type RouteView, systemConfigMap } from '../inputs/route-inputs.ts';
