@@ -40,6 +40,8 @@ test.each<[TeamInput, string]>([
   [{ kind: 'HTTPRoute', condition: 'query', conditions: 8, bound: 1_000, hosts: 16 }, 'instructions'],
   [{ filter: 'origins', items: 25, bound: 1_000, objects: 6 }, 'routes of the namespace need'],
   [{ path: 'regex', paths: 2, bound: 1_000, repeats: 6 }, 'the limit for one regular expression is 5000'],
+  [{ filter: 'headers', items: 300, chain: 4 }, '1200 headers'],
+  [{ filter: 'cors', items: 8_000 }, '8000 headers and CORS origins'],
   [{ hosts: 2_001 }, '6003 paths'],
   [{ paths: 5_000, objects: 5, host: 'shared' }, '25010 paths'],
 ])('%j is over a limit, with or without cached expressions', (input, text) => {

@@ -1,4 +1,4 @@
-import { linearPattern, type ProxyRoute, patternSteps } from '@berth/api';
+import { linearPattern, type ProxyRoute, patternSteps, type RouteFilter } from '@berth/api';
 import {
   expressionCopies,
   expressionStepsMax,
@@ -26,6 +26,9 @@ const objectCostMax = { lines: 50_000, steps: 30_000, instructions: 200_000, pat
 /** For all Ingresses and routes of a namespace. The oldest objects that fit are served. */
 const namespaceCostMax = { lines: 200_000, steps: 150_000, instructions: 1_000_000, paths: 25_000 };
 
+/** The headers and CORS origins in the filters of one route, which is checked without a pause. */
+const routeItemsMax = 1_000;
+const smallRouteMax = 8;
 export const hostPaths = 2;
 
 export const noCost: RouteCost = { lines: 0, steps: 0, instructions: 0, paths: 0 };
@@ -40,7 +43,7 @@ interface Excess {
   readonly excess: string;
 }
 
-const remedy = 'split it, or use fewer hosts, paths, source ranges and regular expressions';
+const remedy = 'split it, or use fewer hosts, paths, headers, source ranges and regular expressions';
 
 class LimitError extends Error {}
 
@@ -65,6 +68,27 @@ export function namespaceExcess(total: RouteCost): string | undefined {
 function expressionSize(_view: StepView, pattern: string): number {
   const compiled = patternSteps(pattern) > expressionStepsMax ? undefined : linearPattern(pattern);
   return compiled === undefined || 'error' in compiled ? 0 : compiled.size;
+}
+
+function itemsOf(filter: RouteFilter): number {
+  if (filter.type === 'cors') return filter.allowOrigins.length + filterExpressions(filter).length;
+  if (filter.type !== 'requestHeaders' && filter.type !== 'responseHeaders') return 0;
+  return [filter.set, filter.add, filter.remove].reduce((sum, list) => sum + (list?.length ?? 0), 0);
+}
+
+/** The route's fault, or its lines and the copies of each filter's expressions. */
+function checkRoute(route: ProxyRoute): string | { readonly lines: number; readonly copies: readonly number[] } {
+  return (
+    routeFaults({ route }).get('route') ?? {
+      lines: routeLines(route),
+      copies: (route.filters ?? []).map((filter) => expressionCopies(route, filter)),
+    }
+  );
+}
+
+/** A step, so that a compilation can yield after it. */
+function checkLargeRoute(_view: StepView, json: string): ReturnType<typeof checkRoute> {
+  return checkRoute(JSON.parse(json));
 }
 
 /** Counts the cost of one object. Charge work before doing it: at the limit, the meter stops the compilation. */
@@ -102,12 +126,15 @@ export class RouteMeter implements RouteCost {
     const size = sizeLines(route);
     this.charge({ lines: size });
     const { filters = [] } = route;
+    const items = filters.reduce((sum, filter) => sum + itemsOf(filter), 0);
+    if (items > routeItemsMax)
+      throw new LimitError(`${items} headers and CORS origins for one path, but the limit is ${routeItemsMax}`);
     const sizes = filters.map((filter) => this.chargeExpressions(filterExpressions(filter), 1));
-    const fault = routeFaults({ route }).get('route');
-    if (fault !== undefined) return fault;
-    this.charge({ lines: Math.max(0, routeLines(route) - size) });
-    for (const [at, filter] of filters.entries())
-      this.charge({ instructions: (sizes[at] ?? 0) * (expressionCopies(route, filter) - 1) });
+    const isSmall = size + items + sizes.reduce((sum, each) => sum + each, 0) < smallRouteMax;
+    const checked = isSmall ? checkRoute(route) : this.#view.result(checkLargeRoute, JSON.stringify(route));
+    if (typeof checked === 'string') return checked;
+    this.charge({ lines: Math.max(0, checked.lines - size) });
+    for (const [at, copies] of checked.copies.entries()) this.charge({ instructions: (sizes[at] ?? 0) * (copies - 1) });
     return undefined;
   }
 

@@ -3,6 +3,9 @@ import type { Compilation } from '../table/route-compiler.ts';
 import type { StatusContext } from './gateway-status.ts';
 import { dependencyKeys, dependentsOf, type RouteObject } from './route-needs.ts';
 
+/** For each namespace, the newest first. Their writes queue the key again for the others. */
+const objectsPerPlan = 100;
+
 /**
  * Remembers which compiled objects were found with a correct status, so that a change of one route does not judge the
  * others again. A new instance plans the same writes, with more work.
@@ -26,17 +29,27 @@ export class StatusProgress {
       if (!this.#reaches.has(gateway)) this.#reaches.set(gateway, JSON.stringify(reach));
       return reach;
     };
+    const judge = (object: RouteObject): readonly Write[] => {
+      const outcome = 'route' in object ? [omissions.get(object), dnsRefusals.get(object)].join() : '';
+      if (this.#correct.get(object) === outcome) return [];
+      const own = writesOf({ ...context, reachOf }, object);
+      if (own.length === 0) this.#correct.set(object, outcome);
+      return own;
+    };
     const writes = namespaces
       .changedKeys(this.#complete)
       .flatMap((namespace) => namespaces.get(namespace) ?? [])
-      .flatMap(({ reports, routes }) => [...reports, ...routes])
-      .flatMap((object) => {
-        const outcome = 'route' in object ? [omissions.get(object), dnsRefusals.get(object)].join() : '';
-        if (this.#correct.get(object) === outcome) return [];
-        const own = writesOf({ ...context, reachOf }, object);
-        if (own.length === 0) this.#correct.set(object, outcome);
-        return own;
-      });
+      .flatMap(({ reports, routes }) =>
+        [...reports, ...routes]
+          .reverse()
+          .values()
+          .map(judge)
+          .filter(({ length }) => length > 0)
+          .take(objectsPerPlan)
+          .toArray()
+          .reverse()
+          .flat(),
+      );
     if (writes.length === 0) this.#complete = namespaces;
     return writes;
   }
