@@ -61,7 +61,9 @@ const annotations: Readonly<Record<string, Content>> = {
 };
 
 /** The first value is the default. */
-export const choices = {
+export const choices: Readonly<
+  Record<'kind' | 'path' | 'host' | 'condition' | 'filter' | 'atom' | 'key' | 'text', readonly string[]>
+> = {
   kind: ['Ingress', 'HTTPRoute'],
   path: ['prefix', 'regex'],
   host: ['own', 'shared', 'wildcard'],

@@ -9,9 +9,9 @@ export const worstInputs: readonly TeamInput[] = [
   { hosts: 2_000, objects: 4 },
   { paths: 5_900, objects: 4, host: 'shared' },
   { paths: 2_500, backends: 2_500, objects: 5 },
-  { kind: 'HTTPRoute', hosts: 16, objects: 300 },
+  { kind: 'HTTPRoute', hosts: 16, objects: 500 },
   { filter: 'allowlist', items: 10_000, paths: 4, backends: 4, objects: 5 },
-  { filter: 'cors', items: 1_000, paths: 20, backends: 20, textLength: 200 },
+  { filter: 'cors', items: 1_000, paths: 4, backends: 4, textLength: 200 },
   { key: '4096', secrets: 10, hosts: 10, certificates: 16, names: 200 },
   { kind: 'HTTPRoute', hosts: 16, paths: 128, backends: 16, objects: 12 },
 ];
