@@ -21,6 +21,14 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: ['controllers/test/loaded-images.test.ts'],
     },
     {
+      name: 'retained logs',
+      code: {
+        'node-agent/src/retained-logs/log-retention.ts': { only: ['logsToRemove', 'trim'] },
+        'node-agent/src/retained-logs/run-endpoints.ts': { only: ['selectedRuns'] },
+      },
+      tests: ['node-agent/test/retained-logs/log-retention.test.ts'],
+    },
+    {
       name: 'images on a node',
       code: {
         'node-agent/src/image/recorded-images.ts': { only: ['isKept'] },

@@ -230,6 +230,14 @@ export {
 export { selectsBundle, trustAnchors } from './certificates/v1/trust-anchors.ts';
 export type { Lease, LeaseSpec } from './coordination/v1/lease.ts';
 export { lease } from './coordination/v1/lease.ts';
+export {
+  type AssignedPod,
+  defaultContainerName,
+  type EndedRun,
+  type EndedRunList,
+  logsCommand,
+  type PodOrigin,
+} from './core/ended-runs.ts';
 export { summarizerFor } from './core/object-summary.ts';
 export { annotatedAppArmorProfile } from './core/v1/app-armor-annotation.ts';
 export {

@@ -28,7 +28,12 @@ test.each<[LogsOptions, readonly object[]]>([
   const asked: object[] = [];
   const client = {
     namespace: 'default',
-    json: async ({ path }: { readonly path: string }) => (path.endsWith('/pods') ? { items: [pod] } : pod),
+    json: async ({ path }: { readonly path: string }) =>
+      path.startsWith('/berth/')
+        ? { items: [], omitted: 0, unreachable: [] }
+        : path.endsWith('/pods')
+          ? { items: [pod] }
+          : pod,
     open: async ({ query }: { readonly query: object }) => {
       asked.push(query);
       return Readable.from([]);

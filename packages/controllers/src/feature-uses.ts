@@ -68,6 +68,7 @@ export const usedBy: Readonly<Record<Feature, readonly (StoredUse | ((view: Obje
   })),
   directoryRecords: [],
   imageCopies: [],
+  retainedLogs: [],
   itemChanges: [],
   revisionPorts: [servicesAtEarlierPorts],
   hostnameOverride: [

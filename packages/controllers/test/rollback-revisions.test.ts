@@ -46,3 +46,18 @@ test('a rollback whose pods do not become ready says so, and that it has not res
   for (const type of ['RolledBack', 'Progressing'])
     expect(condition(workloads.at('web'), type)?.message).toMatch(/revision 1$/);
 });
+
+test.each(rolledKinds)('the rollback of a %s gives the command for the output of the failed revision', (kind) => {
+  const workloads = new RunningWorkloads(kind);
+  workloads.create('web', { annotations });
+  workloads.pass(20);
+  workloads.release('web', 'crashing');
+  workloads.pass(30);
+  const failed = workloads.cluster
+    .all(kind === 'Deployment' ? 'replicasets.apps' : 'controllerrevisions.apps')
+    .find((each) => JSON.stringify(each).includes('"crashing"'))?.metadata;
+  const label = kind === 'Deployment' ? 'pod-template-hash' : 'controller-revision-hash';
+  expect(condition(workloads.at('web'), 'RolledBack')?.message).toContain(
+    `"berth logs ${kind.toLowerCase()}/web -n ${failed?.namespace} -l ${label}=${failed?.labels?.[label] ?? failed?.name} --all-pods --all-containers"`,
+  );
+});

@@ -21,6 +21,7 @@ import type { NamedDevice } from './device/device-inventory.ts';
 import { isMember } from './identity/node-identity.ts';
 import type { ImageCleaningOptions } from './image/image-cleaner.ts';
 import type { ResourceList } from './node/node-resources.ts';
+import { logRetentionDefault } from './retained-logs/log-retention.ts';
 import { defaultLogDir } from './volume/pod-directories.ts';
 
 /** Every flag of `berth agent`. The help and the manual are generated from this table. */
@@ -116,6 +117,11 @@ export const agentFlags: FlagTable = {
     value: 'DIR',
     help: 'parent of pods/ and containers/ for log shippers; off for none (default: /var/log; with --create-node-ip, log in --data-dir)',
   },
+  'log-retention': {
+    value: 'DURATION',
+    help: 'how long the logs of removed containers are kept; off for none (default: 24h)',
+  },
+  'log-retention-size': { value: 'AMOUNT', help: 'disk space for the logs of removed containers (default: 1Gi)' },
   'reboot-command': {
     value: 'PROGRAM',
     help: 'program that reboots the machine (default: systemctl reboot for the service berth-agent, otherwise none)',
@@ -174,6 +180,7 @@ export function parseAgentOptions(args: readonly string[]): AgentOptions {
     ...parseEvictionMemory(flags),
     ...parseShutdownGrace(flags),
     ...parseOfflineStart(flags),
+    ...parseLogRetention(flags),
     imageCleaning: parseImageCleaning(flags),
     metricsListen,
     kubeletPort: kubeletPort === 0 ? undefined : kubeletPort,
@@ -271,6 +278,16 @@ function parseEvictionMemory(flags: Flags): Pick<AgentOptions, 'evictionMemoryBy
       `--eviction-memory-available must be an amount such as 500Mi or 1Gi, or off, got ${JSON.stringify(text)}`,
     );
   return { evictionMemoryBytes: text === 'off' ? 0 : wholeAmount(text) };
+}
+
+function parseLogRetention(flags: Flags): Pick<AgentOptions, 'logRetention'> {
+  const retentionMs = flags.raw('log-retention') === 'off' ? 0 : flags.durationMs('log-retention');
+  const size = validText(flags, 'log-retention-size', (text) =>
+    /^[1-9]\d{0,5}[MG]i?$/.test(text) ? undefined : 'must be an amount such as 500Mi or 2Gi',
+  );
+  if (retentionMs === undefined && size === undefined) return {};
+  const bytesMax = size === undefined ? logRetentionDefault.bytesMax : wholeAmount(size);
+  return { logRetention: { retentionMs: retentionMs ?? logRetentionDefault.retentionMs, bytesMax } };
 }
 
 function parseShutdownGrace(flags: Flags): Pick<AgentOptions, 'shutdownGraceMs'> {

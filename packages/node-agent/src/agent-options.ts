@@ -4,6 +4,7 @@ import type { World } from '@berth/world';
 import type { NamedDevice } from './device/device-inventory.ts';
 import type { ImageCleaningOptions } from './image/image-cleaner.ts';
 import type { ResourceList } from './node/node-resources.ts';
+import type { LogRetention } from './retained-logs/log-retention.ts';
 
 /** The agent's configuration. `parseAgentOptions` builds it from command-line flags. */
 export interface AgentOptions {
@@ -59,6 +60,7 @@ export interface AgentOptions {
   readonly kubeletPort?: number | undefined;
   /** Absolute path under which container logs are written, in `pods` and `containers`. Disabled if absent. */
   readonly containerLogDir?: string | undefined;
+  readonly logRetention?: LogRetention;
   readonly logLevel: LogLevel;
   readonly world?: World;
 }

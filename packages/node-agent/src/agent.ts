@@ -32,6 +32,7 @@ import { openVolumeCopies } from './node-volume-copies.ts';
 import { openNodeWork } from './node-work.ts';
 import { type Host, openHost } from './open-host.ts';
 import type { NodeScope } from './pod-model/container-identity.ts';
+import { serveEndedRuns } from './retained-logs/run-endpoints.ts';
 import { ensureSandboxImage } from './sandbox/sandbox-image.ts';
 import { openServerLink } from './server-link.ts';
 import { Checkpoint } from './session/checkpoint.ts';
@@ -178,6 +179,7 @@ export async function startAgent(options: AgentOptions): Promise<Agent> {
     notReady,
     policies,
     images,
+    endedRuns: (request, response) => void serveEndedRuns(work.retainedLogs, request, response),
     backups: (request, response) => void serveVolumeTask(volumeTasks, world.timers, request, response),
   });
   const linked = { identity: () => identityRef.current, work, world, log };

@@ -103,7 +103,7 @@ export async function cleanup({ nodeName, dataDir, machinePid }: CleanupOptions)
     if (record.containerLogDir !== undefined)
       await new LogDirectory(record.containerLogDir, directories.root).removeIfEmpty();
   });
-  for (const path of [runtimeDir, directories.onDisk, directories.imageVolumes]) {
+  for (const path of [runtimeDir, directories.onDisk, directories.imageVolumes, directories.retainedLogs]) {
     await attempt(async () => {
       // Unmount first, so that files mounted from elsewhere are never deleted.
       await mounts.unmountBelow(path);

@@ -5,10 +5,15 @@ import { diskSpace, memoryAvailableBytes, pidsInUse } from './node/host-facts.ts
 import { NodeWatch, type NodeWatchOptions } from './node/node-watch.ts';
 import { refreshFacts } from './node-facts.ts';
 import type { NodeStorage } from './node-storage.ts';
+import type { RetainedLogs } from './retained-logs/retained-logs.ts';
+
+interface WatchContext extends Pick<NodeContext, 'facts' | 'host' | 'options' | 'world'> {
+  readonly retainedLogs?: Pick<RetainedLogs, 'measure'>;
+}
 
 /** Watches everything on this machine that the Node's conditions report. */
 export function openNodeWatch(
-  { facts, host, options, world }: Pick<NodeContext, 'facts' | 'host' | 'options' | 'world'>,
+  { facts, host, options, retainedLogs, world }: WatchContext,
   storage: NodeStorage,
   networkApplied: Promise<unknown>,
   onChange: NodeWatchOptions['onChange'],
@@ -24,10 +29,11 @@ export function openNodeWatch(
     { path: rootDirectory, holds: 'containers and their logs' },
     ...(imageDirectory === rootDirectory ? [] : [{ path: imageDirectory, holds: 'images' }]),
   ];
+  const measure = (path: string) => retainedLogs?.measure(path) ?? diskSpace(path);
   return new NodeWatch({
     engine,
     world,
-    disks: new DiskWatch(disks, (path) => diskSpace(directories.own(path)), world.timers),
+    disks: new DiskWatch(disks, (path) => measure(directories.own(path)), world.timers),
     memoryAvailableBytes,
     pidsFreeShare: async () => 1 - (await pidsInUse()) / host.pidsMax,
     volumeProblems: () => storage.disk.problems(),

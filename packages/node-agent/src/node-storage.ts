@@ -3,6 +3,7 @@ import type { Log } from './logging/log.ts';
 import type { Host } from './open-host.ts';
 import type { EventSink } from './pod-model/pod-ports.ts';
 import type { ConfigView } from './pod-spec/config-store.ts';
+import type { RetainedLogs } from './retained-logs/retained-logs.ts';
 import type { ReportQueue } from './session/report-queue.ts';
 import { DriverMounter, type DriverMounterOptions } from './volume/csi/driver-mounter.ts';
 import { DriverRegistry } from './volume/csi/driver-registry.ts';
@@ -23,6 +24,7 @@ export interface NodeStorageOptions extends Pick<DriverMounterOptions, 'onDue' |
   /** The labels that every container of this node has. */
   readonly labels: Readonly<Record<string, string>>;
   readonly kubeletDir: string;
+  readonly retainedLogs: RetainedLogs;
   readonly config: ConfigView;
   readonly reports: Pick<ReportQueue, 'drivers' | 'expansion' | 'folder'>;
   readonly events: EventSink;
@@ -48,7 +50,7 @@ export interface NodeStorage extends Disposable {
 export function createNodeStorage(options: NodeStorageOptions): NodeStorage {
   const { config, events, kubeletDir, log, host, onDrivers, onDue, reports, tokens, world } = options;
   const { directories, mounts } = host;
-  const space = hostSpace({ ...host, world, log });
+  const space = hostSpace({ ...host, logs: options.retainedLogs, world, log });
   const access = new VolumeWorker({ world });
   const disk = new VolumeDisk(directories, world.timers);
   const localVolumes = new LocalVolumes({

@@ -19,6 +19,7 @@ import type { NodeWatch } from './node/node-watch.ts';
 import { createNodeCaptures } from './node-captures.ts';
 import { openNodeWatch } from './node-health.ts';
 import { openNodeIngress } from './node-ingress.ts';
+import { openLogRetention } from './node-logs.ts';
 import { NodeNetwork, type NodeNetworkOptions } from './node-network.ts';
 import { openNodePublicDns } from './node-public-dns.ts';
 import { createNodeStorage, type NodeStorage } from './node-storage.ts';
@@ -32,6 +33,7 @@ import { openPodRuntime } from './pod-runtime.ts';
 import { ConfigStore } from './pod-spec/config-store.ts';
 import { HostHealthChecker } from './probe/health-check.ts';
 import { pauseAwareChecker } from './probe/pause-aware-checker.ts';
+import type { RetainedLogs } from './retained-logs/retained-logs.ts';
 import { EndpointDrain } from './session/endpoint-drain.ts';
 import { EventReports } from './session/event-reports.ts';
 import { NodeSections } from './session/node-sections.ts';
@@ -79,6 +81,7 @@ export interface NodeWork extends AsyncDisposable {
   readonly imageCleaner: ImageCleaner;
   readonly recordedImages: RecordedImages;
   readonly podManager: PodManager;
+  readonly retainedLogs: RetainedLogs;
   readonly watch: NodeWatch;
   readonly usage: { readonly groups: CgroupUsage; readonly meter: UsageMeter };
   readonly gauges: Pick<AgentGauges, 'pods' | 'containers' | 'engineResponds' | 'policies'>;
@@ -104,6 +107,8 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
 
   // Do not await between here and `subscribe`: the callbacks may run only once all components exist.
   const onDue = (uid: string): void => podManager.filesDue(uid);
+  const { holdLog, retainedLogs } = openLogRetention(context, containers, logs);
+  stack.use(retainedLogs);
   const config = new ConfigStore();
   const sections = new NodeSections({ reports, world, log });
   const drain = new EndpointDrain({ nodeName: scope.nodeName, reports, world });
@@ -129,6 +134,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     host,
     labels: scopeLabels(scope),
     kubeletDir: options.kubeletDir,
+    retainedLogs,
     config,
     reports,
     events: new EventReports(reports),
@@ -161,7 +167,6 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     verifiesCredentials: options.verifiesImageCredentials === true,
     onUse: (imageId) => imageUse.record(imageId),
   });
-  const holdLog = logs && ((containerId: string) => logs.hold(containerId));
   const { captures, suspension } = createNodeCaptures(context, {
     containers,
     storage,
@@ -173,6 +178,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   const runtime = openPodRuntime({
     ...context,
     checker,
+    retainedLogs,
     onStatus: (pod, status) => network.podChanged(pod, status),
     podPorts: (own) => ({
       ...hostPodPorts(context, { ...components, ...own }),
@@ -180,7 +186,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     }),
   });
   const { podManager, prober } = runtime;
-  const watch = openNodeWatch(context, storage, network.firstApplied, (health) =>
+  const watch = openNodeWatch({ ...context, retainedLogs }, storage, network.firstApplied, (health) =>
     reports.nodeStatus({ status: Buffer.from(JSON.stringify(nodeStatus(context.facts, health))) }),
   );
   const imageCleaner = new ImageCleaner({
@@ -190,6 +196,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     recorded,
     usedNow: () => imagesOf(containers.existing()),
     wanted: () => podManager.pods().flatMap(imageReferences),
+    releaseLogs: (bytes) => retainedLogs.release(host.directories.own(host.engineFacts.fixed.imageDirectory), bytes),
     disk: () => diskSpace(host.directories.own(host.engineFacts.fixed.imageDirectory)),
     world,
     log,
@@ -275,6 +282,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
     images,
     imageCleaner,
     recordedImages: recorded,
+    retainedLogs,
     podManager,
     watch,
     usage: { groups, meter },

@@ -6,6 +6,7 @@ import { PodManager } from './pod/pod-manager.ts';
 import type { EventSink, PodPorts } from './pod-model/pod-ports.ts';
 import type { HealthChecker } from './probe/health-check.ts';
 import { NodeProber } from './probe/node-prober.ts';
+import type { RetainedLogs } from './retained-logs/retained-logs.ts';
 import { EventReports } from './session/event-reports.ts';
 import type { ReportQueue } from './session/report-queue.ts';
 import { StatusReports } from './session/status-reports.ts';
@@ -18,6 +19,7 @@ export interface PodRuntimePorts {
   readonly world: World;
   /** Called on every change of a pod's status. */
   readonly onStatus?: (pod: Pod, status: PodStatus) => void;
+  readonly retainedLogs?: Pick<RetainedLogs, 'describe' | 'forget'>;
   /** Creates the ports of the pod workers. */
   podPorts(runtime: { readonly events: EventSink; podOf(uid: string): Pod | undefined }): PodPorts;
 }
@@ -62,9 +64,11 @@ export function openPodRuntime(options: PodRuntimePorts): PodRuntime {
     onStatus: (pod, status) => {
       statuses.status(pod, status);
       options.onStatus?.(pod, status);
+      options.retainedLogs?.describe(pod);
     },
     onGone: (uid, pod) => {
       prober.forget(uid);
+      options.retainedLogs?.forget(uid);
       metrics.probesOfPods.forget(uid);
       statuses.gone(uid, pod);
     },

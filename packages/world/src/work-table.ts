@@ -23,6 +23,7 @@ export const workTable = {
   ingressProxy: { effect: 'warning', failure: 'cannot apply the routes to the ingress proxy' },
   section: { effect: 'warning', failure: "cannot apply a section of the node's state" },
   logFile: { effect: 'warning', failure: 'cannot write the log file of a container' },
+  logRetention: { effect: 'warning', failure: 'cannot remove retained container logs' },
   kubeletPort: { effect: 'warning', failure: 'cannot serve the port of --kubelet-port' },
   storageDrivers: { effect: 'warning', failure: 'cannot scan for CSI driver sockets' },
   imageCollection: { effect: 'warning', failure: 'cannot remove unused images' },

@@ -204,7 +204,7 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   ),
   JobFailed: warning(
     'A Job failed. For a CronJob, only the most recent Job counts.',
-    'Read the logs of its pods. Delete the Job to clear this problem.',
+    'Run "berth logs job/NAME". Delete the Job to clear this problem.',
   ),
   PodUnschedulable: warning(
     'A pod fits on no node.',

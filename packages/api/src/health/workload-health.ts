@@ -3,6 +3,7 @@ import type { Deployment } from '../apps/v1/deployment.ts';
 import type { StatefulSet } from '../apps/v1/stateful-set.ts';
 import { sleepStateOf, type WakeableWorkload, wakingAutoscaler } from '../autoscaling/scale-to-zero.ts';
 import type { Job } from '../batch/v1/job.ts';
+import { logsCommand } from '../core/ended-runs.ts';
 import { restoreRevisionsAnnotation } from '../core/v1/backup-annotations.ts';
 import type { ApiObject } from '../kind/api-object.ts';
 import * as resources from '../resources.ts';
@@ -122,7 +123,9 @@ function failedJobs(list: ListObjects, ownerOf: TopOwner): readonly HealthProble
     const failed = conditionOf(newest, 'Failed', 'True');
     if (failed === undefined) return [];
     const message = `job ${newest.metadata.name} failed: ${failed.message ?? failed.reason}`;
-    return [healthProblem('JobFailed', ownerOf('Job', newest), message, failed.lastTransitionTime)];
+    const problem = healthProblem('JobFailed', ownerOf('Job', newest), message, failed.lastTransitionTime);
+    // The subject may be the CronJob, whose other Jobs have not failed.
+    return [{ ...problem, action: problem.action.replace('berth logs job/NAME', logsCommand('Job', newest.metadata)) }];
   });
 }
 

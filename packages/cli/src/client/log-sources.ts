@@ -1,12 +1,12 @@
-import type { Pod } from '@berth/api';
+import { defaultContainerName, type Pod } from '@berth/api';
 import type { Terminal } from '../terminal/terminal.ts';
 import type { ApiClient } from './api-client.ts';
-import { defaultContainer, podOf, podPath } from './pod-choice.ts';
+import { podOf, podPath } from './pod-choice.ts';
 
 export interface LogChoice {
   /** POD, or TYPE/NAME for one of its pods. */
   readonly target: string | undefined;
-  /** A label selector, instead of a target. */
+  /** A label selector, instead of a target or for some pods of a workload. */
   readonly selector: string | undefined;
   readonly container: string | undefined;
   readonly allContainers: boolean;
@@ -16,6 +16,8 @@ export interface LogChoice {
 export interface LogSource {
   readonly pod: string;
   readonly container: string;
+  /** The ID of an ended run. Without it, the newest run is read. */
+  readonly run?: string;
 }
 
 /** The containers whose logs are requested. Containers of a pod are listed in start order. */
@@ -26,8 +28,6 @@ export async function logSources(
   choice: LogChoice,
 ): Promise<readonly LogSource[]> {
   const { selector, target } = choice;
-  if ((target === undefined) === (selector === undefined))
-    throw new Error(`specify either a pod or --selector, got ${target === undefined ? 'neither' : 'both'}`);
   const pods =
     target === undefined
       ? (await client.json<{ items: Pod[] }>({ path: podPath(namespace), query: { labelSelector: selector } })).items
@@ -41,6 +41,6 @@ function containersOf(pod: Pod, { allContainers, container }: LogChoice): readon
   const { containers, ephemeralContainers = [], initContainers = [] } = pod.spec;
   if (allContainers) return [...initContainers, ...containers, ...ephemeralContainers].map(({ name }) => name);
   if (container !== undefined) return [container];
-  const usual = defaultContainer(pod);
+  const usual = defaultContainerName(pod);
   return usual === undefined ? [] : [usual];
 }

@@ -1,4 +1,4 @@
-import type { LabelSelector, Pod } from '@berth/api';
+import { defaultContainerName, type LabelSelector, type Pod } from '@berth/api';
 import { discover, pathOf, resolveResource } from '@berth/client';
 import type { Terminal } from '../terminal/terminal.ts';
 import type { ApiClient } from './api-client.ts';
@@ -14,30 +14,42 @@ interface PodList {
   }[];
 }
 
+/** The target exists, but selects no pod. */
+export class NoPods extends Error {}
+
 /** Resolves `NAME` or `TYPE/NAME` (such as `deployment/web`) to a pod name, preferring the first running pod. */
 export async function podOf(client: ApiClient, terminal: Terminal, namespace: string, target: string): Promise<string> {
-  const [type, name, more] = target.split('/');
-  if (name === undefined) return target;
-  if (name === '' || more !== undefined) throw new Error(`specify a pod as NAME or TYPE/NAME, got "${target}"`);
-  const resource = resolveResource(await discover(client), type ?? '');
+  const { name, type } = splitTarget(target);
+  if (type === undefined) return name;
+  const resource = resolveResource(await discover(client), type);
   if (resource.plural === 'pods') return name;
-  const owner = await client.json<PodOwner>({ path: pathOf(resource, namespace, name) });
-  const labelSelector = selectorText(owner.spec?.selector ?? {});
-  if (labelSelector === '')
-    throw new Error(
-      `${resource.plural} have no pod selector: specify a pod, or an object with a selector such as a deployment`,
-    );
+  const labelSelector = await podSelectorOf(client, resource, namespace, name);
   const { items } = await client.json<PodList>({ path: podPath(namespace), query: { labelSelector } });
   const chosen = items.find(({ status }) => status?.phase === 'Running') ?? items[0];
-  if (chosen === undefined) throw new Error(`${target} has no pods in namespace ${namespace}`);
+  if (chosen === undefined) throw new NoPods(`${target} has no pods in namespace ${namespace}`);
   if (items.length > 1) terminal.error(`Found ${items.length} pods, using pod/${chosen.metadata.name}`);
   return chosen.metadata.name;
 }
 
-/** The container named by the default-container annotation, or else the first container. */
-export function defaultContainer({ metadata, spec }: Pod): string | undefined {
-  const preferred = metadata.annotations?.['kubectl.kubernetes.io/default-container'];
-  return (spec.containers.find(({ name }) => name === preferred) ?? spec.containers[0])?.name;
+export function splitTarget(target: string): { readonly type?: string; readonly name: string } {
+  const [type = '', name, more] = target.split('/');
+  if (name === '' || more !== undefined) throw new Error(`specify a pod as NAME or TYPE/NAME, got "${target}"`);
+  return name === undefined ? { name: target } : { type, name };
+}
+
+export async function podSelectorOf(
+  client: ApiClient,
+  resource: ReturnType<typeof resolveResource>,
+  namespace: string,
+  name: string,
+): Promise<string> {
+  const owner = await client.json<PodOwner>({ path: pathOf(resource, namespace, name) });
+  const labelSelector = selectorText(owner.spec?.selector ?? {});
+  if (labelSelector === '')
+    throw new (resource.kind === 'CronJob' ? NoPods : Error)(
+      `${resource.plural} have no pod selector: specify a pod, or an object with a selector such as a deployment`,
+    );
+  return labelSelector;
 }
 
 /** Fetches the pod and returns its default container. Prints the choice if the pod has several. */
@@ -48,7 +60,7 @@ export async function containerFor(
   name: string,
 ): Promise<string | undefined> {
   const pod = await client.json<Pod>({ path: podPath(namespace, name) });
-  const chosen = defaultContainer(pod);
+  const chosen = defaultContainerName(pod);
   const names = pod.spec.containers.map((container) => container.name);
   if (names.length > 1) terminal.error(`Defaulted container "${chosen}" out of: ${names.join(', ')}`);
   return chosen;

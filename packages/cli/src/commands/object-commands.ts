@@ -76,12 +76,17 @@ function addReading(berth: Command, { terminal, withClient, world }: ObjectComma
     )
     .option('-c, --container <name>', 'container name, if the pod has several')
     .option('--all-containers', 'print the logs of all containers in the pod')
+    .option('--all-pods', 'print all runs of all pods, including deleted ones, with --prefix')
     .option('--prefix', 'prefix each line with the pod and container name')
     .option('-f, --follow', 'stream new log lines')
     .option('-p, --previous', 'print the logs from before the last restart')
     .option('--timestamps', 'prefix each line with its timestamp')
     .option('--tail <lines>', 'number of recent lines to print', wholeNumber)
-    .option('--since <time>', 'only logs newer than this duration, e.g. 90s, 5m, 2h', seconds)
+    .option(
+      '--since <time>',
+      'print all runs of all pods, including deleted ones, for this duration, e.g. 5m, 12h',
+      seconds,
+    )
     .action(async (target: string | undefined, flags: LogsOptions) =>
       withClient(async (client) => (await import('./logs.ts')).logs(client, terminal, target, flags)),
     );

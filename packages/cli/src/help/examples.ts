@@ -68,7 +68,7 @@ export const examples: Readonly<Record<string, readonly string[]>> = {
   describe: ['berth describe deployment web -n shop', 'berth describe node/node-1'],
   logs: [
     'berth logs deployment/web -f # Follow one pod of a Deployment',
-    'berth logs -l app=web --prefix --since 5m # Print the last five minutes of all matching pods',
+    'berth logs job/report --since 12h # Include the pods that are gone',
     'berth logs db-0 --previous # Print the logs from before the last restart',
   ],
   exec: ['berth exec deployment/web -- ls /', 'berth exec -it db-0 -- sh # Open a shell'],

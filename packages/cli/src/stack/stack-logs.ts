@@ -1,8 +1,9 @@
-import { type Event, type Pod, resources } from '@berth/api';
+import { type EndedRun, type Event, resources } from '@berth/api';
 import { pathOf } from '@berth/client';
-import { liveServices, objectName, resourceOf, type ServiceState } from '@berth/compose';
+import { liveServices, objectName, resourceOf, type ServiceState, serviceLabel, stackLabel } from '@berth/compose';
 import { type ApiClient, ApiFailure, isTransient } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';
+import { currentRuns, endedRuns, runKey } from '../client/log-history.ts';
 import { podPath } from '../client/pod-choice.ts';
 import type { Style } from '../terminal/plain-text.ts';
 import type { StackContext } from './stack-context.ts';
@@ -64,25 +65,40 @@ export async function stackLogs(
   const follower = new LogFollower(context, options);
   for (let isFirst = true; ; isFirst = false) {
     const services = await liveServices(context);
-    const unknown = wanted.find((name) => !services.has(name));
-    if (isFirst && (unknown !== undefined || services.size === 0)) {
-      throw new Error(
-        `the stack ${context.stack} has no service ${unknown ?? 'at all'}; it has ${[...services.keys()].join(', ')}`,
-      );
+    const pods = [...services].flatMap(([service, { allPods }]) => allPods.map((pod) => ({ pod, service })));
+    const isWanted = (service: string): boolean => wanted.length === 0 || wanted.includes(service);
+    const styleOf = (service: string): Style =>
+      colours[[...services.keys()].indexOf(service) % colours.length] ?? 'bold';
+    if (isFirst) {
+      // As in `berth logs`: with `--since`, or for a service without pods.
+      const needsHistory = (service: string): boolean =>
+        isWanted(service) && (options.since !== undefined || !pods.some((each) => each.service === service));
+      const expected = wanted.length > 0 ? wanted : [...services.keys()];
+      const labelSelector = `${stackLabel}=${context.stack},${serviceLabel}${wanted.length > 0 ? ` in (${wanted})` : ''}`;
+      const isAsked = options.since !== undefined || expected.some(needsHistory);
+      const runs = isAsked ? await endedRuns(context, { labelSelector, sinceSeconds: options.since }) : [];
+      const ended = runs.map((run) => ({ ...run, service: run.labels[serviceLabel] ?? '' }));
+      const unknown = wanted.find((name) => !services.has(name) && !ended.some(({ service }) => service === name));
+      if (unknown !== undefined || services.size + ended.length === 0) {
+        throw new Error(
+          `the stack ${context.stack} has no service ${unknown ?? 'at all'}; it has ${[...services.keys()].join(', ')}`,
+        );
+      }
+      for (const run of ended)
+        if (needsHistory(run.service)) await follower.take({ ...run, style: styleOf(run.service) });
     }
-    const chosen = [...services].filter(([name]) => wanted.length === 0 || wanted.includes(name));
-    for (const [index, [service, { allPods }]] of chosen.entries())
-      for (const pod of allPods)
-        for (const { name: container } of pod.spec.containers)
-          follower.take({ pod, container, service, style: colours[index % colours.length] ?? 'bold' });
+    for (const { pod, service } of pods.filter((each) => isWanted(each.service)))
+      for (const run of currentRuns(pod))
+        if (pod.spec.containers.some(({ name }) => name === run.container))
+          void follower.take({ ...run, service, style: styleOf(service) });
     if (options.follow !== true) return await follower.ended();
     await Promise.race([context.world.timers.sleep(pollIntervalMs), follower.failed]);
   }
 }
 
-interface Source {
-  readonly pod: Pod;
-  readonly container: string;
+interface Source extends Pick<EndedRun, 'container' | 'pod' | 'podUid' | 'restartCount'> {
+  /** Present if the run has ended. */
+  readonly id?: string;
   readonly service: string;
   readonly style: Style;
 }
@@ -108,13 +124,10 @@ class LogFollower {
     this.#options = options;
   }
 
-  take(source: Source): void {
-    const { container, pod } = source;
-    const status = pod.status?.containerStatuses?.find(({ name }) => name === container);
-    const { restartCount = 0, state } = status ?? {};
-    const run = `${pod.metadata.uid}/${container}/${restartCount}`;
-    const hasStarted = state?.running !== undefined || state?.terminated !== undefined || restartCount > 0;
-    if (!hasStarted || this.#seen.has(run)) return;
+  /** Resolves when the run is printed. Never rejects. */
+  async take(source: Source): Promise<void> {
+    const run = runKey(source);
+    if (this.#seen.has(run)) return;
     this.#seen.add(run);
     const printed = this.#print(source).catch((error: unknown) => {
       const isLost = this.#options.follow === true && (isTransient(error) || !(error instanceof ApiFailure));
@@ -122,23 +135,26 @@ class LogFollower {
       else this.#fail(error);
     });
     this.#running.push(printed);
+    await printed;
   }
 
   async ended(): Promise<number> {
-    await Promise.race([Promise.all(this.#running), this.failed]);
+    await Promise.race([this.failed, Promise.all(this.#running)]);
     return 0;
   }
 
-  async #print({ container, pod, service, style }: Source): Promise<void> {
+  async #print({ container, id: run, pod: name, podUid, service, style }: Source): Promise<void> {
     const { client, namespace, terminal } = this.#context;
     const { follow, since, tail, timestamps } = this.#options;
-    const id = `${pod.metadata.uid}/${container}`;
+    const id = `${podUid}/${container}`;
     const lastPrinted = this.#lastPrinted.get(id);
-    const part = lastPrinted === undefined ? { tailLines: tail, sinceSeconds: since } : { sinceTime: lastPrinted };
-    const name = pod.metadata.name ?? '';
+    const part =
+      lastPrinted === undefined || !follow || run !== undefined
+        ? { tailLines: tail, sinceSeconds: since }
+        : { sinceTime: lastPrinted };
     const label = terminal.style(style, `${name.startsWith(`${service}-`) ? name : `${service} ${name}`} |`);
     try {
-      const query = { container, follow, timestamps: true, ...part };
+      const query = { container, run, follow, timestamps: true, ...part };
       const stream = await client.open({ path: podPath(namespace, name, 'log'), accept: '*/*', query });
       for await (const line of lines(stream)) {
         const end = line.indexOf(' ');

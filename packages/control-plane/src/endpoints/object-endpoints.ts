@@ -16,6 +16,20 @@ const freshness: Readonly<Record<string, Parameter>> = {
   minRevision: { description: 'Waits until the server has this revision.', schema: { type: 'integer', minimum: 0 } },
 };
 
+const endedRuns = {
+  method: 'GET',
+  callers: { kind: 'objects', permission: '`get` on `pods/log`' },
+  stability: 'internal',
+  parameters: {
+    namespace: { description: 'The namespace of the pods.' },
+    owner: { description: 'The workload of the pods, such as `CronJob/report`.' },
+    labelSelector: { description: 'Selects the pods by their labels.' },
+    sinceSeconds: { description: 'Leaves out the runs that ended earlier.', schema: { type: 'integer', minimum: 1 } },
+    limit: { description: 'The largest number of items.', schema: { type: 'integer', minimum: 1, maximum: 2000 } },
+  },
+  response: json(),
+} as const;
+
 export const objectEndpoints: EndpointGroup = {
   title: 'History, search and export',
   endpoints: [
@@ -64,6 +78,19 @@ export const objectEndpoints: EndpointGroup = {
       },
       response: { mediaType: 'application/x-ndjson' },
       failures: { 429: 'The server is busy with other exports.' },
+    },
+    {
+      ...endedRuns,
+      id: 'listEndedRuns',
+      path: '/logs/{namespace}',
+      summary: 'Lists the ended container runs whose [logs](logging.md#logs-of-deleted-pods) the nodes have.',
+    },
+    {
+      ...endedRuns,
+      id: 'listEndedRunsOfPod',
+      path: '/logs/{namespace}/{name}',
+      summary: 'Lists the ended container runs of the pods with one name.',
+      parameters: { ...endedRuns.parameters, name: { description: 'The name of the pod.' } },
     },
   ],
 };

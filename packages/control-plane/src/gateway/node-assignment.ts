@@ -10,6 +10,7 @@ import {
   type PersistentVolume,
   type PersistentVolumeClaim,
   type Pod,
+  type PodOrigin,
   podReferences,
   resolveConfig,
   resources,
@@ -140,7 +141,8 @@ export class NodeAssignment {
     if (pod === undefined) return messages;
     if (sent?.pod.metadata.uid === pod.metadata.uid && sameButStatus(pod, sent.pod) && sameGates(pod, sent.pod))
       return messages;
-    messages.push(...this.#rememberPod(key, pod), { $case: 'pod', value: { pod: encode(pod) } });
+    const assigned = { ...pod, origin: originOf(pod, this.#source) };
+    messages.push(...this.#rememberPod(key, pod), { $case: 'pod', value: { pod: encode(assigned) } });
     return messages;
   }
 
@@ -211,6 +213,16 @@ export class NodeAssignment {
     const { kind, namespace, name } = config.reference;
     return [...messages, { $case: 'configGone', value: { kind, namespace, name } }];
   }
+}
+
+function originOf({ metadata }: Pod, source: AssignmentSource): PodOrigin | undefined {
+  const namespaceUid = source.of(resources.namespaces).get(metadata.namespace ?? '')?.metadata.uid;
+  if (namespaceUid === undefined) return undefined;
+  const owner = metadata.ownerReferences?.find(({ controller }) => controller);
+  const parents = owner?.kind === 'Job' ? source.of(resources.jobs) : source.of(resources.replicaSets);
+  const parent = parents.get(`${metadata.namespace}/${owner?.name}`)?.metadata;
+  const top = parent?.uid === owner?.uid ? parent?.ownerReferences?.find(({ controller }) => controller) : undefined;
+  return { namespaceUid, owners: [owner ?? [], top ?? []].flat().map(({ kind, name }) => `${kind}/${name}`) };
 }
 
 /** A claim refers to its volume, and mounting a volume may require further objects. */

@@ -82,7 +82,10 @@ function resourceLabels(path: ResourcePath): Omit<RequestLabels, 'verb'> {
 }
 
 function nonResourceTarget(method: string, path: string): RequestTarget {
-  const equivalent = method === 'GET' ? (explainedPod(path) ?? measuredObjects(path) ?? apiSchemas(path)) : undefined;
+  const equivalent =
+    method === 'GET'
+      ? (explainedPod(path) ?? listedLogs(path) ?? measuredObjects(path) ?? apiSchemas(path))
+      : undefined;
   return {
     attributes: { verb: method.toLowerCase(), path },
     ...(equivalent === undefined ? {} : { equivalent }),
@@ -96,6 +99,14 @@ function explainedPod(path: string): Access | undefined {
   const [, namespace, name] = /^\/berth\/v1\/explain\/([-a-z0-9]+)\/([-.a-z0-9]+)\/?$/.exec(path) ?? [];
   if (namespace === undefined || name === undefined) return undefined;
   return { verb: 'get', path, resource: { group: '', version: 'v1', plural: 'pods', namespace, name } };
+}
+
+/** The list of a whole namespace needs `pods/log` without `resourceNames`. */
+function listedLogs(path: string): Access | undefined {
+  const [, namespace, name] = /^\/berth\/v1\/logs\/([-a-z0-9]+)(?:\/([-.a-z0-9]+))?\/?$/.exec(path) ?? [];
+  if (namespace === undefined) return undefined;
+  const resource = { group: '', version: 'v1', plural: 'pods', subresource: 'log', namespace };
+  return { verb: 'get', path, resource: name === undefined ? resource : { ...resource, name } };
 }
 
 /** The history of usage needs the permission that `kubectl top` needs for the same pods or node. */

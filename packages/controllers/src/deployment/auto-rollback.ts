@@ -9,6 +9,7 @@ import {
   type Stored,
 } from '@berth/api';
 import type { Write } from '../controller.ts';
+import { templateHashLabel } from '../deployment-revision.ts';
 import { type Rollback, rollbackEvent, rollbackOf } from '../rollout/rollback-annotations.ts';
 import type { Failure } from '../rollout/rollout-verdict.ts';
 import { currentAnnotations, highestRevision, withRevision } from './deployment-annotations.ts';
@@ -68,7 +69,13 @@ export function rollbackWrites(state: ClaimedDeploymentState, failure: Failure):
   const current = state.serving.candidate;
   const good = state.serving.stable;
   if (current === undefined || good === undefined) return [];
-  const event = rollbackEvent(deployment, failure, { failed: revisionNumber(current), good: revisionNumber(good) });
+  const selector = `${templateHashLabel}=${current.metadata.labels?.[templateHashLabel]}`;
+  const event = rollbackEvent(
+    deployment,
+    failure,
+    { failed: revisionNumber(current), good: revisionNumber(good) },
+    selector,
+  );
   return [{ ...annotated(current, { ...current.metadata.annotations, [rolledBackAnnotation]: event.message }), event }];
 }
 

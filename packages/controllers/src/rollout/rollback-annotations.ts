@@ -1,4 +1,4 @@
-import { followsConfig } from '@berth/api';
+import { followsConfig, logsCommand } from '@berth/api';
 import type { AnyObject, EventDraft } from '../controller.ts';
 import type { Failure } from './rollout-verdict.ts';
 
@@ -32,12 +32,14 @@ export function rollbackMessage(
   return `${signal}: ${why}, but none of its pods is ready${advice}`;
 }
 
-/** Its message is the value of `rolledBackAnnotation` too. */
+/** Its message is the value of `rolledBackAnnotation` too. `selector` selects the pods of the failed revision. */
 export function rollbackEvent(
   about: AnyObject,
   { signal, why }: Failure,
   revisions: { readonly failed: bigint | number; readonly good: bigint | number },
+  selector: string,
 ): EventDraft {
-  const message = `${signal}: revision ${revisions.failed} failed: ${why}; rolling back to revision ${revisions.good}`;
+  const output = `for its output, run "${logsCommand(about.kind ?? '', about.metadata, selector)}"`;
+  const message = `${signal}: revision ${revisions.failed} failed: ${why}; ${output}; rolling back to revision ${revisions.good}`;
   return { about, type: 'Warning', reason: rolledBack, message };
 }

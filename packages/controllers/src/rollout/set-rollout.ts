@@ -21,7 +21,7 @@ import type { AnyObject, Controller, Now, View, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import { controllerOf } from '../ownership.ts';
 import { type ReplicaLimits, replicaLimits } from '../replica-health.ts';
-import { type RevisionHistory, revisionHistory, revisionOfPod } from '../revision-history.ts';
+import { type RevisionHistory, revisionHistory, revisionLabel, revisionOfPod } from '../revision-history.ts';
 import { type Rollback, rollbackEvent, rollbackOf } from './rollback-annotations.ts';
 import { evaluateRollout } from './rollout-verdict.ts';
 
@@ -94,7 +94,8 @@ export function rolloutStateOf(
   // The ControllerRevision was deleted. It has to be created again first.
   if (candidate === undefined) return { ...requested, state: { kind: 'suspect', deadlineInMs, recheckInMs: 1_000 } };
   if (renumbering !== undefined) return { ...requested, state: { kind: 'failed', write: renumbering } };
-  const event = rollbackEvent(set, verdict, { failed: candidate.revision, good: good.revision });
+  const selector = `${revisionLabel}=${revisionLabelOf(candidate)}`;
+  const event = rollbackEvent(set, verdict, { failed: candidate.revision, good: good.revision }, selector);
   const write = {
     ...annotated(candidate, { ...candidate.metadata.annotations, [rolledBackAnnotation]: event.message }),
     event,

@@ -87,3 +87,12 @@ export class LogLines {
 function chunkOf({ stream, pieces }: Run): LogChunk {
   return { stream, bytes: Buffer.concat(pieces) };
 }
+
+export async function* firstBytes(output: AsyncIterable<LogChunk>, limit: number): AsyncGenerator<LogChunk> {
+  let left = limit;
+  for await (const { stream, bytes } of output) {
+    yield { stream, bytes: bytes.subarray(0, Math.min(left, bytes.length)) };
+    left -= bytes.length;
+    if (left <= 0) return;
+  }
+}

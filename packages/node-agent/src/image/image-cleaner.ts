@@ -32,6 +32,8 @@ export interface ImageCleanerOptions extends ImageCleaningOptions {
   readonly recorded?: Pick<RecordedImages, 'isKept' | 'refresh'>;
   /** The space of the image file system. */
   readonly disk: () => Promise<DiskSpace>;
+  /** Frees up to this much of it by removing retained container logs. False if there were none. */
+  readonly releaseLogs?: (bytes: number) => Promise<boolean>;
   readonly world: World;
   readonly log: Log;
   readonly onRemoved: () => void;
@@ -87,7 +89,7 @@ export class ImageCleaner implements AsyncDisposable {
     if (highPercent >= 100 || (await this.#percentUsed()) < highPercent) return;
     for (const imageId of await this.#removalOrder(use.before(world.clock.wallMs() - minimumAgeMs))) {
       if (this.#isClosed || (await this.#percentUsed()) <= lowPercent) return;
-      await this.#remove(imageId);
+      await this.#remove(imageId, () => this.#releaseLogs());
     }
     const percent = await this.#percentUsed();
     if (percent > lowPercent)
@@ -124,11 +126,22 @@ export class ImageCleaner implements AsyncDisposable {
     }
   }
 
-  async #remove(imageId: string): Promise<void> {
+  /** Resolves with true if removing logs has freed enough. */
+  async #releaseLogs(): Promise<boolean> {
+    const { disk, lowPercent, releaseLogs } = this.#options;
+    if (releaseLogs === undefined) return false;
+    for (;;) {
+      const { freeBytes, totalBytes } = await disk();
+      const missingBytes = (totalBytes * (100 - lowPercent)) / 100 - freeBytes;
+      if (!(await releaseLogs(missingBytes))) return missingBytes <= 0;
+    }
+  }
+
+  async #remove(imageId: string, freeOtherwise?: () => Promise<boolean>): Promise<void> {
     const { engine, use, usedNow, log, onRemoved } = this.#options;
     if (usedNow().includes(imageId)) return;
     try {
-      if (await this.#isWanted(imageId)) return;
+      if ((await this.#isWanted(imageId)) || (await freeOtherwise?.())) return;
       const outcome = await engine.removeImage(imageId);
       // A container that is not ours uses the image. The next collection tries again.
       if (outcome === 'in-use') return;

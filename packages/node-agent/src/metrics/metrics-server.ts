@@ -15,6 +15,7 @@ export interface AgentEndpointsOptions {
   readonly policies?: PolicyEndpointsOptions;
   /** Also absent on those listeners. */
   readonly backups?: RequestListener;
+  readonly endedRuns?: RequestListener;
   /** Also absent on those listeners, because these endpoints describe the node's pods. */
   readonly kubelet?: KubeletEndpoints;
   /** For the servers' network status. Also absent on those listeners. */
@@ -29,6 +30,7 @@ export interface MetricsServerOptions extends AgentEndpointsOptions {
 /** Creates the HTTP server for the agent's own endpoints. It is not listening yet. */
 export function agentEndpoints({
   backups,
+  endedRuns,
   images,
   kubelet,
   network,
@@ -45,6 +47,8 @@ export function agentEndpoints({
       return void servePolicies(policies, request, response);
     if (backups !== undefined && request.method === volumeTaskRequest.method && request.url === volumeTaskRequest.path)
       return backups(request, response);
+    if (endedRuns !== undefined && request.method === 'POST' && request.url?.startsWith('/ended-runs?'))
+      return endedRuns(request, response);
     const page = kubelet && endpointOf(kubelet, request);
     if (page !== undefined) return void serveEndpoint(page, request, response);
     const respond = (code: number, body: string, type = 'text/plain; charset=utf-8') => {

@@ -4,6 +4,7 @@ import type { agentV1 } from '@berth/wire';
 import type { ClientDuplexStream } from '@grpc/grpc-js';
 import type { Engine, LogChunk, LogRequest } from '../engine/engine.ts';
 import { messageOf } from '../engine/engine-error.ts';
+import { firstBytes } from '../engine/log-lines.ts';
 import type { Log } from '../logging/log.ts';
 import type { ObservedMember } from '../pod-model/observed-container.ts';
 import { logSource, statusBytes } from './log-source.ts';
@@ -90,15 +91,6 @@ export function openLog(
 ): AsyncIterable<LogChunk> {
   const output = options.engine.logs(sourceOf(options, request).id, engineRequest(request), signal);
   return request.limitBytes === undefined ? output : firstBytes(output, request.limitBytes);
-}
-
-async function* firstBytes(output: AsyncIterable<LogChunk>, limit: number): AsyncGenerator<LogChunk> {
-  let left = limit;
-  for await (const { stream, bytes } of output) {
-    yield { stream, bytes: bytes.subarray(0, Math.min(left, bytes.length)) };
-    left -= bytes.length;
-    if (left <= 0) return;
-  }
 }
 
 function engineRequest({ follow, timestamps, tailLines, sinceTime }: agentV1.LogsRequest): LogRequest {

@@ -46,6 +46,11 @@ export class PodDirectories {
     return join(this.#dataDir, 'image-volumes');
   }
 
+  /** The logs of removed containers. */
+  get retainedLogs(): string {
+    return join(this.#dataDir, 'retained-logs');
+  }
+
   get inMemory(): string {
     return join(this.#runtimeDir, 'pods');
   }

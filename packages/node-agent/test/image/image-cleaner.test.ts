@@ -172,3 +172,16 @@ test('a namespace near its limit loses only its own unused images, and no more t
   await cleaner.makeRoom('a');
   expect(names.filter((name) => !engine.names.has(name))).toEqual(['berth.local/a/old:1']);
 });
+
+test('retained logs are removed before any image', async () => {
+  let freeBytes = 10;
+  const { cleaner, removed } = await nodeWithImages({
+    disk: async () => ({ totalBytes: 100, freeBytes }),
+    async releaseLogs(bytes) {
+      freeBytes += bytes;
+      return bytes > 0;
+    },
+  });
+  await cleaner.scan();
+  expect([freeBytes, removed]).toEqual([25, []]);
+});

@@ -135,7 +135,7 @@ async function askAgent({ query, request, server, signal }: Call, action: string
 }
 
 /** A client may have created the namespace a moment ago, through another server. */
-async function namespaceUid({ cache, store }: HandlerDependencies, name: string): Promise<string> {
+export async function namespaceUid({ cache, store }: HandlerDependencies, name: string): Promise<string> {
   const from = storageKey(resources.namespaces, { name });
   await cache.waitFor((await store.range({ from, consistency: { kind: 'linearizable' } })).revision);
   const namespace = cache.of(resources.namespaces).get(name);

@@ -2,11 +2,13 @@ import { badRequest, type ContainerStatus, type Pod, resources } from '@berth/ap
 import { queryText, toApiError } from '@berth/registry';
 import type { ApiResponse } from '../../http/api-response.ts';
 import { clientPresence } from '../../streams/client-presence.ts';
-import type { ApiCall } from '../api-call.ts';
+import { type ApiCall, nameOf } from '../api-call.ts';
 import { objectNameOf } from '../objects/object-handlers.ts';
 import { getConsistency } from '../read-consistency.ts';
 import { takeNodeStream } from '../request-shares.ts';
+import { askForRuns } from './ended-runs.ts';
 import { logOptions } from './log-options.ts';
+import { namespaceUid } from './node-image-routes.ts';
 import { openResponse } from './open-response.ts';
 import { chosenContainer } from './pod-container.ts';
 
@@ -21,6 +23,8 @@ const noContent: ApiResponse = { kind: 'whole', code: 204, contentType: 'text/pl
 
 /** `pods/log`: streams the output of one container from its node. */
 export async function podLog(call: ApiCall): Promise<ApiResponse> {
+  const run = queryText(call.query, 'run');
+  if (run !== undefined) return await endedRunLog(call, run);
   const { registry, openTunnel, world } = call.server;
   const pod = (await registry.read(resources.pods, objectNameOf(call), getConsistency(call.query))).object();
   const name = pod.metadata.name ?? '';
@@ -35,6 +39,20 @@ export async function podLog(call: ApiCall): Promise<ApiResponse> {
   const request = { kind: 'logs', podUid: pod.metadata.uid ?? '', container, ...options } as const;
   const output = await openTunnel(nodeName, request, presence.signal);
   await relay(call, output, presence.signal);
+  return { kind: 'streamed' };
+}
+
+/** The pod need not exist. The node checks that the run belongs to the pod name and the namespace that were authorized. */
+async function endedRunLog(call: ApiCall, run: string): Promise<ApiResponse> {
+  const { path, query, server } = call;
+  const [, nodeName, id] = /^([-.a-z0-9]+)\/([-.\w]+)$/.exec(run) ?? [];
+  if (nodeName === undefined) throw badRequest(`run must be NODE/CONTAINER-ID, got ${JSON.stringify(run)}`);
+  const pod = nameOf(call);
+  const options = logOptions(query, pod, server.world.clock.wallMs());
+  const asked = { ...options, id, pod, namespaceUid: await namespaceUid(server, path.namespace ?? '') };
+  using _share = takeNodeStream(call, nodeName);
+  using presence = clientPresence(call);
+  await relay(call, await askForRuns(server, nodeName, asked, presence.signal), presence.signal);
   return { kind: 'streamed' };
 }
 

@@ -9,6 +9,7 @@ import { relayResponse } from '../../streams/proxy/relayed-response.ts';
 import type { HandlerDependencies } from '../handler-dependencies.ts';
 import { takeNodeStream } from '../request-shares.ts';
 import { admitConnection } from './connection-request.ts';
+import { endedRunRoutes } from './ended-runs.ts';
 import { rewriteLinks } from './link-rewriting.ts';
 import { nodeImageRoutes } from './node-image-routes.ts';
 import { isolatingHeaders } from './page-isolation.ts';
@@ -28,6 +29,7 @@ export function proxyRoutes(app: FastifyInstance, server: HandlerDependencies): 
   for (const object of ['/api/v1/namespaces/:namespace/:plural/:name', '/api/v1/:plural/:name'])
     for (const url of [`${object}/proxy`, `${object}/proxy/*`]) app.route({ method, url, handler: serve });
   nodeImageRoutes(app, server);
+  endedRunRoutes(app, server);
 }
 
 async function proxy(server: HandlerDependencies, request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> {

@@ -80,7 +80,15 @@ export function ApplicationDetail({ podName, routing, summary }: ApplicationDeta
       {isNow && shellPod !== undefined ? (
         <ShellPanel key={shellPod} pod={shellPod} namespace={namespace} onClose={() => setShellPod(undefined)} />
       ) : null}
-      {isNow && mayReadLogs ? <LogPanel key={`logs ${shown?.name}`} name={shown?.name ?? name} pods={pods} /> : null}
+      {isNow && mayReadLogs ? (
+        <LogPanel
+          key={`logs ${shown?.name}`}
+          name={shown?.name ?? name}
+          namespace={namespace}
+          owner={shown === undefined ? `${label}/${name}` : undefined}
+          pods={pods}
+        />
+      ) : null}
       <div className="application-parts">
         {services.length === 0 ? null : <AddressSection services={services} routes={routes} routing={routing} />}
         {claimNames.length === 0 ? null : (

@@ -1,9 +1,11 @@
 import type { Pod, Stored } from '@berth/api';
 import { memo, type ReactElement, useDeferredValue, useEffect, useMemo, useRef, useState } from 'react';
 import { downloadLogs, LogFollower, type LogState } from '../cluster/log-stream.ts';
+import { useEndedRuns } from '../cluster/use-ended-runs.ts';
 import {
   containerNames,
   defaultContainer,
+  endedSources,
   type LogLine,
   type LogSource,
   logSources,
@@ -17,32 +19,58 @@ const followedMax = 50;
 const renderedMax = 1_000;
 /** The log auto-scrolls while the view is within this many pixels of the end. */
 const nearEnd = 40;
+/** Further unreachable nodes are only counted. */
+const nodesMax = 10;
 
 interface LogPanelProps {
   /** The name of the application or the pod, for the title and the downloaded file. */
   readonly name: string;
+  readonly namespace: string;
+  /** The workload as `Kind/name`, if its deleted pods are shown too. */
+  readonly owner: string | undefined;
   /** In order of interest. */
   readonly pods: readonly Stored<Pod>[];
 }
 
 /** The logs of some replicas, merged by time. */
-export function LogPanel({ name, pods }: LogPanelProps): ReactElement | null {
-  const containers = useMemo(() => containerNames(pods), [pods]);
+export function LogPanel({ name, namespace, owner, pods }: LogPanelProps): ReactElement | null {
+  const { failure, items: ended, omitted, unreachable } = useEndedRuns(namespace, owner, pods);
+  const containers = useMemo(
+    () => [...new Set([...containerNames(pods), ...ended.map((run) => run.container)])],
+    [pods, ended],
+  );
   const [chosenContainer, setContainer] = useState<string>();
   const [isPrevious, setPrevious] = useState(false);
   const [showsTimes, setShowsTimes] = useState(false);
   const [searchText, setSearchText] = useState('');
-  const container = containers.find((each) => each === chosenContainer) ?? defaultContainer(pods) ?? '';
+  const container =
+    containers.find((each) => each === chosenContainer) ??
+    defaultContainer(pods) ??
+    (ended.findLast((run) => run.isDefault) ?? ended.at(-1))?.container ??
+    '';
   const sources = useMemo(
-    () => logSources(pods, container, isPrevious ? 'previous' : 'current'),
-    [pods, container, isPrevious],
+    () =>
+      isPrevious
+        ? logSources(pods, container, 'previous')
+        : [...logSources(pods, container, 'current'), ...endedSources(namespace, ended, container)],
+    [pods, ended, namespace, container, isPrevious],
   );
-  if (pods.length === 0) return null;
+  const goneCount = new Set(sources.filter(({ run }) => run !== undefined).map(({ pod }) => pod)).size;
+  const nodes = unreachable.map(({ node }) => node);
+  const notes = [
+    goneCount === 0 ? '' : `Includes ${goneCount} deleted ${goneCount === 1 ? 'pod' : 'pods'}.`,
+    omitted === 0 ? '' : 'For older logs, use berth logs with --since.',
+    nodes.length === 0
+      ? ''
+      : `Logs may be missing from nodes that are unreachable or too old: ${nodes.slice(0, nodesMax).join(', ')}${nodes.length > nodesMax ? ` and ${nodes.length - nodesMax} more` : ''}.`,
+    failure === undefined ? '' : `The logs of deleted pods cannot be listed: ${failure}`,
+  ].filter(Boolean);
+  if (pods.length + ended.length + notes.length === 0) return null;
   return (
     <section className="logs" aria-labelledby="logs-title">
       <header>
         <h2 id="logs-title" tabIndex={-1}>
-          {pods.length === 1 ? `Logs of ${pods[0]?.metadata.name}` : 'Logs'}
+          {pods.length === 1 && goneCount === 0 ? `Logs of ${pods[0]?.metadata.name}` : 'Logs'}
         </h2>
         <input
           type="search"
@@ -74,7 +102,8 @@ export function LogPanel({ name, pods }: LogPanelProps): ReactElement | null {
         key={`${container} ${isPrevious}`}
         sources={sources}
         search={searchText}
-        showsPods={pods.length > 1}
+        showsPods={pods.length + goneCount > 1}
+        historyNotes={notes}
         showsTimes={showsTimes}
         withoutSources={isPrevious ? 'No container has restarted.' : 'No container has started yet.'}
       />
@@ -88,12 +117,24 @@ interface LogLinesProps {
   readonly showsPods: boolean;
   readonly showsTimes: boolean;
   readonly withoutSources: string;
+  readonly historyNotes: readonly string[];
 }
 
-function LogLines({ search, showsPods, showsTimes, sources, withoutSources }: LogLinesProps): ReactElement {
+function LogLines({
+  historyNotes,
+  search,
+  showsPods,
+  showsTimes,
+  sources,
+  withoutSources,
+}: LogLinesProps): ReactElement {
   const [{ lines, unreadable }, setState] = useState<LogState>({ lines: [], unreadable: [] });
   const follower = useMemo(() => new LogFollower(setState), []);
-  useEffect(() => follower.follow(sources.slice(0, followedMax)), [follower, sources]);
+  useEffect(
+    () => follower.follow(sources.filter(({ run }, index) => run !== undefined || index < followedMax)),
+    [follower, sources],
+  );
+  const replicas = sources.filter(({ run }) => run === undefined).length;
   useEffect(() => () => follower.stop(), [follower]);
   const sought = useDeferredValue(search).toLowerCase();
   const matching = useMemo(
@@ -110,9 +151,10 @@ function LogLines({ search, showsPods, showsTimes, sources, withoutSources }: Lo
     lines.length > 0 ? '' : sources.length === 0 ? withoutSources : unreadable.length > 0 ? '' : 'No logs yet.',
     sought === '' ? '' : `${count(matching.length)} of the last ${count(lines.length)} lines match.`,
     matching.length > renderedMax ? `The last ${count(renderedMax)} lines are shown.` : '',
-    sources.length > followedMax
-      ? `${followedMax} of ${count(sources.length)} replicas are followed, unhealthy ones first. The download has all.`
+    replicas > followedMax
+      ? `${followedMax} of ${count(replicas)} replicas are followed, unhealthy ones first. The download has all.`
       : '',
+    ...historyNotes,
   ];
   return (
     <>

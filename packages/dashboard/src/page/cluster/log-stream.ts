@@ -19,10 +19,11 @@ export interface LogState {
 const pathOf = ({ namespace, pod }: LogSource): string =>
   `/api/v1/namespaces/${encodeURIComponent(namespace)}/pods/${encodeURIComponent(pod)}/log`;
 
-const queryOf = ({ container, isPrevious }: LogSource): Record<string, string> => ({
+const queryOf = ({ container, isPrevious, run }: LogSource): Record<string, string> => ({
   container,
   timestamps: 'true',
   previous: String(isPrevious),
+  ...(run === undefined ? {} : { run }),
 });
 
 /** Follows the logs of a changing set of containers, merged by time. The lines of a container that is gone stay. */
@@ -30,7 +31,7 @@ export class LogFollower {
   readonly #show: (state: LogState) => void;
   readonly #following = new Map<string, AbortController>();
   readonly #unreadable = new Map<string, string>();
-  /** The time of each pod's last line, so that a log that is opened again adds no line twice. */
+  /** The time of the last line by pod and by key, so that a log that is opened again adds no line twice. */
   readonly #lastTimes = new Map<string, string>();
   #lines: LogLine[] = [];
   #count = 0;
@@ -64,7 +65,7 @@ export class LogFollower {
   #connect(source: LogSource, tailLines: number, signal: AbortSignal, pauseMs: number): void {
     if (signal.aborted) return;
     const { key, pod } = source;
-    const knownUntil = this.#lastTimes.get(pod) ?? '';
+    const knownUntil = this.#lastTimes.get(source.run === undefined ? pod : key) ?? '';
     const query = { ...queryOf(source), follow: String(!source.isPrevious), tailLines: String(tailLines) };
     const socket = openSocket(pathOf(source), query, 'binary.k8s.io');
     const leave = (): void => socket.close();
@@ -80,12 +81,12 @@ export class LogFollower {
     socket.addEventListener('message', ({ data }: MessageEvent<ArrayBuffer>) => {
       const parts = (rest + decoder.decode(data, { stream: true })).split('\n');
       rest = (parts.pop() ?? '').slice(0, 2 * lineLengthMax);
-      this.#add(pod, parts, knownUntil);
+      this.#add(source, parts, knownUntil);
     });
     socket.addEventListener('close', ({ wasClean }) => {
       signal.removeEventListener('abort', leave);
       if (signal.aborted) return;
-      if (wasClean) return this.#add(pod, rest === '' ? [] : [rest], knownUntil);
+      if (wasClean) return this.#add(source, rest === '' ? [] : [rest], knownUntil);
       this.#unreadable.set(key, pod);
       this.#publishSoon();
       const waitMs = wasOpen ? reconnectMs.min : pauseMs;
@@ -93,11 +94,11 @@ export class LogFollower {
     });
   }
 
-  #add(pod: string, texts: readonly string[], knownUntil: string): void {
+  #add({ key, pod, run }: LogSource, texts: readonly string[], knownUntil: string): void {
     for (const { text, time } of texts.map(parseLogLine)) {
       if (time !== '' && time <= knownUntil) continue;
-      if (time !== '') this.#lastTimes.set(pod, time);
-      this.#lines.push({ id: this.#count++, pod, text, time: this.#lastTimes.get(pod) ?? '' });
+      if (time !== '') this.#lastTimes.set(key, time).set(run ?? pod, time);
+      this.#lines.push({ id: this.#count++, pod, text, time: this.#lastTimes.get(key) ?? '' });
     }
     this.#publishSoon();
   }

@@ -1,4 +1,4 @@
-import type { ContainerStatus, Pod, Stored } from '@berth/api';
+import type { ContainerStatus, EndedRun, Pod, Stored } from '@berth/api';
 
 /** One line that a container has written. */
 export interface LogLine {
@@ -15,6 +15,8 @@ export interface LogSource {
   readonly pod: string;
   readonly container: string;
   readonly isPrevious: boolean;
+  /** The ID of the run, if its pod is gone. */
+  readonly run?: string;
   /** Changes when the container restarts, because the new container has a log of its own. */
   readonly key: string;
 }
@@ -77,6 +79,20 @@ export function logSources(pods: readonly Stored<Pod>[], container: string, run:
     const { name, namespace = '', uid } = pod.metadata;
     return [{ namespace, pod: name, container, isPrevious, key: `${uid} ${restartCount}` }];
   });
+}
+
+/** A run keeps its key when its pod is deleted, so that its lines are not shown twice. */
+export function endedSources(namespace: string, runs: readonly EndedRun[], container: string): LogSource[] {
+  return runs
+    .filter((run) => run.container === container)
+    .map(({ id, pod, podUid, restartCount }) => ({
+      namespace,
+      pod,
+      container,
+      isPrevious: false,
+      run: id,
+      key: `${podUid} ${restartCount}`,
+    }));
 }
 
 function statusesOf({ status }: Pod): readonly ContainerStatus[] {

@@ -3,7 +3,7 @@ import { dirname } from 'node:path';
 import type { Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import type { HostCommands } from '../../host/host-commands.ts';
-import { diskSpace } from '../../node/host-facts.ts';
+import { type DiskSpace, diskSpace } from '../../node/host-facts.ts';
 import type { PodDirectories } from '../pod-directories.ts';
 import { VolumeSpace, type VolumeSpaceOptions } from './volume-space.ts';
 
@@ -19,20 +19,30 @@ timeout 600 nice find "$1/" -xdev -printf '%y %n %i %k %s\n' 2>/dev/null | awk '
 interface HostSpaceOptions extends Pick<VolumeSpaceOptions, 'log' | 'world'> {
   readonly commands: Pick<HostCommands, 'startOnHost'>;
   readonly directories: PodDirectories;
+  /** The node's retained logs, which give way to everything else on their file system. */
+  readonly logs?: {
+    measure(path: string): Promise<DiskSpace>;
+    bytesOn(path: string): Promise<number>;
+    release(path: string, bytes: number): Promise<unknown>;
+  };
 }
 
 /** The owner of the free space in this node's directory of volumes. An agent has one. */
-export function hostSpace({ commands, directories, log, world }: HostSpaceOptions): VolumeSpace {
+export function hostSpace({ commands, directories, log, logs, world }: HostSpaceOptions): VolumeSpace {
   const own = directories.own(directories.persistent);
+  // The directory is created with the first volume. Until then, its nearest parent is measured.
+  let measured = own;
   return new VolumeSpace({
     path: directories.persistent,
     async measure() {
-      // The directory is created with the first volume.
       for (let path = own; ; path = dirname(path)) {
-        const found = await diskSpace(path);
-        if (found.totalBytes > 0 || path === dirname(path)) return found;
+        const found = await (logs?.measure(path) ?? diskSpace(path));
+        if (found.totalBytes === 0 && path !== dirname(path)) continue;
+        measured = path;
+        return found;
       }
     },
+    logs: logs && { bytes: () => logs.bytesOn(measured), release: (bytes) => logs.release(measured, bytes) },
     async sizeOf(path, signal) {
       const child = commands.startOnHost('sh', ['-c', sizeScript, 'sh', path]);
       const output = child.stdout as Readable;

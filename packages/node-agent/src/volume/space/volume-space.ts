@@ -11,6 +11,8 @@ export interface VolumeSpaceOptions {
   measure(): Promise<DiskSpace>;
   /** The space that the files below a path on the host take, without holes. 0 if it does not exist. */
   sizeOf(path: string, signal?: AbortSignal): Promise<number>;
+  /** The retained container logs on this file system. They are removed before anything else. */
+  readonly logs?: { bytes(): Promise<number>; release(bytes: number): Promise<unknown> } | undefined;
   readonly world: Pick<World, 'clock' | 'timers'>;
   readonly log: Pick<Log, 'warn'>;
 }
@@ -23,7 +25,7 @@ export interface SpaceRequest {
   /** The files that may not outgrow the claim. Servers of 0.2.0 send its size only for copies. */
   readonly files?: { readonly path: string; readonly claimBytes: number | undefined };
   readonly turn?: Turn;
-  /** A pod is suspended or stopped for this work, so it waits neither for its turn nor for a removal. */
+  /** A pod is suspended or stopped for this work, so it waits neither for its turn nor for the removal of a volume. */
   readonly isUrgent?: boolean;
   /** Removes the partial result after a failure. */
   readonly discard?: () => Promise<unknown>;
@@ -123,7 +125,7 @@ export class VolumeSpace {
   }
 
   async #admit(work: RunningWork): Promise<void> {
-    const { measure, world } = this.#options;
+    const { logs, measure, world } = this.#options;
     const { request } = work;
     const { bytes = 0, isUrgent, retryKey, signal } = request;
     for (const [key, { restMs, stoppedMs }] of this.#stopped)
@@ -133,7 +135,11 @@ export class VolumeSpace {
     const excess = claimRefusal(request, Math.max(bytes, earlier?.sizeBytes ?? 0), note);
     if (excess !== undefined) throw excess;
     const neededBytes = Math.max(bytes, earlier ? withMargin(earlier.sizeBytes) : 0);
-    if (!isUrgent && neededBytes > this.#availableBytes(await measure())) await this.#reclaim(neededBytes);
+    const missingBytes = neededBytes - this.#availableBytes(await measure());
+    if (missingBytes > 0) {
+      if (!isUrgent) await this.#reclaim(neededBytes);
+      else if (logs !== undefined && missingBytes <= (await logs.bytes())) await logs.release(withMargin(missingBytes));
+    }
     const disk = await measure();
     signal.throwIfAborted();
     if (lacksInodes(disk) || (disk.freeInodes ?? 0) < (earlier?.freeInodes ?? 0) * 1.1)
@@ -207,17 +213,18 @@ export class VolumeSpace {
 
   /** Nothing is removed for work that would still not fit. Without `neededBytes`, it is for the pods. Never rejects. */
   #reclaim(neededBytes: number | undefined): Promise<void> {
-    const { measure, sizeOf } = this.#options;
+    const { logs, measure, sizeOf } = this.#options;
     const missingBytes = async (): Promise<number> =>
       neededBytes === undefined ? -(await this.usableBytes()) : neededBytes - this.#availableBytes(await measure());
     const reclaim = async (): Promise<void> => {
       if ((await missingBytes()) <= 0) return;
       const directories = await this.#reclaimable();
       if (neededBytes !== undefined) {
-        let totalBytes = 0;
+        let totalBytes = (await logs?.bytes()) ?? 0;
         for (const { path } of directories) totalBytes += await sizeOf(path);
         if (totalBytes < (await missingBytes())) return;
       }
+      await logs?.release(withMargin(await missingBytes()));
       for (const directory of directories) if ((await missingBytes()) > 0) await directory.remove();
     };
     return this.#reclaiming.run('', reclaim).catch((error) => this.#warn(error));

@@ -435,7 +435,7 @@ export interface ServerAddress {
 
 /**
  * A pod bound to this node, as stored. Resent when its spec, metadata or a readiness gate condition changes, but not
- * for other status changes.
+ * for other status changes. Since 0.3.0 its JSON also has the field `origin`, for the node's retained logs.
  */
 export interface Pod {
   pod: Buffer;
