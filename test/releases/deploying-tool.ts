@@ -1,0 +1,104 @@
+import { writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { PassThrough } from 'node:stream';
+import { found, type ManifestObject, pathOf } from '@berth/client';
+import { targetOfObject } from '@berth/compose';
+import type { Finding } from '@berth/scenario';
+import type { VirtualWorld, World } from '@berth/world';
+import { apply } from '../../packages/cli/src/commands/apply.ts';
+import { type PlanFlags, planRequestOf } from '../../packages/cli/src/plan/plan-request.ts';
+import { deploy } from '../../packages/cli/src/stack/deploy.ts';
+import { readStack } from '../../packages/cli/src/stack/stack-project.ts';
+import type { Terminal } from '../../packages/cli/src/terminal/terminal.ts';
+import { openFork, planForks } from '../../packages/rehearsal/src/forks.ts';
+import { namespace, RegistryClient } from './registry-client.ts';
+import type { Moment, ReleaseCluster } from './release-cluster.ts';
+import type { Setup } from './sequences.ts';
+import { type Commit, composeFile, manifests } from './shop-files.ts';
+
+const timeoutSeconds = 30;
+/** Commands poll this often instead of twice a second, which saves time. */
+const pollMs = 3_000;
+
+/** Time passes while the command sleeps. */
+function commandWorld(world: VirtualWorld): World {
+  const sleep = (delayMs: number): Promise<void> => world.runFor(delayMs === 500 ? pollMs : delayMs);
+  return { clock: world.clock, random: world.random, timers: { ...world.timers, sleep } };
+}
+
+export function pathOfObject(object: ManifestObject): string {
+  const { name, resource } = targetOfObject(object, namespace);
+  return pathOf(resource, namespace, name);
+}
+
+/** Brings commits into a cluster with `berth stack deploy`, with `berth apply --prune`, or as a GitOps tool does. */
+export class DeployingTool {
+  readonly terminal: Terminal;
+  readonly #cluster: ReleaseCluster;
+  readonly #setup: Setup;
+  readonly #directory: string;
+  /** The paths of the objects that the GitOps tool has applied. */
+  #inventory: readonly string[] = [];
+
+  constructor(cluster: ReleaseCluster, setup: Setup, directory: string, log: string[]) {
+    const line = (text = ''): void => void (text.endsWith('unchanged') || log.push(`    ${text}`));
+    const output = new PassThrough();
+    this.terminal = { isInteractive: false, line, error: line, status() {}, style: (_style, text) => text, output };
+    this.#cluster = cluster;
+    this.#setup = setup;
+    this.#directory = directory;
+  }
+
+  async deploy(commit: Commit, { wait = true } = {}): Promise<void> {
+    if (this.#setup.tool === 'gitOps') return await this.#synchronize(commit);
+    const { terminal } = this;
+    const { client } = this.#cluster;
+    const world = commandWorld(this.#cluster.world);
+    const flags = this.filesOf(commit);
+    if (this.#setup.tool === 'applySet') {
+      await apply(client, terminal, world, { ...flags, dryRun: false, ...(wait && { wait, timeout: timeoutSeconds }) });
+      return;
+    }
+    const read = await readStack(namespace, flags, terminal, { hasLocalNodes: false });
+    if (read === undefined) throw new Error('the Compose file has errors');
+    const options = { dryRun: false, push: false, registryAuth: false, wait, timeoutSeconds };
+    await deploy({ client, terminal, world, stack: namespace, namespace }, read, options);
+  }
+
+  /** Writes the files of a commit, and returns the flags that name them. */
+  filesOf(commit: Commit): PlanFlags {
+    const file = join(this.#directory, 'shop.json');
+    const { tool } = this.#setup;
+    if (tool === 'stack') {
+      writeFileSync(join(this.#directory, 'token'), commit.secret);
+      writeFileSync(file, JSON.stringify(composeFile(this.#setup, commit)));
+      return { stack: namespace, composeFile: [file] };
+    }
+    writeFileSync(file, JSON.stringify({ apiVersion: 'v1', kind: 'List', items: manifests(this.#setup, commit) }));
+    return { filename: [file], ...(tool === 'applySet' && { prune: true, applyset: 'shop' }) };
+  }
+
+  /** The failures and warnings that `berth plan` would have printed at that moment. */
+  async plan(moment: Moment, flags: PlanFlags): Promise<readonly Finding[]> {
+    const state = await this.#cluster.stateAt(moment);
+    await using source = await openFork(state, { seed: 2, controllers: [] });
+    const context = { client: new RegistryClient(source), terminal: this.terminal, world: commandWorld(source.world) };
+    const host = { mayWrite: async () => true, onRun: () => undefined, settleLimitMs: 900_000 };
+    const { runs } = await planForks(state, await planRequestOf(context, flags), host);
+    return runs.flatMap(({ findings }) => findings).filter(({ severity }) => /failure|warning/.test(severity));
+  }
+
+  /** Applies on the server side, and prunes at once. */
+  async #synchronize(commit: Commit): Promise<void> {
+    const { client } = this.#cluster;
+    const objects = manifests(this.#setup, commit);
+    const query = { fieldManager: 'gitops', force: true };
+    const contentType = 'application/apply-patch+yaml';
+    for (const body of objects)
+      await client.json({ method: 'PATCH', path: pathOfObject(body), query, contentType, body });
+    const paths = objects.map(pathOfObject);
+    for (const path of this.#inventory)
+      if (!paths.includes(path) && (await found(client, path))) await client.json({ method: 'DELETE', path });
+    this.#inventory = paths;
+  }
+}

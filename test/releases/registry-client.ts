@@ -1,0 +1,122 @@
+import { ApiError, ApiFailure, features, type Kind, nodeImages } from '@berth/api';
+import type { Core } from '@berth/control-plane';
+import { decodeStored, parseListOptions, selectionOf, type WriteContext } from '@berth/registry';
+import { revision } from '@berth/store';
+import type { VirtualWorld } from '@berth/world';
+import { ApiClient, type ApiRequest } from '../../packages/cli/src/client/api-client.ts';
+import type { ClusterAccess } from '../../packages/cli/src/client/kubeconfig.ts';
+import { parseResourcePath, type ResourcePath } from '../../packages/control-plane/src/http/resource-path.ts';
+import type { ApiCall } from '../../packages/control-plane/src/rest/api-call.ts';
+import { discoveryDocuments } from '../../packages/control-plane/src/rest/discovery/discovery-documents.ts';
+import { restoredObject } from '../../packages/control-plane/src/rest/objects/restored-object.ts';
+
+export const namespace = 'shop';
+
+type Query = Readonly<Record<string, string>>;
+type Cluster = { readonly core: Core; readonly world: VirtualWorld };
+
+const requester = { user: 'admin', groups: ['system:masters'] };
+const discovered = new Map<string, unknown>();
+
+/**
+ * Connects the `berth` commands to a registry without HTTP. Virtual time passes only during a write, so the real I/O
+ * of a command cannot change the order of events.
+ */
+export class RegistryClient extends ApiClient {
+  readonly #cluster: Cluster;
+  readonly #at: string | undefined;
+
+  constructor(cluster: Cluster, at?: string) {
+    super({ server: 'https://model.invalid', namespace } as ClusterAccess);
+    this.#cluster = cluster;
+    this.#at = at;
+  }
+
+  override withRetries(): ApiClient {
+    return this;
+  }
+
+  override asOf(at: string): ApiClient {
+    return new RegistryClient(this.#cluster, at);
+  }
+
+  /** Modelled containers have no logs. */
+  override async text(): Promise<string> {
+    return '';
+  }
+
+  override open({ path }: ApiRequest): Promise<never> {
+    return Promise.reject(new Error(`the model has no streams, got a request for ${path}`));
+  }
+
+  override async json<T>(request: ApiRequest): Promise<T> {
+    try {
+      return (await this.#respond(request)) as T;
+    } catch (error) {
+      if (!(error instanceof ApiError)) throw error;
+      throw new ApiFailure(error.status.code, error.reason, error.message, error.status.details?.causes);
+    }
+  }
+
+  async #respond(request: ApiRequest): Promise<unknown> {
+    const { core, world } = this.#cluster;
+    const { kinds } = core.registry;
+    const root = request.path.slice(1);
+    if (root === 'api' || root === 'apis') {
+      if (!discovered.has(root)) discovered.set(root, discoveryDocuments(kinds.all).aggregated(root, 'v2'));
+      return discovered.get(root);
+    }
+    if (root === 'apis/berth.dev') return { features: Object.keys(features) };
+    const path = parseResourcePath(request.path);
+    if (path?.plural === 'selfsubjectaccessreviews') return { status: { allowed: true } };
+    if (path?.plural === nodeImages.plural) return { items: [] };
+    const kind = path && kinds.at(path.group, path.version, path.plural);
+    if (path === undefined || kind === undefined) throw new ApiFailure(404, 'NotFound', `${root} is not served`);
+    const given = Object.entries(request.query ?? {}).filter(([, value]) => value !== undefined);
+    const query = Object.fromEntries(given.map(([key, value]) => [key, String(value)]));
+    if ((request.method ?? 'GET') === 'GET') return await this.#read(kind, path, query);
+    return await world.run(this.#write(kind, path, query, request));
+  }
+
+  async #read(kind: Kind, { name, ...path }: ResourcePath, query: Query): Promise<unknown> {
+    const { registry } = this.#cluster.core;
+    const at = this.#at;
+    if (name !== undefined) {
+      const read = at
+        ? registry.history.read(kind, { ...path, name }, revision(Number(at)))
+        : registry.read(kind, { ...path, name }, { kind: 'local' });
+      return (await read).object();
+    }
+    const options = parseListOptions({ ...query, ...(at && { resourceVersion: at, resourceVersionMatch: 'Exact' }) });
+    const { items } = await registry.list(kind, selectionOf(kind, { ...options, ...path }), options, { kind: 'local' });
+    return { metadata: {}, items: items.map((item) => decodeStored(item)) };
+  }
+
+  async #write(kind: Kind, path: ResourcePath, query: Query, request: ApiRequest): Promise<unknown> {
+    const { registry } = this.#cluster.core;
+    const { contentType = '', method } = request;
+    const body = JSON.parse(JSON.stringify(request.body ?? {}));
+    const name = { name: path.name ?? '', ...(path.namespace !== undefined && { namespace: path.namespace }) };
+    const { dryRun = body.dryRun, fieldManager: manager = 'kubectl', force } = query;
+    const fieldManager = { name: manager, subresource: path.subresource ?? '' };
+    const unmanaged = { requester, cause: 'user:admin', dryRun: dryRun !== undefined };
+    const context: WriteContext = { ...unmanaged, fieldManager };
+    if (path.subresource === 'eviction') return await registry.evict(name, body, context);
+    if (path.subresource === 'scale')
+      return await registry.scale(kind, name, (scale) => ({ ...scale, spec: body.spec }), context);
+    if (method === 'DELETE')
+      return await registry.delete(kind, name, { propagation: body.propagationPolicy ?? 'Background' }, context);
+    if (contentType.includes('apply')) {
+      const patch = { value: body, manager, force: force === 'true' };
+      return (await registry.apply(kind, name, 'object', patch, unmanaged)).written.object();
+    }
+    if (method === 'PATCH') {
+      const type = contentType.includes('strategic') ? 'strategic' : contentType.includes('merge') ? 'merge' : 'json';
+      return (await registry.patch(kind, name, 'object', { type, value: body }, context)).written.object();
+    }
+    const { value, ...restored } = await restoredObject({ kind, path, query, server: { registry } } as ApiCall, body);
+    return method === 'POST'
+      ? (await registry.create(kind, path.namespace, value, { ...context, ...restored })).object()
+      : (await registry.replace(kind, name, 'object', value, { ...context, ...restored })).written.object();
+  }
+}

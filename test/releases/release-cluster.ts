@@ -1,0 +1,157 @@
+import { type ApiObject, type Kind, type Pod, resources, type Stored } from '@berth/api';
+import { type Core, openCore, placeholderSigner, startCoreLoops, UsageDirectory } from '@berth/control-plane';
+import { allControllers, defaultTimings } from '@berth/controllers';
+import { memoryStore, prefixRange, revision } from '@berth/store';
+import { VirtualWorld } from '@berth/world';
+import type { DemandReports } from '../../packages/control-plane/src/usage/demand-directory.ts';
+import { type ForkState, forkStateOf, openSimulatedCluster } from '../../packages/rehearsal/src/forks.ts';
+import { NodeModel } from '../../packages/rehearsal/src/model/node-model.ts';
+import { podConfig } from '../../packages/rehearsal/src/model/pod-config.ts';
+import { LearnedTimes, type PodTimes } from '../../packages/rehearsal/src/model/pod-times.ts';
+import { ServerModel } from '../../packages/rehearsal/src/model/server-model.ts';
+import { applyAll, stateOf } from '../support/rehearsal/forked-state.ts';
+import { namespace, RegistryClient } from './registry-client.ts';
+import { object } from './shop-files.ts';
+
+/** These controllers have no part in a release, and would take most of a sequence's time. */
+const unrelatedControllers =
+  /^(default-|flow-|role-|system-|local-api|extension-|kubernetes-|dns-|service-address|backup|volume-|proxy-|entrance-|certificate-|endpoints$|endpoint-mirroring|load-balancer|policy-|route-status|ingress-classes|network-)/;
+const unrelatedKeys = /^\/registry\/(clusterrole|role|flowschemas|prioritylevel|apiservices)/;
+const podTimes: PodTimes = { pullMs: 0, startMs: 1_000, initMs: 0, readyMs: 0, runMs: 0, stopMs: 300 };
+
+/** A moment in the history of a cluster. */
+export interface Moment {
+  readonly revision: number;
+  readonly wallMs: number;
+}
+
+let empty: Promise<ForkState> | undefined;
+
+async function emptyState(): Promise<ForkState> {
+  const topology = { dataCenters: 1, nodesPerDataCenter: 2, servers: 1, demo: false };
+  await using fork = await openSimulatedCluster(topology, Date.UTC(2026, 0));
+  await applyAll(fork, namespace, [object('v1', 'Namespace', namespace, {})]);
+  await fork.world.runFor(1_000);
+  return await stateOf(fork);
+}
+
+/** A fork in which programs can crash, and whose proxy reports requests. */
+export class ReleaseCluster implements AsyncDisposable {
+  readonly world: VirtualWorld;
+  readonly core: Core;
+  readonly client: RegistryClient = new RegistryClient(this);
+  readonly #state: ForkState;
+  readonly #parts = new AsyncDisposableStack();
+  #requested: string | undefined;
+  #onDemand: ((nodeName: string) => void) | undefined;
+
+  static async open(): Promise<ReleaseCluster> {
+    empty ??= emptyState();
+    const cluster = new ReleaseCluster(await empty);
+    await cluster.#start();
+    return cluster;
+  }
+
+  private constructor(state: ForkState) {
+    const { header } = state;
+    const address = 'server-1.invalid:6443';
+    const name = 'server-1';
+    const self = { memberId: name, name, apiAddress: address, gatewayAddress: address, peerAddress: address };
+    const initial = {
+      revision: revision(header.revision),
+      kvs: state.kvs.filter(({ key }) => !unrelatedKeys.test(key)),
+    };
+    this.#state = state;
+    // With the seed of a plan, the plan would repeat the UIDs of these objects.
+    this.world = new VirtualWorld({ seed: 77, startWallMs: header.wallMs, clockReadUs: 0 });
+    const options = { clusterId: 'model', members: [{ ...self, role: 'voter' } as const], initial, commitMs: 5 };
+    const store = this.#parts.use(memoryStore(this.world, options));
+    const signer = placeholderSigner(header.caBundle);
+    const core = this.#parts.use(openCore(store, this.world, { self, settings: header.settings, signer }));
+    this.core = { ...core, events: { ...core.events, record: () => undefined } };
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.world.run(this.#parts.disposeAsync());
+  }
+
+  get moment(): Moment {
+    return { revision: this.core.store.status().revision, wallMs: this.world.clock.wallMs() };
+  }
+
+  list<T extends ApiObject>(kind: Kind<T>): readonly Stored<T>[] {
+    return this.core.cache.of(kind).list(namespace);
+  }
+
+  get<T extends ApiObject>(kind: Kind<T>, name: string | undefined): Stored<T> | undefined {
+    return this.core.cache.of(kind).get(`${namespace}/${name}`);
+  }
+
+  /** Clients keep sending requests to this Service, or to none. */
+  request(service: string | undefined): void {
+    this.#requested = service;
+    this.#onDemand?.('node-1');
+  }
+
+  /** What a plan would have started from. */
+  async stateAt(moment: Moment): Promise<ForkState> {
+    const range = { ...prefixRange('/registry/'), revision: revision(moment.revision) };
+    const { kvs } = await this.core.store.range({ ...range, consistency: { kind: 'local' } });
+    const objects = [...kvs, ...this.#state.kvs.filter(({ key }) => unrelatedKeys.test(key))];
+    return forkStateOf({ header: { ...this.#state.header, ...moment }, objects, deletedPods: [] });
+  }
+
+  async #start(): Promise<void> {
+    const { core, world } = this;
+    const { header, withheld } = this.#state;
+    await world.run(core.cache.waitFor(revision(header.revision)));
+    const servers = new ServerModel({
+      servers: header.servers,
+      store: core.store,
+      timers: world.timers,
+      electionMs: 0,
+    });
+    const times = Object.assign(new LearnedTimes(this.#state, []), {
+      of: () => podTimes,
+      ofNewPod: (pod: Stored<Pod>) => this.#run(pod, nodes),
+    });
+    const nodes: NodeModel = this.#parts.use(new NodeModel(core, this.#parts.use(servers), times, withheld));
+    const usage = this.#parts.use(new UsageDirectory(world, this.#reports()));
+    const settings = { ...defaultTimings, ...header.settings, rootCaPem: header.caBundle, kubernetesServiceIp: '' };
+    const controllers = allControllers(settings).filter(({ name }) => !unrelatedControllers.test(name));
+    const ports = { sessions: nodes.sessions, usage, controllers, apiServers: () => [], earlierServers: () => [] };
+    this.#parts.use(startCoreLoops(core, ports));
+  }
+
+  /** A crashing container restarts twice, which fails a rollout, and then only when it can succeed. */
+  #run(pod: Stored<Pod>, { nodes }: NodeModel): PodTimes {
+    const crashes = (): boolean =>
+      pod.spec.containers.some(({ image }) => image?.endsWith('crash')) ||
+      podConfig(pod, { cache: this.core.cache, withheld: this.#state.withheld }).settings.some(({ text }) =>
+        text.endsWith('crash'),
+      );
+    if (!crashes()) return podTimes;
+    const timer = this.world.timers.every(2_000, () => {
+      const running = nodes.get(pod.spec.nodeName ?? '')?.pods.get(pod.metadata.uid);
+      if ((running?.pod.status?.containerStatuses?.[0]?.restartCount ?? 0) >= 2 && crashes()) return;
+      timer[Symbol.dispose]();
+      running?.restart();
+    });
+    return { ...podTimes, readyMs: Number.POSITIVE_INFINITY };
+  }
+
+  #reports(): DemandReports {
+    const all = () => {
+      const source = { kind: resources.ingresses.kind, namespace, name: 'web' };
+      const services = this.#requested === undefined ? [] : [{ namespace, service: this.#requested, source, held: 1 }];
+      return new Map([['node-1', { report: { demand: { services } }, receivedMs: this.world.nowMs }]]);
+    };
+    return {
+      all: all as DemandReports['all'],
+      onChange: (_section, listener) => {
+        this.#onDemand = listener;
+        return new DisposableStack();
+      },
+    };
+  }
+}

@@ -1,0 +1,153 @@
+import { ingressMetrics } from '@berth/api';
+import type { ManifestObject } from '@berth/client';
+import type { mistakes, Setup } from './sequences.ts';
+
+/** One commit of the shop's repository. */
+export interface Commit {
+  /** Counts the pod templates that the user has written. Pods have it in the variable `RELEASE`. */
+  readonly release: number;
+  /** The tag says what the program does: `web:3-8080` listens on port 8080, and `web:3-8080-crash` exits. */
+  readonly image: string;
+  readonly port: number;
+  /** The site calls the last one. */
+  readonly backends: readonly string[];
+  /** The program exits if it reads a value that ends in `crash`. */
+  readonly config: string;
+  readonly secret: string;
+  readonly replicas: number;
+  /** An object that owns a claim, as the custom resource of a database does. */
+  readonly hasDatabase: boolean;
+  readonly without?: (typeof mistakes)[number];
+}
+
+export const host = 'shop.test';
+export const publishedPort = 8000;
+export const timedStepSeconds = 100;
+export const canaryShare = 25;
+
+const canaries: Partial<Record<Setup['strategy'], string>> = {
+  blueGreen: '0%:manual, 100%:5s',
+  manualCanary: `${canaryShare}%:manual`,
+  timedCanary: `${canaryShare}%:${timedStepSeconds}s`,
+};
+
+export function firstCommit({ hasBackend, replicas }: Setup): Commit {
+  const backends = hasBackend ? ['cache1'] : [];
+  return {
+    release: 1,
+    image: 'web:1-80',
+    port: 80,
+    backends,
+    config: 'c1',
+    secret: 's1',
+    replicas,
+    hasDatabase: false,
+  };
+}
+
+export function object(apiVersion: string, kind: string, name: string, fields: object): ManifestObject {
+  return { apiVersion, kind, metadata: { name }, ...fields };
+}
+
+function variables({ backends, release }: Commit): Readonly<Record<string, string>> {
+  return { RELEASE: String(release), ...(backends.length > 0 && { BACKEND: `http://${backends.at(-1)}:6379` }) };
+}
+
+export function composeFile(setup: Setup, commit: Commit): object {
+  const { kind, sleeps, strategy } = setup;
+  const update = {
+    order: strategy === 'recreate' || kind === 'DaemonSet' ? 'stop-first' : 'start-first',
+    ...(strategy !== 'plain' && { failure_action: 'rollback' }),
+  };
+  const size = kind === 'DaemonSet' ? { mode: 'global' } : sleeps ? {} : { replicas: commit.replicas };
+  const web = {
+    image: commit.image,
+    environment: variables(commit),
+    ...(sleeps ? { expose: [commit.port] } : { ports: [`${publishedPort}:${commit.port}`] }),
+    configs: ['settings'],
+    secrets: ['token'],
+    deploy: { ...size, update_config: update },
+    ...((commit.without === undefined || sleeps) && { 'x-berth-host': { host, https: false } }),
+    'x-berth-canary': canaries[strategy],
+    ...(sleeps && { 'x-berth-autoscale': { min: 0, max: 2, requests: 50, idle: '5s' } }),
+  };
+  const backends = commit.backends.map((name) => [name, { image: 'cache:1-6379', expose: [6379] }]);
+  return {
+    services: { web, ...Object.fromEntries(backends) },
+    configs: { settings: { content: commit.config } },
+    secrets: { token: { file: 'token' } },
+  };
+}
+
+export function manifests(setup: Setup, commit: Commit): readonly ManifestObject[] {
+  const { config, secret, without } = commit;
+  const names = setup.config === 'generated' ? [`settings-${config}`, `token-${secret}`] : ['settings', 'token'];
+  const [settings = '', token = ''] = names;
+  const paths = [{ path: '/', pathType: 'Prefix', backend: { service: { name: 'web', port: { number: 81 } } } }];
+  const rules = [{ host: without === 'host' ? `www.${host}` : host, http: { paths } }];
+  return [
+    object('v1', 'ConfigMap', settings, { data: { LEVEL: 'info', ...(without !== 'configKey' && { MODE: config }) } }),
+    object('v1', 'Secret', token, { data: { TOKEN: btoa(secret) } }),
+    ...(commit.hasDatabase ? [object('v1', 'ConfigMap', 'database', {})] : []),
+    ...commit.backends.flatMap((name) => [
+      object('apps/v1', 'Deployment', name, { spec: podsOf(name, { image: 'cache:1-6379' }) }),
+      service(name, { port: 6379 }),
+    ]),
+    workload(setup, commit, { settings, token }),
+    service('web', { port: 81, ...(without !== 'targetPort' && { targetPort: 'http' }) }),
+    object('networking.k8s.io/v1', 'Ingress', 'web', { spec: { ingressClassName: 'berth', rules } }),
+    ...(setup.sleeps ? [autoscaler] : []),
+  ];
+}
+
+function service(name: string, port: object): ManifestObject {
+  return object('v1', 'Service', name, { spec: { selector: { app: name }, ports: [port] } });
+}
+
+function podsOf(name: string, container: object): object {
+  const labels = { app: name };
+  const template = { metadata: { labels }, spec: { containers: [{ name, ...container }] } };
+  return { selector: { matchLabels: labels }, template };
+}
+
+function workload(setup: Setup, commit: Commit, names: Readonly<Record<'settings' | 'token', string>>): ManifestObject {
+  const { kind, strategy } = setup;
+  const annotations = {
+    ...(strategy !== 'plain' && { 'berth.dev/auto-rollback': '5s' }),
+    ...(strategy in canaries && { 'berth.dev/canary': canaries[strategy] }),
+    ...(setup.config === 'followed' && { 'berth.dev/follow-config': 'true' }),
+  };
+  const container = {
+    image: commit.image,
+    ports: [{ containerPort: commit.port, ...(commit.without !== 'portName' && { name: 'http' }) }],
+    env: [
+      ...Object.entries(variables(commit)).map(([name, value]) => ({ name, value })),
+      { name: 'MODE', valueFrom: { configMapKeyRef: { name: names.settings, key: 'MODE' } } },
+    ],
+    envFrom: [{ secretRef: { name: names.token } }],
+  };
+  const spec = {
+    ...podsOf('web', container),
+    revisionHistoryLimit: setup.historyLimit,
+    ...(kind !== 'DaemonSet' && !setup.sleeps && { replicas: commit.replicas }),
+    ...(strategy === 'recreate' && { strategy: { type: 'Recreate' } }),
+  };
+  return object('apps/v1', kind, 'web', { metadata: { name: 'web', annotations }, spec });
+}
+
+const autoscaler = object('autoscaling/v2', 'HorizontalPodAutoscaler', 'web', {
+  spec: {
+    scaleTargetRef: { apiVersion: 'apps/v1', kind: 'Deployment', name: 'web' },
+    ...{ minReplicas: 0, maxReplicas: 2, behavior: { scaleDown: { stabilizationWindowSeconds: 5 } } },
+    metrics: [
+      {
+        type: 'Object',
+        object: {
+          describedObject: { apiVersion: 'v1', kind: 'Service', name: 'web' },
+          metric: { name: ingressMetrics.requestRate },
+          target: { type: 'AverageValue', averageValue: '50' },
+        },
+      },
+    ],
+  },
+});

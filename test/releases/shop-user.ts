@@ -1,0 +1,261 @@
+import { resources, unreachable } from '@berth/api';
+import { actOnRollout, evict, type ManifestObject, maintenancesPath, readRollout } from '@berth/client';
+import type { PlanFlags } from '../../packages/cli/src/plan/plan-request.ts';
+import { restore } from '../../packages/cli/src/restore/restore.ts';
+import { DeployingTool, pathOfObject } from './deploying-tool.ts';
+import { Invariants, Violation } from './invariants.ts';
+import { backendOf, backendOfHost, history, releaseOf, sitePods, workloadOf } from './observations.ts';
+import { namespace } from './registry-client.ts';
+import type { ReleaseCluster } from './release-cluster.ts';
+import { hasSteps, type Setup, type Step } from './sequences.ts';
+import { type Commit, firstCommit, manifests, object, timedStepSeconds } from './shop-files.ts';
+
+/** Long enough for a rollout of three replicas, or for a rollback. */
+export const settleMs = 35_000;
+const web = { namespace, name: 'web' };
+
+/** Performs steps, and tells the invariants what each one has decided. Every exemption is a call of `allow` here. */
+export class ShopUser {
+  readonly invariants: Invariants;
+  readonly tool: DeployingTool;
+  commit: Commit;
+  /** The flags with which the last step could have been planned. */
+  planFlags: (() => PlanFlags) | undefined;
+  /** Whether `kubectl rollout undo` has left the workload different from the files. */
+  hasDrifted = false;
+  readonly #cluster: ReleaseCluster;
+  readonly #setup: Setup;
+  readonly #path: string;
+  readonly #commits: Commit[] = [];
+  #counter = 1;
+
+  constructor(cluster: ReleaseCluster, setup: Setup, directory: string, log: string[]) {
+    this.invariants = new Invariants(cluster, setup);
+    this.tool = new DeployingTool(cluster, setup, directory, log);
+    this.commit = firstCommit(setup);
+    this.#cluster = cluster;
+    this.#setup = setup;
+    this.#path = pathOfObject(object('apps/v1', setup.kind, 'web', {}));
+  }
+
+  /** Whether the program of the present commit exits. */
+  get crashes(): boolean {
+    return this.commit.image.endsWith('crash') || this.commit.config.endsWith('crash');
+  }
+
+  async install({ hasDatabase }: Pick<Commit, 'hasDatabase'>): Promise<void> {
+    await this.#deploy({ ...this.commit, hasDatabase }, { wait: false });
+    this.#setClients(true);
+    const spec = { minAvailable: 1, selector: workloadOf(this.#cluster, this.#setup)?.spec.selector };
+    if (this.#setup.hasBudget) await this.#create(object('policy/v1', 'PodDisruptionBudget', 'web', { spec }));
+    if (!hasDatabase) return;
+    const { uid } = this.#cluster.get(resources.configMaps, 'database')?.metadata ?? {};
+    const metadata = {
+      name: 'data',
+      ownerReferences: [{ apiVersion: 'v1', kind: 'ConfigMap', name: 'database', uid }],
+    };
+    const size = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+    await this.#create(object('v1', 'PersistentVolumeClaim', 'data', { metadata, spec: size }));
+    this.invariants.hasClaim = true;
+  }
+
+  async perform(step: Step): Promise<void> {
+    const { commit, invariants } = this;
+    const next = ++this.#counter;
+    const generated = this.#setup.config === 'generated' && { release: next };
+    this.planFlags = undefined;
+    switch (step.do) {
+      case 'release':
+        return await this.#deploy(this.#released(step, next), { wait: step.isHurried !== true });
+      case 'configure':
+        return await this.#deploy({ ...commit, ...generated, config: `c${next}${step.crashes ? '-crash' : ''}` });
+      case 'rotateSecret':
+        return await this.#deploy({ ...commit, ...generated, secret: `s${next}` });
+      case 'removeField':
+        invariants.allow('lasting');
+        return await this.#deploy({ ...commit, without: step.field });
+      case 'pruneDatabase':
+        return await this.#deploy({ ...commit, hasDatabase: false });
+      case 'scale':
+        return await this.#deploy({ ...commit, replicas: step.replicas });
+      case 'apply':
+        return await this.#deploy(commit);
+      case 'revert':
+        return await this.#deploy(this.#lastSuccess());
+      case 'retry':
+        await this.#deploy(this.#lastSuccess());
+        await this.#cluster.world.runFor(10_000);
+        await this.#deploy(commit);
+        this.planFlags = undefined;
+        return;
+      case 'replace':
+        return await this.#replace();
+      case 'promote':
+      case 'abort':
+        return await this.#decide(step.do);
+      case 'undo':
+        return await this.#undo();
+      case 'wait':
+        return await this.#cluster.world.runFor(timedStepSeconds * 1_000);
+      case 'sleep':
+      case 'wake':
+        return this.#setClients(step.do === 'wake');
+      case 'stopAndStart':
+        return await this.#stopAndStart();
+      case 'deletePod':
+      case 'evict':
+      case 'drain':
+        return await this.#disrupt(step.do, step.index);
+      case 'restore':
+        return await this.#restore(step.what);
+      default:
+        return unreachable(step);
+    }
+  }
+
+  /** A rollback does not restore followed configuration, so while that is bad, no stopped pod is replaced. */
+  #stopPods(downtime: 'gap' | 'untilRestored' = 'gap'): void {
+    this.invariants.allow(this.#hasBadConfig ? 'lasting' : downtime);
+  }
+
+  get #hasBadConfig(): boolean {
+    return this.#setup.config === 'followed' && this.commit.config.endsWith('crash');
+  }
+
+  /** Some strategies stop the last pod before they start the next. */
+  #changeTemplate(): void {
+    const { kind, strategy } = this.#setup;
+    if (strategy === 'recreate' || (kind === 'StatefulSet' && this.commit.replicas === 1)) this.#stopPods();
+  }
+
+  #released(step: Step & { readonly do: 'release' }, release: number): Commit {
+    const { commit } = this;
+    const port = step.with === 'port' ? 8080 + release : commit.port;
+    // A tool that prunes at once would delete the service that the stable revision calls.
+    const kept = this.#setup.tool === 'gitOps' ? commit.backends : [];
+    return {
+      ...{ ...commit, release, port, image: `web:${release}-${port}${step.crashes ? '-crash' : ''}` },
+      ...(step.with === 'config' && { config: `c${release}` }),
+      ...(step.with === 'backend' && this.#setup.hasBackend && { backends: [...kept, `cache${release}`] }),
+    };
+  }
+
+  #lastSuccess(): Commit {
+    const { aborted, established } = this.invariants;
+    const isGood = ({ config, image, release }: Commit): boolean =>
+      established.has(release) && !aborted.has(release) && !`${config} ${image}`.includes('crash');
+    const good = this.#commits.findLast(isGood) ?? this.commit;
+    const added = this.commit.backends.filter((name) => this.#setup.tool === 'gitOps' && !good.backends.includes(name));
+    return { ...good, backends: [...added, ...good.backends], hasDatabase: this.commit.hasDatabase };
+  }
+
+  async #deploy(commit: Commit, options: { readonly wait?: boolean } = {}): Promise<void> {
+    const { invariants } = this;
+    const stepMs = this.#setup.strategy === 'timedCanary' ? timedStepSeconds * 1_000 : Number.POSITIVE_INFINITY;
+    if (hasSteps(this.#setup) && commit.release > 1 && commit.release === this.#counter)
+      invariants.unapproved.set(commit.release, this.#cluster.world.nowMs + stepMs);
+    this.commit = commit;
+    this.#commits.push(commit);
+    this.hasDrifted = false;
+    this.#changeTemplate();
+    if (sitePods(this.#cluster).length === 0) this.#stopPods();
+    const assume = commit.image.endsWith('crash') ? [`${commit.image}=never`] : [];
+    // No program runs in a plan, so it cannot know which configuration is bad.
+    if (!commit.config.endsWith('crash')) this.planFlags = () => ({ ...this.tool.filesOf(commit), assume });
+    await this.tool.deploy(commit, options);
+  }
+
+  async #create(body: ManifestObject): Promise<void> {
+    await this.#cluster.client.json({ method: 'POST', path: pathOfObject(body).replace(/\/[^/]*$/, ''), body });
+  }
+
+  /** As `kubectl replace` and Terraform do, this removes the annotations that controllers have added. */
+  async #replace(): Promise<void> {
+    if (this.hasDrifted) return await this.#deploy(this.commit);
+    const { annotations = {}, labels } = workloadOf(this.#cluster, this.#setup)?.metadata ?? {};
+    const file = manifests(this.#setup, this.commit).find((each) => pathOfObject(each) === this.#path);
+    const own = Object.fromEntries(Object.entries(annotations).filter(([key]) => key.startsWith('kubectl.')));
+    const metadata = { name: 'web', labels, annotations: { ...file?.metadata.annotations, ...own } };
+    await this.#cluster.client.json({ method: 'PUT', path: this.#path, body: { ...file, metadata } });
+  }
+
+  async #decide(action: 'promote' | 'abort'): Promise<void> {
+    const { client, world } = this.#cluster;
+    const { aborted, established, unapproved } = this.invariants;
+    const seen = await readRollout(client, web);
+    const release = releaseOf(seen.replicaSet?.spec.template?.spec);
+    try {
+      await actOnRollout(client, web, action, seen);
+    } catch (error) {
+      const { message } = error as Error;
+      if (action === 'abort' && this.invariants.openRelease !== undefined && !message.includes('already rolled back'))
+        throw new Violation('openSteps', `the abort is refused: ${message}`);
+      return this.tool.terminal.error(message);
+    }
+    if (action === 'promote') unapproved.delete(release);
+    // Without steps, the traffic returns as the pods are replaced.
+    else if (!established.has(release))
+      aborted.set(release, world.nowMs + (this.invariants.openRelease === release ? 1_000 : settleMs));
+  }
+
+  /** As `kubectl rollout undo`. */
+  async #undo(): Promise<void> {
+    const { template } = history(this.#cluster)[1] ?? {};
+    if (template === undefined) return;
+    const backend = backendOf(template.spec);
+    // A successful deploy has removed the service that this revision calls, so the user would revert the files instead.
+    if (backend !== undefined && this.#cluster.get(resources.services, backend) === undefined) return;
+    this.invariants.aborted.delete(releaseOf(template.spec));
+    this.#changeTemplate();
+    this.hasDrifted = true;
+    const body = [{ op: 'replace', path: '/spec/template', value: template }];
+    const contentType = 'application/json-patch+json';
+    await this.#cluster.client.json({ method: 'PATCH', path: this.#path, contentType, body });
+  }
+
+  #setClients(hasClients: boolean): void {
+    this.invariants.hasClients = hasClients;
+    this.#cluster.request(hasClients ? backendOfHost(this.#cluster)?.name : undefined);
+  }
+
+  async #stopAndStart(): Promise<void> {
+    const { client, world } = this.#cluster;
+    const scale = (replicas: number) =>
+      client.json({ method: 'PUT', path: `${this.#path}/scale`, body: { spec: { replicas } } });
+    this.#stopPods();
+    // The manual says that a revision skips its steps at zero replicas.
+    this.invariants.unapproved.delete(this.invariants.openRelease ?? 0);
+    await scale(0);
+    await world.runFor(5_000);
+    await scale(this.commit.replicas);
+  }
+
+  async #disrupt(action: 'deletePod' | 'evict' | 'drain', index: number): Promise<void> {
+    const { client, world } = this.#cluster;
+    const pods = sitePods(this.#cluster);
+    const pod = pods[index % pods.length];
+    if (pod === undefined) return;
+    if (action === 'deletePod' || !this.#setup.hasBudget) this.#stopPods();
+    if (action === 'deletePod') await client.json({ method: 'DELETE', path: pathOfObject({ ...pod }) });
+    else if (action === 'evict') await evict(client, pod);
+    else {
+      const { nodeName } = pod.spec;
+      const body = object('berth.dev/v1', 'NodeMaintenance', 'drain', { spec: { nodeName, action: 'Drain' } });
+      if (!this.#hasBadConfig) this.planFlags = () => ({ drain: [`node/${nodeName}`] });
+      await client.json({ method: 'POST', path: maintenancesPath, body });
+      await world.runFor(15_000);
+      await client.json({ method: 'DELETE', path: `${maintenancesPath}/drain` });
+    }
+  }
+
+  async #restore(what: 'workload' | 'namespace'): Promise<void> {
+    const { client, moment, world } = this.#cluster;
+    const content = what === 'namespace';
+    this.#stopPods('untilRestored');
+    await client.json({ method: 'DELETE', path: content ? `/api/v1/namespaces/${namespace}` : this.#path });
+    await world.runFor(15_000);
+    const name = content ? `namespace/${namespace}` : `${this.#setup.kind}/web`;
+    const code = await restore(client, this.tool.terminal, [name], { at: String(moment.revision), yes: true, content });
+    if (code !== 0) throw new Violation('served', `the restore exits with ${code}`);
+  }
+}
