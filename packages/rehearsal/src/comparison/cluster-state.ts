@@ -1,6 +1,7 @@
 import {
   type ApiObject,
   type DaemonSet,
+  type Deployment,
   isFinalPhase,
   type Job,
   type Kind,
@@ -8,11 +9,15 @@ import {
   newClusterNetworkSettings,
   type Pod,
   type PodTemplateSpec,
+  parseTime,
   resources,
+  revisionTemplate,
   type Service,
   type Stored,
   selectsWorkload,
+  servingRevisions,
   type WakeableWorkload,
+  type WorkloadRevision,
   wakingAutoscaler,
 } from '@berth/api';
 import type { KindCache } from '@berth/registry';
@@ -28,8 +33,10 @@ export interface Workload {
   readonly id: string;
   readonly namespace: string;
   readonly object: Stored<ApiObject>;
-  /** The pod that it would create next, before admission. */
+  /** A pod before admission: that of the revision that the plan has created, or else that of the stable one. */
   readonly template: Pod;
+  /** The same workload with the template of each other revision that serves, or is about to. */
+  readonly otherRevisions: readonly Workload[];
   /** Those that have not finished and are not terminating. */
   readonly pods: readonly Stored<Pod>[];
   /** It creates no pod until a user changes it. */
@@ -69,6 +76,7 @@ export class ClusterState implements ObjectView {
   readonly of: ObjectView['of'];
   readonly withheld: Withheld;
   readonly domain: string;
+  readonly #sourceMs: number;
   #workloads: { readonly byId: Map<string, Workload>; readonly byUid: Map<string, Workload> } | undefined;
   #sleeping: readonly Workload[] | undefined;
 
@@ -85,6 +93,7 @@ export class ClusterState implements ObjectView {
     }
     const indexes = new Map<string, KindCache<ApiObject>>();
     this.withheld = state.withheld;
+    this.#sourceMs = state.header.wallMs;
     this.domain = settings.clusterDomain;
     this.of = ((kind: Kind | string) => {
       const resource = typeof kind === 'string' ? kind : kind.resource;
@@ -98,6 +107,11 @@ export class ClusterState implements ObjectView {
   get workloads(): ReadonlyMap<string, Workload> {
     this.#workloads ??= this.#findWorkloads();
     return this.#workloads.byId;
+  }
+
+  /** Each workload once for each revision that serves. */
+  get revisions(): readonly Workload[] {
+    return [...this.workloads.values()].flatMap((workload) => [workload, ...workload.otherRevisions]);
   }
 
   get sleeping(): readonly Workload[] {
@@ -140,7 +154,7 @@ export class ClusterState implements ObjectView {
       for (const object of this.of(kind).list()) {
         if (object.metadata.deletionTimestamp !== undefined) continue;
         const owner = byUid.get(controllerOf(object)?.uid ?? '');
-        const workload = owner ?? this.#workloadOf(object, autoscaled);
+        const workload = owner ?? this.#workloadOf(object, autoscaled, this.#servingTemplates(object));
         byUid.set(object.metadata.uid, workload);
         if (owner === undefined) byId.set(workload.id, workload);
         const pod = object.kind === 'Pod' ? (object as Stored<Pod>) : undefined;
@@ -149,13 +163,41 @@ export class ClusterState implements ObjectView {
     return { byId, byUid };
   }
 
-  #workloadOf(object: Stored<ApiObject>, autoscaled: ReadonlySet<string>): Workload & { readonly pods: Stored<Pod>[] } {
+  /** Empty if the spec says what runs, which it does not during a rollout and after a rollback. */
+  #servingTemplates(object: Stored<ApiObject>): readonly PodTemplateSpec[] {
+    const { uid } = object.metadata;
+    const owned: readonly WorkloadRevision[] = [
+      ...this.of(replicaSets).ownedBy(uid),
+      ...this.of(resources.controllerRevisions).ownedBy(uid),
+    ];
+    if (owned.length < 2) return [];
+    const { candidate, current, stable } = servingRevisions(
+      object as Stored<Deployment>,
+      owned,
+      this.of(pods).ownedBy(uid),
+    );
+    if (stable === current) return [];
+    const isPlanned =
+      (parseTime(current?.metadata.creationTimestamp ?? '') ?? Number.POSITIVE_INFINITY) > this.#sourceMs;
+    const serving = (isPlanned ? [stable] : [stable, candidate]).flatMap((each) =>
+      each ? revisionTemplate(each) : [],
+    );
+    return isPlanned ? [specOf(object).template ?? {}, ...serving] : serving;
+  }
+
+  #workloadOf(
+    object: Stored<ApiObject>,
+    autoscaled: ReadonlySet<string>,
+    [first, ...others]: readonly PodTemplateSpec[],
+    own: Stored<Pod>[] = [],
+  ): Workload & { readonly pods: Stored<Pod>[] } {
     const id = idOf(object.kind, object.metadata);
-    const template = templateOf(object);
+    const template = templateOf(object, first);
     const objects = { cache: this, withheld: this.withheld };
     let config: PodConfig | undefined;
     return {
-      ...{ id, object, template, namespace: object.metadata.namespace ?? '', pods: [] },
+      ...{ id, object, template, namespace: object.metadata.namespace ?? '', pods: own },
+      otherRevisions: others.map((other) => this.#workloadOf(object, autoscaled, [other], own)),
       isIdle: isIdle(object) && !autoscaled.has(id),
       isAsleep:
         specOf(object).replicas === 0 &&
@@ -185,10 +227,11 @@ export function idOf(
   return [kind.toLowerCase(), namespace ?? [], name].flat().join('/');
 }
 
-function templateOf(object: Stored<ApiObject>): Pod {
+function templateOf(object: Stored<ApiObject>, serving: PodTemplateSpec | undefined): Pod {
   if (object.kind === 'Pod') return object as Stored<Pod>;
   const { name, namespace = '', uid } = object.metadata;
-  const { jobTemplate, template = jobTemplate?.spec?.template, volumeClaimTemplates = [] } = specOf(object);
+  const { jobTemplate, template: newest, volumeClaimTemplates = [] } = specOf(object);
+  const template = serving ?? newest ?? jobTemplate?.spec?.template;
   const { annotations = {}, labels = {} } = template?.metadata ?? {};
   const claimed = volumeClaimTemplates.map(({ metadata: { name: volume = '' } }) => ({
     name: volume,

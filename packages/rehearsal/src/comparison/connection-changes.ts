@@ -30,7 +30,7 @@ export class Connections {
   }
 
   get clients(): readonly Workload[] {
-    return [...this.state.workloads.values()].filter(({ isIdle }) => !isIdle);
+    return this.state.revisions.filter(({ isIdle }) => !isIdle);
   }
 
   usesOf(workload: Workload): readonly Use[] {
@@ -54,7 +54,7 @@ export class Connections {
       .filter(({ length }) => length > 0)
       .map((backends) =>
         backends
-          .map((backend) => (backend.workload === client ? undefined : this.access.denial(source, backend)))
+          .map((backend) => (backend.workload?.id === client.id ? undefined : this.access.denial(source, backend)))
           .find((denial) => denial !== undefined),
       );
     if (denials.length === 0) return { kind: 'endpoints', message: 'the Service has no ready endpoint' };
@@ -67,7 +67,7 @@ export class Connections {
   #remoteness(client: Workload, service: Stored<Service>): Use['obstacle'] {
     if (service.spec.internalTrafficPolicy !== 'Local' || isHeadless(service)) return undefined;
     const workloads = this.state.workloadsBehind(service);
-    if (workloads.some((each) => each === client || each.object.kind === 'DaemonSet')) return undefined;
+    if (workloads.some((each) => each.id === client.id || each.object.kind === 'DaemonSet')) return undefined;
     const nodes = new Set(workloads.flatMap(({ pods }) => pods.map(({ spec }) => spec.nodeName)));
     if (nodes.size >= this.state.of(resources.nodes).list().length || client.template.spec.affinity?.podAffinity)
       return undefined;
@@ -107,7 +107,7 @@ export class Connections {
     const service = this.mentions.resolve(workload.namespace, mention.host);
     // A variable such as DD_SERVICE names the workload itself.
     const isOwnName = mention.port === undefined && mention.origin.startsWith('the variable');
-    if (isOwnName && this.state.workloadsBehind(service).includes(workload)) return [];
+    if (isOwnName && this.state.workloadsBehind(service).some(({ id }) => id === workload.id)) return [];
     if (service !== undefined) return { ...mention, service, obstacle: this.obstacle(workload, service, mention.port) };
     return { ...mention, service, obstacle: { kind: 'name', message: 'no Service has that name' } };
   }
@@ -130,7 +130,8 @@ export function compareConnections(comparison: Comparison, pair: ConnectionPair)
   );
   for (const client of pair.after.clients) {
     const earlier = comparison.before.workloads.get(client.id);
-    const old = earlier === undefined ? [] : pair.before.usesOf(earlier);
+    const old =
+      earlier === undefined ? [] : [earlier, ...earlier.otherRevisions].flatMap((each) => pair.before.usesOf(each));
     const uses = pair.after.usesOf(client);
     const kept = new Set(uses.map(identityOf));
     const dropped = old.filter((each) => each.obstacle === undefined && !kept.has(identityOf(each)));

@@ -67,7 +67,7 @@ export async function compareReplacement(
   { baseline, failing: reported, hasFaults }: ReplacementOptions,
 ): Promise<void> {
   const { after, changes } = comparison;
-  const written = [...after.workloads.values()].filter(
+  const written = after.revisions.filter(
     ({ id, isIdle, namespace }) => !isIdle && !reported.has(id) && changes.concerns(namespace),
   );
   const nodes = hasFaults ? withoutFaults(comparison) : after;
@@ -75,7 +75,7 @@ export async function compareReplacement(
   const failing = new Set(found.map(({ workload }) => workload.id));
   const earlier = [...failing].filter((id) => comparison.before.workloads.has(id));
   const old = earlier.length === 0 ? undefined : await baseline();
-  const same = earlier.flatMap((id) => old?.state.workloads.get(id) ?? []).filter(({ isIdle }) => !isIdle);
+  const same = old?.state.revisions.filter(({ id, isIdle }) => failing.has(id) && !isIdle) ?? [];
   const known = new Set(old && (await obstaclesOf(comparison, old, same, old.state)).map(identityOf));
   for (const obstacle of found) {
     const { aspect, isPullSecret, message, workload } = obstacle;
@@ -239,7 +239,7 @@ export async function unplaceable(
   const seesVolumes = ![persistentVolumes, storageClasses].some(({ resource }) => fork.state.withheld.has(resource));
   const trials = workloads
     .filter(({ object, template }) => object.kind !== 'Pod' && !template.spec.nodeName)
-    .flatMap((workload) =>
+    .flatMap((workload, at) =>
       claimUsers(workload, admitted.get(workload)).map((pod, index) => {
         const {
           affinity: { podAffinity: _podAffinity, ...affinity } = {},
@@ -251,7 +251,7 @@ export async function unplaceable(
         const added =
           workload.object.kind === 'DaemonSet' ? workload.pods[0]?.spec.tolerations?.filter(isSystemTaint) : [];
         const tolerations = [...(spec.tolerations ?? []), ...(added ?? [])];
-        const metadata = { ...pod.metadata, uid: `${workload.id} ${index}` };
+        const metadata = { ...pod.metadata, uid: `${at} ${index}` };
         return {
           workload,
           pod: { ...pod, metadata, spec: { ...spec, affinity, tolerations, volumes: seesVolumes ? volumes : [] } },

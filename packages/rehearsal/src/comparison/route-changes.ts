@@ -87,10 +87,22 @@ function changeOf(
     old.targets.length > 0 &&
     !now.targets.some((each) => old.targets.some((was) => isSameBackend(each, was)));
   if ((isDiverted || (isReplaced && now.failure !== undefined)) && isRemovedOnPurpose(comparison, old)) {
-    const left = unroutedWorkload(comparison, routes, old);
-    const severity = comparison.changes.deleted.has(subject) ? 'warning' : 'failure';
-    const message = `${route} is deleted, and no other route leads to ${left}, which remains`;
-    return { isRemoved: true, problems: left === undefined ? [] : [problem(severity, 'route', message)] };
+    const remaining = remainingWorkloads(comparison, old);
+    const left = remaining.find((id) => !routes.after.published.has(id));
+    const isNamed = comparison.changes.deleted.has(subject);
+    const problems =
+      left !== undefined
+        ? [
+            problem(
+              isNamed ? 'warning' : 'failure',
+              'route',
+              `${route} is deleted, and no other route leads to ${left}, which remains`,
+            ),
+          ]
+        : remaining.length > 0 && !isNamed && now.failure !== undefined
+          ? [problem('warning', 'route', `${route} is deleted, although ${listed(remaining)} remains`)]
+          : [];
+    return { isRemoved: true, problems };
   }
   if (now.failure !== undefined) {
     const cause = causeOf(comparison, routes.after, now, subject);
@@ -152,12 +164,11 @@ function isRemovedOnPurpose({ after, changes: { deleted } }: Comparison, old: Re
   return servicesOf(old).length > 0 && servicesOf(old).every(isGone);
 }
 
-/** A workload behind a removed route that keeps its pods, and that no route or load balancer leads to. */
-function unroutedWorkload({ after, before }: Comparison, routes: RoutePair, old: RequestOutcome): string | undefined {
+/** The IDs of the workloads behind a removed route that keep their pods. */
+function remainingWorkloads({ after, before }: Comparison, old: RequestOutcome): readonly string[] {
   return servicesOf(old)
     .flatMap((service) => before.workloadsBehind(before.of(resources.services).get(keyOf(service))))
-    .map(({ id }) => after.workloads.get(id))
-    .find((workload) => workload !== undefined && !workload.isIdle && !routes.after.published.has(workload.id))?.id;
+    .flatMap(({ id }) => (after.workloads.get(id)?.isIdle === false ? id : []));
 }
 
 function causeOf(

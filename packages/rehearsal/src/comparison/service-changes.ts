@@ -182,7 +182,7 @@ function isolation(
     const backends = own.spec.ports?.flatMap((port) => connections.access.backendsOf(own, port)) ?? [];
     let denial: string | undefined;
     for (const client of connections.clients) {
-      if (backends.some(({ workload }) => workload === client)) continue;
+      if (backends.some(({ workload }) => workload?.id === client.id)) continue;
       const obstacle = connections.obstacle(client, own);
       if (obstacle?.kind !== 'policy') return undefined;
       denial ??= obstacle.message;

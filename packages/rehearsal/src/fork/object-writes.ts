@@ -15,6 +15,7 @@ import {
 import { type ObjectName, objectKey, type WriteContext } from '@berth/registry';
 import {
   type ApplyMode,
+  type Finding,
   type Manifest,
   nearestNames,
   type ObjectPath,
@@ -22,6 +23,7 @@ import {
   type StepEffect,
 } from '@berth/scenario';
 import type { Fork } from './fork.ts';
+import { asApplyEntry, presentApplier, withToolMetadata } from './present-applier.ts';
 
 /** A write that a step made in the fork. */
 export interface RecordedWrite {
@@ -40,9 +42,11 @@ const manager = 'berth-apply';
 /** A withheld object may exist, so only the permission to change it can be checked. */
 const withheldEffect = { kind: 'unchanged', detail: 'not simulated, because it is withheld' } as const;
 
-/** Writes objects into a fork, as its user would with `berth apply`, `delete` and `scale`. */
+/** Writes objects into a fork, as its user would with `berth delete`, `scale`, and the tool that applies each object. */
 export class ObjectWrites {
   readonly writes: RecordedWrite[] = [];
+  /** The objects of which the fork cannot tell whether an apply removes fields. */
+  readonly warnings: Finding[] = [];
   readonly #fork: Fork;
   readonly #namespace: string;
 
@@ -78,6 +82,8 @@ export class ObjectWrites {
       const after = await this.#write(kind, name, manifest, before, mode);
       record(before === undefined ? 'create' : mode === 'replace' ? 'update' : 'patch', after);
       if (before === undefined) return { kind: 'created', detail: 'created' };
+      if (mode === 'client' && (lastApplied(before) ?? presentApplier(before)) === undefined)
+        await this.#warnOfOmissions(kind, name, manifest, after);
       const detail = differenceText(before, after);
       return detail === '' ? { kind: 'unchanged', detail: 'unchanged' } : { kind: 'changed', detail };
     });
@@ -170,13 +176,36 @@ export class ObjectWrites {
     current: Stored<ApiObject> | undefined,
     mode: ApplyMode,
   ): Promise<Stored<ApiObject>> {
-    const { core, world } = this.#fork;
+    const { core, times, world } = this.#fork;
     const { registry } = core;
     const context = this.#contextFor(kind);
-    if (mode === 'server')
-      return (
-        await registry.apply(kind, name, 'object', { value: manifest, manager, force: false }, context)
-      ).written.object();
+    const { fieldManager: _, ...unmanaged } = context;
+    const applyOnServer = async (patch: Parameters<typeof registry.apply>[3]) =>
+      (await registry.apply(kind, name, 'object', patch, unmanaged)).written.object();
+    const applier = current && (mode === 'client' || mode === 'server') ? presentApplier(current) : undefined;
+    if (current !== undefined && applier?.manager !== undefined) {
+      times.assumed.add(
+        `${applier.manager} applies the objects that it manages, and removes the fields that they omit`,
+      );
+      if (applier.operation !== 'Apply') {
+        const managedFields = current.metadata.managedFields?.map((each) =>
+          each === applier ? asApplyEntry(each) : each,
+        );
+        await registry.patch(
+          kind,
+          name,
+          'object',
+          { type: 'merge', value: { metadata: { managedFields } } },
+          unmanaged,
+        );
+      }
+      return await applyOnServer({
+        value: withToolMetadata(manifest, current),
+        manager: applier.manager,
+        force: mode === 'client',
+      });
+    }
+    if (mode === 'server') return await applyOnServer({ value: manifest, manager, force: false });
     const isReplaced = mode === 'replace' || (mode === 'stack' && ['ConfigMap', 'Secret'].includes(kind.kind));
     const wanted = isReplaced ? manifest : withLastApplied(manifest, name.namespace);
     if (current === undefined) return (await registry.create(kind, name.namespace, wanted, context)).object();
@@ -194,6 +223,21 @@ export class ObjectWrites {
       await world.timers.sleep(definitionWaitMs);
       return (await registry.create(kind, name.namespace, wanted, context)).object();
     }
+  }
+
+  /** `berth apply` keeps the fields of an object that nothing has applied, but `kubectl replace` and Terraform do not. */
+  async #warnOfOmissions(kind: Kind, name: ObjectName, manifest: Manifest, kept: Stored<ApiObject>): Promise<void> {
+    const context = { ...this.#contextFor(kind), dryRun: true };
+    const replaced = await this.#fork.core.registry
+      .replace(kind, name, 'object', manifest, context)
+      .catch((error: unknown) => {
+        if (!(error instanceof ApiError)) throw error;
+      });
+    const omitted = replaced && differenceText(kept, { ...replaced.written.object(), metadata: kept.metadata });
+    if (!omitted) return;
+    const subject = subjectOf(kind, name);
+    const message = `${subject} was not created by apply, so the plan keeps the fields that the file omits; a tool that replaces the object would also change ${omitted}`;
+    this.warnings.push({ id: `omitted:${subject}`, check: 'write', severity: 'warning', subject, message, lasting: 1 });
   }
 
   #isWithheld({ resource }: Kind, { namespace }: ObjectName): boolean {

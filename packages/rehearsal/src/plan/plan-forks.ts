@@ -244,7 +244,7 @@ function hasZoneFaults({ steps }: Scenario): boolean {
 }
 
 async function writeFindings(fork: Fork, driver: ForkDriver, { mayWrite }: PlanHost): Promise<readonly Finding[]> {
-  const { writes } = driver.objects;
+  const { warnings, writes } = driver.objects;
   const failure = (subject: string, message: string): Finding => ({
     check: 'write',
     severity: 'failure',
@@ -258,7 +258,7 @@ async function writeFindings(fork: Fork, driver: ForkDriver, { mayWrite }: PlanH
   const reverted = rolledBack(fork, writes).map(({ subject }) =>
     failure(subject, `${subject} is rolled back automatically`),
   );
-  return [...denied, ...reverted, ...driver.findings];
+  return [...denied, ...reverted, ...warnings, ...driver.findings];
 }
 
 function strictFinding(what: string): Finding {
