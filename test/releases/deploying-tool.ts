@@ -80,6 +80,11 @@ export class DeployingTool {
 
   /** The failures and warnings that `berth plan` would have printed at that moment. */
   async plan(moment: Moment, flags: PlanFlags): Promise<readonly Finding[]> {
+    using environment = new DisposableStack();
+    // The plan of a stack would read the developer's Docker logins.
+    const { env } = process;
+    process.env = { ...env, DOCKER_CONFIG: this.#directory };
+    environment.defer(() => void Object.assign(process, { env }));
     const state = await this.#cluster.stateAt(moment);
     await using source = await openFork(state, { seed: 2, controllers: [] });
     const context = { client: new RegistryClient(source), terminal: this.terminal, world: commandWorld(source.world) };

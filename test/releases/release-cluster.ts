@@ -107,7 +107,7 @@ export class ReleaseCluster implements AsyncDisposable {
     await world.run(core.cache.waitFor(revision(header.revision)));
     const servers = new ServerModel({
       servers: header.servers,
-      store: core.store,
+      store: core.store as ReturnType<typeof memoryStore>,
       timers: world.timers,
       electionMs: 0,
     });
