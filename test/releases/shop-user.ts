@@ -205,6 +205,8 @@ export class ShopUser {
     const backend = backendOf(template.spec);
     // A successful deploy has removed the service that this revision calls, so the user would revert the files instead.
     if (backend !== undefined && this.#cluster.get(resources.services, backend) === undefined) return;
+    // As in Kubernetes, the next apply would be rejected, because its merge has two ports of one name.
+    if (this.#setup.tool !== 'stack' && template.spec?.containers[0]?.ports?.[0]?.containerPort !== this.commit.port) return;
     this.invariants.aborted.delete(releaseOf(template.spec));
     this.#changeTemplate();
     this.hasDrifted = true;
