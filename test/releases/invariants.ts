@@ -3,6 +3,7 @@ import { readRollout } from '@berth/client';
 import {
   entrances,
   history,
+  isReady,
   looksComplete,
   missingConfig,
   type Outage,
@@ -139,9 +140,9 @@ export class Invariants {
     const claim = cluster.get(resources.persistentVolumeClaims, 'data');
     if (this.hasClaim && (claim === undefined || claim.metadata.deletionTimestamp !== undefined))
       this.#fail('kept', 'the claim of the database is deleted');
-    // Another tool deletes what it likes. There, the steps that replace pods show whether they can still start.
-    if (this.#setup.tool === 'gitOps') return;
-    for (const { spec } of [...sitePods(cluster), ...history(cluster).map(({ template }) => template)])
+    // Against another tool's pruning, only the revisions that run are protected.
+    const retained = this.#setup.tool === 'gitOps' ? [] : history(cluster).map(({ template }) => template);
+    for (const { spec } of [...sitePods(cluster).filter(isReady), ...retained])
       for (const missing of missingConfig(cluster, spec))
         this.#fail('kept', `release ${releaseOf(spec)} lacks ${missing}`);
   }

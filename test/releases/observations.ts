@@ -73,12 +73,12 @@ export function looksComplete({ metadata, spec, status }: Stored<Deployment>): b
   return observedGeneration === metadata.generation && isUpdated && availableReplicas >= updatedReplicas;
 }
 
-/** The ConfigMaps and Secrets that a pod names, and that do not exist. */
+/** The ConfigMaps and Secrets that a pod names, and that exist neither themselves nor as a retained copy. */
 export function missingConfig(cluster: ReleaseCluster, spec: PodSpec | undefined): readonly string[] {
   const references = /"(configMap|secret)(?:KeyRef|Ref)?":\{[^{}]*?"(?:name|secretName)":"([^"]+)"/g;
   return [...JSON.stringify(spec).matchAll(references)].flatMap(([, kind, name]) => {
-    const found = kind === 'secret' ? cluster.get(resources.secrets, name) : cluster.get(resources.configMaps, name);
-    return found === undefined ? `${kind} ${name}` : [];
+    const objects = kind === 'secret' ? cluster.list(resources.secrets) : cluster.list(resources.configMaps);
+    return objects.some(({ metadata }) => metadata.name.replace(/-retained-.*/, '') === name) ? [] : `${kind} ${name}`;
   });
 }
 

@@ -225,8 +225,6 @@ export class ShopUser {
     const scale = (replicas: number) =>
       client.json({ method: 'PUT', path: `${this.#path}/scale`, body: { spec: { replicas } } });
     this.#stopPods();
-    // The manual says that a revision skips its steps at zero replicas.
-    this.invariants.unapproved.delete(this.invariants.openRelease ?? 0);
     await scale(0);
     await world.runFor(5_000);
     await scale(this.commit.replicas);
