@@ -225,6 +225,9 @@ export class ShopUser {
     const scale = (replicas: number) =>
       client.json({ method: 'PUT', path: `${this.#path}/scale`, body: { spec: { replicas } } });
     this.#stopPods();
+    // Without automatic rollback, only the newest template starts again, as in Kubernetes.
+    const { image } = workloadOf(this.#cluster, this.#setup)?.spec.template.spec?.containers[0] ?? {};
+    if (this.#setup.strategy === 'plain' && (this.crashes || image?.endsWith('crash'))) this.invariants.allow('lasting');
     await scale(0);
     await world.runFor(5_000);
     await scale(this.commit.replicas);
