@@ -17,7 +17,7 @@ export async function runSequence({ setup, steps }: Sequence): Promise<void> {
   const log: string[] = [];
   const user = new ShopUser(cluster, setup, directory.path, log);
   const last = steps.at(-1);
-  const ending: readonly Step[] = setup.sleeps || (last && isHurried(last)) ? [{ do: 'wake' }] : [];
+  const ending: readonly Step[] = steps.some((step) => step.do === 'sleep') || (last && isHurried(last)) ? [{ do: 'wake' }] : [];
   try {
     await user.install({ hasDatabase: steps.some((step) => step.do === 'pruneDatabase') });
     await cluster.world.runFor(15_000);

@@ -75,7 +75,10 @@ export async function revisionRestoration(
   const unmarked = { ...plain, desired: withMetadata(desired, { annotations }) };
   const roles = await rolesIn(source, past);
   const { barred, current, stable } = roles;
-  if (stable === undefined || (stable === current && barred.length === 0)) return unmarked;
+  const isAsInSpec = stable === current && barred.length === 0;
+  // Without pods, a revision would not be proven again, and the next one would have no steps and no rollback.
+  const needsProof = isProven(stable) && specOf(past)['replicas'] === 0;
+  if (stable === undefined || (isAsInSpec && !needsProof)) return unmarked;
   const now = present && interrupted === undefined ? await rolesIn(client, present) : undefined;
   if (now !== undefined && summary(now) === summary(roles)) return unmarked;
   const note = `revision ${revisionNumber(stable)} served at that time, and is restored with it`;
@@ -100,6 +103,7 @@ export async function revisionRestoration(
         });
       else await writeRetainedConfig(client, source, written, stable);
       await patchForRestore(client, path, { metadata: { annotations: { [restoreRevisionsAnnotation]: null } } });
+      if (isAsInSpec) return undefined;
       return denial && `it has the template that served, without its other revisions: ${denial}`;
     },
   };
