@@ -17,7 +17,8 @@ export async function runSequence({ setup, steps }: Sequence): Promise<void> {
   const log: string[] = [];
   const user = new ShopUser(cluster, setup, directory.path, log);
   const last = steps.at(-1);
-  const ending: readonly Step[] = steps.some((step) => step.do === 'sleep') || (last && isHurried(last)) ? [{ do: 'wake' }] : [];
+  const ending: readonly Step[] =
+    steps.some((step) => step.do === 'sleep') || (last && isHurried(last)) ? [{ do: 'wake' }] : [];
   try {
     await user.install({ hasDatabase: steps.some((step) => step.do === 'pruneDatabase') });
     await cluster.world.runFor(15_000);
@@ -71,7 +72,10 @@ async function runStep(run: Run, step: Step): Promise<void> {
   checkRestarts?.();
   const { outage } = user.invariants;
   if (outage === undefined || !wasServed || !isSettled || user.planFlags === undefined) return;
-  if ((await user.tool.plan(moment, user.planFlags())).length === 0)
+  const findings = await user.tool.plan(moment, user.planFlags());
+  // A warning of a restart does not announce an outage that lasts.
+  const isOver = invariants.presentOutage === undefined;
+  if (!findings.some(({ check, severity }) => isOver || severity === 'failure' || check === 'routesServed'))
     throw new Violation('planned', `the plan has no finding, but ${outage.text}`);
 }
 

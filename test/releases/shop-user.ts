@@ -14,7 +14,7 @@ import { type Commit, firstCommit, manifests, object, timedStepSeconds } from '.
 export const settleMs = 35_000;
 const web = { namespace, name: 'web' };
 
-/** Performs steps, and tells the invariants what each one has decided. Every exemption is a call of `allow` here. */
+/** Performs steps, and tells the invariants what each one has decided. Calls of `allow` are the downtime that a user chooses. */
 export class ShopUser {
   readonly invariants: Invariants;
   readonly tool: DeployingTool;
@@ -206,7 +206,8 @@ export class ShopUser {
     // A successful deploy has removed the service that this revision calls, so the user would revert the files instead.
     if (backend !== undefined && this.#cluster.get(resources.services, backend) === undefined) return;
     // As in Kubernetes, the next apply would be rejected, because its merge has two ports of one name.
-    if (this.#setup.tool !== 'stack' && template.spec?.containers[0]?.ports?.[0]?.containerPort !== this.commit.port) return;
+    if (this.#setup.tool !== 'stack' && template.spec?.containers[0]?.ports?.[0]?.containerPort !== this.commit.port)
+      return;
     this.invariants.aborted.delete(releaseOf(template.spec));
     this.#changeTemplate();
     this.hasDrifted = true;
@@ -227,7 +228,8 @@ export class ShopUser {
     this.#stopPods();
     // Without automatic rollback, only the newest template starts again, as in Kubernetes.
     const { image } = workloadOf(this.#cluster, this.#setup)?.spec.template.spec?.containers[0] ?? {};
-    if (this.#setup.strategy === 'plain' && (this.crashes || image?.endsWith('crash'))) this.invariants.allow('lasting');
+    if (this.#setup.strategy === 'plain' && (this.crashes || image?.endsWith('crash')))
+      this.invariants.allow('lasting');
     await scale(0);
     await world.runFor(5_000);
     await scale(this.commit.replicas);

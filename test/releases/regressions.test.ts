@@ -1,0 +1,57 @@
+import { test } from 'vitest';
+import { runSequence } from './release-model.ts';
+import type { Setup, Step } from './sequences.ts';
+
+// The shrunk sequences with which the model has found faults.
+
+const usual: Setup = {
+  ...{ tool: 'applySet', kind: 'Deployment', strategy: 'rolling', config: 'generated', historyLimit: 10, replicas: 1 },
+  ...{ sleeps: false, hasBudget: false, hasBackend: false },
+};
+const release = { do: 'release' } as const;
+const crash = { do: 'release', crashes: true } as const;
+const badConfig = { do: 'configure', crashes: true } as const;
+const abort = { do: 'abort' } as const;
+const sleep = { do: 'sleep' } as const;
+const restore = { do: 'restore', what: 'workload' } as const;
+const blueGreen = { strategy: 'blueGreen' } as const;
+const followed = { config: 'followed' } as const;
+const gitOps = { tool: 'gitOps' } as const;
+
+test.each<readonly [string, Partial<Setup>, ...Step[]]>([
+  ['a stack changes its port', { tool: 'stack' }, { ...release, with: 'port' }],
+  ['a stack replaces a service', { tool: 'stack', hasBackend: true }, { ...release, with: 'backend' }],
+  ['a rolled-back Deployment is restored', {}, badConfig, restore],
+  ['a rolled-back StatefulSet is restored', { kind: 'StatefulSet', replicas: 2 }, crash, restore],
+  ['a rolled-back DaemonSet is restored', { kind: 'DaemonSet' }, crash, restore],
+  ['a stuck rollout is restored', { strategy: 'plain' }, crash, restore],
+  ['a waiting canary is restored', blueGreen, release, restore],
+  ['the owner of a claim is pruned', {}, { do: 'pruneDatabase' }],
+  ['the ConfigMap of an earlier revision is pruned', {}, { do: 'configure' }],
+  [
+    'an apply that does not wait is aborted',
+    { strategy: 'recreate' },
+    { ...release, with: 'config', isHurried: true },
+    abort,
+  ],
+  [
+    'a Secret changes after an abort',
+    { ...followed, strategy: 'manualCanary' },
+    release,
+    abort,
+    { do: 'rotateSecret' },
+  ],
+  ['a workload sleeps after an abort', { ...blueGreen, historyLimit: 0, sleeps: true }, release, abort, sleep],
+  ['a workload stops after an abort', { ...blueGreen, historyLimit: 0 }, release, abort, { do: 'stopAndStart' }],
+  ['a release wakes a rolled-back workload', { ...blueGreen, historyLimit: 0, sleeps: true }, crash, sleep, release],
+  ['a workload is idle with a rejected ConfigMap', { ...followed, sleeps: true }, badConfig, sleep],
+  ['the node of the stable pod is drained', { ...blueGreen, hasBudget: true }, release, { do: 'drain', index: 0 }],
+  ['the stable pod is deleted', blueGreen, release, { do: 'deletePod', index: 0 }],
+  ['a tool applies an aborted release again', { ...gitOps, strategy: 'timedCanary' }, release, abort, { do: 'undo' }],
+  ['a tool removes the state annotations', followed, { do: 'configure' }, { do: 'replace' }],
+  ['a tool prunes the stable ConfigMap', gitOps, badConfig, { do: 'stopAndStart' }],
+  ['a workload is restored after a tool has pruned', gitOps, badConfig, restore],
+  ['a stack with a published port loses its host', { tool: 'stack' }, { do: 'removeField', field: 'host' }],
+  ['a tool removes the target port', gitOps, { do: 'removeField', field: 'targetPort' }],
+  ['a release wakes a restored workload', { ...blueGreen, sleeps: true }, sleep, restore, release],
+])('the invariants hold when %s', (_title, setup, ...steps) => runSequence({ setup: { ...usual, ...setup }, steps }));
