@@ -52,6 +52,7 @@ test.each<readonly [string, Partial<Setup>, ...Step[]]>([
   ['a tool prunes the stable ConfigMap', gitOps, badConfig, { do: 'stopAndStart' }],
   ['a workload is restored after a tool has pruned', gitOps, badConfig, restore],
   ['a stack with a published port loses its host', { tool: 'stack' }, { do: 'removeField', field: 'host' }],
+  ['a stack tries a failed release again', { tool: 'stack', strategy: 'recreate' }, crash, { do: 'apply' }],
   ['a tool removes the target port', gitOps, { do: 'removeField', field: 'targetPort' }],
   ['a release wakes a restored workload', { ...blueGreen, sleeps: true }, sleep, restore, release],
 ])('the invariants hold when %s', (_title, setup, ...steps) => runSequence({ setup: { ...usual, ...setup }, steps }));

@@ -56,6 +56,7 @@ export {
   finishDeploy,
   inStartOrder,
   missingObjects,
+  objectsWithRetries,
   patchWorkload,
   rejectForeignObjects,
   restartPods,

@@ -144,7 +144,7 @@ async function stackSteps(
     import('../stack/stack-context.ts'),
     import('@berth/compose'),
   ]);
-  const { hasNamespace, objectsIn, objectsOfNewStack, stackSurplus } = compose;
+  const { hasNamespace, objectsOfNewStack, objectsWithRetries, stackSurplus } = compose;
   const namespace =
     client === undefined ? (flags.namespace ?? stack) : await namespaceOf(client, stack, flags.namespace);
   const nodes = client === undefined ? undefined : await knownNodes({ client, namespace });
@@ -163,7 +163,7 @@ async function stackSteps(
   const context = { client, terminal, world, stack, namespace };
   const plan = await planLocally(context, read, { nodes: nodes ?? [], registryAuth: true });
   if (plan === undefined) throw new Error('the Compose files have errors');
-  return [apply(objectsIn(plan)), ...deletionSteps(terminal, await stackSurplus(context, plan))];
+  return [apply(objectsWithRetries(context, plan)), ...deletionSteps(terminal, await stackSurplus(context, plan))];
 }
 
 /**

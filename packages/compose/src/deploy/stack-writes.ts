@@ -23,7 +23,7 @@ import {
 import type { ExpectedObject } from '../convert/expected-objects.ts';
 import { serviceLabel, stackLabel } from '../convert/object-parts.ts';
 import type { Stack, StackService } from '../convert/stack.ts';
-import type { Workload } from '../convert/workloads.ts';
+import { type Workload, withPodAnnotations } from '../convert/workloads.ts';
 import { autoscalerOf, isAutoscaler, replicasRelease } from './autoscaled-replicas.ts';
 import { contentKey, contentsOf, isContent, isVersion, plainKey } from './content-versions.ts';
 import type { DeployContext } from './deploy-context.ts';
@@ -238,15 +238,8 @@ async function applyWorkloads(
     await client.json({ method: 'PATCH', path, contentType: 'application/merge-patch+json', body });
     terminal.line(`pod/${pod} hands ${own.map((each) => each.path).join(', ')} over to a claim when it stops`);
   }
-  const isRetried = ({ isServer, workload }: StackService): boolean => {
-    const { name = '' } = workload.metadata;
-    const live = plan.live.get(name);
-    if (live === undefined || !unchanged.has(name)) return false;
-    const { isCompleted, isRolledBack, phase, rollbackReason } = serviceState(live.workload, live.pods);
-    // A repeated deploy must not overrule the user who aborted the revision.
-    if (rollbackReason?.startsWith('Aborted') === true) return false;
-    return phase === 'failed' || isRolledBack || (isServer && isCompleted && workload.kind === 'Job');
-  };
+  const isRetried = (service: StackService): boolean =>
+    unchanged.has(service.workload.metadata.name ?? '') && needsRetry(plan, service);
   // The slow part comes first, so that an interruption is unlikely to fall between the writes below.
   const replaced = plan.services.filter(
     (service) =>
@@ -267,6 +260,34 @@ async function applyWorkloads(
   }
 }
 
+/** Whether a deploy starts the service again if its template is unchanged. */
+function needsRetry(plan: StackPlan, { isServer, workload }: StackService): boolean {
+  const live = plan.live.get(workload.metadata.name ?? '');
+  if (live === undefined) return false;
+  const { isCompleted, isRolledBack, phase, rollbackReason } = serviceState(live.workload, live.pods);
+  // A repeated deploy must not overrule the user who aborted the revision.
+  if (rollbackReason?.startsWith('Aborted') === true) return false;
+  return phase === 'failed' || isRolledBack || (isServer && isCompleted && workload.kind === 'Job');
+}
+
+/** The objects for `berth plan`, with the restarts of the failed services that a deploy would try again. */
+export function objectsWithRetries(context: DeployContext, plan: StackPlan): readonly ApiObject[] {
+  const services = plan.services.map((service) => {
+    const { workload } = service;
+    const live = plan.live.get(workload.metadata.name ?? '')?.workload;
+    const [before, after] = [live, withLastApplied(manifestOf(workload), context.namespace)].map(
+      (each) => (each && (lastApplied(each) as Partial<Workload> | undefined))?.spec?.template,
+    );
+    const isRetried = needsRetry(plan, service) && deepEqual(before, after);
+    return isRetried ? { ...service, workload: withPodAnnotations(workload, restartAnnotations(context)) } : service;
+  });
+  return objectsIn({ ...plan, services });
+}
+
+function restartAnnotations({ world }: DeployContext): Readonly<Record<string, string>> {
+  return { 'kubectl.kubernetes.io/restartedAt': formatMicroTime(world.clock.wallMs()) };
+}
+
 /** Sorts services so that each comes after its dependencies. */
 export function inStartOrder<T extends Pick<StackService, 'name' | 'waitsFor'>>(services: readonly T[]): readonly T[] {
   const seen = new Set<T>();
@@ -281,7 +302,7 @@ export function inStartOrder<T extends Pick<StackService, 'name' | 'waitsFor'>>(
 
 /** As `kubectl rollout restart` does it. A later deploy keeps the annotation. */
 export async function restartPods(context: DeployContext, workload: Workload): Promise<void> {
-  const annotations = { 'kubectl.kubernetes.io/restartedAt': formatMicroTime(context.world.clock.wallMs()) };
+  const annotations = restartAnnotations(context);
   await patchWorkload(context, workload, '', { spec: { template: { metadata: { annotations } } } });
 }
 

@@ -14,6 +14,7 @@ import {
   missingObjects,
   objectsIn,
   objectsOfNewStack,
+  objectsWithRetries,
   type Problem,
   planStack,
   problemText,
@@ -186,7 +187,7 @@ async function changesInNamespace(run: StackRun) {
       ...surplus.map((before) => changeOf(before, { outcome: 'deleted', before, after: undefined })),
     ],
     steps: [
-      { apply: { mode: 'stack', objects } },
+      { apply: { mode: 'stack', objects: objectsWithRetries(context, plan) } },
       ...surplus.map(({ kind, metadata }) => ({ delete: `${kind}/${context.namespace}/${metadata.name}` })),
     ],
   };
