@@ -18,7 +18,7 @@ const blueGreen = { strategy: 'blueGreen' } as const;
 const followed = { config: 'followed' } as const;
 const gitOps = { tool: 'gitOps' } as const;
 
-test.each<readonly [string, Partial<Setup>, ...Step[]]>([
+const cases: readonly (readonly [string, Partial<Setup>, ...Step[]])[] = [
   ['a stack changes its port', { tool: 'stack' }, { ...release, with: 'port' }],
   ['a stack replaces a service', { tool: 'stack', hasBackend: true }, { ...release, with: 'backend' }],
   ['a rolled-back Deployment is restored', {}, badConfig, restore],
@@ -55,4 +55,7 @@ test.each<readonly [string, Partial<Setup>, ...Step[]]>([
   ['a stack tries a failed release again', { tool: 'stack', strategy: 'recreate' }, crash, { do: 'apply' }],
   ['a tool removes the target port', gitOps, { do: 'removeField', field: 'targetPort' }],
   ['a release wakes a restored workload', { ...blueGreen, sleeps: true }, sleep, restore, release],
-])('the invariants hold when %s', (_title, setup, ...steps) => runSequence({ setup: { ...usual, ...setup }, steps }));
+];
+
+for (const [title, setup, ...steps] of cases)
+  test(`the invariants hold when ${title}`, () => runSequence({ setup: { ...usual, ...setup }, steps }));
