@@ -49,7 +49,7 @@ export class DeployingTool {
     this.#directory = directory;
   }
 
-  async deploy(commit: Commit, { wait = true } = {}): Promise<void> {
+  async deploy(commit: Commit, { wait = true }: { readonly wait?: boolean } = {}): Promise<void> {
     if (this.#setup.tool === 'gitOps') return await this.#synchronize(commit);
     const { terminal } = this;
     const { client } = this.#cluster;

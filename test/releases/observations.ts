@@ -82,7 +82,12 @@ export function missingConfig(cluster: ReleaseCluster, spec: PodSpec | undefined
   });
 }
 
-export function backendOfHost(cluster: ReleaseCluster) {
+interface Backend {
+  readonly name?: string;
+  readonly port?: { readonly name?: string; readonly number?: number };
+}
+
+export function backendOfHost(cluster: ReleaseCluster): Backend | undefined {
   const rules = cluster.list(resources.ingresses).flatMap(({ spec }) => spec?.rules ?? []);
   return rules.find((rule) => rule.host === host)?.http?.paths[0]?.backend.service;
 }

@@ -39,8 +39,19 @@ export interface Sequence {
 }
 
 const plainWeights = {
-  ...{ wait: 1, promote: 3, abort: 4, undo: 3, revert: 1, retry: 2, rotateSecret: 3 },
-  ...{ sleep: 4, wake: 1, stopAndStart: 1, apply: 2, replace: 2, pruneDatabase: 1 },
+  wait: 1,
+  promote: 3,
+  abort: 4,
+  undo: 3,
+  revert: 1,
+  retry: 2,
+  rotateSecret: 3,
+  sleep: 4,
+  wake: 1,
+  stopAndStart: 1,
+  apply: 2,
+  replace: 2,
+  pruneDatabase: 1,
 };
 
 export function hasSteps({ strategy }: Setup): boolean {
