@@ -14,14 +14,14 @@ import {
 
 /** Retained logs on real files, with an engine whose containers have exited. */
 export class RetainingNode implements AsyncDisposable {
-  readonly directory = mkdtempSync(join(tmpdir(), 'berth-retained-'));
+  readonly directory: string = mkdtempSync(join(tmpdir(), 'berth-retained-'));
   readonly #engineDirectory: string;
   readonly #containers = new Map<string, ObservedMember>();
   readonly #options: RetainedLogsOptions;
   #count = 0;
   logs: RetainedLogs;
 
-  constructor(world: World, change: Partial<RetainedLogsOptions> = {}, engineParent = tmpdir()) {
+  constructor(world: World, change: Partial<RetainedLogsOptions> = {}, engineParent: string = tmpdir()) {
     this.#engineDirectory = mkdtempSync(join(engineParent, 'berth-engine-'));
     this.#options = {
       ...logRetentionDefault,
@@ -52,7 +52,11 @@ export class RetainingNode implements AsyncDisposable {
   }
 
   /** The log is rotated after each line. Returns the container's ID. */
-  run(pod: AssignedPod, lines: readonly string[], { attempt = 0, container = 'c' } = {}): string {
+  run(
+    pod: AssignedPod,
+    lines: readonly string[],
+    { attempt = 0, container = 'c' }: { attempt?: number; container?: string } = {},
+  ): string {
     const id = `id${++this.#count}`;
     const finishedAtMs = this.#options.world.clock.wallMs() + this.#count;
     for (const [at, log] of lines.toReversed().entries()) {
