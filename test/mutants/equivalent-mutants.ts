@@ -20,6 +20,9 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'retainedConfigController: name === undefined -> false':
       'Narrows the type: an object that is no copy lists no revisions.',
   },
+  'proxy/src/sequential-rules.ts': {
+    "excessRoutes: host.kind === 'tlsHost' -> true": 'Narrows the type: other hosts have no route.',
+  },
   'proxy/src/counted-patterns.ts': {
     'requiredStart: at < first -> <=': 'They differ only if that token opens a group, which is no fixed start.',
   },

@@ -345,6 +345,11 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: ['control-plane/test/guards/node-authorization.test.ts'],
     },
     {
+      name: 'rules over the limit of a port',
+      code: { 'proxy/src/sequential-rules.ts': {} },
+      tests: ['proxy/test/sequential-rules.test.ts'],
+    },
+    {
       name: 'protected paths',
       code: {
         'proxy/src/counted-patterns.ts': { only: ['requiredStart', 'patternStart'] },

@@ -3,8 +3,8 @@ import { beforeEach, expect, test } from 'vitest';
 import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
 import { Loops } from '../../../test/support/controllers/loops.ts';
 import { claimRecord } from '../src/claim-record.ts';
-import { clusterAddresses } from '../src/earlier-releases/cluster-addresses.ts';
 import { loadBalancerController } from '../src/load-balancer/load-balancer-controller.ts';
+import { clusterAddresses } from '../src/proxy/cluster-addresses.ts';
 import { proxyServiceLabels } from '../src/proxy/proxy-services.ts';
 
 const nodeIp = '192.0.2.1';

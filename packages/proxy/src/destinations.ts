@@ -2,8 +2,8 @@ import type { ExternalAuth, ProxyClusterAddresses, ProxyRoute } from '@berth/api
 import { checkedAuthUrl } from './auth-url.ts';
 import { word } from './config-text.ts';
 import type { ConfigWriter } from './config-writer.ts';
-import { ListedAddresses } from './earlier-releases/listed-addresses.ts';
 import { isSet } from './filter-context.ts';
+import { ListedAddresses } from './listed-addresses.ts';
 import type { ProxySettings } from './proxy-settings.ts';
 
 const address = 'var(txn.address)';
@@ -22,13 +22,7 @@ export class Destinations {
   }
 
   ofExternal(key: string, host: string): string[] {
-    return [
-      ...this.#rules(host, this.#restriction(key, host)),
-      // HAProxy responds with 503 when the kernel refuses the connection.
-      'http-error status 503 content-type text/plain string "The backend is not available.\\n"',
-      'http-response unset-var(txn.address)',
-      `http-after-response set-status 502 if { status 503 } ${isSet('address')}`,
-    ];
+    return this.#rules(host, this.#restriction(key, host));
   }
 
   ofAuth(key: string, { url, destination }: ExternalAuth): string[] {

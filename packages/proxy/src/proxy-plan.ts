@@ -1,4 +1,4 @@
-import type { ProxyEndpoints, ProxyHost, ProxyRule, ProxySectionEntry } from '@berth/api';
+import type { ProxyEndpoints, ProxyHost, ProxyRoute, ProxyRule, ProxySectionEntry } from '@berth/api';
 import { authScript } from './auth-script.ts';
 import type { ChosenEndpoints } from './backend-servers.ts';
 import { type BackendInput, Backends, type PlannedBackend } from './backends.ts';
@@ -16,6 +16,7 @@ import { isConditional } from './path-lookups.ts';
 import { countsBodies, type ProxySettings } from './proxy-settings.ts';
 import { serviceKey } from './route-filters.ts';
 import { bodyScript } from './second-passes.ts';
+import { excessFault, excessRoutes, unconditional } from './sequential-rules.ts';
 
 export const configFileName = 'haproxy.cfg';
 
@@ -61,6 +62,7 @@ export function proxyPlan(
     if (fault !== undefined) faults.set(key, fault);
   }
   const of = validEntries(entries, faults);
+  const hosts = servedHosts(entries, of, faults, rejected);
   const listenPorts = new Map([...of('binding').values()].map(({ frontend, port }) => [frontend, port]));
   const bound = [...of('frontend')].flatMap(([key, frontend]) => {
     const listenPort = listenPorts.get(key);
@@ -73,7 +75,6 @@ export function proxyPlan(
   const waking = [...of('endpoints').values()].flatMap(({ service, wakes }) => (wakes ? serviceKey(service) : []));
   const held = new HeldRequests(new Set(waking), settings);
   const backends = backendsOf(out, of, { settings, authSocket, held }, choose);
-  const hosts = Map.groupBy(of('host').values(), ({ frontend }) => frontend);
   const tlsHosts = Map.groupBy(certifiedHosts(out, of), ({ frontend }) => frontend);
   const secure = Map.groupBy(
     bound.filter(({ key, frontend }) => frontend.protocol === 'tls' && tlsHosts.get(key)?.some(isHttps)),
@@ -81,7 +82,7 @@ export function proxyPlan(
   );
   const tokens = new Set<string>();
   for (const { key, frontend, listenPort } of bound) {
-    const served = (hosts.get(key) ?? []).map((host) => withServedRules(host, faults, rejected));
+    const served = hosts.get(key) ?? [];
     const isPort80 = frontend.protocol === 'http' && frontend.port === 80;
     const challenges = [...of('challenge').values()].filter((each) =>
       each.frontend === undefined ? isPort80 : each.frontend === key,
@@ -120,13 +121,14 @@ function writeSharedParts(out: ConfigWriter, { used }: Backends, authSocket: str
   out.lines.splice(2, 0, { text: `  lua-load-per-thread "$\{.FILE}.lua"` });
 }
 
+/** Also leaves out the entries that get a fault later. */
 function validEntries(entries: ProxyEntries, faults: ReadonlyMap<string, string>): Entries {
   const valid = Object.entries(entries)
     .filter(([key]) => !faults.has(key))
     .sort(([a], [b]) => (a < b ? -1 : 1));
   const byKind = Map.groupBy(valid, ([, { kind }]) => kind);
   return <Kind extends ProxySectionEntry['kind']>(kind: Kind) =>
-    new Map(byKind.get(kind) as [string, EntryOf<Kind>][] | undefined);
+    new Map(byKind.get(kind)?.filter(([key]) => !faults.has(key)) as [string, EntryOf<Kind>][] | undefined);
 }
 
 function backendsOf(
@@ -145,6 +147,26 @@ function backendsOf(
     route: (key) => routes.get(key),
     endpoints: (service) => endpoints.get(serviceKey(service)),
   });
+}
+
+/** The hosts of each frontend. Adds the routes that do not fit on a port to `faults`. */
+function servedHosts(
+  entries: ProxyEntries,
+  of: Entries,
+  faults: Map<string, string>,
+  rejected: ProxyPlan['faults'],
+): ReadonlyMap<string, readonly ProxyHost[]> {
+  const hosts = [...of('host').values()].map((host) => withServedRules(host, faults, rejected));
+  const namespaceOf = (key: string) => (entries[key] as Partial<ProxyRoute> | undefined)?.source?.namespace;
+  const routes = of('route');
+  const ports = Map.groupBy([...hosts, ...of('tlsHost').values()], ({ frontend }) => frontend);
+  const excess = new Set(ports.values().flatMap((each) => excessRoutes(each, namespaceOf, routes)));
+  for (const key of excess) faults.set(key, faults.get(key) ?? excessFault);
+  const limited = (rule: ProxyRule) => (excess.has(rule.route) ? unconditional(rule) : rule);
+  return Map.groupBy(
+    hosts.map((host) => ({ ...host, rules: host.rules.map(limited) })),
+    ({ frontend }) => frontend,
+  );
 }
 
 /** A faulty route keeps its paths, so that its requests get 500 and do not reach a less protected route. */

@@ -8,9 +8,6 @@ import { exceptionsOf, isConditional, type PathForm, pathHex, pathLookups } from
 import { isProtected, keepsPath } from './route-filters.ts';
 import { HostConditions, meterRules } from './rule-conditions.ts';
 
-/** With more protected conditional rules, a namespace's further hosts refuse the paths whose decoded forms differ. */
-const stagedRulesMax = 1000;
-
 /** The rules of all hosts, for one form of the path. */
 interface Lookup {
   readonly exact: Map<string, string>;
@@ -80,10 +77,6 @@ export class RouteSelection {
   readonly #protectedHosts: string[] = [];
   /** The hosts that protect a path with an escape, which a client can also send without it. */
   readonly #escapingHosts: string[] = [];
-  /** The conditions for the stages of decoding, their numbers by namespace, and the hosts whose conditions are missing. */
-  readonly #staged: ConfigLine[] = [];
-  readonly #stagedCounts = new Map<string | undefined, number>();
-  readonly #unstagedHosts = new Set<string>();
   #keepsPaths = false;
   #isMetered = false;
   readonly #lookups: Record<PathForm, Lookup> = {
@@ -133,7 +126,6 @@ export class RouteSelection {
         const applies = `${id} ${conditions.of(rule, position, form)}`;
         const text = `http-request set-var(txn.route) str(${destinationAt(position)}) if ${applies}`;
         lookup.conditions.push({ text, owner: rule.route });
-        if (form === 'decoded') this.#addStaged(id, routeOf(rule)?.source.namespace, { text, owner: rule.route });
       }
     };
     add('encoded');
@@ -141,13 +133,6 @@ export class RouteSelection {
     add('decoded');
     this.#protectedHosts.push(id);
     if (guarded.values().some(({ path }) => path.value.includes('%'))) this.#escapingHosts.push(id);
-  }
-
-  #addStaged(host: string, namespace: string | undefined, line: ConfigLine): void {
-    const count = this.#stagedCounts.get(namespace) ?? 0;
-    this.#stagedCounts.set(namespace, count + 1);
-    if (count < stagedRulesMax) this.#staged.push(line);
-    else this.#unstagedHosts.add(host);
   }
 
   /** The backend of a route, or the choice among its backends. */
@@ -177,6 +162,9 @@ export class RouteSelection {
     if (this.#escapingHosts.length > 0)
       out.add([`http-request set-var(txn.unusual) bool(1) if ${this.#isOneOf('vhost', this.#escapingHosts)}`]);
     out.add([...firstFound('txn.route', encoded).map((action) => `http-request ${action}`), finish]);
+    // Without protection, an escaped path that normalization has not changed needs no second choice.
+    const isPublic = this.#protectedHosts.length > 0 ? ` !${this.#isOneOf('vhost', this.#protectedHosts)}` : '';
+    out.add([`http-request unset-var(txn.unusual) if { var(txn.raw),strcmp(txn.path) eq 0 }${isPublic}`, finish]);
     // It always holds. The rule's own action replaces this choice if the conditions after it hold too.
     out.add(['acl choose_undecided str(undecided),set-var(txn.route) -m found']);
     this.#write(this.#definitions);
@@ -200,9 +188,7 @@ export class RouteSelection {
     this.#out.add([`http-request allow unless ${hasStages} || { var(txn.route) -m beg choice }`]);
     for (const stage of stages) {
       this.#out.add([`http-request unset-${stage} if { ${stage},strcmp(txn.full) eq 0 }`]);
-      if (this.#unstagedHosts.size > 0)
-        this.#out.add([`${refusal} if { ${stage} -m found } ${this.#isOneOf('vhost', this.#unstagedHosts)}`]);
-      this.#writeComparison(stage, maps, this.#staged, consequence);
+      this.#writeComparison(stage, maps, this.#lookups.decoded.conditions, consequence);
     }
   }
 

@@ -47,12 +47,11 @@ export class HostConditions {
   constructor(input: HostConditionsInput) {
     this.#input = input;
     let steps = 0;
-    for (const rule of input.rules) {
-      const { path, headers = [], query = [] } = rule;
+    for (const { headers = [], query = [] } of input.rules)
       steps += searchSteps.path + searchSteps.header * headers.length + searchSteps.query * query.length;
-      const count = Number(path.type === 'regex') + 2 * valueExpressions(rule).length;
-      const namespace = input.namespaceOf(rule);
-      if (count > 0) this.#evaluations.set(namespace, (this.#evaluations.get(namespace) ?? 0) + count);
+    for (const [namespace, rules] of Map.groupBy(input.rules, input.namespaceOf)) {
+      const count = evaluationsMax(rules);
+      if (count > 0) this.#evaluations.set(namespace, count);
     }
     this.#isLarge = steps * input.lookups > requestStepsMax;
     this.isMetered = this.#isLarge || input.rules.some((rule) => valueExpressions(rule).length > 0);
@@ -114,6 +113,21 @@ export class HostConditions {
     ];
     return { charges, criteria };
   }
+}
+
+/** The most expressions that read one request. Rules whose paths begin differently never read the same one. */
+function evaluationsMax(rules: readonly ProxyRule[]): number {
+  const counts = new Map<string, number>();
+  for (const rule of rules) {
+    const start = pathStart(rule.path);
+    counts.set(
+      start,
+      (counts.get(start) ?? 0) + Number(rule.path.type === 'regex') + 2 * valueExpressions(rule).length,
+    );
+  }
+  const countAt = (start: string): number =>
+    (counts.get(start) ?? 0) + (start === '' ? 0 : countAt(start.slice(0, -1)));
+  return counts.keys().reduce((most, start) => Math.max(most, countAt(start)), 0);
 }
 
 function valueExpressions({ headers = [], query = [] }: ProxyRule): readonly ValueMatch[] {

@@ -12,6 +12,7 @@ import * as resources from '../resources.ts';
 import { sumOfRequests } from '../rollout/step-traffic.ts';
 import { type HealthProblem, healthProblem, type ListObjects, type ProblemSubject } from './health-problem.ts';
 import { isPodReady } from './pod-health.ts';
+import { guestsMax, lostHosts } from './wildcard-health.ts';
 
 /** These kinds have no entry in `resources`. The result has only what is needed to list their objects. */
 function gatewayKind<T extends ApiObject>(kind: string): Kind<T> {
@@ -36,8 +37,6 @@ const balancerConditions: ReadonlySet<string> = new Set([
 ]);
 /** The object's status has the others. */
 const messagesMax = 3;
-/** Further namespaces in a list of guests are not read, so their hosts are reported. */
-const guestsMax = 200;
 
 export const networkHealthKinds: readonly Kind[] = [
   resources.entrances,
@@ -50,11 +49,15 @@ export const networkHealthKinds: readonly Kind[] = [
 
 /** The problems that controllers have recorded on routes and load balancers, and the policies that are over the limit. */
 export function networkProblems(list: ListObjects): readonly HealthProblem[] {
+  const gateways = listenerKinds.flatMap((kind) => list(kind));
   return [
     ...list(resources.entrances).flatMap(entranceProblems),
     ...list(resources.ingresses).flatMap(ingressProblems),
     ...foreignWildcardProblems(list),
-    ...listenerKinds.flatMap((kind) => list(kind).flatMap(gatewayProblems)),
+    ...[...lostHosts(list, gateways)].map(([ingress, text]) =>
+      healthProblem('RouteDegraded', subjectOf(ingress), text),
+    ),
+    ...gateways.flatMap(gatewayProblems),
     ...routeKinds.flatMap((kind) => list(kind).flatMap(routeProblems)),
     ...list(resources.services).flatMap(balancerProblems),
     ...[...policyExcesses(list(resources.networkPolicies))].map(([policy, excess]) =>

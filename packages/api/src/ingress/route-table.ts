@@ -145,7 +145,7 @@ export interface RouteTarget {
   readonly weight: number;
   /** Absent for an invalid reference: its share of the requests gets 500. */
   readonly service?: ServicePortReference;
-  /** A host outside the cluster, in place of `service`. An address that leads into the cluster gives 502. */
+  /** A host outside the cluster, in place of `service`. An address in `ProxyClusterAddresses` gives 502. */
   readonly external?: { readonly host: string; readonly port: number };
   /** Default: `http1`, which includes WebSocket. Use `http2` for h2c and gRPC. */
   readonly protocol?: 'http1' | 'http2';
@@ -155,7 +155,7 @@ export interface RouteTarget {
   readonly responseHeaders?: HeaderChanges;
 }
 
-/** The addresses that a resolved name must not lead to. Sent only while a node lacks the packet rules for that. */
+/** The addresses that a resolved name must not lead to. Packet rules cover those that no object names. */
 export interface ProxyClusterAddresses {
   readonly kind: 'clusterAddresses';
   /** The addresses or CIDRs of pods, Services, nodes and load balancers. */

@@ -1,5 +1,4 @@
 import {
-  agentVersion,
   deepEqual,
   type Endpoint,
   type EndpointSlice,
@@ -20,7 +19,6 @@ import {
   resources,
   type ServicePortReference,
   type Stored,
-  supports,
 } from '@berth/api';
 import {
   CountedMap,
@@ -121,7 +119,7 @@ function specVersion(object: ObjectChange['after']): unknown {
 }
 
 function proxyFacts(node: ObjectChange['after']): unknown {
-  return node && [node.metadata.labels?.[proxyNodeLabel], agentVersion(node), nodeRanges(node as Stored<Node>)];
+  return node && [node.metadata.labels?.[proxyNodeLabel], nodeRanges(node as Stored<Node>)];
 }
 
 type Table = PersistentMap<RouteTableEntry>;
@@ -214,9 +212,7 @@ class ProxyEntries {
       if (entry === undefined) this.#frontends.delete(frontend);
       yield [`+binding/${frontend}`, port === undefined ? undefined : { kind: 'binding', frontend, port }];
     }
-    const lacksRules = (node: Node) => !supports(agentVersion(node), 'destinationRules');
-    const needsList = this.#frontends.size > 0 && this.#cache.of(nodes).list().some(lacksRules);
-    yield ['+cluster', needsList ? clusterAddresses(this.#cache) : undefined];
+    yield ['+cluster', this.#frontends.size > 0 ? clusterAddresses(this.#cache) : undefined];
   }
 }
 

@@ -142,3 +142,18 @@ test('a host stays with its owner, and no other namespace gets its requests, DNS
     { examples, numRuns: examples.length + randomCases(300) },
   );
 });
+
+test('a further Ingress without paths lets a guest route the wildcard of a stack', () => {
+  const cluster = zoneCluster({ isReserved: false });
+  const add = (key: string, guests: string, path?: string) => {
+    const http = { paths: [{ path, pathType: 'Prefix', backend: { service: { name: 'web', port: { number: 80 } } } }] };
+    const metadata = { annotations: { 'berth.dev/share-hosts': guests } };
+    cluster.add('Ingress', key, { metadata, spec: { rules: [{ host: wildcard, ...(path && { http }) }] } });
+    cluster.settle();
+  };
+  add('a/stack', '*', '/a');
+  add('b/stack', '*', '/b');
+  expect(cluster.request('http://shop.apps.test/b')).not.toContain('b/web');
+  add('a/guests', 'b');
+  for (const team of ['a', 'b']) expect(cluster.request(`http://shop.apps.test/${team}`)).toContain(`${team}/web`);
+});

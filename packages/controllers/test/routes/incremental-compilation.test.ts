@@ -293,7 +293,7 @@ test('a new host changes the results of only its own namespace', () => {
   expect(after.namespaces.changedKeys(before.namespaces)).toEqual(['n1']);
 });
 
-test("proxies get the cluster's addresses only while a node lacks the packet rules", () => {
+test("proxies get the cluster's addresses also when all nodes have the packet rules", () => {
   const cluster = new RouteCluster();
   const server = Server.following(cluster);
   cluster.add('Node', 'n1', { metadata: { annotations: { [buildVersionAnnotation]: '0.3.0' } }, spec: {} });
@@ -303,7 +303,7 @@ test("proxies get the cluster's addresses only while a node lacks the packet rul
     cluster.edit('nodes', 'n2', ({ metadata }) => ({
       metadata: { ...metadata, annotations: { [buildVersionAnnotation]: version } },
     }));
-    expect('+cluster' in server.updateNode()).toBe(version === '0.2.0');
+    expect('+cluster' in server.updateNode()).toBe(true);
   }
 });
 

@@ -14,7 +14,7 @@ import { messageOf, raiseDaemonPriority, runInTurns, type World } from '@berth/w
 import { CommandError, type HostCommands } from '../host/host-commands.ts';
 import { readKernelFile } from '../host/kernel-files.ts';
 import type { Log } from '../logging/log.ts';
-import { oldWorkersMax, surplusWorkers } from './old-workers.ts';
+import { stopSurplusWorkers } from './old-workers.ts';
 import { rendered } from './plan-job.ts';
 
 export interface HaproxyOptions {
@@ -131,8 +131,7 @@ export class HaproxyProcess {
     await rm(next, { recursive: true, force: true });
     for (const path of [next, this.emptyDirectory]) await mkdir(path, { recursive: true, mode: 0o700 });
     for (const [name, { content }] of plan.files) await writeFile(join(next, name), content, { mode: 0o600 });
-    const workerLimit = (await this.#lacksMasterSocket()) ? `  mworker-max-reloads ${oldWorkersMax}\n` : '';
-    await writeFile(join(next, configFileName), `${config}global\n${workerLimit}  description ${structureId}\n`);
+    await writeFile(join(next, configFileName), `${config}global\n  description ${structureId}\n`);
     try {
       await commands.run('haproxy', ['-c', '-f', join(next, configFileName)], undefined, cpuSecondsMax);
     } catch (error) {
@@ -169,7 +168,7 @@ export class HaproxyProcess {
   async reload(masterPid: number, wantedId: string, before: Worker): Promise<void> {
     const { directory, world } = this.#options;
     const { clock } = world;
-    if (!(await this.#lacksMasterSocket())) await this.#stopSurplusWorkers();
+    await stopSurplusWorkers(masterPid, (command) => this.#send(command, this.#masterSocket), world.timers);
     // A worker that cannot list its rate limits must not keep the routes from changing.
     await writeFile(join(directory, ratesFileName), await this.#send(ratesCommand).catch(() => ''));
     let signalledMs = Number.NEGATIVE_INFINITY;
@@ -180,20 +179,6 @@ export class HaproxyProcess {
       }
       const worker = await this.worker();
       return worker.pid !== before.pid && worker.structureId === wantedId ? true : undefined;
-    });
-  }
-
-  /** A master that 0.2.0 started cannot list its old workers, so it stops the oldest one itself. */
-  async #lacksMasterSocket(): Promise<boolean> {
-    const pid = await this.masterPid();
-    return pid !== undefined && !(await readFile(`/proc/${pid}/cmdline`, 'utf8')).includes('\0-S\0');
-  }
-
-  /** Tries again if a worker has exited in the meantime. */
-  async #stopSurplusWorkers(): Promise<void> {
-    await this.#until(stopLimitMs, 'haproxy did not list its old workers', async () => {
-      const pids = await surplusWorkers((command) => this.#send(command, this.#masterSocket));
-      return pids.map((pid) => process.kill(pid, 'SIGTERM'));
     });
   }
 

@@ -146,7 +146,7 @@ test('a route reaches a host outside the cluster, and an authentication request 
 test('pods, Services and all addresses of both nodes are reached only with a grant', async () => {
   await expectStatus('granted', inside, 200);
   await Promise.all([
-    expectStatus('backend', [...inside, ...entrances, `${proxy}:10080`], 502),
+    expectStatus('backend', [...inside, ...entrances, `${proxy}:10080`], 503),
     expectStatus('auth', [...inside, `${proxy}:10080`], 500),
   ]);
   const status = await node.status();
@@ -166,7 +166,7 @@ test('no destination is reached by IPv6', async () => {
 
 test("no connection opens while the node's rules are missing", async () => {
   await network.shell('n1', 'nft delete table ip node');
-  await expectStatus('backend', [outside, '198.51.100.1:8080'], 502);
+  await expectStatus('backend', [outside, '198.51.100.1:8080'], 503);
   await applyRules(first);
   await expectStatus('backend', [outside], 200);
 });

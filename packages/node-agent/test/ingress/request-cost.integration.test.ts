@@ -3,6 +3,7 @@
 import { once } from 'node:events';
 import { get, type IncomingMessage, type ServerResponse } from 'node:http';
 import type { ProxyRule, RouteFilter } from '@berth/api';
+import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import {
   filtered,
@@ -12,7 +13,7 @@ import {
   prefix,
   route,
 } from '../../../../test/support/node-agent/proxy-lab.ts';
-import { oldWorkersMax } from '../../src/ingress/old-workers.ts';
+import { oldWorkersMax, stopSurplusWorkers } from '../../src/ingress/old-workers.ts';
 
 let lab: ProxyLab;
 /** Takes quadratic time for letters, of which PCRE by itself counts only a linear part. */
@@ -48,6 +49,13 @@ beforeAll(async () => {
     ...host('query', [prefix('/', 'b', { query: value('q', slow) }), rest]),
     ...host('many', [...many('/'), rest]),
     ...host('shared', [...many('/blog/'), pattern('/.*\\.css', 'a'), rest]),
+    ...host('services', [
+      ...Array.from({ length: 300 }, (_, at) => pattern(`(?:/service${at}(/|$)(.*)).*`)),
+      pattern('(?:/.*\\.css$).*'),
+      pattern('(?:/).*', 'a'),
+    ]),
+    large: route('b', { source: { kind: 'Ingress', namespace: 'large', name: 'web' } }),
+    ...host('large', [...Array.from({ length: 1201 }, (_, at) => prefix(`/${at}`, 'large', { method: 'GET' })), rest]),
     redirecting: route('a', { filters: [{ type: 'redirectUrl', pattern: '(.*)/old$', value: '$1/new', status: 302 }] }),
     ...host('ordinary', [
       pattern('.*(?:.*\\.js).*'),
@@ -80,6 +88,17 @@ test("a namespace's expressions take no steps from another one on the same host"
   expect((await lab.echo('shared', '/blog/a1/1-599')).name).toBe('b');
 });
 
+test('expressions for other paths do not shorten the URLs that a host accepts', async () => {
+  expect((await lab.echo('services', `/verify/${letters}`)).name).toBe('a');
+  expect((await lab.echo('services', `/service299/${letters}`)).name).toBe('b');
+});
+
+test('a route with too many conditional rules is reported, and its requests reach no other route', async () => {
+  expect(lab.report?.status).toMatchObject({ faults: { large: expect.stringContaining('more than 1200') } });
+  expect((await lab.get('large', '/1200')).status).toBe(500);
+  expect((await lab.echo('large', '/other')).name).toBe('a');
+});
+
 test('long URLs and cookies pass ordinary expressions', async () => {
   const long = letters.repeat(2);
   const serviceOf = async (path: string, cookie: string) =>
@@ -107,4 +126,9 @@ test('a namespace that keeps too many old workers loses its own streams', async 
   }
   await expect.poll(() => streams.size).toBe(oldWorkersMax + 1);
   expect([...streams.values()].filter((name) => name === 'shop')).toHaveLength(2);
+  // If the master does not answer, the oldest worker stops.
+  const masterPid = (await own.haproxy.masterPid()) ?? expect.unreachable();
+  await stopSurplusWorkers(masterPid, () => Promise.reject(new Error('no answer')), realWorld.timers);
+  await expect.poll(() => [...streams.values()].filter((name) => name === 'shop')).toHaveLength(1);
+  expect(streams.size).toBe(oldWorkersMax);
 });

@@ -1,8 +1,8 @@
-// Servers list the cluster's addresses while an agent up to 0.2.0 remains, whose node accepts labelled connections.
 import { cidrContains, cidrOf, isIpv4, type ProxyClusterAddresses, parseIpv4 } from '@berth/api';
-import type { ConfigWriter } from '../config-writer.ts';
-import { inRanges } from '../filter-context.ts';
+import type { ConfigWriter } from './config-writer.ts';
+import { inRanges } from './filter-context.ts';
 
+/** Refuses the known addresses of the cluster, also where a label would be lost or a node has no packet rules. */
 export class ListedAddresses {
   readonly #out: ConfigWriter;
   readonly #cluster: ProxyClusterAddresses;

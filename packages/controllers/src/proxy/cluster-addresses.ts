@@ -1,7 +1,6 @@
-// Lists the cluster's addresses for agents up to 0.2.0, which have no packet rules for the proxy's destinations.
 import { isIpv4, type Node, type ProxyClusterAddresses, parseNetwork, resources, type Service } from '@berth/api';
 import type { View } from '../controller.ts';
-import { allProxyServices } from '../proxy/proxy-services.ts';
+import { allProxyServices } from './proxy-services.ts';
 
 /** The addresses and the pod range of a node. A node reports these itself, so invalid ones are left out. */
 export function nodeRanges({ metadata, spec, status }: Node): readonly string[] {
