@@ -44,10 +44,10 @@ export const dataKinds: ReadonlySet<string> = new Set([
   'BackupTarget',
 ]);
 
-export const routeKind = /^(?:Ingress|(?:HTTP|GRPC|TLS|TCP)Route)$/;
-export const middlewareKind = /^(?:RouteMiddleware|Middleware\.traefik\..*)$/;
-export const podGuardKind = /^(?:NetworkPolicy|PodDisruptionBudget)$/;
-export const configKind = /^(?:ConfigMap|Secret|ServiceAccount)$/;
+export const routeKind: RegExp = /^(?:Ingress|(?:HTTP|GRPC|TLS|TCP)Route)$/;
+export const middlewareKind: RegExp = /^(?:RouteMiddleware|Middleware\.traefik\..*)$/;
+export const podGuardKind: RegExp = /^(?:NetworkPolicy|PodDisruptionBudget)$/;
+export const configKind: RegExp = /^(?:ConfigMap|Secret|ServiceAccount)$/;
 
 /** Flux also accepts its key as a label. */
 const doNotPrune: Readonly<Record<string, RegExp>> = {
