@@ -2,7 +2,7 @@ import type { Secret } from '@berth/api';
 import { eventually } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
-import { ApiClient, type ApiRequest } from '../src/client/api-client.ts';
+import { ApiClient, ApiFailure, type ApiRequest } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { apply } from '../src/commands/apply.ts';
 import { planRequestOf } from '../src/plan/plan-request.ts';
@@ -32,6 +32,7 @@ const service = object('Service', 'web', { spec: { selector: { app: 'web' }, por
 class WatchedClient extends ApiClient {
   readonly writes: ApiRequest[] = [];
   failsAt = Infinity;
+  forbidden: RegExp | undefined;
 
   override withRetries(): ApiClient {
     return this;
@@ -39,6 +40,7 @@ class WatchedClient extends ApiClient {
 
   override text(request: ApiRequest): Promise<string> {
     if (request.method !== undefined && this.writes.push(request) >= this.failsAt) throw new Error('interrupted');
+    if (this.forbidden?.test(request.path)) return Promise.reject(new ApiFailure(403, 'Forbidden', 'denied'));
     return super.text(request);
   }
 }
@@ -237,4 +239,13 @@ test('one run takes custom resources before their new or changed definition', as
     }
     expect(await cluster.names('/apis/example.com/v1/databases')).toEqual([field]);
   }
+});
+
+test('a role that covers only the kinds of its files prunes all but the configuration of revisions', async () => {
+  using client = watchedClient();
+  client.forbidden = /\/(?:pods|replicasets|controllerrevisions|persistentvolumeclaims)$/;
+  await cluster.apply('narrow', [...release('v1', 'web:1'), service], { ...pruning, wait: true });
+  const { lines } = await cluster.apply('narrow', release('v2', 'web:2'), pruning, client);
+  expect(lines).toContain('service/web pruned');
+  expect(lines).toContain('configmap/v1 kept, because you may not read replicasets, which can depend on it');
 });

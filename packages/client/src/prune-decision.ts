@@ -28,9 +28,11 @@ export interface PruneFacts {
   readonly rollout: RolloutOutcome;
   /** The objects around the candidates that can use them or hold data, and the owners of that data. */
   readonly others: readonly ApiObject[];
-  /** What the user may not read. Without a namespace, in the cluster as a whole. */
-  readonly unreadable: readonly Omit<Target, 'name'>[];
+  readonly unreadable: readonly Unreadable[];
 }
+
+/** What the user may not read. Without a namespace, in the cluster as a whole. */
+export type Unreadable = Omit<Target, 'name'> & { readonly isDataOwner: boolean };
 
 /** Deleting an object of these kinds deletes data. */
 export const dataKinds: ReadonlySet<string> = new Set([
@@ -48,6 +50,14 @@ export const routeKind: RegExp = /^(?:Ingress|(?:HTTP|GRPC|TLS|TCP)Route)$/;
 export const middlewareKind: RegExp = /^(?:RouteMiddleware|Middleware\.traefik\..*)$/;
 export const podGuardKind: RegExp = /^(?:NetworkPolicy|PodDisruptionBudget)$/;
 export const configKind: RegExp = /^(?:ConfigMap|Secret|ServiceAccount)$/;
+
+/** By kind, the workloads whose earlier templates it holds. The present templates are in the workloads themselves. */
+const workloadsOf: Readonly<Record<string, RegExp>> = {
+  ReplicaSet: /^Deployment$/,
+  ControllerRevision: /^(?:Stateful|Daemon)Set$/,
+  Job: /^CronJob$/,
+  Pod: /^ReplicationController$/,
+};
 
 /** Flux also accepts its key as a label. */
 const doNotPrune: Readonly<Record<string, RegExp>> = {
@@ -127,15 +137,18 @@ function ownRetention(object: ApiObject, ownedData: ApiObject | undefined): Rete
 }
 
 /** A role seldom covers every kind, so only those count through which an object of this kind is usually needed. */
-function uncheckedRetention({ object, target }: PruneCandidate, { unreadable }: PruneFacts): Retention | undefined {
+function uncheckedRetention(
+  { object, target }: PruneCandidate,
+  { others, unreadable }: PruneFacts,
+): Retention | undefined {
   const own = qualifiedKind(object);
-  const matters = (kind: string): boolean =>
-    kind === 'PersistentVolumeClaim' ||
-    isCustomResource(object) ||
-    ((configKind.test(own) || podGuardKind.test(own)) && /^(?:Pod|ReplicaSet|ControllerRevision)$/.test(kind)) ||
-    (middlewareKind.test(own) && kind === 'Ingress');
-  const { resource } =
-    unreadable.find((each) => each.namespace === target.namespace && matters(each.resource.kind)) ?? {};
+  const matters = ({ isDataOwner, resource: { kind } }: Unreadable): boolean => {
+    if (middlewareKind.test(own)) return kind === 'Ingress';
+    if (isCustomResource(object)) return isDataOwner || dataKinds.has(kind);
+    const hasWorkload = others.some((each) => workloadsOf[kind]?.test(qualifiedKind(each)));
+    return hasWorkload && (configKind.test(own) || podGuardKind.test(own));
+  };
+  const { resource } = unreadable.find((each) => each.namespace === target.namespace && matters(each)) ?? {};
   return resource && { action: 'keep', reason: `you may not read ${resource.plural}, which can depend on it` };
 }
 
@@ -143,6 +156,7 @@ function uncheckedRetention({ object, target }: PruneCandidate, { unreadable }: 
 function mayServe(object: ApiObject): boolean {
   return (
     valuesAt(object, 'status.phase').includes('Running') ||
+    ['status.readyReplicas', 'status.numberReady'].some((path) => valuesAt(object, path).some(Boolean)) ||
     valuesAt(object, 'spec.minReplicas').includes(0) ||
     object.metadata.annotations?.[provenAnnotation] !== undefined
   );

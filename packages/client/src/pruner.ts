@@ -14,6 +14,7 @@ import {
   type RolloutOutcome,
   routeKind,
   type Surplus,
+  type Unreadable,
 } from './prune-decision.ts';
 import { pathOf, qualifiedName, type ResourceInfo, type Target } from './resources.ts';
 
@@ -120,14 +121,14 @@ async function surroundings(
   const byKind = new Map(known.toReversed().map((resource) => [qualifiedKind(typeOf(resource)), resource]));
   const listed = [...byKind].filter(([kind]) => dataKinds.has(kind) || userKinds.some((each) => each.test(kind)));
   const others: ApiObject[] = [];
-  const unreadable: Omit<Target, 'name'>[] = [];
+  const unreadable: Unreadable[] = [];
   for (const namespace of new Set(candidates.map(({ target }) => target.namespace))) {
     const read = async <T>(resource: ResourceInfo, path: string): Promise<T | undefined> => {
       // An object in a namespace owns nothing outside it.
       if (namespace !== undefined && !resource.namespaced) return undefined;
       return await found<T>(client, path).catch((error: unknown) => {
         noneIfForbidden(error);
-        unreadable.push({ resource, namespace });
+        unreadable.push({ resource, namespace, isDataOwner: path !== pathOf(resource, namespace) });
         return undefined;
       });
     };

@@ -111,11 +111,11 @@ test.each([
 });
 
 test.each([
-  ['Service', 'persistentvolumeclaims', true],
-  ['Service', 'v1/persistentvolumeclaims', false],
-  ['Service', 'pods', false],
-  ['Secret', 'pods', true],
-  ['NetworkPolicy', 'pods', true],
+  ['Service', 'persistentvolumeclaims', false],
+  ['Middleware', 'persistentvolumeclaims', false],
+  ['Database', 'persistentvolumeclaims', true],
+  ['Database', 'v1/persistentvolumeclaims', false],
+  ['Database', 'ingresses', false],
   ['Secret', 'ingresses', false],
   ['RouteMiddleware', 'ingresses', true],
   ['RouteMiddleware', 'pods', false],
@@ -201,7 +201,9 @@ test('a dry run decides with the objects of the files, except malformed ones', a
 
 test.each<[RolloutOutcome, ApiObject, string]>([
   ['failed', object('Job/a'), 'postpone postpone postpone'],
-  ['unknown', object('Job/a'), 'prune prune prune'],
+  ['unknown', object('DaemonSet/a', { status: { numberReady: 0 } }), 'prune prune prune'],
+  ['unknown', object('DaemonSet/a', { status: { numberReady: 1 } }), 'postpone postpone prune'],
+  ['unknown', object('Deployment/a', { status: { readyReplicas: 1 } }), 'postpone postpone prune'],
   ['unknown', object('Pod/a', { spec: { containers: [] }, status: { phase: 'Running' } }), 'postpone postpone prune'],
   ['unknown', object('HorizontalPodAutoscaler/a', { spec: { minReplicas: 0 } }), 'postpone postpone prune'],
   ['unknown', object('ReplicaSet/a', {}, { annotations: { 'berth.dev/proven': 'true' } }), 'postpone postpone prune'],
@@ -247,4 +249,23 @@ test('an object does not hide a user of the same name, and without a stopped pod
     'prune',
     'keep',
   ]);
+});
+
+test.each([
+  ['ReplicaSet', 'Deployment'],
+  ['ControllerRevision', 'DaemonSet'],
+  ['Job', 'CronJob'],
+  ['Pod', 'ReplicationController'],
+])('an unreadable %s keeps configuration and guards only beside a %s', async (hidden, kind) => {
+  const removed = [secret, object('NetworkPolicy/old'), object('Service/old')];
+  const forbidden = `/${resourceOf(hidden).plural}`;
+  const beside = (...titles: string[]) =>
+    reasons(
+      removed,
+      [`${hidden}/a`, 'Ingress/a', ...titles].map((title) => object(title)),
+      { forbidden },
+    );
+  const kept = expect.stringContaining('you may not read');
+  expect(await beside(`${kind}/web`)).toEqual([kept, kept, 'pruned']);
+  expect(await beside()).toEqual(['pruned', 'pruned', 'pruned']);
 });

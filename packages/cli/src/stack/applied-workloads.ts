@@ -91,6 +91,8 @@ async function readWorkloads(
     lists.set(path, list);
     return (await list).items as readonly T[];
   };
+  // The status of a workload says whether it is rolled out. The other kinds only explain a failure sooner.
+  const visible = <T>(path: string): Promise<readonly T[]> => listed<T>(path).catch(noneIfForbidden);
   const live = new Map<string, LiveService<RolledOutWorkload>>();
   for (const each of workloads) {
     const { name, target, workload: applied } = each;
@@ -106,12 +108,12 @@ async function readWorkloads(
       throw new Error(`${name}: a later change has replaced the pod template that was applied`);
     const apps = `/apis/apps/v1/namespaces/${target.namespace}`;
     const replicaSets =
-      kind === 'Deployment' ? ownedBy([present], await listed<ReplicaSet>(`${apps}/replicasets`)) : [];
-    const revisions = kind === 'DaemonSet' ? await listed<ControllerRevision>(`${apps}/controllerrevisions`) : [];
-    const pods = ownedBy([present, ...replicaSets], await listed<Pod>(`/api/v1/namespaces/${target.namespace}/pods`));
+      kind === 'Deployment' ? ownedBy([present], await visible<ReplicaSet>(`${apps}/replicasets`)) : [];
+    const revisions = kind === 'DaemonSet' ? await visible<ControllerRevision>(`${apps}/controllerrevisions`) : [];
+    const pods = ownedBy([present, ...replicaSets], await visible<Pod>(`/api/v1/namespaces/${target.namespace}/pods`));
     const mayBeAsleep = (present as Deployment).spec.replicas === 0;
     const scaling = `/apis/autoscaling/v2/namespaces/${target.namespace}/horizontalpodautoscalers`;
-    const autoscalers = mayBeAsleep ? await listed<HorizontalPodAutoscaler>(scaling).catch(noneIfForbidden) : [];
+    const autoscalers = mayBeAsleep ? await visible<HorizontalPodAutoscaler>(scaling) : [];
     // List items omit their kind.
     const service = liveServiceOf({ ...present, kind } as RolledOutWorkload, pods, { replicaSets, revisions });
     live.set(name, { ...service, autoscaler: wakingAutoscaler(kind, present, autoscalers) });
