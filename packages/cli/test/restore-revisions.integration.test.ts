@@ -138,20 +138,25 @@ test('a restore does not release a revision that was aborted since', async () =>
   expect(await rolesOf('deployments/waiting')).toMatchObject({ verdict: 'Aborted: why' });
 });
 
-test('a user who may not write revisions gets the template that served', async () => {
+test.each([
+  ['a role', false, undefined],
+  ['admission', true, expect.stringContaining('denied')],
+])('if %s denies revisions, the workload gets the template that served', async (_cause, allowed, failure) => {
   const path = apps('statefulsets/db');
   const client = {
     asOf: (moment: string) => admin.asOf(moment),
     json: <T>(request: JsonRequest): Promise<T> =>
       request.method && request.path.includes('controllerrevisions')
         ? Promise.reject(new ApiFailure(403, 'Forbidden', 'denied'))
-        : admin.json(request),
+        : request.path.endsWith('reviews')
+          ? Promise.resolve({ status: { allowed } } as T)
+          : admin.json(request),
   };
   await admin.json({ method: 'DELETE', path });
   const past = await admin.asOf(at).json<ComparedObject>({ path });
   const plan = await planRestoration(client, { path, past, present: undefined }, { at });
   const { written } = await writeRestoration(client, plan, { restoreAt: at });
-  expect(await plan.complete?.(written)).toContain('denied');
+  expect(await plan.complete?.(written)).toEqual(failure);
   await eventually(async () => expect(imageOf((await rolesOf('statefulsets/db')).current)).toBe('v1'));
 });
 

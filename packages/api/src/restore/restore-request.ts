@@ -20,7 +20,7 @@ export async function requestRestore(
   const listed = await client.json<{ readonly items: readonly Restore[] }>({ path }).catch(unlessUnavailable);
   const running = listed?.items.find((each) => isProgressing(each) && dataOf(each.spec.claims) === dataOf(claims));
   if (running !== undefined) return running;
-  if (listed !== undefined && (await mayCreate(client, namespace))) {
+  if (listed !== undefined && (await mayCreate(client, { group: 'berth.dev', resource: 'restores', namespace }))) {
     const body = { metadata: { generateName: 'restore-' }, spec: { claims } };
     return await client.json<Restore>({ method: 'POST', path, query: restoreQuery, body });
   }
@@ -34,11 +34,14 @@ export async function requestRestore(
 }
 
 /** Asked separately, so that the denial of an admission policy or a quota stays an error. */
-async function mayCreate(client: RestoreClient, namespace: string): Promise<boolean> {
+export async function mayCreate(
+  client: RestoreClient,
+  attributes: Readonly<Record<'group' | 'resource' | 'namespace', unknown>>,
+): Promise<boolean> {
   const { status } = await client.json<{ readonly status?: { readonly allowed?: boolean } }>({
     method: 'POST',
     path: '/apis/authorization.k8s.io/v1/selfsubjectaccessreviews',
-    body: { spec: { resourceAttributes: { verb: 'create', group: 'berth.dev', resource: 'restores', namespace } } },
+    body: { spec: { resourceAttributes: { verb: 'create', ...attributes } } },
   });
   return status?.allowed === true;
 }

@@ -32,6 +32,7 @@ import {
 } from './restorable-object.ts';
 import type { Restoration } from './restoration.ts';
 import { findObject, patchForRestore, type RestoreClient, restoreQuery } from './restore-client.ts';
+import { mayCreate } from './restore-request.ts';
 
 type Revision = ComparedObject & WorkloadRevision;
 type Workload = ComparedObject & RevisionedWorkload;
@@ -61,7 +62,8 @@ export async function revisionRestoration(
   const { desired, past, path, present } = plain;
   const kind = revisionKinds.get(kindOf(past));
   if (kind === undefined) return plain;
-  const collection = path.replace(/[^/]+\/[^/]+$/, `${kind.toLowerCase()}s`);
+  const resource = `${kind.toLowerCase()}s`;
+  const collection = path.replace(/[^/]+\/[^/]+$/, resource);
   const rolesIn = async (from: PastObjects, workload: ComparedObject): Promise<Roles> => {
     const revisions =
       'json' in from
@@ -81,6 +83,15 @@ export async function revisionRestoration(
   if (stable === undefined || (isAsInSpec && !needsProof)) return unmarked;
   const now = present && interrupted === undefined ? await rolesIn(client, present) : undefined;
   if (now !== undefined && summary(now) === summary(roles)) return unmarked;
+  if (!(await mayCreate(client, { group: 'apps', resource, namespace: desired.metadata['namespace'] }))) {
+    if (stable === current) return unmarked;
+    return {
+      ...plain,
+      note: `it gets the template of revision ${revisionNumber(stable)}, which served at that time, because you may not create ${resource}`,
+      desired: withSpec(unmarked.desired, { template: revisionTemplate(stable) }),
+      complete: async (written) => void (await writeRetainedConfig(client, source, written, stable)),
+    };
+  }
   const note = `revision ${revisionNumber(stable)} served at that time, and is restored with it`;
   return {
     ...plain,
