@@ -295,6 +295,15 @@ describe('rollouts', () => {
     sleeper.pass(700, () => expect(sleeper.serving('web')).toEqual(['v2']));
   });
 
+  test('a release that also ends the sleep waits at its manual step', () => {
+    const sleeper = asleep({ annotations: { 'berth.dev/canary': '5%:manual', 'berth.dev/auto-rollback': '5s' } });
+    sleeper.cluster.delete(autoscalers, key);
+    sleeper.release('web', 'v2');
+    sleeper.pass(60);
+    expect([sleeper.rollout.phase, sleeper.serving('web')]).toEqual(['manual', ['v1', 'v2']]);
+    expect(sleeper.at('web').metadata.annotations).not.toHaveProperty(['berth.dev/sleeping']);
+  });
+
   test('a canary starts the stable revision too, and a manual step keeps both awake', () => {
     const sleeper = asleep({ annotations: { 'berth.dev/canary': '5%:manual', 'berth.dev/auto-rollback': '5s' } });
     sleeper.release('web', 'v2');

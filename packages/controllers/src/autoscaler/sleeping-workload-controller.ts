@@ -27,12 +27,14 @@ export const sleepingWorkloadController: Controller = {
     const writes = workloadKinds.flatMap(({ resource }) => {
       const workload = view.of(resource).get(key) as Stored<WakeableWorkload> | undefined;
       if (workload === undefined || !isMarked(workload) || isDeleting(workload)) return [];
-      const unmarked = withSleepingMark(workload, false);
-      if (workload.spec.replicas !== 0) return { kind: 'update', resource, object: unmarked } as const;
+      // The Deployment controller needs the mark when it starts the first pods.
+      const isObserved = (workload.status?.observedGeneration ?? 0) >= (workload.metadata.generation ?? 0);
+      if (workload.spec.replicas !== 0)
+        return isObserved ? ({ kind: 'update', resource, object: withSleepingMark(workload, false) } as const) : [];
       if (wakerOf(view, workload) !== undefined) return [];
       const message = 'Scaled to 1 replica, because no autoscaler wakes the sleeping workload any longer';
       const event = { about: workload, type: 'Normal', reason: 'Woken', message } as const;
-      const object = { ...unmarked, spec: { ...workload.spec, replicas: 1 } };
+      const object = { ...workload, spec: { ...workload.spec, replicas: 1 } };
       return { kind: 'update', resource, object, event } as const;
     });
     return { writes };

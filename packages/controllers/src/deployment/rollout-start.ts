@@ -1,4 +1,4 @@
-import { canarySteps, isProven, monitorSeconds, revisionNumber, verdictOf } from '@berth/api';
+import { canarySteps, isProven, monitorSeconds, revisionNumber, sleepingAnnotation, verdictOf } from '@berth/api';
 import type { View, Write } from '../controller.ts';
 import { unmetDependencies } from '../order/pod-dependency.ts';
 import { isDeleting } from '../ownership.ts';
@@ -50,10 +50,15 @@ export function hasUntriedRevision({ current, deployment, old, serving }: Claime
   return monitorSeconds(deployment.metadata) !== undefined && !isProven(current) && verdictOf(current) === undefined;
 }
 
+/** False if a user has stopped it. The mark outlasts a release that also removes the autoscaler. */
+function sleepsAtZero({ deployment }: DeploymentState, view: View): boolean {
+  return deployment.metadata.annotations?.[sleepingAnnotation] !== undefined || wakerOf(view, deployment) !== undefined;
+}
+
 /** Its autoscaler is about to wake it for a new revision. A status would call the rollout complete meanwhile. */
 export function awaitsWake(state: ClaimedDeploymentState, view: View): boolean {
   const { deployment } = state;
-  return specReplicasOf(deployment) === 0 && hasUntriedRevision(state) && wakerOf(view, deployment) !== undefined;
+  return specReplicasOf(deployment) === 0 && hasUntriedRevision(state) && sleepsAtZero(state, view);
 }
 
 /**
@@ -70,6 +75,6 @@ export function stableStartWrites(state: ClaimedDeploymentState, view: View): re
   const latest = highestRevision(earlier);
   const stable =
     earlier.find((set) => set === state.serving.stable) ?? earlier.find((set) => revisionNumber(set) === latest);
-  if (stable === undefined || wakerOf(view, deployment) === undefined) return [];
+  if (stable === undefined || !sleepsAtZero(state, view)) return [];
   return updateWrites(state, { current: 0, old: new Map([[stable.metadata.name, specReplicasOf(deployment)]]) });
 }
