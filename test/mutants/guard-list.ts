@@ -131,10 +131,16 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: ['client/test/apply-set.test.ts', 'client/test/pruner.test.ts', 'compose/test/stack-pruning.test.ts'],
     },
     {
+      name: 'completion of a deploy',
+      code: { 'compose/src/deploy/stack-completion.ts': { except: ['warn'] } },
+      tests: ['compose/test/stack-completion.test.ts'],
+    },
+    {
       name: 'retained configuration',
       code: {
         'api/src/rollout/retained-config.ts': {},
         'controllers/src/retained-config.ts': { only: ['reconcile', 'neededBy'] },
+        'registry/src/admission/config-retention.ts': { except: ['list'] },
       },
       tests: ['control-plane/test/guards/retained-config.test.ts'],
     },

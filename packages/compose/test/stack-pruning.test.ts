@@ -99,6 +99,8 @@ test.each([
   [mounting({ persistentVolumeClaim: { claimName: 'data' } }), true],
   [mounting({ hostPath: { path: '/data' } }), true],
   [mounting({ hostPath: { path: '/data' } }, { readOnly: true }), false],
+  [mounting({ hostPath: { path: '/var/run/docker.sock' } }), false],
+  [mounting({ hostPath: { path: '/etc/localtime' } }), false],
   [mounting({ emptyDir: {} }), false],
   [{ containers: [{ ports: [{ hostPort: 80 }] }] }, true],
   [{ containers: [{ ports: [{ containerPort: 80 }] }] }, false],
@@ -115,6 +117,7 @@ test.each([
     ...always,
     ...old,
     part('Ingress', 'new'),
+    part('Secret', 'old'),
     part('Deployment', 'cache', mounting({ hostPath: { path: '/cache' } })),
   ];
   const displaced = (before?: object) =>

@@ -151,7 +151,7 @@ function withNamespaceFlag(command: Command): Command {
 function withWaitFlags(command: Command): Command {
   return command
     .option('--wait', 'wait until everything is ready (the default)', true)
-    .option('--no-wait', 'return once the changes are stored')
+    .option('--no-wait', 'return once the changes are stored; a deploy that removes something waits up to 60 s')
     .option('--timeout <time>', 'how long to wait, e.g. 90s, 10m (default 10m)', seconds, defaultTimeoutSeconds);
 }
 

@@ -13,6 +13,7 @@ import {
 import { podOf } from '@berth/client';
 import { serviceLabel } from '../convert/object-parts.ts';
 import { isAutoscaler } from './autoscaled-replicas.ts';
+import { isContent } from './content-versions.ts';
 import { isPolicy } from './stack-kinds.ts';
 import type { StackPlan } from './stack-plan.ts';
 
@@ -137,16 +138,22 @@ export function displacedObjects<T extends ApiObject>(
     const before = live.get(workload.metadata.name ?? '')?.workload;
     return exclusiveNeeds(workload).filter((need) => !(before && exclusiveNeeds(before))?.includes(need));
   });
-  const serviceOf = ({ metadata }: ApiObject) => metadata.labels?.[serviceLabel];
   const stopped = surplus
     .filter((object) => exclusiveNeeds(object).some((need) => taken.includes(need)))
     .map(serviceOf);
   return surplus.filter((object) =>
     names.includes(serviceOf(object))
       ? isAutoscaler(object) || podOf(object) !== undefined
-      : stopped.includes(serviceOf(object)),
+      : stopped.includes(serviceOf(object)) && !isContent(object),
   );
 }
+
+export function serviceOf({ metadata }: ApiObject): string | undefined {
+  return metadata.labels?.[serviceLabel];
+}
+
+/** Sockets and the system's own files, which services often mount without `:ro`. They hold no data of a service. */
+const sharedHostPath = /\.sock(?:et)?$|^\/(?:proc|sys|(?:var\/)?run(?!\/media)|etc\/(?:localtime|timezone))(?:\/|$)/;
 
 function exclusiveNeeds(workload: ApiObject): readonly string[] {
   const { containers = [], hostNetwork, volumes = [] } = podOf(workload)?.spec ?? {};
@@ -158,6 +165,7 @@ function exclusiveNeeds(workload: ApiObject): readonly string[] {
       .flatMap(({ hostPort, protocol }) => (hostPort ? `${hostPort}/${protocol}` : [])),
     ...volumes
       .filter(({ name }) => mounts.some((mount) => mount.name === name))
+      .filter(({ hostPath }) => !sharedHostPath.test(hostPath?.path ?? ''))
       .flatMap(({ hostPath, persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? hostPath?.path ?? []),
   ];
 }

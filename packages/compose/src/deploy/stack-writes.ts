@@ -7,28 +7,18 @@ import {
   lastApplied,
   type PodTemplateSpec,
   volumeHandoverAnnotation,
-  waitsForPromotion,
   withLastApplied,
 } from '@berth/api';
-import {
-  found,
-  type LiveObject,
-  pathOf,
-  podOf,
-  pruneWaitSeconds,
-  type RolloutOutcome,
-  surplusText,
-  valuesAt,
-} from '@berth/client';
+import { found, type LiveObject, pathOf, podOf, surplusText } from '@berth/client';
 import type { ExpectedObject } from '../convert/expected-objects.ts';
-import { serviceLabel, stackLabel } from '../convert/object-parts.ts';
+import { stackLabel } from '../convert/object-parts.ts';
 import type { Stack, StackService } from '../convert/stack.ts';
 import { type Workload, withPodAnnotations } from '../convert/workloads.ts';
 import { autoscalerOf, isAutoscaler, replicasRelease } from './autoscaled-replicas.ts';
-import { contentKey, contentsOf, isContent, isVersion, plainKey } from './content-versions.ts';
+import { contentKey, contentsOf, isVersion, plainKey } from './content-versions.ts';
 import type { DeployContext } from './deploy-context.ts';
 import { serviceState } from './service-state.ts';
-import { managedKinds, stackMembers } from './stack-kinds.ts';
+import { managedKinds } from './stack-kinds.ts';
 import {
   applyObject,
   created,
@@ -41,10 +31,7 @@ import {
 } from './stack-objects.ts';
 import { objectsIn, type StackPlan } from './stack-plan.ts';
 import { planRemoval, pruneStack, surplusObjects } from './stack-pruning.ts';
-import { displacedObjects, earlierCopies, movedNames, widened } from './stack-transition.ts';
-import { liveServices } from './stack-view.ts';
-
-const pollIntervalMs = 500;
+import { displacedObjects, earlierCopies, widened } from './stack-transition.ts';
 
 interface WaitOptions {
   /** Whether the caller waits for the rollout before it calls `finishDeploy`. */
@@ -72,68 +59,6 @@ export async function writeStack(
   await applyWorkloads(context, plan, { ...options, unchanged });
   for (const autoscaler of plan.shared.filter(isAutoscaler)) await write(context, autoscaler);
   return deferred;
-}
-
-/**
- * After a successful rollout, writes the deferred objects and prunes the stack. If the caller has not waited for the
- * `outcome`, and something depends on it, this waits for a short time.
- */
-export async function finishDeploy(
-  context: DeployContext,
-  plan: StackPlan,
-  deferred: readonly ApiObject[],
-  outcome?: RolloutOutcome,
-): Promise<void> {
-  const members = await stackMembers(context);
-  const surplus = surplusObjects(context, plan, members);
-  if (isOvertaken(plan, members))
-    return context.terminal.error('Warning: another deploy has changed the stack meanwhile; nothing was pruned');
-  const decided = await planRemoval(context, surplus, outcome ?? 'unknown', outcome === 'succeeded' ? deferred : []);
-  const moved = movedNames(plan).filter(({ spec }) =>
-    members.some((each) => podOf(each) !== undefined && each.metadata.name === spec.selector?.[serviceLabel]),
-  );
-  const hasStarted = [...plan.live.values()].some(
-    ({ allPods, workload }) =>
-      serviceState(workload, allPods).isStarted || valuesAt(workload, 'spec.replicas').includes(0),
-  );
-  const isOpen =
-    decided.some(({ action }) => action === 'postpone') || (hasStarted && ![...deferred, ...moved].every(isContent));
-  if (outcome === undefined && isOpen)
-    return await finishDeploy(context, plan, deferred, await awaitOutcome(context, plan));
-  for (const object of { succeeded: deferred, failed: moved, unknown: [] }[outcome ?? 'unknown'])
-    await write(context, object);
-  if (outcome !== 'succeeded')
-    for (const object of deferred.filter((each) => !isContent(each)))
-      context.terminal.line(
-        `${nameOf(object, context)} keeps its earlier hosts, ports and aliases until a deploy succeeds`,
-      );
-  await pruneStack(context, decided);
-}
-
-/** Whether a later deploy has added an object or applied another pod template. */
-function isOvertaken(plan: StackPlan, members: readonly ApiObject[]): boolean {
-  const wanted = new Map(objectsIn(plan).map((object) => [contentKey(object), object]));
-  const earlier = new Set([...plan.members, ...earlierCopies(plan)].map(contentKey));
-  const templateOf = (object: ApiObject) => valuesAt(lastApplied(object), 'spec.template');
-  return members.some((member) => {
-    const own = wanted.get(contentKey(member));
-    if (own === undefined) return !earlier.has(contentKey(member)) && lastApplied(member) !== undefined;
-    return podOf(own) !== undefined && !deepEqual(templateOf(member), templateOf(withLastApplied(own, undefined)));
-  });
-}
-
-async function awaitOutcome(context: DeployContext, { services }: StackPlan): Promise<RolloutOutcome> {
-  context.terminal.line(`waiting up to ${pruneWaitSeconds} s for the rollout, to remove what the file no longer has`);
-  for (let waitedMs = 0; waitedMs < pruneWaitSeconds * 1_000; waitedMs += pollIntervalMs) {
-    await context.world.timers.sleep(pollIntervalMs);
-    const all = await liveServices(context);
-    const live = services.flatMap(({ workload }) => all.get(workload.metadata.name ?? '') ?? []);
-    const states = live.map(({ autoscaler, pods, workload }) => serviceState(workload, pods, autoscaler));
-    if (states.some(({ isRolledBack, phase }) => isRolledBack || phase === 'failed')) return 'failed';
-    if (live.some(({ workload }) => workload.kind === 'Deployment' && waitsForPromotion(workload))) break;
-    if (states.filter(({ phase }) => phase === 'ready').length === services.length) return 'succeeded';
-  }
-  return 'unknown';
 }
 
 /** Validates every object with a dry run. Returns the names of the workloads whose pod template is unchanged. */
@@ -186,7 +111,7 @@ export async function rejectForeignObjects(context: DeployContext, stack: Stack)
   }
 }
 
-async function write(context: DeployContext, object: ApiObject): Promise<void> {
+export async function write(context: DeployContext, object: ApiObject): Promise<void> {
   const { outcome } = await applyObject(context, manifestOf(object), { dryRun: false });
   if (outcome === 'unchanged' || isVersion(object)) return;
   const isLogin = 'type' in object && object.type === 'kubernetes.io/dockerconfigjson';

@@ -1,0 +1,202 @@
+import { type ApiObject, kindOfName, withLastApplied } from '@berth/api';
+import { ApiFailure, type JsonRequest, type RolloutOutcome } from '@berth/client';
+import { expect, test } from 'vitest';
+import { serviceLabel } from '../src/convert/object-parts.ts';
+import type { DeployContext } from '../src/deploy/deploy-context.ts';
+import { finishDeploy } from '../src/deploy/stack-completion.ts';
+import type { StackPlan } from '../src/deploy/stack-plan.ts';
+import { liveServices } from '../src/deploy/stack-view.ts';
+
+function object(kind: string, name: string, fields: object = {}): ApiObject {
+  const metadata = { name, uid: `${kind}/${name}`, labels: { [serviceLabel]: name } };
+  return withLastApplied(
+    { apiVersion: kindOfName(kind)?.apiVersion ?? '', kind, metadata, spec: {}, ...fields },
+    'shop',
+  );
+}
+
+const ready = { replicas: 1, updatedReplicas: 1, availableReplicas: 1 };
+const statuses = {
+  ready,
+  starting: {},
+  failed: { conditions: [{ type: 'Progressing', reason: 'ProgressDeadlineExceeded' }] },
+  rolledBack: { ...ready, conditions: [{ type: 'RolledBack', status: 'True' }] },
+  complete: { conditions: [{ type: 'Complete', status: 'True' }] },
+};
+
+/** A service with a `hostPort` displaces a removed one with the same port. */
+function service(name: string, state: keyof typeof statuses = 'ready', container: object = {}, spec = {}): ApiObject {
+  const template = { spec: { containers: [container] } };
+  return object(state === 'complete' ? 'Job' : 'Deployment', name, {
+    spec: { template, ...spec },
+    status: statuses[state],
+  });
+}
+const [port, otherPort, v2] = [{ ports: [{ hostPort: 80 }] }, { ports: [{ hostPort: 81 }] }, { image: 'v2' }];
+const pod = (name: string) =>
+  object('Pod', name, {
+    spec: { containers: [] },
+    status: { phase: 'Running', conditions: [{ type: 'Ready', status: 'True' }] },
+  });
+const alias = (name: string) => object('Service', 'db', { spec: { selector: { [serviceLabel]: name } } });
+
+interface Update {
+  readonly before: readonly ApiObject[];
+  readonly file: readonly ApiObject[];
+  /** What is stored besides the objects of the file, or instead of them. */
+  readonly left?: readonly ApiObject[];
+  readonly deferred?: readonly ApiObject[];
+}
+
+async function finished({ before, deferred = [], file, left = [] }: Update, outcome?: RolloutOutcome) {
+  const result = { writes: [] as string[], warnings: '', waitedMs: 0 };
+  let stored = before;
+  const json = async ({ body, method, path }: JsonRequest): Promise<unknown> => {
+    if (path.endsWith('reviews')) return { status: { allowed: true } };
+    const [plural, name = (body as ApiObject | undefined)?.metadata.name] = path.replace(/.*\/shop\//, '').split('/');
+    const items = stored.filter(({ kind }) => kindOfName(kind)?.plural === plural);
+    const one = items.find(({ metadata }) => metadata.name === name);
+    if (method !== undefined) result.writes.push(`${method === 'DELETE' ? '-' : '+'}${plural}/${name}`);
+    if (method === 'DELETE') stored = stored.filter((each) => each !== one);
+    return name === undefined ? { items } : (one ?? body ?? Promise.reject(new ApiFailure(404, 'NotFound', '')));
+  };
+  const context = {
+    client: { json },
+    terminal: { line() {}, error: (text: string) => (result.warnings += text) },
+    world: { timers: { sleep: async (ms: number) => (result.waitedMs += ms) } },
+    namespace: 'shop',
+    stack: 'shop',
+  } as unknown as DeployContext;
+  const plan = {
+    members: before.filter(({ kind }) => kind !== 'Pod'),
+    live: await liveServices(context),
+    services: file.filter(({ kind }) => kind === 'Deployment').map((workload) => ({ workload })),
+    shared: file.filter(({ kind }) => kind !== 'Deployment'),
+    external: [],
+    inactive: new Set(),
+  } as unknown as StackPlan;
+  stored = [...new Map([...file, ...left].map((each) => [each.metadata.uid, each])).values()];
+  await finishDeploy(context, plan, deferred, outcome);
+  return result;
+}
+
+const web = service('web');
+const removed = [service('cache'), object('Ingress', 'admin'), object('NetworkPolicy', 'cache'), pod('web')];
+
+test.each<[RolloutOutcome | undefined, keyof typeof statuses, RolloutOutcome, number]>([
+  ['succeeded', 'ready', 'succeeded', 0],
+  ['failed', 'ready', 'failed', 0],
+  ['unknown', 'ready', 'unknown', 0],
+  [undefined, 'ready', 'succeeded', 500],
+  [undefined, 'failed', 'failed', 500],
+  [undefined, 'rolledBack', 'failed', 500],
+  [undefined, 'starting', 'unknown', 60_000],
+])('the outcome %s with a service that is %s counts as %s', async (given, state, outcome, waitedMs) => {
+  const [narrowed, other] = [object('Ingress', 'web'), service('other')];
+  const left = [...removed, object('Ingress', 'web', { spec: { rules: [] } })];
+  const file = [service('web', state, v2), other, narrowed, alias('web')];
+  const before = [web, other, alias('cache'), ...left];
+  const result = await finished({ before, file, left, deferred: [narrowed] }, given);
+  const writes = {
+    succeeded: ['+ingresses/web', '-ingresses/admin', '-deployments/cache'],
+    failed: ['+services/db'],
+    unknown: [],
+  };
+  expect(result).toMatchObject({ writes: writes[outcome], waitedMs });
+  expect(result.warnings).toMatch(outcome === 'succeeded' ? /^$/ : /^Warning: \S+\/web, \S+\/admin: .* still open/);
+});
+
+test('the earlier form of a policy is reported as open', async () => {
+  const [old, policy] = [object('NetworkPolicy', 'old'), object('NetworkPolicy', 'web')];
+  const { warnings } = await finished({ before: [web, old], file: [web, policy], left: [old] }, 'failed');
+  expect(warnings).toMatch(/networkpolicy\S+old: .* still open/);
+});
+
+test.each([
+  ['a port of a running stack', [web, service('other'), pod('web')], 'Service', 500],
+  ['a port of a sleeping stack', [service('web', 'ready', {}, { replicas: 0 })], 'Service', 500],
+  ['a port of a stack that never ran', [web], 'Service', 0],
+  ['content', [web, pod('web')], 'Secret', 0],
+])('without an outcome, a deploy that has deferred %s waits only if it must', async (_case, before, kind, waitedMs) => {
+  const deferred = [object(kind, 'web'), object('ConfigMap', 'web')];
+  expect(await finished({ before, file: [web], deferred })).toMatchObject({ waitedMs });
+});
+
+test.each([
+  ['a new service', service('later'), []],
+  ['another template', service('web', 'ready', v2), []],
+  [
+    'an object that no deploy has applied',
+    { ...object('Secret', 'a'), metadata: { name: 'a', uid: 'a' } },
+    ['-deployments/cache', '-secrets/a'],
+  ],
+])('only a later deploy stops the pruning: %s', async (_case, later, writes) => {
+  const cache = service('cache');
+  expect(await finished({ before: [web, cache], file: [web], left: [cache, later] }, 'succeeded')).toMatchObject({
+    writes,
+  });
+});
+
+const old = service('old', 'ready', port);
+const [working, broken] = [service('new', 'ready', port), service('new', 'failed', port)];
+
+test.each(['failed', undefined] as const)(
+  'a displaced service returns with its routes and names (%s)',
+  async (outcome) => {
+    const before = [
+      old,
+      pod('old'),
+      object('Ingress', 'old'),
+      object('HorizontalPodAutoscaler', 'web', { spec: { scaleTargetRef: {} } }),
+      alias('old'),
+      web,
+    ];
+    const file = [broken, object('Ingress', 'new'), object('Service', 'new'), alias('new'), web, service('other')];
+    expect(await finished({ before, file }, outcome)).toMatchObject({
+      writes: [
+        '-deployments/new',
+        '-ingresses/new',
+        '-services/new',
+        '+ingresses/old',
+        '+deployments/old',
+        '+services/db',
+      ],
+      warnings: '',
+    });
+  },
+);
+
+const [api, rolledBack] = [service('api'), service('web', 'rolledBack', v2)];
+const [old2, working2] = [service('old2', 'ready', otherPort), service('new2', 'ready', otherPort)];
+
+test.each<[string, boolean, Update, RolloutOutcome?]>([
+  ['a client was rolled back', true, { before: [old, web, api], file: [working, rolledBack, api] }],
+  [
+    'a client keeps its old pods',
+    true,
+    { before: [old, web], file: [working, service('web', 'failed', v2)], left: [pod('web')] },
+  ],
+  ['one of two successors failed', true, { before: [old, old2], file: [broken, working2] }],
+  [
+    'another client was updated',
+    false,
+    { before: [old, web, api], file: [working, rolledBack, service('api', 'ready', v2)] },
+  ],
+  [
+    'no earlier revision serves',
+    false,
+    { before: [old, web, alias('old')], file: [working, service('web', 'failed'), alias('new')] },
+  ],
+  ['a successor existed before', false, { before: [old, old2, service('new')], file: [broken, working2] }],
+  [
+    'its template was rejected',
+    false,
+    { before: [service('old', 'rolledBack', port), pod('old'), old2], file: [broken, working2] },
+  ],
+  ['it had completed', false, { before: [service('old', 'complete', port)], file: [broken] }],
+  ['the rollout continues', false, { before: [old], file: [broken] }, 'unknown'],
+])('if %s, a displaced service returns: %s', async (_case, returns, update, outcome = 'failed') => {
+  const { warnings, writes } = await finished(update, outcome);
+  expect(writes).toEqual(returns ? expect.arrayContaining(['-deployments/new', '+deployments/old']) : []);
+  expect(warnings.includes('deploy the earlier file')).toBe(!returns);
+});
