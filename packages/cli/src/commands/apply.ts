@@ -102,7 +102,6 @@ async function awaitForPruning(
 ): Promise<RolloutOutcome> {
   const surplus = await surplusOf(context.client, set, { rollout: 'unknown' });
   if (!surplus.some(({ action }) => action === 'postpone')) return 'unknown';
-  context.terminal.error(`waiting up to ${pruneWaitSeconds} s for the rollout, to prune what the files no longer have`);
   const { awaitWorkloads } = await import('../stack/applied-workloads.ts');
   const code = await awaitWorkloads(context, applied, pruneWaitSeconds).catch((error: Error) =>
     context.terminal.error(`Warning: ${error.message}`),
