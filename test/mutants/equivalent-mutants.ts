@@ -8,6 +8,18 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'covers: verbs.every -> some': 'A single permission has one verb.',
     'covers: resourceNames.every -> some': 'A single permission has at most one name, and none is handled before.',
   },
+  'compose/src/deploy/stack-completion.ts': {
+    'isRolledOut: live -> true': 'Narrows the type: the deploy has written the workload.',
+    'restoreDisplaced: before !== undefined -> true': 'Narrows the type: the plan has the state of each workload.',
+    "awaitOutcome: workload.kind === 'Deployment' -> true": 'Narrows the type: no other kind has manual steps.',
+  },
+  'registry/src/admission/config-retention.ts': {
+    "configRetention: operation === 'delete' -> true": 'Only a deletion calls `release`.',
+    'configRetention: retainedKinds.includes(kind) -> true': 'Saves reads: a revision needs no other kind.',
+    'configRetention: home === undefined -> false': 'Narrows the type: an object is deleted before its namespace.',
+    'configRetention: mountable -> true': 'An undefined annotation is not encoded.',
+    'protectedRevisions: kind === deployments -> false (2)': 'Saves a read: ReplicaSets count their pods.',
+  },
   'compose/src/deploy/stack-transition.ts': {
     'displacedObjects: before -> true': 'Narrows the type: a missing workload has no needs.',
   },

@@ -1,10 +1,11 @@
-import { type ApiObject, kindOfName, withLastApplied } from '@berth/api';
+import { type ApiObject, canaryWaitReasons, kindOfName, withLastApplied } from '@berth/api';
 import { ApiFailure, type JsonRequest, type RolloutOutcome } from '@berth/client';
 import { expect, test } from 'vitest';
 import { serviceLabel } from '../src/convert/object-parts.ts';
 import type { DeployContext } from '../src/deploy/deploy-context.ts';
 import { finishDeploy } from '../src/deploy/stack-completion.ts';
 import type { StackPlan } from '../src/deploy/stack-plan.ts';
+import { earlierCopies } from '../src/deploy/stack-transition.ts';
 import { liveServices } from '../src/deploy/stack-view.ts';
 
 function object(kind: string, name: string, fields: object = {}): ApiObject {
@@ -19,6 +20,7 @@ const ready = { replicas: 1, updatedReplicas: 1, availableReplicas: 1 };
 const statuses = {
   ready,
   starting: {},
+  manual: { conditions: [{ type: 'Waiting', status: 'True', reason: canaryWaitReasons.manual }] },
   failed: { conditions: [{ type: 'Progressing', reason: 'ProgressDeadlineExceeded' }] },
   rolledBack: { ...ready, conditions: [{ type: 'RolledBack', status: 'True' }] },
   complete: { conditions: [{ type: 'Complete', status: 'True' }] },
@@ -75,13 +77,16 @@ async function finished({ before, deferred = [], file, left = [] }: Update, outc
     external: [],
     inactive: new Set(),
   } as unknown as StackPlan;
-  stored = [...new Map([...file, ...left].map((each) => [each.metadata.uid, each])).values()];
+  stored = [
+    ...new Map([...file, ...left].map((each) => [each.metadata.uid, each])).values(),
+    ...earlierCopies(plan).map((copy) => ({ ...copy, metadata: { ...copy.metadata, uid: 'copy' } })),
+  ];
   await finishDeploy(context, plan, deferred, outcome);
   return result;
 }
 
-const web = service('web');
-const removed = [service('cache'), object('Ingress', 'admin'), object('NetworkPolicy', 'cache'), pod('web')];
+const [web, cache] = [service('web'), service('cache')];
+const removed = [cache, object('Ingress', 'admin'), object('NetworkPolicy', 'cache'), pod('web')];
 
 test.each<[RolloutOutcome | undefined, keyof typeof statuses, RolloutOutcome, number]>([
   ['succeeded', 'ready', 'succeeded', 0],
@@ -90,6 +95,7 @@ test.each<[RolloutOutcome | undefined, keyof typeof statuses, RolloutOutcome, nu
   [undefined, 'ready', 'succeeded', 500],
   [undefined, 'failed', 'failed', 500],
   [undefined, 'rolledBack', 'failed', 500],
+  [undefined, 'manual', 'unknown', 500],
   [undefined, 'starting', 'unknown', 60_000],
 ])('the outcome %s with a service that is %s counts as %s', async (given, state, outcome, waitedMs) => {
   const [narrowed, other] = [object('Ingress', 'web'), service('other')];
@@ -107,9 +113,9 @@ test.each<[RolloutOutcome | undefined, keyof typeof statuses, RolloutOutcome, nu
 });
 
 test('the earlier form of a policy is reported as open', async () => {
-  const [old, policy] = [object('NetworkPolicy', 'old'), object('NetworkPolicy', 'web')];
-  const { warnings } = await finished({ before: [web, old], file: [web, policy], left: [old] }, 'failed');
-  expect(warnings).toMatch(/networkpolicy\S+old: .* still open/);
+  const [old, policy] = [object('NetworkPolicy', 'web', { spec: { ingress: [{}] } }), object('NetworkPolicy', 'web')];
+  const { warnings } = await finished({ before: [web, old], file: [web, policy] }, 'failed');
+  expect(warnings).toMatch(/networkpolicy\S+web\.\w+: .* still open/);
 });
 
 test.each([
@@ -131,7 +137,6 @@ test.each([
     ['-deployments/cache', '-secrets/a'],
   ],
 ])('only a later deploy stops the pruning: %s', async (_case, later, writes) => {
-  const cache = service('cache');
   expect(await finished({ before: [web, cache], file: [web], left: [cache, later] }, 'succeeded')).toMatchObject({
     writes,
   });
@@ -199,4 +204,34 @@ test.each<[string, boolean, Update, RolloutOutcome?]>([
   const { warnings, writes } = await finished(update, outcome);
   expect(writes).toEqual(returns ? expect.arrayContaining(['-deployments/new', '+deployments/old']) : []);
   expect(warnings.includes('deploy the earlier file')).toBe(!returns);
+});
+
+const unused = object('Secret', 'unused');
+
+test.each<[string, Update, number]>([
+  ['a removed service', { before: [cache, unused], file: [web], left: [cache, unused] }, 500],
+  ['a moved name', { before: [web, api, pod('web'), alias('api')], file: [web, api, alias('web')] }, 500],
+  ['an unused Secret', { before: [unused], file: [web], left: [unused] }, 0],
+  ['a displaced service that never ran', { before: [old], file: [working] }, 0],
+])('without an outcome, %s decides whether a deploy waits', async (_case, update, waitedMs) => {
+  const left = [...(update.left ?? []), pod('web')];
+  expect(await finished({ ...update, left })).toMatchObject({ waitedMs, warnings: '' });
+});
+
+test('a failed change of mode keeps the Service, and brings the earlier workload back', async () => {
+  const [global, name] = [
+    object('DaemonSet', 'new', { spec: { template: { spec: { containers: [] } } } }),
+    object('Service', 'new'),
+  ];
+  const { writes } = await finished({ before: [global, name], file: [broken, name] }, 'failed');
+  expect(writes).toEqual(['-deployments/new', '+daemonsets/new']);
+});
+
+test.each([
+  ['succeeded', ['+ingresses/web', '-secrets/unused']],
+  ['unknown', []],
+] as const)('what only the earlier form of a route uses is pruned with that form (%s)', async (outcome, writes) => {
+  const left = [object('Ingress', 'web', { spec: { tls: [{ secretName: 'unused' }] } }), unused];
+  const file = [object('Ingress', 'web')];
+  expect(await finished({ before: left, file, left, deferred: file }, outcome)).toMatchObject({ writes });
 });

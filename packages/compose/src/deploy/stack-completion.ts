@@ -121,7 +121,7 @@ function isOvertaken(plan: StackPlan, members: readonly ApiObject[]): boolean {
   return members.some((member) => {
     const own = wanted.get(contentKey(member));
     if (own === undefined) return !earlier.has(contentKey(member)) && lastApplied(member) !== undefined;
-    return podOf(own) !== undefined && !deepEqual(templateOf(member), templateOf(withLastApplied(own, undefined)));
+    return !deepEqual(templateOf(member), templateOf(withLastApplied(own, undefined)));
   });
 }
 

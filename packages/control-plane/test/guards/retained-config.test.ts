@@ -258,3 +258,34 @@ test('a copy stays while the revisions of its workload are being restored', asyn
   await fixture.registry.update(ref('deployments.apps', 'web'), { ...workload, metadata }, admin);
   expect(await plannedWrites()).toEqual([]);
 });
+
+test.each([
+  ['configmaps', 'settings', true],
+  ['configmaps', 'kube-root-ca.crt', false],
+  ['serviceaccounts', 'default', false],
+])('with only a canary, %s/%s is copied: %s', async (resource, name, isCopied) => {
+  const { addRevision } = await rollingOut();
+  const [workload] = await listed('deployments.apps');
+  const metadata = { name: 'web', annotations: { 'berth.dev/canary': '5%:manual' } };
+  await fixture.registry.update(ref('deployments.apps', 'web'), { ...workload, metadata }, admin);
+  await remove('replicasets.apps', 'web-v1');
+  const pods = template('v1', 'default');
+  await addRevision('v1', proven, 'v1', {
+    ...pods,
+    spec: { ...pods.spec, volumes: [{ name: 'a', configMap: { name } }] },
+  });
+  if (!(await listed(resource)).some((each) => each.metadata.name === name))
+    await create(resource, { metadata: { name } });
+  await remove(resource, name);
+  expect((await listed(resource)).some((each) => originalName(each) === name)).toBe(isCopied);
+});
+
+test('an unproven revision of a StatefulSet gets a copy if its pod is ready', async () => {
+  const { addPod, addRevision } = await rollingOut({ kind: 'StatefulSet' });
+  await remove('controllerrevisions.apps', 'web-v1');
+  await addRevision('v1', {});
+  const pod = { ...(await addPod('v1')), status: { conditions: [{ type: 'Ready', status: 'True' }] } };
+  await fixture.registry.typed.replace(resources.pods, ref('pods', 'v1'), 'status', pod, admin);
+  await remove('secrets', 'v1');
+  expect((await listed('secrets')).map(originalName)).toEqual(['v1']);
+});
