@@ -54,10 +54,21 @@ test('problems that begin together are one message, and one that stays does not 
 
 test('a late consequence of a lost node is sent only if it outlasts the loss', () => {
   const leader = new Leader();
-  const [lost, stuck] = [healthProblem('NodeNotReady', node, ''), healthProblem('PodStuckTerminating', web, '')];
+  const [lost, stuck] = [
+    healthProblem('NodeNotReady', node, ''),
+    healthProblem('PodStuckTerminating', web, 'node n1 has not confirmed'),
+  ];
   leader.sees(5, [lost]);
   expect(leader.sees(30, [lost, stuck, job('a')])).toEqual(one('1 problem '));
   expect(leader.sees(2, [stuck, job('a')])).toEqual([...one('Resolved NodeNotReady'), ...one('PodStuckTerminating')]);
+});
+
+test('a warning that a lost node does not explain is sent while the node stays lost', () => {
+  const leader = new Leader();
+  const loss = [healthProblem('NodeNotReady', node, ''), healthProblem('PodUnschedulable', web, '')];
+  const stalled = ['web', 'blog'].map((name) => healthProblem('RolloutStalled', { ...web, name }, 'on node n10'));
+  leader.sees(5, loss);
+  expect(leader.sees(2, [...loss, ...stalled])).toEqual([expect.stringMatching(/1 problem .*\n.*shop\/blog/)]);
 });
 
 test('a second condition of a node, and a warning that becomes critical, are sent', () => {

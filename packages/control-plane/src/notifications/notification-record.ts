@@ -1,4 +1,4 @@
-import type { HealthProblem } from '@berth/api';
+import { type HealthProblem, subjectText } from '@berth/api';
 import { type Alert, type Notification, printable } from './notification-formats.ts';
 import type { Observation } from './problem-observation.ts';
 
@@ -122,9 +122,11 @@ function newEntries(
 function dueBeginnings(entries: readonly Entry[], { isRestarting, problems }: Observation): readonly Entry[] {
   const lasting = isRestarting ? 5 * minute : minute;
   const losses = entries.filter(isNodeLoss);
+  const announced = entries.filter(({ state }) => state === 'announced').map(({ problem }) => problem);
+  const isExplained = explainedBy([...announced, ...problems.values().filter(({ code }) => code === 'NodeNotReady')]);
   const waiting = entries
     .filter((entry) => entry.state === 'pending')
-    .filter((entry) => problems.has(entry.key) && !followsFrom(losses, entry));
+    .filter((entry) => problems.has(entry.key) && !(followsFrom(losses, entry) && isExplained(entry.problem)));
   const lasted = waiting.filter(({ seen }) => seen > lasting);
   // They wait up to a minute for the problems that began after them.
   const isDue = lasted.length === waiting.length || lasted.some(({ seen }) => seen > lasting + minute);
@@ -154,6 +156,17 @@ function isNodeLoss({ problem, state }: Entry): boolean {
 
 function followsFrom(losses: readonly Entry[], { problem, startMs }: Entry): boolean {
   return consequences.has(problem.code) && losses.some((loss) => startMs - loss.startMs < consequencesWithinMs);
+}
+
+/** Whether a problem names a lost node, or concerns a workload that is already known to lack its pods. */
+function explainedBy(known: readonly HealthProblem[]): (problem: HealthProblem) => boolean {
+  const subjects = (...codes: string[]) =>
+    known.filter(({ code }) => codes.includes(code)).map(({ subject }) => subject);
+  const nodes = new Set(subjects('NodeNotReady').map(({ name }) => name));
+  const workloads = new Set(subjects('PodUnschedulable', 'WorkloadUnavailable').map(subjectText));
+  return ({ message, subject }) =>
+    workloads.has(subjectText(subject)) ||
+    message.matchAll(/\bnode ([\w.-]+)/g).some(([, name = '']) => nodes.has(name));
 }
 
 function alertOf({ key, problem, startMs }: Alert): Alert {
