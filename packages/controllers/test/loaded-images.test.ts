@@ -159,8 +159,9 @@ describe('the reports of nodes', () => {
     ],
     ['follow a load during a downgrade', known('a1 a3'), { a1: copy(2, 9_000) }, '2 on a1'],
     ['never bring an older image back', known(''), { a2: copy(2, 1_000) }, '1 on '],
-    ['do not replace the copy of another node', known('a1'), { a1: copy(1, 1), a2: copy(2, 5_000) }, '1 on a1'],
-    ['do not replace the copy of a lost node', known('a1 a3 removed'), { a2: copy(2, 9_000) }, '1 on a1,a3'],
+    ['do not trust the time of a returning node', known('removed'), { a2: copy(2, 9_000) }, '1 on '],
+    ['do not replace the copy of another node', known('a1 a2'), { a1: copy(1, 1), a2: copy(2, 5_000) }, '1 on a1'],
+    ['do not replace the copy of a lost node', known('a1 a2 a3 removed'), { a2: copy(2, 9_000) }, '1 on a1,a3'],
     ['do not follow "docker tag"', known('a1'), { a1: copy(2, 9_000, []) }, '1 on '],
     [
       'replace the record of an earlier namespace',

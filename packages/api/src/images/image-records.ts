@@ -2,9 +2,8 @@ import { podTemplateHash } from '../apps/pod-template-hash.ts';
 import type { ImagePlacement, LoadedImage, LoadedImageSpec } from '../berth/v1/loaded-image.ts';
 import { isFields } from '../core/v1/json-annotation.ts';
 import { imageNamespace, isNamespaceImage } from '../core/v1/namespace-images.ts';
-import type { Node } from '../core/v1/node.ts';
+import { isNodeReady, type Node } from '../core/v1/node.ts';
 import { agentLacks } from '../features/feature-table.ts';
-import { isNodeReady } from '../health/node-health.ts';
 import { given } from '../schema/field-builder.ts';
 import type { Section } from '../section/section.ts';
 import { parseTime } from '../text/time.ts';
@@ -119,15 +118,17 @@ export class ImageReports {
 
   /**
    * Servers of 0.2.0 record no loads. A later load counts if it was made before the record existed, or if it has
-   * replaced every copy, as during a downgrade. Otherwise no node can change what a name stands for.
+   * replaced every copy, as during a downgrade. Only a node that had the recorded image shows that, because the
+   * time of an older image rises with each new tag, and with a fast clock.
    */
-  #replaces({ isFromAgent, spec }: Copy, image: LoadedImage, reported: readonly Copy[]): boolean {
+  #replaces({ isFromAgent, node, spec }: Copy, image: LoadedImage, reported: readonly Copy[]): boolean {
     const { contentId, loadedAtMs = 0 } = image.spec;
     if (spec.namespaceUid !== image.spec.namespaceUid) return true;
     if (spec.loadedAtMs <= loadedAtMs) return false;
     if (spec.loadedAtMs < (parseTime(image.metadata.creationTimestamp ?? '') ?? 0)) return true;
     return (
       isFromAgent &&
+      new Set<string | undefined>(image.copies?.nodes).has(node.metadata.name) &&
       reported.every((copy) => copy.spec.contentId !== contentId) &&
       this.#silent(image.copies?.nodes).every((name) => agentLacks(this.#nodes.get(name), 'imageCopies'))
     );

@@ -13,6 +13,7 @@ import { fillNodeSpec } from './node-defaults.ts';
 import { type NodeConfigSource, type NodeStatus, nodeConfigSource, nodeStatus } from './node-status.ts';
 import { checkNodeSpec, checkNodeStatus, warnOfNodeSpec } from './node-validation.ts';
 import { type Taint, taint } from './taint.ts';
+import { zoneLabel } from './topology-labels.ts';
 
 export interface NodeSpec {
   readonly podCIDR?: string;
@@ -97,3 +98,17 @@ export const node: Kind<Node> = kind({
   columns: nodeColumns,
   selectableFields: { 'spec.unschedulable': ({ spec }) => String(spec.unschedulable === true) },
 });
+
+export function zoneOfNode({ metadata }: Node): string {
+  return metadata.labels?.[zoneLabel] ?? '';
+}
+
+export function isNodeReady(node: Node): boolean {
+  return readyCondition(node)?.status === 'True';
+}
+
+export function readyCondition({
+  status,
+}: Node): NonNullable<NonNullable<Node['status']>['conditions']>[number] | undefined {
+  return status?.conditions?.find(({ type }) => type === 'Ready');
+}
