@@ -315,6 +315,7 @@ export type * from './core/v1/environment.ts';
 export type { EphemeralContainer } from './core/v1/ephemeral-container.ts';
 export type { Event, EventSeries, EventSource } from './core/v1/event.ts';
 export { event } from './core/v1/event.ts';
+export { type HostPort, hostPorts, portsConflict } from './core/v1/host-ports.ts';
 export { isImageReference } from './core/v1/image-reference.ts';
 export type * from './core/v1/limit-range.ts';
 export type { Namespace, NamespaceCondition, NamespaceSpec, NamespaceStatus } from './core/v1/namespace.ts';
@@ -337,7 +338,7 @@ export {
   runsOn,
 } from './core/v1/namespace-images.ts';
 export type { Node, NodeSpec } from './core/v1/node.ts';
-export { node } from './core/v1/node.ts';
+export { isNodeReady, node, zoneOfNode } from './core/v1/node.ts';
 export type * from './core/v1/node-affinity.ts';
 export { nodeRequirement, selectsNode } from './core/v1/node-selector-match.ts';
 export type * from './core/v1/node-status.ts';
@@ -555,7 +556,7 @@ export {
   subjectText,
   worstState,
 } from './health/health-problem.ts';
-export { agentWorkReasons, isNodeReady, nodeProblems, zoneOfNode } from './health/node-health.ts';
+export { agentWorkReasons, nodeProblems } from './health/node-health.ts';
 export {
   checkedReceiverUrl,
   isNotificationSecret,
@@ -573,6 +574,13 @@ export {
   objectDifference,
   repeatsSecret,
 } from './history/object-difference.ts';
+export {
+  type ImageOrigins,
+  imageObstacle,
+  imageOrigins,
+  shortImageName,
+  statusImagesMax,
+} from './images/image-availability.ts';
 export { architectureOf, awaitedCopy, imagePlacement, imageSources, isOnlyCopy } from './images/image-placement.ts';
 export {
   type ImageEntry,

@@ -647,6 +647,8 @@ test('every problem of the health model is provoked by a test', () => {
     // See loaded-images.integration.test.ts.
     'ImageDegraded',
     'ImageUnavailable',
+    // See loaded-images.test.ts of the package rehearsal.
+    'ImageMissing',
   ];
   expect(provoked.toSorted()).toEqual(Object.keys(problemCodes).toSorted());
 });

@@ -6,6 +6,7 @@ import {
   volumeHistoryOf,
   volumeLock,
   withDirectoryFinding,
+  withImage,
   withVolumeHistory,
 } from '@berth/api';
 import { beforeEach, describe, expect, test } from 'vitest';
@@ -100,6 +101,56 @@ test.each<[string, () => unknown, () => unknown]>([
   repair();
   cluster.run(20);
   expect(podNode()).toBe('b1');
+});
+
+describe('a failover waits until its pod could start', () => {
+  const use = (container: object) =>
+    cluster.edit('pods', 'default/db', ({ spec }) => ({
+      spec: { ...spec, containers: [{ name: 'db', ...container }] },
+    }));
+  const store = (node: string, ...names: string[]) => cluster.editStatus('nodes', node, { images: [{ names }] });
+  function waits(cause: string, repair: () => unknown): void {
+    cluster.switchOff('a1');
+    cluster.run(60);
+    expect([cluster.nodeOf(), cluster.condition('Standby')]).toEqual(['a1', expect.stringContaining(cause)]);
+    repair();
+    cluster.run(20);
+    expect(cluster.nodeOf()).toBe('b1');
+  }
+
+  test('with its host port', () => {
+    const ports = [{ containerPort: 80, hostPort: 80 }];
+    use({ ports });
+    cluster.create('pods', {
+      metadata: { name: 'other', namespace: 'blog' },
+      spec: { nodeName: 'b1', containers: [{ ports }] },
+    });
+    waits('host port 80/TCP', () => cluster.editStatus('pods', 'blog/other', { phase: 'Succeeded' }));
+  });
+
+  test.each([
+    ['no ready node has', { nodes: ['a1'] }, 'no reachable node can supply'],
+    ['cannot be copied', { nodes: ['c1'], failures: [{ node: 'b1', message: 'full' }] }, 'could not be copied: full'],
+  ])('with a loaded image that %s', (_title, copies, cause) => {
+    const { resource } = resources.loadedImages;
+    const image = 'berth.local/default/db:1';
+    const record = withImage(undefined, { image, architecture: 'unknown', contentId: '0', namespaceUid: '' });
+    use({ image });
+    cluster.create(resource, { ...record, copies, placement: { pendingNodes: ['b1'] } });
+    waits(cause, () =>
+      cluster.edit(resource, `default/${record.metadata.name}`, () => ({ copies: { nodes: ['c1'] } })),
+    );
+  });
+
+  test.each([
+    ['db:1', () => store('b1', 'db:1')],
+    ['db:2', () => store('a1', 'db:2', 'db@sha256:0')],
+    ['berth.local/default/db:1', () => store('b1', 'berth.local/default/db:1')],
+  ])('with the image %s, which has no record and no registry', (image, repair) => {
+    use({ image });
+    store('a1', image);
+    waits(`the image ${image}`, repair);
+  });
 });
 
 test('the target is not asked while no failover is due', () => {

@@ -18,7 +18,11 @@ export function nodeImages(work: NodeWork, world: World, log: Log): ImageEndpoin
   return {
     engine,
     architecture,
-    recorded: work.recordedImages,
+    recorded: {
+      entryOf: (name) => work.recordedImages.entryOf(name),
+      // Plans and failovers find shared images in the status of the node.
+      refresh: async () => void (await Promise.all([work.recordedImages.refresh(), work.watch.listImages()])),
+    },
     allowance: new ImageAllowance(engine, (namespace) => work.imageCleaner.makeRoom(namespace)),
     space: {
       // The free space of a file system has one owner. The directory of the volumes is created with the first one.

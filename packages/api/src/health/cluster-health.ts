@@ -1,4 +1,5 @@
 import { type HealthReport, healthReportExpiryMs } from '../berth/v1/health-report.ts';
+import { isNodeReady, zoneOfNode } from '../core/v1/node.ts';
 import type { Pod } from '../core/v1/pod.ts';
 import type { RouteTraffic } from '../ingress/proxy-section.ts';
 import type { Kind } from '../kind/kind.ts';
@@ -16,8 +17,9 @@ import {
   subjectText,
   worstState,
 } from './health-problem.ts';
+import { imageProblems } from './image-health.ts';
 import { networkHealthKinds, networkProblems, trafficProblems } from './network-health.ts';
-import { isNodeReady, nodeProblems, zoneOfNode } from './node-health.ts';
+import { nodeProblems } from './node-health.ts';
 import { refusedCopies } from './space-health.ts';
 import { inspectStandbys, type StandbyHealth } from './standby-health.ts';
 import { inspectWorkloads, type WorkloadReplicas } from './workload-health.ts';
@@ -120,7 +122,7 @@ export function clusterHealth(
     ...lostClaims(list),
     ...unavailableVolumes(list),
     ...backupProblems(list, nowMs),
-    ...imageProblems(list),
+    ...imageProblems(list, nowMs),
     ...staleStandbys,
     ...refusedCopies(list, nowMs),
     ...list(resources.healthReports).flatMap((report) => reportProblems(report, nowMs)),
@@ -191,14 +193,6 @@ function unavailableVolumes(list: ListObjects): readonly HealthProblem[] {
     const code = fault.reason === 'DirectoryOutdated' ? 'VolumeOutdated' : 'VolumeUnavailable';
     const problem = healthProblem(code, subject, `it waits ${fault.message}`, fault.lastTransitionTime);
     return fault.reason === 'DirectoryMayBeMissing' ? { ...problem, severity: 'Warning' } : problem;
-  });
-}
-
-function imageProblems(list: ListObjects): readonly HealthProblem[] {
-  return list(resources.loadedImages).flatMap(({ metadata: { name, namespace = '' }, placement = {}, spec }) => {
-    const { message, since, state } = placement;
-    if (state !== 'Unavailable' && state !== 'Degraded') return [];
-    return healthProblem(`Image${state}`, { kind: 'LoadedImage', namespace, name }, `${spec.image}: ${message}`, since);
   });
 }
 

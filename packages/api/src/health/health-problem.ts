@@ -89,6 +89,7 @@ export type ProblemCode =
   | 'BackupOverdue'
   | 'ImageUnavailable'
   | 'ImageDegraded'
+  | 'ImageMissing'
   | 'StandbyStale'
   | 'StandbyInconsistent'
   | 'StandbyIncomplete'
@@ -298,6 +299,10 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   ImageDegraded: warning(
     'A loaded image does not have its second copy yet, or could not be copied to a node.',
     'Wait for the copy, or remove the cause in the message.',
+  ),
+  ImageMissing: warning(
+    'A node lacks an image of a workload that has no known registry and was not loaded for a namespace.',
+    'Run "berth image load IMAGE". If you add -n and use the name that it prints, the image is copied and backed up.',
   ),
   StandbyStale: warning(
     "A claim's standby copy is older than twice its interval or than a restore, or no node can take it.",

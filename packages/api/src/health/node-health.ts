@@ -1,17 +1,8 @@
-import type { Node } from '../core/v1/node.ts';
-import { zoneLabel } from '../core/v1/topology-labels.ts';
+import { isNodeReady, type Node, readyCondition, zoneOfNode } from '../core/v1/node.ts';
 import { type HealthProblem, healthProblem } from './health-problem.ts';
 
 /** The reasons of the conditions in which an agent reports its own work. */
 export const agentWorkReasons = { healthy: 'NoAgentWorkFailing', failing: 'AgentWorkFailing' } as const;
-
-export function zoneOfNode({ metadata }: Node): string {
-  return metadata.labels?.[zoneLabel] ?? '';
-}
-
-export function isNodeReady(node: Node): boolean {
-  return readyCondition(node)?.status === 'True';
-}
 
 export function nodeProblems(nodes: readonly Node[]): readonly HealthProblem[] {
   const zones = [...Map.groupBy(nodes, zoneOfNode)].filter(([zone]) => zone !== '');
@@ -47,8 +38,4 @@ function ownProblems(node: Node): readonly HealthProblem[] {
   if (ready.status === 'True') return conditions;
   const message = `the node is not ready: ${ready.message ?? ready.reason ?? ready.status}`;
   return [healthProblem('NodeNotReady', subject, message, ready.lastTransitionTime), ...conditions];
-}
-
-function readyCondition({ status }: Node): NonNullable<NonNullable<Node['status']>['conditions']>[number] | undefined {
-  return status?.conditions?.find(({ type }) => type === 'Ready');
 }

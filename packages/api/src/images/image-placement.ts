@@ -1,7 +1,6 @@
 import type { ImagePlacement, LoadedImage } from '../berth/v1/loaded-image.ts';
-import type { Node } from '../core/v1/node.ts';
+import { isNodeReady, type Node, zoneOfNode } from '../core/v1/node.ts';
 import { agentLacks } from '../features/feature-table.ts';
-import { isNodeReady, zoneOfNode } from '../health/node-health.ts';
 import type { ImageUse } from './image-uses.ts';
 
 /** A message names this many nodes. */

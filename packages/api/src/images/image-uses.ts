@@ -2,7 +2,7 @@ import { engineSettingsPrefix, parseEngineSettings } from '../core/v1/engine-set
 import { isFields } from '../core/v1/json-annotation.ts';
 import { imageNamespace, namespaceImage } from '../core/v1/namespace-images.ts';
 import { isFinalPhase } from '../core/v1/pod-phase.ts';
-import type { ListObjects } from '../health/health-problem.ts';
+import type { ApiObject } from '../kind/api-object.ts';
 import type { Kind } from '../kind/kind.ts';
 import * as resources from '../resources.ts';
 
@@ -20,7 +20,10 @@ const workloads: readonly Kind[] = [daemonSets, deployments, replicationControll
 export const imageUserKinds: readonly Kind[] = [...workloads, controllerRevisions, cronJobs, jobs, pods, replicaSets];
 
 /** The loaded images that the objects of one namespace name. `list` returns only those objects. */
-export function imageUses(namespace: string, list: ListObjects): ReadonlyMap<string, ImageUse> {
+export function imageUses(
+  namespace: string,
+  list: <T extends ApiObject>(kind: Kind<T>) => readonly T[],
+): ReadonlyMap<string, ImageUse> {
   const uses = new Map<string, { usedBy: ImageUse['usedBy']; readonly podNodes: Set<string> }>();
   const add = (template: unknown, usedBy: ImageUse['usedBy'], nodeName?: string): void => {
     for (const image of loadedImagesOf(namespace, template)) {

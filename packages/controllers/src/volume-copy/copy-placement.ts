@@ -1,6 +1,9 @@
 import {
   agentVersion,
   copyLocations,
+  hostPorts,
+  imageObstacle,
+  imageOrigins,
   isNodeReady,
   labelSelectorTerms,
   localVolumeLocation,
@@ -9,6 +12,7 @@ import {
   type Pod,
   parsedAmounts,
   podAmounts,
+  portsConflict,
   resourceAmount,
   resources,
   type Stored,
@@ -24,7 +28,7 @@ import { isFinished } from '../pod-state.ts';
 import { classOf } from '../volume/volume-matching.ts';
 import { type ClaimedVolume, usersOf } from './claimed-volume.ts';
 
-const { nodes, persistentVolumes, pods, storageClasses } = resources;
+const { loadedImages, nodes, persistentVolumes, pods, storageClasses } = resources;
 
 /**
  * Why the volumes should not go to this node. Their pods can run nowhere else afterwards, so the common reasons for
@@ -45,7 +49,7 @@ export function placementObstacle(
     if (terms.length > 0 && !isAllowed) return `storage class ${classOf(claim)} allows no volumes on node ${name}`;
   }
   const users = usersOf(members, view);
-  return podObstacle(node, users, view) ?? capacityObstacle(users, node, view);
+  return podObstacle(node, members, view) ?? capacityObstacle(users, node, view);
 }
 
 /** Why the pods of the volumes could not start on the node of their standby copies. */
@@ -60,11 +64,12 @@ export function failoverObstacle(nodeName: string, members: readonly ClaimedVolu
     starting.every(
       ({ spec }) => spec.preemptionPolicy !== 'Never' && (spec.priority ?? 0) > (other.spec.priority ?? 0),
     );
-  return podObstacle(node, users, view) ?? capacityObstacle(starting, node, view, mayPreempt);
+  return podObstacle(node, members, view) ?? capacityObstacle(starting, node, view, mayPreempt);
 }
 
-function podObstacle(node: Stored<Node>, users: readonly Stored<Pod>[], view: View): string | undefined {
+function podObstacle(node: Stored<Node>, members: readonly ClaimedVolume[], view: View): string | undefined {
   const { name } = node.metadata;
+  const users = usersOf(members, view);
   if (node.spec?.unschedulable === true) return `node ${name} is cordoned`;
   const taint = node.spec?.taints?.find(
     (each) =>
@@ -73,10 +78,22 @@ function podObstacle(node: Stored<Node>, users: readonly Stored<Pod>[], view: Vi
   );
   if (taint !== undefined) return `node ${name} has the taint ${taint.key}`;
   for (const pod of users) {
-    const obstacle = selectorObstacle(pod, node) ?? antiAffinityObstacle(pod, users, node, view);
+    const obstacle =
+      selectorObstacle(pod, node) ??
+      antiAffinityObstacle(pod, users, node, view) ??
+      missingImage(pod, node, members, view);
     if (obstacle !== undefined) return `pod ${pod.metadata.name} cannot run on node ${name}: ${obstacle}`;
   }
   return undefined;
+}
+
+function missingImage(pod: Pod, node: Node, members: readonly ClaimedVolume[], view: View): string | undefined {
+  const obstacle = imageObstacle(pod, node, {
+    records: view.of(loadedImages).list(pod.metadata.namespace),
+    origins: imageOrigins(members.flatMap(({ location }) => view.of(nodes).get(location.nodeName) ?? [])),
+    sources: () => view.of(nodes).list(),
+  });
+  return obstacle?.isCopied ? undefined : obstacle?.message;
 }
 
 function selectorObstacle({ spec }: Pod, { metadata: { labels = {}, name } }: Stored<Node>): string | undefined {
@@ -116,6 +133,13 @@ function capacityObstacle(
     .of(pods)
     .by('node', node.metadata.name)
     .filter((pod) => !isFinished(pod) && !mayPreempt?.(pod));
+  const taken = users
+    .flatMap(({ spec }) => hostPorts(spec))
+    .find((port) =>
+      present.some((pod) => !users.includes(pod) && hostPorts(pod.spec).some((used) => portsConflict(used, port))),
+    );
+  if (taken !== undefined)
+    return `another pod has the host port ${taken.port}/${taken.protocol} of node ${node.metadata.name}`;
   const allocatable = parsedAmounts(node.status?.allocatable);
   for (const resource of new Set(users.flatMap(({ spec }) => [...podAmounts(spec, 'requests').keys()]))) {
     const needed = requested(users, resource);

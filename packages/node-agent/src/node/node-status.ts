@@ -5,6 +5,7 @@ import {
   type NodeCondition,
   type NodeStatus,
   type NodeSystemInfo,
+  statusImagesMax,
   type Taint,
 } from '@berth/api';
 import type { ImageRecord } from '../engine/engine.ts';
@@ -74,9 +75,6 @@ export interface NodeHealth {
   readonly ipv6Address?: string | undefined;
 }
 
-/** As many as the kubelet reports. */
-const imagesMax = 50;
-
 /** The Node object as the agent describes it in its hello. */
 export function describedNode(facts: NodeFacts, health: NodeHealth): Node {
   return {
@@ -104,10 +102,14 @@ export function nodeStatus(atStart: NodeFacts, health: NodeHealth): NodeStatus {
     nodeInfo: facts.system,
     runtimeHandlers: facts.runtimes.map((name) => ({ name })),
     images: health.images
+      // The servers take a digest as the sign that a registry has the image.
+      .map(({ isLocal, names, sizeBytes }) => ({
+        names: isLocal ? names.filter((name) => !name.includes('@')) : names,
+        sizeBytes,
+      }))
       .filter(({ names }) => names.length > 0)
       .toSorted((a, b) => b.sizeBytes - a.sizeBytes || byName(a.names[0] ?? '', b.names[0] ?? ''))
-      .slice(0, imagesMax)
-      .map(({ names, sizeBytes }) => ({ names, sizeBytes })),
+      .slice(0, statusImagesMax),
     conditions: nodeConditions(health),
   };
 }

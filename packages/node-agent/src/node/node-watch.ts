@@ -98,14 +98,14 @@ export class NodeWatch implements Disposable {
   }
 
   async #askEngine(): Promise<void> {
-    await Promise.all([this.#readFacts(), this.#listImages()]);
+    await Promise.all([this.#readFacts(), this.listImages()]);
   }
 
   async #readFacts(): Promise<void> {
     this.#change({ facts: await this.#options.readFacts?.().catch(() => this.#health.facts) });
   }
 
-  async #listImages(): Promise<void> {
+  async listImages(): Promise<void> {
     this.#change({ images: await this.#options.engine.listImages().catch(() => this.#health.images) });
   }
 

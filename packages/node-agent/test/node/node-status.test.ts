@@ -49,3 +49,9 @@ test('a node reports its 50 largest named images, regardless of the order of the
   for (const listed of [images, images.toReversed()])
     expect(statusOf({ images: listed }).images?.map(({ names }) => names?.[0])).toEqual(wanted);
 });
+
+test('the digest that the containerd store gives to a loaded image is not reported', () => {
+  const image = { id: 'sha256:0', names: ['web:1', 'web@sha256:0'], sizeBytes: 1, user: '' };
+  const { images } = statusOf({ images: [{ ...image, isLocal: true }, image] });
+  expect(images?.map(({ names }) => names)).toEqual([['web:1'], image.names]);
+});

@@ -1,4 +1,14 @@
-import { type Container, deepEqual, imageNamespace, isImageReference, resources, wholeAmount } from '@berth/api';
+import {
+  type Container,
+  deepEqual,
+  imageNamespace,
+  imageOrigins,
+  isImageReference,
+  resources,
+  shortImageName,
+  statusImagesMax,
+  wholeAmount,
+} from '@berth/api';
 import type { ExportHeader } from '@berth/control-plane';
 import { containersOf, type Setting } from '../model/pod-config.ts';
 import type { ClusterState, Workload } from './cluster-state.ts';
@@ -18,8 +28,6 @@ type ContainerProblem = readonly [severity: Problem['severity'], aspect: string,
 
 /** The usage is one sample, so a limit below this multiple of it is a warning. */
 const memoryMargin = 1.25;
-/** An agent reports only this many images, the largest first. */
-const reportedImagesMax = 50;
 /** `$A`, `${A}`, `$(A)` or `env.A`, without a default value. */
 const variableReference = /(?:\$[({]?|env\.)(?=(\w+)\b(?!:?-|\s*(?:\|\||\?\?)))/g;
 
@@ -79,31 +87,20 @@ function hasLowerMemoryLimit({ container, old }: ContainerChange): boolean {
   return old !== undefined && limitOf(container) < limitOf(old);
 }
 
-/** As Docker lists an image. */
-function shortName(image: string): string {
-  const name = image.replace(/^(?:index\.)?docker\.io\/(?:library\/)?/, '').replace(/(?::[^:/@]+)?(@.+)$/, '$1');
-  return /[:@][^/]*$/.test(name) ? name : `${name}:latest`;
-}
-
-const repositoryOf = (image: string): string => shortName(image).replace(/(?:@.*|:[^:/]*)$/, '');
+const repositoryOf = (image: string): string => shortImageName(image).replace(/(?:@.*|:[^:/]*)$/, '');
 
 /** The images that nodes have reported. */
 class NodeImages {
   /** By name: whether the image has the digest of a registry. */
-  readonly #pulled = new Map<string, boolean>();
+  readonly #pulled: Map<string, boolean>;
   readonly isComplete: boolean;
 
   constructor(state: ClusterState) {
-    const lists = state
-      .of(resources.nodes)
-      .list()
-      .map(({ status }) => status?.images ?? []);
-    for (const { names = [] } of lists.flat())
-      for (const name of names.map(shortName))
-        this.#pulled.set(name, this.#pulled.get(name) === true || names.some((each) => each.includes('@')));
+    const nodes = state.of(resources.nodes).list();
+    this.#pulled = new Map(imageOrigins(nodes));
     for (const { copies, spec } of state.of(resources.loadedImages).list())
-      if (copies?.nodes?.length) this.#pulled.set(shortName(spec.image), false);
-    this.isComplete = lists.every(({ length }) => length < reportedImagesMax);
+      if (copies?.nodes?.length) this.#pulled.set(shortImageName(spec.image), false);
+    this.isComplete = nodes.every(({ status }) => (status?.images?.length ?? 0) < statusImagesMax);
   }
 
   get isKnown(): boolean {
@@ -111,7 +108,7 @@ class NodeImages {
   }
 
   has(image: string): boolean {
-    return this.#pulled.has(shortName(image));
+    return this.#pulled.has(shortImageName(image));
   }
 
   /** Whether nodes have images of its repository, and none of them came from a registry. */

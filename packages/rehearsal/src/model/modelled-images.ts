@@ -1,11 +1,11 @@
 import {
-  agentLacks,
-  architectureOf,
+  type ImageOrigins,
+  imageObstacle,
+  imageOrigins,
   imagePlacement,
   imageSources,
   imageUses,
   type LoadedImage,
-  loadedImagesOf,
   type Node,
   type Pod,
   resources,
@@ -22,29 +22,31 @@ const copyMs = 5_000;
 export class ModelledImages {
   readonly #core: Core;
   readonly #isConnected: (nodeName: string) => boolean;
+  readonly #origins: ImageOrigins;
   #isDue = false;
 
   constructor(core: Core, isConnected: (nodeName: string) => boolean) {
     this.#core = core;
+    this.#origins = imageOrigins(core.cache.of(nodes).list());
     this.#isConnected = isConnected;
   }
 
-  /** Why the pod waits for a recorded image on this node. */
+  /** Why the pod waits for an image on this node. */
   obstacleOf(pod: Pod, node: Node): { readonly reason: string; readonly message: string } | undefined {
-    const { namespace = '' } = pod.metadata;
-    const records = this.#core.cache.of(loadedImages).list(namespace);
-    const isEarlier = agentLacks(node, 'imageCopies');
-    for (const name of records.length === 0 ? [] : loadedImagesOf(namespace, pod)) {
-      const named = records.filter(({ spec }) => spec.image === name);
-      const image = named.find(({ spec }) => spec.architecture === architectureOf(node));
-      if (named.length === 0 || image?.copies?.nodes?.includes(node.metadata.name ?? '')) continue;
-      if (isEarlier && node.status?.images?.some(({ names }) => names?.includes(name))) continue;
-      if (image === undefined || isEarlier || !this.#hasSource(image))
-        return { reason: 'ErrImageNeverPull', message: `no reachable node can supply the image ${name}` };
-      this.follow();
-      return { reason: 'ContainerCreating', message: `waiting for a copy of the image ${name}` };
-    }
-    return undefined;
+    const { cache } = this.#core;
+    const obstacle = imageObstacle(pod, node, {
+      records: cache.of(loadedImages).list(pod.metadata.namespace),
+      origins: this.#origins,
+      sources: () =>
+        cache
+          .of(nodes)
+          .list()
+          .filter(({ metadata }) => this.#isConnected(metadata.name)),
+    });
+    if (obstacle?.isCopied) this.follow();
+    return (
+      obstacle && { reason: obstacle.isCopied ? 'ContainerCreating' : 'ErrImageNeverPull', message: obstacle.message }
+    );
   }
 
   /** Call when a node or a record has changed. */

@@ -1,7 +1,6 @@
-import { formatQuantity, type Node, type Pod } from '@berth/api';
+import { formatQuantity, type HostPort, type Node, type Pod, portsConflict } from '@berth/api';
 import type { Amounts } from '../node/node-table.ts';
 import { cpuColumn, memoryColumn, podsColumn, ResourceTable } from '../node/resource-table.ts';
-import { type HostPort, portsConflict } from '../pod/host-port.ts';
 import { amountsOf } from '../pod/pod-requests.ts';
 import { toleratesCordon } from '../rule/filter/node-unschedulable.ts';
 import { checkDevices } from './device-check.ts';

@@ -1,8 +1,7 @@
-import { isFinalPhase, type Pod } from '@berth/api';
+import { type HostPort, hostPorts, isFinalPhase, type Pod } from '@berth/api';
 import { standardDeviceResources } from '../device/devices.ts';
 import type { ResourceTable } from '../node/resource-table.ts';
 import { devicesAnnotation } from '../pod/device-demand.ts';
-import { type HostPort, hostPorts } from '../pod/host-port.ts';
 import { type PodRequests, podRequests } from '../pod/pod-requests.ts';
 import { placementSpec } from '../pod/scheduling-view.ts';
 

@@ -1,4 +1,4 @@
-import { type HostPort, portsConflict } from '../pod/host-port.ts';
+import { type HostPort, portsConflict } from '@berth/api';
 
 const noPorts: readonly HostPort[] = [];
 

@@ -1,8 +1,14 @@
-import { deepEqual, type PodAffinity, type Toleration, type TopologySpreadConstraint } from '@berth/api';
+import {
+  deepEqual,
+  type HostPort,
+  hostPorts,
+  type PodAffinity,
+  type Toleration,
+  type TopologySpreadConstraint,
+} from '@berth/api';
 import type { ResourceTable } from '../node/resource-table.ts';
 import type { DeviceDemand } from './device-demand.ts';
 import { gangSpecOf } from './gang-spec.ts';
-import { type HostPort, hostPorts } from './host-port.ts';
 import { type NodePreference, type NodeSelection, nodePreferences, nodeSelection } from './node-selection.ts';
 import { type PodRequests, podRequests } from './pod-requests.ts';
 import type { PlacementSpec, SchedulingView } from './scheduling-view.ts';

@@ -54,9 +54,9 @@ export const plantedFaults: readonly PlantedFault[] = [
   {
     name: 'a port on every address does not conflict with one on a single address',
     foundAt: ['crowded', 1, 49],
-    file: 'pod/host-port.ts',
-    right: ' || left.address === everyAddress || right.address === everyAddress',
-    wrong: '',
+    file: 'cluster/port-table.ts',
+    right: 'portsConflict(taken, port)',
+    wrong: 'portsConflict(taken, port) && taken.address === port.address',
   },
   {
     name: 'a toleration covers taints of any effect',

@@ -1,4 +1,4 @@
-import type { PlacementSpec } from './scheduling-view.ts';
+import type { Container } from './container.ts';
 
 /** A port of the node itself that a pod occupies. */
 export interface HostPort {
@@ -10,7 +10,12 @@ export interface HostPort {
 
 const everyAddress = '0.0.0.0';
 
-export function hostPorts(spec: PlacementSpec): readonly HostPort[] {
+type Containers = readonly Pick<Container, 'ports' | 'restartPolicy'>[];
+
+export function hostPorts(spec: {
+  readonly containers: Containers;
+  readonly initContainers?: Containers;
+}): readonly HostPort[] {
   const sidecars = spec.initContainers?.filter((container) => container.restartPolicy === 'Always') ?? [];
   return [...sidecars, ...spec.containers].flatMap((container) =>
     (container.ports ?? [])
