@@ -4,7 +4,6 @@ import type { World } from '@berth/world';
 import { ImageAllowance } from './image/image-allowance.ts';
 import type { ImageEndpointsOptions } from './image/image-endpoints.ts';
 import type { Log } from './logging/log.ts';
-import { diskSpace } from './node/host-facts.ts';
 import type { NodeWork } from './node-work.ts';
 import { VolumeSpace } from './volume/space/volume-space.ts';
 
@@ -12,8 +11,11 @@ import { VolumeSpace } from './volume/space/volume-space.ts';
 export function nodeImages(work: NodeWork, world: World, log: Log): ImageEndpointsOptions {
   const { directories, engine, engineFacts } = work.host;
   const { architecture, imageDirectory: path } = engineFacts.fixed;
-  const measure = () => diskSpace(directories.own(path));
-  const separate = new VolumeSpace({ path, measure, sizeOf: async () => 0, world, log });
+  const { retainedLogs } = work;
+  const own = directories.own(path);
+  const measure = () => retainedLogs.measure(own);
+  const logs = { bytes: () => retainedLogs.bytesOn(own), release: (bytes: number) => retainedLogs.release(own, bytes) };
+  const separate = new VolumeSpace({ path, measure, logs, sizeOf: async () => 0, world, log });
   const deviceOf = async (directory: string) => (await stat(directories.own(directory)).catch(() => undefined))?.dev;
   return {
     engine,
