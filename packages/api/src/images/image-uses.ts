@@ -2,7 +2,7 @@ import { engineSettingsPrefix, parseEngineSettings } from '../core/v1/engine-set
 import { isFields } from '../core/v1/json-annotation.ts';
 import { imageNamespace, namespaceImage } from '../core/v1/namespace-images.ts';
 import { isFinalPhase } from '../core/v1/pod-phase.ts';
-import type { ApiObject } from '../kind/api-object.ts';
+import type { ApiObject, Stored } from '../kind/api-object.ts';
 import type { Kind } from '../kind/kind.ts';
 import * as resources from '../resources.ts';
 
@@ -22,7 +22,7 @@ export const imageUserKinds: readonly Kind[] = [...workloads, controllerRevision
 /** The loaded images that the objects of one namespace name. `list` returns only those objects. */
 export function imageUses(
   namespace: string,
-  list: <T extends ApiObject>(kind: Kind<T>) => readonly T[],
+  list: <T extends ApiObject>(kind: Kind<T>) => readonly Stored<T>[],
 ): ReadonlyMap<string, ImageUse> {
   const uses = new Map<string, { usedBy: ImageUse['usedBy']; readonly podNodes: Set<string> }>();
   const add = (template: unknown, usedBy: ImageUse['usedBy'], nodeName?: string): void => {
