@@ -30,7 +30,7 @@ async function openCluster(rule: PolicyRule = { verbs: [] }) {
   const time = new FakeWorld();
   const world = { ...realWorld, timers: time.timers };
   const node = stack.use(new RetainingNode(world));
-  const state = { agent: 'current', hasOldServer: false };
+  const state = { agent: 'current', hasOldServer: false, asked: [] as object[] };
   const agent = createServer((request, response) => {
     if (state.agent === 'old') response.writeHead(404).end();
     else if (state.agent === 'silent') void time.advance(5_000);
@@ -43,7 +43,10 @@ async function openCluster(rule: PolicyRule = { verbs: [] }) {
     authorize: async ({ user }, access) => ({ allowed: user !== 'guest' || ruleAllows(rule, access) }),
     outbound: {
       ...refusingOutbound,
-      connectToTarget: async (_, signal) => connect({ host: '127.0.0.1', port, signal }),
+      connectToTarget: async ({ route }, signal) => {
+        state.asked.push(route);
+        return connect({ host: '127.0.0.1', port, signal });
+      },
     },
     openTunnel: async () => Readable.from([Buffer.from('running\n')]),
   });
@@ -120,6 +123,17 @@ test.each([
   const { print, state } = await openCluster();
   Object.assign(state, change);
   expect(await print('job/nightly', { since: 3600 })).toMatch(expected);
+});
+
+test('ready nodes are asked before lost ones, which could use up the time for the list', async () => {
+  const { print, server, state } = await openCluster();
+  const node = (await server.call('POST', '/api/v1/nodes', { metadata: { name: 'n2' } })).json;
+  await server.call('PUT', '/api/v1/nodes/n2/status', {
+    ...node,
+    status: { conditions: [{ type: 'Ready', status: 'True' }] },
+  });
+  await print('job/nightly', { since: 3600 });
+  expect(state.asked.slice(0, 2)).toMatchObject([{ nodeName: 'n2' }, { nodeName: 'n1' }]);
 });
 
 const podsLog = { verbs: ['get'], apiGroups: [''], resources: ['pods/log'] };

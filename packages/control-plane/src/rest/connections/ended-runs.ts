@@ -5,6 +5,7 @@ import {
   type EndedRun,
   type EndedRunList,
   given,
+  isNodeReady,
   parseLabelQuery,
   resources,
   serviceUnavailable,
@@ -77,7 +78,9 @@ async function fromAllNodes(
   ask: (node: string) => Promise<NodeRuns>,
 ): Promise<EndedRunList> {
   // A simulated cluster runs no containers.
-  const waiting = (outbound === refusingOutbound ? [] : [...cache.of(resources.nodes).list()]).values();
+  const nodes = outbound === refusingOutbound ? [] : cache.of(resources.nodes).list();
+  // The nodes of a lost zone must not use up the time of the others.
+  const waiting = nodes.toSorted((a, b) => Number(isNodeReady(b)) - Number(isNodeReady(a))).values();
   const endMs = clock.monotonicMs() + listMsMax;
   const unreachable: EndedRunList['unreachable'][number][] = [];
   let items: readonly EndedRun[] = [];
