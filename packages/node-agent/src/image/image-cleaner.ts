@@ -29,7 +29,7 @@ export interface ImageCleanerOptions extends ImageCleaningOptions {
   readonly usedNow: () => readonly string[];
   /** References of the images that the pods of this node name, whether they have containers yet or not. */
   readonly wanted: () => readonly string[];
-  readonly recorded?: Pick<RecordedImages, 'isKept' | 'refresh'>;
+  readonly recorded?: Pick<RecordedImages, 'isKept' | 'notice' | 'refresh'>;
   /** The space of the image file system. */
   readonly disk: () => Promise<DiskSpace>;
   /** Frees up to this much of it by removing retained container logs. False if there were none. */
@@ -83,8 +83,6 @@ export class ImageCleaner implements AsyncDisposable {
     const { use, usedNow, highPercent, lowPercent, minimumAgeMs, world, log } = this.#options;
     for (const imageId of usedNow()) use.record(imageId);
     await this.#recordLoaded();
-    // Other tools may have removed a copy.
-    void this.#options.recorded?.refresh();
     await use.save();
     if (highPercent >= 100 || (await this.#percentUsed()) < highPercent) return;
     for (const imageId of await this.#removalOrder(use.before(world.clock.wallMs() - minimumAgeMs))) {
@@ -120,7 +118,9 @@ export class ImageCleaner implements AsyncDisposable {
   async #recordLoaded(): Promise<void> {
     const { engine, use } = this.#options;
     const known = new Set(use.before(Number.POSITIVE_INFINITY));
-    for (const { id, names } of await engine.listImages()) {
+    const images = await engine.listImages();
+    this.#options.recorded?.notice(images);
+    for (const { id, names } of images) {
       const isLoaded = names.length > 0 && names.every((name) => imageNamespace(name) !== undefined);
       if (isLoaded && !known.has(id)) use.record(id);
     }

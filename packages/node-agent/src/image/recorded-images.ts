@@ -67,6 +67,11 @@ export class RecordedImages implements Disposable {
     });
   }
 
+  /** Other tools may have added or removed a copy. Does nothing in a cluster without loaded images. */
+  notice(images: readonly ImageRecord[]): void {
+    if (this.#entries?.size || images.some(({ names }) => names.some(imageNamespace))) void this.refresh();
+  }
+
   /** Reports the node's copies if they have changed. Never rejects. */
   async refresh(): Promise<void> {
     this.#loop.request();
