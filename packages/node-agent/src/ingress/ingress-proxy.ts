@@ -49,6 +49,8 @@ const fullCheckEvery = 30;
 /** The last pod of a workload that scales to zero gets its stop signal after this time, even with open requests. */
 const drainMsMax = 2000;
 const drainPollMs = 100;
+/** With more rows of statistics, other work runs between their reading and their recording. */
+const rowsPerTurnMax = 500;
 
 interface Running {
   readonly plan: RenderedPlan;
@@ -336,7 +338,7 @@ export class IngressProxy implements AsyncDisposable {
   async #count({ plan, counter, workerPid }: Running): Promise<readonly StatRow[]> {
     const rows = await this.#haproxy.stats();
     const deltas = counter.read(plan, rows);
-    await this.#options.world.timers.sleep(0);
+    if (rows.length > rowsPerTurnMax) await this.#options.world.timers.sleep(0);
     this.#meter.record(deltas);
     for (const subject of counter.used(plan, rows)) this.#demand.used(subject);
     this.#connections.read(plan, workerPid, rows, this.#options.world.clock.monotonicMs());
