@@ -24,7 +24,7 @@ export interface Revision {
   readonly template: Deployment['spec']['template'];
 }
 
-export function variableOf(spec: PodSpec | undefined, wanted: string): string | undefined {
+function variableOf(spec: PodSpec | undefined, wanted: string): string | undefined {
   return spec?.containers[0]?.env?.find(({ name }) => name === wanted)?.value;
 }
 

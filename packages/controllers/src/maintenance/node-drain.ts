@@ -5,6 +5,7 @@ import {
   type DrainItem,
   drainingSince,
   formatTime,
+  parseTime,
   publicDnsTtlSeconds,
   resources,
   snapshotResources,
@@ -51,7 +52,8 @@ export function drainPlan(maintenance: Maintenance, view: View, now: Now): Plan 
   if (moved.kind === 'done' && pods.length === 0 && image === undefined) {
     // The clock of an earlier leader may have been ahead.
     const isCached =
-      Math.abs(now.wallMs - Date.parse(drainingSince(node) ?? '')) < dnsExpiryMs && isWithdrawn(view, nodeName);
+      Math.abs(now.wallMs - (parseTime(drainingSince(node) ?? '') ?? Number.NEGATIVE_INFINITY)) < dnsExpiryMs &&
+      isWithdrawn(view, nodeName);
     if (!isCached) return report({ phase: 'Drained', claims, ...stayingSnapshots(nodeName, view) });
     const message = "waiting for the node's addresses to expire in DNS caches";
     return { ...report({ phase: 'Draining', message, claims }), requeueAfterMs: recheckMs };

@@ -49,7 +49,10 @@ test.each([
     });
     const spec = { name: 'web', image: 'berth.local/default/web' };
     const pod = { ...aPod(), metadata: { namespace: 'default' } };
-    const starts = [() => provider.ensure(pod, { role: 'container', sidecar: false, spec }), () => provider.checkedImage(pod, spec)];
+    const starts = [
+      () => provider.ensure(pod, { role: 'container', sidecar: false, spec }),
+      () => provider.checkedImage(pod, spec),
+    ];
     const message = `Container image "${spec.image}" is outdated on this node: why`;
     for (const start of starts) await expect(start()).rejects.toMatchObject({ reason, message });
     node.engine.names.set(name, 'new');

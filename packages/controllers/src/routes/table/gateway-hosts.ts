@@ -62,15 +62,13 @@ export function gatewayHosts(view: StepView): readonly GatewayHost[] {
 export function listenerClaims(view: StepView): ReadonlyMap<HostPattern, readonly HostClaim[]> {
   const requests = view.result(allGateways).flatMap((gateway) => gateway.requests);
   const ordered = new Set(requests.flatMap(({ about, hosts }) => hosts.map((host) => `${namespaceOf(about)} ${host}`)));
-  const claims = view
-    .result(gatewayHosts)
-    .map(
-      ({ host, namespace }): HostClaim => ({
-        host,
-        namespace,
-        by: 'listener',
-        orders: ordered.has(`${namespace} ${host}`),
-      }),
-    );
+  const claims = view.result(gatewayHosts).map(
+    ({ host, namespace }): HostClaim => ({
+      host,
+      namespace,
+      by: 'listener',
+      orders: ordered.has(`${namespace} ${host}`),
+    }),
+  );
   return Map.groupBy(claims, ({ host }) => host);
 }
