@@ -30,7 +30,20 @@ test('code fences use only known languages and tags', () => {
   const users = ['as-administrator', 'as-team-member'];
   // Run by test/rest-api/curl-page.test.ts.
   users.push('as-api-client');
-  const known = new Set(['', 'text', 'sh', 'ts', 'json', 'yaml', 'ini', 'runnable', 'cluster', ...machines, ...users]);
+  const known = new Set([
+    '',
+    'text',
+    'sh',
+    'ts',
+    'json',
+    'yaml',
+    'ini',
+    'hcl',
+    'runnable',
+    'cluster',
+    ...machines,
+    ...users,
+  ]);
   const unknown = sourceFiles()
     .filter((file) => file.endsWith('.md'))
     .flatMap((page) =>

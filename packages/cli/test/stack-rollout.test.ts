@@ -185,7 +185,8 @@ test.each(['PortInUse', 'PortNotGranted'])('a deploy fails if a published port h
   const printed: string[] = [];
   const terminal = { line: (text: string) => printed.push(text), error: (text: string) => printed.push(text) };
   const client = { json: async () => ({ items: [service] }) };
-  const context = { stack: 'shop', namespace: 'shop', client, terminal } as unknown as StackContext;
+  const world = { timers: { sleep: async () => undefined } };
+  const context = { stack: 'shop', namespace: 'shop', client, terminal, world } as unknown as StackContext;
   const code = await reportRollout(context, { outcome: 'ready', failures: [] }, { wait: true, timeoutSeconds: 1 });
   expect([code, ...printed]).toEqual([
     exitCodes.failed,

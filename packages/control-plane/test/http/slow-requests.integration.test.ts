@@ -57,7 +57,10 @@ test('an upload through a proxy may take longer', async () => {
 
 test('an image upload may take longer, and reaches the agent under the path of its namespace', async () => {
   const time = new FakeWorld();
-  const agent = createServer(async (asked, answer) => answer.end(await text(asked))).listen(0, '127.0.0.1');
+  // After a load, the server asks for the node's images.
+  const agent = createServer(async (asked, answer) =>
+    answer.end(asked.method === 'GET' ? '{"items":[]}' : await text(asked)),
+  ).listen(0, '127.0.0.1');
   onTestFinished(() => void agent.close());
   await once(agent, 'listening');
   const { port } = agent.address() as AddressInfo;

@@ -75,9 +75,9 @@ export const controllerMutants: readonly Mutant[] = [
   mutant(
     'B26',
     'a disruption budget counts terminating pods as healthy',
-    'controllers/src/disruption/disruption-budget-controller.ts',
-    'isReady(pod) && !isDeleting(pod) &&',
-    'isReady(pod) &&',
+    'api/src/rollout/serving-revisions.ts',
+    'isReady && pod.metadata.deletionTimestamp === undefined',
+    'isReady',
   ),
   mutant(
     'B27',
@@ -177,8 +177,8 @@ export const controllerMutants: readonly Mutant[] = [
     'D22',
     'a disruption budget counts terminating pods as healthy',
     'controllers/src/disruption/disruption-budget-controller.ts',
-    'isReady(pod) && !isDeleting(pod) && !(pod.metadata.name in disruptedPods)',
-    'isReady(pod) && !(pod.metadata.name in disruptedPods)',
+    'servingPods(selected,',
+    'servingPods(selected.map((pod) => ({ ...pod, metadata: { ...pod.metadata, deletionTimestamp: undefined } })),',
   ),
   mutant(
     'D23',
