@@ -183,10 +183,10 @@ export async function shopState(further: readonly object[] = []): Promise<ForkSt
   await using cluster = await openSimulatedCluster(topology, Date.UTC(2026, 0, 1, 0, 1));
   const { core, world } = cluster;
   const images = [{ names: ['web:1', 'web@sha256:01'] }, { names: ['legacy:1'] }, { names: ['legacy:2'] }];
-  for (const name of ['node-1', 'node-3']) {
+  for (const name of ['node-1', 'node-2', 'node-3', 'node-4', 'node-5', 'node-6']) {
     const patch = (part: 'object' | 'status', value: object) =>
       world.run(core.registry.patch(resources.nodes, { name }, part, { type: 'merge', value }, modelContext));
-    await patch('object', { metadata: { labels: { tier: 'games' } } });
+    if (['node-1', 'node-3'].includes(name)) await patch('object', { metadata: { labels: { tier: 'games' } } });
     await patch('status', { status: { images } });
   }
   await applyAll(cluster, 'bank', [object('Namespace', 'bank')]);
