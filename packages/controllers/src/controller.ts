@@ -343,7 +343,8 @@ export interface Controller {
   readonly watches: readonly {
     /** `everyKind` for all of them, also those that are served later. */
     readonly resource: Resource | typeof everyKind;
-    keys(object: AnyObject, view: View, resource: Resource): readonly ReconcileKey[];
+    /** On an update, `other` is the state on the other side of the change. Without it, anything may have changed. */
+    keys(object: AnyObject, view: View, resource: Resource, other?: AnyObject): readonly ReconcileKey[];
   }[];
   /**
    * The view and watches include the metadata of objects of extension API servers. The controller may update that

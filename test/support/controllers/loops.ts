@@ -36,7 +36,8 @@ export class Loops {
           if (watch.resource === resource || watch.resource === everyKind)
             for (const object of [before, after])
               if (object !== undefined)
-                for (const key of watch.keys(object, cluster, resource)) this.#wake({ controller, key });
+                for (const key of watch.keys(object, cluster, resource, object === after ? before : after))
+                  this.#wake({ controller, key });
     });
     for (const controller of controllers)
       for (const key of controller.initialKeys ?? []) this.#wake({ controller, key });

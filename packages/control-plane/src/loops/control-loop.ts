@@ -120,8 +120,8 @@ export class ControlLoop implements AsyncDisposable {
     const reason = wokenByChange(change);
     for (const watched of [resource, everyKind])
       for (const keys of this.#watches.get(watched) ?? []) {
-        if (before !== undefined) this.#wake(keys(before, view, resource), reason);
-        if (after !== undefined) this.#wake(keys(after, view, resource), reason);
+        if (before !== undefined) this.#wake(keys(before, view, resource, after), reason);
+        if (after !== undefined) this.#wake(keys(after, view, resource, before), reason);
       }
     this.#reportDepth();
   }
