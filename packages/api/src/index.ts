@@ -703,7 +703,7 @@ export { patchMediaTypes } from './kind/patch-media-types.ts';
 export { decodeProtobufBody } from './kind/protobuf-envelope.ts';
 export { fieldReader, unselectableFields } from './kind/selectable-fields.ts';
 export type { Column } from './kind/table-column.ts';
-export { compareVersions } from './kind/version-order.ts';
+export { compareVersions, kubernetesVersion } from './kind/version-order.ts';
 export { kindOfName, kindOfObject, kindOfPath, kindOfResource, kinds, kindsOfCategory } from './kinds.ts';
 export type { Condition } from './meta/v1/condition.ts';
 export type { DeleteOptions, Preconditions } from './meta/v1/delete-options.ts';

@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto';
-import type { Pod } from '@berth/api';
+import { kubernetesVersion, type Pod } from '@berth/api';
 import type { World } from '@berth/world';
 import type { AgentOptions } from './agent-options.ts';
 import { rotationLimits } from './container-logs/rotated-file.ts';
@@ -15,7 +15,6 @@ import {
 } from './metrics/kubelet-endpoints.ts';
 import { MetricText } from './metrics/metric-text.ts';
 import { statsSummary } from './metrics/stats-summary.ts';
-import { nodeVersion } from './node/host-facts.ts';
 import type { NodeWork } from './node-work.ts';
 import { isMember, isSandbox } from './pod-model/observed-container.ts';
 import { NodeStatsReader } from './usage/node-stats.ts';
@@ -104,11 +103,11 @@ async function kubeletMetrics(
   storage: StorageStats,
 ): Promise<string> {
   const text = new MetricText();
-  const [, major = '', minor = ''] = /^v(\d+)\.(\d+)/.exec(nodeVersion) ?? [];
+  const { major, minor, gitVersion } = kubernetesVersion;
   text.add(
     'kubernetes_build_info',
     'The Kubernetes version of the node.',
-    { major, minor, git_version: nodeVersion },
+    { major, minor, git_version: gitVersion },
     1,
   );
   text.add('kubelet_node_name', 'The name of the node.', { node: options.name }, 1);

@@ -1,7 +1,7 @@
+import { kubernetesVersion } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import { messageOf, type World } from '@berth/world';
 import type { Log } from './logging/log.ts';
-import { nodeVersion } from './node/host-facts.ts';
 import { describedNode, type NodeFacts, type NodeHealth } from './node/node-status.ts';
 import type { NodeWork } from './node-work.ts';
 import { type OfflineStart, offlineWaitMs } from './offline/offline-start.ts';
@@ -126,7 +126,7 @@ export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
       nodeName: facts.name,
       processId,
       protocolVersion,
-      agentVersion: nodeVersion,
+      agentVersion: kubernetesVersion.gitVersion,
       opensStreams: true,
       streamsLogs: true,
       features: { sections: [...work.sections.names()], appliesItemChanges: true },

@@ -10,7 +10,7 @@ export function readingCommands(versions: readonly Version[]): void {
   test(
     'version, api-resources, api-versions, cluster-info',
     each(async ({ kubectl }) => {
-      expect(await kubectl.run('version')).toMatch(/Server Version: v1\.33\.\d+\+berth/);
+      expect(await kubectl.run('version')).toMatch(/Server Version: v1\.37\.\d+\+berth/);
       expect(await kubectl.run('api-resources', '--no-headers')).toMatch(
         /^deployments +deploy +apps\/v1 +true +Deployment$/m,
       );

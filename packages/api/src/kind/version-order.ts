@@ -1,3 +1,12 @@
+const kubernetesMinor = '37';
+
+/** The Kubernetes release whose API Berth serves. Servers and agents report it. */
+export const kubernetesVersion: Readonly<Record<'major' | 'minor' | 'gitVersion', string>> = {
+  major: '1',
+  minor: kubernetesMinor,
+  gitVersion: `v1.${kubernetesMinor}.0+berth`,
+};
+
 const versionForm = /^v([1-9][0-9]*)(?:(alpha|beta)([1-9][0-9]*))?$/;
 
 /** For sorting versions of an API, the one that clients should prefer first: `v10, v2, v1, v11beta2, v3beta1, v12alpha1, foo1, foo10`. */

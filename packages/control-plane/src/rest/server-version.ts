@@ -1,3 +1,4 @@
+import { kubernetesVersion } from '@berth/api';
 import { sourceCommit } from '@berth/upgrade';
 
 /** The response of `GET /version`. `major` and `minor` contain only digits. */
@@ -13,14 +14,8 @@ export interface ServerVersion {
   readonly platform: string;
 }
 
-/**
- * The Kubernetes minor release whose API this server offers: its kinds, defaults and messages. kubectl warns when its own
- * minor differs by more than one, so 1.33 suits the releases from 1.32 to 1.34 and is accepted by the others.
- */
 export const serverVersion: ServerVersion = {
-  major: '1',
-  minor: '33',
-  gitVersion: 'v1.33.0+berth',
+  ...kubernetesVersion,
   gitCommit: sourceCommit() ?? 'unknown',
   gitTreeState: 'clean',
   buildDate: '1970-01-01T00:00:00Z',

@@ -136,7 +136,7 @@ describe('OpenAPI', () => {
 describe('server information', () => {
   test('the version is a Kubernetes version', async () => {
     const { json } = await server.call('GET', '/version', undefined, { authorization: '' });
-    expect(json).toMatchObject({ major: '1', minor: '33', gitVersion: 'v1.33.0+berth' });
+    expect(json).toMatchObject({ major: '1', minor: '37', gitVersion: 'v1.37.0+berth' });
   });
 
   test('verbose health output lists the checks and withholds the reasons', async () => {

@@ -10,7 +10,7 @@ describe.each(presentReleases())('kubectl %s', (release) => {
   const { scenario } = kubectlScenarios(release);
 
   scenario('version and api-resources', async ({ ok }) => {
-    expect(await ok('version')).toContain('Server Version: v1.33.0+berth');
+    expect(await ok('version')).toContain('Server Version: v1.37.0+berth');
     const resources = await ok('api-resources', '-o', 'name');
     expect(resources.split('\n')).toEqual(
       expect.arrayContaining(['pods', 'deployments.apps', 'leases.coordination.k8s.io']),

@@ -9,7 +9,7 @@ export interface KubectlProgram {
 }
 
 /** Minor versions that must work; the newest is used where the version does not matter. */
-const supported = ['1.30', '1.31', '1.32', '1.33'];
+const supported = ['1.30', '1.31', '1.32', '1.33', '1.34', '1.35', '1.36', '1.37'];
 
 /** Every supported kubectl version in the directory of the kubectl on PATH, or else that kubectl alone. */
 export function kubectlPrograms(): readonly [KubectlProgram, ...KubectlProgram[]] {

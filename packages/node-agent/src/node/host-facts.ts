@@ -1,11 +1,8 @@
 import { readFile, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
-import type { NodeSystemInfo } from '@berth/api';
+import { kubernetesVersion, type NodeSystemInfo } from '@berth/api';
 import type { EngineInfo } from '../engine/engine.ts';
 import { readKernelFile } from '../host/kernel-files.ts';
-
-/** The Kubernetes version that this agent reports as its kubelet version. */
-export const nodeVersion = 'v1.33.0+berth';
 
 /** The Node's `status.nodeInfo`. */
 export async function nodeSystemInfo(engine: EngineInfo, filePrefix: string): Promise<NodeSystemInfo> {
@@ -17,8 +14,8 @@ export async function nodeSystemInfo(engine: EngineInfo, filePrefix: string): Pr
     kernelVersion: engine.kernelVersion,
     osImage: engine.operatingSystem,
     containerRuntimeVersion: `${engine.name}://${engine.version}`,
-    kubeletVersion: nodeVersion,
-    kubeProxyVersion: nodeVersion,
+    kubeletVersion: kubernetesVersion.gitVersion,
+    kubeProxyVersion: kubernetesVersion.gitVersion,
     operatingSystem: 'linux',
     architecture: engine.architecture,
   };

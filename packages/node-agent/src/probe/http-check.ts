@@ -1,6 +1,6 @@
 import { request as httpRequest, type IncomingMessage, type OutgoingHttpHeaders } from 'node:http';
 import { request as httpsRequest } from 'node:https';
-import type { HTTPGetAction } from '@berth/api';
+import { type HTTPGetAction, kubernetesVersion } from '@berth/api';
 import { messageOf, timerMsMax } from '@berth/world';
 import type { HealthResult } from './health-check.ts';
 
@@ -61,7 +61,7 @@ function headersOf({ httpHeaders = [] }: HttpTarget): OutgoingHttpHeaders {
     return [all[0]?.name, key === 'host' ? values[0] : values];
   });
   return {
-    'User-Agent': 'kube-probe/1.33',
+    'User-Agent': `kube-probe/${kubernetesVersion.major}.${kubernetesVersion.minor}`,
     Accept: '*/*',
     Connection: 'close',
     ...Object.fromEntries(own),
