@@ -62,6 +62,8 @@ export interface View {
    * leadership term.
    */
   nodeSession(nodeName: string): NodeSession | undefined;
+  /** Changes whenever `connected` or `sinceMonotonicMs` of a session does. Without it, nothing about sessions is cached. */
+  nodeSessionsVersion?(): number | undefined;
   /**
    * Since when at least one agent has been connected without interruption, on the clock of `now.monotonicMs`. Undefined
    * while none is connected.
@@ -194,7 +196,7 @@ export interface NodeSession {
   readonly absences?: readonly NodeAbsence[];
   /** No server reports a session, but one set the node to `Ready` at `sinceMonotonicMs`: its reports may not reach the leader. */
   readonly isUnreported?: true;
-  /** The session ended because its server was lost, together with all other sessions of that server. */
+  /** The session ended together with all other sessions of its server, or before the agent had received its state. */
   readonly hasLostServer?: true;
 }
 

@@ -15,7 +15,13 @@ export { CountedMap } from './counted-map.ts';
 export { targetPort } from './endpoints/service-pods.ts';
 export { lostFeatures, usedBy } from './feature-uses.ts';
 export { blocksOwnerDeletion, isOwnerGone } from './garbage-collector/assumptions.ts';
-export { heartbeatFactor, reconnectDelayMs } from './large-clusters.ts';
+export {
+  heartbeatFactor,
+  heartbeatIntervalMs,
+  highestHeartbeatFactor,
+  reconnectDelayMs,
+  serverTimeoutFactor,
+} from './large-clusters.ts';
 export { reviewBalancer } from './load-balancer/balancer-warnings.ts';
 export { nodesForClients } from './load-balancer/node-addresses.ts';
 export { heldAddress, poolOf } from './load-balancer/pool-allocation.ts';

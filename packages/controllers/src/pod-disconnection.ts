@@ -3,6 +3,7 @@ import { findCondition } from './conditions.ts';
 import type { Now, View } from './controller.ts';
 import { nodeGraceMs } from './node-grace.ts';
 import { readyCondition } from './pod-state.ts';
+import { replacementDelayMs } from './replacement-rate.ts';
 import type { NodeLossSettings } from './settings.ts';
 import { remainingDelayMs } from './stored-time.ts';
 import { toleratedMs, unreachableTaint } from './toleration.ts';
@@ -62,6 +63,7 @@ export function presenceOf(pod: Stored<Pod>, view: View, now: Now, settings: Nod
   if (tolerated === Number.POSITIVE_INFINITY) return { kind: 'waited-for', remainingMs: tolerated };
   const remainingMs = Math.max(
     remainingWaitMs(pod, condition, tolerated, view, now, settings),
+    replacementDelayMs(pod.spec.nodeName ?? '', tolerated ?? settings.replaceLostAfterMs, view, now),
     outageDelayMs(view, now, Math.max(settings.newLeaderGraceMs, tolerated ?? 0)),
   );
   return remainingMs <= 0 ? { kind: 'lost' } : { kind: 'waited-for', remainingMs };

@@ -153,13 +153,13 @@ test('in a large cluster, only the nodes of a lost server or of a new leader get
   cluster.disconnect('n1');
   expect(lostInMs()).toBe(2_000);
   cluster.disconnect('n1', { hasLostServer: true });
-  expect(lostInMs()).toBe(6_000);
+  expect(lostInMs()).toBe(8_400);
   cluster.forgetSession('n1');
   cluster.now = { ...cluster.now, observingSinceMonotonicMs: cluster.now.monotonicMs };
-  expect(lostInMs()).toBe(8_000);
-  cluster.advance(7_000);
+  expect(lostInMs()).toBe(10_400);
+  cluster.advance(9_400);
   cluster.disconnect('n1');
-  expect(lostInMs()).toBe(6_000);
+  expect(lostInMs()).toBe(8_400);
   cluster.advance(1_000);
   cluster.disconnect('n1');
   expect(lostInMs()).toBe(2_000);

@@ -36,6 +36,7 @@ const rows = {
   imageCopies: { title: 'copies and backups of loaded images', since: '0.3.0', needs: 'both', earlier: 'harmless' },
   retainedLogs: { title: 'logs of deleted pods', since: '0.3.0', needs: 'both', earlier: 'harmless' },
   itemChanges: { title: 'updates of single endpoints', since: '0.2.0', needs: 'nodes', earlier: 'harmless' },
+  syncGrace: { title: 'the grace period of syncing nodes', since: '0.3.0', needs: 'servers', earlier: 'harmless' },
   revisionPorts: {
     title: 'the ports of earlier revisions',
     since: '0.3.0',

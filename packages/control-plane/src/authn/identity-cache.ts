@@ -12,6 +12,8 @@ import {
   validityOf,
 } from './identity-records.ts';
 
+type IdentityListener = (changed: readonly Identity[]) => void;
+
 /** The cached identity records. Every authenticator must check a certificate here before accepting it. */
 export interface IdentityCache {
   /**
@@ -35,8 +37,8 @@ export interface IdentityCache {
    * through another server.
    */
   readNewest(): Promise<void>;
-  /** Called when an identity may have been revoked, so that open connections are checked again. */
-  onChange(listener: () => void): Disposable;
+  /** Called with the identities that may have been revoked, so that their open connections are checked again. */
+  onChange(listener: IdentityListener): Disposable;
 }
 
 export interface IdentityCacheOptions {
@@ -54,7 +56,7 @@ export class StoredIdentities implements IdentityCache, AsyncDisposable {
   readonly #options: IdentityCacheOptions;
   readonly #entries = new Map<string, IdentityEntry>();
   readonly #revisions = new Map<string, Revision>();
-  readonly #listeners = new Set<() => void>();
+  readonly #listeners = new Set<IdentityListener>();
   readonly #closing = new AbortController();
   readonly #leadership: Disposable;
   readonly #running: Promise<void>;
@@ -118,7 +120,7 @@ export class StoredIdentities implements IdentityCache, AsyncDisposable {
     return [...this.#entries.keys()].filter((key) => key.startsWith(prefix)).map((key) => key.slice(prefix.length));
   }
 
-  onChange(listener: () => void): Disposable {
+  onChange(listener: IdentityListener): Disposable {
     this.#listeners.add(listener);
     return { [Symbol.dispose]: () => void this.#listeners.delete(listener) };
   }
@@ -190,22 +192,23 @@ export class StoredIdentities implements IdentityCache, AsyncDisposable {
   }
 
   #take(events: readonly StoreEvent[]): true {
-    let changed = false;
+    const changed: Identity[] = [];
     for (const event of events) {
       const key = event.kind === 'put' ? event.kv.key : event.key;
       const revision = event.kind === 'put' ? event.kv.modRevision : event.modRevision;
       // Events come from both the watch and quorum reads, so one may be stale.
       if (revision <= (this.#revisions.get(key) ?? 0)) continue;
       this.#revisions.set(key, revision);
-      changed = this.#change(event, key) || changed;
+      const identity = this.#change(event, key);
+      if (identity !== undefined) changed.push(identity);
     }
-    if (changed) for (const listener of [...this.#listeners]) listener();
+    if (changed.length > 0) for (const listener of [...this.#listeners]) listener(changed);
     return true;
   }
 
-  #change(event: StoreEvent, key: string): boolean {
+  #change(event: StoreEvent, key: string): Identity | undefined {
     const found = parseIdentityKey(key);
-    if (found === undefined) return false;
+    if (found === undefined) return undefined;
     const at = recordKey(found.identity);
     const { record, revocation } = this.#entries.get(at) ?? {};
     const next =
@@ -213,6 +216,6 @@ export class StoredIdentities implements IdentityCache, AsyncDisposable {
         ? { record: event.kind === 'put' ? parseRecord(event.kv) : undefined, revocation }
         : { record, revocation: event.kind === 'put' ? parseRevocation(event.kv) : undefined };
     this.#entries.set(at, next);
-    return true;
+    return found.identity;
   }
 }

@@ -7,6 +7,7 @@ import {
 } from '@grpc/grpc-js';
 import type { Logger } from 'pino';
 import type { IdentityCache } from '../authn/identity-cache.ts';
+import { recordKey } from '../authn/identity-records.ts';
 import { callerOf, endWithStatus, type RpcCaller } from '../gateway/rpc-caller.ts';
 import type { ClusterTrust } from '../pki/cluster-trust.ts';
 
@@ -24,16 +25,17 @@ type Rejection = Required<Pick<ServerErrorResponse, 'code' | 'details'>>;
  */
 export class RpcAuthenticator implements Disposable {
   readonly #options: RpcAuthenticatorOptions;
-  readonly #open = new Map<Pick<ServerDuplexStream<unknown, unknown>, 'emit'>, () => void>();
+  /** By identity, a function for each open stream that checks it again. */
+  readonly #open = new Map<string, Set<() => void>>();
   readonly #following = new DisposableStack();
 
   constructor(options: RpcAuthenticatorOptions) {
     this.#options = options;
-    const recheckAll = (): void => {
-      for (const recheck of [...this.#open.values()]) recheck();
+    const recheck = (keys: readonly string[]): void => {
+      for (const check of keys.flatMap((key) => [...(this.#open.get(key) ?? [])])) check();
     };
-    this.#following.use(options.identityCache.onChange(recheckAll));
-    this.#following.use(options.trust.onChange(recheckAll));
+    this.#following.use(options.identityCache.onChange((changed) => recheck([...new Set(changed.map(recordKey))])));
+    this.#following.use(options.trust.onChange(() => recheck([...this.#open.keys()])));
   }
 
   [Symbol.dispose](): void {
@@ -99,14 +101,20 @@ export class RpcAuthenticator implements Disposable {
   }
 
   #watch<In, Out>(call: ServerDuplexStream<In, Out>, caller: RpcCaller): void {
-    this.#open.set(call, () => {
+    const key = recordKey(caller.identity);
+    const checks = this.#open.get(key) ?? new Set();
+    const forget = (): void => {
+      if (checks.delete(check) && checks.size === 0) this.#open.delete(key);
+    };
+    const check = (): void => {
       const rejection = this.#rejectionOf(caller);
       if (rejection === undefined) return;
-      this.#open.delete(call);
+      forget();
       endWithStatus(call, rejection.code, rejection.details);
       // Notify the handler now, without waiting for the peer to close the stream.
       call.emit('cancelled', 'cancelled');
-    });
-    call.once('close', () => this.#open.delete(call));
+    };
+    this.#open.set(key, checks.add(check));
+    call.once('close', forget);
   }
 }

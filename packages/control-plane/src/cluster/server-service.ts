@@ -122,8 +122,7 @@ export class ServerService implements Disposable {
       respond({ code: status.PERMISSION_DENIED, details: 'for servers only' });
       return;
     }
-    for (const { nodeName, usage } of call.request.nodes)
-      this.#options.usage.put(nodeName, agentV1.NodeUsage.decode(usage));
+    for (const { nodeName, usage } of call.request.nodes) this.#options.usage.put(nodeName, usage);
     respond(null, {});
   };
 

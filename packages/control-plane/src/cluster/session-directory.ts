@@ -6,6 +6,7 @@ export interface ReportedSession {
   readonly nodeName: string;
   readonly connected: boolean;
   readonly processId?: string;
+  readonly isSyncing?: boolean | undefined;
 }
 
 interface KnownNode {
@@ -31,6 +32,7 @@ export class SessionDirectory {
   readonly #onIsolated: () => void;
   readonly #nodes = new Map<string, KnownNode>();
   readonly #listeners = new Set<(nodeName: string) => void>();
+  #version = 0;
   #connected = 0;
   #connectedSinceMs: number | undefined;
 
@@ -50,7 +52,7 @@ export class SessionDirectory {
       sinceMonotonicMs,
       ...(absences.length === 0 ? {} : { absences }),
       ...(isUnreported ? { isUnreported } : {}),
-      ...(hasLostServer ? { hasLostServer } : {}),
+      ...(hasLostServer && servers.size === 0 ? { hasLostServer } : {}),
     };
   }
 
@@ -64,6 +66,7 @@ export class SessionDirectory {
     if (known !== undefined) this.#endAbsence(known, known.processId);
     const node = known ?? this.#add(nodeName);
     node.sinceMonotonicMs = this.#clock.monotonicMs();
+    this.#version += 1;
     // The first time, the report may only be late.
     const isIsolated = node.isUnreported && this.#connected === 0;
     node.isUnreported = true;
@@ -73,6 +76,10 @@ export class SessionDirectory {
   /** The monotonic time since which at least one agent has always been connected, or undefined if none is. */
   get connectedSinceMs(): number | undefined {
     return this.#connectedSinceMs;
+  }
+
+  get version(): number {
+    return this.#version;
   }
 
   /** Called with the name of a node whose `connected` has changed. */
@@ -103,6 +110,7 @@ export class SessionDirectory {
   /** Called when a leadership term begins or ends. */
   clear(): void {
     this.#nodes.clear();
+    this.#version += 1;
     this.#connected = 0;
     this.#connectedSinceMs = undefined;
   }
@@ -127,7 +135,7 @@ export class SessionDirectory {
     node.absences = [...node.absences, absence].slice(-absencesMax);
   }
 
-  #set(serverName: string, { connected, nodeName, processId }: ReportedSession): void {
+  #set(serverName: string, { connected, isSyncing = false, nodeName, processId }: ReportedSession): void {
     const known = this.#nodes.get(nodeName);
     const wasConnected = known === undefined ? undefined : known.servers.size > 0;
     const node = known ?? this.#add(nodeName);
@@ -135,13 +143,15 @@ export class SessionDirectory {
       if (wasConnected === false) this.#endAbsence(node, processId);
       node.processId = processId;
       node.isUnreported = false;
-      node.hasLostServer = false;
+      // A busy server can welcome an agent and still fail to send it its state.
+      node.hasLostServer = isSyncing;
     }
     if (connected) node.servers.add(serverName);
     else node.servers.delete(serverName);
     const isConnected = node.servers.size > 0;
     if (isConnected === wasConnected) return;
     node.sinceMonotonicMs = this.#clock.monotonicMs();
+    this.#version += 1;
     this.#count(isConnected, wasConnected === true, node.sinceMonotonicMs);
     for (const listener of this.#listeners) listener(nodeName);
   }

@@ -139,7 +139,7 @@ class LeaderReport implements Disposable {
     stream.write({
       serverName,
       whole,
-      sessions: sessions.map(({ nodeName, processId, connected }) => ({ nodeName, processId, connected, silentMs: 0 })),
+      sessions: sessions.map((session) => ({ ...session, silentMs: 0 })),
     });
   }
 }

@@ -1,5 +1,5 @@
 import { resources } from '@berth/api';
-import { heartbeatFactor } from '@berth/controllers';
+import { serverTimeoutFactor } from '@berth/controllers';
 import type { ObjectCache, Registry } from '@berth/registry';
 import type { MemberAddress, Members, Store } from '@berth/store';
 import type { World } from '@berth/world';
@@ -95,7 +95,7 @@ export async function openGatewayCore(
     }),
   );
   const sharing = starting.use(new UsageSharing({ clients, world, otherGateways }));
-  const scale = { heartbeatFactor: () => heartbeatFactor(cache.of(resources.nodes).list().length) };
+  const scale = { heartbeatFactor: () => serverTimeoutFactor(cache.of(resources.nodes).list().length) };
   const contact = starting.use(new LeaderContact({ store, cache, world, ...scale }));
   const epoch = new ServerEpoch({ store, clients, serverName: self.name, clock: world.clock });
   const gateway = new AgentGateway({

@@ -25,7 +25,7 @@ export function openIdentities(
     last = text;
     restrictServers?.(servers);
   };
-  starting.use(identityCache.onChange(restrict));
+  starting.use(identityCache.onChange((changed) => changed.some(({ kind }) => kind === 'server') && restrict()));
   const registrar = identityRegistrar(store, world, () => trust.issuer.hash);
   const closing = new AbortController();
   const key = certifiedKeyHash(certificate.current.certificate);

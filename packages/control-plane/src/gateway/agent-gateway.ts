@@ -52,6 +52,8 @@ export interface SessionChange {
   readonly nodeName: string;
   readonly processId: string;
   readonly connected: boolean;
+  /** Set until the agent has its state, in clusters that are large enough for a longer grace period. */
+  readonly isSyncing?: true;
 }
 
 /** Leaves time for the rest of a shutdown, which is cut off after 15 s. */
@@ -72,6 +74,7 @@ export class AgentGateway implements AsyncDisposable {
   readonly #options: AgentGatewayOptions;
   readonly #limits: GatewayLimits;
   readonly #sessions = new Map<string, AgentSession>();
+  readonly #syncing = new WeakSet<AgentSession>();
   readonly #listeners = new Set<(change: SessionChange) => void>();
   readonly #roster: ServerRoster;
   readonly #reports: AgentReports;
@@ -101,7 +104,7 @@ export class AgentGateway implements AsyncDisposable {
       recordEvent: options.recordEvent,
     });
     const otherServers = (): readonly RivalSource[] => options.otherServers?.() ?? [];
-    this.duplicates = new DuplicateAgents({ world, log, sessions: this.#sessions, otherServers });
+    this.duplicates = new DuplicateAgents({ cache, world, log, sessions: this.#sessions, otherServers });
     this.#broker = new TunnelBroker(world);
     this.metrics = gatewayMetrics(metrics, {
       sessions: () => this.#sessions.size,
@@ -120,7 +123,7 @@ export class AgentGateway implements AsyncDisposable {
 
   /** The current sessions of this server. */
   sessions(): readonly SessionChange[] {
-    return [...this.#sessions.values()].map(({ nodeName, processId }) => ({ nodeName, processId, connected: true }));
+    return [...this.#sessions.values()].map((session) => this.#stateOf(session));
   }
 
   hasSession(nodeName: string): boolean {
@@ -245,7 +248,7 @@ export class AgentGateway implements AsyncDisposable {
     });
     session.serversChanged();
     session.reportImpairment(impairment);
-    const factor = heartbeatFactor(this.#nodeCount());
+    const factor = heartbeatFactor(this.#nodeCount(), this.#sessions.size);
     const turn = factor > 1 ? session.awaitTurn(factor, this.#nextTurn()) : session.sendAll();
     this.#reports.follow(call, session, node);
     if (factor > 1) await turn;
@@ -253,6 +256,7 @@ export class AgentGateway implements AsyncDisposable {
     if (session.ended.aborted) return;
     this.feeds.refresh();
     session.sendSynced();
+    if (this.#syncing.delete(session)) this.#notify(this.#stateOf(session));
     log.info({ node: nodeName, revision: confirmed }, 'agent session synced');
   }
 
@@ -271,12 +275,13 @@ export class AgentGateway implements AsyncDisposable {
   }
 
   #begin(session: AgentSession): void {
-    const { nodeName, processId } = session;
+    const { nodeName } = session;
     const before = this.#sessions.get(nodeName);
     this.#sessions.set(nodeName, session);
     before?.end(status.ABORTED, 'replaced by a newer session of this node');
     this.#options.log.info({ node: nodeName }, 'agent connected');
-    this.#notify({ nodeName, processId, connected: true });
+    if (reconnectDelayMs(this.#nodeCount()) > 0) this.#syncing.add(session);
+    this.#notify(this.#stateOf(session));
     session.ended.addEventListener('abort', () => this.#ended(session), { once: true });
   }
 
@@ -289,6 +294,11 @@ export class AgentGateway implements AsyncDisposable {
     this.#sessions.delete(nodeName);
     this.#options.log.info({ node: nodeName, reason: String(session.ended.reason) }, 'agent session ended');
     this.#notify({ nodeName, processId, connected: false });
+  }
+
+  #stateOf(session: AgentSession): SessionChange {
+    const { nodeName, processId } = session;
+    return { nodeName, processId, connected: true, ...(this.#syncing.has(session) && { isSyncing: true }) };
   }
 
   #notify(change: SessionChange): void {
@@ -367,7 +377,7 @@ export class AgentGateway implements AsyncDisposable {
     const limits = {
       silentTicks: Math.ceil(this.#limits.silenceMs / silenceTickMs),
       blockedTicks: Math.ceil(this.#limits.blockedMs / silenceTickMs),
-      heartbeatFactor: heartbeatFactor(this.#nodeCount()),
+      heartbeatFactor: heartbeatFactor(this.#nodeCount(), this.#sessions.size),
     };
     for (const session of [...this.#sessions.values()]) {
       const problem = session.tick(limits);

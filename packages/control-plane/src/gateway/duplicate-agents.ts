@@ -1,3 +1,6 @@
+import { resources } from '@berth/api';
+import { highestHeartbeatFactor } from '@berth/controllers';
+import type { ObjectCache } from '@berth/registry';
 import type { serverV1 } from '@berth/wire';
 import { onSharedTick, type World } from '@berth/world';
 import { status } from '@grpc/grpc-js';
@@ -14,6 +17,7 @@ export type AgentProcess = serverV1.AgentProcess;
 export type RivalSource = (processes: readonly AgentProcess[]) => Promise<readonly AgentProcess[]>;
 
 export interface DuplicateAgentsOptions {
+  readonly cache: Pick<ObjectCache, 'of'>;
   readonly world: World;
   readonly log: Logger;
   /** This server's sessions, by node name. */
@@ -27,8 +31,14 @@ interface AgentHistory {
   readonly isDuplicate?: boolean | undefined;
 }
 
+interface Observation {
+  readonly rival: AgentProcess;
+  /** The round in which its first further message was seen; 0 before that. */
+  readonly heardInRound: number;
+}
+
 const sweepEveryMs = 5_000;
-/** Longer than the interval between heartbeats. */
+/** Longer than the interval between heartbeats at the factor 1. */
 const observeMs = 500;
 
 /**
@@ -38,6 +48,11 @@ const observeMs = 500;
 export class DuplicateAgents implements Disposable {
   readonly #options: DuplicateAgentsOptions;
   readonly #closing = new AbortController();
+  /**
+   * By node, the process IDs of a duplicate and its rival. With long intervals, the duplicate stops waiting for the
+   * result, and gets it at its next attempt.
+   */
+  readonly #lateResults = new Map<string, string>();
   readonly #sweeping: Disposable;
 
   constructor(options: DuplicateAgentsOptions) {
@@ -92,20 +107,37 @@ export class DuplicateAgents implements Disposable {
 
   /** The rivals at one server that are older than the given process of their node, and alive. */
   async #olderLiveRivals(source: RivalSource, processes: readonly AgentProcess[]): Promise<readonly AgentProcess[]> {
+    const { cache, world } = this.#options;
     const { signal } = this.#closing;
     const own = new Map(processes.map((process) => [process.nodeName, process]));
-    let rivals = (await source(processes)).filter((rival) => isOlder(rival, own.get(rival.nodeName)));
-    for (let interval = 0; interval < 2 && rivals.length > 0; interval++) {
-      await this.#options.world.timers.sleep(observeMs, signal).catch(() => undefined);
-      if (signal.aborted) return [];
-      const before = new Map(rivals.map((rival) => [rival.nodeName, rival]));
-      const now = await source(processes.filter(({ nodeName }) => before.has(nodeName)));
-      rivals = now.filter(({ messagesHeard, nodeName, processId }) => {
-        const earlier = before.get(nodeName);
-        return processId === earlier?.processId && messagesHeard > earlier.messagesHeard;
-      });
+    const pairOf = ({ nodeName, processId }: AgentProcess): string => `${own.get(nodeName)?.processId} ${processId}`;
+    const live: AgentProcess[] = [];
+    let observed = new Map<string, Observation>();
+    for (const rival of await source(processes)) {
+      if (this.#lateResults.get(rival.nodeName) === pairOf(rival) && this.#lateResults.delete(rival.nodeName))
+        live.push(rival);
+      else if (isOlder(rival, own.get(rival.nodeName))) observed.set(rival.nodeName, { rival, heardInRound: 0 });
     }
-    return rivals;
+    // Short rounds admit a restarted agent as soon as the session of its former process has ended.
+    for (let round = 1; observed.size > 0; round++) {
+      await world.timers.sleep(observeMs, signal).catch(() => undefined);
+      if (signal.aborted) return [];
+      const silentRoundsMax = highestHeartbeatFactor(cache.of(resources.nodes).list().length);
+      const before = observed;
+      observed = new Map();
+      for (const rival of await source(processes.filter(({ nodeName }) => before.has(nodeName)))) {
+        const earlier = before.get(rival.nodeName);
+        if (rival.processId !== earlier?.rival.processId) continue;
+        if (rival.messagesHeard <= earlier.rival.messagesHeard) {
+          if (round - earlier.heardInRound < silentRoundsMax) observed.set(rival.nodeName, earlier);
+        } else if (earlier.heardInRound === 0) observed.set(rival.nodeName, { rival, heardInRound: round });
+        else {
+          live.push(rival);
+          if (round > 2) this.#lateResults.set(rival.nodeName, pairOf(rival));
+        }
+      }
+    }
+    return live;
   }
 
   /** Notifies every server, because the one with the surviving session writes the condition. */

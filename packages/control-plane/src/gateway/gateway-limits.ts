@@ -1,3 +1,5 @@
+import { heartbeatIntervalMs } from '@berth/controllers';
+
 /** The timeouts of the agent gateway, in milliseconds. */
 export interface GatewayLimits {
   /** The heartbeat interval that agents are given. */
@@ -17,7 +19,7 @@ export interface GatewayLimits {
  * 1 s before its pods are replaced, failover takes about 4 s. A killed agent is detected immediately.
  */
 export const defaultGatewayLimits: GatewayLimits = {
-  heartbeatIntervalMs: 300,
+  heartbeatIntervalMs,
   silenceMs: 1_000,
   blockedMs: 10_000,
   helloMs: 5_000,

@@ -22,6 +22,7 @@ export function clusterView(options: ClusterViewOptions): View {
     kinds: () => registry.kinds.all,
     dependents: (uid) => [...cache.dependentsOf(uid)].sort((left, right) => (left.resource < right.resource ? -1 : 1)),
     nodeSession: (nodeName) => sessions.get(nodeName),
+    nodeSessionsVersion: () => sessions.version,
     agentsConnectedSinceMs: () => sessions.connectedSinceMs,
     apiServers,
     serverNames: options.serverNames ?? (() => []),

@@ -13,6 +13,8 @@ export type LoopRegistry = Pick<
 /** Which agents are connected to any server, as reported to the leader during its current term. */
 export interface NodeSessions {
   get(nodeName: string): NodeSession | undefined;
+  /** See `View.nodeSessionsVersion`. */
+  readonly version?: number;
   /** Since when at least one agent has been connected without interruption. Undefined while none is connected. */
   readonly connectedSinceMs: number | undefined;
   /** Called when a node's `Ready` condition changes from `Unknown` to a value that its agent reports. */

@@ -4,7 +4,7 @@ import type { PlacementEngine, SchedulerConfig } from './placement-engine.ts';
 
 /** The decisions of one step on the main thread. Other work runs between steps. */
 const decisionsMax = 64;
-/** After this many consecutive steps that each took longer, the scheduler gets a thread of its own. */
+/** After this many consecutive steps that each took more CPU time, the scheduler gets a thread of its own. */
 const slowStepMs = 50;
 const slowStepsMax = 2;
 
@@ -18,11 +18,14 @@ export function mainThreadEngine(
   onSlow: () => void,
 ): PlacementEngine {
   const engine = inProcessEngine(schedulers, clock);
+  // A step that only waited for a CPU would be no faster on another thread.
+  const cpuMs = (): number => clock.thread?.cpuMs() ?? clock.monotonicMs();
   let slowSteps = 0;
   return {
-    async step(request) {
-      const result = await engine.step({ ...request, decisions: Math.min(request.decisions, decisionsMax) });
-      if (request.decisions + request.reviews > 0) slowSteps = result.decisionMs > slowStepMs ? slowSteps + 1 : 0;
+    step(request) {
+      const startMs = cpuMs();
+      const result = engine.step({ ...request, decisions: Math.min(request.decisions, decisionsMax) });
+      if (request.decisions + request.reviews > 0) slowSteps = cpuMs() - startMs > slowStepMs ? slowSteps + 1 : 0;
       if (slowSteps >= slowStepsMax) onSlow();
       return result;
     },

@@ -1,4 +1,4 @@
-import type { agentV1 } from '@berth/wire';
+import { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
 import type { DemandReports } from './demand-directory.ts';
 import { TrafficDirectory } from './traffic-directory.ts';
@@ -20,7 +20,9 @@ export interface KnownUsage {
   };
 }
 
-interface ReceivedUsage extends KnownUsage {
+interface ReceivedUsage {
+  /** Most reports are replaced before they are read, so those from other servers stay encoded until then. */
+  report: KnownUsage | Uint8Array | undefined;
   readonly receivedMs: number;
 }
 
@@ -50,7 +52,9 @@ export class UsageDirectory implements Disposable {
   /** Undefined if there is no recent report. */
   get(nodeName: string, ageMsMax: number = usageLifetimeMs): KnownUsage | undefined {
     const usage = this.#nodes.get(nodeName);
-    return usage !== undefined && this.#isRecent(usage, ageMsMax) ? usage : undefined;
+    if (usage === undefined || !this.#isRecent(usage, ageMsMax)) return undefined;
+    if (usage.report instanceof Uint8Array) usage.report = decoded(usage.report);
+    return usage.report;
   }
 
   /** Whether no node has a recent report. */
@@ -58,13 +62,9 @@ export class UsageDirectory implements Disposable {
     return !this.#nodes.values().some((usage) => this.#isRecent(usage));
   }
 
-  put(nodeName: string, { activity, node, pods, series, takenAtMs }: agentV1.NodeUsage): void {
+  put(nodeName: string, usage: agentV1.NodeUsage | Uint8Array): void {
     this.#nodes.set(nodeName, {
-      takenAtMs,
-      node,
-      pods: new Map(pods.map(({ containers, uid }) => [uid, containers])),
-      series: new Map(series.map(({ series: reported, uid }) => [uid, reported])),
-      activity: { node: activity, pods: new Map(pods.map((pod) => [pod.uid, pod.activity])) },
+      report: usage instanceof Uint8Array ? usage : indexed(usage),
       receivedMs: this.#world.clock.monotonicMs(),
     });
   }
@@ -72,4 +72,23 @@ export class UsageDirectory implements Disposable {
   #isRecent({ receivedMs }: ReceivedUsage, ageMsMax = usageLifetimeMs): boolean {
     return this.#world.clock.monotonicMs() - receivedMs <= ageMsMax;
   }
+}
+
+/** A malformed report counts as missing, so that it cannot fail a request for the usage of all nodes. */
+function decoded(bytes: Uint8Array): KnownUsage | undefined {
+  try {
+    return indexed(agentV1.NodeUsage.decode(bytes));
+  } catch {
+    return undefined;
+  }
+}
+
+function indexed({ activity, node, pods, series, takenAtMs }: agentV1.NodeUsage): KnownUsage {
+  return {
+    takenAtMs,
+    node,
+    pods: new Map(pods.map(({ containers, uid }) => [uid, containers])),
+    series: new Map(series.map(({ series: reported, uid }) => [uid, reported])),
+    activity: { node: activity, pods: new Map(pods.map((pod) => [pod.uid, pod.activity])) },
+  };
 }

@@ -96,3 +96,14 @@ test('a node whose only session was on a lost server is marked until it returns'
   directory.update('s2', [{ nodeName: 'n1', connected: false }]);
   expect(directory.get('n1')).not.toHaveProperty('hasLostServer');
 });
+
+test('a node keeps the longer grace period until one of its sessions has been synced', () => {
+  const { directory } = openDirectory();
+  const ended = { nodeName: 'n1', connected: false };
+  directory.update('s1', [n1]);
+  directory.lose('s1');
+  directory.update('s2', [{ ...n1, isSyncing: true }, ended]);
+  expect(directory.get('n1')?.hasLostServer).toBe(true);
+  directory.update('s2', [{ ...n1, isSyncing: true }, n1, ended]);
+  expect(directory.get('n1')).not.toHaveProperty('hasLostServer');
+});

@@ -53,3 +53,14 @@ test('a server of a large cluster sends its agents away one after another', asyn
   expect(second.received.filter(({ $case }) => $case === 'goodbye')).toEqual([]);
   expect(await second.next('goodbye')).toEqual({ reason: removal });
 });
+
+test('the leader learns when the agent of a large cluster has its state', async () => {
+  await using fixture = await openLargeCluster();
+  const states: (true | undefined)[] = [];
+  fixture.gateway.onSession(({ isSyncing }) => void states.push(isSyncing));
+  const agent = await fixture.agent('n1');
+  agent.hello();
+  await agent.next('synced');
+  await agent.roundTrip();
+  expect(states).toEqual([true, undefined]);
+});

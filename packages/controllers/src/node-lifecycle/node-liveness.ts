@@ -1,7 +1,7 @@
 import { formatTime, type Node, type NodeCondition, parseTime, resources, type Stored } from '@berth/api';
 import { findCondition, withCondition } from '../conditions.ts';
 import type { Now, View } from '../controller.ts';
-import { reconnectDelayMs } from '../large-clusters.ts';
+import { serverLossDelayMs } from '../large-clusters.ts';
 import { nodeGraceMs } from '../node-grace.ts';
 import type { NodeLossSettings } from '../settings.ts';
 import { remainingDelayMs } from '../stored-time.ts';
@@ -26,7 +26,7 @@ export function livenessOf(nodeName: string, view: View, now: Now, settings: Nod
     return { kind: 'connected', connectedForMs: now.monotonicMs - session.sinceMonotonicMs };
   }
   const stalledMs = now.stalledMsSince ?? (() => 0);
-  const reconnectMs = reconnectDelayMs(view.of(resources.nodes).list().length);
+  const reconnectMs = serverLossDelayMs(view.of(resources.nodes).list().length);
   const graceEndsMs =
     now.observingSinceMonotonicMs + settings.newLeaderGraceMs + reconnectMs + stalledMs(now.observingSinceMonotonicMs);
   const lostAtMs =

@@ -251,7 +251,8 @@ export class SessionClient implements AsyncDisposable {
         isDuplicate: this.#rejection !== undefined,
       },
       connectMs: backoffDelay(this.#rotation.rounds - 1, connectMsMin, connectMsMax),
-      timeoutFactor: this.#intervalFactor,
+      // A long wait for a server that is down would outlast the lease of a volume fence.
+      timeoutFactor: this.needsShortTimeout ? 1 : this.#intervalFactor,
       rpc,
       world,
       onWelcome: (welcome, from) => this.#begin(welcome, from, handlers),

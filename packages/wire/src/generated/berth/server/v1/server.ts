@@ -65,6 +65,11 @@ export interface AgentSession {
   connected: boolean;
   /** Milliseconds since this server last received a message from the agent. */
   silentMs: number;
+  /**
+   * The agent has not received its state yet, so the node keeps the longer grace period of a large cluster. Servers
+   * before 0.3.0 neither send nor read it.
+   */
+  isSyncing?: boolean | undefined;
 }
 
 export interface SessionReportAck {
@@ -508,7 +513,7 @@ export const SessionReport: MessageFns<SessionReport> = {
 };
 
 function createBaseAgentSession(): AgentSession {
-  return { nodeName: "", processId: "", connected: false, silentMs: 0 };
+  return { nodeName: "", processId: "", connected: false, silentMs: 0, isSyncing: undefined };
 }
 
 export const AgentSession: MessageFns<AgentSession> = {
@@ -524,6 +529,9 @@ export const AgentSession: MessageFns<AgentSession> = {
     }
     if (message.silentMs !== 0) {
       writer.uint32(32).uint32(message.silentMs);
+    }
+    if (message.isSyncing !== undefined) {
+      writer.uint32(40).bool(message.isSyncing);
     }
     return writer;
   },
@@ -571,6 +579,14 @@ export const AgentSession: MessageFns<AgentSession> = {
             }
 
             message.silentMs = reader.uint32();
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.isSyncing = reader.bool();
             continue;
           }
         }
