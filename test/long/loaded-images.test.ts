@@ -19,6 +19,17 @@ services:
 volumes:
   data:
 `,
+  'tool.yaml': `
+apiVersion: apps/v1
+kind: DaemonSet
+metadata: { name: tool }
+spec:
+  selector: { matchLabels: { app: tool } }
+  template:
+    metadata: { labels: { app: tool } }
+    spec:
+      containers: [{ name: tool, image: "tool:1", imagePullPolicy: Never, command: [/busybox, sleep, 1d] }]
+`,
   password: 'for the backups\n',
 };
 
@@ -40,6 +51,7 @@ function site(count: number, first: number) {
       await machines[Symbol.asyncDispose]();
     },
     onServer,
+    untilOutput,
     async start(preparation = ''): Promise<void> {
       await machines.boot();
       await onServer(`${preparation}\nberth server install\nberth token create --role agent > agent.token`);
@@ -58,7 +70,7 @@ function site(count: number, first: number) {
   };
 }
 
-test('a stack with a built image survives the replacement of every node, and the loss of the cluster', async () => {
+test('a stack with a built image and a shared image survive the replacement of every node, and the loss of the cluster', async () => {
   await using directory = await temporaryDirectory('loaded-images');
   const shared = directory.path;
   for (const name of ['app', 'target']) mkdirSync(join(shared, name));
@@ -73,6 +85,9 @@ test('a stack with a built image survives the replacement of every node, and the
     await old.onServer(
       `berth exec -n shop "$(berth get pods -n shop -o name)" -- /busybox sh -c 'echo 42 orders > /data/orders'`,
     );
+    await old.onServer(
+      `tar -C ${shared}/app -c busybox | docker import - tool:1 && berth image load tool:1 && berth apply -f ${shared}/tool.yaml`,
+    );
     await old.untilAnswers(2);
     for (const number of [2, 3]) {
       await old.join(number + 2);
@@ -84,7 +99,7 @@ test('a stack with a built image survives the replacement of every node, and the
     const output = await old.onServer(
       `berth backup target set ${target}\nberth backup create last\nberth backup verify last`,
     );
-    expect(output).toMatch(/backup last completed: .* 1 volume .*, with 1 image/);
+    expect(output).toMatch(/backup last completed: .* 1 volume .*, with 2 images/);
     expect(output).toContain('backup last is valid');
   }
 
@@ -92,4 +107,5 @@ test('a stack with a built image survives the replacement of every node, and the
   await fresh.start(`berth backup restore latest --from ${target}`);
   await fresh.join(7);
   await fresh.untilAnswers(7);
+  await fresh.untilOutput('berth get pods -o wide', /^tool-.* Running .* machine-7/m);
 });

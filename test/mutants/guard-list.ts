@@ -16,7 +16,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       name: 'placement of images',
       code: {
         'api/src/images/image-placement.ts': { except: ['architectureOf', 'unavailability', 'listed'] },
-        'api/src/images/image-records.ts': { only: ['withImage', 'replaces', 'silent'] },
+        'api/src/images/image-records.ts': { only: ['withImage', 'replaces', 'silent', 'sharedImageAfter'] },
       },
       tests: ['controllers/test/loaded-images.test.ts'],
     },

@@ -331,11 +331,16 @@ export {
   imageNamespace,
   imageNodeOf,
   isNamespaceImage,
+  isSharedImage,
   type ListedImage,
   namespaceImage,
   nodeImages,
   ownerTagPrefix,
+  recordedName,
+  recordNamespace,
   runsOn,
+  sharedImageNamespace,
+  shortImageName,
 } from './core/v1/namespace-images.ts';
 export type { Node, NodeSpec } from './core/v1/node.ts';
 export { isNodeReady, node, zoneOfNode } from './core/v1/node.ts';
@@ -578,7 +583,6 @@ export {
   type ImageOrigins,
   imageObstacle,
   imageOrigins,
-  shortImageName,
   statusImagesMax,
 } from './images/image-availability.ts';
 export { architectureOf, awaitedCopy, imagePlacement, imageSources, isOnlyCopy } from './images/image-placement.ts';
@@ -592,7 +596,7 @@ export {
   withCopy,
   withImage,
 } from './images/image-records.ts';
-export { imageUserKinds, imageUses, loadedImagesOf } from './images/image-uses.ts';
+export { imageUserKinds, imageUses, loadedImagesOf, usesOfRecords } from './images/image-uses.ts';
 export {
   type AcmeSettings,
   acmeObjectNames,

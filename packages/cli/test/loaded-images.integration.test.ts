@@ -18,7 +18,7 @@ import type { ApiClient } from '../src/client/api-client.ts';
 import { createToken } from '../src/client/token.ts';
 import { removeNode } from '../src/commands/node-removal.ts';
 import { listImages } from '../src/image/image-commands.ts';
-import { NamespaceImages } from '../src/image/node-images.ts';
+import { clusterImages, NamespaceImages } from '../src/image/node-images.ts';
 import { useCheapKeys } from './cheap-restic-keys.ts';
 import { recordingTerminal } from './cluster-fixture.ts';
 import { EmbeddedServers } from './embedded-servers.ts';
@@ -43,8 +43,8 @@ const snapshots = () => readdir(pathIn('target/volumes/shop/snapshots'));
 const verification = (name: string) => admin.text({ method: 'POST', path: `${storedPath('shop', name)}/verify` });
 const load = async (node: string, layer: string) =>
   new NamespaceImages(admin, 'shop').load(node, image, Readable.from([await archiveOf(savedImage(layer))]), 'image');
-const restore = (flags: object) =>
-  restoreNamespace(admin, terminal, realWorld, 'second', {
+const restore = (flags: object, backup = 'second') =>
+  restoreNamespace(admin, terminal, realWorld, backup, {
     namespace: 'shop',
     target: 'default',
     yes: true,
@@ -167,6 +167,36 @@ test('after the loss of all copies, the namespace and a copy of it get the image
     expect(spec.template.spec?.containers[0]?.image).toBe(`berth.local/${into}/web:1`);
     expect(a.engine.names.get(`berth.local/${into}/web:1`)).toBe(savedId);
   }
+});
+
+test('a shared image is copied, follows a change on a node, and returns from the backup of a namespace that uses it', async () => {
+  const name = 'tool:1';
+  const path = '/apis/apps/v1/namespaces/shop/deployments';
+  const archive = async (layer: string) => Readable.from([await archiveOf(savedImage(layer, name))]);
+  const untilBothHave = async (id: string | undefined) => {
+    await until(() => [a, b].every(({ engine }) => engine.names.get(name) === id));
+    await untilStoredOn(['a', 'b'], 'kube-system');
+  };
+  await post(path, deployment('tool', 0, { image: name }));
+  await clusterImages(admin).load('a', name, await archive('tool'), 'image');
+  await untilBothHave(a.engine.names.get(name));
+  await b.engine.loadImages(await archive('changed'));
+  const id = b.engine.names.get(name);
+  await b.recorded.refresh();
+  await untilBothHave(id);
+
+  expect(await backUp('shared')).toMatch(/^Completed: .*, with 2 images$/);
+  for (const { engine } of [a, b]) await engine.removeImage(id ?? '');
+  for (const { recorded } of [a, b]) await recorded.refresh();
+  await untilProblem(/ImageUnavailable tool:1/);
+  expect(await restore({}, 'shared')).toBe(0);
+  await untilBothHave(id);
+
+  await clusterImages(admin).load('a', name, await archive('later'), 'image');
+  await untilBothHave(a.engine.names.get(name));
+  await restore({ replace: true }, 'shared');
+  expect(output()).toContain('image tool:1: another image has this name now, and all namespaces share it');
+  await admin.json({ method: 'DELETE', path: storedPath('shop', 'shared') });
 });
 
 test('a drain ends when the image has two other copies', async () => {

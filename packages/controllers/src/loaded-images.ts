@@ -1,4 +1,16 @@
-import { formatTime, imagePlacement, imageUserKinds, imageUses, parseTime, resources, sameValue } from '@berth/api';
+import {
+  formatTime,
+  imageOrigins,
+  imagePlacement,
+  imageUserKinds,
+  isSharedImage,
+  loadedImagesOf,
+  parseTime,
+  resources,
+  sameValue,
+  sharedImageNamespace,
+  usesOfRecords,
+} from '@berth/api';
 import type { AnyObject, Controller, ReconcileKey, View, Write } from './controller.ts';
 import { objectKey } from './object-key.ts';
 import { remainingDelayMs } from './stored-time.ts';
@@ -14,10 +26,14 @@ export const loadedImageController: Controller = {
   name: 'loaded-image',
   watches: [loadedImages, namespaces, nodes, ...imageUserKinds].map((kind) => ({
     resource: kind.resource,
-    keys: namespacesWithImages,
+    keys: (object, view) => [
+      ...namespacesWithImages(object, view),
+      ...sharedImageKeys(object, view, kind === resources.pods),
+    ],
   })),
   reconcile(view, namespace, now) {
-    const uses = imageUses(namespace, (kind) => view.of(kind).list(namespace));
+    const uses = usesOfRecords(namespace, (kind, within) => view.of(kind).list(within));
+    const origins = imageOrigins(namespace === sharedImageNamespace ? view.of(nodes).list() : []);
     const owner = view.of(namespaces).get(namespace)?.metadata;
     const namespaceUid = owner?.deletionTimestamp === undefined ? owner?.uid : undefined;
     const writes: Write[] = [];
@@ -26,8 +42,12 @@ export const loadedImageController: Controller = {
       const { copies, metadata, placement: before, spec } = image;
       // Servers of 0.2.0 delete a namespace without these records.
       const use = spec.namespaceUid === namespaceUid ? uses.get(spec.image) : undefined;
-      if (use === undefined && !copies?.nodes?.length && !copies?.outdatedNodes?.length) {
-        const delayMs = remainingDelayMs(spec.loadedAtMs ?? parseTime(metadata.creationTimestamp) ?? 0, unusedMs, now);
+      // Once a node has pulled a shared name, the registry decides which image it stands for.
+      const isPulled = isSharedImage(spec.image) && origins.get(spec.image) === true;
+      if (isPulled || (use === undefined && !copies?.nodes?.length && !copies?.outdatedNodes?.length)) {
+        const delayMs = isPulled
+          ? 0
+          : remainingDelayMs(spec.loadedAtMs ?? parseTime(metadata.creationTimestamp) ?? 0, unusedMs, now);
         if (delayMs === 0) {
           const { resourceVersion, uid } = metadata;
           writes.push({ kind: 'delete', resource, key: objectKey(image), uid, resourceVersion });
@@ -43,6 +63,13 @@ export const loadedImageController: Controller = {
     return { writes, ...(delays.length > 0 && { requeueAfterMs: Math.min(...delays) }) };
   },
 };
+
+/** A pod concerns the shared images only if it names one. */
+function sharedImageKeys(object: AnyObject, view: View, isPod: boolean): readonly ReconcileKey[] {
+  const images = view.of(loadedImages).list(sharedImageNamespace);
+  const names = isPod && images.length > 0 ? loadedImagesOf('', object) : undefined;
+  return images.some(({ spec }) => names?.includes(spec.image) ?? true) ? [sharedImageNamespace] : [];
+}
 
 /** An object outside namespaces concerns all of them. */
 function namespacesWithImages({ metadata: { namespace } }: AnyObject, view: View): readonly ReconcileKey[] {

@@ -190,6 +190,48 @@ function clusterWith(nodes: readonly string[], held: string) {
   return { cluster, loops, record: () => cluster.of(loadedImages).get(key) ?? expect.unreachable() };
 }
 
+describe('a shared image', () => {
+  const shared = { ...spec, image: 'web:1' };
+  const record = { ...withImage(undefined, shared), copies: { nodes: ['a1'] } };
+  const images = [{ names: ['web:1', 'web@sha256:1'] }];
+  const reports = (nodes: readonly Node[], copies: Readonly<Record<string, readonly number[]>>) =>
+    new ImageReports(
+      nodes,
+      (name) => {
+        const [version, loadedAtMs = 0] = copies[name] ?? [];
+        return version && { images: copy(version, loadedAtMs, []).images.map((each) => ({ ...each, image: 'web:1' })) };
+      },
+      () => 'now',
+    );
+
+  test.each([
+    ['follows a node that had it, whatever its clock', { a1: [2, 0], a2: [1, 2_000] }, '2 on a1'],
+    ['follows a later load on any node', { a2: [2, 2_000] }, '2 on a2'],
+    ['does not follow a returning node', { a1: [1, 0], a2: [2, 1_000] }, '1 on a1'],
+  ])('%s', (_title, copies, expected) => {
+    const reported = reports(words('a1 a2').map(nodeOf), copies);
+    const after = reported.applyTo(imageRecordKey(shared), record);
+    expect(`${Number(after?.spec.contentId)} on ${after?.copies?.nodes}`).toBe(expected);
+    expect(reported.applyTo(imageRecordKey(shared), after)).toEqual(after);
+  });
+
+  test('is copied for a pod of any namespace, until a node pulls its name', () => {
+    const { cluster, loops } = clusterWith(['a1', 'a2'], 'a1');
+    const placement = () => {
+      loops.settle();
+      return cluster.of(loadedImages).get(imageRecordKey(shared))?.placement;
+    };
+    cluster.create('namespaces', { ...namespace('kube-system'), metadata: { name: 'kube-system', uid: 'now' } });
+    cluster.create(loadedImages.resource, record);
+    expect(placement()?.state).toBe('Unused');
+    cluster.create('pods', pod('user', { spec: { containers: [{ name: 'web', image: 'web:1' }] } }));
+    expect(placement()?.pendingNodes).toEqual(['a2']);
+    cluster.editStatus('nodes', 'a2', { images });
+    expect(placement()).toBeUndefined();
+    expect([...reports(cluster.of(resources.nodes).list(), { a1: [1] }).keys()]).toEqual([]);
+  });
+});
+
 test('a lost node with the only copy is not removed automatically', () => {
   const { cluster } = clusterWith(['a1:lost', 'a2:lost'], 'a1');
   const obstacles = cluster

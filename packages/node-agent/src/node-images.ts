@@ -22,6 +22,7 @@ export function nodeImages(work: NodeWork, world: World, log: Log): ImageEndpoin
     architecture,
     recorded: {
       entryOf: (name) => work.recordedImages.entryOf(name),
+      trackLoad: (load) => work.recordedImages.trackLoad(load),
       // Plans and failovers find shared images in the status of the node.
       refresh: async () => void (await Promise.all([work.recordedImages.refresh(), work.watch.listImages()])),
     },

@@ -301,8 +301,8 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
     'Wait for the copy, or remove the cause in the message.',
   ),
   ImageMissing: warning(
-    'A node lacks an image of a workload that has no known registry and was not loaded for a namespace.',
-    'Run "berth image load IMAGE". If you add -n and use the name that it prints, the image is copied and backed up.',
+    'A node lacks an image of a workload that has neither a known registry nor a record.',
+    'Run "berth image load IMAGE".',
   ),
   StandbyStale: warning(
     "A claim's standby copy is older than twice its interval or than a restore, or no node can take it.",

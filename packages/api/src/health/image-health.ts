@@ -31,18 +31,19 @@ function sharedImageProblems(list: ListObjects, nowMs: number): readonly HealthP
   const nodes = list(resources.nodes);
   const origins = imageOrigins(nodes);
   if (origins.size === 0) return [];
+  const supply = { origins, records: list(resources.loadedImages) };
   const byOwner = new Map<string, Pod>();
   for (const pod of list(resources.pods)) {
     const { creationTimestamp = '', ownerReferences: [owner] = [] } = pod.metadata;
     if (owner === undefined || byOwner.has(owner.uid) || pod.status?.phase !== 'Running') continue;
     if (nowMs - (parseTime(creationTimestamp) ?? nowMs) > listedWithinMs) byOwner.set(owner.uid, pod);
   }
-  const pods = [...byOwner.values()].filter((pod) => missingSharedImage(pod, {}, origins));
+  const pods = [...byOwner.values()].filter((pod) => missingSharedImage(pod, {}, supply));
   return nodes.filter(isNodeReady).flatMap((node) => {
-    const pod = pods.find((each) => missingSharedImage(each, node, origins) && admits(node, each));
+    const pod = pods.find((each) => missingSharedImage(each, node, supply) && admits(node, each));
     if (pod === undefined) return [];
     const { name, namespace } = pod.metadata;
-    const message = `it lacks the image ${missingSharedImage(pod, node, origins)}, so it could not take over pod ${namespace}/${name}`;
+    const message = `it lacks the image ${missingSharedImage(pod, node, supply)}, so it could not take over pod ${namespace}/${name}`;
     return healthProblem('ImageMissing', { kind: 'Node', name: node.metadata.name }, message);
   });
 }

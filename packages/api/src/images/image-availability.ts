@@ -1,4 +1,5 @@
 import type { LoadedImage } from '../berth/v1/loaded-image.ts';
+import { isSharedImage, shortImageName } from '../core/v1/namespace-images.ts';
 import type { Node } from '../core/v1/node.ts';
 import type { Pod } from '../core/v1/pod.ts';
 import { agentLacks } from '../features/feature-table.ts';
@@ -10,12 +11,6 @@ export const statusImagesMax = 50;
 
 /** By name: whether a node has the image with the digest of a registry. */
 export type ImageOrigins = ReadonlyMap<string, boolean>;
-
-/** As Docker lists an image. */
-export function shortImageName(image: string): string {
-  const name = image.replace(/^(?:index\.)?docker\.io\/(?:library\/)?/, '').replace(/(?::[^:/@]+)?(@.+)$/, '$1');
-  return /[:@][^/]*$/.test(name) ? name : `${name}:latest`;
-}
 
 export function imageOrigins(nodes: readonly Node[]): ImageOrigins {
   const origins = new Map<string, boolean>();
@@ -32,17 +27,24 @@ function lacks({ status }: Partial<Node>, name: string): boolean {
 }
 
 /** An image of the pod that other nodes have, that this node lacks, and that neither a registry nor a copy supplies. */
-export function missingSharedImage({ spec }: Pod, node: Partial<Node>, origins: ImageOrigins): string | undefined {
+export function missingSharedImage(
+  { spec }: Pod,
+  node: Partial<Node>,
+  { origins, records }: Omit<ImageSupply, 'sources'>,
+): string | undefined {
   return [...(spec.initContainers ?? []), ...spec.containers].find(({ image = '', imagePullPolicy }) => {
     const name = shortImageName(image);
-    // Berth builds or copies the images with these names.
-    const isPulled = /^berth\.(?:dev|local)\//.test(name) ? undefined : origins.get(name);
-    return isPulled !== undefined && (!isPulled || imagePullPolicy === 'Never') && lacks(node, name);
+    const isPulled = isSharedImage(name) || name.includes('@') ? origins.get(name) : undefined;
+    return (
+      isPulled !== undefined &&
+      (!isPulled || imagePullPolicy === 'Never') &&
+      lacks(node, name) &&
+      !records.some((each) => each.spec.image === name)
+    );
   })?.image;
 }
 
 interface ImageSupply {
-  /** Those of the pod's namespace. */
   readonly records: readonly LoadedImage[];
   readonly origins: ImageOrigins;
   /** The nodes from which copies can be read. */
@@ -57,14 +59,14 @@ export function imageObstacle(
 ): { readonly isCopied: boolean; readonly message: string } | undefined {
   const { name: nodeName = '' } = node.metadata;
   const blocked = (message: string) => ({ isCopied: false, message });
-  const shared = missingSharedImage(pod, node, origins);
+  const shared = missingSharedImage(pod, node, { origins, records });
   if (shared !== undefined) return blocked(`the image ${shared} is not on the node, and no registry is known for it`);
   const obstacles = loadedImagesOf(pod.metadata.namespace ?? '', pod).flatMap((name) => {
     const named = records.filter(({ spec }) => spec.image === name);
     const image = named.find(({ spec }) => spec.architecture === architectureOf(node));
     const { backup, failures, nodes } = image?.copies ?? {};
     const unavailable = blocked(`no reachable node can supply the image ${name}`);
-    if (nodes?.includes(nodeName) || (named.length === 0 && !origins.has(name))) return [];
+    if (nodes?.includes(nodeName) || (named.length === 0 && (isSharedImage(name) || !origins.has(name)))) return [];
     if (named.length === 0 || agentLacks(node, 'imageCopies')) return lacks(node, name) ? unavailable : [];
     if (image === undefined || (backup === undefined && imageSources(image, sources()).length === 0))
       return unavailable;

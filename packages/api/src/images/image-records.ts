@@ -1,18 +1,19 @@
 import { podTemplateHash } from '../apps/pod-template-hash.ts';
 import type { ImagePlacement, LoadedImage, LoadedImageSpec } from '../berth/v1/loaded-image.ts';
 import { isFields } from '../core/v1/json-annotation.ts';
-import { imageNamespace, isNamespaceImage } from '../core/v1/namespace-images.ts';
+import { imageNamespace, isNamespaceImage, isSharedImage, recordNamespace } from '../core/v1/namespace-images.ts';
 import { isNodeReady, type Node } from '../core/v1/node.ts';
 import { agentLacks } from '../features/feature-table.ts';
 import { given } from '../schema/field-builder.ts';
 import type { Section } from '../section/section.ts';
 import { parseTime } from '../text/time.ts';
+import { type ImageOrigins, imageOrigins } from './image-availability.ts';
 import { architectureOf } from './image-placement.ts';
 
 /** What the nodes of its architecture know of a LoadedImage. */
 export type ImageEntry = Pick<LoadedImageSpec, 'contentId'> & Pick<ImagePlacement, 'keptOn' | 'message' | 'state'>;
 
-/** A name of a namespace in the engine of a node. */
+/** The name of a loaded image in the engine of a node. */
 export interface ReportedImage extends Required<Omit<LoadedImageSpec, 'architecture' | 'namespaceUid'>> {
   /** The UIDs of the namespaces of this name for which an agent has stored the image. Empty after `docker tag`. */
   readonly owners: readonly string[];
@@ -25,9 +26,14 @@ export const imageSection: Section<ImageEntry, { readonly images: readonly Repor
 export const imageReportLengthMax = 1_000;
 
 export function imageRecordKey({ architecture, image }: Pick<LoadedImageSpec, 'architecture' | 'image'>): string {
-  const words = `${image.split('/').slice(2).join('-')}-${architecture}`.toLowerCase().slice(0, 200);
+  const words = `${image
+    .split('/')
+    .slice(isSharedImage(image) ? 0 : 2)
+    .join('-')}-${architecture}`
+    .toLowerCase()
+    .slice(0, 200);
   const name = [...(words.match(/[a-z\d]+/g) ?? []), podTemplateHash([image, architecture])].join('-');
-  return `${imageNamespace(image)}/${name}`;
+  return `${recordNamespace(image)}/${name}`;
 }
 
 /** The record after a load or a restore. With another ID, all copies become outdated. */
@@ -70,13 +76,16 @@ export class ImageReports {
     uidOf: (namespace: string) => string | undefined,
   ) {
     this.#nodes = new Map(nodes.map((node) => [node.metadata.name, node]));
+    let origins: ImageOrigins | undefined;
     for (const node of nodes) {
       const report = reportOf(node.metadata.name ?? '');
       if (!isFields(report) || !Array.isArray(report['images'])) continue;
       this.#reporting.add(node.metadata.name);
       for (const each of report['images'].slice(0, imageReportLengthMax).filter(isReportedImage)) {
         const { contentId, image, loadedAtMs, owners, sizeBytes } = each;
-        const namespaceUid = uidOf(imageNamespace(image) ?? '');
+        if (isSharedImage(image)) origins ??= imageOrigins(nodes);
+        if (isSharedImage(image) && origins?.get(image)) continue;
+        const namespaceUid = uidOf(recordNamespace(image));
         const isFromAgent = owners.length > 0;
         if (namespaceUid === undefined || (isFromAgent && !owners.includes(namespaceUid))) continue;
         const spec = { image, architecture: architectureOf(node), contentId, namespaceUid, sizeBytes, loadedAtMs };
@@ -95,10 +104,12 @@ export class ImageReports {
   /** The record with the reported copies. A name without a record gets one, for the image that was loaded last. */
   applyTo(key: string, before: LoadedImage | undefined): LoadedImage | undefined {
     const reported = this.#copies.get(key) ?? [];
-    const [newest] = reported
-      .filter((copy) => before === undefined || this.#replaces(copy, before, reported))
-      .sort((a, b) => b.spec.loadedAtMs - a.spec.loadedAtMs);
-    const image = newest === undefined ? before : withImage(before, newest.spec);
+    const byTime = reported.toSorted((a, b) => b.spec.loadedAtMs - a.spec.loadedAtMs);
+    const newest =
+      before !== undefined && isSharedImage(before.spec.image)
+        ? sharedImageAfter(before, byTime)
+        : byTime.find((copy) => before === undefined || this.#replaces(copy, before, reported))?.spec;
+    const image = newest === undefined ? before : withImage(before, newest);
     if (image === undefined) return undefined;
     const { backup, failures = [], nodes: held, outdatedNodes } = image.copies ?? {};
     const { same = [], other = [] } = Object.groupBy(reported, ({ spec }) =>
@@ -139,11 +150,24 @@ export class ImageReports {
   }
 }
 
+/**
+ * Administrators also change a shared name with Docker, so its record follows the nodes: one that had the recorded
+ * image and now has another, or else the latest load. The time never falls, so that no outdated copy counts as later.
+ */
+function sharedImageAfter({ copies, spec }: LoadedImage, latestFirst: readonly Copy[]): LoadedImageSpec {
+  const held = new Set<string | undefined>(copies?.nodes);
+  const changed = latestFirst.find(
+    (copy) => held.has(copy.node.metadata.name) && copy.spec.contentId !== spec.contentId,
+  );
+  const latest = latestFirst.find((copy) => copy.spec.loadedAtMs > (spec.loadedAtMs ?? 0))?.spec ?? spec;
+  return changed === undefined ? latest : { ...changed.spec, loadedAtMs: latest.loadedAtMs ?? 0 };
+}
+
 function isReportedImage(value: unknown): value is ReportedImage {
   const { contentId, image, loadedAtMs, owners, sizeBytes } = isFields(value) ? value : ({} as Record<string, unknown>);
   return (
     typeof image === 'string' &&
-    isNamespaceImage(imageNamespace(image) ?? '', image) &&
+    (isSharedImage(image) || isNamespaceImage(imageNamespace(image) ?? '', image)) &&
     typeof contentId === 'string' &&
     /^[\da-f]{64}$/.test(contentId) &&
     Array.isArray(owners) &&

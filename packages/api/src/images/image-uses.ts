@@ -1,6 +1,6 @@
 import { engineSettingsPrefix, parseEngineSettings } from '../core/v1/engine-settings.ts';
 import { isFields } from '../core/v1/json-annotation.ts';
-import { imageNamespace, namespaceImage } from '../core/v1/namespace-images.ts';
+import { imageNamespace, isSharedImage, recordedName } from '../core/v1/namespace-images.ts';
 import { isFinalPhase } from '../core/v1/pod-phase.ts';
 import type { ApiObject, Stored } from '../kind/api-object.ts';
 import type { Kind } from '../kind/kind.ts';
@@ -19,7 +19,17 @@ const workloads: readonly Kind[] = [daemonSets, deployments, replicationControll
 /** The kinds that `imageUses` reads. */
 export const imageUserKinds: readonly Kind[] = [...workloads, controllerRevisions, cronJobs, jobs, pods, replicaSets];
 
-/** The loaded images that the objects of one namespace name. `list` returns only those objects. */
+/** The uses of the recorded images of one namespace. All namespaces can use the shared ones. */
+export function usesOfRecords(
+  namespace: string,
+  list: <T extends ApiObject>(kind: Kind<T>, namespace?: string) => readonly Stored<T>[],
+): ReadonlyMap<string, ImageUse> {
+  const own = imageUses(namespace, (kind) => list(kind, namespace));
+  const hasShared = list(resources.loadedImages, namespace).some(({ spec }) => isSharedImage(spec.image));
+  return hasShared ? new Map([...own, ...imageUses('', list)]) : own;
+}
+
+/** The images that the objects of one namespace name. `list` returns only those objects. */
 export function imageUses(
   namespace: string,
   list: <T extends ApiObject>(kind: Kind<T>) => readonly Stored<T>[],
@@ -46,7 +56,7 @@ export function imageUses(
 }
 
 /**
- * The loaded images of the containers, image volumes and volume seeds of a pod or template, each with its tag. The
+ * The images of the containers, image volumes and volume seeds of a pod or template that may have a record. The
  * template may be any value, because the data of a ControllerRevision is not validated.
  */
 export function loadedImagesOf(namespace: string, template: unknown): readonly string[] {
@@ -62,7 +72,9 @@ export function loadedImagesOf(namespace: string, template: unknown): readonly s
     // The data that a pod hands over stays on its node, and is removed after use.
     ...seeds.filter(({ fromPod }) => fromPod === undefined).map(({ image }) => image),
   ].flatMap((name) =>
-    typeof name === 'string' && imageNamespace(name) === namespace ? namespaceImage(namespace, name) : [],
+    typeof name === 'string' && (imageNamespace(name) === namespace || isSharedImage(recordedName(name)))
+      ? recordedName(name)
+      : [],
   );
 }
 

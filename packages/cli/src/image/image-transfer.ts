@@ -1,5 +1,5 @@
 import { pipeline, type Readable, Transform } from 'node:stream';
-import { type ImageNode, imageNamespace, type ListedImage, runsOn } from '@berth/api';
+import { type ImageNode, type ListedImage, runsOn } from '@berth/api';
 import { inParallel } from '@berth/client';
 import type { World } from '@berth/world';
 import { terminalSteps } from '../terminal/steps.ts';
@@ -64,9 +64,7 @@ export async function sendImages(
   for (const group of [ready.slice(0, 1), ready.slice(1)]) await inParallel(group, transfersAtOnce, sendTo);
   if (away.length > 0) {
     const names = away.map(({ name }) => name).join(', ');
-    const advice = images.every(({ name }) => imageNamespace(name) !== undefined)
-      ? 'from 0.3.0 on, nodes get them from each other when they need them'
-      : 'run this command again when that changes';
+    const advice = 'from 0.3.0 on, nodes get them from each other when they need them';
     terminal.error(`Warning: no images were sent to ${names} (not ready); ${advice}`);
   }
 }

@@ -1,5 +1,5 @@
 import { finished } from 'node:stream/promises';
-import { imageRecordKey, imageUses, type LoadedImage, resources } from '@berth/api';
+import { imageRecordKey, imageUses, isSharedImage, type LoadedImage, resources } from '@berth/api';
 import { failureText } from '@berth/world';
 import { type ReadImageBackup, withArchive } from '../images/agent-images.ts';
 import type { Manifest, MissingImage, SavedImage } from './backup-catalog.ts';
@@ -31,14 +31,13 @@ export function usedImages(
 ): readonly UsedImage[] {
   const own = cache
     .of(resources.loadedImages)
-    .list(namespace)
-    .filter(({ spec }) => spec.namespaceUid === uid);
+    .list()
+    .filter(({ spec }) => spec.namespaceUid === uid || isSharedImage(spec.image));
   const records = Map.groupBy(own, ({ spec }) => spec.image);
   return [...imageUses(namespace, (kind) => cache.of(kind).list(namespace))].flatMap(
     ([image, { usedBy }]): readonly UsedImage[] =>
-      records.get(image)?.map((record) => ({ namespace, image, record, isRequired: usedBy === 'Workload' })) ?? [
-        { namespace, image, isRequired: false },
-      ],
+      records.get(image)?.map((record) => ({ namespace, image, record, isRequired: usedBy === 'Workload' })) ??
+      (isSharedImage(image) ? [] : [{ namespace, image, isRequired: false }]),
   );
 }
 

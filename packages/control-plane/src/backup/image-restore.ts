@@ -1,9 +1,11 @@
 import {
   imageRecordKey,
   imageSources,
+  isSharedImage,
   type LoadedImage,
   namespaceImage,
   nodeImages,
+  recordNamespace,
   resources,
   withImage,
 } from '@berth/api';
@@ -29,21 +31,25 @@ export async function imagesToRestore(
   const { authorize, claim, context, into, manifest, namespace, replaces, requester } = request;
   const { cache, world } = context.dependencies;
   const isOwn = (each: { readonly namespace: string }): boolean => claim === undefined && each.namespace === namespace;
-  const namespaceUid = cache.of(resources.namespaces).get(into)?.metadata.uid ?? '';
-  const resource = { ...nodeImages, version: 'v1', subresource: 'load', namespace: into };
+  const loading = { ...nodeImages, version: 'v1', subresource: 'load', namespace: into };
   const images: SavedImage[] = [];
   const withheld = (manifest.missingImages ?? []).filter(isOwn).map(missingImageText);
   for (const saved of (manifest.images ?? []).filter(isOwn)) {
-    const image = namespaceImage(into, saved.spec.image);
+    const isShared = isSharedImage(saved.spec.image);
+    const image = isShared ? saved.spec.image : namespaceImage(into, saved.spec.image);
+    const namespaceUid = cache.of(resources.namespaces).get(recordNamespace(image))?.metadata.uid ?? '';
+    const resource = isShared ? { group: '', version: 'v1', plural: 'nodes', subresource: 'proxy' } : loading;
     const spec = { ...saved.spec, image, namespaceUid, loadedAtMs: Math.floor(world.clock.wallMs()) };
     const present = cache.of(resources.loadedImages).get(imageRecordKey(spec));
     const isSame = present?.spec.contentId === spec.contentId;
     if (isSame && imageSources(present, cache.of(resources.nodes).list()).length > 0) continue;
-    if (present !== undefined && !isSame && !replaces)
+    if (present !== undefined && !isSame && isShared)
+      withheld.push(`image ${image}: another image has this name now, and all namespaces share it`);
+    else if (present !== undefined && !isSame && !replaces)
       withheld.push(`image ${image}: another image has this name now; --replace overwrites it`);
     else if ((await authorize(requester, { verb: 'create', path: '', resource })).allowed)
       images.push({ ...saved, spec });
-    else withheld.push(`image ${image}: you may not create nodeimages/load in ${into}`);
+    else withheld.push(`image ${image}: you may not create ${isShared ? 'nodes/proxy' : `nodeimages/load in ${into}`}`);
   }
   return { images, withheld };
 }

@@ -3,10 +3,10 @@ import { finished, type Readable } from 'node:stream';
 import { text } from 'node:stream/consumers';
 import {
   type ImageBackup,
-  imageNamespace,
   imageSources,
   type LoadedImage,
   type LoadedImageSpec,
+  recordNamespace,
   resources,
 } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
@@ -38,7 +38,7 @@ export async function transferImage(
 ): Promise<IncomingMessage> {
   const connection = await outbound.connectToTarget({ port: 0, route: { kind: 'node', nodeName, podUid: '' } }, signal);
   const query = new URLSearchParams({ uid, name, contentId, sizeBytes: String(sizeBytes) });
-  const path = `/images/${imageNamespace(name)}/copy?${query}`;
+  const path = `/images/${recordNamespace(name)}/copy?${query}`;
   const response = exchange(connection, 'localhost', {
     method: archive ? 'POST' : 'GET',
     path,

@@ -89,7 +89,7 @@ function podObstacle(node: Stored<Node>, members: readonly ClaimedVolume[], view
 
 function missingImage(pod: Pod, node: Node, members: readonly ClaimedVolume[], view: View): string | undefined {
   const obstacle = imageObstacle(pod, node, {
-    records: view.of(loadedImages).list(pod.metadata.namespace),
+    records: view.of(loadedImages).list(),
     origins: imageOrigins(members.flatMap(({ location }) => view.of(nodes).get(location.nodeName) ?? [])),
     sources: () => view.of(nodes).list(),
   });

@@ -116,10 +116,11 @@ export class ImageCleaner implements AsyncDisposable {
 
   /** Images that were loaded for a namespace may be removed too, even if no pod has ever used them. */
   async #recordLoaded(): Promise<void> {
-    const { engine, use } = this.#options;
+    const { engine, highPercent, recorded, use, wanted } = this.#options;
     const known = new Set(use.before(Number.POSITIVE_INFINITY));
     const images = await engine.listImages();
-    this.#options.recorded?.notice(images);
+    // Without image collection, as in a local cluster, the engine's other images belong to its user.
+    recorded?.notice(images, highPercent < 100 ? wanted() : []);
     for (const { id, names } of images) {
       const isLoaded = names.length > 0 && names.every((name) => imageNamespace(name) !== undefined);
       if (isLoaded && !known.has(id)) use.record(id);

@@ -9,7 +9,7 @@ import type { RecordedImages } from './recorded-images.ts';
 export interface ImageCopyOptions {
   readonly engine: Pick<Engine, 'inspectImage' | 'loadImages' | 'removeImage' | 'saveImage' | 'tagImage'>;
   readonly architecture: string;
-  readonly recorded: Pick<RecordedImages, 'entryOf' | 'refresh'>;
+  readonly recorded: Pick<RecordedImages, 'entryOf' | 'refresh' | 'trackLoad'>;
   /** The owner of the free space where the engine stores images. */
   readonly space: Pick<VolumeSpace, 'write'>;
 }

@@ -84,12 +84,12 @@ interface Call {
 }
 
 async function handleClusterImages(
-  { engine, onLoaded }: ImageEndpointsOptions,
+  { engine, onLoaded, recorded }: ImageEndpointsOptions,
   { method, query, upload }: Call,
 ): Promise<Reply> {
   const name = query.get('name') ?? '';
   if (method === 'POST') {
-    await engine.loadImages(Readable.from(upload));
+    await recorded.trackLoad(() => engine.loadImages(Readable.from(upload)));
     onLoaded(undefined);
     return [200, 'loaded'];
   }
@@ -111,10 +111,14 @@ async function handleNamespaceImages(
   switch (`${call.method} ${action}`) {
     case 'GET copy':
       return [200, await sendCopy(options, copy)];
-    case 'POST copy':
-      await options.allowance.load(namespace, call.upload, (upload) => receiveCopy(options, copy, upload, call.signal));
-      options.onLoaded(namespace);
+    case 'POST copy': {
+      const receive = (upload: AsyncIterable<Buffer>) => receiveCopy(options, copy, upload, call.signal);
+      await (imageNamespace(name) === undefined
+        ? receive(call.upload)
+        : options.allowance.load(namespace, call.upload, receive));
+      options.onLoaded(imageNamespace(name));
       return [200, 'copied'];
+    }
     case 'GET ': {
       const own = (await options.engine.listImages()).filter((image) => mayUse(image, owner));
       return [200, await listOf(options.engine, own, (each) => isNamespaceImage(namespace, each))];

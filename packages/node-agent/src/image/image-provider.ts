@@ -2,6 +2,7 @@ import { type Container, type ImageInspection, imageNamespace, type Pod } from '
 import type { World } from '@berth/world';
 import type { Engine, ImageRecord, RegistryCredentials } from '../engine/engine.ts';
 import { EngineError } from '../engine/engine-error.ts';
+import { registryNames } from '../engine/image-digest.ts';
 import { type EventSink, type ImageProvider, PodStepError, type PreviousRuns } from '../pod-model/pod-ports.ts';
 import type { SpecifiedContainer } from '../pod-model/pod-situation.ts';
 import type { ConfigView } from '../pod-spec/config-store.ts';
@@ -80,18 +81,23 @@ export class EngineImageProvider implements ImageProvider {
   /** Like `keptImage`, for the creation of a container. A restart skips `ensure`, but the record may have changed. */
   async checkedImage(pod: Pod, container: Container): Promise<string | undefined> {
     const kept = await this.keptImage(pod, container);
-    if (kept === undefined) await this.#checkRecord(container.image ?? '', ownerOfPod(pod, this.#options.config));
+    const wanted = { reference: container.image ?? '', pullPolicy: container.imagePullPolicy };
+    if (kept === undefined) await this.#checkRecord(wanted, ownerOfPod(pod, this.#options.config));
     return kept;
   }
 
   /** Rejects while the node lacks the image that the cluster has recorded under this name. */
-  async #checkRecord(image: string, owner: ImageOwner): Promise<void> {
+  async #checkRecord({ pullPolicy, reference: image }: WantedImage, owner: ImageOwner): Promise<void> {
     const { recorded } = this.#options;
-    const entry = imageNamespace(image) === owner.namespace ? recorded?.entryOf(image) : undefined;
+    const isShared = imageNamespace(image) === undefined;
+    const applies = isShared ? pullPolicy !== 'Always' : imageNamespace(image) === owner.namespace;
+    const entry = applies ? recorded?.entryOf(image) : undefined;
     if (entry === undefined) return;
     const found = await this.#find(image, owner);
     if (found?.contentId === entry.contentId) return;
     void recorded?.refresh();
+    // A registry may have a shared name too.
+    if (isShared && (found ? registryNames(found).length > 0 : entry.state === 'Unavailable')) return;
     throw new PodStepError(
       entry.state === 'Unavailable' ? 'ErrImageNeverPull' : 'ContainerCreating',
       `Container image "${image}" is ${found ? 'outdated' : 'not present'} on this node: ${entry.message ?? 'waiting for a copy'}`,
@@ -107,7 +113,7 @@ export class EngineImageProvider implements ImageProvider {
       events.emit(pod, { type, container: name, role: container.role, reason, message });
     const isLoaded = imageNamespace(image) !== undefined;
     const owner = ownerOfPod(pod, config);
-    if (isLoaded) await this.#checkRecord(image, owner);
+    await this.#checkRecord(wanted, owner);
     const mustPull = imagePullPolicy === 'Always' && !isLoaded && this.#options.previous?.isOffline !== true;
     const found = mustPull ? undefined : await this.#find(image, owner);
     if (found !== undefined && (isLoaded || (await this.#hasCredentialsFor(found, credentials)))) {

@@ -3,14 +3,16 @@ import {
   imageNamespace,
   imageReportLengthMax,
   isNamespaceImage,
-  namespaceImage,
+  isSharedImage,
   ownerTagPrefix,
   type ReportedImage,
+  recordedName,
   type SectionEntries,
 } from '@berth/api';
 import { RetryLoop, type World } from '@berth/world';
 import type { Engine, ImageRecord } from '../engine/engine.ts';
 import { isUnreachable } from '../engine/engine-error.ts';
+import { registryNames } from '../engine/image-digest.ts';
 import type { Log } from '../logging/log.ts';
 
 interface RecordedImagesOptions {
@@ -32,6 +34,8 @@ export class RecordedImages implements Disposable {
   /** By ID and names. */
   #inspected = new Map<string, ImageRecord | undefined>();
   #reported: string | undefined;
+  /** The shared names that are reported even without a record, and when this agent loaded them. */
+  readonly #shared = new Map<string, number>();
 
   constructor(options: RecordedImagesOptions) {
     this.#options = options;
@@ -53,8 +57,18 @@ export class RecordedImages implements Disposable {
   }
 
   entryOf(reference: string): ImageEntry | undefined {
-    const namespace = imageNamespace(reference);
-    return namespace === undefined ? undefined : this.#entries?.get(namespaceImage(namespace, reference));
+    return this.#entries?.get(recordedName(reference));
+  }
+
+  /** Runs the load of an administrator's archive. The next report has the names that it has changed. */
+  async trackLoad(load: () => Promise<void>): Promise<void> {
+    const { engine, world } = this.#options;
+    const ids = async () =>
+      new Map((await engine.listImages()).flatMap(({ id, names }) => names.map((name) => [name, id])));
+    const before = await ids();
+    await load();
+    for (const [name, id] of await ids())
+      if (isSharedImage(name) && before.get(name) !== id) this.#shared.set(name, Math.floor(world.clock.wallMs()));
   }
 
   /** Whether image collection must spare the image. It spares every loaded one until the servers have decided. */
@@ -67,9 +81,16 @@ export class RecordedImages implements Disposable {
     });
   }
 
-  /** Other tools may have added or removed a copy. Does nothing in a cluster without loaded images. */
-  notice(images: readonly ImageRecord[]): void {
-    if (this.#entries?.size || images.some(({ names }) => names.some(imageNamespace))) void this.refresh();
+  /**
+   * Other tools may have added or removed a copy. Of the `wanted` references, those to an image without a digest are
+   * reported from now on. Does nothing in a cluster without loaded images.
+   */
+  notice(images: readonly ImageRecord[], wanted: readonly string[] = []): void {
+    const local = new Set(images.flatMap(({ names }) => (names.some((name) => name.includes('@')) ? [] : names)));
+    for (const name of wanted.map(recordedName))
+      if (local.has(name) && isSharedImage(name) && !this.#shared.has(name)) this.#shared.set(name, 0);
+    if (this.#entries?.size || this.#shared.size > 0 || images.some(({ names }) => names.some(imageNamespace)))
+      void this.refresh();
   }
 
   /** Reports the node's copies if they have changed. Never rejects. */
@@ -98,8 +119,12 @@ export class RecordedImages implements Disposable {
     const { engine } = this.#options;
     const inspected = new Map<string, ImageRecord | undefined>();
     const found: ReportedImage[] = [];
-    for (const { id, names, sizeBytes } of await engine.listImages()) {
-      const loaded = names.filter((name) => isNamespaceImage(imageNamespace(name) ?? '', name));
+    for (const listed of await engine.listImages()) {
+      const { id, names, sizeBytes } = listed;
+      // A pulled image may need credentials, which a node with a copy would not check.
+      const isShared = (name: string) =>
+        (this.#shared.has(name) || this.#entries?.has(name)) && registryNames(listed).length === 0;
+      const loaded = names.filter((name) => isNamespaceImage(imageNamespace(name) ?? '', name) || isShared(name));
       if (loaded.length === 0) continue;
       const key = [id, ...names].join();
       // A damaged image is no copy, and must not hide the others.
@@ -109,12 +134,13 @@ export class RecordedImages implements Disposable {
           .inspectImage(id)
           .catch((error: unknown) => (isUnreachable(error) ? Promise.reject(error) : undefined)));
       inspected.set(key, details);
-      const { contentId, taggedAtMs: loadedAtMs = 0 } = details ?? {};
+      const { contentId, taggedAtMs = 0 } = details ?? {};
       if (contentId === undefined) continue;
       for (const image of loaded) {
         const prefix = ownerTagPrefix(imageNamespace(image) ?? '');
         const tags = names.filter((name) => name.startsWith(prefix));
         const owners = [...new Set(tags.map((tag) => tag.slice(prefix.length, tag.lastIndexOf('-'))))];
+        const loadedAtMs = Math.max(taggedAtMs, this.#shared.get(image) ?? 0);
         found.push({ image, contentId, sizeBytes, loadedAtMs, owners });
       }
     }

@@ -56,7 +56,7 @@ beforeEach(async () => {
       images: {
         engine,
         architecture: 'amd64',
-        recorded: { entryOf: () => undefined, refresh: async () => undefined },
+        recorded: { entryOf: () => undefined, refresh: async () => undefined, trackLoad: (load) => load() },
         space: { write: () => expect.unreachable() },
         allowance: new ImageAllowance(engine, async () => undefined),
         onLoaded: (namespace) => loadedFor.push(namespace),

@@ -149,3 +149,39 @@ test.each([
     expect([node.engine.names.get(name), (await node.engine.listImages()).length]).toEqual(expected);
   },
 );
+
+test.each([
+  ['an outdated image', ['web:1'], 'Copying', 'IfNotPresent', true],
+  ['an outdated image', ['web:1'], 'Unavailable', 'IfNotPresent', true],
+  ['no image', [], 'Copying', 'IfNotPresent', true],
+  ['no image', [], 'Unavailable', 'IfNotPresent', false],
+  ['an outdated image', ['web:1'], 'Copying', 'Always', false],
+  ['a pulled image', ['web:1', 'web@sha256:1'], 'Copying', 'IfNotPresent', false],
+] as const)(
+  'with %s under a shared name (%j, %s, %s), a container waits: %s',
+  async (_title, names, state, imagePullPolicy, waits) => {
+    const node = nodeWith(undefined);
+    for (const each of names) node.engine.names.set(each, 'other');
+    node.recorded.assign(new Map([['web:1', { contentId: 'new', state }]]));
+    const provider = new EngineImageProvider({
+      ...node,
+      config: new ConfigStore(),
+      events: { emit: () => undefined },
+      defaultRegistry: '',
+    });
+    const [result] = await Promise.allSettled([
+      provider.checkedImage(aPod(), { name: 'web', image: 'web:1', imagePullPolicy }),
+    ]);
+    expect(result.status).toBe(waits ? 'rejected' : 'fulfilled');
+  },
+);
+
+test("of the host's images, a node reports only those that pods use and that came from no registry", async () => {
+  const { engine, recorded, reports } = nodeWith(undefined);
+  engine.names.clear();
+  engine.names.set('used:latest', 'a').set('unused:1', 'b').set('pulled:1', 'c').set('pulled@sha256:1', 'c');
+  recorded.assign(new Map([['pulled:1', { contentId: 'other' }]]));
+  recorded.notice(await engine.listImages(), ['used', 'pulled:1']);
+  await recorded.refresh();
+  expect(reports.at(-1)?.map(({ image }) => image)).toEqual(['used:latest']);
+});

@@ -4,11 +4,11 @@ import {
   imageOrigins,
   imagePlacement,
   imageSources,
-  imageUses,
   type LoadedImage,
   type Node,
   type Pod,
   resources,
+  usesOfRecords,
   withCopy,
 } from '@berth/api';
 import type { Core } from '@berth/control-plane';
@@ -35,7 +35,7 @@ export class ModelledImages {
   obstacleOf(pod: Pod, node: Node): { readonly reason: string; readonly message: string } | undefined {
     const { cache } = this.#core;
     const obstacle = imageObstacle(pod, node, {
-      records: cache.of(loadedImages).list(pod.metadata.namespace),
+      records: cache.of(loadedImages).list(),
       origins: this.#origins,
       sources: () =>
         cache
@@ -68,7 +68,7 @@ export class ModelledImages {
       .list()
       .filter((image) => this.#hasSource(image));
     for (const [namespace, images] of Map.groupBy(available, ({ metadata }) => metadata.namespace ?? '')) {
-      const uses = imageUses(namespace, (kind) => cache.of(kind).list(namespace));
+      const uses = usesOfRecords(namespace, (kind, within) => cache.of(kind).list(within));
       for (const image of images) {
         const { pendingNodes = [] } = imagePlacement(image, cache.of(nodes).list(), uses.get(image.spec.image));
         // A copy that fails in the cluster fails here too.

@@ -45,7 +45,9 @@ const spec: Message<LoadedImageSpec> = message({
   name: 'berth.v1.LoadedImageSpec',
   description: 'The image that a name stands for on the nodes of one architecture.',
   fields: {
-    image: required(text(1, 'The name that pods use: berth.local/NAMESPACE/NAME:TAG.')),
+    image: required(
+      text(1, 'The name that pods use: berth.local/NAMESPACE/NAME:TAG, or any other for a shared image.'),
+    ),
     architecture: required(text(2, 'The architecture of the nodes.')),
     contentId: required(text(3, 'A hash of the layers and the configuration, which is the same in all image stores.')),
     namespaceUid: required(text(4, 'The UID of the namespace for which the image was loaded.')),
@@ -101,7 +103,7 @@ const placement: Message<ImagePlacement> = message({
 
 const loadedImageMessage: Message<LoadedImage> = message({
   name: 'berth.v1.LoadedImage',
-  description: 'The record of an image that was loaded for a namespace. The servers write it.',
+  description: 'The record of a loaded image. Those of shared images are in kube-system. The servers write it.',
   fields: {
     ...apiObjectFields,
     spec: required(nested(2, 'The name and the ID of the image.', spec)),

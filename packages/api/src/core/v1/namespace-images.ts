@@ -28,6 +28,32 @@ export function isNamespaceImage(namespace: string, image: string): boolean {
   return image.length <= nameMax && image.startsWith(prefix) && repositoryAndTag.test(image.slice(prefix.length));
 }
 
+/** As Docker lists an image. */
+export function shortImageName(image: string): string {
+  const name = image.replace(/^(?:index\.)?docker\.io\/(?:library\/)?/, '').replace(/(?::[^:/@]+)?(@.+)$/, '$1');
+  return /[:@][^/]*$/.test(name) ? name : `${name}:latest`;
+}
+
+/** Whether an administrator can have loaded this complete name for all namespaces. Berth builds those below `berth.dev`. */
+export function isSharedImage(image: string): boolean {
+  const path = image.replace(/^[\w.-]+(?::\d+)?\//, '');
+  return image.length <= nameMax && !/^berth\.(?:dev|local)\//.test(image) && repositoryAndTag.test(path);
+}
+
+/** The namespace of the records of shared images. */
+export const sharedImageNamespace = 'kube-system';
+
+/** The namespace that has the record of a loaded image. */
+export function recordNamespace(image: string): string {
+  return imageNamespace(image) ?? sharedImageNamespace;
+}
+
+/** The name under which the image of a reference is recorded, if it was loaded. */
+export function recordedName(reference: string): string {
+  const namespace = imageNamespace(reference);
+  return namespace === undefined ? shortImageName(reference) : namespaceImage(namespace, reference);
+}
+
 /** A second name that nodes give to every loaded image. It records the uid of the namespace, and remains when the first name moves to a newer image. */
 export function ownerTagPrefix(namespace: string, uid = ''): string {
   return `${host}/${namespace}:${uid}`;
