@@ -70,6 +70,7 @@ export const usedBy: Readonly<Record<Feature, readonly (StoredUse | ((view: Obje
   imageCopies: [],
   retainedLogs: [],
   itemChanges: [],
+  syncGrace: [],
   revisionPorts: [servicesAtEarlierPorts],
   hostnameOverride: [
     podField(resources.pods, 'spec.hostnameOverride'),
