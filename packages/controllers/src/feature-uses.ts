@@ -72,6 +72,7 @@ export const usedBy: Readonly<Record<Feature, readonly (StoredUse | ((view: Obje
   itemChanges: [],
   syncGrace: [],
   revisionPorts: [servicesAtEarlierPorts],
+  unlistedNodes: [],
   hostnameOverride: [
     podField(resources.pods, 'spec.hostnameOverride'),
     podField(resources.cronJobs, 'spec.jobTemplate.spec.template.spec.hostnameOverride'),

@@ -1,4 +1,4 @@
-import type { Service, Stored } from '@berth/api';
+import { cordonHoldersAnnotation, drainingSinceAnnotation, type Service, type Stored } from '@berth/api';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
 import { node } from '../../../test/support/controllers/fixtures.ts';
@@ -162,4 +162,58 @@ test.each([
   expect(statusOf('web')?.conditions).toMatchObject([
     { reason: 'PortInUse', message: 'node port 30080/TCP is already used by a service in another namespace' },
   ]);
+});
+
+describe('with more than 16 nodes', () => {
+  function join(zone: number, at: number): void {
+    const name = `10.0.${zone}.${at}`;
+    const labels = { 'topology.kubernetes.io/zone': `z${zone}` };
+    cluster.create('nodes', { ...node(name), metadata: { name, labels } });
+    setReady(name, 'True');
+    cluster.editStatus('nodes', name, { addresses: [{ type: 'InternalIP', address: name }] });
+  }
+
+  const settled = () => {
+    loops.settle();
+    return addressesOf('web');
+  };
+  const perZone = () => [1, 2, 3].map((zone) => settled().filter((ip) => ip?.startsWith(`10.0.${zone}.`)).length);
+
+  beforeEach(() => {
+    for (let at = 20; at < 40; at++) for (const zone of [1, 2]) join(zone, at);
+    balance('web');
+  });
+
+  test('the status lists 16: the public addresses, and equally many of each zone', () => {
+    expect(settled().slice(14)).toEqual(['192.0.2.1', '192.0.2.2']);
+    expect(perZone()).toEqual([7, 7, 0]);
+    for (let at = 1; at < 9; at++) join(3, at);
+    expect(perZone()).toEqual([5, 5, 4]);
+  });
+
+  test('only a lost node is replaced, and neither its return nor a new node changes the status', () => {
+    const [lost = '', ...others] = settled();
+    setReady(lost, 'Unknown');
+    const after = settled();
+    expect(after).toEqual([...others, '10.0.1.27'].sort());
+    setReady(lost, 'True');
+    join(1, 1);
+    expect(settled()).toEqual(after);
+  });
+
+  test('a drained node is replaced', () => {
+    const annotations = { [cordonHoldersAnnotation]: 'x', [drainingSinceAnnotation]: '2026-01-01T00:00:00Z' };
+    cluster.edit('nodes', '10.0.1.20', ({ metadata }) => ({ metadata: { ...metadata, annotations } }));
+    expect(settled()).not.toContain('10.0.1.20');
+  });
+
+  test('the status lists all nodes for as long as a server has an earlier release', () => {
+    const countWith = (earlier: readonly string[] | 'unknown'): number => {
+      Object.assign(cluster, { earlierServers: () => earlier });
+      cluster.advance(2000);
+      loops.wakeDue();
+      return settled().length;
+    };
+    expect((['unknown', ['s2'], 'unknown', []] as const).map(countWith)).toEqual([16, 42, 42, 16]);
+  });
 });

@@ -3,6 +3,7 @@ import { beforeEach, expect, test } from 'vitest';
 import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
 import { Loops } from '../../../test/support/controllers/loops.ts';
 import { networkTable } from '../../control-plane/src/gateway/network-table.ts';
+import { withBalancerIps } from '../../wire/src/index.ts';
 import { loadBalancerController } from '../src/load-balancer/load-balancer-controller.ts';
 import { nodeMaintenanceController } from '../src/maintenance/maintenance-controller.ts';
 import { drainPlan } from '../src/maintenance/node-drain.ts';
@@ -36,7 +37,8 @@ function addNode(number: number, zone = 'a'): void {
     ...(number !== 3 && { 'berth.dev/public-address': shared }),
   };
   const labels = { 'berth.dev/public-dns': `${number === 1}`, 'topology.kubernetes.io/zone': zone };
-  cluster.create('nodes', { metadata: { name: `n${number}`, annotations, labels }, spec: {} });
+  const spec = { podCIDR: `10.${128 + (number >> 8)}.${number % 256}.0/24` };
+  cluster.create('nodes', { metadata: { name: `n${number}`, annotations, labels }, spec });
   const addresses = [`10.0.${number >> 8}.${number % 256}`, ...(number === 1 ? ['2001:db8::1'] : [])];
   cluster.editStatus('nodes', `n${number}`, {
     conditions: [{ type: 'Ready', status: 'True' }],
@@ -65,7 +67,9 @@ test('statuses have the public addresses, routes also IPv6, and nodes get their 
     services: cluster.of(resources.services).list(),
     slices: [],
   };
-  expect(networkTable(state).services[0]?.ports[0]?.balancerIps).toEqual(['10.0.0.3', shared, '10.0.0.1', '10.0.0.2']);
+  const { routes, services } = networkTable(state);
+  const served = services.flatMap((entry) => withBalancerIps(entry, routes).ports[0]?.balancerIps);
+  expect(served).toEqual([shared, '10.0.0.1', '10.0.0.2', '10.0.0.3']);
 });
 
 test.each([

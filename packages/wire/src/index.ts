@@ -1,3 +1,4 @@
+export { withBalancerIps } from './balancer-addresses.ts';
 export { channelOptions } from './channel-options.ts';
 export { aeadCipherSuites, withAeadCipherSuites } from './cipher-suites.ts';
 export { ConnectionAttempts } from './connection-attempts.ts';

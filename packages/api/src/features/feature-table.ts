@@ -43,6 +43,12 @@ const rows = {
     needs: 'servers',
     earlier: 'stops serving',
   },
+  unlistedNodes: {
+    title: 'load balancers on nodes that their status omits',
+    since: '0.3.0',
+    needs: 'servers',
+    earlier: 'harmless',
+  },
   hostnameOverride: { title: 'full host names of pods', since: '0.3.0', needs: 'both', earlier: 'stops serving' },
   ownNames: { title: 'names that resolve to their own pod', since: '0.3.0', needs: 'nodes', earlier: 'harmless' },
   destinationRules: {

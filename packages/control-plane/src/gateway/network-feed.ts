@@ -2,11 +2,11 @@ import { isDeepStrictEqual } from 'node:util';
 import { type ApiObject, isPodReady, type Node, type Pod, resources, type Stored } from '@berth/api';
 import { nodesForClients, wasReadyWhenDisconnected } from '@berth/controllers';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
-import { type agentV1, entryKey } from '@berth/wire';
+import { type agentV1, entryKey, withBalancerIps } from '@berth/wire';
 import type { World } from '@berth/world';
 import { PacedAnnouncer } from '../sections/paced-announcer.ts';
 import { clusterDnsKey } from './dns-settings.ts';
-import { networkTable, nodeRoute, objectKey, privateAddresses, serviceNameLabel } from './network-table.ts';
+import { networkTable, nodeRoute, objectKey, serviceNameLabel } from './network-table.ts';
 import { type DifferenceDetail, tableDifference } from './table-difference.ts';
 
 const { configMaps, endpointSlices, nodes, pods, services } = resources;
@@ -57,7 +57,7 @@ export class NetworkFeed implements Disposable {
 
   consider(change: ObjectChange): void {
     if (this.#table === undefined) return;
-    const keys = [...affectedServices(change), ...this.#sharingBalancers(change)];
+    const keys = [...affectedServices(change), ...this.#balancers(change)];
     if (keys.length === 0) return;
     for (const key of keys) this.#changedServices.add(key);
     this.#announced ??= this.#table;
@@ -79,18 +79,10 @@ export class NetworkFeed implements Disposable {
     this.#announcer[Symbol.dispose]();
   }
 
-  /**
-   * The load balancers at a public address whose nodes have changed. If no node has the address any more, they keep
-   * their private addresses until their status follows.
-   */
-  #sharingBalancers({ resource, before, after }: ObjectChange): readonly string[] {
-    if (resource !== nodes.resource) return [];
-    const versions = [before, after].map((node) => privateAddresses(node ? [node as Stored<Node>] : []));
-    if (isDeepStrictEqual(versions[0], versions[1])) return [];
-    const current = privateAddresses(this.#cache.of(nodes).list());
-    const isAffected = (ip = ''): boolean => current.has(ip) && versions.some((version) => version.has(ip));
+  #balancers({ resource, before, after }: ObjectChange): readonly string[] {
+    if (resource !== nodes.resource || sameRoute(before, after)) return [];
     const all = this.#cache.of(services).list();
-    return all.filter(({ status }) => status?.loadBalancer?.ingress?.some(({ ip }) => isAffected(ip))).map(objectKey);
+    return all.filter(({ spec }) => spec.type === 'LoadBalancer').map(objectKey);
   }
 
   #make(keys: readonly string[]): agentV1.NetworkTable {
@@ -106,7 +98,10 @@ export class NetworkFeed implements Disposable {
       dnsConfigMap: cache.of(configMaps).get(clusterDnsKey),
     });
     const known = this.#table;
-    const hasChanged = this.#replaceEntries(keys, entries);
+    const hasChanged = this.#replaceEntries(
+      keys,
+      entries.map((entry) => withBalancerIps(entry, rest.routes)),
+    );
     const routes = isDeepStrictEqual(rest.routes, known?.routes) ? (known?.routes ?? []) : rest.routes;
     const unchanged = { ...rest, routes, services: known?.services, version: known?.version };
     if (known !== undefined && !hasChanged && isDeepStrictEqual(unchanged, known)) return known;

@@ -8,6 +8,8 @@ import {
   type EndpointSplit,
   endpointSplits,
   formatIpv4,
+  isNameServer,
+  isPrivateRange,
   type Node,
   parseIpv4,
   publicAddressOf,
@@ -42,11 +44,10 @@ export function networkTable(state: NetworkState): Omit<agentV1.NetworkTable, 'v
     (slice) => `${slice.metadata.namespace}/${slice.metadata.labels?.[serviceNameLabel]}`,
   );
   const routes = state.nodes.flatMap(nodeRoute).toSorted(routeOrder.compare);
-  const privateIps = privateAddresses(state.nodes);
   const services = state.services.map((service) => {
     const key = objectKey(service);
     const own = slicesOf.get(key) ?? [];
-    const entry = serviceEntry(service, own, privateIps);
+    const entry = serviceEntry(service, own, routes);
     const hasBackends = own.length > 0 || Object.keys(service.spec.selector ?? {}).length > 0;
     return key === clusterDnsKey && !hasBackends ? answeredByNodes(entry, routes) : entry;
   });
@@ -83,10 +84,10 @@ function answeredByNodes(entry: agentV1.ServiceEntry, routes: readonly agentV1.N
   return { ...entry, ports, internalTrafficPolicy: 'Local' };
 }
 
-function serviceEntry(
+export function serviceEntry(
   service: Service,
   slices: readonly EndpointSlice[],
-  privateIps: PrivateAddresses,
+  routes: readonly agentV1.NodeRoute[],
 ): agentV1.ServiceEntry {
   const { metadata, spec } = service;
   const isExternalName = spec.type === 'ExternalName';
@@ -97,7 +98,7 @@ function serviceEntry(
     namespace: metadata.namespace ?? '',
     name: metadata.name ?? '',
     clusterIp: isExternalName || spec.clusterIP === 'None' ? '' : (spec.clusterIP ?? ''),
-    ports: isExternalName ? [] : servicePorts(service, slices, privateIps),
+    ports: isExternalName ? [] : servicePorts(service, slices, routes),
     affinitySeconds:
       spec.sessionAffinity === 'ClientIP' ? (spec.sessionAffinityConfig?.clientIP?.timeoutSeconds ?? 10_800) : 0,
     externalName: isExternalName ? (spec.externalName ?? '') : '',
@@ -118,7 +119,7 @@ const noPort: ServicePort = { port: 0 };
 function servicePorts(
   service: Service,
   slices: readonly EndpointSlice[],
-  privateIps: PrivateAddresses,
+  routes: readonly agentV1.NodeRoute[],
 ): agentV1.ServicePort[] {
   const { ports = [] } = service.spec;
   return (ports.length === 0 ? [noPort] : ports).map((port) => ({
@@ -127,40 +128,34 @@ function servicePorts(
     port: port.port,
     nodePort: port.nodePort ?? 0,
     endpoints: endpointsOf(port, slices),
-    balancerIps: balancerIps(service, port, privateIps),
+    ...balancing(service, port, routes),
   }));
 }
 
-/** By public address: those of the nodes that serve load balancers behind it. */
-type PrivateAddresses = ReadonlyMap<string, readonly string[]>;
-
-export function privateAddresses(nodes: readonly Node[]): PrivateAddresses {
-  const found = new Map<string, readonly string[]>();
-  for (const [address, own] of Map.groupBy(nodes, publicAddressOf))
-    if (address !== undefined)
-      found.set(
-        address,
-        own
-          .flatMap((node) => balancingAddress(node) ?? [])
-          .filter((ip) => ip !== address)
-          .sort(),
-      );
-  return found;
-}
-
-/** Only if Berth itself is the load balancer; the addresses of an external one belong to no node. */
-export function balancerIps(
+/**
+ * The status lists only some of the nodes, so the entry names none and stays the same while nodes come and go. The
+ * addresses of an external load balancer belong to no node.
+ */
+function balancing(
   { spec, status }: Service,
   { port, protocol = 'TCP' }: ServicePort,
-  privateIps: PrivateAddresses,
-): string[] {
-  if (spec.type !== 'LoadBalancer' || spec.loadBalancerClass !== undefined) return [];
-  return (status?.loadBalancer?.ingress ?? []).flatMap(({ ip, ports = [] }) => {
-    const isServed = ports.some(
-      (entry) => entry.port === port && entry.protocol === protocol && entry.error === undefined,
-    );
-    return ip !== undefined && isServed ? [ip, ...(privateIps.get(ip) ?? [])] : [];
-  });
+  routes: readonly agentV1.NodeRoute[],
+): Pick<agentV1.ServicePort, 'balancerIps' | 'onNodes'> {
+  if (spec.type !== 'LoadBalancer' || spec.loadBalancerClass !== undefined) return { balancerIps: [] };
+  const listed = (status?.loadBalancer?.ingress ?? []).flatMap(({ ip = [], ports = [] }) =>
+    ports.some((each) => each.port === port && each.protocol === protocol && each.error === undefined) ? ip : [],
+  );
+  const [first, second] = listed;
+  if (first === undefined) return { balancerIps: [] };
+  // One address may be from a pool, or be the requested one.
+  const isAlone = (): boolean =>
+    Boolean(spec.loadBalancerIP) || !routes.some(({ nodeIp, publicIp }) => first === nodeIp || first === publicIp);
+  if (second === undefined && isAlone()) return { balancerIps: listed, onNodes: first };
+  return {
+    // Only the status shows whether a name server may serve this port, as it may while public DNS is off.
+    balancerIps: spec.ports?.some((each) => each.port === dnsPort) ? listed : [],
+    onNodes: isPrivateRange(spec.loadBalancerIP ?? '') ? 'private' : 'all',
+  };
 }
 
 /** A slice port belongs to the Service port with the same name. */
@@ -219,6 +214,8 @@ export function nodeRoute(node: Node): readonly agentV1.NodeRoute[] {
       zone: labels?.[zoneLabel] ?? '',
       ...(region && { region }),
       ...(publicIp && { publicIp }),
+      ...(balancingAddress(node) === undefined && { isExcluded: true }),
+      ...(isNameServer(node) && { isNameServer: true }),
     },
   ];
 }

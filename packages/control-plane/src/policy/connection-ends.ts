@@ -14,7 +14,8 @@ import {
 } from '@berth/api';
 import { nodesForClients, proxyServices } from '@berth/controllers';
 import type { ObjectCache } from '@berth/registry';
-import { balancerIps, privateAddresses } from '../gateway/network-table.ts';
+import { type agentV1, withBalancerIps } from '@berth/wire';
+import { nodeRoute, serviceEntry, serviceNameLabel } from '../gateway/network-table.ts';
 import { CachedPolicyCluster } from './cached-policy-cluster.ts';
 
 export interface Target {
@@ -84,11 +85,11 @@ export class ConnectionEnds {
   publishedAt(dialed: Dialed): { readonly service: Service; readonly targets: readonly Target[] } | undefined {
     const { address, port, protocol, source } = dialed;
     const isNode = this.ofAddress(address).kind === 'node';
-    const privateIps = privateAddresses(nodesForClients(this.#cache));
+    const routes = nodesForClients(this.#cache).flatMap(nodeRoute);
     for (const service of this.#cache.of(resources.services).list())
-      for (const declared of service.spec.ports ?? []) {
+      for (const [at, declared] of (service.spec.ports ?? []).entries()) {
         const isExternalIp = declared.port === port && service.spec.externalIPs?.includes(address) === true;
-        const isBalanced = declared.port === port && balancerIps(service, declared, privateIps).includes(address);
+        const isBalanced = declared.port === port && this.#balancerIps(service, at, routes).includes(address);
         const isPublished = isExternalIp || isBalanced || (isNode && declared.nodePort === port);
         if (!isPublished || (declared.protocol ?? 'TCP') !== protocol) continue;
         const external = { ...service, spec: { ...service.spec, internalTrafficPolicy: 'Cluster' as const } };
@@ -96,6 +97,13 @@ export class ConnectionEnds {
         return { service, targets: isNode && !isExternalIp ? this.#throughNode(service, dialed, targets) : targets };
       }
     return undefined;
+  }
+
+  #balancerIps(service: Service, portIndex: number, routes: readonly agentV1.NodeRoute[]): readonly string[] {
+    if (service.spec.type !== 'LoadBalancer') return [];
+    const { name = '', namespace = '' } = service.metadata;
+    const slices = this.#cache.of(resources.endpointSlices).labelled(namespace, { [serviceNameLabel]: name });
+    return withBalancerIps(serviceEntry(service, slices, routes), routes).ports[portIndex]?.balancerIps ?? [];
   }
 
   /** A node translates only its own addresses. A connection that leaves a node for another one gets its address. */

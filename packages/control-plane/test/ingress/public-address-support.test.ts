@@ -25,7 +25,12 @@ async function openCluster(stack: AsyncDisposableStack) {
   await registry.create(resources.namespaces, undefined, { metadata: { name: 'kube-system' } }, context);
   await registry.create(configMaps, 'kube-system', { metadata: settings, data: newClusterNetworkSettings }, context);
   const addNode = async (name: string, address: string): Promise<void> => {
-    await registry.create(nodes, undefined, { metadata: { name, annotations } }, context);
+    await registry.create(
+      nodes,
+      undefined,
+      { metadata: { name, annotations }, spec: { podCIDR: `10.244.${address.at(-1)}.0/24` } },
+      context,
+    );
     const status = { addresses: [{ type: 'InternalIP', address }] };
     await registry.modify(nodes, { name }, 'status', (node) => ({ ...node, status }), context);
   };

@@ -39,7 +39,10 @@ function clusterWith(egress: NetworkPolicySpec['egress']): { cache: ObjectCache;
   const spec = { type: 'LoadBalancer', externalTrafficPolicy: 'Local', ports: [{ port: 80, targetPort: 10_000 }] };
   const labels = { ...proxyLabels, 'app.kubernetes.io/managed-by': 'berth' };
   put(resources.services, 'kube-system/proxy', { spec, status: { loadBalancer: { ingress } } }, { labels });
-  const slice = { ports: [{ port: 10_000 }], endpoints: [1, 2].map((at) => ({ addresses: [`10.244.${at}.254`] })) };
+  const slice = {
+    ports: [{ port: 10_000 }],
+    endpoints: [1, 2].map((at) => ({ addresses: [`10.244.${at}.254`], nodeName: `n${at}` })),
+  };
   put(resources.endpointSlices, 'kube-system/proxy', slice, { labels: { 'kubernetes.io/service-name': 'proxy' } });
   return { cache, provider };
 }

@@ -14,7 +14,7 @@ import {
   sameValue,
 } from '@berth/api';
 import { claimRecord, claimWrites } from '../claim-record.ts';
-import { withCondition, withoutCondition } from '../conditions.ts';
+import { findCondition, withCondition, withoutCondition } from '../conditions.ts';
 import type { AnyObject, Controller, EventDraft, Now, Plan, ReconcileKey, View, Write } from '../controller.ts';
 import { serviceNameLabel, serviceOf } from '../endpoints/slice-labels.ts';
 import { sliceResource } from '../endpoints/slice-writes.ts';
@@ -23,7 +23,7 @@ import { isDeleting } from '../ownership.ts';
 import { balancerClaimsName, claimState } from './balancer-claims.ts';
 import { type BalancerProblem, balancerWarning } from './balancer-warnings.ts';
 import { balancerOf } from './balancers.ts';
-import { ingressAddresses, type NodeAddresses, nodeAddresses } from './node-addresses.ts';
+import { ingressAddresses, listedAddressesMax, type NodeAddresses, nodeAddresses } from './node-addresses.ts';
 import { allocatePoolAddresses, type PoolAllocation } from './pool-allocation.ts';
 import { poolCandidates } from './pool-candidates.ts';
 import { type ClaimedPorts, isBalanced, nodePortsOf, portClaims, portsError } from './port-claims.ts';
@@ -36,8 +36,9 @@ const claimsKey = `kube-system/${balancerClaimsName}`;
 const settingsKeys = [addressPoolsKey, networkSettingsKey, claimsKey];
 /** The Service wants a pool address, and has none or no node that can hold it. */
 const poolError = 'LoadBalancerPoolError';
-/** The maximum number of addresses in an event. The status lists all of them. */
+/** The maximum number of addresses in an event. */
 const eventAddressesMax = 5;
+const serverCheckMs = 2000;
 
 type ServiceStatus = NonNullable<Service['status']>;
 
@@ -48,8 +49,8 @@ type ServiceStatus = NonNullable<Service['status']>;
 export const loadBalancerController: Controller = {
   name: 'load-balancer',
   watches: [
-    { resource: 'services', keys: (service) => (usesNodePorts(service as Stored<Service>) ? [allBalancers] : []) },
-    { resource: 'nodes', keys: () => [allBalancers] },
+    { resource: 'services', keys: keysOfService },
+    { resource: 'nodes', keys: keysOfNode },
     { resource: 'configmaps', keys: (object) => (settingsKeys.includes(objectKey(object)) ? [allBalancers] : []) },
     { resource: sliceResource, keys: keysOfSlice },
     {
@@ -63,14 +64,40 @@ export const loadBalancerController: Controller = {
       resources.entrances.resource,
     ].map((resource) => ({ resource, keys: () => [allBalancers] })),
   ],
-  reconcile: (view, _key, now): Plan => ({ writes: balancerWrites(view, now) }),
-  rejected: (view, _key, now, { write }): Plan => ({
-    writes: balancerWrites(view, now).filter((other) => targetOf(other) !== targetOf(write)),
-  }),
+  reconcile: balancerPlan,
+  rejected(view, key, now, { write }): Plan {
+    const plan = balancerPlan(view, key, now);
+    return { ...plan, writes: plan.writes.filter((other) => targetOf(other) !== targetOf(write)) };
+  },
 };
 
 function targetOf(write: Write): string | undefined {
   return 'object' in write ? write.object.metadata.uid : undefined;
+}
+
+/** A Service whose status may omit nodes gets a key of its own, because no watch reports the release of a server. */
+function keysOfService(object: AnyObject): readonly ReconcileKey[] {
+  const service = object as Stored<Service>;
+  if (!usesNodePorts(service)) return [];
+  return listedCount(service) < listedAddressesMax ? [allBalancers] : [allBalancers, objectKey(service)];
+}
+
+function balancerPlan(view: View, key: ReconcileKey, now: Now): Plan {
+  if (key === allBalancers) return { writes: balancerWrites(view, now) };
+  const service = view.of(resources.services).get(key);
+  if (service === undefined || listedCount(service) < listedAddressesMax) return { writes: [] };
+  const isCurrent = mayOmitNodes(view, service) === (listedCount(service) === listedAddressesMax);
+  return { writes: isCurrent ? [] : balancerWrites(view, now), requeueAfterMs: serverCheckMs };
+}
+
+/** A server of an earlier release opens the ports only on the nodes that the status lists. */
+function mayOmitNodes(view: View, service: Stored<Service>): boolean {
+  const earlier = view.earlierServers?.('unlistedNodes') ?? [];
+  return earlier === 'unknown' ? listedCount(service) <= listedAddressesMax : earlier.length === 0;
+}
+
+function listedCount(service: Stored<Service>): number {
+  return isManaged(service) ? (service.status?.loadBalancer?.ingress?.length ?? 0) : 0;
 }
 
 function balancerWrites(view: View, now: Now): readonly Write[] {
@@ -118,6 +145,14 @@ function isManaged(service: Stored<Service>): boolean {
   return isBalanced(service) || ingress.length > 0;
 }
 
+function keysOfNode(node: AnyObject, _view: View, _resource: unknown, other?: AnyObject): readonly ReconcileKey[] {
+  const read = ({ metadata: { annotations, deletionTimestamp, labels }, status }: Node) => ({
+    ...{ annotations, deletionTimestamp, labels, addresses: status?.addresses },
+    ready: findCondition(status?.conditions, 'Ready')?.status,
+  });
+  return other !== undefined && sameValue(read(node as Node), read(other as Node)) ? [] : [allBalancers];
+}
+
 /** The location of endpoints matters only with `externalTrafficPolicy: Local`. */
 function keysOfSlice(slice: AnyObject, view: View): readonly ReconcileKey[] {
   const service = view.of(resources.services).get(keyOf(slice.metadata.namespace, serviceOf(slice) ?? ''));
@@ -136,7 +171,8 @@ function nodeState(
 ): BalancerState {
   const isServed = ports.some(({ error }) => error === undefined);
   const slices = isLocal(service) ? slicesOf(view, service) : undefined;
-  return { ips: isServed ? ingressAddresses(service, nodes, slices) : [], ports, problems: { [portsError]: problem } };
+  const ips = isServed ? ingressAddresses(service, nodes, slices, () => mayOmitNodes(view, service)) : [];
+  return { ips, ports, problems: { [portsError]: problem } };
 }
 
 function poolState(

@@ -1,5 +1,6 @@
 import {
   balancingAddress,
+  drainingSince,
   type EndpointSlice,
   isNameServer,
   isPrivateRange,
@@ -12,15 +13,25 @@ import {
   resources,
   type Service,
   type Stored,
+  zoneLabel,
 } from '@berth/api';
 import { findCondition } from '../conditions.ts';
 import type { View } from '../controller.ts';
 import { compareText } from '../object-key.ts';
 import { dnsZone } from '../routes/inputs/route-inputs.ts';
 
+/** The most addresses in a status. The other nodes serve the Service too. */
+export const listedAddressesMax = 16;
+
+interface ServingNode extends PublishedAddresses {
+  readonly zone: string;
+  readonly isDraining: boolean;
+  readonly isPublic: boolean;
+}
+
 export interface NodeAddresses {
   /** The nodes that can currently serve a load balancer, by name. */
-  readonly serving: ReadonlyMap<string, PublishedAddresses>;
+  readonly serving: ReadonlyMap<string, ServingNode>;
   /** The addresses at which port 53 belongs to public DNS. */
   readonly ofNameServers: ReadonlySet<string | undefined>;
 }
@@ -35,7 +46,10 @@ export function nodeAddresses(view: Pick<View, 'of'>): NodeAddresses {
   const serving = nodes.flatMap((node) => {
     const own = balancingAddress(node) === undefined ? undefined : publishedAddresses(node);
     const isReady = findCondition(node.status?.conditions, 'Ready')?.status === 'True';
-    return own === undefined || !isReady ? [] : [[node.metadata.name, own] as const];
+    if (own === undefined || !isReady) return [];
+    const { labels, name } = node.metadata;
+    const [isDraining, isPublic] = [drainingSince(node) !== undefined, !isPrivateRange(own.ipv4)];
+    return [[name, { ...own, zone: labels?.[zoneLabel] ?? '', isDraining, isPublic }] as const];
   });
   const nameServers = dnsZone(view) === undefined ? [] : nodes.filter(isNameServer);
   return {
@@ -46,9 +60,10 @@ export function nodeAddresses(view: Pick<View, 'of'>): NodeAddresses {
 
 /** `localTo` holds the slices of a Service that is served only by nodes with one of its endpoints. */
 export function ingressAddresses(
-  { spec: { loadBalancerIP: requested = '', ports = [] } }: Service,
+  { spec: { loadBalancerIP: requested = '', ports = [] }, status }: Service,
   { ofNameServers, serving }: NodeAddresses,
   localTo: readonly EndpointSlice[] | undefined,
+  mayOmit: () => boolean,
 ): readonly string[] {
   const names = localTo === undefined ? [...serving.keys()] : servingNodes(localTo);
   // Otherwise the Service would answer for the public zone while a name server restarts.
@@ -59,7 +74,29 @@ export function ingressAddresses(
   if (nodes.some(({ internal, ipv4 }) => requested === internal || requested === ipv4)) return [requested];
   // A Service that asks for a private address must not become public while that node is down.
   const field = isPrivateRange(requested) ? 'internal' : 'ipv4';
-  return [...new Set(nodes.map((node) => node[field]))].sort(compareText);
+  const byAddress = Map.groupBy(nodes, (node) => node[field]);
+  if (byAddress.size <= listedAddressesMax || !mayOmit()) return [...byAddress.keys()].sort(compareText);
+  return chosenAddresses(byAddress, new Set(status?.loadBalancer?.ingress?.map(({ ip }) => ip))).sort(compareText);
+}
+
+/** In order of importance: public addresses, nodes without a drain, an even spread over zones, and no change. */
+function chosenAddresses(
+  byAddress: ReadonlyMap<string, readonly ServingNode[]>,
+  listed: ReadonlySet<string | undefined>,
+): string[] {
+  const counts = new Map<string, number>();
+  return [...byAddress]
+    .sort(([left], [right]) => Number(listed.has(right)) - Number(listed.has(left)) || compareText(left, right))
+    .map(([address, nodes]) => {
+      const tier = 2 * Number(!nodes[0]?.isPublic) + Number(nodes.every(({ isDraining }) => isDraining));
+      const group = `${tier} ${nodes[0]?.zone}`;
+      const rank = counts.get(group) ?? 0;
+      counts.set(group, rank + 1);
+      return { address, tier, rank };
+    })
+    .sort((left, right) => left.tier - right.tier || left.rank - right.rank)
+    .slice(0, listedAddressesMax)
+    .map(({ address }) => address);
 }
 
 export function servingNodes(slices: readonly EndpointSlice[]): readonly string[] {

@@ -74,8 +74,8 @@ function externalAddresses({ spec, status }: Service, serving: readonly Node[]):
 }
 
 /**
- * Leaves out the addresses that only drained nodes have, if another proxy serves and clients have another address. They
- * stay in the status of the Service, because a node forwards only the addresses that are listed there.
+ * Leaves out the addresses that only drained nodes have, if another proxy serves and clients have another address. The
+ * nodes still forward them.
  */
 function withoutDrained(
   addresses: readonly string[],

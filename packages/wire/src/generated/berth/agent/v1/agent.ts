@@ -633,6 +633,11 @@ export interface ServicePort {
    * field.
    */
   balancerIps: string[];
+  /**
+   * The nodes serve `port` too, at these of their addresses: `all`, `private`, or one IPv4 address. With the external
+   * traffic policy Local, only nodes with a ready endpoint do. Agents up to 0.2.0 get the result in `balancer_ips`.
+   */
+  onNodes?: string | undefined;
 }
 
 export interface Endpoint {
@@ -670,7 +675,15 @@ export interface NodeRoute {
     | string
     | undefined;
   /** The node serves this address too where `balancer_ips` has it. Older agents serve only `node_ip`. */
-  publicIp?: string | undefined;
+  publicIp?:
+    | string
+    | undefined;
+  /** `on_nodes` does not apply to this node. */
+  isExcluded?:
+    | boolean
+    | undefined;
+  /** For a Service with port 53, `on_nodes` applies to this node's address only if `balancer_ips` has it. */
+  isNameServer?: boolean | undefined;
 }
 
 export interface OpenTunnel {
@@ -5051,7 +5064,7 @@ export const ServiceEntry: MessageFns<ServiceEntry> = {
 };
 
 function createBaseServicePort(): ServicePort {
-  return { name: "", protocol: "", port: 0, nodePort: 0, endpoints: [], balancerIps: [] };
+  return { name: "", protocol: "", port: 0, nodePort: 0, endpoints: [], balancerIps: [], onNodes: undefined };
 }
 
 export const ServicePort: MessageFns<ServicePort> = {
@@ -5073,6 +5086,9 @@ export const ServicePort: MessageFns<ServicePort> = {
     }
     for (const v of message.balancerIps) {
       writer.uint32(50).string(v!);
+    }
+    if (message.onNodes !== undefined) {
+      writer.uint32(58).string(message.onNodes);
     }
     return writer;
   },
@@ -5136,6 +5152,14 @@ export const ServicePort: MessageFns<ServicePort> = {
             }
 
             message.balancerIps.push(reader.string());
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.onNodes = reader.string();
             continue;
           }
         }
@@ -5332,7 +5356,16 @@ export const Endpoint: MessageFns<Endpoint> = {
 };
 
 function createBaseNodeRoute(): NodeRoute {
-  return { nodeName: "", nodeIp: "", podCidr: "", zone: "", region: undefined, publicIp: undefined };
+  return {
+    nodeName: "",
+    nodeIp: "",
+    podCidr: "",
+    zone: "",
+    region: undefined,
+    publicIp: undefined,
+    isExcluded: undefined,
+    isNameServer: undefined,
+  };
 }
 
 export const NodeRoute: MessageFns<NodeRoute> = {
@@ -5354,6 +5387,12 @@ export const NodeRoute: MessageFns<NodeRoute> = {
     }
     if (message.publicIp !== undefined) {
       writer.uint32(50).string(message.publicIp);
+    }
+    if (message.isExcluded !== undefined) {
+      writer.uint32(56).bool(message.isExcluded);
+    }
+    if (message.isNameServer !== undefined) {
+      writer.uint32(64).bool(message.isNameServer);
     }
     return writer;
   },
@@ -5417,6 +5456,22 @@ export const NodeRoute: MessageFns<NodeRoute> = {
             }
 
             message.publicIp = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.isExcluded = reader.bool();
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.isNameServer = reader.bool();
             continue;
           }
         }
