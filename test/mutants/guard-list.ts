@@ -304,6 +304,11 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: ['controllers/test/guards/host-ownership.test.ts'],
     },
     {
+      name: 'addresses of load balancers',
+      code: { 'wire/src/balancer-addresses.ts': {} },
+      tests: ['control-plane/test/gateway/balancer-entries.test.ts'],
+    },
+    {
       name: 'issuers of certificates',
       code: { 'controllers/src/routes/certificates/secret-issuers.ts': {} },
       tests: ['controllers/test/routes/secret-issuers.test.ts'],

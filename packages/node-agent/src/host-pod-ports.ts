@@ -121,7 +121,7 @@ export function hostPodPorts(context: NodeContext, components: PodComponents): P
       },
       podPidsMax: context.options.podPidsMax ?? defaultPodPidsMax(host.pidsMax),
       clusterDomain: () => identity.settings.clusterDomain,
-      services: () => network.cluster.current?.services ?? [],
+      services: () => [...(network.cluster.current?.services.values() ?? [])],
       facts: () => ({ nodeName, hostIps, allocatable }),
     }),
     events,

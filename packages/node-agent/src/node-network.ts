@@ -1,26 +1,27 @@
 import type { Node, Pod, PodStatus } from '@berth/api';
 import { type AgentNetworkStatus, type Cidr, overlaySection, parseCidr, poolAddressSection } from '@berth/api';
-import type { agentV1 } from '@berth/wire';
 import { RetryLoop, type World } from '@berth/world';
 import { ClusterZone } from './dns/cluster-zone.ts';
 import { DnsServer } from './dns/dns-server.ts';
 import { nodeResponder } from './dns/node-responder.ts';
 import { hasTemporaryDnsServer, startTemporaryDnsServer, stopTemporaryDnsServer } from './dns/temporary-server.ts';
-import { clusterNameServers, dnsPort } from './dns/upstream-servers.ts';
+import { dnsPort, isClusterNameServer } from './dns/upstream-servers.ts';
 import { messageOf } from './engine/engine-error.ts';
 import type { NodeIdentity } from './identity/node-identity.ts';
 import { Ipv6Ingress } from './ipv6/ipv6-ingress.ts';
 import type { Log } from './logging/log.ts';
 import { ApiConnections } from './network/api-connections.ts';
+import { apiServiceKey } from './network/api-endpoints.ts';
 import { ClusterNetwork, type ClusterNetworkOptions } from './network/cluster-network.ts';
 import type { Reach } from './network/endpoint-choice.ts';
 import { HealthCheckPorts } from './network/health-check-ports.ts';
 import { hostAddresses } from './network/host-addresses.ts';
 import { HostPodNetwork } from './network/host-pod-network.ts';
 import { type NetworkChanges, NetworkChecks } from './network/network-checks.ts';
+import { type NetworkUpdate, wholeTable } from './network/network-update.ts';
 import type { KernelTables } from './network/nft-tool.ts';
 import { NodeReach, type ReachSource } from './network/node-reach.ts';
-import { changesService } from './network/service-reach.ts';
+import { ServiceIndex } from './network/service-index.ts';
 import type { Host } from './open-host.ts';
 import { Overlay } from './overlay/overlay.ts';
 import type { NodeScope } from './pod-model/container-identity.ts';
@@ -49,7 +50,7 @@ export interface NodeNetworkOptions extends Required<Pick<ClusterNetworkOptions,
   readonly events: EventSink;
   readonly previous?: PreviousRuns | undefined;
   /** Called when the kernel's rules reflect the table. */
-  readonly onApplied: (table: agentV1.NetworkTable) => void;
+  readonly onApplied: (table: NetworkUpdate) => void;
 }
 
 /** The node's networking: pod interfaces, the overlay, services, host ports and DNS. */
@@ -71,10 +72,8 @@ export class NodeNetwork implements AsyncDisposable {
   readonly #firstTable = Promise.withResolvers<void>();
   readonly #firstRules = Promise.withResolvers<void>();
   readonly #dnsOpened = Promise.withResolvers<void>();
-  #zone: ClusterZone;
-  #zoneVersion = -1;
-  /** The addresses at which agents serve DNS, from the same network table as the zone. */
-  #nameServers: ReadonlySet<string> = new Set();
+  readonly #zone: ClusterZone;
+  readonly #healthChecked = new ServiceIndex(({ healthCheckNodePort }) => (healthCheckNodePort ? ['all'] : []));
   #healthChecks: HealthCheckPorts | undefined;
   #setup: RetryLoop | undefined;
   readonly #dnsSetup: RetryLoop;
@@ -85,8 +84,8 @@ export class NodeNetwork implements AsyncDisposable {
     const { host, identity, scope, nodeIp, world, log, containers, events, onApplied } = options;
     const { commands, nft } = host;
     const { podCidr, serviceCidr, clusterDomain } = identity.settings;
-    this.#zone = new ClusterZone(clusterDomain, { services: [] }, nodeIp);
     this.#reach = new NodeReach(scope.nodeName);
+    this.#zone = new ClusterZone(clusterDomain, { services: [] }, nodeIp, this.#reach.current);
     this.#subscriptions.use(this.#reach.subscribe((before, after) => this.#reachChanged(before, after)));
     const hostPortIps = () => (this.cluster.isShared ? [nodeIp] : []);
     const policies = new PolicyEnforcer({
@@ -139,12 +138,13 @@ export class NodeNetwork implements AsyncDisposable {
       reservedAddresses: options.reservedAddresses,
       apiAddresses: options.apiAddresses,
       onApplied: (table) => {
-        this.#updateHealthChecks();
         this.#firstRules.resolve();
         onApplied(table);
-        void apiConnections.update(table.services);
+        if (this.#healthChecked.update(table).length > 0) this.#updateHealthChecks();
+        void apiConnections.update([table.services.get(apiServiceKey) ?? []].flat());
       },
       onTable: (checked) => {
+        this.#zone.update(checked);
         this.ipv6.update(checked);
         this.#firstTable.resolve();
       },
@@ -241,7 +241,7 @@ export class NodeNetwork implements AsyncDisposable {
     const table = this.cluster.current;
     if (this.#dns === undefined || table === undefined) return;
     await startTemporaryDnsServer(runtimeDir, {
-      ...{ address: this.pods.gateway, port: dnsPort, nodeIp, table, reach: this.#reach.current },
+      ...{ address: this.pods.gateway, port: dnsPort, nodeIp, table: wholeTable(table), reach: this.#reach.current },
       ...{ clusterDomain: identity.settings.clusterDomain, filePrefix: host.commands.filePrefix },
     }).catch((error: unknown) => log.warn({ error: messageOf(error) }, 'pods have no DNS while the agent restarts'));
   }
@@ -281,7 +281,7 @@ export class NodeNetwork implements AsyncDisposable {
   }
 
   #updateHealthChecks(): void {
-    if (!this.#stop.signal.aborted) this.#healthChecks?.update(this.cluster.current?.services ?? []);
+    if (!this.#stop.signal.aborted) this.#healthChecks?.update(this.#healthChecked.get('all'));
   }
 
   async #openDns(): Promise<void> {
@@ -289,9 +289,10 @@ export class NodeNetwork implements AsyncDisposable {
     const responder = nodeResponder({
       filePrefix: host.commands.filePrefix,
       world,
-      zone: () => this.#currentZone(),
+      zone: () => this.#zone,
       settings: () => this.cluster.current?.dns,
-      isAgent: (ip) => ip === this.pods.gateway || this.#nameServers.has(ip),
+      isAgent: (ip) =>
+        ip === this.pods.gateway || isClusterNameServer(ip, this.cluster.current?.routes ?? [], this.#zone),
     });
     this.#dns ??= await DnsServer.open({ address: this.pods.gateway, port: dnsPort, responder, world, log });
     stopTemporaryDnsServer(runtimeDir);
@@ -299,24 +300,11 @@ export class NodeNetwork implements AsyncDisposable {
   }
 
   #reachChanged(before: Reach, after: Reach): void {
-    const headless = this.cluster.current?.services.filter(({ clusterIp }) => clusterIp === '');
-    if (headless?.some((service) => changesService(service, before, after))) this.#zoneVersion = -1;
+    this.#zone.reach = after;
     const { unreachableNodes: nodes, unreachableZones: zones } = after;
     if (nodes.symmetricDifference(before.unreachableNodes).size === 0) return;
     const fields = { count: nodes.size, nodes: [...nodes].slice(0, loggedNodesMax), zones: [...zones] };
     this.#options.log.info(fields, 'the set of unreachable nodes has changed');
-  }
-
-  /** Rebuilt on the first query after a change. */
-  #currentZone(): ClusterZone {
-    const table = this.cluster.current;
-    if (table !== undefined && table.version !== this.#zoneVersion) {
-      const { identity, nodeIp } = this.#options;
-      this.#zone = new ClusterZone(identity.settings.clusterDomain, table, nodeIp, this.#reach.current);
-      this.#nameServers = clusterNameServers(table);
-      this.#zoneVersion = table.version;
-    }
-    return this.#zone;
   }
 
   async #verify(tables: KernelTables, changes: NetworkChanges): Promise<void> {

@@ -25,7 +25,7 @@ export function openNodePublicDns(
       addresses: facts.addresses,
       port: publicDnsPort,
       reach: () => network.reach.current,
-      services: () => network.cluster.current?.services ?? [],
+      services: () => [...(network.cluster.current?.services.values() ?? [])],
       onReport(report) {
         firewall.set(report.challenges === undefined ? 'closed' : 'open');
         sections.report(publicDnsSection, report);

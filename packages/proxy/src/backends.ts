@@ -38,6 +38,7 @@ export interface PlannedBackend {
   /** By server name, if a hash chooses the server. */
   readonly ids?: ReadonlyMap<string, number> | undefined;
   readonly hasCookie?: boolean;
+  readonly hasTiers?: boolean;
 }
 
 /** The backends of a route, with their shares of the requests. */
@@ -201,8 +202,9 @@ export class Backends {
     const hasCookie = affinity?.type === 'cookie';
     // A hash must choose the same pod on the proxies of all zones.
     const isHashed = affinity !== undefined && !hasCookie;
+    const hasTiers = !isHashed && checksAddedServers(this.#input.settings);
     const servers = new Map([
-      ...plannedServers(chosen, { hasTiers: !isHashed && checksAddedServers(this.#input.settings) }),
+      ...plannedServers(chosen, { hasTiers }),
       ...(httpRoute === undefined ? [] : previewServers(chosen)),
     ]);
     const ids = isHashed ? serverIds(servers.keys()) : undefined;
@@ -214,7 +216,7 @@ export class Backends {
       this.#out.endpoint(`server ${name} ${serverText(endpoint, ids?.get(name))}${cookie}`);
       for (const rule of previewRules(name, endpoint)) this.#out.endpoint(rule);
     }
-    this.planned.set(backend, { ...planned, servers, ids, hasCookie });
+    this.planned.set(backend, { ...planned, servers, ids, hasCookie, hasTiers });
   }
 
   #serverOptions(key: string, { protocol, tls }: RouteTarget): string {

@@ -45,6 +45,12 @@ export class TrafficCounter {
     });
   }
 
+  /** Call for servers that were added, because they may be removed again before the next reading. */
+  remember(backends: ProxyPlan['backends']): void {
+    for (const [backend, { servers }] of backends)
+      for (const [server, endpoint] of servers) this.#endpoints.set(`${backend}/${server}`, endpoint);
+  }
+
   read({ backends, holding }: ProxyPlan, rows: readonly StatRow[]): TrafficDelta[] {
     const present = new Set<string>();
     // HAProxy lists the servers of a backend before its totals.

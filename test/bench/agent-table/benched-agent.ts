@@ -11,10 +11,11 @@ import {
   type SectionEntries,
 } from '../../../packages/api/src/index.ts';
 import { ClusterZone } from '../../../packages/node-agent/src/dns/cluster-zone.ts';
-import { clusterNameServers } from '../../../packages/node-agent/src/dns/upstream-servers.ts';
+import { isClusterNameServer } from '../../../packages/node-agent/src/dns/upstream-servers.ts';
 import type { HostCommands } from '../../../packages/node-agent/src/host/host-commands.ts';
 import { silentLog } from '../../../packages/node-agent/src/logging/log.ts';
 import { ClusterNetwork } from '../../../packages/node-agent/src/network/cluster-network.ts';
+import { wholeUpdate } from '../../../packages/node-agent/src/network/network-update.ts';
 import type { NftTool } from '../../../packages/node-agent/src/network/nft-tool.ts';
 import { NodeReach } from '../../../packages/node-agent/src/network/node-reach.ts';
 import { offlineSaveIntervalMs, SavedState } from '../../../packages/node-agent/src/offline/saved-state.ts';
@@ -85,6 +86,7 @@ export class BenchedAgent implements AsyncDisposable {
   readonly #policies: PolicyEnforcer;
   readonly #checkpoint: Checkpoint;
   readonly #assignment: NodeAssignment;
+  readonly #zone = new ClusterZone('cluster.local', { services: [] });
   readonly #keys = newOverlayState(0, false).keys;
   #applied = Promise.withResolvers<void>();
   #plan: KernelPlan | undefined;
@@ -109,6 +111,7 @@ export class BenchedAgent implements AsyncDisposable {
           drain.applied(table);
           this.#applied.resolve();
         },
+        onTable: (table) => this.#zone.update(table),
         onSharing: () => undefined,
       }),
     );
@@ -127,7 +130,7 @@ export class BenchedAgent implements AsyncDisposable {
     checkpoint.put('node', 'self', Buffer.from('{}'));
     checkpoint.put('pods', 'u1', Buffer.from(JSON.stringify(pod)));
     const grace = new ReturnGrace({ nodeName, timers: world.timers, onTable: (table) => this.#network.offer(table) });
-    const onNetwork = (table: agentV1.NetworkTable): void => grace.take(table);
+    const onNetwork = (table: agentV1.NetworkTable): void => grace.take(wholeUpdate(table));
     const options: Partial<NodeAssignmentOptions> = { checkpoint, sections, log, onNetwork };
     this.#assignment = new NodeAssignment(options as NodeAssignmentOptions);
   }
@@ -166,9 +169,9 @@ export class BenchedAgent implements AsyncDisposable {
 
   async #tableApplied(): Promise<void> {
     await this.#applied.promise;
-    const table = this.#network.current as agentV1.NetworkTable;
-    const zone = new ClusterZone('cluster.local', table, this.#node.nodeIp, this.#reach.current);
-    clusterNameServers(table);
+    const zone = this.#zone;
+    zone.reach = this.#reach.current;
+    isClusterNameServer('192.0.2.53', this.#network.current?.routes ?? [], zone);
     if (zone.find('service-0.team-0.svc.cluster.local.') === undefined) throw new Error('the zone lacks a Service');
   }
 

@@ -1,7 +1,9 @@
 import { isStandby } from '@berth/api';
-import type { agentV1 } from '@berth/wire';
+import { type agentV1, entryKey } from '@berth/wire';
 import { chooseEndpoints, type Reach, splitEndpoints, unknownReach } from '../network/endpoint-choice.ts';
+import type { NetworkUpdate } from '../network/network-update.ts';
 import { perEntry } from '../network/per-entry.ts';
+import { ServiceIndex } from '../network/service-index.ts';
 import { concernsService } from '../network/service-reach.ts';
 import { usableEndpoints } from '../network/service-targets.ts';
 
@@ -32,17 +34,16 @@ const nodeName = 'host.docker.internal.';
 const innerUnderscore = /(?<=[^.])_/g;
 
 /**
- * The cluster's DNS zone, built from one network table according to Kubernetes' "DNS-based service discovery" (schema
+ * The cluster's DNS zone, built from the network table according to Kubernetes' "DNS-based service discovery" (schema
  * 1.1.0). All names are lowercase and have a trailing dot.
  */
 export class ClusterZone {
   /** e.g. `cluster.local.`. */
   readonly domain: string;
-  /** The aliases and the node's name. They take precedence over the names of Services. */
-  readonly #entries = new Map<string, OpenEntry>();
-  readonly #services = new Map<string, ServiceNames>();
-  /** The names above those of Services, up to the cluster domain. */
-  readonly #ancestors = new Set<string>();
+  reach: Reach;
+  readonly #nodeIp: string | undefined;
+  /** The records of a Service are computed at the first query after its change. */
+  readonly #index = new ServiceIndex((service) => this.#termsOf(service));
 
   /** `nodeIp`: the address of the pods' own node. */
   constructor(
@@ -52,19 +53,24 @@ export class ClusterZone {
     reach: Reach = unknownReach,
   ) {
     this.domain = `${clusterDomain.toLowerCase()}.`;
-    for (const service of table.services) {
-      const names = namesOf(service, this.domain, reach);
-      this.#services.set(names.name, names);
-      for (let name = names.parent; name.endsWith(this.domain) && !this.#ancestors.has(name); name = parentOf(name))
-        this.#ancestors.add(name);
-    }
-    this.#addAliases(table.services);
-    if (nodeIp !== undefined)
-      this.#entries.set(nodeName, { addresses: new Set([nodeIp]), services: [], alias: undefined });
+    this.reach = reach;
+    this.#nodeIp = nodeIp;
+    this.update({ services: new Map(table.services.map((service) => [entryKey(service), service])) });
+  }
+
+  update(update: Pick<NetworkUpdate, 'changed' | 'services'>): void {
+    this.#index.update(update);
+  }
+
+  /** The Services with this cluster IP, or with a named endpoint at it. */
+  servicesAt(address: string): readonly agentV1.ServiceEntry[] {
+    return this.#index.get(`address ${address}`);
   }
 
   owns(name: string): boolean {
-    return name === this.domain || name.endsWith(`.${this.domain}`) || (name === nodeName && this.#entries.has(name));
+    return (
+      name === this.domain || name.endsWith(`.${this.domain}`) || (name === nodeName && this.#nodeIp !== undefined)
+    );
   }
 
   /** Undefined when there is no such name; an entry without records when only names below it exist. */
@@ -78,36 +84,45 @@ export class ClusterZone {
 
   /** The name for a PTR query such as `10.0.96.10.in-addr.arpa.`. Undefined if the address is not in the cluster. */
   nameOf(address: string): string | undefined {
-    let name: string | undefined;
-    for (const { reverse } of this.#services.values()) name = reverse.get(address) ?? name;
-    return name;
+    return this.servicesAt(address)
+      .flatMap((service) => this.#namesOf(service).reverse.get(address) ?? [])
+      .at(-1);
   }
 
-  #lookUp(name: string): OpenEntry | undefined {
-    let entry = this.#entries.get(name);
-    for (let above = name; entry === undefined && above.includes('.'); above = parentOf(above))
-      entry = this.#services.get(above)?.entries.get(name);
-    return entry ?? (this.#ancestors.has(name) ? { addresses: new Set(), services: [], alias: undefined } : undefined);
+  #termsOf({ aliases, clusterIp, name, namespace, ports }: agentV1.ServiceEntry): readonly string[] {
+    const parent = `${namespace}.svc.${this.domain}`;
+    const named =
+      clusterIp === '' ? ports.flatMap(({ endpoints }) => endpoints.filter(({ hostname }) => hostname)) : [];
+    return [
+      `service ${name}.${parent}`,
+      `namespace ${parent}`,
+      ...(aliases?.split(',') ?? []).map((alias) => `alias ${alias}.${parent}`),
+      ...(clusterIp === '' ? named.map(({ ip }) => ip) : [clusterIp]).map((ip) => `address ${ip}`),
+    ].map((term) => term.toLowerCase());
+  }
+
+  #namesOf(service: agentV1.ServiceEntry): ServiceNames {
+    return namesOf(service, this.domain, this.reach);
   }
 
   /**
    * Pods find `ALIAS.NAMESPACE.svc.DOMAIN` through their search list. Services that share a name answer together. The names above an alias are not created:
    * an empty answer for `example.com` in the namespace would make some resolvers stop searching.
    */
-  #addAliases(services: readonly agentV1.ServiceEntry[]): void {
-    const merged = new Map<string, OpenEntry>();
-    for (const { aliases, name, namespace } of services) {
-      if (aliases === undefined) continue;
-      const within = (label: string): string => `${label}.${namespace}.svc.${this.domain}`.toLowerCase();
-      const own = this.#lookUp(within(name));
-      if (own === undefined) continue;
-      for (const alias of aliases.split(',').map(within)) {
-        const known = merged.get(alias) ?? this.#lookUp(alias);
-        const addresses = new Set([...(known?.addresses ?? []), ...own.addresses]);
-        merged.set(alias, { ...(known ?? own), addresses });
-      }
+  #lookUp(name: string): OpenEntry | undefined {
+    const plain = (...ips: string[]): OpenEntry => ({ addresses: new Set(ips), services: [], alias: undefined });
+    if (name === nodeName && this.#nodeIp !== undefined) return plain(this.#nodeIp);
+    let entry: OpenEntry | undefined;
+    for (let above = name; entry === undefined && above.includes('.'); above = parentOf(above))
+      for (const service of this.#index.get(`service ${above}`)) entry = this.#namesOf(service).entries.get(name);
+    for (const names of this.#index.get(`alias ${name}`).map((service) => this.#namesOf(service))) {
+      const own = names.entries.get(names.name) ?? plain();
+      entry = entry === undefined ? own : { ...entry, addresses: entry.addresses.union(own.addresses) };
     }
-    for (const [alias, entry] of merged) this.#entries.set(alias, entry);
+    if (entry !== undefined) return entry;
+    return name === this.domain || name === `svc.${this.domain}` || this.#index.has(`namespace ${name}`)
+      ? plain()
+      : undefined;
   }
 }
 
@@ -120,7 +135,6 @@ const namesOf = perEntry(
 /** The records of one Service and of the names below it. */
 class ServiceNames {
   readonly name: string;
-  readonly parent: string;
   readonly entries = new Map<string, OpenEntry>();
   /** Names by address. */
   readonly reverse = new Map<string, string>();
@@ -128,7 +142,6 @@ class ServiceNames {
   constructor(service: agentV1.ServiceEntry, domain: string, reach: Reach) {
     const name = `${service.name}.${service.namespace}.svc.${domain}`.toLowerCase();
     this.name = name;
-    this.parent = parentOf(name);
     const entry = this.#entry(name);
     if (service.externalName !== '') {
       entry.alias = withTrailingDot(service.externalName);

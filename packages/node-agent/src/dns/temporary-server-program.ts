@@ -7,7 +7,7 @@ import { ClusterZone } from './cluster-zone.ts';
 import { DnsServer } from './dns-server.ts';
 import { nodeResponder } from './node-responder.ts';
 import type { DnsState } from './temporary-server.ts';
-import { clusterNameServers } from './upstream-servers.ts';
+import { isClusterNameServer } from './upstream-servers.ts';
 
 /** The server stops after this time even without a new agent, because agents of `e44af5d` cannot share its port. */
 const lifetimeMs = 30_000;
@@ -18,13 +18,12 @@ const [{ address, port, clusterDomain, nodeIp, table, reach, filePrefix }] = (aw
   DnsState,
 ];
 const zone = new ClusterZone(clusterDomain, table, nodeIp, reach);
-const nameServers = clusterNameServers(table);
 const responder = nodeResponder({
   filePrefix,
   world,
   zone: () => zone,
   settings: () => table.dns,
-  isAgent: (ip) => ip === address || nameServers.has(ip),
+  isAgent: (ip) => ip === address || isClusterNameServer(ip, table.routes, zone),
 });
 await DnsServer.open({ address, port, responder, world, log: processLog({ level: 'silent', nodeName: '' }) });
 world.timers.after(lifetimeMs, () => process.exit());

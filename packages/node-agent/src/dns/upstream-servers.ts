@@ -2,6 +2,7 @@ import { parseCidr } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import { gatewayOf } from '../network/address-pool.ts';
 import { perEntry } from '../network/per-entry.ts';
+import type { ClusterZone } from './cluster-zone.ts';
 
 export const dnsPort = 53;
 
@@ -31,19 +32,17 @@ export function configuredServers(
   return servers.length > 0 ? servers : undefined;
 }
 
-/** The addresses at which the agents themselves answer DNS. A query that is forwarded to one of them would come back. */
-export function clusterNameServers({
-  routes,
-  services,
-}: Pick<agentV1.NetworkTable, 'routes' | 'services'>): ReadonlySet<string> {
-  const gateways = new Set(routes.map((route) => gatewayAt(route)));
-  const leadToAgents = services.filter((service) => dnsEndpoints(service).some((ip) => gateways.has(ip)));
-  for (const { clusterIp } of leadToAgents) gateways.add(clusterIp);
-  return gateways;
+/** Whether the agents themselves answer DNS at an address. A query that is forwarded there would come back. */
+export function isClusterNameServer(address: string, routes: readonly agentV1.NodeRoute[], zone: ClusterZone): boolean {
+  const gateways = gatewaysOf(routes);
+  const leadsToAgent = ({ endpoints }: agentV1.ServicePort): boolean =>
+    endpoints.some(({ ip, port }) => port === dnsPort && gateways.has(ip));
+  return (
+    gateways.has(address) ||
+    zone.servicesAt(address).some(({ clusterIp, ports }) => clusterIp === address && ports.some(leadsToAgent))
+  );
 }
 
-const gatewayAt = perEntry(({ podCidr }: agentV1.NodeRoute) => gatewayOf(parseCidr(podCidr)));
+const gatewaysOf = perEntry((routes: readonly agentV1.NodeRoute[]) => new Set(routes.map((route) => gatewayAt(route))));
 
-const dnsEndpoints = perEntry(({ ports }: agentV1.ServiceEntry) =>
-  ports.flatMap(({ endpoints }) => endpoints.filter(({ port }) => port === dnsPort).map(({ ip }) => ip)),
-);
+const gatewayAt = perEntry(({ podCidr }: agentV1.NodeRoute) => gatewayOf(parseCidr(podCidr)));

@@ -90,8 +90,9 @@ export class HaproxyProcess {
     return { pid: Number(field('Pid')), structureId: field('description') };
   }
 
-  async stats(): Promise<StatRow[]> {
-    return runInTurns(this.#options.world, parseStats(await this.#send(statCommand)));
+  /** Of all backends by default. */
+  async stats(backend = '-1'): Promise<StatRow[]> {
+    return runInTurns(this.#options.world, parseStats(await this.#send(statCommand.replace('-1', backend))));
   }
 
   /** Resolves with HAProxy's messages. A command that fails does not reject. */

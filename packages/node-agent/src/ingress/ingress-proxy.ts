@@ -1,6 +1,7 @@
 import type { ProxyReport, ProxyStatus } from '@berth/api';
 import {
   ConnectionFailures,
+  changedBackends,
   deletionCommands,
   hasPreviews,
   lastServers,
@@ -14,7 +15,6 @@ import {
 import { failureText, onSharedTick, RetryLoop, type World } from '@berth/world';
 import { heldTraffic } from '../earlier-releases/held-traffic.ts';
 import type { Log } from '../logging/log.ts';
-import { changesChoice } from '../network/endpoint-choice.ts';
 import type { ReachSource } from '../network/node-reach.ts';
 import { DemandMeter } from './demand-meter.ts';
 import { HaproxyProcess, type Worker } from './haproxy-process.ts';
@@ -22,7 +22,7 @@ import { type MachineOptions, machineSettings, noticeSocket, passwordSocket } fr
 import { NamespaceIsolation } from './namespace-isolation.ts';
 import { PasswordChecks } from './password-checks.ts';
 import type { MachineSettings, RenderedPlan } from './plan-job.ts';
-import { type ProxyOffer, proxyOffers } from './proxy-endpoints.ts';
+import { changesProxyChoice, proxyChoice } from './proxy-endpoints.ts';
 import type { ProxyNetwork } from './proxy-network.ts';
 import { type TrafficInstruments, TrafficMeter } from './traffic-meter.ts';
 import { WorkerSocket } from './worker-socket.ts';
@@ -51,6 +51,8 @@ const drainMsMax = 2000;
 const drainPollMs = 100;
 /** With more rows of statistics, other work runs between their reading and their recording. */
 const rowsPerTurnMax = 500;
+/** If the endpoints of more backends change at once, a new plan costs less than a request for each. */
+const changedBackendsMax = 100;
 
 interface Running {
   readonly plan: RenderedPlan;
@@ -74,7 +76,8 @@ export class IngressProxy implements AsyncDisposable {
   readonly #subscription: Disposable;
   #settings: MachineSettings | undefined;
   #entries: ProxyEntries = {};
-  #offers: ReadonlyMap<string, ProxyOffer> = new Map();
+  /** The entries by which the running proxy routes. Undefined after a failure. */
+  #served: ProxyEntries | undefined;
   #status: ProxyStatus | undefined;
   #running: Running | undefined;
   readonly #isolation: NamespaceIsolation;
@@ -104,7 +107,7 @@ export class IngressProxy implements AsyncDisposable {
     });
     this.#timer = onSharedTick(options.world.timers, livenessIntervalMs, () => void this.#check());
     this.#subscription = options.reach.subscribe((before, after) => {
-      if (this.#offers.values().some((offer) => changesChoice(offer, before, after))) this.#loop.request();
+      if (changesProxyChoice(this.#entries, before, after)) this.#loop.request();
     });
   }
 
@@ -124,8 +127,9 @@ export class IngressProxy implements AsyncDisposable {
   async apply(entries: ProxyEntries): Promise<void> {
     if (isNeeded(entries)) await this.#options.network;
     this.#entries = entries;
-    this.#offers = proxyOffers(entries);
-    await this.#enqueue(() => this.#sync()).finally(() => {
+    await this.#enqueue(async () => {
+      if (!(await this.#changeEndpoints().catch(() => false))) await this.#sync();
+    }).finally(() => {
       // The loop retries and reports a failure, and only its own attempt clears the report.
       if (this.#failures > 0) this.#loop.requestAfter(firstRetryMs);
       else if (this.#loop.status.error !== undefined) this.#loop.request();
@@ -198,10 +202,33 @@ export class IngressProxy implements AsyncDisposable {
     if (this.#status?.state === 'failed') throw new Error(this.#status.message);
   }
 
+  /** Changes the servers of the affected backends without a new plan. Resolves with false if that is not enough. */
+  async #changeEndpoints(): Promise<boolean> {
+    const [running, served, entries, reach] = [this.#running, this.#served, this.#entries, this.#options.reach.current];
+    if (running === undefined || served === undefined) return false;
+    const { plan } = running;
+    const backends = changedBackends(plan, served, entries, (entry) => proxyChoice(entry, reach));
+    if (!backends?.size || backends.size > changedBackendsMax) return false;
+    if ((await this.#haproxy.worker()).pid !== running.workerPid) return false;
+    for (const backend of backends) {
+      const missing = async () =>
+        serverCommands({ ...plan, backends: new Map([backend]) }, await this.#haproxy.stats(backend[0]));
+      await this.#haproxy.execute(await missing());
+      if ((await missing()).length > 0) return false;
+    }
+    running.counter.remember(backends);
+    this.#running = { ...running, plan: { ...plan, backends: new Map([...plan.backends, ...backends]) } };
+    this.#served = entries;
+    return true;
+  }
+
   /** Rejects if the proxy may still route requests by earlier entries. */
   async #sync(): Promise<void> {
+    const entries = this.#entries;
+    this.#served = undefined;
     try {
-      this.#status = await this.#update(this.#entries);
+      this.#status = await this.#update(entries);
+      this.#served = entries;
       this.#failures = 0;
     } catch (error) {
       if (this.#stop.signal.aborted) throw error;

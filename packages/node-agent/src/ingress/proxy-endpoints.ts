@@ -1,13 +1,23 @@
 import type { ProxyEndpoint, ProxyEndpoints } from '@berth/api';
-import { type ChosenEndpoints, type ProxyEntries, serviceKey } from '@berth/proxy';
-import { chooseEndpoints, type EndpointOffer, type Reach, reachableOrAll } from '../network/endpoint-choice.ts';
+import type { ChosenEndpoints, ProxyEntries } from '@berth/proxy';
+import {
+  changesChoice,
+  chooseEndpoints,
+  type EndpointOffer,
+  type Reach,
+  reachableOrAll,
+} from '../network/endpoint-choice.ts';
+import { perEntry } from '../network/per-entry.ts';
 
-export type ProxyOffer = EndpointOffer<ProxyEndpoint & { readonly ip: string }>;
+type ProxyOffer = EndpointOffer<ProxyEndpoint & { readonly ip: string }>;
 
 /** An entry in the form that `chooseEndpoints` takes. */
-function proxyOffer({ endpoints, publishNotReadyAddresses }: ProxyEndpoints): ProxyOffer {
-  return { endpoints: endpoints.map((endpoint) => ({ ...endpoint, ip: endpoint.address })), publishNotReadyAddresses };
-}
+const proxyOffer = perEntry(
+  ({ endpoints, publishNotReadyAddresses }: ProxyEndpoints): ProxyOffer => ({
+    endpoints: endpoints.map((endpoint) => ({ ...endpoint, ip: endpoint.address })),
+    publishNotReadyAddresses,
+  }),
+);
 
 export function proxyChoice(entry: ProxyEndpoints, reach: Reach): ChosenEndpoints {
   const choice = chooseEndpoints(proxyOffer(entry), reach);
@@ -15,13 +25,10 @@ export function proxyChoice(entry: ProxyEndpoints, reach: Reach): ChosenEndpoint
   return { ...choice, previews: reachableOrAll(proxyOffer({ ...entry, endpoints: entry.previews }), reach) };
 }
 
-/** By `serviceKey`. A malformed entry is left out here, and reported with the plan's faults. */
-export function proxyOffers(entries: ProxyEntries): ReadonlyMap<string, ProxyOffer> {
-  return new Map(
-    Object.values(entries).flatMap((entry) =>
-      entry.kind === 'endpoints' && Array.isArray(entry.endpoints) && entry.service !== undefined
-        ? [[serviceKey(entry.service), proxyOffer(entry)]]
-        : [],
-    ),
+/** A malformed entry is left out here, and reported with the plan's faults. */
+export function changesProxyChoice(entries: ProxyEntries, before: Reach, after: Reach): boolean {
+  return Object.values(entries).some(
+    (entry) =>
+      entry.kind === 'endpoints' && Array.isArray(entry.endpoints) && changesChoice(proxyOffer(entry), before, after),
   );
 }

@@ -12,6 +12,7 @@ import type { NetworkChanges } from '../network/network-checks.ts';
 import type { CheckedTable } from '../network/network-table-check.ts';
 import type { NftTool } from '../network/nft-tool.ts';
 import { type Ruleset, rulesetReplacement } from '../network/ruleset.ts';
+import { ServiceIndex } from '../network/service-index.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';
 import { Ipv6Forwarding, ipv6Problem } from './host-ipv6.ts';
 import { ipv6Ruleset, type ProxyPort, proxyPorts } from './ipv6-ruleset.ts';
@@ -38,6 +39,8 @@ export class Ipv6Ingress implements AsyncDisposable {
   readonly #problems = { link: [] as readonly string[], host: [] as readonly string[] };
   /** Undefined until the first table arrives. The rules of the previous agent stay until then. */
   #ports: readonly ProxyPort[] | undefined;
+  readonly #services = new ServiceIndex(({ namespace }) => (namespace === 'kube-system' ? [namespace] : []));
+  #routes: CheckedTable['routes'] | undefined;
   #applied: Ruleset | undefined;
   #isInFirewalld = false;
   /** Whether another program may have removed the table or the exceptions in ip6tables. */
@@ -66,7 +69,9 @@ export class Ipv6Ingress implements AsyncDisposable {
 
   update(checked: CheckedTable): void {
     if (!this.isEnabled) return;
-    const ports = proxyPorts(checked, this.#options.scope.nodeName);
+    if (this.#services.update(checked).length === 0 && checked.routes === this.#routes) return;
+    this.#routes = checked.routes;
+    const ports = proxyPorts(checked, this.#services.get('kube-system'), this.#options.scope.nodeName);
     if (isDeepStrictEqual(ports, this.#ports)) return;
     this.#ports = ports;
     this.#loop.request();

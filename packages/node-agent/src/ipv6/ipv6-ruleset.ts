@@ -1,4 +1,5 @@
 import { parseCidr, proxyAddressOf } from '@berth/api';
+import { type agentV1, withBalancerIps } from '@berth/wire';
 import type { CheckedTable } from '../network/network-table-check.ts';
 import type { Chain, NamedSet, Ruleset } from '../network/ruleset.ts';
 import type { ProxyLink } from './proxy-link.ts';
@@ -12,17 +13,21 @@ export interface ProxyPort {
 }
 
 /** The ports at which the node's IPv4 address leads to its own proxy. An Entrance with a pool address has none. */
-export function proxyPorts({ table, ipv6SourceRanges }: CheckedTable, nodeName: string): readonly ProxyPort[] {
+export function proxyPorts(
+  table: CheckedTable,
+  services: readonly agentV1.ServiceEntry[],
+  nodeName: string,
+): readonly ProxyPort[] {
   const node = table.routes.find((route) => route.nodeName === nodeName);
   if (node === undefined) return [];
   const proxyIp = proxyAddressOf(parseCidr(node.podCidr));
-  return table.services
-    .filter(({ namespace }) => namespace === 'kube-system')
+  return services
+    .map((service) => withBalancerIps(service, [node], table.routes))
     .flatMap(({ namespace, name, ports }) =>
       ports.flatMap(({ protocol, port, balancerIps, endpoints }) => {
         const listenPort = endpoints.find(({ ip, ready }) => ip === proxyIp && ready)?.port;
         if (protocol !== 'TCP' || listenPort === undefined || !balancerIps.includes(node.nodeIp)) return [];
-        return { port, listenPort, sourceRanges: ipv6SourceRanges.get(`${namespace}/${name}`) };
+        return { port, listenPort, sourceRanges: table.ipv6SourceRanges(`${namespace}/${name}`) };
       }),
     );
 }

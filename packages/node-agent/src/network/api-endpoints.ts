@@ -1,5 +1,5 @@
 import { isIpv4, splitAddress } from '@berth/api';
-import type { agentV1 } from '@berth/wire';
+import { type agentV1, entryKey } from '@berth/wire';
 
 /** Where this node reaches the servers. The keys are advertised addresses, as `host:port`. */
 export interface ApiAddresses {
@@ -17,24 +17,21 @@ export interface ApiTarget {
 }
 
 const keyOf = ({ ip, port }: agentV1.Endpoint): string => `${ip}:${port}`;
-const isApiService = ({ namespace, name }: agentV1.ServiceEntry): boolean =>
-  namespace === 'default' && name === 'kubernetes';
+export const apiServiceKey = 'default/kubernetes';
+const isApiService = (service: agentV1.ServiceEntry): boolean => entryKey(service) === apiServiceKey;
 
 /** Sends the clients of the `kubernetes` Service to the addresses at which the agent itself reaches the servers. */
 export function withReachableApi(
-  services: readonly agentV1.ServiceEntry[],
+  service: agentV1.ServiceEntry,
   addresses: ApiAddresses | undefined,
-): readonly agentV1.ServiceEntry[] {
-  if (addresses === undefined) return services;
-  return services.map((service) => {
-    if (!isApiService(service)) return service;
-    const ports = service.ports.map((port) => {
-      const found = port.endpoints.filter((endpoint) => !addresses.isMissing(keyOf(endpoint)));
-      const endpoints = found.length > 0 ? found : port.endpoints;
-      return { ...port, endpoints: endpoints.map((endpoint) => translated(endpoint, addresses)) };
-    });
-    return { ...service, ports };
+): agentV1.ServiceEntry {
+  if (addresses === undefined || !isApiService(service)) return service;
+  const ports = service.ports.map((port) => {
+    const found = port.endpoints.filter((endpoint) => !addresses.isMissing(keyOf(endpoint)));
+    const endpoints = found.length > 0 ? found : port.endpoints;
+    return { ...port, endpoints: endpoints.map((endpoint) => translated(endpoint, addresses)) };
   });
+  return { ...service, ports };
 }
 
 /** The servers that are ready and that this node reaches, by advertised address. */

@@ -1,43 +1,37 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type Cidr, formatCidr, parseCidr } from '@berth/api';
-import { agentV1 } from '@berth/wire';
+import { agentV1, entryKey, withBalancerIps } from '@berth/wire';
 import { failureText, RetryLoop, WorkStatus, type World } from '@berth/world';
-import type { HostCommands } from '../host/host-commands.ts';
 import type { Log } from '../logging/log.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';
 import type { PortPredicate } from './address-owners.ts';
-import { gatewayOf } from './address-pool.ts';
-import { type ApiAddresses, withReachableApi } from './api-endpoints.ts';
-import { avoidedFlows, dropFlows, releaseFlows, runCleanup, staleFlows } from './connection-tracking.ts';
-import { type HostAddresses, hostAddresses } from './host-addresses.ts';
+import { type ApiAddresses, apiServiceKey, withReachableApi } from './api-endpoints.ts';
+import { runCleanup, type StaleFlow } from './connection-tracking.ts';
+import { dropInvalidChain } from './fixed-rules.ts';
+import { type HostState, type HostStateOptions, readHostState } from './host-state.ts';
 import { serviceTableName } from './interface-names.ts';
 import { listeningPorts } from './listening-ports.ts';
 import type { NetworkChanges } from './network-checks.ts';
 import { NetworkOwnership } from './network-ownership.ts';
-import { type CheckedTable, checkedNetworkTable } from './network-table-check.ts';
+import { CheckedTable } from './network-table-check.ts';
+import { type NetworkUpdate, putEntry, type ServiceChanges, wholeTable, wholeUpdate } from './network-update.ts';
 import type { KernelTables, NftTool } from './nft-tool.ts';
 import type { NodeReach } from './node-reach.ts';
-import { applyRoutes, areRoutesMissing, neededRoutes, openLoopback, type Route } from './node-routes.ts';
-import { type Ruleset, rulesetChange, rulesetReplacement } from './ruleset.ts';
-import { changesService } from './service-reach.ts';
-import { dropInvalidChain, serviceRuleset } from './service-ruleset.ts';
+import { applyRoutes, openLoopback } from './node-routes.ts';
+import { rulesetChange, rulesetReplacement } from './ruleset.ts';
+import { ServiceFlows, staleFlows } from './service-flows.ts';
+import { concernedServices } from './service-reach.ts';
+import { ServiceRules } from './service-ruleset.ts';
 import type { Protocol } from './service-targets.ts';
 import { SharedDirectory } from './shared-directory.ts';
-import { dropUntranslatedFlows, servedUdpPorts, type UdpPort } from './untranslated-flows.ts';
 
 /** A follower waits this long for the owner to receive a table itself before it forwards its own copy. */
 const handOverMs = 1500;
 const loggedErrorsMax = 10;
+const retryMsMax = 30_000;
 
-export interface ClusterNetworkOptions {
-  readonly commands: HostCommands;
+export interface ClusterNetworkOptions extends HostStateOptions {
   readonly nft: NftTool;
   readonly scope: NodeScope;
-  /** All pods of the cluster. */
-  readonly podCidr: Cidr;
-  readonly serviceCidr: Cidr | undefined;
-  /** TCP addresses of the servers and of this agent, which no Service may take. */
-  readonly reservedAddresses?: () => readonly { readonly ip: string; readonly port: number }[];
   readonly reach: NodeReach;
   readonly apiAddresses?: ApiAddresses | undefined;
   readonly world: World;
@@ -45,7 +39,7 @@ export interface ClusterNetworkOptions {
   /** Called with each newer table. */
   readonly onTable?: (checked: CheckedTable) => void;
   /** Called when the kernel has this network table. */
-  readonly onApplied: (table: agentV1.NetworkTable) => void;
+  readonly onApplied: (table: NetworkUpdate) => void;
   /** Called when the set of agents that share this network namespace changes. */
   readonly onSharing: () => void;
 }
@@ -55,17 +49,6 @@ interface CheckedPort {
   readonly ip: string;
   readonly port: number;
   readonly listens: boolean;
-}
-
-interface AppliedNetwork {
-  readonly ruleset: Ruleset;
-  readonly services: readonly agentV1.ServiceEntry[];
-  readonly reach: NodeReach['current'];
-  readonly udpPorts: readonly UdpPort[];
-  readonly routes: readonly Route[];
-  /** The devices of these routes. */
-  readonly devices: readonly (string | undefined)[];
-  readonly servers: readonly { readonly ip: string; readonly port: number }[];
 }
 
 /**
@@ -78,27 +61,27 @@ export class ClusterNetwork implements Disposable {
   readonly #ownership: NetworkOwnership;
   readonly #subscription: Disposable;
   readonly #apiChanges: Disposable | undefined;
-  #wanted: agentV1.NetworkTable | undefined;
+  #wanted: CheckedTable | undefined;
+  /** Whether `#wanted` is the table to which the changed keys of the next offer refer. */
+  #hasLastOffer = false;
+  /** The Services as they were last confirmed, and the keys of those whose rules may differ now. */
+  readonly #confirmed = new Map<string, agentV1.ServiceEntry>();
+  readonly #pending = new Set<string>();
+  /** Ahead of `#confirmed` while routes cannot be applied. */
+  readonly #inKernel = new Map<string, agentV1.ServiceEntry>();
   #nodes: readonly string[] = [];
-  /** Replaced only when it changes, because the rules of all Services are then computed again. */
-  #localNodes: readonly agentV1.NodeRoute[] = [];
   #poolAddresses: ReadonlySet<string> = new Set();
-  /** The state that this process last applied to the kernel. */
-  #applied: AppliedNetwork | undefined;
-  /**
-   * The services at the last conntrack cleanup. Kept apart from `#applied`, because flows survive a table replacement.
-   */
-  #conntrackServices: readonly agentV1.ServiceEntry[] = [];
-  /** The keys of `avoidedFlows` at the last conntrack cleanup. */
-  #avoided: ReadonlySet<string> = new Set();
-  /** The UDP ports at the last conntrack cleanup. */
-  #udpPorts: readonly UdpPort[] = [];
+  /** Undefined while the kernel's table is unknown, so that the next attempt replaces it. */
+  #rules: ServiceRules | undefined;
+  #host: HostState | undefined;
+  #isHostStale = false;
+  /** Set while nft fails. Changes then wait for the back-off, because each attempt loads the whole table. */
+  #isBackingOff = false;
+  readonly #flows = new ServiceFlows();
   readonly #cleanup: RetryLoop;
-  #faults: ReadonlySet<string> = new Set();
   #conflicts: ReadonlySet<string> = new Set();
   /** The ports of this machine that the current rules depend on. */
   #checkedPorts: CheckedPort[] = [];
-  #areRoutesInDoubt = false;
   readonly #loop: RetryLoop;
   /** On a follower: the failures that the owner reports, and its delay if it is frozen or too old to report them. */
   readonly #ownerFailure: WorkStatus;
@@ -110,11 +93,15 @@ export class ClusterNetwork implements Disposable {
     this.#options = options;
     const { scope, world, log } = options;
     this.#table = serviceTableName(scope.clusterId);
-    this.#loop = new RetryLoop('serviceRules', () => this.#attempt(), { world, log });
-    this.#cleanup = new RetryLoop('flows', () => this.#cleanUpFlows(), { world, log, subject: 'Services' });
+    this.#loop = new RetryLoop('serviceRules', () => this.#attempt(), { world, log, retryMsMax });
+    this.#cleanup = new RetryLoop('flows', () => this.#flows.cleanUp(options.commands), {
+      world,
+      log,
+      subject: 'Services',
+    });
     this.#ownerFailure = new WorkStatus('serviceRules', { world, log });
     this.#ownerDelay = new WorkStatus('networkOwner', { world });
-    this.#apiChanges = options.apiAddresses?.onChange(() => this.#loop.request());
+    this.#apiChanges = options.apiAddresses?.onChange(() => this.#servicesChanged([apiServiceKey]));
     this.#ownership = new NetworkOwnership({
       directory: SharedDirectory.of(scope.clusterId, options.commands.filePrefix),
       nodeName: scope.nodeName,
@@ -124,12 +111,15 @@ export class ClusterNetwork implements Disposable {
       onNodes: (nodes) => this.#shareWith(nodes),
       onApplied: (version) => this.#onOwnerApplied(version),
       onFailed: (error) => this.#ownerFailure.failed(error),
-      onTable: (encoded) => this.#take(agentV1.NetworkTable.decode(Buffer.from(encoded, 'base64'))),
+      onTable: (encoded) => {
+        this.#take(wholeUpdate(agentV1.NetworkTable.decode(Buffer.from(encoded, 'base64'))));
+        this.#hasLastOffer = false;
+      },
     });
     this.#subscription = options.reach.subscribe((before, after) => {
-      const services = this.#wanted?.services ?? [];
-      if (services.some((service) => service.clusterIp !== '' && changesService(service, before, after)))
-        this.#loop.request();
+      const services = this.#wanted && this.isOwner ? concernedServices(this.#wanted, before, after) : [];
+      const keys = services.filter(({ clusterIp }) => clusterIp !== '').map(entryKey);
+      if (keys.length > 0) this.#servicesChanged(keys);
     });
   }
 
@@ -143,7 +133,7 @@ export class ClusterNetwork implements Disposable {
   }
 
   /** The newest table known here, whether the kernel has it already or not. */
-  get current(): agentV1.NetworkTable | undefined {
+  get current(): CheckedTable | undefined {
     return this.#wanted;
   }
 
@@ -157,13 +147,16 @@ export class ClusterNetwork implements Disposable {
   }
 
   /** Accepts a table from a server. A table older than the current one is ignored, because that server is behind. */
-  offer(table: agentV1.NetworkTable): void {
-    this.#take(table);
+  offer(update: NetworkUpdate): void {
+    this.#hasLastOffer = this.#take(this.#hasLastOffer ? update : { ...update, changed: undefined });
     if (this.#ownership.isOwner) return;
     this.#handOver?.[Symbol.dispose]();
     this.#handOver = this.#options.world.timers.after(handOverMs, () => {
-      const encoded = Buffer.from(agentV1.NetworkTable.encode(table).finish()).toString('base64');
-      this.#ownership.offerTable(encoded);
+      const table = wholeTable(update);
+      // The owner may have an earlier release.
+      const services = table.services.map((service) => withBalancerIps(service, table.routes));
+      const bytes = agentV1.NetworkTable.encode({ ...table, services }).finish();
+      this.#ownership.offerTable(Buffer.from(bytes).toString('base64'));
     });
   }
 
@@ -171,7 +164,7 @@ export class ClusterNetwork implements Disposable {
   servePoolAddresses(addresses: ReadonlySet<string>): void {
     if (addresses.symmetricDifference(this.#poolAddresses).size === 0) return;
     this.#poolAddresses = addresses;
-    this.#loop.request();
+    this.#request();
   }
 
   /**
@@ -179,54 +172,57 @@ export class ClusterNetwork implements Disposable {
    * listen. `tables` lists the kernel's current tables.
    */
   async verify(tables: KernelTables, changes: NetworkChanges): Promise<void> {
-    this.#areRoutesInDoubt ||= changes.has('routing');
+    this.#isHostStale ||= changes.has('routing');
     if (this.#ownerVersion < (this.#wanted?.version ?? 0) && this.#ownerFailure.error === undefined)
       this.#ownerDelay.failed('another agent on this host manages them, and has not applied the last change');
-    const applied = this.#applied;
-    if (!this.#ownership.isOwner || applied === undefined) return;
+    if (!this.#ownership.isOwner || this.#rules === undefined) return;
     if (!tables.has(this.#table)) return this.#renew();
-    const lacksRoutes = this.#areRoutesInDoubt && (await areRoutesMissing(this.#options.commands, applied.routes));
-    this.#areRoutesInDoubt = false;
-    if (lacksRoutes || (await this.#haveListenersChanged())) this.#loop.request();
+    if (this.#isHostStale || (await this.#haveListenersChanged())) this.#hostChanged();
   }
 
-  /** Like `verify`, but also picks up changes of the host's and the servers' addresses. */
+  /** Like `verify`, but also picks up changes of the servers' addresses. */
   async verifyAll(changes: NetworkChanges): Promise<void> {
-    const { nft, reservedAddresses } = this.#options;
-    const applied = this.#applied;
-    if (!this.#ownership.isOwner) return;
-    // A replacement that is under way may have read the addresses before they changed.
-    if (applied === undefined) return this.#loop.request();
-    if (changes.has('tables') && !(await nft.hasChain(this.#table, dropInvalidChain))) return this.#renew();
-    if (changes.has('routing') || !isDeepStrictEqual(reservedAddresses?.() ?? [], applied.servers))
-      return this.#loop.request();
-    await openLoopback(applied.devices);
+    if (!this.#ownership.isOwner || this.#rules === undefined) return;
+    if (changes.has('tables') && !(await this.#options.nft.hasChain(this.#table, dropInvalidChain)))
+      return this.#renew();
+    if (this.#haveServersChanged()) return this.#request();
+    await openLoopback(this.#host?.devices ?? []);
   }
 
   #renew(): void {
-    this.#applied = undefined;
-    this.#loop.request();
+    this.#rules = undefined;
+    this.#hostChanged();
   }
 
-  #take(received: agentV1.NetworkTable): void {
-    if (this.#wanted !== undefined && received.version < this.#wanted.version) return;
-    const checked = checkedNetworkTable(received, this.#options.podCidr);
-    const { table, faults } = checked;
-    this.#options.onTable?.(checked);
-    this.#logInvalidEntries(faults);
-    const hasSameRoutes = table.routes === this.#wanted?.routes;
+  #hostChanged(): void {
+    this.#isHostStale = true;
+    this.#request();
+  }
+
+  #servicesChanged(keys: Iterable<string>): void {
+    for (const key of keys) this.#pending.add(key);
+    this.#request();
+  }
+
+  #request(): void {
+    if (!this.#isBackingOff) this.#loop.request();
+  }
+
+  /** Returns false if the table is older than the current one. */
+  #take(update: NetworkUpdate): boolean {
+    const { log, onTable, podCidr, reach } = this.#options;
+    const table = this.#wanted ?? new CheckedTable(podCidr);
+    const { routes, version } = table;
+    if (update.version < version) return false;
+    const faults = table.take(update);
     this.#wanted = table;
-    if (!hasSameRoutes) this.#options.reach.routesChanged(table.routes);
-    this.#loop.request();
-  }
-
-  /** Logs each error once, for as long as it lasts. */
-  #logInvalidEntries(faults: readonly string[]): void {
-    const added = faults.filter((fault) => !this.#faults.has(fault));
-    this.#faults = new Set(faults);
-    if (added.length === 0) return;
-    const logged = added.slice(0, loggedErrorsMax);
-    this.#options.log.warn({ count: added.length, faults: logged }, 'ignored invalid entries of the network table');
+    for (const key of table.changed) this.#pending.add(key);
+    onTable?.(table);
+    const logged = { count: faults.length, faults: faults.slice(0, loggedErrorsMax) };
+    if (faults.length > 0) log.warn(logged, 'ignored invalid entries of the network table');
+    if (table.routes !== routes) reach.routesChanged(table.routes);
+    this.#request();
+    return true;
   }
 
   #becomeOwner(): void {
@@ -238,7 +234,7 @@ export class ClusterNetwork implements Disposable {
   #shareWith(nodes: readonly string[]): void {
     this.#nodes = nodes;
     this.#options.onSharing();
-    this.#loop.request();
+    this.#hostChanged();
   }
 
   #onOwnerApplied(version: number): void {
@@ -246,96 +242,104 @@ export class ClusterNetwork implements Disposable {
     for (const status of [this.#ownerFailure, this.#ownerDelay]) status.succeeded();
     if (this.#wanted === undefined || version < this.#wanted.version) return;
     this.#handOver?.[Symbol.dispose]();
-    this.#confirm(this.#wanted);
+    this.#confirm(this.#wanted, this.#takePending(this.#wanted));
   }
 
-  #confirm(table: agentV1.NetworkTable): void {
-    this.#options.onApplied(table);
+  #takePending({ services }: CheckedTable): ServiceChanges {
+    const changes = new Map(this.#pending.values().map((key) => [key, services.get(key)]));
+    this.#pending.clear();
+    return changes;
+  }
+
+  #confirm({ version, routes }: Pick<NetworkUpdate, 'routes' | 'version'>, changes: ServiceChanges): void {
+    for (const [key, entry] of changes) putEntry(this.#confirmed, key, entry);
+    this.#options.onApplied({ version, routes, services: this.#confirmed, changed: [...changes.keys()] });
   }
 
   async #attempt(): Promise<void> {
-    if (this.#wanted === undefined || !this.#ownership.isOwner) return;
+    const table = this.#wanted;
+    if (table === undefined || !this.#ownership.isOwner) return;
+    const [{ version, routes }, rules] = [table, this.#rules];
+    if (rules === undefined) for (const key of table.services.keys()) this.#pending.add(key);
+    // The table can change during any wait, so everything that depends on it is read first.
+    const changes = this.#takePending(table);
+    const changed = [...changes.keys()].filter((key) => changes.get(key) !== this.#inKernel.get(key));
+    const stale = staleFlows(
+      changed.flatMap((key) => this.#inKernel.get(key) ?? []),
+      changed.flatMap((key) => changes.get(key) ?? []),
+      (ip) => table.withEndpointAt(ip),
+    );
     try {
-      await this.#sync(this.#wanted);
+      const known = this.#host;
+      const host = await this.#currentHost(routes);
+      await this.#applyRules(rules, host, changes, stale);
+      if (host.routes !== known?.routes) {
+        await applyRoutes(this.#options.commands, this.#options.podCidr, host.routes);
+        await openLoopback(host.devices);
+      }
+      this.#host = host;
     } catch (error) {
-      // The kernel's state is unknown, so the next attempt replaces the whole table.
-      this.#applied = undefined;
+      for (const key of changes.keys()) this.#pending.add(key);
+      this.#host = undefined;
       this.#ownership.notifyFailed(failureText(error));
       throw error;
     }
-  }
-
-  async #sync(table: agentV1.NetworkTable): Promise<void> {
-    const { commands, nft, podCidr, serviceCidr } = this.#options;
-    const addresses = await hostAddresses(commands);
-    const poolAddresses = this.#poolAddresses;
-    // A node in another site can have the same private address as this one, but its bridge is not here.
-    const withOwnIp = table.routes.filter(({ nodeIp }) => addresses.isOwn(nodeIp));
-    const counts = Map.groupBy(withOwnIp, ({ nodeIp }) => nodeIp);
-    const isHere = ({ nodeIp, podCidr: block }: Route) =>
-      addresses.isOwn(nodeIp) && (counts.get(nodeIp)?.length === 1 || addresses.isOwn(gatewayOf(parseCidr(block))));
-    const local = table.routes.filter((route) => isHere(route) || this.#nodes.includes(route.nodeName));
-    if (!isDeepStrictEqual(local, this.#localNodes)) this.#localNodes = local;
-    const localNodes = this.#localNodes;
-    const isTaken = await this.#takenPorts(table, addresses);
-    this.#checkedPorts = [];
-    const servers = this.#options.reservedAddresses?.() ?? [];
-    const reach = this.#options.reach.current;
-    const ruleset = serviceRuleset({
-      reach,
-      services: withReachableApi(table.services, this.#options.apiAddresses),
-      podCidrs: [formatCidr(podCidr)],
-      localNodes,
-      createdAddresses: localNodes.map(({ nodeIp }) => nodeIp).filter(addresses.isCreatedByBerth),
-      serviceCidr: serviceCidr === undefined ? undefined : formatCidr(serviceCidr),
-      ownAddresses: addresses.own,
-      hostAddresses: [...table.routes.map(({ nodeIp }) => nodeIp), ...servers.map(({ ip }) => ip)],
-      poolAddresses,
-      isTaken,
-    });
-    this.#logConflicts(ruleset.conflicts);
-    const before = this.#applied;
-    const change =
-      before === undefined
-        ? rulesetReplacement(this.#table, ruleset)
-        : rulesetChange(this.#table, before.ruleset, ruleset);
-    await nft.apply(change);
-    const remote = table.routes.filter((route) => !local.includes(route));
-    const routes = neededRoutes(remote, addresses);
-    await applyRoutes(commands, podCidr, routes);
-    const devices = routes.map(({ nodeIp }) => addresses.interfaceOf(nodeIp));
-    await openLoopback(devices);
-    const udpPorts = servedUdpPorts(table.services, localNodes, poolAddresses);
-    this.#applied = { ruleset, services: table.services, reach, udpPorts, routes, devices, servers };
-    this.#ownership.notifyApplied(table.version);
-    this.#confirm(table);
-    if (before === undefined) this.#udpPorts = [];
+    this.#ownership.notifyApplied(version);
+    this.#confirm({ version, routes }, changes);
     await runCleanup(this.#cleanup);
   }
 
-  async #cleanUpFlows(): Promise<void> {
-    if (this.#applied === undefined) return;
-    const { commands } = this.#options;
-    const { reach, services, udpPorts } = this.#applied;
-    await dropFlows(commands, staleFlows(this.#conntrackServices, services));
-    this.#conntrackServices = services;
-    const avoided = avoidedFlows(services, reach);
-    await releaseFlows(
-      commands,
-      [...avoided].flatMap(([key, flow]) => (this.#avoided.has(key) ? [] : [flow])),
-    );
-    this.#avoided = new Set(avoided.keys());
-    await dropUntranslatedFlows(commands, this.#udpPorts, udpPorts);
-    this.#udpPorts = udpPorts;
+  async #applyRules(
+    known: ServiceRules | undefined,
+    host: HostState,
+    changes: ServiceChanges,
+    stale: readonly StaleFlow[],
+  ): Promise<void> {
+    const { apiAddresses, nft, reach } = this.#options;
+    const rules = known ?? new ServiceRules(host);
+    try {
+      const entries = new Map(
+        changes.entries().map(([key, each]) => [key, each && withReachableApi(each, apiAddresses)]),
+      );
+      rules.take(entries, host);
+      if (known === undefined) this.#checkedPorts = [];
+      if (rules.areOwnersStale) this.#logConflicts(rules.assignAddresses(await this.#takenPorts(host)));
+      const { current } = reach;
+      const { from, to, targets } = rules.nextStep(current);
+      await nft.apply(known ? rulesetChange(this.#table, from, to) : rulesetReplacement(this.#table, to));
+      this.#flows.applied(targets, stale, current);
+    } catch (error) {
+      this.#rules = undefined;
+      this.#isBackingOff = true;
+      throw error;
+    }
+    for (const [key, entry] of changes) putEntry(this.#inKernel, key, entry);
+    if (known !== undefined) return;
+    this.#rules = rules;
+    this.#flows.forgetCleanups();
+    // Changes may have arrived during this attempt.
+    if (this.#isBackingOff) this.#loop.request();
+    this.#isBackingOff = false;
+  }
+
+  #haveServersChanged(): boolean {
+    return !isDeepStrictEqual(this.#options.reservedAddresses?.() ?? [], this.#host?.servers);
+  }
+
+  /** Runs `ip` only if the nodes, the servers or this machine may have changed. */
+  async #currentHost(nodes: readonly agentV1.NodeRoute[]): Promise<HostState> {
+    const [known, poolAddresses] = [this.#host, this.#poolAddresses];
+    if (known?.nodes === nodes && !this.#isHostStale && !this.#haveServersChanged())
+      return known.poolAddresses === poolAddresses ? known : { ...known, poolAddresses };
+    this.#isHostStale = false;
+    return await readHostState(this.#options, { nodes, poolAddresses, sharing: this.#nodes });
   }
 
   /** Protects the ports of host processes, and those of servers and agents even while they are not listening. */
-  async #takenPorts({ services }: agentV1.NetworkTable, own: HostAddresses): Promise<PortPredicate> {
-    const usesMachine = ({ externalIps, ports }: agentV1.ServiceEntry): boolean =>
-      externalIps.length > 0 || ports.some(({ balancerIps, nodePort }) => nodePort !== 0 || balancerIps.length > 0);
-    if (!services.some(usesMachine)) return () => false;
+  async #takenPorts({ ownAddresses, servers }: HostState): Promise<PortPredicate> {
     const isListening = await listeningPorts();
-    const reserved = (this.#options.reservedAddresses?.() ?? []).filter(({ ip }) => own.isOwn(ip));
+    const reserved = servers.filter(({ ip }) => ownAddresses?.includes(ip));
+    this.#checkedPorts = [];
     return (protocol, ip, port) => {
       const listens = isListening(protocol, ip, port);
       this.#checkedPorts.push({ protocol, ip, port, listens });

@@ -1,5 +1,6 @@
 import { createHash } from 'node:crypto';
 import { chooseEndpoints, type EndpointChoice, type Reach, reachableOrAll, splitEndpoints } from './endpoint-choice.ts';
+import { listLengthMax } from './endpoint-maps.ts';
 import type { Chain, NamedSet } from './ruleset.ts';
 import type { LocalNode, ServiceTarget, TargetEndpoint } from './service-targets.ts';
 
@@ -7,6 +8,8 @@ import type { LocalNode, ServiceTarget, TargetEndpoint } from './service-targets
 export interface RulesetParts {
   readonly sets: Map<string, NamedSet>;
   readonly chains: Map<string, Chain>;
+  /** Puts the addresses into a shared map, and returns the expression that picks one. */
+  randomOf(ips: readonly string[]): string;
 }
 
 export interface TargetChains {
@@ -84,7 +87,7 @@ function internalLocalChain(parts: RulesetParts, target: ServiceTarget, reach: R
 }
 
 /**
- * A single rule if all endpoints have the same port, which is the usual case. One map cannot hold both addresses and
+ * A single lookup if all endpoints have the same port, which is the usual case. One map cannot hold both addresses and
  * ports, because nft before 1.0 cannot parse that.
  */
 function balancingRules(
@@ -95,10 +98,14 @@ function balancingRules(
   const endpoints = choice.preferred;
   const [port, ...otherPorts] = new Set(endpoints.map((endpoint) => endpoint.port));
   if (target.affinitySeconds > 0 || otherPorts.length > 0) return choosingRules(parts, target, choice);
+  const first = translation(target, `${endpoints[0]?.ip}:${port}`);
+  if (endpoints.length === 1) return [first];
+  // While the list shrinks, a packet can meet the old rule and the new elements. The second rule takes it.
+  if (choice.parts === undefined && endpoints.length <= listLengthMax)
+    return [translation(target, `${parts.randomOf(endpoints.map(({ ip }) => ip))} : ${port}`), first];
   const { keys, modulus } = randomKeys(choice);
   const choices = endpoints.map(({ ip }, index) => `${keys[index]} : ${ip}`).join(', ');
-  const address = endpoints.length === 1 ? endpoints[0]?.ip : `numgen random mod ${modulus} map { ${choices} }`;
-  return [translation(target, `${address}:${port}`)];
+  return [translation(target, `numgen random mod ${modulus} map { ${choices} }:${port}`)];
 }
 
 /** The random numbers that the endpoints of a canary divide among them. */

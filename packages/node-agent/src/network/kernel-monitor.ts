@@ -3,7 +3,7 @@ import { messageOf } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
 import { readKernelFile } from '../host/kernel-files.ts';
 import type { Log } from '../logging/log.ts';
-import { dropInvalidChain } from './service-ruleset.ts';
+import { dropInvalidChain } from './fixed-rules.ts';
 
 /**
  * The parts of the kernel's network state that are verified separately: Berth's nftables tables, the rules of iptables

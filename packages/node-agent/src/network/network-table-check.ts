@@ -11,15 +11,9 @@ import {
   parseNetwork,
 } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
+import { changedKeys, type NetworkUpdate, putEntry } from './network-update.ts';
 import { perEntry } from './per-entry.ts';
-
-export interface CheckedTable {
-  readonly table: agentV1.NetworkTable;
-  /** By `namespace/name`, for each Service that restricts its clients. The table has only the IPv4 ranges. */
-  readonly ipv6SourceRanges: ReadonlyMap<string, readonly string[]>;
-  /** One message for each entry that was dropped. */
-  readonly faults: readonly string[];
-}
+import { ServiceIndex } from './service-index.ts';
 
 /** The longest session affinity of Kubernetes: a day. */
 const affinitySecondsMax = 86_400;
@@ -31,18 +25,58 @@ const thisNetwork = parseCidr('0.0.0.0/8');
 const noClients = '0.0.0.0/32';
 
 /**
- * Validates a network table by parsing every address and port before it reaches the kernel or DNS clients, so that no
- * text can inject a command. Invalid entries are dropped individually, and the rest of the table is kept. The
- * same entry gives the same checked entry.
+ * The network table after every address and port was parsed, so that no text can inject a command into the kernel or
+ * reach DNS clients. Invalid entries are dropped individually, and the rest of the table is kept.
  */
-export function checkedNetworkTable(received: agentV1.NetworkTable, podCidr: Cidr): CheckedTable {
-  const services = received.services.map((service) => checkedService(service));
-  const routes = checkedRoutes(received.routes, podCidr);
-  return {
-    table: { ...received, services: services.flatMap(({ entries }) => entries), routes: routes.entries },
-    ipv6SourceRanges: new Map(services.flatMap(({ ipv6SourceRanges }) => ipv6SourceRanges)),
-    faults: [...services.flatMap(({ faults }) => faults), ...routes.faults],
-  };
+export class CheckedTable implements NetworkUpdate {
+  version = 0;
+  routes: readonly agentV1.NodeRoute[] = [];
+  dns: agentV1.DnsSettings | undefined;
+  /** What the last update changed. */
+  changed: readonly string[] = [];
+  readonly services: Map<string, agentV1.ServiceEntry> = new Map();
+  readonly #podCidr: Cidr;
+  readonly #checked = new Map<string, ReturnType<typeof checkedService>>();
+  readonly #byEndpoint = new ServiceIndex(({ ports }) =>
+    ports.flatMap(({ endpoints }) => endpoints.map(({ ip }) => ip)),
+  );
+  #routeFaults: readonly string[] = [];
+
+  constructor(podCidr: Cidr) {
+    this.#podCidr = podCidr;
+  }
+
+  /** Returns one message for each entry that it drops and did not drop before. */
+  take(update: NetworkUpdate): readonly string[] {
+    const added = (before: readonly string[] = [], after: readonly string[] = []): readonly string[] =>
+      before === after ? [] : [...new Set(after).difference(new Set(before))];
+    this.changed = [...changedKeys(update, this.#checked)].filter(
+      (key) => update.services.get(key) !== this.#checked.get(key)?.received,
+    );
+    const faults = this.changed.flatMap((key) => {
+      const [known, received] = [this.#checked.get(key), update.services.get(key)];
+      const checked = received && checkedService(received);
+      putEntry(this.#checked, key, checked);
+      putEntry(this.services, key, checked?.entry);
+      return added(known?.faults, checked?.faults);
+    });
+    this.#byEndpoint.update(this);
+    const routes = checkedRoutes(update.routes, this.#podCidr);
+    faults.push(...added(this.#routeFaults, routes.faults));
+    this.#routeFaults = routes.faults;
+    [this.version, this.routes, this.dns] = [update.version, routes.entries, update.dns];
+    return faults;
+  }
+
+  withEndpointAt(ip: string): readonly agentV1.ServiceEntry[] {
+    return this.#byEndpoint.get(ip);
+  }
+
+  /** Undefined unless the Service restricts its clients. Its entry has only the IPv4 ranges. */
+  ipv6SourceRanges(key: string): readonly string[] | undefined {
+    const ranges = this.#checked.get(key)?.received.sourceRanges ?? [];
+    return ranges.length === 0 ? undefined : ranges.flatMap((text) => ipv6Range(text) ?? []);
+  }
 }
 
 /** Returns a function that leaves out the entries for which `read` throws, and adds a message to `faults` for each. */
@@ -58,10 +92,10 @@ function keeping(faults: string[]) {
     });
 }
 
-const checkedService = perEntry((received: agentV1.ServiceEntry) => {
+function checkedService(received: agentV1.ServiceEntry) {
   const faults: string[] = [];
   const kept = keeping(faults);
-  const entries = kept([received], serviceName, (service) => ({
+  const [entry] = kept([received], serviceName, (service) => ({
     ...service,
     clusterIp: service.clusterIp === '' ? '' : hostAddress(service.clusterIp),
     ...(service.healthCheckNodePort === undefined
@@ -89,11 +123,8 @@ const checkedService = perEntry((received: agentV1.ServiceEntry) => {
       }),
     ),
   }));
-  const { namespace, name, sourceRanges } = received;
-  const ranges = sourceRanges.flatMap((text) => ipv6Range(text) ?? []);
-  const ipv6SourceRanges = sourceRanges.length === 0 ? [] : [[`${namespace}/${name}`, ranges] as const];
-  return { entries, ipv6SourceRanges, faults };
-});
+  return { received, entry, faults };
+}
 
 function checkedEndpoint(endpoint: agentV1.Endpoint): agentV1.Endpoint {
   if (endpoint.share !== undefined) percentage(endpoint.share);

@@ -24,11 +24,6 @@ interface KernelRoute {
   readonly dev?: string;
 }
 
-/** Network managers remove foreign routes. systemd-networkd does so whenever it starts. */
-export async function areRoutesMissing(commands: HostCommands, wanted: readonly Route[]): Promise<boolean> {
-  return wanted.length > 0 && missingRoutes(await markedRoutes(commands), wanted).length > 0;
-}
-
 /** Reconciles the kernel routes that have our `proto` mark and lead into this cluster's pod CIDR. */
 export async function applyRoutes(commands: HostCommands, clusterCidr: Cidr, wanted: readonly Route[]): Promise<void> {
   const present = await markedRoutes(commands);

@@ -1,17 +1,8 @@
 import { isDeepStrictEqual } from 'node:util';
 import type { agentV1 } from '@berth/wire';
-import { changesChoice, type Reach } from './endpoint-choice.ts';
+import type { Reach } from './endpoint-choice.ts';
+import type { CheckedTable } from './network-table-check.ts';
 import { perEntry } from './per-entry.ts';
-import { offersOf } from './service-targets.ts';
-
-const summaryOf = perEntry(({ ports }: agentV1.ServiceEntry) => {
-  const endpoints = ports.flatMap((port) => port.endpoints);
-  return {
-    ips: new Set(endpoints.map(({ ip }) => ip)),
-    nodes: new Set(endpoints.map(({ nodeName }) => nodeName)),
-    hasHints: endpoints.some(({ forNodes, forZones }) => forNodes.length + forZones.length > 0),
-  };
-});
 
 /** Both snapshots are weak keys. As an input, each one would keep the next one alive. */
 const changeFrom = perEntry((before: Reach) =>
@@ -26,20 +17,17 @@ const changeFrom = perEntry((before: Reach) =>
   }),
 );
 
-export function hasEndpointAt(service: agentV1.ServiceEntry, ips: ReadonlySet<string>): boolean {
-  return ips.size > 0 && !summaryOf(service).ips.isDisjointFrom(ips);
-}
-
 /** False only if every choice among the Service's endpoints is certainly the same with both snapshots. */
-export function concernsService(service: agentV1.ServiceEntry, before: Reach, after: Reach): boolean {
+export function concernsService({ ports }: agentV1.ServiceEntry, before: Reach, after: Reach): boolean {
   const { concernsHints, ips, nodes } = changeFrom(before)(after);
-  const own = summaryOf(service);
-  return (concernsHints && own.hasHints) || hasEndpointAt(service, ips) || !own.nodes.isDisjointFrom(nodes);
+  const isConcerned = ({ forNodes, forZones, ip, nodeName }: agentV1.Endpoint): boolean =>
+    ips.has(ip) || nodes.has(nodeName) || (concernsHints && forNodes.length + forZones.length > 0);
+  return ports.some(({ endpoints }) => endpoints.some(isConcerned));
 }
 
-/** Like `changesChoice`, for all ports of a Service. */
-export function changesService(service: agentV1.ServiceEntry, before: Reach, after: Reach): boolean {
-  return (
-    concernsService(service, before, after) && offersOf(service).some((offer) => changesChoice(offer, before, after))
-  );
+/** The readiness of local pods changes often, and needs no search. */
+export function concernedServices(table: CheckedTable, before: Reach, after: Reach): readonly agentV1.ServiceEntry[] {
+  const { concernsHints, ips, nodes } = changeFrom(before)(after);
+  if (!concernsHints && nodes.size === 0) return [...ips].flatMap((ip) => table.withEndpointAt(ip));
+  return [...table.services.values()].filter((service) => concernsService(service, before, after));
 }

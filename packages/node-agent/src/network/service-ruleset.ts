@@ -1,203 +1,239 @@
-import { cidrContains, parseCidr, parseIpv4 } from '@berth/api';
-import { addressOwners, type OwnersInput } from './address-owners.ts';
-import { addTargetChains } from './endpoint-chains.ts';
+import { isDeepStrictEqual } from 'node:util';
+import { type Cidr, cidrContains, parseCidr, parseIpv4 } from '@berth/api';
+import { type agentV1, entryKey, withBalancerIps } from '@berth/wire';
+import { addressOwners, type OwnedAddresses, type OwnersInput, type PortPredicate } from './address-owners.ts';
+import { addTargetChains, type TargetChains } from './endpoint-chains.ts';
 import { type Reach, unknownReach } from './endpoint-choice.ts';
-import { perEntry } from './per-entry.ts';
-import type { Chain, NamedSet, Ruleset } from './ruleset.ts';
-import { concernsService } from './service-reach.ts';
-import { kernelProtocols, type ServiceTarget, serviceTargets } from './service-targets.ts';
+import { type EndpointList, EndpointMaps, placeOf, randomAddress } from './endpoint-maps.ts';
+import { fixedRules } from './fixed-rules.ts';
+import { putEntry, type ServiceChanges } from './network-update.ts';
+import { type Chain, emptyRuleset, type NamedSet, type Ruleset } from './ruleset.ts';
+import { type ServiceTarget, targetsOf } from './service-targets.ts';
 
 export type { PortPredicate } from './address-owners.ts';
 
-export interface ServiceRulesetInput extends OwnersInput {
+/** What the rules depend on besides the Services. */
+export interface RulesHost extends Omit<OwnersInput, 'isTaken' | 'services'> {
   /** Addresses that Berth created for local nodes. No other cluster on this host may serve them. */
   readonly createdAddresses: readonly string[];
   /** The load balancer addresses that were allocated from pools. */
   readonly poolAddresses?: ReadonlySet<string>;
+  /** The nodes of public DNS. */
+  readonly nameServers?: readonly agentV1.NodeRoute[];
+}
+
+export interface ServiceRulesetInput extends RulesHost, Pick<OwnersInput, 'isTaken' | 'services'> {
   readonly reach?: Reach;
 }
 
-export interface ServiceRuleset extends Ruleset {
-  /** See `AddressOwners`. */
-  readonly conflicts: readonly string[];
+/** An element of a set that all Services share. Of those with the same key, the one with the highest rank applies. */
+interface SharedElement {
+  readonly set: string;
+  readonly key: string;
+  readonly value: string;
+  readonly rank: string;
 }
 
-/** A chain that only this form of the table has: agents of earlier versions write the same table without it. */
-export const dropInvalidChain = 'drop-invalid';
+/** What one Service adds to the table. */
+interface ServicePart extends Ruleset {
+  readonly elements: readonly SharedElement[];
+  readonly lists: readonly EndpointList[];
+}
 
-const nodePortRange = '30000-32767';
+/** The whole table, computed from nothing. */
+export function serviceRuleset({ services, isTaken, reach = unknownReach, ...host }: ServiceRulesetInput): Ruleset {
+  const rules = new ServiceRules(host);
+  rules.take(new Map(services.map((service) => [entryKey(service), service])), host);
+  rules.assignAddresses(isTaken);
+  return rules.nextStep(reach).to;
+}
 
 /**
  * The nftables table of services. A map lookup by address, protocol and port jumps to one chain per service port,
  * whose rule picks a random endpoint. So the cost of a connection does not depend on the number of services, and
- * changing a service touches one chain.
- *
- * Source addresses are preserved whenever the reply returns through this host. Other traffic is masqueraded.
+ * neither does the cost of changing one.
  */
-export function serviceRuleset(input: ServiceRulesetInput): ServiceRuleset {
-  const sets = new Map<string, NamedSet>();
-  const chains = new Map<string, Chain>();
-  const targets = serviceTargets(input.services, input.localNodes, input.poolAddresses);
-  const addresses = new Map<string, string>();
-  const balancers = new Map<string, string>();
-  const atRouter = new Map<string, string>();
-  const nodePorts = new Map<string, string>();
-  const rejected = new Map<string, string>();
-  const hairpins = new Map<string, string>();
-  const others = new Map<string, string>();
-  const programs = new Map<string, string>();
-  const { conflicts, owned } = addressOwners(targets, input);
-  for (const { target, balancerIps, externalIps, localExternalIps, nodePort, nodePortExceptions, routerIps } of owned) {
-    const { cluster, parts } = chainsOf(target, input.reach ?? unknownReach);
-    for (const [name, set] of parts.sets) sets.set(name, set);
-    for (const [name, chain] of parts.chains) chains.set(name, chain);
-    const keyOf = (ip: string, port = target.port) => `${ip} . ${target.protocol} . ${port}`;
-    for (const ip of [target.clusterIp, ...externalIps]) {
-      if (cluster === undefined) rejected.set(keyOf(ip), '');
-      else addresses.set(keyOf(ip), `goto ${ip === target.clusterIp ? cluster.inside : cluster.outside}`);
-    }
-    // A pool address belongs to its Service alone, so it comes before host ports and programs.
-    for (const ip of target.poolIps) {
-      if (cluster === undefined) rejected.set(keyOf(ip), '');
-      else if (!addresses.has(keyOf(ip))) addresses.set(keyOf(ip), `goto ${cluster.balanced}`);
-    }
-    if (cluster === undefined) continue;
-    for (const ip of balancerIps) balancers.set(keyOf(ip), `goto ${cluster.balanced}`);
-    for (const ip of routerIps) atRouter.set(keyOf(ip), `goto ${cluster.balanced}`);
-    // Like the addresses of load balancers, these are looked up after the host ports of pods.
-    for (const ip of localExternalIps) balancers.set(keyOf(ip), `goto ${cluster.outside}`);
-    if (nodePort !== 0) nodePorts.set(`${target.protocol} . ${nodePort}`, `goto ${cluster.outside}`);
-    for (const ip of nodePortExceptions) programs.set(keyOf(ip, nodePort), '');
-    const { local, outsidePods } = endpointAddresses(target, ...input.podCidrs);
-    for (const ip of local) hairpins.set(`${ip} . ${ip}`, '');
-    for (const ip of outsidePods) others.set(ip, '');
+export class ServiceRules {
+  #host: RulesHost;
+  readonly #services = new Map<string, agentV1.ServiceEntry>();
+  /** The Services that compete for addresses, without their endpoints. */
+  readonly #claims = new Map<string, agentV1.ServiceEntry>();
+  #areOwnersStale = false;
+  /** By Service, for each of its targets. */
+  #owned: ReadonlyMap<string, readonly OwnedAddresses[]> = new Map();
+  #hasRouter = false;
+  readonly #stale = new Set<string>();
+  readonly #parts = new Map<string, ServicePart>();
+  readonly #shared = new Map<string, readonly SharedElement[]>();
+  readonly #maps = new EndpointMaps();
+  #fixed = emptyRuleset;
+
+  constructor(host: RulesHost) {
+    this.#host = host;
   }
-  const cidrs = (list: readonly string[]) => new Map([...new Set(list)].sort().map((cidr) => [cidr, '']));
-  const key = 'ipv4_addr . inet_proto . inet_service';
-  sets.set('addresses', { kind: 'map', declaration: `type ${key} : verdict;`, elements: addresses });
-  sets.set('balancers', { kind: 'map', declaration: `type ${key} : verdict;`, elements: balancers });
-  if (atRouter.size > 0) {
-    sets.set('at-router', { kind: 'map', declaration: `type ${key} : verdict;`, elements: atRouter });
-    // Only for pods: the agent may reach a server or a tunnel at the same address.
-    const rules = ['ip saddr @local-pods ip daddr . meta l4proto . th dport vmap @at-router'];
-    chains.set('balance-at-router', { hook: 'type nat hook prerouting priority -104;', rules });
+
+  /** If so, call `assignAddresses` before the next step. */
+  get areOwnersStale(): boolean {
+    return this.#areOwnersStale;
   }
-  sets.set('node-ports', {
-    kind: 'map',
-    declaration: 'type inet_proto . inet_service : verdict;',
-    elements: nodePorts,
-  });
-  sets.set('refused', { kind: 'set', declaration: `type ${key};`, elements: rejected });
-  sets.set('programs', { kind: 'set', declaration: `type ${key};`, elements: programs });
-  sets.set('hairpins', { kind: 'set', declaration: 'type ipv4_addr . ipv4_addr;', elements: hairpins });
-  sets.set('other-endpoints', { kind: 'set', declaration: 'type ipv4_addr;', elements: others });
-  const blocks = 'type ipv4_addr; flags interval;';
-  sets.set('pods', { kind: 'set', declaration: blocks, elements: cidrs(input.podCidrs) });
-  sets.set('local-pods', {
-    kind: 'set',
-    declaration: blocks,
-    elements: cidrs(input.localNodes.map(({ podCidr }) => podCidr)),
-  });
-  sets.set('local-nodes', {
-    kind: 'set',
-    declaration: 'type ipv4_addr;',
-    elements: new Map([...new Set(input.localNodes.map(({ nodeIp }) => nodeIp))].sort().map((ip) => [ip, ''])),
-  });
-  sets.set('made-addresses', { kind: 'set', declaration: 'type ipv4_addr;', elements: cidrs(input.createdAddresses) });
-  for (const [name, chain] of fixedChains(input.serviceCidr)) chains.set(name, chain);
-  return { sets, chains, conflicts };
+
+  /** `changes` must include the Services that a change of reach concerns. A new `host` makes the owners stale. */
+  take(changes: ServiceChanges, host: RulesHost): void {
+    if (host !== this.#host) this.#moveTo(host);
+    for (const [key, entry] of changes) {
+      putEntry(this.#services, key, entry);
+      this.#stale.add(key);
+    }
+    for (const key of this.#stale) {
+      const claim = claimOf(this.#entry(key), host);
+      this.#areOwnersStale ||= !isDeepStrictEqual(claim, this.#claims.get(key));
+      putEntry(this.#claims, key, claim);
+    }
+  }
+
+  /** Returns the conflicts of `AddressOwners`. */
+  assignAddresses(isTaken: PortPredicate): readonly string[] {
+    const services = [...this.#claims.keys()].sort().flatMap((key) => this.#claims.get(key) ?? []);
+    const targets = services.flatMap((service) => targetsOf(service, this.#host.localNodes));
+    const { conflicts, owned } = addressOwners(targets, { ...this.#host, services, isTaken });
+    const before = this.#owned;
+    this.#owned = Map.groupBy(owned, ({ target }) => target.name);
+    for (const [key, own] of this.#owned) if (!isDeepStrictEqual(own, before.get(key))) this.#stale.add(key);
+    this.#hasRouter = owned.some(({ routerIps }) => routerIps.length > 0);
+    this.#areOwnersStale = false;
+    return conflicts;
+  }
+
+  /**
+   * The changed parts of the table before and after, for `rulesetChange`. The first step has the whole table. `targets`
+   * has the Services that were visited.
+   */
+  nextStep(reach: Reach): { from: Ruleset; to: Ruleset; targets: ReadonlyMap<string, readonly ServiceTarget[]> } {
+    const { localNodes, poolAddresses } = this.#host;
+    const targets = new Map<string, readonly ServiceTarget[]>();
+    const [before, after]: [ServicePart[], ServicePart[]] = [[], []];
+    const unused: EndpointList[] = [];
+    for (const key of this.#stale) {
+      const [entry, known] = [this.#entry(key), this.#parts.get(key)];
+      const own = entry === undefined ? [] : targetsOf(entry, localNodes, poolAddresses);
+      const part = this.#partOf(key, own, reach);
+      targets.set(key, own);
+      if (known !== undefined) before.push(known);
+      after.push(part);
+      unused.push(...(known?.lists.slice(part.lists.length) ?? []));
+      putEntry(this.#parts, key, own.length > 0 ? part : undefined);
+    }
+    this.#stale.clear();
+    // Only now, because a packet may still meet an old rule when the kernel already has the new elements.
+    for (const list of unused) this.#maps.release(list);
+    const [removed, added] = [before.flatMap(({ elements }) => elements), after.flatMap(({ elements }) => elements)];
+    const touched = [...new Set([...removed, ...added].map(idOf))];
+    const winners = () => touched.flatMap((id) => this.#shared.get(id)?.reduce(higher) ?? []);
+    const from = assembled(this.#fixed, before, winners());
+    this.#replaceShared(removed, added);
+    const fixed = fixedRules({ ...this.#host, hasRouter: this.#hasRouter });
+    this.#fixed = { ...fixed, sets: new Map([...fixed.sets, ...this.#maps.declarations()]) };
+    return { from, to: assembled(this.#fixed, after, winners()), targets };
+  }
+
+  #moveTo(host: RulesHost): void {
+    const differs = (field: keyof RulesHost): boolean => !isDeepStrictEqual(host[field], this.#host[field]);
+    const concernsAll = differs('localNodes');
+    if (concernsAll || differs('poolAddresses') || differs('nameServers'))
+      for (const [key, { ports }] of this.#services)
+        if (concernsAll || ports.some(({ balancerIps, onNodes }) => balancerIps.length > 0 || onNodes !== undefined))
+          this.#stale.add(key);
+    this.#areOwnersStale ||= this.#claims.size > 0;
+    this.#host = host;
+  }
+
+  #entry(key: string): agentV1.ServiceEntry | undefined {
+    const [entry, { localNodes, nameServers = [] }] = [this.#services.get(key), this.#host];
+    return entry && withBalancerIps(entry, localNodes, nameServers);
+  }
+
+  #partOf(key: string, targets: readonly ServiceTarget[], reach: Reach): ServicePart {
+    const [sets, chains, lists] = [new Map<string, NamedSet>(), new Map<string, Chain>(), [] as EndpointList[]];
+    const randomOf = (ips: readonly string[]): string => {
+      const list = this.#maps.place(ips, this.#parts.get(key)?.lists[lists.length]);
+      lists.push(list);
+      return randomAddress(list);
+    };
+    const podBlocks = this.#host.podCidrs.map(parseCidr);
+    const elements = targets.flatMap((target, at) => [
+      ...addressElements(
+        target,
+        addTargetChains({ sets, chains, randomOf }, target, reach),
+        this.#owned.get(key)?.[at],
+      ),
+      ...endpointElements(target, podBlocks),
+    ]);
+    return { sets, chains, lists, elements };
+  }
+
+  #replaceShared(removed: readonly SharedElement[], added: readonly SharedElement[]): void {
+    const [gone, arrived] = [new Set(removed), Map.groupBy(added, idOf)];
+    for (const id of new Set([...removed.map(idOf), ...arrived.keys()])) {
+      const holders = (this.#shared.get(id) ?? []).filter((each) => !gone.has(each)).concat(arrived.get(id) ?? []);
+      putEntry(this.#shared, id, holders.length > 0 ? holders : undefined);
+    }
+  }
 }
 
-const chainsOf = perEntry(
-  (target: ServiceTarget, reach: Reach) => {
-    const parts = { sets: new Map<string, NamedSet>(), chains: new Map<string, Chain>() };
-    return { parts, cluster: addTargetChains(parts, target, reach) };
-  },
-  ({ service }, [before], [after]) => concernsService(service, before, after),
-);
+const idOf = ({ set, key }: SharedElement): string => `${set} ${key}`;
+const higher = (left: SharedElement, right: SharedElement): SharedElement => (left.rank > right.rank ? left : right);
 
-const endpointAddresses = perEntry(({ endpoints }: ServiceTarget, ...podCidrs: readonly string[]) => {
-  const podBlocks = podCidrs.map(parseCidr);
-  const isPod = (ip: string): boolean => podBlocks.some((block) => cidrContains(block, parseIpv4(ip)));
-  return {
-    local: endpoints.filter(({ isLocal }) => isLocal).map(({ ip }) => ip),
-    outsidePods: endpoints.map(({ ip }) => ip).filter((ip) => !isPod(ip)),
-  };
-});
+/** Undefined for a Service with only a cluster IP in the service range, which no other Service can claim. */
+function claimOf(entry: agentV1.ServiceEntry | undefined, host: RulesHost): agentV1.ServiceEntry | undefined {
+  if (entry === undefined || entry.clusterIp === '') return undefined;
+  const { clusterIp, externalIps, healthCheckNodePort, ports } = entry;
+  const isInRange = host.serviceCidr !== undefined && cidrContains(parseCidr(host.serviceCidr), parseIpv4(clusterIp));
+  const usesNodes = healthCheckNodePort || ports.some(({ balancerIps, nodePort }) => nodePort + balancerIps.length > 0);
+  if (isInRange && !usesNodes && externalIps.length === 0) return undefined;
+  return { ...entry, ports: ports.map((port) => ({ ...port, endpoints: [] })) };
+}
 
-function fixedChains(serviceCidr: string | undefined): readonly [string, Chain][] {
-  const leaveToProgram = 'ip daddr . meta l4proto . th dport @programs return';
-  const lookUp = [
-    'ip daddr . meta l4proto . th dport vmap @addresses',
-    leaveToProgram,
-    'ip daddr @local-nodes meta l4proto . th dport vmap @node-ports',
-  ];
-  // A connection is translated only once, so a no-op DNAT keeps later chains from translating it.
-  const keep = [...kernelProtocols.values()].map(
-    (protocol) => `ip daddr @made-addresses ${protocol} dport ${nodePortRange} dnat ip to ip daddr`,
-  );
-  const lookUpElsewhere = [leaveToProgram, 'fib daddr type local meta l4proto . th dport vmap @node-ports'];
-  const balance = ['ip daddr . meta l4proto . th dport vmap @balancers'];
-  const rejectRules = [
-    'ip daddr . meta l4proto . th dport @refused goto refuse',
-    ...(serviceCidr === undefined ? [] : [`ip daddr ${serviceCidr} goto refuse`]),
-  ];
+function addressElements(
+  { clusterIp, name, poolIps, port, protocol }: ServiceTarget,
+  chains: TargetChains | undefined,
+  owned: OwnedAddresses | undefined,
+): readonly SharedElement[] {
+  const at = (set: string, ips: readonly string[] = [], chain = '', number = port): SharedElement[] =>
+    ips.map((ip) => ({ set, key: `${ip} . ${protocol} . ${number}`, value: chain && `goto ${chain}`, rank: name }));
+  if (chains === undefined) return at('refused', [clusterIp, ...(owned?.externalIps ?? []), ...poolIps]);
+  const { balanced, inside, outside } = chains;
+  const nodePort = { set: 'node-ports', key: `${protocol} . ${owned?.nodePort}`, value: `goto ${outside}`, rank: name };
   return [
-    // route_localnet admits replies to 127.0.0.1 from other hosts (see node-routes.ts). Drop all other such traffic.
-    [
-      'guard',
-      { hook: 'type filter hook prerouting priority -300;', rules: ['iifname != "lo" ip daddr 127.0.0.0/8 drop'] },
-    ],
-    ['enter', { hook: 'type nat hook prerouting priority -110;', rules: lookUp }],
-    ['enter-local', { hook: 'type nat hook output priority -110;', rules: lookUp }],
-    // After the host ports of pods, which go first.
-    ['balance', { hook: 'type nat hook prerouting priority -104;', rules: balance }],
-    ['balance-local', { hook: 'type nat hook output priority -104;', rules: balance }],
-    // Other clusters may have node addresses on this host. Each claims its own before any serves the remaining ones.
-    ['keep', { hook: 'type nat hook prerouting priority -103;', rules: keep }],
-    ['keep-local', { hook: 'type nat hook output priority -103;', rules: keep }],
-    ['enter-elsewhere', { hook: 'type nat hook prerouting priority -102;', rules: lookUpElsewhere }],
-    ['enter-elsewhere-local', { hook: 'type nat hook output priority -102;', rules: lookUpElsewhere }],
-    [
-      dropInvalidChain,
-      {
-        hook: 'type filter hook prerouting priority -150;',
-        // Invalid packets are not reverse-translated. The receiver would see an unknown source and reset the
-        // connection.
-        rules: ['ct state invalid ip saddr @pods drop', 'ct state invalid ip daddr @pods drop'],
-      },
-    ],
-    // SCTP ignores "port unreachable", and would repeat its request until it times out.
-    [
-      'refuse',
-      {
-        rules: [
-          'meta l4proto tcp reject with tcp reset',
-          'meta l4proto sctp reject with icmp type prot-unreachable',
-          'reject',
-        ],
-      },
-    ],
-    // Runs before Docker's rules, which drop silently.
-    ['refuse-forwarded', { hook: 'type filter hook forward priority -10;', rules: rejectRules }],
-    ['refuse-local', { hook: 'type filter hook output priority -10;', rules: rejectRules }],
-    [
-      'leave',
-      {
-        hook: 'type nat hook postrouting priority 90;',
-        rules: [
-          // A pod that calls itself through a service must not see its own address as the caller's.
-          'ct status dnat ip saddr . ip daddr @hairpins masquerade',
-          // A client on this machine called a node port at 127.0.0.1.
-          'ct status dnat ip saddr 127.0.0.0/8 masquerade',
-          // An external client reached a node port here and is served by another host, so the reply must return through
-          // this one. Other clusters on this host also use DNAT, so match only our endpoints.
-          'ct status dnat ip daddr @pods ip daddr != @local-pods ip saddr != @local-pods fib saddr type != local masquerade',
-          'ct status dnat ip daddr @other-endpoints ip saddr != @local-pods fib saddr type != local masquerade',
-          // Hosts outside the cluster have no route back to a pod.
-          'ip saddr @local-pods ip daddr != @pods masquerade',
-        ],
-      },
-    ],
+    ...at('addresses', [clusterIp], inside),
+    ...at('addresses', owned?.externalIps, outside),
+    // A pool address comes before host ports and programs, but after the addresses above.
+    ...at('addresses', poolIps, balanced).map((element) => ({ ...element, rank: ` ${name}` })),
+    ...at('balancers', owned?.balancerIps, balanced),
+    ...at('at-router', owned?.routerIps, balanced),
+    // Like the addresses of load balancers, these are looked up after the host ports of pods.
+    ...at('balancers', owned?.localExternalIps, outside),
+    ...(owned?.nodePort ? [nodePort] : []),
+    ...at('programs', owned?.nodePortExceptions, '', owned?.nodePort),
   ];
+}
+
+function* endpointElements({ endpoints }: ServiceTarget, podBlocks: readonly Cidr[]): Generator<SharedElement> {
+  for (const { ip, isLocal } of endpoints) {
+    if (isLocal) yield { set: 'hairpins', key: `${ip} . ${ip}`, value: '', rank: '' };
+    if (!podBlocks.some((block) => cidrContains(block, parseIpv4(ip))))
+      yield { set: 'other-endpoints', key: ip, value: '', rank: '' };
+  }
+}
+
+function assembled(fixed: Ruleset, parts: readonly ServicePart[], shared: readonly SharedElement[]): Ruleset {
+  const filled = new Map([...fixed.sets].map(([name, set]) => [name, { ...set, elements: new Map(set.elements) }]));
+  for (const { set, key, value } of shared) filled.get(set)?.elements.set(key, value);
+  for (const { ips, slot } of parts.flatMap(({ lists }) => lists)) {
+    const { map, offset } = placeOf(slot);
+    for (const [at, ip] of ips.entries()) filled.get(map)?.elements.set(String(offset + at), ip);
+  }
+  return {
+    sets: new Map<string, NamedSet>([...parts.flatMap(({ sets }) => [...sets]), ...filled]),
+    chains: new Map([...parts, fixed].flatMap(({ chains }) => [...chains])),
+  };
 }

@@ -1,7 +1,6 @@
 import { isStandby } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import type { EndpointOffer, PlacedEndpoint } from './endpoint-choice.ts';
-import { perEntry } from './per-entry.ts';
 
 export type Protocol = 'tcp' | 'udp' | 'sctp';
 
@@ -55,20 +54,6 @@ export interface TargetEndpoint extends PlacedEndpoint {
 }
 
 const noAddresses: ReadonlySet<string> = new Set();
-
-/** The targets of a Service keep their identity while the Service and `localNodes` do. */
-export function serviceTargets(
-  services: readonly agentV1.ServiceEntry[],
-  localNodes: readonly LocalNode[],
-  poolAddresses: ReadonlySet<string> = noAddresses,
-): readonly ServiceTarget[] {
-  return services.flatMap((service) => {
-    const isBalanced = service.ports.some(({ balancerIps }) => balancerIps.length > 0);
-    return knownTargets(service, localNodes, isBalanced ? poolAddresses : noAddresses);
-  });
-}
-
-const knownTargets = perEntry(targetsOf);
 
 /** Headless and external services need no rules. */
 export function targetsOf(

@@ -1,8 +1,7 @@
-import type { agentV1 } from '@berth/wire';
 import type { HostCommands } from '../host/host-commands.ts';
 import { deleteFlows } from './connection-tracking.ts';
 import { hostAddresses } from './host-addresses.ts';
-import { type LocalNode, serviceTargets } from './service-targets.ts';
+import type { ServiceTarget } from './service-targets.ts';
 
 /** A UDP address and port on this host that is forwarded to a pod. */
 export interface UdpPort {
@@ -19,18 +18,12 @@ interface Flow {
 }
 
 /** The UDP addresses and ports at which services have endpoints. */
-export function servedUdpPorts(
-  services: readonly agentV1.ServiceEntry[],
-  localNodes: readonly LocalNode[],
-  poolAddresses?: ReadonlySet<string>,
-): readonly UdpPort[] {
-  return serviceTargets(services, localNodes, poolAddresses).flatMap(
-    ({ protocol, port, nodePort, endpoints, addresses, balancerIps, poolIps }) => {
-      if (protocol !== 'udp' || endpoints.length === 0) return [];
-      const everywhere = nodePort === 0 ? [] : [{ ip: '', port: nodePort }];
-      return [...everywhere, ...[...addresses, ...balancerIps, ...poolIps].map((ip) => ({ ip, port }))];
-    },
-  );
+export function servedUdpPorts(targets: readonly ServiceTarget[]): readonly UdpPort[] {
+  return targets.flatMap(({ protocol, port, nodePort, endpoints, addresses, balancerIps, poolIps }) => {
+    if (protocol !== 'udp' || endpoints.length === 0) return [];
+    const everywhere = nodePort === 0 ? [] : [{ ip: '', port: nodePort }];
+    return [...everywhere, ...[...addresses, ...balancerIps, ...poolIps].map((ip) => ({ ip, port }))];
+  });
 }
 
 /**
@@ -46,15 +39,24 @@ export async function dropUntranslatedFlows(
   const opened = new Set(after.map(portKey).filter((place) => !known.has(place)));
   if (opened.size === 0) return;
   const listing = await commands.run('conntrack', ['-L', '-p', 'udp']);
+  const isOpened = (ip: string, { toPort }: Flow): boolean => opened.has(portKey({ ip, port: Number(toPort) }));
   const candidates = untranslatedFlows(listing);
-  if (candidates.length === 0) return;
-  const { isOwn } = await hostAddresses(commands);
-  for (const { from, fromPort, to, toPort } of candidates) {
-    const port = Number(toPort);
-    if (!opened.has(portKey({ ip: to, port })) && !(isOwn(to) && opened.has(portKey({ ip: '', port })))) continue;
-    const flow = ['-s', from, '-d', to, '--sport', fromPort, '--dport', toPort];
-    await deleteFlows(commands, ['-p', 'udp', ...flow]);
-  }
+  const host = candidates.some((flow) => isOpened('', flow)) ? await hostAddresses(commands) : undefined;
+  const filters = candidates
+    .filter((flow) => isOpened(flow.to, flow) || (host?.isOwn(flow.to) && isOpened('', flow)))
+    .map(({ from, fromPort, to, toPort }) => [
+      '-p',
+      'udp',
+      '-s',
+      from,
+      '-d',
+      to,
+      '--sport',
+      fromPort,
+      '--dport',
+      toPort,
+    ]);
+  await deleteFlows(commands, filters);
 }
 
 function portKey({ ip, port }: UdpPort): string {

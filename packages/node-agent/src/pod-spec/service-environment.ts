@@ -12,7 +12,7 @@ export function serviceEnvironment(pod: Pod, services: readonly agentV1.ServiceE
     pod.spec.enableServiceLinks === false ? [] : services.filter((service) => service.namespace === namespace);
   const apiServer = services.filter((service) => service.namespace === 'default' && service.name === 'kubernetes');
   const variables = new Map<string, string>();
-  for (const service of [...apiServer, ...own]) {
+  for (const service of [...apiServer, ...own.sort((left, right) => (left.name < right.name ? -1 : 1))]) {
     if (service.clusterIp === '' || service.ports.length === 0) continue;
     for (const [name, value] of variablesOf(service)) variables.set(name, value);
   }

@@ -1,6 +1,7 @@
 import type { agentV1, sectionV1 } from '@berth/wire';
 import type { World } from '@berth/world';
-import { perEntry } from '../network/per-entry.ts';
+import type { NetworkUpdate } from '../network/network-update.ts';
+import { ServiceIndex } from '../network/service-index.ts';
 import type { ServedAddresses } from '../pod-model/pod-ports.ts';
 import type { ReportQueue } from './report-queue.ts';
 
@@ -13,17 +14,16 @@ export interface EndpointDrainOptions {
 /** A removal that no pod has asked about is forgotten after this long. */
 const removalLifetimeMs = 10_000;
 
-const readyAddresses = perEntry(({ ports }: agentV1.ServiceEntry, nodeName: string) =>
+const readyAddresses = ({ ports }: agentV1.ServiceEntry, nodeName: string): readonly string[] =>
   ports
     .flatMap(({ endpoints }) => endpoints)
     .filter(({ nodeName: node, ready, terminating }) => ready && !terminating && (node === nodeName || node === ''))
-    .map(({ ip }) => ip),
-);
+    .map(({ ip }) => ip);
 
 /** Tracks which pods of this node may still get new connections from any node or proxy in the cluster. */
 export class EndpointDrain implements ServedAddresses {
   readonly #options: EndpointDrainOptions;
-  #ready: ReadonlySet<string> = new Set();
+  readonly #ready = new ServiceIndex((service) => readyAddresses(service, this.#options.nodeName));
   /** Addresses that this node has removed from its rules, and that other nodes may still use. */
   readonly #removals = new Map<string, { readonly revision: number; readonly atMs: number }>();
   #serverConfirms = false;
@@ -51,13 +51,11 @@ export class EndpointDrain implements ServedAddresses {
   }
 
   /** Call when this node's rules reflect the table. */
-  applied({ services, version }: agentV1.NetworkTable): void {
-    const { nodeName, world } = this.#options;
-    const ready = new Set(services.flatMap((service) => readyAddresses(service, nodeName)));
-    const atMs = world.clock.monotonicMs();
+  applied(update: NetworkUpdate): void {
+    const atMs = this.#options.world.clock.monotonicMs();
     for (const [ip, removal] of this.#removals) if (atMs - removal.atMs > removalLifetimeMs) this.#removals.delete(ip);
-    for (const ip of this.#ready.difference(ready)) this.#removals.set(ip, { revision: version, atMs });
-    this.#ready = ready;
+    for (const ip of this.#ready.update(update))
+      if (!this.#ready.has(ip)) this.#removals.set(ip, { revision: update.version, atMs });
   }
 
   /** Call when the server confirms that all nodes have applied the revision. */

@@ -1,5 +1,6 @@
-import type { agentV1 } from '@berth/wire';
+import { type agentV1, withBalancerIps } from '@berth/wire';
 import type { Timers } from '@berth/world';
+import { changedKeys, type NetworkUpdate, putEntry, wholeUpdate } from '../network/network-update.ts';
 import { type CheckpointStore, loadEntries } from './checkpoint.ts';
 import { savedTable } from './table-checkpoint.ts';
 
@@ -9,7 +10,7 @@ const graceMs = 5000;
 export interface ReturnGraceOptions {
   readonly nodeName: string;
   readonly timers: Timers;
-  readonly onTable: (table: agentV1.NetworkTable) => void;
+  readonly onTable: (table: NetworkUpdate) => void;
 }
 
 /**
@@ -19,9 +20,10 @@ export interface ReturnGraceOptions {
  */
 export class ReturnGrace implements Disposable {
   readonly #options: ReturnGraceOptions;
-  #passed: agentV1.NetworkTable | undefined;
-  /** The newest table, if it was not passed on as it is. */
-  #deferred: agentV1.NetworkTable | undefined;
+  #passed: Map<string, agentV1.ServiceEntry> | undefined;
+  #newest: NetworkUpdate | undefined;
+  /** The Services that were not passed on as they are. */
+  readonly #deferred = new Set<string>();
   #isNewSession = false;
   #grace: Disposable | undefined;
 
@@ -38,7 +40,7 @@ export class ReturnGrace implements Disposable {
     try {
       const entries = await loadEntries(checkpoint, ['network', 'differences']);
       const saved = entries.find(({ kind }) => kind === 'network');
-      this.#passed ??= saved && savedTable(saved.bytes, entries);
+      this.#passed ??= saved && new Map(wholeUpdate(savedTable(saved.bytes, entries)).services);
     } catch {
       // Without it, the first table applies as it is.
     }
@@ -48,46 +50,51 @@ export class ReturnGrace implements Disposable {
     this.#isNewSession = true;
   }
 
-  take(table: agentV1.NetworkTable): void {
+  take(table: NetworkUpdate): void {
     if (this.#isNewSession)
       this.#grace ??= this.#options.timers.after(graceMs, () => {
         this.#grace = undefined;
-        if (this.#deferred !== undefined) this.#pass(this.#deferred);
+        if (this.#newest && this.#deferred.size > 0) this.#pass({ ...this.#newest, changed: [...this.#deferred] });
       });
     this.#isNewSession = false;
-    this.#pass(table);
+    this.#pass(this.#newest === undefined ? { ...table, changed: undefined } : table);
   }
 
-  #pass(table: agentV1.NetworkTable): void {
+  #pass(table: NetworkUpdate): void {
     const { nodeName, onTable } = this.#options;
     const node = this.#grace && table.routes.find((route) => route.nodeName === nodeName);
-    this.#passed = node && this.#passed ? withOpenServices(table, this.#passed, node) : table;
-    this.#deferred = this.#passed === table ? undefined : table;
-    onTable(this.#passed);
+    this.#newest = table;
+    this.#passed ??= new Map();
+    for (const key of changedKeys(table, this.#passed)) {
+      const [before, entry] = [this.#passed.get(key), table.services.get(key)];
+      const passed = node && before && entry ? withOpenPorts(entry, before, node, table.routes) : entry;
+      putEntry(this.#passed, key, passed);
+      if (passed === entry) this.#deferred.delete(key);
+      else this.#deferred.add(key);
+    }
+    onTable({ ...table, services: this.#passed });
   }
 }
 
-/** Returns the table itself if it closes nothing. */
-function withOpenServices(
-  table: agentV1.NetworkTable,
-  earlier: agentV1.NetworkTable,
+/** Returns the entry itself if it closes nothing. */
+function withOpenPorts(
+  service: agentV1.ServiceEntry,
+  before: agentV1.ServiceEntry,
   node: agentV1.NodeRoute,
-): agentV1.NetworkTable {
-  const keyOf = ({ namespace, name, clusterIp }: agentV1.ServiceEntry): string => `${namespace}/${name} ${clusterIp}`;
-  const known = new Map(earlier.services.map((service) => [keyOf(service), service]));
-  const services = table.services.map((service) => {
-    const before = known.get(keyOf(service));
-    if (before === service) return service;
-    // A new restriction must apply at once.
-    if (!before || service.clusterIp === '' || String(before.sourceRanges) !== String(service.sourceRanges))
-      return service;
-    const ports = service.ports.map((port) => {
-      const was = before.ports.find((each) => each.port === port.port && each.protocol === port.protocol);
-      return was === undefined ? port : keptOpen(service, was, port, node);
-    });
-    return ports.every((port, at) => port === service.ports[at]) ? service : { ...service, ports };
+  routes: readonly agentV1.NodeRoute[],
+): agentV1.ServiceEntry {
+  if (before === service || service.clusterIp === '' || before.clusterIp !== service.clusterIp) return service;
+  // A new restriction must apply at once.
+  if (String(before.sourceRanges) !== String(service.sourceRanges)) return service;
+  const earlier = withBalancerIps(before, [node], routes).ports;
+  const here = withBalancerIps(service, [node], routes).ports;
+  const ports = here.map((port) => {
+    const was = earlier.find((each) => each.port === port.port && each.protocol === port.protocol);
+    return was === undefined ? port : keptOpen(service, was, port, node);
   });
-  return services.every((service, at) => service === table.services[at]) ? table : { ...table, services };
+  if (ports.every((port, at) => port === here[at])) return service;
+  // `onNodes` stays for the other nodes of this machine.
+  return { ...service, ports: ports.map((port, at) => ({ ...service.ports[at], ...port })) };
 }
 
 /** Returns the port itself unless it loses the node's address or, with a traffic policy `Local`, its last ready endpoint. */

@@ -7,7 +7,7 @@ import { endpoint, port, service } from '../../../../test/support/node-agent/net
 import { ClusterZone } from '../../src/dns/cluster-zone.ts';
 import { DnsForwarder } from '../../src/dns/dns-forwarder.ts';
 import { DnsResponder } from '../../src/dns/dns-responder.ts';
-import { clusterNameServers, configuredServers } from '../../src/dns/upstream-servers.ts';
+import { configuredServers, isClusterNameServer } from '../../src/dns/upstream-servers.ts';
 
 /** A name server on loopback that answers every query with this address. */
 async function nameServer(data: string): Promise<string> {
@@ -52,9 +52,11 @@ test('the addresses that lead back to an agent are known, and a DNS server in a 
   const routes = [{ nodeName: 'n1', nodeIp: '192.0.2.1', podCidr: '10.244.1.0/24', zone: '' }];
   const services = [
     service([port([endpoint('10.244.1.1', { port: 53 })])]),
-    service([port([endpoint('10.244.1.5', { port: 53 })])], { clusterIp: '10.96.0.53' }),
+    service([port([endpoint('10.244.1.5', { port: 53 })])], { name: 'own', clusterIp: '10.96.0.53' }),
   ];
-  expect([...clusterNameServers({ routes, services })]).toEqual(['10.244.1.1', '10.96.0.10']);
+  const zone = new ClusterZone('cluster.local', { services });
+  const addresses = ['10.244.1.1', '10.244.1.5', '10.96.0.10', '10.96.0.53'];
+  expect(addresses.filter((ip) => isClusterNameServer(ip, routes, zone))).toEqual(['10.244.1.1', '10.96.0.10']);
 });
 
 test('one client with many pending queries does not starve another', async () => {

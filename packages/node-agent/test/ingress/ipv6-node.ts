@@ -1,4 +1,5 @@
 // The ingress parts of an agent with one backend, in the network namespace of a test host.
+
 import { createServer } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import { type ProxyCertificate, type ProxyReport, parseCidr, proxyAddressOf } from '@berth/api';
@@ -15,7 +16,8 @@ import { requireIpv6 } from '../../src/ipv6/host-ipv6.ts';
 import { Ipv6Ingress } from '../../src/ipv6/ipv6-ingress.ts';
 import { silentLog as log } from '../../src/logging/log.ts';
 import { bridgeName } from '../../src/network/interface-names.ts';
-import { checkedNetworkTable } from '../../src/network/network-table-check.ts';
+import { CheckedTable } from '../../src/network/network-table-check.ts';
+import { wholeUpdate } from '../../src/network/network-update.ts';
 import { NftTool } from '../../src/network/nft-tool.ts';
 import { ensureBridge } from '../../src/network/node-bridge.ts';
 import { NodeReach } from '../../src/network/node-reach.ts';
@@ -49,6 +51,7 @@ const commands = new (class extends HostCommands {
 })(undefined);
 const parts = { commands, scope, runtimeDir, directory: `${runtimeDir}/proxy`, world, log };
 const haproxy = new HaproxyProcess(parts);
+const table = new CheckedTable(podCidr);
 let ipv6: Ipv6Ingress | undefined;
 let proxy: IngressProxy | undefined;
 await ensureBridge(commands, bridgeName(scope), podCidr);
@@ -76,10 +79,15 @@ serveCalls({
   },
   async publish(change = {}, balancerIp = node.nodeIp) {
     const ports = [80, 443].map((number) =>
-      port([endpoint(proxyAddressOf(podCidr), { port: 10_000 + number })], { port: number, balancerIps: [balancerIp] }),
+      port([endpoint(proxyAddressOf(podCidr), { port: 10_000 + number })], {
+        port: number,
+        balancerIps: [],
+        onNodes: balancerIp,
+      }),
     );
     const services = [service(ports, { namespace: 'kube-system', ...change })];
-    ipv6?.update(checkedNetworkTable({ version: 1, routes: [node], services }, podCidr));
+    table.take(wholeUpdate({ version: 1, routes: [node], services }));
+    ipv6?.update(table);
   },
   async verify() {
     ipv6?.verify(new Set(['tables', 'firewall']));

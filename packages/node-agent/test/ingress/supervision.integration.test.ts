@@ -5,9 +5,10 @@ import { readFile } from 'node:fs/promises';
 import { Agent, createServer } from 'node:http';
 import { getPriority } from 'node:os';
 import { eventually } from '@berth/testing';
-import { expect, test } from 'vitest';
+import { expect, test, vi } from 'vitest';
 import { echoing, endpoints, ProxyLab, route, site } from '../../../../test/support/node-agent/proxy-lab.ts';
 import { HostCommands } from '../../src/host/host-commands.ts';
+import { HaproxyProcess } from '../../src/ingress/haproxy-process.ts';
 
 const web = site('web.test', route('web'));
 
@@ -171,4 +172,16 @@ test('a proxy that cannot load new routes reports that it serves earlier ones', 
   expect(lab.report?.status).toMatchObject({ state: 'ready', stale: expect.stringContaining('ENOENT') });
   suffix = '';
   await expect.poll(() => lab.report?.status).not.toHaveProperty('stale');
+});
+
+test('a change of endpoints reads only the backends of its Service', async () => {
+  await using lab = await ProxyLab.open();
+  const entries = { ...web, ...site('other.test', route('other')), ...(await lab.service('other')) };
+  await lab.serve({ ...entries, ...(await lab.service('web', echoing('first'))) });
+  using stats = vi.spyOn(HaproxyProcess.prototype, 'stats');
+  await lab.serve({ ...entries, ...(await lab.service('web', echoing('second'))) });
+  const rows = stats.mock.settledResults.flatMap((result) => (result.type === 'fulfilled' ? result.value : []));
+  expect(new Set(rows.map(({ backend }) => backend)).size).toBe(1);
+  for (const _ of [1, 2]) expect((await lab.echo('web.test', '/')).name).toBe('second');
+  expect((await lab.echo('other.test', '/')).name).toBe('other');
 });

@@ -1,12 +1,12 @@
 import type { Pod, PodStatus } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import { describe, expect, test } from 'vitest';
-import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import { ClusterZone } from '../../src/dns/cluster-zone.ts';
 import { changesChoice, chooseEndpoints, type Reach, unknownReach } from '../../src/network/endpoint-choice.ts';
 import { NodeReach } from '../../src/network/node-reach.ts';
 import { rulesetChange } from '../../src/network/ruleset.ts';
 import { serviceRuleset } from '../../src/network/service-ruleset.ts';
+import { endpoint, port, service, withInlineEndpoints } from '../support/network-table.ts';
 
 // A node's name begins with its zone. The client is on a1.
 const nodes = ['a1', 'a2', 'b1', 'c1', 'd1'];
@@ -75,7 +75,8 @@ describe('the rules of nftables', () => {
       serviceCidr: undefined,
       isTaken: () => false,
     };
-    return rulesetChange('t', serviceRuleset({ ...input, reach: here }), serviceRuleset({ ...input, reach }));
+    const rulesWith = (each: Reach) => withInlineEndpoints(serviceRuleset({ ...input, reach: each }));
+    return rulesetChange('t', rulesWith(here), rulesWith(reach));
   };
 
   test('change in one chain when one Service is affected', () => {

@@ -3,7 +3,8 @@ import type { agentV1 } from '@berth/wire';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
-import { checkedNetworkTable } from '../../src/network/network-table-check.ts';
+import { CheckedTable } from '../../src/network/network-table-check.ts';
+import { wholeTable, wholeUpdate } from '../../src/network/network-update.ts';
 import { rulesetReplacement } from '../../src/network/ruleset.ts';
 import { serviceRuleset } from '../../src/network/service-ruleset.ts';
 
@@ -12,12 +13,14 @@ const good = service([port([endpoint('10.244.1.2')])]);
 const route = { nodeName: 'n1', nodeIp: '192.0.2.1', podCidr: '10.244.1.0/24', zone: '' };
 
 function checked(services: agentV1.ServiceEntry[], routes: agentV1.NodeRoute[] = []) {
-  return checkedNetworkTable({ version: 1, services, routes }, podCidr);
+  const table = new CheckedTable(podCidr);
+  const faults = table.take(wholeUpdate({ version: 1, services, routes }));
+  return { table: wholeTable(table), faults };
 }
 
 test('a valid table is unchanged', () => {
-  const { table, faults } = checked([good, service([], { clusterIp: '' })], [route]);
-  expect(table).toEqual({ version: 1, services: [good, service([], { clusterIp: '' })], routes: [route] });
+  const { table, faults } = checked([good, service([], { name: 'x', clusterIp: '' })], [route]);
+  expect(table).toEqual({ version: 1, services: [good, service([], { name: 'x', clusterIp: '' })], routes: [route] });
   expect(faults).toEqual([]);
 });
 

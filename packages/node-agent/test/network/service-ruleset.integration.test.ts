@@ -7,14 +7,14 @@ import { join } from 'node:path';
 import type { agentV1 } from '@berth/wire';
 import fc from 'fast-check';
 import { describe, expect, test } from 'vitest';
-import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
-import { staleFlows } from '../../src/network/connection-tracking.ts';
 import { formatHostPorts, hostPortsOf, parseHostPorts, takenHostPort } from '../../src/network/host-ports.ts';
 import { nodeRuleset } from '../../src/network/node-ruleset.ts';
 import { emptyRuleset, type Ruleset, rulesetChange, rulesetReplacement } from '../../src/network/ruleset.ts';
+import { staleFlows } from '../../src/network/service-flows.ts';
 import { type PortPredicate, serviceRuleset } from '../../src/network/service-ruleset.ts';
 import { usableEndpoints } from '../../src/network/service-targets.ts';
 import { aPod } from '../support/fake-node.ts';
+import { endpoint, port, service, withInlineEndpoints } from '../support/network-table.ts';
 
 const localNodes = [{ nodeName: 'n1', nodeIp: '192.0.2.1', podCidr: '10.244.1.0/24', zone: 'a' }];
 
@@ -36,7 +36,7 @@ function ruleset(
 const two = [endpoint('10.244.1.2'), endpoint('10.244.2.2', { nodeName: 'n2' })];
 
 test('a service needs one lookup and one rule, regardless of its number of endpoints', () => {
-  const { sets, chains } = ruleset([service([port(two)])]);
+  const { sets, chains } = withInlineEndpoints(ruleset([service([port(two)])]));
   const [[key, verdict] = ['', '']] = sets.get('addresses')?.elements ?? [];
   expect(key).toBe('10.96.0.10 . tcp . 80');
   const chain = chains.get(verdict.replace('goto ', ''));
@@ -46,7 +46,8 @@ test('a service needs one lookup and one rule, regardless of its number of endpo
 });
 
 /** The rules of the chain that a map lookup of this key jumps to. */
-function rulesAt({ sets, chains }: Ruleset, look: 'addresses' | 'node-ports' | 'balancers', key: string): string {
+function rulesAt(rules: Ruleset, look: 'addresses' | 'node-ports' | 'balancers', key: string): string {
+  const { sets, chains } = withInlineEndpoints(rules);
   const verdict = sets.get(look)?.elements?.get(key) ?? '';
   return chains.get(verdict.replace('goto ', ''))?.rules.join('\n') ?? '';
 }

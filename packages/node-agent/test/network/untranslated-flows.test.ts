@@ -1,6 +1,7 @@
 import { expect, test } from 'vitest';
 import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import { HostCommands } from '../../src/host/host-commands.ts';
+import { targetsOf } from '../../src/network/service-targets.ts';
 import { dropUntranslatedFlows, servedUdpPorts } from '../../src/network/untranslated-flows.ts';
 
 const own = '192.0.2.1';
@@ -23,6 +24,7 @@ class Machine extends HostCommands {
   override async run(program: string, args: readonly string[]): Promise<string> {
     if (program === 'ip') return JSON.stringify([{ ifname: 'eth0', addr_info: [{ local: own, prefixlen: 24 }] }]);
     if (args[0] === '-L') return this.#flows.join('\n');
+    if (args[0] !== '-D') throw new Error('conntrack v1.4.6: unknown option');
     this.dropped.push(`${args[args.indexOf('-d') + 1]}:${args.at(-1)}`);
     return '';
   }
@@ -33,7 +35,7 @@ test('flows that predate the endpoints of a service are dropped at each of its a
   const answers = [`10.96.0.10:53`, `198.51.100.7:53`, `${own}:53`, `${own}:30053`];
   const others = ['10.96.0.10:54', '203.0.113.1:30053'];
   const machine = new Machine(...answers, ...others);
-  const places = servedUdpPorts([service([dns], { externalIps: ['198.51.100.7'] })], localNodes);
+  const places = servedUdpPorts(targetsOf(service([dns], { externalIps: ['198.51.100.7'] }), localNodes));
   await dropUntranslatedFlows(machine, [], places);
   expect(machine.dropped).toEqual(answers);
   await dropUntranslatedFlows(machine, places, places);

@@ -15,6 +15,7 @@ import { trafficInstruments } from '../../src/ingress/traffic-meter.ts';
 import { silentLog } from '../../src/logging/log.ts';
 import { ClusterNetwork } from '../../src/network/cluster-network.ts';
 import { FirewallOpenings, publicDnsOpenings } from '../../src/network/firewall-openings.ts';
+import { wholeUpdate } from '../../src/network/network-update.ts';
 import { NftTool } from '../../src/network/nft-tool.ts';
 import { NodeReach } from '../../src/network/node-reach.ts';
 import { NodeWatch } from '../../src/node/node-watch.ts';
@@ -96,14 +97,14 @@ const works = {
   async 'Service rules'(agent: Agent) {
     const network = openNetwork(agent);
     await until(() => network.isOwner);
-    return () => network.offer(table);
+    return () => network.offer(wholeUpdate(table));
   },
   async 'agent of owner'(agent: Agent) {
     const owner = openNetwork(agentOn(agent.commands, 'owner'));
     await until(() => owner.isOwner);
     openNetwork(agent);
     await until(() => owner.isShared);
-    return () => owner.offer(table);
+    return () => owner.offer(wholeUpdate(table));
   },
   async policies(agent: Agent) {
     const enforcer = agent.commands.stack.use(new PolicyEnforcer({ ...agent, containers: () => [] }));
@@ -114,7 +115,9 @@ const works = {
     const network = openNetwork(agent);
     await until(() => network.isOwner);
     return () =>
-      network.offer({ ...table, services: [service([port([endpoint('10.244.1.2')], { protocol: 'UDP' })])] });
+      network.offer(
+        wholeUpdate({ ...table, services: [service([port([endpoint('10.244.1.2')], { protocol: 'UDP' })])] }),
+      );
   },
   async announce(agent: Agent) {
     const announcer = agent.commands.stack.use(

@@ -4,6 +4,7 @@ import { agentV1, type sectionV1 } from '@berth/wire';
 import { expect, test } from 'vitest';
 import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import { silentLog } from '../../src/logging/log.ts';
+import { wholeUpdate } from '../../src/network/network-update.ts';
 import { EndpointDrain } from '../../src/session/endpoint-drain.ts';
 import { completeTable } from '../../src/session/network-difference.ts';
 import { NodeSections } from '../../src/session/node-sections.ts';
@@ -107,11 +108,13 @@ test.each([
   drain.welcomed({ ...agentV1.Welcome.decode(new Uint8Array()), confirmsBarriers });
   const ip = '10.244.0.2';
   const apply = (version: number, terminating: boolean): void =>
-    drain.applied({
-      version,
-      routes: [],
-      services: [service([port([{ ...endpoint(ip), nodeName: 'n1', terminating }])])],
-    });
+    drain.applied(
+      wholeUpdate({
+        version,
+        routes: [],
+        services: [service([port([{ ...endpoint(ip), nodeName: 'n1', terminating }])])],
+      }),
+    );
   apply(7, false);
   expect([drain.isServed(ip), reports.next()]).toEqual([true, undefined]);
   apply(9, true);

@@ -61,7 +61,7 @@ test('the agent and its pods reach each server at the address at which it respon
   await world.advance(5000);
   expect(gateways().at(-1)).toBe('10.0.0.1:6444');
   const ports = [port([1, 2, 3].map((n) => endpoint(`10.0.0.${n}`, { port: 6443 })))];
-  const [api, other] = withReachableApi([service(ports, { name: 'kubernetes' }), service(ports)], locator);
+  const [api, other] = ['kubernetes', 'web'].map((name) => withReachableApi(service(ports, { name }), locator));
   expect(api?.ports[0]?.endpoints).toMatchObject([
     { ip: '192.0.2.2', port: 1443 },
     { ip: '192.0.2.3', port: 443 },

@@ -166,7 +166,7 @@ export class NodeHost implements ClusterHost {
         onNetwork(table) {
           network.table = table;
           reports.networkApplied(table.version);
-          drain.applied(table);
+          drain.applied(agentParts.wholeUpdate(table));
           podManager.networkChanged();
         },
         onRemoveFolder({ folder, name, uid }) {
