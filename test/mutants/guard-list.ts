@@ -326,6 +326,11 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: ['api/test/restore-rules.test.ts'],
     },
     {
+      name: 'users of OIDC tokens',
+      code: { 'api/src/authentication/token-user.ts': {} },
+      tests: ['api/test/token-user.test.ts'],
+    },
+    {
       name: 'RBAC',
       code: {
         'api/src/rbac/access.ts': {},

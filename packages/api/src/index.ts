@@ -95,6 +95,12 @@ export {
   auditPolicyMessage,
   auditRuleFor,
 } from './audit/v1/policy.ts';
+export { TokenUsers } from './authentication/token-user.ts';
+export {
+  authenticationConfigurationMessage,
+  type JwtAuthenticator,
+  type JwtIssuer,
+} from './authentication/v1/authentication-configuration.ts';
 export type * from './authentication/v1/self-subject-review.ts';
 export { selfSubjectReview } from './authentication/v1/self-subject-review.ts';
 export type { TokenRequest } from './authentication/v1/token-request.ts';
@@ -1175,6 +1181,7 @@ export {
 } from './text/server-addresses.ts';
 export { formatMicroTime, formatTime, parseTime } from './text/time.ts';
 export { unreachable } from './unreachable.ts';
+export { parseConfiguration } from './yaml/configuration-file.ts';
 export { type TextPosition, YamlError } from './yaml/text-cursor.ts';
 export { decodeYamlText, readYaml, type YamlDocument } from './yaml/yaml-document.ts';
 export type { YamlBounds, YamlNode } from './yaml/yaml-node.ts';

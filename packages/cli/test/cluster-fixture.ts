@@ -1,3 +1,4 @@
+import { readFileSync } from 'node:fs';
 import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -83,20 +84,23 @@ export async function openCluster({
   };
   const argv = Object.entries(flags).flatMap(([name, value]) => [`--${name}`, value]);
   let store: MemoryStore | undefined;
-  const server = await startServer(parseServerOptions([...argv, ...moreFlags], { readFile: () => '' }), {
-    logDestination: recentLog,
-    ...environment,
-    openStore: async ({ addresses }) => {
-      store = memoryStore(realWorld, { member: { memberId: '1', ...addresses } });
-      return {
-        store,
-        memberId: '1',
-        ...(storeFaults === undefined ? {} : { faults: storeFaults }),
-        addMember: async () => undefined,
-        abdicate: async () => undefined,
-      };
+  const server = await startServer(
+    parseServerOptions([...argv, ...moreFlags], { readFile: (path) => readFileSync(path, 'utf8') }),
+    {
+      logDestination: recentLog,
+      ...environment,
+      openStore: async ({ addresses }) => {
+        store = memoryStore(realWorld, { member: { memberId: '1', ...addresses } });
+        return {
+          store,
+          memberId: '1',
+          ...(storeFaults === undefined ? {} : { faults: storeFaults }),
+          addMember: async () => undefined,
+          abdicate: async () => undefined,
+        };
+      },
     },
-  });
+  );
   await server.ready();
   const client = new ApiClient(loadKubeconfig(server.kubeconfigPath));
   await untilDefaultNamespace(client);

@@ -1,6 +1,6 @@
 import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs';
 import { createServer } from 'node:net';
-import { join } from 'node:path';
+import { join, relative } from 'node:path';
 import { lockDataDirectory } from '@berth/node-agent';
 import { freePorts } from '@berth/testing';
 import { realWorld } from '@berth/world';
@@ -43,7 +43,14 @@ test('a server is installed, prints the next steps, lets another server join, an
   await using second = new TestMachine();
   machine.enter();
   const flags = await serverFlags(machine, 'server-1');
-  const { code, out } = await installed(machine, 'server', flags);
+  const issuers = join(machine.directory, 'issuers.yaml');
+  writeFileSync(issuers, '{apiVersion: apiserver.config.k8s.io/v1, kind: AuthenticationConfiguration}');
+  const { code, out } = await installed(machine, 'server', [
+    ...flags,
+    '--authentication-config',
+    relative('.', issuers),
+  ]);
+  expect(machine.view().files.flags('server')?.slice(-2)).toEqual(['--authentication-config', issuers]);
   expect(out).toMatch(/✓ berth-server\.service starts [\s\S]*✓ server-1 is ready /);
   expect(code).toBe(0);
   expect(readFileSync(join(machine.units, 'berth-server.service.d/data-dir.conf'), 'utf8')).toContain(

@@ -7,8 +7,8 @@ import { Flags, type FlagTable, type ListenAddress, UsageError, usageText } from
 import { type CoreTimings, defaultRaftTimings } from '@berth/store';
 import { messageOf } from '@berth/world';
 import { type AuditSettings, auditFileBytes, auditFilesKept, parseAuditPolicy } from './audit/audit-settings.ts';
-import type { OidcSettings } from './authn/oidc.ts';
-import { oidcSettings } from './authn/oidc-flags.ts';
+import { type IssuerFile, parseIssuers } from './authn/issuer-file.ts';
+import { type OidcSettings, oidcSettings } from './authn/oidc-flags.ts';
 import type { ClusterSettings } from './join/join-messages.ts';
 import { type LogLevel, logLevels } from './logging/log.ts';
 import { isLoopback } from './metrics/metrics-listener.ts';
@@ -76,8 +76,9 @@ export interface ServerOptions {
   readonly snapshots?: SnapshotSchedule;
   /** If absent, no audit log is written. */
   readonly audit?: AuditSettings;
-  /** If absent, clients authenticate only with certificates and service account tokens. */
+  /** The issuer of the `--oidc-*` flags. */
   readonly oidc?: OidcSettings;
+  readonly issuerFile?: IssuerFile;
   readonly http2: boolean;
   /** Infinity means no limit. If absent, the default applies. */
   readonly namespaceWriteBytesPerHour?: number;
@@ -145,6 +146,7 @@ export const serverFlags: FlagTable = {
   'audit-log': { value: 'FILE', help: 'path of the audit log (default: audit.log in --data-dir)' },
   'audit-log-size': { value: 'MIB', help: 'size at which the audit log is rotated (default: 100)' },
   'audit-log-keep': { value: 'COUNT', help: 'number of rotated audit logs to keep (default: 10)' },
+  'authentication-config': { value: 'FILE', help: 'AuthenticationConfiguration with OIDC issuers (default: none)' },
   'oidc-issuer-url': {
     value: 'URL',
     help: 'URL of the OpenID Connect provider whose ID tokens are accepted (default: none)',
@@ -235,6 +237,7 @@ export function parseServerOptions(argv: readonly string[], sources: OptionSourc
       rebalanceEveryMs: rebalanceInterval(flags),
       audit: auditSettings(flags, dataDir, sources),
       oidc: oidcSettings(flags, sources),
+      issuerFile: issuerFile(flags, sources),
     }),
     settings: present({
       podCidr: flags.text('pod-cidr'),
@@ -305,6 +308,15 @@ function auditSettings(flags: Flags, dataDir: string, { readFile }: OptionSource
   }
   const bytesMax = mebibytes === undefined ? auditFileBytes : mebibytes * 1024 * 1024;
   return { policy: parsedFile('audit-policy', file, readFile, parseAuditPolicy), path, bytesMax, keep };
+}
+
+function issuerFile(flags: Flags, sources: OptionSources): IssuerFile | undefined {
+  const path = flags.text('authentication-config');
+  if (path === undefined) return undefined;
+  return parsedFile('authentication-config', path, sources.readFile, (text) => {
+    parseIssuers(text, oidcSettings(flags, sources));
+    return { path, text };
+  });
 }
 
 function parsedFile<T>(flag: string, file: string, readFile: OptionSources['readFile'], parse: (text: string) => T): T {

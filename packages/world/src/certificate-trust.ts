@@ -78,7 +78,7 @@ function untrusted(code: string, reason: string): Error {
 }
 
 /** Like Go, skips everything that is not a readable certificate. */
-function certificatesIn(bundle: string): readonly X509Certificate[] {
+export function certificatesIn(bundle: string): readonly X509Certificate[] {
   return (bundle.match(/-----BEGIN (TRUSTED )?CERTIFICATE-----[^-]+-----END \1CERTIFICATE-----/g) ?? []).flatMap(
     (pem) => {
       try {

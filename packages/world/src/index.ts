@@ -1,5 +1,5 @@
 export { unfinishedSuffix, writeFileAtomically, writeFileAtomicallySync } from './atomic-file.ts';
-export { CertificateTrust, type TrustSettings } from './certificate-trust.ts';
+export { CertificateTrust, certificatesIn, type TrustSettings } from './certificate-trust.ts';
 export { ProcessError, runProcess } from './child-process.ts';
 export type { Clock, ThreadControl } from './clock.ts';
 export { scheduleCompileCacheFlush } from './compile-cache.ts';

@@ -38,6 +38,7 @@ export const workTable = {
   offlineState: { effect: 'warning', failure: 'cannot save the state for an offline start' },
   certificate: { effect: 'warning', failure: 'cannot renew the certificate' },
   adminKubeconfig: { effect: 'warning', failure: 'cannot renew the admin kubeconfig' },
+  authenticationConfig: { effect: 'warning', failure: 'cannot reload the authentication configuration' },
   auditLog: { effect: 'warning', failure: 'cannot write the audit log' },
   changeRecords: { effect: 'warning', failure: 'cannot update the change records' },
   nodeReports: { effect: 'warning', failure: "cannot store a node's report" },

@@ -9,7 +9,7 @@ import type { FailureCause, JsonRequest } from '@berth/client';
 import { ApiFailure } from '@berth/client/basics';
 import { CertificateTrust, type World } from '@berth/world';
 import type { WebSocket } from 'ws';
-import type { ClusterAccess } from './kubeconfig.ts';
+import { bearerHeader, type ClusterAccess } from './kubeconfig.ts';
 
 export { ApiFailure };
 
@@ -180,12 +180,12 @@ export class ApiClient implements Disposable {
    * upgrade.
    */
   async webSocket({ path, protocol, query }: WebSocketRequest): Promise<WebSocket> {
-    const { server, token } = this.#access;
+    const { server } = this.#access;
     const url = new URL(server.replace(/^http/, 'ws') + path);
     for (const [name, value] of Object.entries(query))
       for (const each of [value].flat()) if (each !== undefined) url.searchParams.append(name, String(each));
     const socket = new (await import('ws')).WebSocket(url, {
-      headers: token === undefined ? {} : { authorization: `Bearer ${token}` },
+      headers: bearerHeader(this.#access),
       // Kubernetes subprotocol names can contain a slash, which `ws` rejects, so hide the header from it.
       finishRequest(request) {
         request.setHeader('sec-websocket-protocol', protocol);
@@ -225,7 +225,7 @@ export class ApiClient implements Disposable {
       method: apiRequest.method ?? 'GET',
       headers: {
         accept: apiRequest.accept ?? 'application/json',
-        ...(this.#access.token === undefined ? {} : { authorization: `Bearer ${this.#access.token}` }),
+        ...bearerHeader(this.#access),
         ...(apiRequest.stream === undefined
           ? {}
           : { 'content-type': apiRequest.contentType ?? 'application/octet-stream' }),

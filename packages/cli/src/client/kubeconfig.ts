@@ -10,7 +10,15 @@ export interface ClusterAccess {
   readonly clientCertificate: string | undefined;
   readonly clientKey: string | undefined;
   readonly token: string | undefined;
+  /** An absolute path. It takes precedence over `token`. */
+  readonly tokenFile?: string;
   readonly namespace: string;
+}
+
+/** The file is read for each request, because a command can run for longer than a token is valid. */
+export function bearerHeader({ token, tokenFile }: ClusterAccess): { readonly authorization?: string } {
+  const current = tokenFile === undefined ? token : readFileSync(tokenFile, 'utf8').trim();
+  return current === undefined ? {} : { authorization: `Bearer ${current}` };
 }
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -74,12 +82,14 @@ export function kubeconfigContext(path: string, contextName?: string): Kubeconfi
   const base = dirname(resolve(path));
   const server = textOf(cluster, 'server');
   if (server === undefined) throw new Error(`${path}: cluster "${context['cluster']}" has no server`);
+  const tokenFile = textOf(user, 'tokenFile');
   const access = {
     server: server.replace(/\/+$/, ''),
     ca: inlineOrFile(cluster, 'certificate-authority', base),
     clientCertificate: inlineOrFile(user, 'client-certificate', base),
     clientKey: inlineOrFile(user, 'client-key', base),
     token: textOf(user, 'token'),
+    ...(tokenFile !== undefined && { tokenFile: resolve(base, tokenFile) }),
     namespace: textOf(context, 'namespace') ?? 'default',
   };
   return { name: String(wanted), userName: String(context['user']), cluster, user, access };

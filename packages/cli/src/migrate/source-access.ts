@@ -1,4 +1,4 @@
-import { existsSync, readFileSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { homedir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 import { fieldAt } from '@berth/rehearsal';
@@ -36,10 +36,8 @@ export async function sourceAccess(
   if (!access.server.startsWith('https://')) settings.push('a server without HTTPS' as never);
   if (settings.length > 0)
     throw new Error(`${path}: context "${name}" has ${settings.join(' and ')}, which berth cannot use; ${withKubectl}`);
-  const { exec, tokenFile } = user;
-  if (typeof tokenFile === 'string' && tokenFile !== '')
-    return { name, access: { ...access, token: readFileSync(resolve(dirname(path), tokenFile), 'utf8').trim() } };
-  const hasPlugin = fieldAt(exec, 'command') !== undefined && (access.token ?? access.clientKey) === undefined;
+  const hasPlugin =
+    fieldAt(user, 'exec.command') !== undefined && (access.tokenFile ?? access.token ?? access.clientKey) === undefined;
   return { name, access: hasPlugin ? { ...access, ...(await pluginCredentials(context, path)) } : access };
 }
 

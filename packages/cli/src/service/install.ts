@@ -1,8 +1,9 @@
 import { existsSync, readFileSync } from 'node:fs';
 import { get as httpGet } from 'node:http';
 import { hostname } from 'node:os';
-import { adminKubeconfigPath, parseServerOptions, type ServerOptions } from '@berth/control-plane';
-import { type AgentOptions, parseAgentOptions } from '@berth/node-agent';
+import { resolve as resolvePath } from 'node:path';
+import { adminKubeconfigPath, parseServerOptions, type ServerOptions, serverFlags } from '@berth/control-plane';
+import { type AgentOptions, agentFlags, parseAgentOptions } from '@berth/node-agent';
 import type { World } from '@berth/world';
 import { ApiClient } from '../client/api-client.ts';
 import { loadKubeconfig } from '../client/kubeconfig.ts';
@@ -197,7 +198,7 @@ function serverService(given: readonly string[], world: World, isRunning: boolea
   return {
     name,
     dataDir,
-    flags: withName(withoutToken(given), name),
+    flags: withName(withAbsoluteFiles(withoutToken(given), serverFlags), name),
     token: join?.token,
     // Keep the join flags: without them, a server whose disk was wiped would bootstrap a new cluster.
     keepsToken: true,
@@ -249,7 +250,7 @@ function agentService(given: readonly string[], world: World, isRunning: boolean
   return {
     name,
     dataDir,
-    flags: withoutToken(flags),
+    flags: withAbsoluteFiles(withoutToken(flags), agentFlags),
     token,
     // Anyone who read the token could use it to join.
     keepsToken: false,
@@ -293,6 +294,16 @@ function flagValue(flags: readonly string[], name: string): string | undefined {
   const at = flags.findIndex((flag) => flag === name || flag.startsWith(`${name}=`));
   const flag = flags[at];
   return flag === undefined || flag !== name ? flag?.slice(name.length + 1) : flags[at + 1];
+}
+
+/** A service does not run in the directory in which the installation has checked its files. */
+function withAbsoluteFiles(flags: readonly string[], table: typeof serverFlags): readonly string[] {
+  const takesFile = (flag = '') => flag.startsWith('--') && table[flag.slice(2)]?.value === 'FILE';
+  return flags.map((flag, index) => {
+    if (takesFile(flags[index - 1])) return resolvePath(flag);
+    const [name, path] = flag.split(/=(.*)/);
+    return path && takesFile(name) ? `${name}=${resolvePath(path)}` : flag;
+  });
 }
 
 /** Tokens are stored separately, because the flags file is world-readable. */

@@ -1,5 +1,22 @@
+import { given, type JwtAuthenticator } from '@berth/api';
 import { type Flags, UsageError } from '@berth/flags';
-import type { OidcSettings } from './oidc.ts';
+
+/** The settings of an external OpenID Connect provider. */
+export interface OidcSettings {
+  /** The `https://…` URL in the `iss` claim. */
+  readonly issuer: string;
+  /** The required audience of its tokens. */
+  readonly clientId: string;
+  readonly usernameClaim: string;
+  readonly usernamePrefix: string;
+  /** Absent: its users have no groups. */
+  readonly groupsClaim?: string;
+  readonly groupsPrefix: string;
+  /** Claims that a token must have, with their values. */
+  readonly requiredClaims: Readonly<Record<string, string>>;
+  /** A PEM bundle. If absent, the system's CAs are used. */
+  readonly ca?: string;
+}
 
 /** Reads the OIDC flags. Returns undefined if no provider is configured. Throws a `UsageError`. */
 export function oidcSettings(
@@ -29,6 +46,22 @@ export function oidcSettings(
     requiredClaims: Object.fromEntries(flags.texts('oidc-required-claim').map(claimOf)),
     ...(caFile === undefined ? {} : { ca: readFile(caFile) }),
   };
+}
+
+/** The entry of an AuthenticationConfiguration that the flags stand for, if they are set. */
+export function flagIssuers(settings: OidcSettings | undefined): readonly JwtAuthenticator[] {
+  if (settings === undefined) return [];
+  const { ca, clientId, groupsClaim, groupsPrefix, issuer, requiredClaims, usernameClaim, usernamePrefix } = settings;
+  return [
+    {
+      issuer: given({ url: issuer, audiences: [clientId], certificateAuthority: ca }),
+      claimValidationRules: Object.entries(requiredClaims).map(([claim, requiredValue]) => ({ claim, requiredValue })),
+      claimMappings: {
+        username: { claim: usernameClaim, prefix: usernamePrefix },
+        groups: given({ claim: groupsClaim, prefix: groupsPrefix }),
+      },
+    },
+  ];
 }
 
 function claimOf(text: string): readonly [string, string] {

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import { type IncomingMessage, request } from 'node:http';
+import type { JwtIssuer } from '@berth/api';
 import { messageOf, onDemand } from '@berth/world';
 import type { createLocalJWKSet, JSONWebKeySet } from 'jose';
 import { responseText } from '../http/response-text.ts';
@@ -20,14 +21,20 @@ const retryMs = 60_000;
 
 /** The signing keys of an identity provider. They are kept while it is unreachable, so that its users can still log in and repair it. */
 export class ProviderKeys {
+  readonly #issuer: JwtIssuer;
   readonly #options: OidcOptions;
   #keys: KeySet | undefined;
   #fetching: Promise<KeySet | undefined> | undefined;
   #refreshAtMs = 0;
   #warnAtMs = 0;
 
-  constructor(options: OidcOptions) {
+  constructor(issuer: JwtIssuer, options: OidcOptions) {
+    this.#issuer = issuer;
     this.#options = options;
+  }
+
+  hasSource({ certificateAuthority, discoveryURL }: JwtIssuer): boolean {
+    return discoveryURL === this.#issuer.discoveryURL && certificateAuthority === this.#issuer.certificateAuthority;
   }
 
   /** The keys that were fetched last, refreshed first when that is due. Undefined before the first successful fetch. */
@@ -45,21 +52,21 @@ export class ProviderKeys {
   }
 
   async #fetchNow(): Promise<KeySet | undefined> {
-    const { log, settings, world } = this.#options;
+    const { log, world } = this.#options;
+    const { certificateAuthority: ca, discoveryURL, url } = this.#issuer;
     const nowMs = world.clock.monotonicMs();
     this.#refreshAtMs = nowMs + retryMs;
     try {
-      const page = await getJson(`${settings.issuer.replace(/\/$/, '')}/.well-known/openid-configuration`, settings.ca);
+      const page = await getJson(discoveryURL ?? `${url.replace(/\/$/, '')}/.well-known/openid-configuration`, ca);
       const { issuer, jwks_uri: address } = page as { readonly issuer?: string; readonly jwks_uri?: string };
-      if (issuer !== settings.issuer)
-        throw new Error(`its discovery document has the issuer ${JSON.stringify(issuer)}`);
-      this.#keys = jose().createLocalJWKSet((await getJson(String(address), settings.ca)) as JSONWebKeySet);
+      if (issuer !== url) throw new Error(`its discovery document has the issuer ${JSON.stringify(issuer)}`);
+      this.#keys = jose().createLocalJWKSet((await getJson(String(address), ca)) as JSONWebKeySet);
       this.#refreshAtMs = nowMs + refreshMs;
       return this.#keys;
     } catch (error) {
       if (nowMs < this.#warnAtMs) return undefined;
       this.#warnAtMs = nowMs + retryMs;
-      log.warn({ issuer: settings.issuer }, `failed to fetch the keys of the identity provider: ${messageOf(error)}`);
+      log.warn({ issuer: url }, `failed to fetch the keys of the identity provider: ${messageOf(error)}`);
       return undefined;
     }
   }

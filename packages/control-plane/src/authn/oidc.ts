@@ -1,31 +1,14 @@
+import { type JwtAuthenticator, type JwtIssuer, TokenUsers } from '@berth/api';
 import { messageOf, onDemand, type World } from '@berth/world';
 import type { JWTPayload, JWTVerifyGetKey, JWTVerifyOptions } from 'jose';
 import type { Logger } from 'pino';
 import { groups } from '../pki/identity.ts';
-import type { ReviewToken, TokenVerdict } from './account-authentication.ts';
+import type { TokenVerdict } from './account-authentication.ts';
 import { ProviderKeys } from './oidc-keys.ts';
 
 const jose = onDemand<typeof import('jose')>(import.meta.url, 'jose');
 
-/** The settings of an external OpenID Connect provider. */
-export interface OidcSettings {
-  /** The `https://…` URL in the `iss` claim. */
-  readonly issuer: string;
-  /** The required audience of its tokens. */
-  readonly clientId: string;
-  readonly usernameClaim: string;
-  readonly usernamePrefix: string;
-  /** Absent: its users have no groups. */
-  readonly groupsClaim?: string;
-  readonly groupsPrefix: string;
-  /** Claims that a token must have, with their values. */
-  readonly requiredClaims: Readonly<Record<string, string>>;
-  /** A PEM bundle. If absent, the system's CAs are used. */
-  readonly ca?: string;
-}
-
 export interface OidcOptions {
-  readonly settings: OidcSettings;
   readonly world: Pick<World, 'clock'>;
   readonly log: Pick<Logger, 'warn'>;
 }
@@ -35,45 +18,78 @@ const algorithms = ['RS256', 'RS384', 'RS512', 'PS256', 'PS384', 'PS512', 'ES256
 /** The clock of the provider may be this far ahead, as in Kubernetes. It applies to `nbf` only. */
 const clockSkewSeconds = 300;
 
+interface Provider {
+  readonly issuer: JwtIssuer;
+  readonly keys: ProviderKeys;
+  readonly users: TokenUsers;
+}
+
 /**
- * Authenticates OIDC ID tokens. The provider's keys are fetched on first use, and again when a token has an unknown
- * key.
+ * Authenticates OIDC ID tokens. An issuer's keys are fetched on first use, and again when a token has an unknown key.
  */
-export function oidcAuthentication(options: OidcOptions): ReviewToken {
-  const { settings, world } = options;
-  const keys = new ProviderKeys(options);
-  const reject = (why: string): TokenVerdict => ({
-    kind: 'rejected',
-    reason: `the token from ${settings.issuer} is not valid: ${why}`,
-  });
-  return async (token, audiences = []) => {
-    if (issuerOf(token) !== settings.issuer || audiences.length > 0) return undefined;
-    const nowMs = world.clock.wallMs();
-    const rules = {
-      algorithms,
-      issuer: settings.issuer,
-      audience: settings.clientId,
-      requiredClaims: ['exp'],
-      clockTolerance: clockSkewSeconds,
-      currentDate: new Date(nowMs),
-    };
+export class OidcIssuers {
+  readonly #options: OidcOptions;
+  #providers: ReadonlyMap<string | undefined, Provider> = new Map();
+
+  constructor(authenticators: readonly JwtAuthenticator[], options: OidcOptions) {
+    this.#options = options;
+    this.replace(authenticators);
+  }
+
+  /** An issuer keeps its keys unless their source changes, because it may be unreachable at this moment. */
+  replace(authenticators: readonly JwtAuthenticator[]): void {
+    this.#providers = new Map(
+      authenticators.map((authenticator) => {
+        const { issuer } = authenticator;
+        const known = this.#providers.get(issuer.url)?.keys;
+        const keys = known?.hasSource(issuer) ? known : new ProviderKeys(issuer, this.#options);
+        return [issuer.url, { issuer, keys, users: new TokenUsers(authenticator) }];
+      }),
+    );
+  }
+
+  /** See `ReviewToken`. */
+  async review(token: string, audiences: readonly string[] = []): Promise<TokenVerdict | undefined> {
+    if (this.#providers.size === 0 || audiences.length > 0) return undefined;
+    const provider = this.#providers.get(issuerOf(token));
+    if (provider === undefined) return undefined;
     try {
-      const known = await keys.known();
-      let claims = known && (await signedClaims(token, known, rules));
-      if (claims === undefined) {
-        const fetched = await keys.fetch();
-        if (fetched === undefined)
-          return { kind: 'rejected', reason: `cannot fetch the signing keys of ${settings.issuer}: try again` };
-        claims = await signedClaims(token, fetched, rules);
-      }
-      if (claims === undefined) return reject('it is not signed by any key of the provider');
-      return (claims.exp ?? 0) * 1000 <= nowMs
-        ? reject('"exp" claim timestamp check failed')
-        : verdictOf(claims, settings);
+      return await verdictOf(token, provider, this.#options.world.clock.wallMs());
     } catch (error) {
-      return reject(messageOf(error));
+      return { kind: 'rejected', reason: `the token from ${provider.issuer.url} is not valid: ${messageOf(error)}` };
     }
+  }
+}
+
+/** Throws if the token is not valid. */
+async function verdictOf(token: string, { issuer, keys, users }: Provider, nowMs: number): Promise<TokenVerdict> {
+  const rules = {
+    algorithms,
+    issuer: issuer.url,
+    audience: [...issuer.audiences],
+    requiredClaims: ['exp'],
+    clockTolerance: clockSkewSeconds,
+    currentDate: new Date(nowMs),
   };
+  const known = await keys.known();
+  let claims = known && (await signedClaims(token, known, rules));
+  if (claims === undefined) {
+    const fetched = await keys.fetch();
+    if (fetched === undefined)
+      return { kind: 'rejected', reason: `cannot fetch the signing keys of ${issuer.url}: try again` };
+    claims = await signedClaims(token, fetched, rules);
+  }
+  if (claims === undefined) throw new Error('it is not signed by any key of the provider');
+  const { aud, exp = 0 } = claims;
+  if (exp * 1000 <= nowMs) throw new Error('"exp" claim timestamp check failed');
+  const user = users.userOf(claims);
+  const requester = {
+    user: user.username,
+    groups: [...user.groups, groups.authenticated],
+    ...(user.uid !== '' && { uid: user.uid }),
+    ...(Object.keys(user.extra).length > 0 && { extra: user.extra }),
+  };
+  return { kind: 'accepted', requester, audiences: issuer.audiences.filter((each) => [aud].flat().includes(each)) };
 }
 
 /** Resolves to undefined if none of the keys signed the token. Throws if another check fails. */
@@ -104,28 +120,4 @@ function issuerOf(token: string): string | undefined {
   } catch {
     return undefined;
   }
-}
-
-function verdictOf(claims: JWTPayload, settings: OidcSettings): TokenVerdict {
-  const { clientId, groupsClaim, groupsPrefix, requiredClaims, usernameClaim, usernamePrefix } = settings;
-  const reject = (reason: string): TokenVerdict => ({ kind: 'rejected', reason });
-  for (const [name, value] of Object.entries(requiredClaims))
-    if (claims[name] !== value) return reject(`the claim ${name} of this token must be ${JSON.stringify(value)}`);
-  const name = claims[usernameClaim];
-  if (typeof name !== 'string' || name === '') return reject(`this token has no claim ${usernameClaim}`);
-  // Some providers send it as a string.
-  const { email_verified: verified = true } = claims;
-  if (usernameClaim === 'email' && verified !== true && verified !== 'true')
-    return reject('the email of this token is not verified');
-  const user = usernamePrefix + name;
-  // An external provider must not assign the cluster's own `system:` names.
-  if (isOwn(user)) return reject(`the user name ${JSON.stringify(user)} is reserved for the cluster`);
-  const own = groupsClaim === undefined ? [] : [claims[groupsClaim] ?? []].flat();
-  const named = own.filter((group) => typeof group === 'string').map((group) => groupsPrefix + group);
-  const requester = { user, groups: [...named.filter((group) => !isOwn(group)), groups.authenticated] };
-  return { kind: 'accepted', requester, audiences: [clientId] };
-}
-
-function isOwn(name: string): boolean {
-  return name.startsWith('system:');
 }

@@ -1,7 +1,9 @@
 import type { MemberAddress } from '@berth/store';
 import { FrontProxy } from '../aggregation/front-proxy.ts';
 import { accountAuthentication, type ReviewToken } from '../authn/account-authentication.ts';
-import { oidcAuthentication } from '../authn/oidc.ts';
+import { followIssuerFile } from '../authn/issuer-file.ts';
+import { OidcIssuers } from '../authn/oidc.ts';
+import { flagIssuers } from '../authn/oidc-flags.ts';
 import { ServiceAccountTokens } from '../authn/service-account-tokens.ts';
 import { storeMetrics } from '../metrics/store-metrics.ts';
 import { NodeStreams } from '../streams/node-streams.ts';
@@ -62,9 +64,10 @@ export async function openState(
     identities.identityCache.entry({ kind: 'server', name: addresses.name }).revocation !== undefined;
   const readiness = starting.use(serverReadiness({ store, cache, world, isRevoked }));
   const accounts = accountAuthentication({ cache, tokens, newest });
-  const { oidc } = context.options;
-  const provider = oidc === undefined ? undefined : oidcAuthentication({ settings: oidc, world, log });
+  const { issuerFile, oidc } = context.options;
+  const issuers = new OidcIssuers(flagIssuers(oidc), context);
+  if (issuerFile !== undefined) starting.use(followIssuerFile(issuerFile, oidc, issuers, context));
   const reviewToken: ReviewToken = async (token, audiences) =>
-    (await accounts(token, audiences)) ?? (await provider?.(token, audiences));
+    (await accounts(token, audiences)) ?? (await issuers.review(token, audiences));
   return { ...opened, ...core, secrets, tokens, reviewToken, identities, readiness, nodeStreams };
 }

@@ -5,7 +5,8 @@ import { exportJWK, generateKeyPair as generateSigningKey, type JWK, SignJWT } f
 import { pino } from 'pino';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
 import type { ReviewToken } from '../../src/authn/account-authentication.ts';
-import { type OidcSettings, oidcAuthentication } from '../../src/authn/oidc.ts';
+import { OidcIssuers, type OidcOptions } from '../../src/authn/oidc.ts';
+import { flagIssuers, type OidcSettings } from '../../src/authn/oidc-flags.ts';
 import { createCertificateAuthority } from '../../src/pki/certificate-authority.ts';
 import { generateKeyPair } from '../../src/pki/x509.ts';
 
@@ -19,6 +20,11 @@ let isDown: boolean;
 let elapsedMs: number;
 let warnings: string[];
 let reviewToken: ReviewToken;
+
+function oidcAuthentication(options: OidcOptions & { readonly settings: OidcSettings }): ReviewToken {
+  const issuers = new OidcIssuers(flagIssuers(options.settings), options);
+  return (token) => issuers.review(token);
+}
 
 async function useNewKey(kid: string): Promise<void> {
   signing = await generateSigningKey('RS256');
