@@ -249,3 +249,33 @@ test('a role that covers only the kinds of its files prunes all but the configur
   expect(lines).toContain('service/web pruned');
   expect(lines).toContain('configmap/v1 kept, because you may not read replicasets, which can depend on it');
 });
+
+test('an object waits for a webhook of the same run, for a limited time, and for no other webhook', async () => {
+  const webhook = {
+    name: 'operator.example.com',
+    admissionReviewVersions: ['v1'],
+    sideEffects: 'None',
+    clientConfig: { service: { name: 'operator', namespace: 'default' } },
+    rules: [{ apiGroups: [''], apiVersions: ['v1'], operations: ['CREATE'], resources: ['limitranges'] }],
+  };
+  const group = 'admissionregistration.k8s.io/v1';
+  const operator = object('ValidatingWebhookConfiguration', 'operator', { webhooks: [webhook] }, group);
+  const limits = (name: string) => object('LimitRange', name, { spec: { limits: [{ type: 'Pod' }] } });
+  const run = async (items: readonly object[], onWait?: () => Promise<unknown>) => {
+    let waitedMs = 0;
+    const sleep = async () => {
+      waitedMs += 10_000;
+      await onWait?.();
+    };
+    const clock = { ...realWorld.clock, monotonicMs: () => waitedMs };
+    const world = { ...realWorld, clock, timers: { ...realWorld.timers, sleep } };
+    const filename = [await cluster.file('operator.json', JSON.stringify({ apiVersion: 'v1', kind: 'List', items }))];
+    return { code: await apply(cluster.client, recordingTerminal(), world, { filename, dryRun: false }), waitedMs };
+  };
+  expect(await run([operator, limits('a'), limits('b')])).toEqual({ code: 1, waitedMs: 120_000 });
+  expect(await run([limits('c')])).toEqual({ code: 1, waitedMs: 0 });
+  const path = `/apis/${group}/validatingwebhookconfigurations/operator`;
+  expect(await run([operator, limits('c')], () => cluster.client.json({ method: 'DELETE', path }))).toMatchObject({
+    code: 0,
+  });
+});

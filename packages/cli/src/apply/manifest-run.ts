@@ -13,6 +13,7 @@ import {
   type Target,
   targetName,
   targetOf,
+  valuesAt,
 } from '@berth/client';
 import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure, failureLine, ServerUnreachable } from '../client/api-client.ts';
@@ -21,6 +22,9 @@ import type { Terminal } from '../terminal/terminal.ts';
 
 /** How long a server may take to use a changed schema. A rejection after that time is final. */
 const schemaDelayMs = 1_000;
+/** How long one run waits for the webhooks that it installs. Their errors are final after that time. */
+const webhookWaitMs = 120_000;
+const webhookRetryMs = 1_000;
 
 /** The manifest sources and the namespace for their objects. */
 export interface ManifestRun extends ManifestChoice {
@@ -85,6 +89,7 @@ export function runApplier(
   const newNamespaces = new Set<string | undefined>();
   const changedKinds: ResourceInfo[] = [];
   const discoveries = new Map<ResourceInfo, Promise<unknown>>();
+  const write = webhookAwareApplier(command, world);
   return async (object, target) => {
     const { namespace, resource } = target;
     // Only a resource that comes from discovery has verbs.
@@ -99,18 +104,46 @@ export function runApplier(
       discoveries.set(resource, discoveries.get(resource) ?? discoverKindOf(client, object, world.timers));
       await discoveries.get(resource);
     }
-    const applied = await applyOne(command, world, object, target).catch(async (error: unknown) => {
+    const applied = await write(object, target).catch(async (error: unknown) => {
       if (!(error instanceof ApiFailure && [400, 422].includes(error.code) && serves(changedKinds, object)))
         throw error;
       if (options.dryRun)
         return await unvalidated(`its definition changes, and the present one rejects it: ${error.message}`);
       await world.timers.sleep(schemaDelayMs);
-      return await applyOne(command, world, object, target);
+      return await write(object, target);
     });
     if (applied.outcome === 'configured') changedKinds.push(...definedResources([{ object }]));
     if (applied.outcome === 'created' && qualifiedKind(object) === 'Namespace') newNamespaces.add(target.name);
     return applied;
   };
+}
+
+/** An operator's webhooks are registered before its pods are ready, and until then they fail its custom resources. */
+function webhookAwareApplier(command: ApplyCommand, world: World): ReturnType<typeof runApplier> {
+  const ownFailures: string[] = [];
+  let waitedMs = 0;
+  return async (object, target) => {
+    for (;;) {
+      const startMs = world.clock.monotonicMs();
+      try {
+        const applied = await applyOne(command, world, object, target);
+        if (command.options.dryRun === false) ownFailures.push(...webhookFailuresOf(object));
+        return applied;
+      } catch (error) {
+        const isOwn = error instanceof ApiFailure && ownFailures.some((text) => error.message.includes(text));
+        if (!isOwn || waitedMs >= webhookWaitMs) throw error;
+        if (waitedMs === 0) command.terminal.error(`${targetName(target)} waits for a webhook of these files to start`);
+        await world.timers.sleep(webhookRetryMs);
+        waitedMs += world.clock.monotonicMs() - startMs;
+      }
+    }
+  };
+}
+
+/** The server's words for a failed call of each webhook that the object registers. A denial has other words. */
+function webhookFailuresOf(object: ManifestObject): readonly string[] {
+  if (object.kind === 'CustomResourceDefinition') return [`conversion webhook for ${object.metadata.name} failed`];
+  return valuesAt(object, 'webhooks.name').map((name) => `failed calling webhook "${name}"`);
 }
 
 /** Formats an error together with the file positions of the fields that it refers to. */
