@@ -316,6 +316,11 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
   ],
   'grant access': [
     {
+      name: 'pods on earlier agents',
+      code: { 'control-plane/src/earlier-releases/unsupported-pods.ts': { only: ['podForAgent'] } },
+      tests: ['control-plane/test/scheduling/pod-features.test.ts'],
+    },
+    {
       name: 'closed namespaces',
       code: { 'proxy/src/closed-namespaces.ts': {} },
       tests: ['proxy/test/closed-namespaces.test.ts'],

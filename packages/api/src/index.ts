@@ -516,7 +516,7 @@ export {
 } from './errors/request-error.ts';
 export type { StatusCause, StatusDetails } from './errors/status.ts';
 export { type StatusReason, type StatusReasonInfo, statusReasons } from './errors/status-reason.ts';
-export { agentLacks, agentVersion, type Feature, features, supports } from './features/feature-table.ts';
+export { agentLacks, agentVersion, type Feature, features, podFeatures, supports } from './features/feature-table.ts';
 export {
   autoupdateSpecAnnotation,
   defaultFlowSchemas,
@@ -680,7 +680,7 @@ export {
   noneIfForbidden,
 } from './json-client.ts';
 export { JsonPathError, parseJsonPath, parseTemplate } from './json-path/json-path.ts';
-export { templateText, valuesAt, valueText } from './json-path/path-values.ts';
+export { templateText, valuesAt, valuesAtFields, valueText } from './json-path/path-values.ts';
 export type { ApiObject, Stored, StoredMeta } from './kind/api-object.ts';
 export { ignoredFields } from './kind/ignored-fields.ts';
 export type {
@@ -1043,6 +1043,7 @@ export {
 } from './rollout/workload-revision.ts';
 export type * from './scheduling/v1/priority-class.ts';
 export { systemPriorities } from './scheduling/v1/priority-class.ts';
+export type { PodGroup } from './scheduling/v1beta1/pod-group.ts';
 export { base64Decode, base64Encode } from './schema/base64.ts';
 export { deepEqual } from './schema/deep-equal.ts';
 export { applyDefaults } from './schema/defaulting.ts';

@@ -70,6 +70,7 @@ export { resourceClaim as resourceClaims } from './resource/v1/resource-claim.ts
 export { resourceClaimTemplate as resourceClaimTemplates } from './resource/v1/resource-claim-template.ts';
 export { resourceSlice as resourceSlices } from './resource/v1/resource-slice.ts';
 export { priorityClass as priorityClasses } from './scheduling/v1/priority-class.ts';
+export { podGroup as podGroups } from './scheduling/v1beta1/pod-group.ts';
 export { csiDriver as csiDrivers } from './storage/v1/csi-driver.ts';
 export { csiNode as csiNodes } from './storage/v1/csi-node.ts';
 export { csiStorageCapacity as csiStorageCapacities } from './storage/v1/csi-storage-capacity.ts';

@@ -236,7 +236,7 @@ test.each<[object, string]>([
   ],
   [
     { env: [{ name: 'A', valueFrom: {} }] },
-    'env[0].valueFrom: Invalid value: "": must specify one of: `fieldRef`, `resourceFieldRef`, `configMapKeyRef` or `secretKeyRef`',
+    'env[0].valueFrom: Invalid value: "": must specify one of: `fieldRef`, `resourceFieldRef`, `configMapKeyRef`, `secretKeyRef` or `fileKeyRef`',
   ],
   [
     { env: [{ name: 'A', valueFrom: { fieldRef: { fieldPath: 'spec.containers' } } }] },
@@ -307,7 +307,6 @@ test.each<[object, string]>([
     'lifecycle.stopSignal: Invalid value: "SIGNO": must be the name of a Linux signal',
   ],
   [{ volumeMounts: [{ name: 'x', mountPath: '/x' }] }, 'volumeMounts[0].name: Not found: "x"'],
-  [{ restartPolicy: 'Always' }, 'restartPolicy: Forbidden: may not be set for non-init containers'],
   [{ volumeDevices: [{ name: 'x', devicePath: '/dev/x' }] }, 'volumeDevices[0].name: Not found: "x"'],
   [
     { securityContext: { allowPrivilegeEscalation: false, capabilities: { add: ['SYS_ADMIN', 'CAP_SYS_ADMIN'] } } },

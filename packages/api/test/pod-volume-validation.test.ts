@@ -108,7 +108,11 @@ test.each<[object, string]>([
     { mountPropagation: 'Bidirectional' },
     'mountPropagation: Forbidden: Bidirectional mount propagation is available only to privileged containers',
   ],
-  [{ recursiveReadOnly: 'Enabled' }, 'recursiveReadOnly: Forbidden: the mode Enabled is not served by Berth yet'],
+  [{ recursiveReadOnly: 'Enabled' }, 'recursiveReadOnly: Forbidden: may only be specified when readOnly is true'],
+  [
+    { recursiveReadOnly: 'IfPossible', readOnly: true, mountPropagation: 'HostToContainer' },
+    'recursiveReadOnly: Forbidden: may only be specified when mountPropagation is None or not specified',
+  ],
 ])('a mount with %j: %s', (mount, fault) => {
   const errors = withVolume({ emptyDir: {} }, mount);
   expect(errors).toHaveLength(1);

@@ -266,3 +266,15 @@ test('a body with more levels than allowed is rejected', () => {
     'more than 2 levels',
   );
 });
+
+test('a field of a feature that Berth lacks is dropped with the same reason in protobuf and in JSON', () => {
+  const raw = field(2, field(1, field(2, field(2, integer(3, 7)))));
+  const json = { spec: { volumes: [{ emptyDir: { mode: 7 } }] } };
+  for (const sent of [json, decodeProtobufBody(pod.message, body('v1', 'Pod', raw), bounds)]) {
+    const { object, problems } = decodeObject(pod, sent);
+    expect(object.spec).toEqual({ volumes: [{ emptyDir: {} }] });
+    expect(problems).toEqual([
+      'unknown field "spec.volumes[0].emptyDir.mode" (Berth lacks the Kubernetes feature EmptyDirVolumeMode)',
+    ]);
+  }
+});

@@ -5,6 +5,7 @@ import {
   type Pod,
   podReferences,
   printLabelRequirements,
+  valuesAtFields as valuesAt,
 } from '@berth/api';
 
 /** Another object that an object names. */
@@ -21,12 +22,7 @@ function fieldsOf(value: unknown): Readonly<Record<string, unknown>> {
   return typeof value === 'object' && value !== null ? (value as Record<string, unknown>) : {};
 }
 
-/** The values at a dotted path. A list on the way stands for each of its items. */
-export function valuesAt(value: unknown, path: string): readonly unknown[] {
-  return path
-    .split('.')
-    .reduce<readonly unknown[]>((values, field) => values.flatMap((each) => fieldsOf(each)[field] ?? []), [value]);
-}
+export { valuesAt };
 
 /** `Job` for the built-in kind, `Job.example.com` for a custom resource. */
 export function qualifiedKind(object: ApiObject): string {

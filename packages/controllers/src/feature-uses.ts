@@ -7,10 +7,14 @@ import {
   dnsZoneOf,
   type Feature,
   features,
+  isFinalPhase,
   isNotificationSecret,
   type Kind,
   networkSettings,
   networkSettingsKey,
+  type Pod,
+  type PodSpec,
+  podFeatures,
   type RouteSource,
   resources,
   type Service,
@@ -18,6 +22,7 @@ import {
   snapshotResources,
   supports,
   targetPortsAnnotation,
+  valuesAtFields,
   wakesOnRequest,
 } from '@berth/api';
 import { needsNewAgent } from '@berth/proxy';
@@ -41,7 +46,9 @@ interface StoredUse {
 const { configMaps, entrances, horizontalPodAutoscalers, ingressClasses, persistentVolumes, replicaSets } = resources;
 
 /** The objects that use each feature: by their own content, or by the routes that they compile to. */
-export const usedBy: Readonly<Record<Feature, readonly (StoredUse | ((view: Objects) => readonly string[]))[]>> = {
+export const usedBy: Readonly<
+  Record<Feature, readonly (StoredUse | ((view: Objects, feature: Feature) => readonly string[]))[]>
+> = {
   overlay: [setting((settings) => networkSettings(settings).overlay !== 'off')],
   policies: [use(resources.networkPolicies, () => true)],
   entrances: [
@@ -73,13 +80,15 @@ export const usedBy: Readonly<Record<Feature, readonly (StoredUse | ((view: Obje
   syncGrace: [],
   revisionPorts: [servicesAtEarlierPorts],
   unlistedNodes: [],
-  hostnameOverride: [
-    podField(resources.pods, 'spec.hostnameOverride'),
-    podField(resources.cronJobs, 'spec.jobTemplate.spec.template.spec.hostnameOverride'),
-    ...[resources.deployments, resources.daemonSets, resources.statefulSets, replicaSets, resources.jobs].map((kind) =>
-      podField(kind, 'spec.template.spec.hostnameOverride'),
-    ),
-  ],
+  hostnameOverride: [podsAndTemplates],
+  restartRules: [podsAndTemplates],
+  envFiles: [podsAndTemplates],
+  strictGroups: [podsAndTemplates],
+  recursiveReadOnly: [podsAndTemplates],
+  podGroups: [podsAndTemplates, use(resources.podGroups, () => true, 'spec')],
+  declaredFeatures: [],
+  driverSecrets: [{ ...driverField('serviceAccountTokenInSecrets'), needsAgents: true }],
+  requiredDrivers: [driverField('preventPodSchedulingIfMissing')],
   ownNames: [],
   destinationRules: [],
   claimLimits: [],
@@ -90,7 +99,7 @@ export function lostFeatures(view: Objects, version: string): readonly (readonly
   return (Object.keys(features) as Feature[]).flatMap((feature) => {
     if (supports(version, feature)) return [];
     const names = usedBy[feature].flatMap((each) => {
-      if (typeof each === 'function') return each(view);
+      if (typeof each === 'function') return each(view, feature);
       const objects = view.of(each.kind.resource).list().filter(each.value);
       return objects.map(({ metadata }) => nameOf(each.kind.kind, metadata));
     });
@@ -102,13 +111,44 @@ function use<T extends ApiObject>(kind: Kind<T>, value: (object: T) => unknown, 
   return { kind, value, field };
 }
 
-/** The objects of a controller do not count, so that a workload can always replace its pods. */
-function podField(kind: StoredUse['kind'], field: string): StoredUse {
-  const path = field.split('.');
-  const value = (object: ApiObject): unknown =>
-    controllerOf(object as Stored<ApiObject>) === undefined &&
-    path.reduce<unknown>((part, key) => (part as Record<string, unknown> | undefined)?.[key], object);
-  return { kind, value, field, needsAgents: true };
+function driverField(field: 'serviceAccountTokenInSecrets' | 'preventPodSchedulingIfMissing'): StoredUse {
+  return use(resources.csiDrivers, ({ spec }) => spec[field], `spec.${field}`);
+}
+
+/** The path of the pod spec in each kind that runs pods, by resource. */
+export const podSpecPaths: ReadonlyMap<string, string> = new Map([
+  [resources.pods.resource, 'spec'],
+  [resources.cronJobs.resource, 'spec.jobTemplate.spec.template.spec'],
+  ...(['daemonSets', 'deployments', 'jobs', 'replicaSets', 'replicationControllers', 'statefulSets'] as const).map(
+    (name) => [resources[name].resource, 'spec.template.spec'] as const,
+  ),
+]);
+
+/** The features that a pod or a workload's template uses, each with the path of its field. */
+export function podUses(resource: string, object: ApiObject | undefined): ReadonlyMap<Feature, string> {
+  const path = podSpecPaths.get(resource);
+  const [spec] = (path === undefined ? [] : valuesAtFields(object, path)) as readonly PodSpec[];
+  return new Map(
+    spec && podFeatures(spec).map((feature) => [feature, `${path}.${features[feature].podField?.(spec)}`]),
+  );
+}
+
+/** Whether the object's spec comes from the template of a built-in workload. */
+export function isFromTemplate(object: ApiObject): boolean {
+  return /^(?:apps\/|batch\/)?v1$/.test(controllerOf(object as Stored<ApiObject>)?.apiVersion ?? '');
+}
+
+/** A pod counts until it ends, even if its workload's template has changed. */
+function podsAndTemplates(view: Objects, feature: Feature): readonly string[] {
+  const counts = (object: ApiObject): boolean =>
+    object.kind === 'Pod' ? !isFinalPhase((object as Pod).status?.phase) : !isFromTemplate(object);
+  return [...podSpecPaths.keys()].flatMap((resource) =>
+    view
+      .of(resource)
+      .list()
+      .filter((object) => counts(object) && podUses(resource, object).has(feature))
+      .map(({ kind = '', metadata }) => nameOf(kind, metadata)),
+  );
 }
 
 function setting(value: (settings: ConfigMap) => unknown, field?: string): StoredUse {

@@ -13,7 +13,7 @@ export type * from './controller.ts';
 export { everyKind } from './controller.ts';
 export { CountedMap } from './counted-map.ts';
 export { targetPort } from './endpoints/service-pods.ts';
-export { lostFeatures, usedBy } from './feature-uses.ts';
+export { isFromTemplate, lostFeatures, podSpecPaths, podUses, usedBy } from './feature-uses.ts';
 export { blocksOwnerDeletion, isOwnerGone } from './garbage-collector/assumptions.ts';
 export {
   heartbeatFactor,

@@ -55,6 +55,7 @@ async function changingFacts(options: AgentOptions, host: Host, fixedCapacity: R
     capacity,
     allocatable: nodeAllocatable(capacity, options.reserved),
     runtimes: engine.runtimes,
+    recursiveReadOnlyRuntimes: engine.recursiveReadOnlyRuntimes ?? [],
     system: await nodeSystemInfo(engine, host.commands.filePrefix),
   };
 }

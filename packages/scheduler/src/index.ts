@@ -1,6 +1,7 @@
 export { NodeRoom, type Room } from './capacity/node-fit.ts';
 export type { Explanation, NodeVerdict, RuleRefusal, ScorePart } from './explain/explanation.ts';
 export { type Change, type Suggestion, withVisiblePods } from './explain/suggestion.ts';
+export { missingFeatures } from './node/node-facts.ts';
 export type { Headroom } from './plan/headroom.ts';
 export type { NodeLoss } from './plan/node-loss.ts';
 export type { Move, RebalanceLimits, RebalancePlan } from './plan/rebalancing.ts';

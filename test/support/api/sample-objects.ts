@@ -84,6 +84,7 @@ const sampleBodies: Readonly<Record<string, object>> = {
     },
   },
   PodDisruptionBudget: { spec: { minAvailable: 1, selector: { matchLabels: { app: name } } } },
+  PodGroup: { spec: { schedulingPolicy: { gang: { minCount: 2 } } } },
   PodTemplate: { template },
   PriorityClass: { value: 1000 },
   PriorityLevelConfiguration: { spec: { type: 'Limited', limited: {} } },

@@ -1,4 +1,6 @@
+import type { Container } from '../core/v1/container.ts';
 import type { Node } from '../core/v1/node.ts';
+import type { PodSpec } from '../core/v1/pod-spec.ts';
 import { agentLabelsAnnotation, buildVersionAnnotation } from '../core/v1/topology-labels.ts';
 
 /** Oldest first. The three commits have the version number 0.1.0, and only the last of them reports a version. */
@@ -10,6 +12,8 @@ interface FeatureRow {
   readonly needs: 'servers' | 'nodes' | 'both';
   /** What an earlier release does with the objects that use the feature. `usedBy` in the controllers finds them. */
   readonly earlier: 'removes a protection' | 'stops serving' | 'harmless';
+  /** The field with which a pod spec uses the feature, if it does. Such a pod runs only on agents that have it. */
+  readonly podField?: (spec: PodSpec) => string | undefined;
 }
 
 const rows = {
@@ -49,7 +53,73 @@ const rows = {
     needs: 'servers',
     earlier: 'harmless',
   },
-  hostnameOverride: { title: 'full host names of pods', since: '0.3.0', needs: 'both', earlier: 'stops serving' },
+  hostnameOverride: {
+    title: 'full host names of pods',
+    since: '0.3.0',
+    needs: 'both',
+    earlier: 'stops serving',
+    podField: (spec: PodSpec): string | undefined =>
+      spec.hostnameOverride === undefined ? undefined : 'hostnameOverride',
+  },
+  restartRules: {
+    title: 'restart policies of containers',
+    since: '0.3.0',
+    needs: 'both',
+    earlier: 'removes a protection',
+    podField: (spec: PodSpec): string | undefined =>
+      containerField(spec, 'restartPolicyRules', (each) => each.restartPolicyRules) ??
+      containerField(spec, 'restartPolicy', ({ restartPolicy }, list) =>
+        restartPolicy === 'Always' ? list === 'containers' : restartPolicy,
+      ),
+  },
+  envFiles: {
+    title: 'variables from files',
+    since: '0.3.0',
+    needs: 'both',
+    earlier: 'stops serving',
+    podField: (spec: PodSpec): string | undefined =>
+      containerField(spec, 'env', ({ env }) => env?.some(({ valueFrom }) => valueFrom?.fileKeyRef)),
+  },
+  strictGroups: {
+    title: 'strict supplemental groups',
+    since: '0.3.0',
+    needs: 'both',
+    earlier: 'removes a protection',
+    podField: (spec: PodSpec): string | undefined =>
+      spec.securityContext?.supplementalGroupsPolicy === 'Strict'
+        ? 'securityContext.supplementalGroupsPolicy'
+        : undefined,
+  },
+  recursiveReadOnly: {
+    title: 'recursive read-only mounts',
+    since: '0.3.0',
+    needs: 'both',
+    earlier: 'removes a protection',
+    podField: (spec: PodSpec): string | undefined =>
+      containerField(spec, 'volumeMounts', ({ volumeMounts }) =>
+        volumeMounts?.some(({ recursiveReadOnly = 'Disabled' }) => recursiveReadOnly !== 'Disabled'),
+      ),
+  },
+  podGroups: {
+    title: 'PodGroups',
+    since: '0.3.0',
+    needs: 'servers',
+    earlier: 'stops serving',
+    podField: (spec: PodSpec): string | undefined => spec.schedulingGroup && 'schedulingGroup',
+  },
+  declaredFeatures: { title: 'the declared features of nodes', since: '0.3.0', needs: 'both', earlier: 'harmless' },
+  driverSecrets: {
+    title: 'tokens in the secrets of CSI calls',
+    since: '0.3.0',
+    needs: 'both',
+    earlier: 'removes a protection',
+  },
+  requiredDrivers: {
+    title: 'scheduling by installed CSI drivers',
+    since: '0.3.0',
+    needs: 'servers',
+    earlier: 'stops serving',
+  },
   ownNames: { title: 'names that resolve to their own pod', since: '0.3.0', needs: 'nodes', earlier: 'harmless' },
   destinationRules: {
     title: 'packet rules for external backends',
@@ -62,6 +132,25 @@ const rows = {
 
 export type Feature = keyof typeof rows;
 export const features: Readonly<Record<Feature, FeatureRow>> = rows;
+
+const podRows = (Object.keys(rows) as Feature[]).filter((feature) => features[feature].podField !== undefined);
+
+/** The features that a pod spec uses. */
+export function podFeatures(spec: PodSpec): readonly Feature[] {
+  return podRows.filter((feature) => features[feature].podField?.(spec) !== undefined);
+}
+
+function containerField(
+  spec: PodSpec,
+  field: string,
+  uses: (container: Container, list: string) => unknown,
+): string | undefined {
+  for (const list of ['initContainers', 'containers', 'ephemeralContainers'] as const) {
+    const index = spec[list]?.findIndex((container) => uses(container, list)) ?? -1;
+    if (index >= 0) return `${list}[${index}].${field}`;
+  }
+  return undefined;
+}
 
 /** `version` is what a server or an agent reports, such as `0.2.0+bcc77c2`. Without one, it supports no feature. */
 export function supports(version: string | undefined, feature: Feature): boolean {
@@ -82,5 +171,5 @@ export function agentVersion(node: Pick<Node, 'metadata'> | undefined): string |
 /** False for a Node to which no agent has ever connected: it runs nothing, so no feature waits for it. */
 export function agentLacks(node: Node | undefined, feature: Feature): boolean {
   const hasAgent = (agentVersion(node) ?? node?.metadata.annotations?.[agentLabelsAnnotation]) !== undefined;
-  return hasAgent && !supports(agentVersion(node), feature);
+  return hasAgent && features[feature].needs !== 'servers' && !supports(agentVersion(node), feature);
 }

@@ -134,3 +134,12 @@ function holds({ left, operator, right }: Extract<PathStep, { kind: 'filter' }>,
 function operandValues(operand: Operand, item: unknown): readonly unknown[] {
   return 'constant' in operand ? [operand.constant] : valuesAt(operand.path, item);
 }
+
+/** The values at a dotted path, such as `spec.containers.image`. A list on the way stands for each of its items. */
+export function valuesAtFields(value: unknown, path: string): readonly unknown[] {
+  const step = (values: readonly unknown[], field: string): readonly unknown[] =>
+    values.flatMap((each) =>
+      typeof each === 'object' ? ((each as Record<string, unknown> | null)?.[field] ?? []) : [],
+    );
+  return path.split('.').reduce(step, [value]);
+}

@@ -54,6 +54,7 @@ export const viewRules: readonly PolicyRule[] = [
   on('networking.k8s.io', [...withSubresources(['ingresses'], ['status']), 'networkpolicies'], read),
   on('policy', withSubresources(['poddisruptionbudgets'], ['status']), read),
   on('resource.k8s.io', [...withSubresources(['resourceclaims'], ['status']), 'resourceclaimtemplates'], read),
+  on('scheduling.k8s.io', withSubresources(['podgroups'], ['status']), read),
 ];
 
 /** Write access, reading Secrets, connecting to pods, and impersonating the service accounts of the namespace. */
@@ -81,6 +82,7 @@ export const editRules: readonly PolicyRule[] = [
   on('networking.k8s.io', ['ingresses', 'networkpolicies'], write),
   on('policy', ['poddisruptionbudgets'], write),
   on('resource.k8s.io', ['resourceclaims', 'resourceclaimtemplates'], write),
+  on('scheduling.k8s.io', ['podgroups'], write),
 ];
 
 /** Managing the roles and role bindings of the namespace. */

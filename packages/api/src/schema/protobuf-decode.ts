@@ -3,6 +3,7 @@ import { unreachable } from '../unreachable.ts';
 import { base64Encode } from './base64.ts';
 import { type Int64, parseExactJson } from './int64.ts';
 import type { Message, NamedField } from './message.ts';
+import { omittedFields } from './omitted-fields.ts';
 import { ProtobufError, type ProtobufReader, type WireType } from './protobuf-reader.ts';
 import type { ValueType } from './value-type.ts';
 
@@ -23,6 +24,8 @@ interface FieldTable {
   readonly byNumber: ReadonlyMap<number, NamedField>;
   /** The tables of nested messages whose fields are inlined in JSON. */
   readonly embedded: ReadonlyMap<number, FieldTable>;
+  /** The names of omitted fields. They get a placeholder, which decoding reports. */
+  readonly omitted?: ReadonlyMap<number, string>;
 }
 
 const tables = new WeakMap<Message<object>, FieldTable>();
@@ -30,7 +33,8 @@ const tables = new WeakMap<Message<object>, FieldTable>();
 function tableOf(message: Message<object>): FieldTable {
   let table = tables.get(message);
   if (table === undefined) {
-    table = tableFor(message.fieldList, 0);
+    const omitted = omittedFields.filter(([owner]) => owner === message.name);
+    table = { ...tableFor(message.fieldList, 0), omitted: new Map(omitted.map(([, number, name]) => [number, name])) };
     tables.set(message, table);
   }
   return table;
@@ -58,7 +62,11 @@ function readFields(table: FieldTable, reader: ProtobufReader, into: Fields): vo
     const embedded = table.embedded.get(number);
     if (field !== undefined) readField(field, wire, reader, into);
     else if (embedded !== undefined && wire === 2) readFields(embedded, reader.message(), into);
-    else reader.skip(wire);
+    else {
+      reader.skip(wire);
+      const name = table.omitted?.get(number);
+      if (name !== undefined) into[name] = true;
+    }
   }
 }
 

@@ -5,6 +5,7 @@ import { unreachable } from '../unreachable.ts';
 import { base64Encode, base64Error, canonicalBase64 } from './base64.ts';
 import { type Int64, isNumeric } from './int64.ts';
 import type { Message, NamedField } from './message.ts';
+import { omittedFields } from './omitted-fields.ts';
 import type { IntegerType, JsonType, ValueType } from './value-type.ts';
 
 /** A value of the wrong JSON type, reported in the wording of Kubernetes' decoder. */
@@ -18,6 +19,8 @@ export interface Decoded<T> {
   readonly value: T;
   /** Paths of dropped fields, e.g. `spec.containers[0].imag`, in the order of the input. */
   readonly unknownFields: readonly string[];
+  /** The feature gates of those that Kubernetes knows, by path. */
+  readonly gates?: ReadonlyMap<string, string> | undefined;
   readonly decodeErrors: readonly DecodeError[];
 }
 
@@ -30,11 +33,12 @@ const reportsMax = 100;
 export function structuralDecode<T extends object>(message: Message<T>, input: unknown): Decoded<T> {
   const walk = new DecodeWalk();
   const value = walk.message(message, input);
-  return { value: value as T, unknownFields: walk.unknownFields, decodeErrors: walk.decodeErrors };
+  return { value: value as T, unknownFields: walk.unknownFields, gates: walk.gates, decodeErrors: walk.decodeErrors };
 }
 
 class DecodeWalk {
   readonly unknownFields: string[] = [];
+  gates: Map<string, string> | undefined;
   readonly decodeErrors: DecodeError[] = [];
   readonly #place: (string | number)[] = [];
   /** The message that holds the field being decoded; its name is part of Kubernetes' wording. */
@@ -167,7 +171,11 @@ class DecodeWalk {
   }
 
   #unknown(...path: readonly string[]): void {
-    if (this.unknownFields.length < reportsMax) this.unknownFields.push(joinPath([...this.#place, ...path]));
+    if (this.unknownFields.length >= reportsMax) return;
+    const field = joinPath([...this.#place, ...path]);
+    this.unknownFields.push(field);
+    const gate = omittedFields.find(([owner, , name]) => owner === this.#owner?.name && name === path[0])?.[3];
+    if (gate !== undefined) this.gates = (this.gates ?? new Map<string, string>()).set(field, gate);
   }
 
   #mistyped(given: unknown, wanted: string, found = jsonKind(given)): undefined {

@@ -116,6 +116,7 @@ export const kindCases: Readonly<Record<string, readonly TeamObject[]>> = {
   PersistentVolumeClaim: sample('PersistentVolumeClaim'),
   Pod: [object('Pod', 'other', { spec: { containers } })],
   PodDisruptionBudget: sample('PodDisruptionBudget'),
+  PodGroup: sample('PodGroup'),
   ReferenceGrant: [
     object('ReferenceGrant', 'all', {
       spec: {

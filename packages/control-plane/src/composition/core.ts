@@ -41,9 +41,10 @@ import { reviewKinds } from '../rest/objects/review-handlers.ts';
 import { nodeCapacity } from '../scheduling/binding-reservations.ts';
 import { deviceTaints } from '../scheduling/device-taints.ts';
 import { PodFailures } from '../scheduling/pod-failures.ts';
+import { podTopologyLabels } from '../scheduling/pod-topology.ts';
 import { volumeBinding } from '../scheduling/volume-admission.ts';
 import { settingsAdmission } from '../settings/config-maps.ts';
-import { featureAdmission } from '../upgrade/server-features.ts';
+import { declaredFeaturesAdmission, featureAdmission } from '../upgrade/server-features.ts';
 import type { Signer } from './signer-port.ts';
 
 export interface CorePorts {
@@ -130,6 +131,8 @@ export function openCore(store: Store, world: World, ports: CorePorts): Core & A
       balancerAdmission(cache, authorize),
       settingsAdmission(clusterDomain),
       featureAdmission(store, self.name, world, cache),
+      declaredFeaturesAdmission(store, self.name, world),
+      podTopologyLabels(cache),
       routeAdmission(cache, world),
       policyAdmission(cache),
       new PolicyWarnings(cache),

@@ -223,6 +223,7 @@ export class AgentGateway implements AsyncDisposable {
     let confirmed = 0;
     const session: AgentSession = new AgentSession({
       call,
+      node,
       process: admission.process,
       understandsRejection: hello.isDuplicate !== undefined,
       onConditionsChange: () => this.#reports.nodeChanged(session),

@@ -1,4 +1,4 @@
-import { type ConfigReference, configKey } from '@berth/api';
+import { type ConfigReference, configKey, type Node } from '@berth/api';
 import type { agentV1, serverV1 } from '@berth/wire';
 import type { ServerDuplexStream, status } from '@grpc/grpc-js';
 import { type AssignmentSource, NodeAssignment } from './node-assignment.ts';
@@ -22,6 +22,8 @@ export interface AgentSessionOptions {
   /** See `Hello.has_session`. */
   readonly understandsImpairment: boolean;
   readonly cache: AssignmentSource;
+  /** The Node as the agent's hello describes it. */
+  readonly node?: Node | undefined;
   /** Returns the current server list; called at send time. */
   servers(): agentV1.Servers;
   readonly feeds: SessionFeeds;
@@ -79,7 +81,7 @@ export class AgentSession {
     this.feeds = options.feeds;
     this.#call = options.call;
     this.#options = options;
-    this.#assignment = new NodeAssignment(this.nodeName, options.cache);
+    this.#assignment = new NodeAssignment(this.nodeName, options.cache, options.node);
     this.#outbox = new SessionOutbox(options.call, (mark) => this.#render(mark));
     const ended = (): void => this.#ended.abort(new Error(`the session of node ${this.nodeName} has ended`));
     options.call.once('close', ended);

@@ -21,6 +21,7 @@ import {
 } from '@berth/api';
 import { type ObjectCache, objectKey } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
+import { podForAgent } from '../earlier-releases/unsupported-pods.ts';
 import { configKinds } from './config-kinds.ts';
 import { mustRemove, nodeCopies, nodeVolumes } from './local-volume-reports.ts';
 import { isSelected, selectedReferences } from './selected-references.ts';
@@ -54,12 +55,15 @@ export type AssignmentSource = Pick<ObjectCache, 'of'>;
 export class NodeAssignment {
   readonly #nodeName: string;
   readonly #source: AssignmentSource;
+  readonly #described: Node | undefined;
   readonly #pods = new Map<string, SentPod>();
   readonly #configs = new Map<string, ReferredConfig>();
   #node: Stored<Node> | undefined;
   #volumes: readonly agentV1.NodeVolume[] | undefined;
 
-  constructor(nodeName: string, source: AssignmentSource) {
+  /** `described` is the Node in the agent's hello. The stored one may still have the version of its predecessor. */
+  constructor(nodeName: string, source: AssignmentSource, described?: Node) {
+    this.#described = described;
     this.#nodeName = nodeName;
     this.#source = source;
   }
@@ -141,7 +145,7 @@ export class NodeAssignment {
     if (pod === undefined) return messages;
     if (sent?.pod.metadata.uid === pod.metadata.uid && sameButStatus(pod, sent.pod) && sameGates(pod, sent.pod))
       return messages;
-    const assigned = { ...pod, origin: originOf(pod, this.#source) };
+    const assigned = { ...podForAgent(pod, this.#described), origin: originOf(pod, this.#source) };
     messages.push(...this.#rememberPod(key, pod), { $case: 'pod', value: { pod: encode(assigned) } });
     return messages;
   }

@@ -56,8 +56,10 @@ export function mergedNodeStatus<T extends Node>(current: T, report: NodeReport,
   );
   const others = wanted.filter(({ type }) => !observed.some((condition) => condition.type === type));
   const conditions = mergeConditions(stored, [...others, ...observed], wallTime);
+  // A downgraded agent no longer has the features that it reported.
+  const { declaredFeatures: _declared, features: _features, ...kept } = current.status ?? {};
   const status: NodeStatus = {
-    ...current.status,
+    ...kept,
     ...fields,
     ...withDevices('capacity', current.status, fields),
     ...withDevices('allocatable', current.status, fields),

@@ -55,6 +55,8 @@ export class ClaimFeed {
         );
       case storageClasses.resource:
         return this.#refresh(this.#unbound());
+      case resources.csiDrivers.resource:
+        return this.#refresh(this.#cache.of(persistentVolumeClaims).list());
       case csiNodes.resource:
         return [
           after === undefined

@@ -37,7 +37,15 @@ const { persistentVolumes, storageClasses } = resources;
 export function claimView(cache: VolumeCache, claim: Stored<PersistentVolumeClaim>, excludedUid?: string): VolumeClaim {
   const { name, namespace = '' } = claim.metadata;
   const driver = driverOf(cache, claim);
-  return { namespace, name, ...constraintOf(cache, claim, excludedUid), ...(driver === undefined ? {} : { driver }) };
+  const needsDriver =
+    driver !== undefined && cache.of(resources.csiDrivers).get(driver)?.spec.preventPodSchedulingIfMissing;
+  return {
+    namespace,
+    name,
+    ...constraintOf(cache, claim, excludedUid),
+    ...(driver === undefined ? {} : { driver }),
+    ...(needsDriver && { needsDriver }),
+  };
 }
 
 function driverOf(cache: VolumeCache, claim: PersistentVolumeClaim): string | undefined {

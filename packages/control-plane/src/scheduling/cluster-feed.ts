@@ -1,11 +1,11 @@
-import { deepEqual, type Namespace, type Node, type Pod } from '@berth/api';
+import { deepEqual, type Namespace, type Node, type Pod, resources } from '@berth/api';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
-import { type DisruptionBudget, schedulingView } from '@berth/scheduler';
+import type { DisruptionBudget } from '@berth/scheduler';
 import { budgetChange, budgetResource } from './budget-change.ts';
 import { ClaimFeed } from './claim-feed.ts';
 import type { ClusterChange } from './placement-engine.ts';
 import type { PodFailures } from './pod-failures.ts';
-import { namespaceChange, slimNode } from './slim-object.ts';
+import { namespaceChange, slimNode, slimPod } from './slim-object.ts';
 
 /** What scheduling needs of the object cache. */
 export type SchedulingCache = Pick<ObjectCache, 'of' | 'onChange'>;
@@ -96,6 +96,7 @@ export class ClusterFeed implements Disposable {
     if (before !== undefined && (after === undefined || isReplaced)) this.#remove(resource, before);
     if (after !== undefined) this.#put(resource, isReplaced ? undefined : before, after);
     this.#putClaims(this.#claims.follow(change));
+    if (resource === resources.podGroups.resource) this.#putMembers(change.key);
     if (this.#changes.size > 0 && known === 0) this.#listener.onChanges();
   }
 
@@ -125,11 +126,17 @@ export class ClusterFeed implements Disposable {
     const { uid = '' } = after.metadata;
     this.#pods.set(uid, after);
     if (isAssigned(after)) this.#listener.onAssigned(uid);
-    const pod = schedulingView(after);
+    const pod = slimPod(this.#cache, after);
     const isBinding = before?.spec.nodeName !== after.spec.nodeName;
-    if (before !== undefined && !isBinding && deepEqual(schedulingView(before), pod)) return;
+    if (before !== undefined && !isBinding && deepEqual(slimPod(this.#cache, before), pod)) return;
     const avoiding = isAssigned(after) ? undefined : this.#failures?.viewOf(after, pod);
     this.#changes.set(`pod ${uid}`, { kind: 'pod', pod: avoiding ?? pod });
+  }
+
+  #putMembers(groupKey: string): void {
+    const [namespace, name] = groupKey.split('/');
+    for (const pod of this.#cache.of(resources.pods).list(namespace))
+      if (pod.spec.schedulingGroup?.podGroupName === name) this.#putPod(undefined, pod);
   }
 
   #putNamespace(namespace: Namespace): void {

@@ -19,7 +19,7 @@ import { driversChange } from './drivers-change.ts';
 import type { ClusterChange, SchedulerConfig } from './placement-engine.ts';
 import type { AvoidedNode, PodFailures } from './pod-failures.ts';
 import { sessionFor, takeStep } from './session-step.ts';
-import { namespaceChange, slimNode } from './slim-object.ts';
+import { namespaceChange, slimNode, slimPod } from './slim-object.ts';
 
 const { pods } = resources;
 
@@ -177,7 +177,10 @@ export class PlacementQuestions {
         .of(pods)
         .list()
         // Bound pods avoid nodes too, or the rebalancer would plan moves that the scheduler does not make.
-        .map((pod): ClusterChange => ({ kind: 'pod', pod: podFailures?.viewOf(pod) ?? schedulingView(pod) })),
+        .map((pod): ClusterChange => {
+          const view = slimPod(cache, pod);
+          return { kind: 'pod', pod: podFailures?.viewOf(pod, view) ?? view };
+        }),
     ];
   }
 }

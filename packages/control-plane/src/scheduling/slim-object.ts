@@ -1,12 +1,21 @@
-import { agentLacks, agentVersion, buildVersionAnnotation, type Namespace, type Node, shareWeightOf } from '@berth/api';
+import {
+  agentVersion,
+  buildVersionAnnotation,
+  type Namespace,
+  type Node,
+  type Pod,
+  resources,
+  shareWeightOf,
+} from '@berth/api';
+import type { ObjectCache } from '@berth/registry';
+import { missingFeatures, type SchedulingView, schedulingView } from '@berth/scheduler';
 import type { ClusterChange } from './placement-engine.ts';
 
 /** Only what the scheduler reads of a node goes to its thread. */
 export function slimNode(node: Node): Node {
   const { metadata, spec, status } = node;
-  const annotations = agentLacks(node, 'hostnameOverride')
-    ? { [buildVersionAnnotation]: agentVersion(node) ?? '' }
-    : undefined;
+  const annotations =
+    missingFeatures(node).length > 0 ? { [buildVersionAnnotation]: agentVersion(node) ?? '' } : undefined;
   const allocatable = status?.allocatable ?? status?.capacity;
   return {
     apiVersion: 'v1',
@@ -15,6 +24,15 @@ export function slimNode(node: Node): Node {
     spec: { ...given('unschedulable', spec?.unschedulable), ...given('taints', spec?.taints) },
     ...(allocatable === undefined ? {} : { status: { allocatable } }),
   };
+}
+
+/** What the scheduler reads of a pod and its PodGroup. */
+export function slimPod(cache: Pick<ObjectCache, 'of'>, pod: Pod): SchedulingView {
+  const view = schedulingView(pod);
+  const name = pod.spec.schedulingGroup?.podGroupName;
+  if (name === undefined) return view;
+  const spec = cache.of(resources.podGroups).get(`${view.namespace}/${name}`)?.spec;
+  return { ...view, group: { name, ...given('spec', spec) } };
 }
 
 export function namespaceChange({ metadata }: Namespace): ClusterChange {

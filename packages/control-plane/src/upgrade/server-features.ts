@@ -1,5 +1,15 @@
-import { type ApiObject, agentLacks, type Feature, features, resources, supports } from '@berth/api';
-import { usedBy, type View } from '@berth/controllers';
+import {
+  type ApiObject,
+  agentLacks,
+  type Feature,
+  type FieldErrorList,
+  features,
+  type NodeStatus,
+  type PodSpec,
+  resources,
+  supports,
+} from '@berth/api';
+import { isFromTemplate, podSpecPaths, podUses, usedBy, type View } from '@berth/controllers';
 import type { AdmissionStep } from '@berth/registry';
 import type { Store } from '@berth/store';
 import type { World } from '@berth/world';
@@ -51,34 +61,57 @@ export function featureAdmission(store: Store, ownName: string, world: World, ca
   const uses = (Object.keys(features) as Feature[]).flatMap((feature) =>
     usedBy[feature].flatMap((use) => ('field' in use && use.field ? { ...use, field: use.field, feature } : [])),
   );
+  const checkServers = async (feature: Feature, field: string, errors: FieldErrorList): Promise<void> => {
+    const names = (await earlierServers(store, ownName, world))(feature).join(', ');
+    if (names !== '') errors.forbidden(field, refusal(`a server of an earlier release (${names})`, feature, 'servers'));
+  };
+  const checkAgents = (feature: Feature, field: string, errors: FieldErrorList, nodeName?: string): void => {
+    const nodes = cache?.of(resources.nodes);
+    const node = (nodeName ? [nodes?.get(nodeName)] : nodes?.list())?.find((each) => agentLacks(each, feature));
+    if (node) errors.forbidden(field, refusal(`the agent of node ${node.metadata.name}`, feature, 'agents'));
+  };
   return {
     name: 'feature-support',
     admitsTemplate: true,
-    // The leader must be able to create the default settings. The fields of a pod are immutable.
+    // The leader must be able to create the default settings.
     appliesTo: ({ resource }, operation) =>
-      ((operation === 'update' && resource !== resources.pods.resource) ||
+      (operation === 'update' ||
+        operation === 'bind' ||
         (operation === 'create' && resource !== resources.configMaps.resource)) &&
-      uses.some(({ kind }) => kind.resource === resource),
-    async admit(draft, { before, kind }, errors) {
-      for (const { feature, field, needsAgents, value } of uses.filter((use) => use.kind.resource === kind.resource)) {
-        const wanted = value(draft as ApiObject);
+      (podSpecPaths.has(resource) || uses.some(({ kind }) => kind.resource === resource)),
+    async admit(draft, { before, kind: { resource }, operation }, errors) {
+      const object = draft as ApiObject;
+      for (const { feature, field, needsAgents, value } of uses.filter((use) => use.kind.resource === resource)) {
+        const wanted = value(object);
         if (!wanted || wanted === (before && value(before))) continue;
-        const names = (await earlierServers(store, ownName, world))(feature).join(', ');
-        const { since, title } = features[feature];
-        const found = `a server of an earlier release (${names}) ignores ${title}`;
-        if (names !== '') errors.forbidden(field, `${found}; upgrade all servers to ${since} or later first`);
-        const node =
-          needsAgents &&
-          cache
-            ?.of(resources.nodes)
-            .list()
-            .find((each) => agentLacks(each, feature));
-        if (node)
-          errors.forbidden(
-            field,
-            `the agent of node ${node.metadata.name} ignores ${title}; upgrade all agents to ${since} or later first`,
-          );
+        await checkServers(feature, field, errors);
+        if (needsAgents) checkAgents(feature, field, errors);
+      }
+      for (const [feature, field] of podUses(resource, object)) {
+        const { nodeName } = draft['spec'] as Pick<PodSpec, 'nodeName'>;
+        // A workload can always replace its pods. The scheduler keeps them away from earlier agents.
+        const isNew = before === undefined ? !isFromTemplate(object) : !podUses(resource, before).has(feature);
+        if (isNew) await checkServers(feature, field, errors);
+        if (isNew || (nodeName && operation !== 'update')) checkAgents(feature, field, errors, nodeName);
       }
     },
   };
+}
+
+/** A server of 0.2.0 rejects strict patches of a Node that has `declaredFeatures`, so the field waits for its upgrade. */
+export function declaredFeaturesAdmission(store: Store, ownName: string, world: World): AdmissionStep {
+  return {
+    name: 'declared-features',
+    appliesTo: ({ resource }, operation) => resource === resources.nodes.resource && operation === 'status',
+    async complete(draft, { before }) {
+      const { declaredFeatures, ...status } = (draft['status'] ?? {}) as NodeStatus;
+      if (declaredFeatures === undefined || (before?.['status'] as NodeStatus | undefined)?.declaredFeatures) return;
+      if ((await earlierServers(store, ownName, world))('declaredFeatures').length > 0) draft['status'] = status;
+    },
+  };
+}
+
+function refusal(who: string, feature: Feature, all: 'servers' | 'agents'): string {
+  const { since, title } = features[feature];
+  return `${who} ignores ${title}; upgrade all ${all} to ${since} or later first`;
 }

@@ -25,6 +25,13 @@ test('CPU and memory of a pod change in place, and nothing else does', async () 
   expect((await server.call('GET', `${path}/resize`)).json).toEqual((await server.call('GET', path)).json);
 });
 
+test('the resize subresource can be read and replaced', async () => {
+  const { json } = await server.call('GET', `${path}/resize`);
+  json.spec.containers[0].resources.limits.cpu = '400m';
+  await server.call('PUT', `${path}/resize`, json);
+  expect((await server.call('GET', path)).json.spec.containers[0].resources.limits.cpu).toBe('400m');
+});
+
 test.each([
   ['the QoS class would change', { requests: { cpu: '200m', memory: '100Mi' } }, 'Pod QOS Class may not change'],
   ['a limit would be removed', { limits: { memory: null } }, 'resource limits cannot be removed'],

@@ -104,6 +104,22 @@ export function checkDeviceVolumes(pod: Pod, container: Container, devices: read
   }
 }
 
+/** The targets of the mounts that become recursively read-only. An older Docker would ignore the option. */
+export function recursiveTargets(
+  { volumeMounts = [] }: Container,
+  { isSupported }: { readonly isSupported: boolean },
+): readonly string[] {
+  if (isSupported)
+    return volumeMounts
+      .filter(({ recursiveReadOnly = 'Disabled' }) => recursiveReadOnly !== 'Disabled')
+      .map(mountTarget);
+  const required = volumeMounts.find(({ recursiveReadOnly }) => recursiveReadOnly === 'Enabled');
+  if (required === undefined) return [];
+  throw configError(
+    `the mount at ${required.mountPath} has recursiveReadOnly: Enabled, which this node does not support: it needs Docker 25, Linux 5.12 and runc 1.1 or later. Upgrade the node, or use IfPossible`,
+  );
+}
+
 /** Whether the agent created what is mounted at `target`, as opposed to a host path or a network volume. */
 export function isAgentOwned(pod: Pod, container: Container, target: string, config: ConfigView): boolean {
   const name = container.volumeMounts?.find((mount) => mountTarget(mount) === target)?.name;

@@ -13,6 +13,7 @@ import { configHash } from '../pod-model/config-hash.ts';
 import {
   containerName,
   identityLabels,
+  label,
   type MemberIdentity,
   type NodeScope,
   type SandboxIdentity,
@@ -34,11 +35,19 @@ import { podHostname } from '../volume/identity-files.ts';
 import { fillFromImage } from '../volume/image-files.ts';
 import { type ImageVolumes, imageVolumesOf } from '../volume/image-volumes.ts';
 import { binaryStart } from './binary-start.ts';
-import { blockDevices, checkDeviceVolumes, containerMounts, isAgentOwned } from './container-mounts.ts';
+import {
+  blockDevices,
+  checkDeviceVolumes,
+  containerMounts,
+  isAgentOwned,
+  recursiveTargets,
+} from './container-mounts.ts';
+import { fileVariables } from './env-files.ts';
 import { chosenRuntime } from './runtime-choice.ts';
 import { type NodeProfiles, securityProfiles } from './security-profiles.ts';
 import { securitySettings } from './security-settings.ts';
 import { fitsSpareSandbox } from './spare-sandbox-fit.ts';
+import { strictIds } from './strict-user.ts';
 import { seedVolumes } from './volume-seeds.ts';
 
 /** Log retention per container: five files of 10 MiB, the kubelet's defaults. */
@@ -117,7 +126,7 @@ export class ContainerSpecBuilder implements ContainerComposer {
     const image = (await this.#options.keptImage?.(pod, spec)) ?? spec.image ?? '';
     const { attempt, sandboxId, podIp, runtime, targetId } = place;
     const sources = { config, facts: { ...facts(), podIp }, services: serviceEnvironment(pod, services()) };
-    const environment = environmentOf(pod, spec, sources);
+    const environment = environmentOf(pod, spec, { ...sources, files: await fileVariables(this.#options, pod, spec) });
     const expand = (text: string) => expandVariables(text, (name) => environment.get(name));
     const identity = memberIdentity(pod, container, place);
     const stopSignal = spec.lifecycle?.stopSignal;
@@ -151,7 +160,7 @@ export class ContainerSpecBuilder implements ContainerComposer {
       needsImageUser(pod, container) || settings.group !== undefined
         ? ((await engine.inspectImage(image))?.user ?? '')
         : '';
-    return {
+    return await this.#restricted(pod, spec, {
       name: containerName(identity),
       image,
       labels: identityLabels(scope, identity),
@@ -181,7 +190,22 @@ export class ContainerSpecBuilder implements ContainerComposer {
       stopTimeoutSeconds: podGraceMs(pod) / 1000,
       sysctls: {},
       log,
-    };
+    });
+  }
+
+  /** Applies `recursiveReadOnly` and strict groups, and records the results in labels for the container's status. */
+  async #restricted(pod: Pod, container: Container, spec: ContainerSpec): Promise<ContainerSpec> {
+    const { engine, engineFacts, scope } = this.#options;
+    const isSupported = engineFacts.current.recursiveReadOnlyRuntimes?.includes(spec.runtime ?? '') === true;
+    const targets = recursiveTargets(container, { isSupported });
+    const mounts = spec.mounts.map(
+      (mount): BindMount => (targets.includes(mount.target) ? { ...mount, recursiveReadOnly: true } : mount),
+    );
+    const labels = { ...spec.labels, [label.recursiveReadOnly]: String(targets.length > 0) };
+    if (pod.spec.securityContext?.supplementalGroupsPolicy !== 'Strict') return { ...spec, mounts, labels };
+    const ids = await strictIds({ engine, image: spec.image, labels: scopeLabels(scope) }, spec.security);
+    const security = { ...spec.security, user: ids.slice(0, 2).join(':'), supplementalGroups: ids.slice(1) };
+    return { ...spec, mounts, security, labels: { ...labels, [label.user]: ids.join() } };
   }
 }
 

@@ -56,6 +56,8 @@ export interface BindMount {
   /** Absolute path inside the container. */
   readonly target: string;
   readonly readOnly: boolean;
+  /** The mounts below it are read-only too. */
+  readonly recursiveReadOnly?: true;
   readonly propagation: 'rprivate' | 'rslave' | 'rshared';
   /** The engine gives the source the SELinux label that containers may use. */
   readonly relabel?: true;

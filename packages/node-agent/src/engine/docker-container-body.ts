@@ -107,12 +107,13 @@ function bindText({ propagation, readOnly, source, target }: BindMount): string 
 function mountBody(mount: BindMount): Docker.MountSettings {
   // Private is the default. Docker rejects it if given explicitly for a path inside or above its root, such as `/`.
   const propagation = (mount.propagation === 'rprivate' ? '' : mount.propagation) as Docker.MountPropagation;
+  // As in Kubernetes, submounts keep their own read-only setting by default.
+  const recursion = mount.recursiveReadOnly ? { ReadOnlyForceRecursive: true } : { ReadOnlyNonRecursive: true };
   return {
     Type: 'bind',
     Source: mount.source,
     Target: mount.target,
     ReadOnly: mount.readOnly,
-    // As in Kubernetes, submounts keep their own read-only setting.
-    BindOptions: { Propagation: propagation, ...(mount.readOnly ? { ReadOnlyNonRecursive: true } : {}) },
+    BindOptions: { Propagation: propagation, ...(mount.readOnly ? recursion : {}) },
   };
 }

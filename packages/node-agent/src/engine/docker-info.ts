@@ -18,7 +18,8 @@ interface DockerInfo {
   readonly MemoryLimit?: boolean;
   readonly PidsLimit?: boolean;
   readonly Labels?: readonly string[] | null;
-  readonly Runtimes?: object;
+  readonly Runtimes?: Readonly<Record<string, { readonly status?: Readonly<Record<string, string>> }>>;
+  readonly DefaultRuntime?: string;
   readonly SecurityOptions?: readonly string[] | null;
   readonly DriverStatus?: readonly (readonly string[])[] | null;
   readonly Containerd?: { readonly Address?: string };
@@ -53,6 +54,7 @@ export function engineInfoOf(info: DockerInfo, apiVersion: string): EngineInfo {
     cgroupParent: /^berth\.dev\/cgroup-parent=(.+)$/m.exec((info.Labels ?? []).join('\n'))?.[1],
     unenforced: cgroupFields.flatMap(([feature, field]) => (info[field] === false ? [feature] : [])),
     runtimes: Object.keys(info.Runtimes ?? {}),
+    recursiveReadOnlyRuntimes: recursiveReadOnlyRuntimes(info),
     hasCdi: (info.CDISpecDirs ?? []).length > 0,
     cdiDevices: isAtLeast(apiVersion, deviceListVersion)
       ? (info.DiscoveredDevices ?? []).flatMap(({ ID, Source }) => (Source === 'cdi' ? [ID] : []))
@@ -64,6 +66,16 @@ export function engineInfoOf(info: DockerInfo, apiVersion: string): EngineInfo {
       ...(info.OperatingSystem?.startsWith('Docker Desktop') ? [desktopIncompatibility] : []),
     ],
   };
+}
+
+/** The mount option `rro` needs Linux 5.12. Docker passes it on, and lists each runtime's options, from version 25. */
+function recursiveReadOnlyRuntimes({ DefaultRuntime = '', KernelVersion, Runtimes }: DockerInfo): readonly string[] {
+  const [, major, minor] = /^(\d+)\.(\d+)/.exec(KernelVersion) ?? [];
+  const hasKernel = Number(major) * 1000 + Number(minor) >= 5012;
+  const featuresOf = (name: string) => Runtimes?.[name]?.status?.['org.opencontainers.runtime-spec.features'];
+  return ['', ...Object.keys(Runtimes ?? {})].filter(
+    (name) => hasKernel && featuresOf(name || DefaultRuntime)?.includes('"rro"'),
+  );
 }
 
 /** Engine configurations that cannot run pods. The agent and the engine must share the host's user ID space. */

@@ -139,6 +139,8 @@ export interface EngineInfo {
   readonly cdiDevices?: readonly string[] | undefined;
   /** The names of the configured runtimes, e.g. `runc`. */
   readonly runtimes: readonly string[];
+  /** Those that can make a mount recursively read-only. The empty name stands for the default runtime. */
+  readonly recursiveReadOnlyRuntimes?: readonly string[];
   /** The enabled security features, such as `seccomp`, `apparmor` and `selinux`. */
   readonly securityFeatures: readonly string[];
   /** Why it cannot run pods, and what to do about it; empty when it can. */

@@ -7,7 +7,15 @@ export interface EngineReading extends EngineInfo {
 }
 
 /** The facts that components read each time they need them. A change of any other fact restarts the agent. */
-const changeable = ['version', 'engineId', 'operatingSystem', 'kernelVersion', 'runtimes', 'cdiDevices'] as const;
+const changeable = [
+  'version',
+  'engineId',
+  'operatingSystem',
+  'kernelVersion',
+  'runtimes',
+  'recursiveReadOnlyRuntimes',
+  'cdiDevices',
+] as const;
 
 export type FixedEngineFacts = Omit<EngineReading, (typeof changeable)[number]>;
 

@@ -24,6 +24,7 @@ export interface NodeFacts {
   readonly system: NodeSystemInfo;
   /** The engine's runtimes, which a RuntimeClass can name as its handler. */
   readonly runtimes: readonly string[];
+  readonly recursiveReadOnlyRuntimes?: readonly string[];
 }
 
 /** A condition with the status True. Its message says what to do. */
@@ -57,7 +58,10 @@ const healthyConditions = {
 export type NodeProblems = { readonly [Type in keyof typeof healthyConditions]?: NodeProblem | undefined };
 
 /** The facts that follow the engine and the devices. */
-export type ChangingFacts = Pick<NodeFacts, 'capacity' | 'allocatable' | 'system' | 'runtimes'>;
+export type ChangingFacts = Pick<
+  NodeFacts,
+  'capacity' | 'allocatable' | 'system' | 'runtimes' | 'recursiveReadOnlyRuntimes'
+>;
 
 /** The parts of the node status that change at run time. */
 export interface NodeHealth {
@@ -100,7 +104,16 @@ export function nodeStatus(atStart: NodeFacts, health: NodeHealth): NodeStatus {
     ],
     daemonEndpoints: { kubeletEndpoint: { Port: health.kubeletPort ?? 0 } },
     nodeInfo: facts.system,
-    runtimeHandlers: facts.runtimes.map((name) => ({ name })),
+    runtimeHandlers: facts.runtimes.map((name) => ({
+      name,
+      ...(facts.recursiveReadOnlyRuntimes?.includes(name) && { features: { recursiveReadOnlyMounts: true } }),
+    })),
+    features: { supplementalGroupsPolicy: true },
+    declaredFeatures: [
+      'InPlacePodLevelResourcesVerticalScaling',
+      'InPlacePodVerticalScalingInitContainers',
+      'RestartAllContainersOnContainerExits',
+    ],
     images: health.images
       // The servers take a digest as the sign that a registry has the image.
       .map(({ isLocal, names, sizeBytes }) => ({

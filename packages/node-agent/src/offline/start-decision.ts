@@ -71,6 +71,7 @@ function podOmission(pod: Pod, record: PodRecord, ofClaims: Omission | undefined
   if (record.hasEnded === true || isFinalPhase(pod.status?.phase)) return 'Ended';
   // This includes all pods of Jobs.
   if (restartPolicy !== 'Always') return 'RunsToCompletion';
+  if (pod.spec.containers.some((each) => (each.restartPolicy ?? 'Always') !== 'Always')) return 'RunsToCompletion';
   if (!isReplica(pod) && !staysOnLostNode(pod)) return 'NoToleration';
   if (volumes.some(({ csi, nfs }) => (csi ?? nfs) !== undefined)) return 'SharedVolume';
   if (ofClaims !== undefined) return ofClaims;

@@ -19,6 +19,12 @@ export const label = {
   runtime: 'berth.dev/runtime',
   devices: 'berth.dev/devices',
   hostname: 'berth.dev/hostname',
+  /** How often all containers of the pod had been restarted together. */
+  podRestarts: 'berth.dev/pod-restarts',
+  /** The user ID, the group ID and the supplemental groups, with commas. Only with the groups policy `Strict`. */
+  user: 'berth.dev/user',
+  /** Whether the mounts that ask for it are recursively read-only. */
+  recursiveReadOnly: 'berth.dev/recursive-read-only',
 } as const;
 
 /** The role of a sandbox that was started in advance. It keeps this label when a pod gets it. */

@@ -1,4 +1,4 @@
-import { isDoneOnSuccess, type Pod } from '@berth/api';
+import type { Pod } from '@berth/api';
 import {
   type ExitedMember,
   isExitedMember,
@@ -8,6 +8,14 @@ import {
 } from '../pod-model/observed-container.ts';
 import { currentMember, type PodSituation, type SpecifiedContainer } from '../pod-model/pod-situation.ts';
 import { freshRun, type RunState } from '../pod-model/pod-worker-state-view.ts';
+import {
+  hasSucceeded,
+  isOfFormerSandbox,
+  type PodRestarts,
+  precedesRestart,
+  restartDecision,
+  restartPolicyOf,
+} from './restart-decision.ts';
 import { afterCrash, afterLostSandbox } from './restart-delay.ts';
 
 /** After an external stop, wait this long, because `docker restart` is about to start the container itself. */
@@ -26,26 +34,27 @@ export type ContainerProgress =
       readonly delaySeconds: number;
       /** The backoff if the next attempt also exits early. */
       readonly backoffSeconds: number;
+      readonly isPodRestart?: true;
     }
   /** It exited and will not be restarted. */
   | { readonly kind: 'finished'; readonly member: ExitedMember; readonly succeeded: boolean };
 
-export function containerProgress(situation: PodSituation, pod: Pod, container: SpecifiedContainer): ContainerProgress {
+export function containerProgress(
+  situation: PodSituation,
+  pod: Pod,
+  container: SpecifiedContainer,
+  restarts: PodRestarts,
+): ContainerProgress {
   const member = currentMember(situation, container.spec.name);
+  // An init container's work is lost with its sandbox, even if the sandbox was removed externally.
   if (container.role === 'init' && isOfFormerSandbox(situation, member)) return { kind: 'absent' };
   if (isRunningMember(member)) {
     const run = situation.workerState.runs.get(member.id) ?? freshRun;
     return { kind: 'running', member, run, started: hasStarted(container, run) };
   }
-  if (isExitedMember(member)) return endedProgress(situation, pod, container, member);
+  if (isExitedMember(member)) return endedProgress(situation, pod, container, member, restarts);
   if (member === undefined || member.removed) return { kind: 'absent' };
   return { kind: 'created', member };
-}
-
-/** An init container's work is lost with its sandbox, even if the sandbox was removed externally. */
-function isOfFormerSandbox({ sandboxes }: PodSituation, member: ObservedMember | undefined): boolean {
-  const [newest] = sandboxes;
-  return isExitedMember(member) && newest !== undefined && member.identity.sandboxId !== newest.id;
 }
 
 function endedProgress(
@@ -53,12 +62,22 @@ function endedProgress(
   pod: Pod,
   container: SpecifiedContainer,
   member: ExitedMember,
+  restarts: PodRestarts,
 ): ContainerProgress {
-  const { exitCode, startError } = member.state;
-  const succeeded = exitCode === 0 && startError === '';
+  const decision = restartDecision(situation, pod, container, member);
+  if (precedesRestart(member, restarts)) {
+    // All containers wait for the backoff of the one that restarts the pod. Being killed for it is not a crash.
+    const { backoffSeconds } = decision === 'pod' ? backoff(situation, member) : member.identity;
+    const wait = restarts.cause ? backoff(situation, restarts.cause) : { dueMs: situation.nowMs, delaySeconds: 0 };
+    return { ...wait, kind: 'waiting', member, backoffSeconds, isPodRestart: true };
+  }
+  return decision === 'nothing'
+    ? { kind: 'finished', member, succeeded: hasSucceeded(member) }
+    : backoff(situation, member);
+}
+
+function backoff(situation: PodSituation, member: ExitedMember): Extract<ContainerProgress, { kind: 'waiting' }> {
   const hasLostSandbox = isOfFormerSandbox(situation, member);
-  const isDone = succeeded && !member.isStopped && !hasLostSandbox;
-  if (!runsAgain(pod, container, { isDone, succeeded })) return { kind: 'finished', member, succeeded };
   const { backoffSeconds } = member.identity;
   const endedAtMs = situation.workerState.runs.get(member.id)?.endedAtMs ?? situation.nowMs;
   // An external removal is not a crash, so the backoff does not grow.
@@ -66,21 +85,6 @@ function endedProgress(
   const delay = (hasLostSandbox ? afterLostSandbox : afterCrash)({ ...member.state, backoffSeconds });
   const dueMs = endedAtMs + Math.max(delay.delaySeconds * 1000, member.isStopped ? startedAgainWithinMs : 0);
   return { kind: 'waiting', member, ...delay, dueMs };
-}
-
-/**
- * Applies the restart policy. Even under `Always`, an init container is done once it succeeds. So is a container marked
- * as done on success, unless it was stopped externally or by an engine shutdown, because servers also exit with 0 then.
- */
-function runsAgain(
-  pod: Pod,
-  { role, sidecar, spec }: SpecifiedContainer,
-  { isDone, succeeded }: { readonly isDone: boolean; readonly succeeded: boolean },
-): boolean {
-  if (sidecar) return true;
-  if (role === 'debug') return false;
-  if (alwaysRestarts(pod) && role === 'container') return !(isDone && isDoneOnSuccess(pod, spec.name));
-  return pod.spec.restartPolicy !== 'Never' && !succeeded;
 }
 
 /** True once the postStart hook has finished and the startup probe, if any, has succeeded. */
@@ -93,12 +97,8 @@ function hasStarted({ spec }: SpecifiedContainer, run: RunState): boolean {
  * True if the container has started and passes its readiness probe, if any, or is done on success and has succeeded.
  */
 export function isReady(pod: Pod, container: SpecifiedContainer, progress: ContainerProgress): boolean {
-  if (progress.kind === 'finished' && alwaysRestarts(pod)) return container.role === 'container' && progress.succeeded;
+  if (progress.kind === 'finished' && restartPolicyOf(pod, container.spec) === 'Always')
+    return container.role === 'container' && progress.succeeded;
   if (progress.kind !== 'running' || !progress.started) return false;
   return container.spec.readinessProbe === undefined || progress.run.readiness === true;
-}
-
-/** With `restartPolicy: Always`, the pod keeps running even when its containers are done. */
-export function alwaysRestarts({ spec }: Pod): boolean {
-  return (spec.restartPolicy ?? 'Always') === 'Always';
 }

@@ -16,6 +16,7 @@ export type PodAction =
       readonly attempt: number;
       readonly sandboxId: string;
       readonly backoffSeconds: number;
+      readonly podRestarts: number;
     }
   | { readonly kind: 'start-container'; readonly containerId: string; readonly container: SpecifiedContainer }
   | { readonly kind: 'limit-pod'; readonly containerId: string; readonly limits: ContainerLimits }

@@ -6,12 +6,15 @@ import {
   type SpecifiedContainer,
   specifiedContainers,
 } from '../pod-model/pod-situation.ts';
-import { alwaysRestarts, type ContainerProgress, containerProgress } from './container-progress.ts';
+import { type ContainerProgress, containerProgress } from './container-progress.ts';
+import { type PodRestarts, podRestarts, precedesRestart, restartPolicyOf } from './restart-decision.ts';
 
 export interface TrackedContainer extends SpecifiedContainer {
   readonly progress: ContainerProgress;
   /** An init container counts as succeeded once a later container has started, regardless of its engine record. */
   readonly isPassed: boolean;
+  /** The label of its next run. See `PodRestarts`. */
+  readonly podRestarts: number;
 }
 
 /** The lifecycle state of a whole pod. */
@@ -24,6 +27,7 @@ export interface PodProgress {
    */
   readonly due: readonly TrackedContainer[];
   readonly outcome: PodOutcome;
+  readonly restarts: PodRestarts;
 }
 
 export type PodOutcome =
@@ -33,14 +37,20 @@ export type PodOutcome =
 
 export function podProgress(situation: PodSituation, pod: Pod): PodProgress {
   const specified = specifiedContainers(pod);
+  const restarts = podRestarts(situation, pod, specified);
   // An init container may have been removed or rerun externally. A later container proves that it succeeded.
   const lastBegun = specified.findLastIndex(
-    ({ role, spec }) => role !== 'debug' && isOfNewestSandbox(situation, spec.name),
+    ({ role, spec }) => role !== 'debug' && hasBegun(situation, spec.name, restarts),
   );
   const containers = specified.map((container, index): TrackedContainer => {
-    const progress = containerProgress(situation, pod, container);
+    const progress = containerProgress(situation, pod, container, restarts);
     const isPassed = container.role === 'init' && !container.sidecar && index < lastBegun;
-    return { ...container, isPassed, progress: isPassed ? asCompleted(progress) : progress };
+    return {
+      ...container,
+      isPassed,
+      podRestarts: restarts.count,
+      progress: isPassed ? asCompleted(progress) : progress,
+    };
   });
   const init = containers.filter(({ role }) => role === 'init');
   const main = containers.filter(({ role }) => role === 'container');
@@ -53,7 +63,7 @@ export function podProgress(situation: PodSituation, pod: Pod): PodProgress {
     : reached.filter((container) => container.sidecar || container === blocked);
   // Ephemeral containers do not wait for init containers, because they may be there to debug them.
   const debug = containers.filter(({ role }) => role === 'debug');
-  return { containers, initialized, due: [...due, ...debug], outcome: outcomeOf(situation, pod, init, main) };
+  return { containers, initialized, restarts, due: [...due, ...debug], outcome: outcomeOf(situation, pod, init, main) };
 }
 
 /** The engine reports only the last run, but for an init container the earlier, successful run counts. */
@@ -63,9 +73,13 @@ function asCompleted(progress: ContainerProgress): ContainerProgress {
   return { kind: 'finished', member: { ...progress.member, state }, succeeded: true };
 }
 
-function isOfNewestSandbox(situation: PodSituation, name: string): boolean {
+function hasBegun(situation: PodSituation, name: string, restarts: PodRestarts): boolean {
   const member = currentMember(situation, name);
-  return member !== undefined && member.identity.sandboxId === situation.sandboxes[0]?.id;
+  return (
+    member !== undefined &&
+    member.identity.sandboxId === situation.sandboxes[0]?.id &&
+    !precedesRestart(member, restarts)
+  );
 }
 
 function letsNextBegin({ sidecar, progress }: TrackedContainer): boolean {
@@ -101,7 +115,9 @@ function outcomeOf(
   }
   if (init.some(({ progress }) => progress.kind === 'finished' && !progress.succeeded)) return { kind: 'failed' };
   const ended = main.flatMap(({ progress }) => (progress.kind === 'finished' ? [progress] : []));
-  if (ended.length < main.length || alwaysRestarts(pod)) return { kind: 'open' };
+  // A container that is marked as done on success keeps its pod running.
+  if (ended.length < main.length || main.some(({ spec }) => restartPolicyOf(pod, spec) === 'Always'))
+    return { kind: 'open' };
   return ended.every(({ succeeded }) => succeeded) ? { kind: 'succeeded' } : { kind: 'failed' };
 }
 

@@ -8,6 +8,7 @@ import { podCgroupLimits } from '../pod-spec/resource-settings.ts';
 import type { PlanDraft } from './pod-action.ts';
 import type { PodProgress, TrackedContainer } from './pod-progress.ts';
 import { planResize, restartsForSize } from './resize-plan.ts';
+import { precedesRestart } from './restart-decision.ts';
 import { retryDelayMs } from './restart-delay.ts';
 import { isStarting, planStopOf, podGraceMs } from './teardown-plan.ts';
 
@@ -19,6 +20,7 @@ const failedPostStartHook = 'FailedPostStartHook';
 /** Plans the steps that start a pod or keep it running. */
 export function planRun(draft: PlanDraft, situation: PodSituation, pod: Pod, progress: PodProgress): void {
   planFiles(draft, situation);
+  if (planPodRestart(draft, situation, pod, progress)) return;
   const sandbox = planSandbox(draft, situation, pod);
   let isFree = true;
   for (const container of progress.due) {
@@ -31,6 +33,20 @@ export function planRun(draft: PlanDraft, situation: PodSituation, pod: Pod, pro
   if (sandbox !== undefined) planUnexpectedRuns(draft, situation, pod, progress);
   planResize(draft, situation, pod, progress);
   planLeftovers(draft, situation);
+}
+
+/** Kills the containers from before a restart of the pod, without hooks or grace period. True until none is left. */
+function planPodRestart(draft: PlanDraft, situation: PodSituation, pod: Pod, { restarts }: PodProgress): boolean {
+  if (restarts.count === 0) return false;
+  const left = [...situation.members.values()]
+    .flat()
+    .filter((member) => precedesRestart(member, restarts) && member.state.kind !== 'exited' && !member.removed);
+  for (const member of left) {
+    const reason = `Stopping container ${member.identity.container}: a rule restarts all containers`;
+    if (member.state.kind === 'running') planStopOf(draft, situation, pod, member, { graceMs: 0, reason });
+    else if (!isStarting(situation, member)) draft.add({ kind: 'remove', containerId: member.id });
+  }
+  return left.length > 0;
 }
 
 /**
@@ -173,7 +189,14 @@ function planCreate(
     return;
   }
   if (usable === undefined || (workerState.files.kind !== 'ready' && workerState.files.kind !== 'outdated')) return;
-  draft.add({ kind: 'create-container', container, attempt, sandboxId: usable.sandbox.id, backoffSeconds });
+  draft.add({
+    kind: 'create-container',
+    container,
+    attempt,
+    sandboxId: usable.sandbox.id,
+    backoffSeconds,
+    podRestarts: container.podRestarts,
+  });
 }
 
 function planStart(

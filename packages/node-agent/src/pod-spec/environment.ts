@@ -15,6 +15,8 @@ import { expandVariables } from './variable-expansion.ts';
 export interface EnvironmentSources {
   readonly config: ConfigView;
   readonly facts: DownwardApiValues;
+  /** The values of the `fileKeyRef` sources. */
+  readonly files?: ReadonlyMap<EnvVarSource, string>;
   /** The service environment variables. The container's own variables override them. */
   readonly services: ReadonlyMap<string, string>;
 }
@@ -48,8 +50,9 @@ function referredValue(
   pod: Pod,
   container: Container,
   source: EnvVarSource,
-  { config, facts }: EnvironmentSources,
+  { config, facts, files }: EnvironmentSources,
 ): string | undefined {
+  if (source.fileKeyRef !== undefined) return files?.get(source);
   if (source.fieldRef !== undefined) return fieldValue(pod, source.fieldRef.fieldPath, facts);
   if (source.resourceFieldRef !== undefined) {
     const { containerName } = source.resourceFieldRef;

@@ -7,6 +7,7 @@ import {
   type Pod,
   type ResourceRequirements,
 } from '@berth/api';
+import { label } from '../pod-model/container-identity.ts';
 import { type ExitedMember, isExitedMember, type ObservedMember } from '../pod-model/observed-container.ts';
 import { currentMember, isBeingDeleted, type PodSituation } from '../pod-model/pod-situation.ts';
 import {
@@ -45,6 +46,7 @@ export function containerStatus(
   const ended = lastEnded(situation, newest, state, previous);
   return {
     ...resourceStatus(situation, pod, container, previous),
+    ...(newest && securityStatus(pod, container, newest)),
     name: spec.name,
     state,
     lastState: ended === undefined ? {} : { terminated: ended },
@@ -59,6 +61,25 @@ export function containerStatus(
       : { containerID: engineId(newest.id) }),
     // For a regular init container, completion counts instead of its start.
     started: (container.role === 'container' || container.sidecar) && progress.kind === 'running' && progress.started,
+  };
+}
+
+/** The user and the mounts with which the container was created, if it has `Strict` groups or `recursiveReadOnly`. */
+function securityStatus(
+  pod: Pod,
+  { spec }: TrackedContainer,
+  { labels }: ObservedMember,
+): Pick<ContainerStatus, 'user' | 'volumeMounts'> {
+  const [uid, ...supplementalGroups] = labels[label.user]?.split(',').map(Number) ?? [];
+  const mounts = spec.volumeMounts?.some((mount) => mount.recursiveReadOnly) ? spec.volumeMounts : undefined;
+  const volumeMounts = mounts?.map(({ mountPath, name, readOnly, recursiveReadOnly = 'Disabled' }) => {
+    const isRecursive = recursiveReadOnly !== 'Disabled' && labels[label.recursiveReadOnly] === 'true';
+    return { name, mountPath, ...(readOnly && { readOnly, recursiveReadOnly: isRecursive ? 'Enabled' : 'Disabled' }) };
+  });
+  const isStrict = uid !== undefined && pod.spec.securityContext?.supplementalGroupsPolicy === 'Strict';
+  return {
+    ...(volumeMounts && { volumeMounts }),
+    ...(isStrict && { user: { linux: { uid, gid: supplementalGroups[0] ?? 0, supplementalGroups } } }),
   };
 }
 
@@ -147,6 +168,8 @@ function currentState(
       : known.failure;
   if (problem !== undefined) return { waiting: { reason: problem.reason, message: problem.message } };
   if (progress.kind === 'waiting') {
+    if (progress.isPodRestart && situation.nowMs >= progress.dueMs && !isEnding(pod))
+      return { waiting: { reason: 'RestartingAllContainers' } };
     if (situation.nowMs >= progress.dueMs || progress.delaySeconds === 0)
       return { terminated: terminatedState(progress.member, situation.workerState.runs) };
     const where = `${spec.name} pod=${pod.metadata.name}_${pod.metadata.namespace}(${situation.uid})`;

@@ -51,6 +51,7 @@ export function podConditions(facts: ConditionFacts): readonly PodCondition[] {
     readyVerdict(facts, containersReady),
     containersReady,
     ...resizeVerdicts(facts),
+    ...restartVerdicts(facts),
     ...evictionVerdicts(facts),
     ...unmountVerdicts(facts),
     ...resumeVerdicts(facts),
@@ -76,6 +77,15 @@ function resizeVerdicts({ isSized, workerState, phase }: ConditionFacts): readon
       : [{ type: 'PodResizePending', status: 'True', ...resizeRejection } as const]),
     ...(isSized ? [] : [{ type: 'PodResizeInProgress', status: 'True', ...error } as const]),
   ];
+}
+
+function restartVerdicts({ previous, progress: { restarts } }: ConditionFacts): readonly Verdict[] {
+  const type = 'AllContainersRestarting';
+  const { cause, count } = restarts;
+  if (cause === undefined)
+    return count > 0 || previous.some((known) => known.type === type) ? [{ type, status: 'False' }] : [];
+  const message = `container ${cause.identity.container} exited with code ${cause.state.exitCode}`;
+  return [{ type, status: 'True', reason: 'RestartAllContainersStarted', message }];
 }
 
 /** Lets controllers distinguish an eviction from a failure of the pod itself. */

@@ -17,7 +17,7 @@ export function podPhase(
   if (ended && (idle || statuses.every(({ state }) => state?.terminated !== undefined))) {
     return statuses.every(({ state }) => state?.terminated?.exitCode === 0) ? 'Succeeded' : 'Failed';
   }
-  if (!progress.initialized) return 'Pending';
+  if (!progress.initialized && progress.restarts.count === 0) return 'Pending';
   // Waiting for the first time keeps a pod Pending; waiting for a restart does not.
   const fresh = statuses.some(
     ({ state, lastState }) => state?.waiting !== undefined && lastState?.terminated === undefined,

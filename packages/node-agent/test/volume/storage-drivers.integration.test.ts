@@ -388,3 +388,12 @@ test('an attachment affects the pods of its claim, and is not used while it is b
   expect(affectedClaims('VolumeAttachment', ending, config)).toEqual([{ name: 'data' }]);
   await expect(mounter.mount(claimed())).rejects.toThrow('volume v is not attached to this node yet');
 });
+
+test('with serviceAccountTokenInSecrets, tokens are not in the volume context', async () => {
+  const { mounter } = await nodeWith({ serviceAccountTokenInSecrets: true, tokenRequests: [{ audience: 'vault' }] });
+  await mounter.mount(claimed());
+  expect(driver.last['publish']).toHaveProperty('volumeContext', {});
+  expect(driver.last['publish']).toMatchObject({
+    secrets: { 'csi.storage.k8s.io/serviceAccount.tokens': expect.stringContaining('token-1') },
+  });
+});

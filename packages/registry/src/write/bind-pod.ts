@@ -105,7 +105,7 @@ function bound(
   { nodeName, annotations = {} }: PodBinding,
   now: string,
 ): ObjectDraft {
-  const { spec, status } = before;
+  const { spec, status: { nominatedNodeName: _, ...status } = {} } = before;
   const draft = draftFrom(before);
   draft['spec'] = { ...spec, nodeName };
   draft['status'] = { ...status, conditions: withScheduled(before, now) };

@@ -38,22 +38,29 @@ export class GangDecisions {
     gangs.parked.add(gang);
     if (this.#present(gang) < gang.size) {
       cluster.pods.state[first] = podState.parked;
-      sink.rejected(
-        first,
-        this.#rejection(first, `waiting for the other pods of gang "${gang.key}": it needs ${gang.size} at once`),
-      );
+      const message = Number.isFinite(gang.size)
+        ? `waiting for the other pods of gang "${gang.key}": it needs ${gang.size} at once`
+        : `waiting for ${gang.key}, which does not exist`;
+      sink.rejected(first, this.#rejection(first, message));
       return;
     }
-    for (const pod of waiting) queue.remove(pod);
-    const result = this.#placer.place(gang, waiting);
+    const missing = gang.isMinimum ? gang.size - (this.#present(gang) - waiting.length) : waiting.length;
+    const decided = missing > 0 ? waiting : [first];
+    // A pod that fits nowhere must not keep the others from reaching the minimum.
+    const isUnfit = (pod: PodId): number => Number(gang.isMinimum && this.#parts.classOf(pod).best() < 0);
+    const needed = decided.toSorted((a, b) => isUnfit(a) - isUnfit(b));
+    const further = needed.splice(Math.max(1, missing));
+    for (const pod of decided) queue.remove(pod);
+    const result = this.#placer.place(gang, needed);
     gang.triedAt = cluster.version;
     if ('scores' in result) {
-      gangs.parked.delete(gang);
-      for (const [at, pod] of waiting.entries()) sink.placed(pod, result.scores[at] as number);
+      if (needed.length === waiting.length) gangs.parked.delete(gang);
+      for (const [at, pod] of needed.entries()) sink.placed(pod, result.scores[at] as number);
+      this.#enqueue(further);
       return;
     }
-    const rejection = this.#rejection(result.stuck, this.#shortfall(gang, waiting, result));
-    for (const pod of waiting) {
+    const rejection = this.#rejection(result.stuck, this.#shortfall(gang, needed, result));
+    for (const pod of decided) {
       cluster.pods.state[pod] = podState.parked;
       sink.rejected(pod, rejection);
     }
@@ -61,18 +68,23 @@ export class GangDecisions {
 
   /** Requeues rejected gangs after a change that could make them fit. */
   requeue(): void {
-    const { cluster, gangs, queue } = this.#parts;
+    const { cluster, gangs } = this.#parts;
     for (const gang of gangs.parked) {
       const waiting = this.#waiting(gang);
-      const [first] = waiting;
       const shouldRetry = gang.triedAt !== cluster.version && this.#present(gang) >= gang.size;
-      if (first === undefined) gangs.parked.delete(gang);
-      if (first === undefined || !shouldRetry || this.#parts.classOf(first).best() < 0) continue;
+      if (waiting.length === 0) gangs.parked.delete(gang);
+      const candidates = gang.isMinimum ? waiting : waiting.slice(0, 1);
+      if (!shouldRetry || candidates.every((pod) => this.#parts.classOf(pod).best() < 0)) continue;
       gangs.parked.delete(gang);
-      for (const pod of waiting) {
-        cluster.pods.state[pod] = podState.pending;
-        queue.push(pod);
-      }
+      this.#enqueue(waiting);
+    }
+  }
+
+  #enqueue(pods: readonly PodId[]): void {
+    const { cluster, queue } = this.#parts;
+    for (const pod of pods) {
+      cluster.pods.state[pod] = podState.pending;
+      if (!queue.has(pod)) queue.push(pod);
     }
   }
 

@@ -6,12 +6,14 @@ export class Gang {
   readonly key: string;
   /** The number of pods that must be placed together, according to the most recently added pod. */
   size: number;
+  readonly isMinimum: boolean;
   topologyKey: string | undefined;
   readonly members: Set<PodId> = new Set();
   /** The cluster version at the last attempt, or -1 to force a retry. */
   triedAt = -1;
 
-  constructor({ key, size, topologyKey }: GangSpec) {
+  constructor({ isMinimum = false, key, size, topologyKey }: GangSpec) {
+    this.isMinimum = isMinimum;
     this.key = key;
     this.size = size;
     this.topologyKey = topologyKey;

@@ -1,4 +1,4 @@
-import { agentLacks, type Node, type Taint } from '@berth/api';
+import { agentLacks, type Feature, features, type Node, type Taint } from '@berth/api';
 
 /** The properties of a node that do not depend on its pods. */
 export interface NodeFacts {
@@ -6,7 +6,7 @@ export interface NodeFacts {
   readonly labels: Readonly<Record<string, string>>;
   readonly taints: readonly Taint[];
   readonly unschedulable: boolean;
-  readonly ignoresHostnameOverride?: boolean;
+  readonly missingFeatures?: readonly Feature[];
 }
 
 const noLabels: Readonly<Record<string, string>> = {};
@@ -18,8 +18,13 @@ export function nodeFacts(node: Node): NodeFacts {
     labels: node.metadata.labels ?? noLabels,
     taints: node.spec?.taints ?? noTaints,
     unschedulable: node.spec?.unschedulable === true,
-    ignoresHostnameOverride: agentLacks(node, 'hostnameOverride'),
+    missingFeatures: missingFeatures(node),
   };
+}
+
+/** The features of pods that the node's agent would ignore. */
+export function missingFeatures(node: Node): readonly Feature[] {
+  return (Object.keys(features) as Feature[]).filter((each) => features[each].podField && agentLacks(node, each));
 }
 
 /** The value of a label; label keys may be names that every object inherits, such as `constructor`. */
@@ -31,7 +36,7 @@ export function labelOf(labels: Readonly<Record<string, string>>, key: string): 
 export function sameFacts(left: NodeFacts, right: NodeFacts): boolean {
   return (
     left.unschedulable === right.unschedulable &&
-    left.ignoresHostnameOverride === right.ignoresHostnameOverride &&
+    left.missingFeatures?.join() === right.missingFeatures?.join() &&
     sameLabels(left.labels, right.labels) &&
     left.taints.length === right.taints.length &&
     left.taints.every((taint, at) => sameTaint(taint, right.taints[at]))

@@ -1,5 +1,6 @@
 import {
   deepEqual,
+  type Feature,
   type HostPort,
   hostPorts,
   type PodAffinity,
@@ -29,7 +30,7 @@ export interface SpecFacts {
   readonly nodeLabels: Readonly<Record<string, string>>;
   readonly preferences: readonly NodePreference[];
   readonly tolerations: readonly Toleration[];
-  readonly overridesHostname: boolean;
+  readonly features: readonly Feature[];
   readonly spread: readonly TopologySpreadConstraint[];
   readonly affinity: PodAffinity;
   readonly antiAffinity: PodAffinity;
@@ -132,7 +133,7 @@ function specFacts(id: number, spec: PlacementSpec, requests: PodRequests): Omit
     nodeLabels: spec.nodeSelector ?? {},
     preferences: nodePreferences(spec.affinity?.nodeAffinity),
     tolerations: spec.tolerations ?? [],
-    overridesHostname: spec.hostnameOverride !== undefined,
+    features: spec.features ?? [],
     spread: spec.topologySpreadConstraints ?? [],
     affinity,
     antiAffinity,

@@ -2,11 +2,14 @@ import {
   type Affinity,
   type Container,
   countedSpec,
+  type Feature,
   isFinalPhase,
   type NodeSelectorTerm,
   type Pod,
+  type PodGroup,
   type PodSpec,
   podClaims,
+  podFeatures,
   startDomainAnnotation,
 } from '@berth/api';
 import { devicesAnnotation } from './device-demand.ts';
@@ -34,7 +37,6 @@ const specFields = [
   'topologySpreadConstraints',
   'overhead',
   'resources',
-  'hostnameOverride',
 ] as const;
 
 /**
@@ -44,6 +46,7 @@ const specFields = [
 export interface PlacementSpec extends Pick<PodSpec, (typeof specFields)[number]> {
   readonly containers: readonly PlacementContainer[];
   readonly initContainers?: readonly PlacementContainer[];
+  readonly features?: readonly Feature[];
   /** Names of volume claims, in the pod's own namespace. */
   readonly claims?: readonly string[];
   /** The nodes on which its workload keeps failing. Only the caller knows the other pods' statuses, and adds this. */
@@ -66,6 +69,8 @@ export interface SchedulingView {
   /** Only the annotations that the scheduler reads. */
   readonly annotations: Readonly<Record<string, string>>;
   readonly placing: PlacementSpec;
+  /** The PodGroup that the pod names, which the caller adds. It has no spec while it does not exist. */
+  readonly group?: { readonly name: string; readonly spec?: PodGroup['spec'] };
   /**
    * The node that affinity pins the pod to, as for DaemonSet pods. It is kept separate so that such pods share one
    * spec.
@@ -156,6 +161,8 @@ export function placementSpec(pod: Pod, isPinned = false): PlacementSpec {
   if (spec.initContainers !== undefined) placing.initContainers = spec.initContainers.map(placementContainer);
   const claims = podClaims(pod);
   if (claims.length > 0) placing.claims = claims.map(({ name }) => name);
+  const features = podFeatures(spec);
+  if (features.length > 0) placing.features = features;
   for (const name of specFields) if (spec[name] !== undefined) Object.assign(placing, { [name]: spec[name] });
   if (isPinned && spec.affinity !== undefined) placing.affinity = withoutPin(spec.affinity);
   return placing;

@@ -16,7 +16,7 @@ export interface PodTrackerListener {
   onGone(pod: PodId): void;
   /** A pod that belongs to a gang was added. */
   onGang(pod: PodId, note: GangSpec): void;
-  /** The pod was removed from the session. */
+  /** The pod was removed from the session, or leaves its gang. */
   onForgotten(pod: PodId): void;
   /** No pod has these labels any more. */
   onLabelsDropped(labels: LabelSet): void;
@@ -75,6 +75,7 @@ export class PodTracker {
       if (note !== undefined) this.#listener.onGang(id, note);
     } else {
       this.#update(id, parsed);
+      if (pod.group !== undefined) this.#regroup(id, pod);
     }
     this.#settle(id, pod);
   }
@@ -203,6 +204,16 @@ export class PodTracker {
       }
     }
     this.#forget(spec, labels);
+  }
+
+  /** Unlike the annotations of a gang, a PodGroup can appear or change while its pods wait. */
+  #regroup(id: PodId, pod: SchedulingView): void {
+    this.#listener.onForgotten(id);
+    const note = gangSpecOf(pod);
+    if (note !== undefined) this.#listener.onGang(id, note);
+    if (this.#cluster.pods.state[id] !== podState.parked) return;
+    this.#listener.unpark(id);
+    this.#enqueue(id);
   }
 
   /** A queued pod may stand for the parked pods of its class, so the next one must take its place. */

@@ -16,6 +16,8 @@ export interface VolumeClaim {
   readonly reason?: string;
   /** The storage driver that has the volume, or will make it. */
   readonly driver?: string;
+  /** Its pods go only to nodes that have the driver. */
+  readonly needsDriver?: boolean;
   /** While its volume group has no node: the `cpu` and `memory` that all pods of the group request. */
   readonly groupRequests?: Readonly<Record<string, string>>;
 }
@@ -27,6 +29,7 @@ export interface KnownClaim {
   readonly version: number;
   readonly reason: string | undefined;
   readonly driver: string | undefined;
+  readonly needsDriver: boolean;
   readonly groupRequests: VolumeClaim['groupRequests'];
   reaches(node: NodeFacts): boolean;
 }
@@ -40,7 +43,7 @@ export class ClaimTable {
     return this.#claims.get(`${namespace}/${name}`);
   }
 
-  set({ namespace, name, state, nodeAffinity, reason, driver, groupRequests }: VolumeClaim): void {
+  set({ namespace, name, state, nodeAffinity, reason, driver, needsDriver = false, groupRequests }: VolumeClaim): void {
     const terms: readonly NodeSelection[] | undefined = nodeAffinity?.nodeSelectorTerms.map((term) =>
       compileTerm(term, false),
     );
@@ -49,6 +52,7 @@ export class ClaimTable {
       version: this.#versions++,
       reason,
       driver,
+      needsDriver,
       groupRequests,
       reaches: (node) => terms === undefined || terms.some((term) => term.matches(node)),
     });

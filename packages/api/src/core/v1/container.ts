@@ -12,6 +12,7 @@ import {
   type ResourceRequirements,
   resourceRequirements,
 } from './container-resources.ts';
+import { type ContainerRestartRule, containerRestartRule } from './container-restart.ts';
 import { checkContainer } from './container-validation.ts';
 import { type EnvFromSource, type EnvVar, envFromSource, envVar } from './environment.ts';
 import { warnOfContainer } from './pod-warnings.ts';
@@ -63,6 +64,7 @@ export interface Container {
   readonly startupProbe?: Probe;
   readonly resizePolicy?: readonly ContainerResizePolicy[];
   readonly restartPolicy?: string;
+  readonly restartPolicyRules?: readonly ContainerRestartRule[];
 }
 
 export const container: Message<Container> = message({
@@ -127,9 +129,13 @@ export const container: Message<Container> = message({
       containerResizePolicy,
       atomicList,
     ),
-    restartPolicy: text(24, 'For init containers: Always makes the container a sidecar that keeps running.', {
+    restartPolicy: text(24, "Overrides the pod's restart policy. Always makes an init container a sidecar.", {
       keepZero: true,
-      values: ['Always'],
+      values: ['Always', 'Never', 'OnFailure'],
+    }),
+    restartPolicyRules: list(25, 'The first rule that matches an exit overrides restartPolicy.', containerRestartRule, {
+      ...atomicList,
+      itemsMax: 20,
     }),
   },
   fill: fillContainer,

@@ -12,13 +12,12 @@ export function checkEnvVar(variable: EnvVar, errors: FieldErrorList): void {
 
 function checkValueFrom(variable: EnvVar, source: EnvVarSource, errors: FieldErrorList): void {
   const { fieldRef, resourceFieldRef, configMapKeyRef, secretKeyRef } = source;
-  const given = [fieldRef, resourceFieldRef, configMapKeyRef, secretKeyRef].filter(
-    (entry) => entry !== undefined,
-  ).length;
+  const given = Object.values(source).filter((entry) => entry !== undefined).length;
   if (variable.value !== undefined && variable.value !== '') {
     errors.invalid('valueFrom', '', 'may not be specified when `value` is not empty');
   } else if (given === 0) {
-    const rule = 'must specify one of: `fieldRef`, `resourceFieldRef`, `configMapKeyRef` or `secretKeyRef`';
+    const rule =
+      'must specify one of: `fieldRef`, `resourceFieldRef`, `configMapKeyRef`, `secretKeyRef` or `fileKeyRef`';
     errors.invalid('valueFrom', '', rule);
   } else if (given > 1) {
     errors.invalid('valueFrom', '', 'may not have more than one field specified at a time');

@@ -1,7 +1,7 @@
 import { required } from '../../schema/field.ts';
 import { embedded, flag, nested, quantity, text } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
-import { environmentName } from '../../schema/text-formats.ts';
+import { dnsLabel, environmentName, pathWithoutBacksteps } from '../../schema/text-formats.ts';
 import { checkEnvFromSource, checkEnvVar } from './environment-validation.ts';
 import { type LocalObjectReference, localObjectReference } from './object-reference.ts';
 
@@ -77,11 +77,34 @@ const secretKeySelector: Message<SecretKeySelector> = message({
   },
 });
 
+interface FileKeySelector {
+  readonly volumeName: string;
+  readonly path: string;
+  readonly key: string;
+  readonly optional?: boolean;
+}
+
+const fileKeySelector: Message<FileKeySelector> = message({
+  name: 'core.v1.FileKeySelector',
+  description: "Selects a key of a file with lines of the form KEY='value'.",
+  atomic: true,
+  fields: {
+    volumeName: required(text(1, 'The emptyDir volume that has the file.', { format: dnsLabel })),
+    path: required(text(2, 'Path of the file within the volume.', { format: pathWithoutBacksteps })),
+    key: required(text(3, 'The key to select.', { format: environmentName })),
+    optional: flag(4, 'Whether the container can start if the file or the key is missing.', {
+      keepZero: true,
+      default: false,
+    }),
+  },
+});
+
 export interface EnvVarSource {
   readonly fieldRef?: ObjectFieldSelector;
   readonly resourceFieldRef?: ResourceFieldSelector;
   readonly configMapKeyRef?: ConfigMapKeySelector;
   readonly secretKeyRef?: SecretKeySelector;
+  readonly fileKeyRef?: FileKeySelector;
 }
 
 const envVarSource: Message<EnvVarSource> = message({
@@ -92,6 +115,7 @@ const envVarSource: Message<EnvVarSource> = message({
     resourceFieldRef: nested(2, 'A request or limit of a container.', resourceFieldSelector),
     configMapKeyRef: nested(3, 'A key of a ConfigMap.', configMapKeySelector),
     secretKeyRef: nested(4, 'A key of a Secret.', secretKeySelector),
+    fileKeyRef: nested(5, 'A key of a file, which is read before each start of the container.', fileKeySelector),
   },
 });
 

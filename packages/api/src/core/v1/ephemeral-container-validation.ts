@@ -11,6 +11,7 @@ const forbidden = [
   'readinessProbe',
   'resources',
   'restartPolicy',
+  'restartPolicyRules',
   'startupProbe',
 ] as const;
 

@@ -241,6 +241,7 @@ export interface NodeStatus {
   readonly config?: NodeConfigStatus;
   readonly runtimeHandlers?: readonly NodeRuntimeHandler[];
   readonly features?: NodeFeatures;
+  readonly declaredFeatures?: readonly string[];
 }
 
 export const nodeStatus: Message<NodeStatus> = message({
@@ -260,6 +261,7 @@ export const nodeStatus: Message<NodeStatus> = message({
     config: nested(11, 'Deprecated and unused.', nodeConfigStatus),
     runtimeHandlers: list(12, 'The available runtime handlers.', nodeRuntimeHandler, atomicList),
     features: nested(13, 'The features that the node supports.', nodeFeatures),
+    declaredFeatures: texts(14, 'The Kubernetes feature gates that the agent implements.', atomicList),
   },
   fill: fillNodeStatus,
 });

@@ -40,8 +40,12 @@ function canResize({ status }: Pod): boolean {
 }
 
 function checkContainer(now: Container, before: Container, field: string, errors: FieldErrorList): void {
-  if (field === 'initContainers' && now.restartPolicy !== 'Always')
-    errors.forbidden('resources', 'resources of non-sidecar init containers are immutable');
+  const restarts = now.resizePolicy?.some(({ restartPolicy }) => restartPolicy === 'RestartContainer');
+  if (field === 'initContainers' && now.restartPolicy !== 'Always' && restarts)
+    errors.forbidden(
+      'resources',
+      'non-sidecar init containers with a resize policy of RestartContainer cannot be resized',
+    );
   else checkSize(now.resources, before.resources, errors);
 }
 

@@ -20,6 +20,9 @@ export function checkPodSpec(spec: PodSpec, errors: FieldErrorList): void {
         checkDevices(container, spec, errors);
         checkSleepActions(container, spec, errors);
         checkResizePolicy(container, spec, errors);
+        checkEnvFiles(container, spec, errors);
+        if (container.restartPolicyRules !== undefined && container.restartPolicy === undefined)
+          errors.required('restartPolicy', 'must specify restartPolicy when restart rules are used');
       });
     });
   }
@@ -32,10 +35,8 @@ export function checkPodSpec(spec: PodSpec, errors: FieldErrorList): void {
   checkSpread(spec, errors);
   checkOverhead('overhead', spec.overhead, errors);
   checkPodResources(spec, errors);
-  spec.containers?.forEach(({ restartPolicy }, index) => {
-    if (restartPolicy !== undefined) {
-      errors.forbidden(`containers[${index}].restartPolicy`, 'may not be set for non-init containers');
-    }
+  spec.ephemeralContainers?.forEach((container, index) => {
+    errors.within(`ephemeralContainers[${index}]`, () => checkEnvFiles(container, spec, errors));
   });
   if (spec.os?.name === 'windows') errors.forbidden('os.name', notSupported('Windows nodes'));
 }
@@ -72,6 +73,17 @@ function checkMounts({ volumeMounts = [] }: Container, volumes: ReadonlySet<stri
     }
     if (paths.has(mountPath)) errors.invalid(`volumeMounts[${index}].mountPath`, mountPath, 'must be unique');
     paths.add(mountPath);
+  });
+}
+
+function checkEnvFiles({ env }: Container, { volumes }: PodSpec, errors: FieldErrorList): void {
+  env?.forEach(({ valueFrom }, index) => {
+    const name = valueFrom?.fileKeyRef?.volumeName;
+    if (!name) return;
+    const field = `env[${index}].valueFrom.fileKeyRef.volumeName`;
+    const volume = volumes?.find((each) => each.name === name);
+    if (volume === undefined) errors.notFound(field, name);
+    else if (volume.emptyDir === undefined) errors.invalid(field, name, 'referenced volume must be of type emptyDir');
   });
 }
 
@@ -119,12 +131,16 @@ function checkSleepActions(
   }
 }
 
-function checkResizePolicy({ resizePolicy = [] }: Container, { restartPolicy }: PodSpec, errors: FieldErrorList): void {
+function checkResizePolicy(
+  { resizePolicy = [], restartPolicy }: Container,
+  spec: PodSpec,
+  errors: FieldErrorList,
+): void {
   const seen = new Set<string>();
   resizePolicy.forEach(({ resourceName, restartPolicy: wanted }, index) => {
     if (seen.has(resourceName)) errors.duplicate(`resizePolicy[${index}]`, resourceName);
     seen.add(resourceName);
-    if (restartPolicy === 'Never' && wanted === 'RestartContainer')
+    if ([restartPolicy, spec.restartPolicy].includes('Never') && wanted === 'RestartContainer')
       errors.invalid(
         `resizePolicy[${index}].restartPolicy`,
         wanted,

@@ -72,6 +72,16 @@ const podResourceClaim: Message<PodResourceClaim> = message({
   },
 });
 
+interface PodSchedulingGroup {
+  readonly podGroupName: string;
+}
+
+const podSchedulingGroup: Message<PodSchedulingGroup> = message({
+  name: 'core.v1.PodSchedulingGroup',
+  description: 'Names the group of a pod.',
+  fields: { podGroupName: required(text(1, "A PodGroup in the pod's namespace.", { format: dnsSubdomain })) },
+});
+
 export interface PodSpec {
   readonly volumes?: readonly Volume[];
   readonly containers: readonly Container[];
@@ -109,6 +119,7 @@ export interface PodSpec {
   readonly ephemeralContainers?: readonly EphemeralContainer[];
   readonly setHostnameAsFQDN?: boolean;
   readonly hostnameOverride?: string;
+  readonly schedulingGroup?: PodSchedulingGroup;
   readonly os?: PodOS;
   readonly hostUsers?: boolean;
   readonly schedulingGates?: readonly PodSchedulingGate[];
@@ -226,6 +237,7 @@ export const podSpec: Message<PodSpec> = message({
       'The host name that the pod sees, in place of hostname and subdomain. It gets no DNS record.',
       { keepZero: true },
     ),
+    schedulingGroup: nested(43, 'The group with which the pod is scheduled.', podSchedulingGroup),
   },
   fill: fillPodSpec,
   check: checkPodSpec,

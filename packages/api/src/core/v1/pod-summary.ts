@@ -73,8 +73,11 @@ function runningText(pod: Pod, initialization: string | undefined): string {
   // The first container that has a reason determines the status.
   const containerReason = containers.map(containerText).find((text) => text !== undefined);
   const text = containerReason ?? initialization ?? phaseText(pod);
-  if (text !== 'Completed' || !containers.some(isReady)) return text;
-  return hasCondition(pod, 'Ready') ? 'Running' : 'NotReady';
+  if (text !== 'Completed') return text;
+  const isRunning = containers.some(isReady);
+  if (isRunning && hasCondition(pod, 'Ready')) return 'Running';
+  const failed = containers.find(({ state }) => state?.terminated?.exitCode);
+  return (failed && containerText(failed)) ?? (isRunning ? 'NotReady' : text);
 }
 
 function containerText({ state }: ContainerStatus): string | undefined {

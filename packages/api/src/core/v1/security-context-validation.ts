@@ -24,9 +24,6 @@ const namespacedSysctl = /^(?:net\.|kernel\.(?:shm|msg|sem)|fs\.mqueue\.)/;
 const sysctlName = /^(?:[a-z0-9](?:[-_a-z0-9]*[a-z0-9])?[./])*[a-z0-9](?:[-_a-z0-9]*[a-z0-9])?$/;
 
 export function checkPodSecurityContext(context: PodSecurityContext, errors: FieldErrorList): void {
-  if (context.supplementalGroupsPolicy === 'Strict') {
-    errors.forbidden('supplementalGroupsPolicy', 'the policy Strict is not served by Berth yet');
-  }
   context.sysctls?.forEach(({ name = '' }, index) => {
     checkSysctlName(`sysctls[${index}].name`, name, errors);
   });

@@ -155,7 +155,8 @@ export function checkVolumeMount(mount: VolumeMount, errors: FieldErrorList): vo
   if (mount.subPath !== undefined && mount.subPathExpr !== undefined) {
     errors.invalid('subPathExpr', mount.subPathExpr, 'subPathExpr and subPath are mutually exclusive');
   }
-  if (mount.recursiveReadOnly !== undefined && mount.recursiveReadOnly !== 'Disabled') {
-    errors.forbidden('recursiveReadOnly', `the mode ${mount.recursiveReadOnly} is not served by Berth yet`);
-  }
+  if (mount.recursiveReadOnly !== 'Enabled' && mount.recursiveReadOnly !== 'IfPossible') return;
+  if (mount.readOnly !== true) errors.forbidden('recursiveReadOnly', 'may only be specified when readOnly is true');
+  if ((mount.mountPropagation ?? 'None') !== 'None')
+    errors.forbidden('recursiveReadOnly', 'may only be specified when mountPropagation is None or not specified');
 }

@@ -32,6 +32,8 @@ export interface CSIDriverSpec {
   readonly requiresRepublish?: boolean;
   readonly seLinuxMount?: boolean;
   readonly nodeAllocatableUpdatePeriodSeconds?: Int64;
+  readonly serviceAccountTokenInSecrets?: boolean;
+  readonly preventPodSchedulingIfMissing?: boolean;
 }
 
 const csiDriverSpec: Message<CSIDriverSpec> = message({
@@ -76,7 +78,18 @@ const csiDriverSpec: Message<CSIDriverSpec> = message({
     nodeAllocatableUpdatePeriodSeconds: int64(9, "The interval at which a node's volume limit is refreshed.", {
       keepZero: true,
       min: 10,
+      noEffect: 'has no effect: the volume limit is read when the driver registers',
     }),
+    serviceAccountTokenInSecrets: flag(10, 'Whether tokens are passed as secrets, not in the volume context.', {
+      keepZero: true,
+    }),
+    preventPodSchedulingIfMissing: flag(11, "Whether pods with the driver's claims need a node that has the driver.", {
+      keepZero: true,
+    }),
+  },
+  check({ serviceAccountTokenInSecrets: inSecrets, tokenRequests }, errors) {
+    if (inSecrets !== undefined && tokenRequests === undefined)
+      errors.invalid('serviceAccountTokenInSecrets', inSecrets, 'may only be set together with tokenRequests');
   },
 });
 

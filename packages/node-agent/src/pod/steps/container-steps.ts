@@ -1,4 +1,5 @@
 import { EngineError, isNotFound, isUnreachable } from '../../engine/engine-error.ts';
+import { label } from '../../pod-model/container-identity.ts';
 import { isMember } from '../../pod-model/observed-container.ts';
 import { PodStepError } from '../../pod-model/pod-ports.ts';
 import type { PodAction } from '../../pod-plan/pod-action.ts';
@@ -25,7 +26,7 @@ export async function ensureImage(context: StepContext, step: Step<'ensure-image
 
 export async function createContainer(context: StepContext, step: Step<'create-container'>): Promise<void> {
   const { ports, workerState } = context;
-  const { container, attempt, sandboxId, backoffSeconds } = step;
+  const { container, attempt, sandboxId, backoffSeconds, podRestarts } = step;
   const { name } = container.spec;
   const pod = knownPod(context);
   const sandbox = ports.containers.get(sandboxId);
@@ -45,7 +46,8 @@ export async function createContainer(context: StepContext, step: Step<'create-c
       ...(target === undefined ? {} : { targetId: target.id }),
     };
     const spec = await ports.composer.container(pod, container, placement);
-    const id = await ports.engine.create(spec);
+    const labels = { ...spec.labels, [label.podRestarts]: String(podRestarts) };
+    const id = await ports.engine.create({ ...spec, labels });
     workerState.changeContainer(name, { failure: undefined });
     await ports.containers.refresh(id);
     // Record the attempt only after the refresh, so that a retry conflicts with this container's name.

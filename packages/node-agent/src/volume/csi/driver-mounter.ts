@@ -122,10 +122,12 @@ export class DriverMounter implements Disposable {
 
   async #withTokens(mount: DriverMount): Promise<DriverMount> {
     const { config, tokens } = this.#options;
-    const wanted = config.get('CSIDriver', '', mount.driver)?.spec.tokenRequests ?? [];
+    const { serviceAccountTokenInSecrets, tokenRequests: wanted = [] } =
+      config.get('CSIDriver', '', mount.driver)?.spec ?? {};
     if (wanted.length === 0) return mount;
     const given = JSON.stringify(await tokens.forDriver(mount.podUid, wanted));
-    return { ...mount, podContext: { ...mount.podContext, [tokensKey]: given } };
+    const field = serviceAccountTokenInSecrets ? 'publishSecrets' : 'podContext';
+    return { ...mount, [field]: { ...mount[field], [tokensKey]: given } };
   }
 
   #republishes({ claimed, volume }: VolumeUse): boolean {

@@ -149,6 +149,16 @@ export class OpenPath implements AsyncDisposable {
     return await open(existing.#self(), O_RDWR | O_APPEND);
   }
 
+  /** Rejects with the end of a sentence about the file. Never opens a pipe or a device. */
+  async readText(bytesMax: number): Promise<string> {
+    const stats = await this.stat();
+    if (!stats.isFile()) throw new Error('is not a regular file');
+    if (stats.size > bytesMax) throw new Error(`has ${stats.size} bytes, and the limit is ${bytesMax}`);
+    await using file = await open(this.#self(), constants.O_RDONLY | constants.O_NONBLOCK);
+    const { buffer, bytesRead } = await file.read(Buffer.alloc(stats.size));
+    return buffer.toString('utf8', 0, bytesRead);
+  }
+
   createSymbolicLink(name: EntryName, target: string): Promise<void> {
     return symlink(target, this.#child(name));
   }

@@ -3,6 +3,8 @@ import { ignoring, type OpenPath, partsOf } from './open-path.ts';
 /** As many as the kernel follows. */
 const linksMax = 40;
 
+export class MissingPathError extends Error {}
+
 export interface SubPath {
   /** The volume's path on the machine. An absolute link that begins with it stays inside the volume. */
   readonly root: string;
@@ -64,7 +66,7 @@ async function createEntry(parent: OpenPath, name: string, kind: SubPath['create
     await made.chmod(mode);
   }
   const found = await parent.entry(name);
-  if (found === undefined) throw new Error('does not exist');
+  if (found === undefined) throw new MissingPathError('does not exist');
   return found;
 }
 

@@ -3,7 +3,7 @@ import { makeDirectory } from './agent-files.ts';
 import { fillVolume } from './fill-volume.ts';
 import { ignoring, OpenPath, type Stats } from './open-path.ts';
 import { removeTree } from './remove-tree.ts';
-import { openSubPath, type SubPath } from './sub-path.ts';
+import { MissingPathError, openSubPath, type SubPath } from './sub-path.ts';
 import { giveToGroup } from './volume-ownership.ts';
 
 export type FileKind = 'directory' | 'file' | 'socket' | 'character device' | 'block device';
@@ -24,6 +24,8 @@ interface Signatures {
   readonly pin: { input: SubPath; callback: (file: PinnedFile) => Promise<void> };
   /** The callback returns the next bytes of the archive, and undefined after the last. */
   readonly fill: { input: { readonly nodeKey: string }; callback: () => Promise<Uint8Array | undefined> };
+  /** Undefined when the file is missing. */
+  readonly read: { input: Omit<SubPath, 'create'> & { readonly bytesMax: number }; result: string | undefined };
   readonly remove: object;
 }
 
@@ -77,6 +79,15 @@ const operations: { readonly [N in OperationName]: (call: Call<N>) => Promise<Op
   async fill({ callback, input, onProgress, path }) {
     await using volume = await OpenPath.trusted(path, onProgress);
     await fillVolume(volume, { ...input, openArchive: () => readChunks(callback) });
+  },
+  async read({ input, onProgress, path }) {
+    await using volume = await OpenPath.trusted(path, onProgress);
+    await using found = await openSubPath(volume, { ...input, create: 'nothing' }).catch(
+      (error: unknown): undefined => {
+        if (!(error instanceof MissingPathError)) throw error;
+      },
+    );
+    return await found?.readText(input.bytesMax);
   },
   async remove({ onProgress, path }) {
     await removeTree(path, onProgress);

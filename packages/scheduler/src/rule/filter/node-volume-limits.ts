@@ -35,13 +35,14 @@ function driverTest(
   names: readonly string[],
 ): UsageTest | undefined {
   const limits = drivers.limitsOf(driver);
-  if (limits === undefined) return undefined;
-  const limitOf = (slot: number): number | undefined => limits.get(nodes.facts[slot]?.name ?? '');
+  const needsDriver = names.some((name) => claims.find(namespace, name)?.needsDriver);
+  if (limits === undefined && !needsDriver) return undefined;
+  const limitOf = (slot: number): number | undefined => limits?.get(nodes.facts[slot]?.name ?? '');
   const areProvisioned = names.every((name) => claims.find(namespace, name)?.state === 'bound');
   return {
     admits(slot) {
       const limit = limitOf(slot);
-      if (limit === undefined) return areProvisioned;
+      if (limit === undefined) return areProvisioned && !needsDriver;
       if (limit === Number.POSITIVE_INFINITY) return true;
       const there = [...drivers.usedOn(slot)].filter((use) => claims.find(use.namespace, use.name)?.driver === driver);
       const added = names.filter((name) => !there.some((use) => use.namespace === namespace && use.name === name));
