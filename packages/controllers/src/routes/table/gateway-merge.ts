@@ -11,7 +11,7 @@ import type { CompiledGateway, Listener } from '../gateway/gateway-listeners.ts'
 import type { CompiledRoute } from '../gateway/gateway-routes.ts';
 import { compareRanks } from '../gateway/gateway-rules.ts';
 import { hasRight, isFreeFor } from '../inputs/host-claims.ts';
-import { coveringPatterns } from '../inputs/host-patterns.ts';
+import { coveringPatterns, isWildcard } from '../inputs/host-patterns.ts';
 import { frontendKey, namespaceOf, type TableDraft } from '../inputs/route-inputs.ts';
 import { namespaceExcess, noCost, type RouteCost, sumOf } from '../inputs/route-meter.ts';
 import { comparedByValue, resumable, type Step } from '../inputs/step-cache.ts';
@@ -26,6 +26,7 @@ export interface MergedGateways {
 }
 
 interface Merge extends MergedGateways {
+  readonly before: PersistentMap<RouteTableEntry>;
   readonly table: TableDraft;
   readonly refused: ReadonlySet<string>;
   readonly omissions: Map<CompiledRoute, string>;
@@ -55,11 +56,12 @@ export const mergedGateways: Step<MergedGateways & { readonly entries: Persisten
   function* (view, previous) {
     const table: TableDraft = {};
     const merged = { attachments: view.result(allAttachments), omissions: new Map<CompiledRoute, string>() };
-    const merge: Merge = { ...merged, table, refused: new Set(view.result(refusedUses)), copied: new Map() };
-    for (const gateway of view.result(allGateways)) yield* addGateway(merge, gateway);
     const before = previous?.entries ?? new PersistentMap<RouteTableEntry>();
+    const merge: Merge = { ...merged, before, table, refused: new Set(view.result(refusedUses)), copied: new Map() };
+    for (const gateway of view.result(allGateways)) yield* addGateway(merge, gateway);
     const removed = before.keys().filter((key) => !Object.hasOwn(table, key));
-    const changed = (yield* mapResumably(Object.keys(table), (key) =>
+    const replaced = Object.keys(table).filter((key) => before.get(key) !== table[key]);
+    const changed = (yield* mapResumably(replaced, (key) =>
       deepEqual(before.get(key), table[key]) ? [] : key,
     )).flat();
     return {
@@ -96,15 +98,15 @@ function* addGateway(merge: Merge, { certificates, entrance, key, listeners }: C
           ...entrance.frontend,
         };
       const named = (listener.isServed ? (attachments.get(listener) ?? []) : []).flatMap((source) =>
-        (source.hosts.get(listener) ?? [])
-          .filter((host) => ownerOf(host) === listener)
-          .map((host) => ({ host, source })),
+        attachedHosts(source, listener, ownerOf),
       );
       const { attached = [], refused = [] } = Object.groupBy(named, ({ host, source }) =>
-        merge.refused.has(useKey(namespaceOf(listener.owner), source, host)) ? 'refused' : 'attached',
+        merge.refused.size > 0 && merge.refused.has(useKey(namespaceOf(listener.owner), source, host))
+          ? 'refused'
+          : 'attached',
       );
       const isStream = listener.spec.protocol === 'TLS';
-      for (const { source } of attached)
+      for (const source of new Set(attached.map((each) => each.source)))
         for (const [routeKey, route] of source.rules?.routes ?? [])
           if (isStream) table[routeKey] = route;
           else table[keyPrefix + routeKey] ??= withEffects(route, effects);
@@ -138,6 +140,34 @@ function closeHost(table: TableDraft, frontend: string, listener: Listener, host
 interface AttachedHost {
   readonly host: HostPattern;
   readonly source: CompiledRoute;
+  /** The wildcards that cover the host, the most specific first. */
+  readonly wildcards: readonly HostPattern[];
+  /** The key and the entry of the host while no other route has rules for it. */
+  alone?: readonly [string, RouteTableEntry];
+}
+
+/** Each change of a route starts the merge again. A change of its Gateway compiles a route again, so these stay valid. */
+const hostsOfRoutes = new WeakMap<CompiledRoute, Map<Listener, readonly AttachedHost[]>>();
+
+function attachedHosts(
+  source: CompiledRoute,
+  listener: Listener,
+  ownerOf: (host: HostPattern) => Listener | undefined,
+): readonly AttachedHost[] {
+  const known = hostsOfRoutes.get(source) ?? new Map<Listener, readonly AttachedHost[]>();
+  const hosts =
+    known.get(listener) ??
+    (source.hosts.get(listener) ?? [])
+      .filter((host) => ownerOf(host) === listener)
+      .map((host) => ({ host, source, wildcards: coveringPatterns(host).slice(1) }));
+  hostsOfRoutes.set(source, known.set(listener, hosts));
+  return hosts;
+}
+
+function rulesOfHost(attached: readonly AttachedHost[]) {
+  const sources = attached.map(({ source }) => source);
+  const ranked = sources.flatMap(({ rules }) => rules?.rules ?? []).sort(compareRanks);
+  return { sources, ranked, cost: sumOf(sources.map(({ rules }) => rules?.hostCost ?? noCost)) };
 }
 
 function addStreams(
@@ -168,22 +198,22 @@ function* addHosts(
   const { certificate, host: listener } = owner;
   if (certificate !== undefined)
     table[`tls ${frontend} ${listener}`] = { kind: 'tlsHost', frontend, host: listener, certificate, listener };
-  const byHost = new Map(
-    Map.groupBy(attached, ({ host }) => host)
-      .entries()
-      .map(([host, own]) => {
-        const sources = own.map(({ source }) => source);
-        const ranked = sources.flatMap(({ rules }) => rules?.rules ?? []).sort(compareRanks);
-        return [host, { sources, ranked, cost: sumOf(sources.map(({ rules }) => rules?.hostCost ?? noCost)) }] as const;
-      }),
+  const byHost = Map.groupBy(attached, ({ host }) => host);
+  const byWildcard = new Map(
+    [...byHost].filter(([host]) => isWildcard(host)).map(([host, each]) => [host, rulesOfHost(each)]),
   );
   table[`host ${frontend} ${listener}`] = { kind: 'host', frontend, host: listener, listener, rules: [] };
-  for (const [host, own] of byHost) {
+  for (const [host, onHost] of byHost) {
+    const first = onHost[0] as AttachedHost;
+    const isAlone = onHost.length === 1 && !first.wildcards.some((pattern) => byWildcard.has(pattern));
+    if (isAlone && first.alone !== undefined) {
+      table[first.alone[0]] = first.alone[1];
+      continue;
+    }
     yield;
     // Routes with a more specific hostname come first. A request that none of them matches tries the others.
-    const others = coveringPatterns(host)
-      .slice(1)
-      .flatMap((pattern) => byHost.get(pattern) ?? []);
+    const own = rulesOfHost(onHost);
+    const others = first.wildcards.flatMap((pattern) => byWildcard.get(pattern) ?? []);
     const groups = mayCopy(
       merge,
       host,
@@ -195,7 +225,11 @@ function* addHosts(
     const rules = [...new Set(groups.flatMap(({ ranked }) => ranked))].map(({ rule }) =>
       keyPrefix === '' ? rule : { ...rule, route: keyPrefix + rule.route },
     );
-    table[`host ${frontend} ${host}`] = { kind: 'host', frontend, host, listener, rules };
+    const key = `host ${frontend} ${host}`;
+    const entry = { kind: 'host', frontend, host, listener, rules } as const;
+    const before = merge.before.get(key);
+    table[key] = before !== undefined && deepEqual(before, entry) ? before : entry;
+    if (isAlone) first.alone = [key, table[key]];
   }
 }
 
