@@ -7,10 +7,12 @@ import { difference, type FieldSet, hasField, intersection, isEmpty, noFields, u
 import {
   decodeOwners,
   encodeOwners,
+  isOwnEntry,
   type Manager,
   managerKey,
   type Owners,
   type Ownership,
+  unknownManager,
   withoutEmptyOwners,
 } from './managers.ts';
 import type { MergeType } from './merge-type.ts';
@@ -30,8 +32,6 @@ export interface ApplyRequest extends WriteInfo {
   readonly force: boolean;
 }
 
-/** The manager of the existing fields when an object without managedFields is applied for the first time. */
-const unknownOwner = 'before-first-apply';
 /** The only manager that may take over fields from client-side `kubectl apply` without a conflict. */
 const kubectl = 'kubectl';
 const lastApplied = 'kubectl.kubernetes.io/last-applied-configuration';
@@ -61,7 +61,7 @@ export function applyObject(application: ApplyRequest, present: JsonObject | und
 function ownersOf(application: ApplyRequest, present: JsonObject | undefined): Owners {
   const owners = decodeOwners(entriesOf(present) ?? []) ?? new Map<string, Ownership>();
   if (owners.size > 0 || present === undefined) return owners;
-  return ownersAfterUpdate({ ...application, manager: unknownOwner }, owners, {}, present);
+  return ownersAfterUpdate({ ...application, manager: unknownManager }, owners, {}, present);
 }
 
 function merge(application: ApplyRequest, owners: Owners, before: JsonObject, applied: JsonObject): Applied {
@@ -76,7 +76,9 @@ function merge(application: ApplyRequest, owners: Owners, before: JsonObject, ap
   const after = (last === undefined ? merged : pruned(type, merged, last.fields, next)) as JsonObject;
   const changes = changesOf({ type, ignored, before, after });
   if (!application.force) {
-    const others = [...owners].flatMap(([other, owner]) => (other === key ? [] : [owner]));
+    const others = [...owners].flatMap(([other, owner]) =>
+      other === key || isOwnEntry({ manager: owner.name, operation: owner.operation }) ? [] : [owner],
+    );
     const conflicts = conflictsOf(others, changes);
     if (conflicts.length > 0) return { kind: 'conflicts', conflicts };
   }

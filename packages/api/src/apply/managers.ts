@@ -12,6 +12,16 @@ export interface Manager {
   readonly subresource: string;
 }
 
+/** The manager of the controllers, the scheduler and the agents. A client that uses the name only loses protection. */
+export const ownManager = 'berth-control-plane';
+/** The manager of the existing fields when an object without managedFields is applied for the first time. */
+export const unknownManager = 'before-first-apply';
+
+/** Berth never applies, so an applier of the same name is a client like any other. */
+export function isOwnEntry({ manager, operation }: ManagedFieldsEntry): boolean {
+  return manager === ownManager && operation === 'Update';
+}
+
 export interface Ownership extends Manager {
   readonly fields: FieldSet;
   /** RFC 3339; absent when only owners have changed since. */
@@ -86,13 +96,13 @@ function compare(one: string, other: string): number {
   return one < other ? -1 : 1;
 }
 
-/** The maximum number of Update entries. Older ones are merged. */
+/** The maximum number of Update entries of clients. Older ones are merged. */
 export const updatersMax = 10;
 const mergedName = 'ancient-changes';
 
 /** Merges the oldest Update entries, separately for each API version, until the limit is met. */
 export function limitUpdaters(owners: Owners): Owners {
-  const updaters = [...owners].filter(([, { operation }]) => operation === 'Update');
+  const updaters = [...owners].filter(([, { name, operation }]) => operation === 'Update' && name !== ownManager);
   let surplus = updaters.length - updatersMax;
   if (surplus <= 0) return owners;
   const limited = new Map(owners);

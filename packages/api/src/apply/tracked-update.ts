@@ -37,7 +37,7 @@ export interface WriteInfo {
  * The maximum number of fields that one update may change and still be tracked. Beyond it, managedFields would outgrow
  * the object.
  */
-const trackedFieldsMax = 10_000;
+export const trackedFieldsMax = 10_000;
 
 /**
  * The managedFields after a creation or update: the writer takes the changed fields from all other managers. `before`

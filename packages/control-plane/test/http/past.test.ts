@@ -205,3 +205,19 @@ test('causes that the user may not read are reported without names', async () =>
   });
   expect(JSON.stringify(json)).not.toMatch(/hidden|alice/);
 });
+
+test('the client of a change is its writer, not a manager that appears or loses fields with it', async () => {
+  await using server = await openServer({ world: new ManualClock().world });
+  const object = { apiVersion: 'v1', kind: 'ConfigMap', metadata: { name: 'a' } };
+  const patch = (query: string, type: string, fields: object) =>
+    server.call('PATCH', `${configMaps}/a?${query}`, JSON.stringify({ ...object, ...fields }), {
+      'content-type': `application/${type}`,
+    });
+  await server.call('POST', configMaps, { ...object, data: { a: '1' } });
+  await patch('', 'merge-patch+json', { metadata: { managedFields: [{}] } });
+  await patch('fieldManager=flux', 'apply-patch+yaml', { data: { b: '1' } });
+  await patch('fieldManager=edit', 'merge-patch+json', { data: { c: '1', d: '1' } });
+  await patch('fieldManager=flux&force=true', 'apply-patch+yaml', { data: { b: '1', c: '2' } });
+  const { json } = await server.call('GET', `${configMaps}/a?history=true&limit=3`);
+  expect(json.items).toMatchObject(['flux', 'edit', 'flux'].map((client) => ({ by: { client } })));
+});

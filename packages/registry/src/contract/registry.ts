@@ -31,8 +31,8 @@ export interface WriteContext {
   /** Stored with the revision, e.g. `user:berth-admin` or `controller:deployment`. */
   readonly cause: string;
   /**
-   * The manager that owns the fields this write changes, and the subresource it uses. If absent, the fields get no
-   * owner.
+   * The manager that owns the fields this write changes, and the subresource it uses. Absent for an apply, and for
+   * Berth's own writes, whose cause is not a user.
    */
   readonly fieldManager?: { readonly name: string; readonly subresource: string };
   readonly fence?: Fence;

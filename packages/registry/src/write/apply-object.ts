@@ -5,6 +5,7 @@ import {
   applyObject,
   badRequest,
   decodeObject,
+  deepEqual,
   formatTime,
   ignoredFields,
   invalid,
@@ -15,8 +16,10 @@ import {
 } from '@berth/api';
 import type { AppliedObject, ApplyPatch, ChangedPart, WriteContext } from '../contract/registry.ts';
 import type { ObjectName, StoredObject } from '../contract/stored-object.ts';
+import { autoscaledReplicas } from '../earlier-releases/unrecorded-fields.ts';
 import { changeObject } from './change-object.ts';
 import { createObject } from './create-object.ts';
+import { withDerivedManagers } from './derived-managers.ts';
 import { groupResource, type WriteDependencies } from './write-dependencies.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -31,8 +34,9 @@ export async function applyToObject<T extends ApiObject>(
   context: WriteContext,
 ): Promise<AppliedObject<T>> {
   const applied = checkedBody(kind, name, patch.value);
+  const replicas = part === 'object' ? await autoscaledReplicas(dependencies.store, kind, name, applied) : undefined;
   const merge = (fields: Fields, current: StoredObject | undefined): unknown =>
-    mergeApplied(dependencies, kind, part, { ...patch, value: fields }, current);
+    mergeApplied(dependencies, kind, part, { ...patch, value: fields }, current, replicas);
   for (;;) {
     try {
       const make = (current: ApiObject): unknown => merge(applied, current as StoredObject);
@@ -92,6 +96,7 @@ export function mergeApplied(
   part: ChangedPart | 'scale',
   { value, manager, force }: ApplyPatch,
   current: StoredObject | undefined,
+  scaledTo?: number,
 ): unknown {
   const isStatus = part === 'status' || part === 'status-and-labels';
   const application = {
@@ -104,9 +109,10 @@ export function mergeApplied(
     force,
   };
   try {
-    const outcome = applyObject(application, current, value as Fields);
+    const derived = current && withDerivedManagers(kind, current, scaledTo);
+    const outcome = applyObject(application, derived, value as Fields);
     if (outcome.kind === 'conflicts') throw applyConflict(outcome.conflicts);
-    return outcome.object;
+    return derived !== current && deepEqual(outcome.object, derived) ? current : outcome.object;
   } catch (error) {
     if (error instanceof UnmergeableError) throw badRequest(`the object cannot be applied: ${error.message}`);
     throw error;

@@ -18,6 +18,7 @@ import { draftFrom, type ObjectDraft } from '../transaction/object-draft.ts';
 import type { BodyKind } from '../versions/body-kind.ts';
 import { admittedBody, checkPodName } from './body-admission.ts';
 import { guardedWrite, putDecision } from './guarded-write.ts';
+import { updateManagedFields } from './managed-fields.ts';
 import { groupResource, type WriteDependencies } from './write-dependencies.ts';
 
 export const bindingKind: BodyKind<Binding> = { group: '', version: 'v1', kind: 'Binding', message: bindingMessage };
@@ -58,9 +59,23 @@ export async function bindPod(
       await admission.permit(request);
       const draft = bound(before, binding, formatTime(world.clock.wallMs()));
       await admission.admit(draft, request);
+      if (before.metadata.managedFields !== undefined) recordBinding(dependencies, draft, before, context);
       return putDecision(kind, draft);
     },
   });
+}
+
+/** The server writes a binding's fields, whichever scheduler asks for it. */
+function recordBinding(
+  dependencies: WriteDependencies,
+  draft: ObjectDraft,
+  before: StoredObject,
+  { requester }: WriteContext,
+): void {
+  const context = { requester, cause: 'scheduler' };
+  updateManagedFields(dependencies, resources.pods, draft, before, context);
+  const assigned = { ...draft, status: before['status'] } as StoredObject;
+  updateManagedFields(dependencies, resources.pods, draft, assigned, context, 'status');
 }
 
 /** Converts a Binding that was posted to a pod's `binding` subresource. */

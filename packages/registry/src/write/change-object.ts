@@ -229,7 +229,7 @@ async function changeStatus(
   };
   const draft = await dynamic.mutate(await runBuiltInSteps(sent), stored, runBuiltInSteps);
   if (part !== 'status') draft.metadata.managedFields = sent.metadata.managedFields ?? [];
-  updateManagedFields(dependencies, kind, draft, before, context);
+  updateManagedFields(dependencies, kind, draft, before, context, 'status');
   if (isUnchanged(draft, decodeStored(stored))) return { kind: 'keep' };
   rejectIfInvalid(kind, draft, validateStatusUpdate(kind, draft, before, writerOf(context)));
   await dynamic.validate(draft, stored);

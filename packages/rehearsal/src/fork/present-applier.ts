@@ -1,4 +1,4 @@
-import { type ApiObject, lastApplied, type ObjectMeta } from '@berth/api';
+import { type ApiObject, isOwnEntry, lastApplied, type ObjectMeta } from '@berth/api';
 import type { Manifest } from '@berth/scenario';
 
 type Entry = NonNullable<ObjectMeta['managedFields']>[number];
@@ -14,7 +14,9 @@ const sizeOf = ({ fieldsV1 = {} }: Entry): number => JSON.stringify(fieldsV1).le
  */
 export function presentApplier(object: ApiObject): Entry | undefined {
   const { annotations = {}, managedFields = [] } = object.metadata;
-  const entries = managedFields.filter(({ subresource }) => !subresource).sort((a, b) => sizeOf(b) - sizeOf(a));
+  const entries = managedFields
+    .filter((entry) => !entry.subresource && !isOwnEntry(entry))
+    .sort((a, b) => sizeOf(b) - sizeOf(a));
   const isOfHelm = (entry: Entry): boolean =>
     'meta.helm.sh/release-name' in annotations && /helm/i.test(entry.manager ?? '');
   const applier = entries.find((entry) => entry.operation === 'Apply' || isOfHelm(entry));

@@ -1,4 +1,11 @@
-import { type ChangeRecord, deepEqual, objectDifference } from '@berth/api';
+import {
+  type ChangeRecord,
+  deepEqual,
+  isOwnEntry,
+  type ManagedFieldsEntry,
+  objectDifference,
+  unknownManager,
+} from '@berth/api';
 import { decodeStored, type HistoryChange, parseCause, type StoredObject } from '@berth/registry';
 
 const fieldsMax = 10;
@@ -36,8 +43,19 @@ export function redacted({ by, object, revision, time, type }: ChangeRecord): Ch
   return { revision, time, type, object: { apiVersion, kind }, by: { kind: by.kind }, fields: [], moreFields: 0 };
 }
 
-/** The field manager of a change is the one whose `managedFields` entry changed. */
+/**
+ * The field manager of a change is the client whose entry has a new time, or else has gained fields within the same
+ * second. The entries of other managers change too, when they lose fields.
+ */
 function clientOf(before: StoredObject | undefined, after: StoredObject): string | undefined {
   const known = before?.metadata.managedFields ?? [];
-  return after.metadata.managedFields?.findLast((entry) => !known.some((other) => deepEqual(other, entry)))?.manager;
+  const clients = after.metadata.managedFields?.filter(
+    (entry) => !isOwnEntry(entry) && entry.manager !== unknownManager,
+  );
+  const earlier = (entry: ManagedFieldsEntry): ManagedFieldsEntry | undefined =>
+    known.find((other) => deepEqual({ ...other, fieldsV1: {} }, { ...entry, fieldsV1: {} }));
+  const client =
+    clients?.findLast((entry) => earlier(entry) === undefined) ??
+    clients?.findLast((entry) => JSON.stringify(entry).length > JSON.stringify(earlier(entry)).length);
+  return client?.manager;
 }
