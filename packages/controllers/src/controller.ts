@@ -345,6 +345,8 @@ export interface Controller {
   readonly watches: readonly {
     /** `everyKind` for all of them, also those that are served later. */
     readonly resource: Resource | typeof everyKind;
+    /** The watch runs only while an object of one of these resources exists, so an unused feature costs nothing. */
+    readonly whileAny?: readonly Resource[];
     /** On an update, `other` is the state on the other side of the change. Without it, anything may have changed. */
     keys(object: AnyObject, view: View, resource: Resource, other?: AnyObject): readonly ReconcileKey[];
   }[];

@@ -25,7 +25,7 @@ const { resourceQuotas } = resources;
 /** Recalculates the usage of each ResourceQuota. Additions were already counted when they were written. */
 export const resourceQuotaController: Controller = {
   name: 'resource-quota',
-  watches: [{ resource: everyKind, keys: quotasInNamespace }],
+  watches: [{ resource: everyKind, whileAny: [resourceQuotas.resource], keys: quotasInNamespace }],
   // Every change in the namespace causes a full recount, and few changes affect the totals.
   throttleFactor: 100,
   reconcile(view, key): Plan {

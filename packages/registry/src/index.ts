@@ -1,6 +1,7 @@
 export type { AdmissionRequest, AdmissionStep, WriteOperation } from './admission/admission-step.ts';
 export type { AdmissionSession, AdmissionSubject, DynamicAdmission } from './admission/dynamic-admission.ts';
 export { heldAllocations } from './allocation/held-allocations.ts';
+export { listenerCallCount } from './cache/change-listeners.ts';
 export { type ObjectCache, type ObjectCacheOptions, type ObjectChange, openObjectCache } from './cache/object-cache.ts';
 export { type IndexName, type KindCache, ObjectIndex } from './cache/object-index.ts';
 export type { CauseChain, HistoryChange, HistoryChanges, Moment, ObjectHistory, Origin } from './contract/history.ts';

@@ -33,7 +33,10 @@ export class Loops {
     cluster.onChange((resource, before, after) => {
       for (const controller of controllers)
         for (const watch of controller.watches)
-          if (watch.resource === resource || watch.resource === everyKind)
+          if (
+            [resource, everyKind].includes(watch.resource) &&
+            (watch.whileAny?.some((used) => cluster.of(used).list().length > 0) ?? true)
+          )
             for (const object of [before, after])
               if (object !== undefined)
                 for (const key of watch.keys(object, cluster, resource, object === after ? before : after))

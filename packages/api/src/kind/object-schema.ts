@@ -2,6 +2,7 @@ import { type MergeType, mergeTypeOf } from '../apply/merge-type.ts';
 import type { FieldError } from '../errors/field-error.ts';
 import type { FieldErrorList } from '../errors/field-error-list.ts';
 import { canonicalOrder } from '../schema/canonical-order.ts';
+import { deepEqual } from '../schema/deep-equal.ts';
 import { applyDefaults } from '../schema/defaulting.ts';
 import { validateFields } from '../schema/field-validation.ts';
 import { collectFieldWarnings, type WarningList } from '../schema/field-warnings.ts';
@@ -54,10 +55,12 @@ export function builtInSchema(message: Message<object>): ObjectSchema {
       validateFields(message, object, errors);
       if (old !== undefined) checkImmutableFields(message, object, old, errors);
     },
-    checkStatus(object, _old, errors) {
+    checkStatus(object, old, errors) {
       for (const name of ['metadata', 'status']) {
         const type = message.fieldsByName.get(name)?.type;
         const value = (object as Readonly<Record<string, unknown>>)[name];
+        // Ratcheting checks an object against itself, to find the errors that an unchanged part may keep.
+        if (object !== old && deepEqual(value, (old as Readonly<Record<string, unknown>>)[name])) continue;
         if (type?.kind === 'message' && value !== undefined)
           errors.within(name, () => validateFields(type.message, value as object, errors));
       }

@@ -62,7 +62,6 @@ const orderTimeoutMs = 300_000;
 /** A failure is critical if the present certificate expires within this time. */
 const criticalMs = 3 * 86_400_000;
 const cleanupSubject = 'challenges and reports';
-const inputs: ReadonlySet<string> = new Set(routeInputs);
 
 /** Orders and renews the certificates that Ingresses and Gateways request, during one leadership term. */
 export class CertificateManager implements AsyncDisposable {
@@ -91,11 +90,14 @@ export class CertificateManager implements AsyncDisposable {
     this.#objects = new AcmeObjects({ ...options, signal: this.#stopping.signal });
     this.#challenges = new PendingChallenges(options, this.#objects);
     this.#advice = new RenewalAdvice(options.world.clock);
-    this.#listening = options.cache.onChange(({ resource }) => {
-      // Most clusters have never used ACME.
-      const isUsed = [acmeObjectNames.settings, acmeObjectNames.orders].some((name) => this.#objects.configMap(name));
-      if (isUsed && inputs.has(resource)) this.#checkAfter(settleMs);
-    });
+    this.#listening = options.cache.onChange(
+      () => {
+        // Most clusters have never used ACME.
+        const isUsed = [acmeObjectNames.settings, acmeObjectNames.orders].some((name) => this.#objects.configMap(name));
+        if (isUsed) this.#checkAfter(settleMs);
+      },
+      { resources: routeInputs },
+    );
     if (this.#objects.configMap(acmeObjectNames.settings) !== undefined) this.#checkAfter(settleMs);
   }
 

@@ -73,11 +73,14 @@ export class ExtensionApis implements AsyncDisposable {
   constructor(options: ExtensionApisOptions) {
     this.#options = options;
     const { cache } = options;
-    this.#listening = cache.onChange((change) => {
-      const { key, resource } = change;
-      if (resource === apiServices.resource) this.#follow(key, cache.of(apiServices).get(key));
-      else if (resource === services.resource || resource === endpointSlices.resource) this.#outdate(change);
-    });
+    this.#listening = cache.onChange(
+      (change) => {
+        const { key, resource } = change;
+        if (resource === apiServices.resource) this.#follow(key, cache.of(apiServices).get(key));
+        else this.#outdate(change);
+      },
+      { resources: [apiServices.resource, services.resource, endpointSlices.resource] },
+    );
     for (const apiService of cache.of(apiServices).list()) this.#follow(apiService.metadata.name, apiService);
   }
 

@@ -46,12 +46,14 @@ export class NamespaceSweeps implements Disposable {
   constructor(options: NamespaceSweepsOptions) {
     this.#options = options;
     const { cache } = options;
-    this.#listening = cache.onChange(({ after, before, key, resource }) => {
-      if (resource !== namespaces.resource) return;
-      if (before !== undefined && before.metadata.uid !== after?.metadata.uid) this.#end(before.metadata.uid);
-      const namespace = cache.of(namespaces).get(key);
-      if (namespace !== undefined) this.#begin(namespace);
-    });
+    this.#listening = cache.onChange(
+      ({ after, before, key }) => {
+        if (before !== undefined && before.metadata.uid !== after?.metadata.uid) this.#end(before.metadata.uid);
+        const namespace = cache.of(namespaces).get(key);
+        if (namespace !== undefined) this.#begin(namespace);
+      },
+      { resources: [namespaces.resource] },
+    );
     for (const namespace of cache.of(namespaces).list()) this.#begin(namespace);
   }
 

@@ -36,11 +36,7 @@ export class TargetTaskRunner implements AsyncDisposable {
   constructor(options: TargetTaskOptions) {
     this.#options = options;
     this.#sources.use(onSharedTick(options.world.timers, tickMs, () => this.#follow()));
-    this.#sources.use(
-      options.cache.onChange(({ resource }) => {
-        if (resource === resources.backups.resource) this.#follow();
-      }),
-    );
+    this.#sources.use(options.cache.onChange(() => this.#follow(), { resources: [resources.backups.resource] }));
     this.#follow();
   }
 

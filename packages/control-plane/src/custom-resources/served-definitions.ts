@@ -64,12 +64,15 @@ export function serveDefinitions(options: ServedDefinitionsOptions): Disposable 
       log.error({ err: error, definition: name }, 'cannot serve the kinds of a CustomResourceDefinition');
     }
   };
-  const listening = cache.onChange(({ key, resource }) => {
-    if (resource === customResourceDefinitions.resource) follow(key);
-    else if (builtIn.has(resource) && !served.has(resource)) follow(resource);
-    else if (resource === configMaps.resource && key === networkSettingsKey)
-      for (const name of builtIn.keys()) follow(name);
-  });
+  const listening = cache.onChange(
+    ({ key, resource }) => {
+      if (resource === customResourceDefinitions.resource) follow(key);
+      else if (builtIn.has(resource) && !served.has(resource)) follow(resource);
+      else if (resource === configMaps.resource && key === networkSettingsKey)
+        for (const name of builtIn.keys()) follow(name);
+    },
+    { resources: [customResourceDefinitions.resource, configMaps.resource, ...builtIn.keys()] },
+  );
   for (const { metadata } of cache.of(customResourceDefinitions).list()) follow(metadata.name);
   for (const name of builtIn.keys()) follow(name);
   return listening;

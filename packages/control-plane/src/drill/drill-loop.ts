@@ -29,11 +29,7 @@ export class DrillLoop implements AsyncDisposable {
     this.#ports = ports;
     this.#loop = new RetryLoop('drills', () => this.#reconcile(), { world: core.world, log: core.log, defers: true });
     this.#following.use(core.store.onLeadership(() => this.#loop.request()));
-    this.#following.use(
-      core.cache.onChange(({ resource }) => {
-        if (resource === drills.resource) this.#loop.request();
-      }),
-    );
+    this.#following.use(core.cache.onChange(() => this.#loop.request(), { resources: [drills.resource] }));
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

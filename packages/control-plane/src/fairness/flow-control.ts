@@ -62,12 +62,14 @@ export class FlowControl implements Disposable {
       counts: this.#current().map(({ counts }) => counts),
       levels: this.#levels,
     }));
-    this.#following = options.cache.onChange(({ resource }) => {
-      if (resource !== flowSchemas.resource && resource !== priorityLevelConfigurations.resource) return;
-      this.#isOutdated = true;
-      // Waiting requests may have seats now.
-      queueMicrotask(() => this.#current());
-    });
+    this.#following = options.cache.onChange(
+      () => {
+        this.#isOutdated = true;
+        // Waiting requests may have seats now.
+        queueMicrotask(() => this.#current());
+      },
+      { resources: [flowSchemas.resource, priorityLevelConfigurations.resource] },
+    );
   }
 
   /** Administrators and servers are exempt regardless of the stored objects. */

@@ -35,14 +35,16 @@ export interface RequestState {
   readonly holds: RequestHolds;
 }
 
-const states = new WeakMap<FastifyRequest, RequestState>();
+/** A property, because the entries of a WeakMap make every garbage collection slower. */
+const stateKey = Symbol('state');
+type StatefulRequest = FastifyRequest & { [stateKey]?: RequestState };
 
 export function setState(request: FastifyRequest, state: RequestState): void {
-  states.set(request, state);
+  (request as StatefulRequest)[stateKey] = state;
 }
 
 export function stateOf(request: FastifyRequest): RequestState {
-  const state = states.get(request);
+  const state = (request as StatefulRequest)[stateKey];
   if (state === undefined)
     throw new Error(`the request for ${request.url} has no state because the onRequest hook did not run`);
   return state;

@@ -70,10 +70,12 @@ export async function withArchive<T>(
     const own = AbortSignal.any([signal, ended.signal]);
     using _limit = world.timers.after(limitMs, () => ended.abort(new Error('the copy did not finish in time')));
     // The connection to a node that has lost its power stays open.
-    using _watch = cache.onChange(({ key, resource }) => {
-      if (resource === resources.nodes.resource && key === source && !nodes().includes(key))
-        ended.abort(new Error('the source is no longer ready'));
-    });
+    using _watch = cache.onChange(
+      ({ key }) => {
+        if (key === source && !nodes().includes(key)) ended.abort(new Error('the source is no longer ready'));
+      },
+      { resources: [resources.nodes.resource] },
+    );
     let archive: Readable | undefined;
     try {
       archive = isNode ? await transferImage(agents, source, image.spec, own) : readBackup(source, own);

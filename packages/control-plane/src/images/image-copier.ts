@@ -22,7 +22,7 @@ interface Transfer {
 }
 
 const { loadedImages, namespaces, nodes } = resources;
-const inputs: ReadonlySet<string> = new Set([loadedImages, namespaces, nodes].map(({ resource }) => resource));
+const inputs = [loadedImages, namespaces, nodes].map(({ resource }) => resource);
 
 /** A burst of changes is handled once. */
 const coalesceMs = 100;
@@ -56,7 +56,7 @@ export class ImageCopier implements AsyncDisposable {
         this.#recording.requestAfter(coalesceMs);
     };
     this.#sources.use(reports.onChange(imageSection, follow));
-    this.#sources.use(cache.onChange(({ resource }) => void (inputs.has(resource) && follow())));
+    this.#sources.use(cache.onChange(follow, { resources: inputs }));
     follow();
   }
 

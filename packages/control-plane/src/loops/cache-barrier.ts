@@ -54,9 +54,12 @@ async function untilDeleted(
   if (isGone()) return;
   const { promise, resolve, reject } = Promise.withResolvers<void>();
   const abort = (): void => reject(signal.reason);
-  using _changes = cache.onChange(() => {
-    if (isGone()) resolve();
-  });
+  using _changes = cache.onChange(
+    () => {
+      if (isGone()) resolve();
+    },
+    { resources: [deleted.resource] },
+  );
   signal.addEventListener('abort', abort, { once: true });
   if (signal.aborted) abort();
   try {

@@ -115,15 +115,27 @@ export class ControlLoop implements AsyncDisposable {
    * started.
    */
   offer(change: OfferedChange): void {
+    for (const watched of [change.resource, everyKind])
+      for (const keys of this.#watches.get(watched) ?? []) this.#enqueue(keys, change);
+  }
+
+  /** Subscribes each watch to the changes of the cache. */
+  follow(cache: Pick<LoopCache, 'onChange'>): Disposable {
+    const listening = new DisposableStack();
+    for (const { keys, resource, whileAny } of this.#controller.watches) {
+      const resources = resource === everyKind ? undefined : [resource];
+      listening.use(cache.onChange((change) => this.#enqueue(keys, change), { resources, whileAny }));
+    }
+    return listening;
+  }
+
+  #enqueue(keys: KeysOf, change: OfferedChange): void {
     const { after, before, resource } = change;
     const { view } = this.#leadership;
-    const reason = wokenByChange(change);
-    for (const watched of [resource, everyKind])
-      for (const keys of this.#watches.get(watched) ?? []) {
-        if (before !== undefined) this.#wake(keys(before, view, resource, after), reason);
-        if (after !== undefined) this.#wake(keys(after, view, resource, before), reason);
-      }
-    this.#reportDepth();
+    const old = before && keys(before, view, resource, after);
+    const now = after && keys(after, view, resource, before);
+    if (old?.length) this.#wake(old, wokenByChange(change));
+    if (now?.length) this.#wake(now, wokenByChange(change));
   }
 
   watches(resource: string): boolean {
@@ -140,10 +152,10 @@ export class ControlLoop implements AsyncDisposable {
 
   /** Reconciles one key. Returns false if the queue is empty or the concurrency limit is reached. */
   step(): boolean {
+    if (this.#queue.depth === 0) return false;
     if (this.#leadership.signal.aborted || this.#queue.working - Math.min(this.#slowKeys, slowKeysMax) >= concurrency)
       return false;
-    if (this.#queue.depth > 0 && this.#controller.isReady?.(this.#leadership.view, this.#resume) === false)
-      return false;
+    if (this.#controller.isReady?.(this.#leadership.view, this.#resume) === false) return false;
     const key = this.#queue.take();
     if (key === undefined) return false;
     this.#reportDepth();
@@ -170,6 +182,7 @@ export class ControlLoop implements AsyncDisposable {
       this.#reasons.note(key, reason);
       this.#queue.add(key);
     }
+    this.#reportDepth();
   }
 
   #reconcile(key: string): void {

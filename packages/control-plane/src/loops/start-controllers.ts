@@ -97,15 +97,12 @@ export function startControllers(options: ControllersOptions): AsyncDisposable {
       if (controller.seesExtensions && extensions !== undefined)
         listening.use(offerExtensions(withExtensions, extensions, loop));
     }
-    const watchers = new Map<string, readonly ControlLoop[]>();
     listening.use(
-      cache.onChange((change) => {
-        if (isReturnOfNode(change)) sessions.noteReady?.(change.key);
-        const watching = watchers.get(change.resource) ?? loops.filter((loop) => loop.watches(change.resource));
-        watchers.set(change.resource, watching);
-        offerToAll(watching, change);
+      cache.onChange((change) => isReturnOfNode(change) && sessions.noteReady?.(change.key), {
+        resources: [resources.nodes.resource],
       }),
     );
+    for (const loop of loops) listening.use(loop.follow(cache));
     listening.use(
       sessions.onChange((nodeName) => {
         for (const loop of loops) loop.nodeSessionChanged(nodeName);
@@ -140,16 +137,11 @@ export function startControllers(options: ControllersOptions): AsyncDisposable {
   };
 }
 
-function isReturnOfNode({ after, before, resource }: ObjectChange): boolean {
-  if (resource !== resources.nodes.resource) return false;
+function isReturnOfNode({ after, before }: ObjectChange): boolean {
   const [was, is] = [before, after].map(
     (node) => (node as Node | undefined)?.status?.conditions?.find(({ type }) => type === 'Ready')?.status,
   );
   return was === 'Unknown' && (is === 'True' || is === 'False');
-}
-
-function offerToAll(loops: readonly ControlLoop[], change: Parameters<ControlLoop['offer']>[0]): void {
-  for (const loop of loops) loop.offer(change);
 }
 
 function resourcesOf(kinds: readonly Kind[]): readonly Resource[] {
@@ -191,8 +183,9 @@ async function offerObjects(
 ): Promise<void> {
   let sliceEndsMs = world.clock.monotonicMs() + sliceMs;
   for (const resource of offered) {
+    const watching = loops.filter((loop) => loop.watches(resource));
     for (const after of view.of(resource).list()) {
-      offerToAll(loops, { resource, after });
+      for (const loop of watching) loop.offer({ resource, after });
       if (world.clock.monotonicMs() < sliceEndsMs) continue;
       await world.timers.sleep(0, signal);
       sliceEndsMs = world.clock.monotonicMs() + sliceMs;

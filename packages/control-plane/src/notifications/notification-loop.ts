@@ -65,9 +65,12 @@ export function startNotifications(options: NotificationOptions): AsyncDisposabl
   stack.defer(() => loop[Symbol.dispose]());
   stack.defer(() => running?.[Symbol.dispose]());
   stack.use(
-    cache.onChange(({ key, resource }) => {
-      if (resource === resources.secrets.resource && key === secretKey) loop.request();
-    }),
+    cache.onChange(
+      ({ key }) => {
+        if (key === secretKey) loop.request();
+      },
+      { resources: [resources.secrets.resource] },
+    ),
   );
   if (secrets.get(secretKey) !== undefined) loop.request();
   return stack;

@@ -43,7 +43,9 @@ export class Reauthorizer implements Disposable {
 
   constructor(options: ReauthorizerOptions) {
     this.#options = options;
-    this.#following = options.cache.onChange((change) => this.#take(change));
+    this.#following = options.cache.onChange((change) => this.#take(change), {
+      resources: [...rolesAndBindings, pods.resource, serviceAccounts.resource, secrets.resource],
+    });
   }
 
   /** Dispose of the result when the request ends normally. */

@@ -63,7 +63,7 @@ export class PodFailures implements Disposable {
     this.#cache = cache;
     this.#clock = clock;
     for (const pod of cache.of(resources.pods).list()) this.#observe(pod);
-    this.#following = cache.onChange((change) => this.#follow(change));
+    this.#following = cache.onChange((change) => this.#follow(change), { resources: [resources.pods.resource] });
   }
 
   /** Sorted by name. */
@@ -113,8 +113,7 @@ export class PodFailures implements Disposable {
       });
   }
 
-  #follow({ after, before, resource }: ObjectChange): void {
-    if (resource !== resources.pods.resource) return;
+  #follow({ after, before }: ObjectChange): void {
     if (before !== undefined && before.metadata.uid !== after?.metadata.uid) this.#keep(before as object as Pod);
     if (after !== undefined) this.#observe(after as object as Pod);
   }

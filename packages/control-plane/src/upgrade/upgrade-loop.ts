@@ -58,7 +58,7 @@ export function startUpgradeLoop(options: UpgradeLoopOptions): AsyncDisposable {
   const stack = new AsyncDisposableStack();
   stack.use(record);
   stack.use(reports.onChange(upgradeSection, (nodeName) => void (wantsReboot(nodeName) && record.wake())));
-  stack.use(cache.onChange(({ resource }) => void (resource === resources.nodeMaintenances.resource && record.wake())));
+  stack.use(cache.onChange(() => record.wake(), { resources: [resources.nodeMaintenances.resource] }));
   record.follow('upgrade', step, log);
   return stack;
 }

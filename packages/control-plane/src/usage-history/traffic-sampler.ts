@@ -25,7 +25,7 @@ export interface TrafficSamplerOptions {
   trafficOf(backends: readonly RouteBackend[], atMs: number): readonly RouteTraffic[] | undefined;
 }
 
-const inputs: ReadonlySet<string> = new Set(routeInputs);
+export const trafficInputs: ReadonlySet<string> = new Set(routeInputs);
 const idOf = (namespace: string, kind: string, name: string, service = ''): string =>
   `${namespace}/${seriesKeys.route(kind, name, service)}`;
 
@@ -39,7 +39,7 @@ export class TrafficSampler {
   }
 
   noteChange(resource: string): void {
-    if (inputs.has(resource)) this.#backends = undefined;
+    if (trafficInputs.has(resource)) this.#backends = undefined;
   }
 
   sample(atMs: number): void {

@@ -4,7 +4,7 @@ import type { ObjectChange } from '@berth/registry';
 import type { World } from '@berth/world';
 import { slotAt, slotCount, stepMs } from './series.ts';
 import { SeriesStore } from './series-store.ts';
-import { TrafficSampler, type TrafficSamplerOptions } from './traffic-sampler.ts';
+import { TrafficSampler, type TrafficSamplerOptions, trafficInputs } from './traffic-sampler.ts';
 import { UsageSampler, type UsageSamplerOptions } from './usage-sampler.ts';
 
 export interface UsageHistoryOptions
@@ -47,7 +47,9 @@ export class UsageHistory implements Disposable {
     this.isSimulated = options.isSimulated;
     this.#usage = new UsageSampler({ ...options, store: this.store });
     this.#traffic = new TrafficSampler({ ...options, store: this.store });
-    this.#following = options.cache.onChange((change) => this.#take(change));
+    this.#following = options.cache.onChange((change) => this.#take(change), {
+      resources: [...revisionOf.keys(), ...trafficInputs],
+    });
     this.#steppedSlot = slotAt(options.world.clock.wallMs());
     this.#awaitStep();
   }

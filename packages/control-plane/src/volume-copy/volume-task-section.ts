@@ -128,13 +128,16 @@ export function recordVolumeTasks(options: VolumeTaskWriterOptions, reports: Nod
   stack.defer(() => earlier?.keepOnly(new Set()));
   stack.defer(() => pending?.[Symbol.dispose]());
   stack.use(
-    cache.onChange(({ resource }) => {
-      if (!isLeader || !resticTaskSources.some(({ source }) => source.kind.resource === resource)) return;
-      pending ??= world.timers.after(coalesceMs, () => {
-        pending = undefined;
-        recordAll();
-      });
-    }),
+    cache.onChange(
+      () => {
+        if (!isLeader) return;
+        pending ??= world.timers.after(coalesceMs, () => {
+          pending = undefined;
+          recordAll();
+        });
+      },
+      { resources: resticTaskSources.map(({ source }) => source.kind.resource) },
+    ),
   );
   stack.use(reports.onChange(nodeTasksSection, recordAll));
   const findingStatus = stack.use(new KeyedWorkStatus('nodeReports', options));

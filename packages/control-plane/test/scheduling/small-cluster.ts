@@ -38,7 +38,9 @@ export class SmallCluster {
       registry: this.#registry(),
       cache: {
         of: ((resource: string) => ({ list: () => [...(this.#objects.get(resource)?.values() ?? [])] })) as never,
-        onChange: (listener) => {
+        onChange: (notify, filter) => {
+          const listener = (change: Change) =>
+            void (filter?.resources?.includes(change.resource) !== false && notify(change));
           this.#listeners.add(listener);
           return { [Symbol.dispose]: () => this.#listeners.delete(listener) };
         },

@@ -28,7 +28,11 @@ export const crdController: Controller = {
   name: 'custom-definition',
   watches: [
     { resource: customResourceDefinitions.resource, keys: (object, view) => inGroupOf(object, view) },
-    { resource: everyKind, keys: (_object, view, resource) => terminatingDefinition(resource, view) },
+    {
+      resource: everyKind,
+      whileAny: [customResourceDefinitions.resource],
+      keys: (_object, view, resource) => terminatingDefinition(resource, view),
+    },
   ],
   reconcile(view, key, now): Plan {
     const definition = view.of(customResourceDefinitions).get(key);

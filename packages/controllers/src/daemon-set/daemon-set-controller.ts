@@ -59,7 +59,7 @@ export const daemonSetController: Controller = {
   name: 'daemon-set',
   watches: [
     { resource: daemonSets.resource, keys: (object) => [objectKey(object)] },
-    { resource: pods.resource, keys: daemonSetOfPod },
+    { resource: pods.resource, whileAny: [daemonSets.resource], keys: daemonSetOfPod },
     { resource: nodes.resource, keys: (_node, view) => view.of(daemonSets).list().map(objectKey) },
     revisionWatch('DaemonSet'),
   ],

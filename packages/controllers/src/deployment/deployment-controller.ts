@@ -88,7 +88,7 @@ export function deploymentController(settings: NodeLossSettings): Controller {
     watches: [
       { resource: deployments.resource, keys: (object) => [objectKey(object)] },
       { resource: replicaSets.resource, keys: deploymentsOfReplicaSet },
-      { resource: 'pods', keys: concernedDeploymentOfPod },
+      { resource: 'pods', whileAny: [deployments.resource], keys: concernedDeploymentOfPod },
       { resource: resources.healthReports.resource, keys: deploymentOfReport },
     ],
     reconcile(view, key, now): Plan {

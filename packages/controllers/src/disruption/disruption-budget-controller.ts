@@ -37,7 +37,7 @@ export const disruptionBudgetController: Controller = {
   name: 'disruption-budget',
   watches: [
     { resource: podDisruptionBudgets.resource, keys: (object) => [objectKey(object)] },
-    { resource: pods.resource, keys: budgetsOfPod },
+    { resource: pods.resource, whileAny: [podDisruptionBudgets.resource], keys: budgetsOfPod },
     // A ReplicaSet has the labels of its pods.
     {
       resource: resources.replicaSets.resource,

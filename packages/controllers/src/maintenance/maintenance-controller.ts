@@ -21,6 +21,7 @@ export const nodeMaintenanceController: Controller = {
     },
     {
       resource: pods.resource,
+      whileAny: [nodeMaintenances.resource],
       keys: (pod, view) => maintenancesOf((pod as Stored<Pod>).spec.nodeName, view).map(drainKey),
     },
     {

@@ -39,7 +39,7 @@ export function replicaSetController(settings: NodeLossSettings, owner: ReplicaO
     sharesThrottle: true,
     watches: [
       { resource: owner.resource, keys: (object) => [objectKey(object)] },
-      { resource: 'pods', keys: (pod, view) => ownersOfPod(owner, pod, view) },
+      { resource: 'pods', whileAny: [owner.resource], keys: (pod, view) => ownersOfPod(owner, pod, view) },
     ],
     reconcile(view, key, now): Plan {
       const replicaSet = owner.get(view, key);

@@ -38,7 +38,11 @@ export const restoreController: Controller = {
               .flatMap((each) => (isRestoreFinished(each) ? [] : (each.metadata.namespace ?? '')))
           : [],
     },
-    { resource: pods.resource, keys: ({ metadata }, view) => keysOf(metadata.namespace, [], view) },
+    {
+      resource: pods.resource,
+      whileAny: [restores.resource],
+      keys: ({ metadata }, view) => keysOf(metadata.namespace, [], view),
+    },
     {
       resource: claims.resource,
       keys(claim, view) {

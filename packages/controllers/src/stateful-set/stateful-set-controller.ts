@@ -56,7 +56,7 @@ export const statefulSetController: Controller = {
   name: 'stateful-set',
   watches: [
     { resource: statefulSets.resource, keys: (object) => [objectKey(object)] },
-    { resource: pods.resource, keys: statefulSetOfPod },
+    { resource: pods.resource, whileAny: [statefulSets.resource], keys: statefulSetOfPod },
     { resource: persistentVolumeClaims.resource, keys: statefulSetOfClaim },
     revisionWatch('StatefulSet'),
   ],

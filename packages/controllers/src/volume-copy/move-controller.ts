@@ -53,7 +53,7 @@ export const volumeMoveController: Controller = {
       keys: (claim) => (isConcerned(claim as Claim) ? [objectKey(claim)] : []),
     },
     { resource: persistentVolumes.resource, keys: (volume) => requesterOf(volume as Volume) },
-    { resource: pods.resource, keys: requestersOfPod },
+    { resource: pods.resource, whileAny: [persistentVolumeClaims.resource], keys: requestersOfPod },
     {
       resource: podDisruptionBudgets.resource,
       keys: ({ metadata }, view) =>

@@ -25,7 +25,7 @@ const { csiDrivers, persistentVolumeClaims, persistentVolumes, pods, volumeAttac
 export const attachmentController: Controller = {
   name: 'attach-detach',
   watches: [
-    { resource: pods.resource, keys: keysOfPod },
+    { resource: pods.resource, whileAny: [persistentVolumeClaims.resource], keys: keysOfPod },
     { resource: persistentVolumeClaims.resource, keys: keysOfClaim },
     { resource: volumeAttachments.resource, keys: keysOfAttachment },
   ],

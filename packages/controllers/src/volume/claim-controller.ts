@@ -41,7 +41,7 @@ export function claimController(sources: ClaimSources): Controller {
       { resource: persistentVolumeClaims.resource, keys: (claim) => [objectKey(claim)] },
       { resource: persistentVolumes.resource, keys: claimsOfVolume },
       { resource: storageClasses.resource, keys: (_class, view) => unboundClaims(view) },
-      { resource: pods.resource, keys: claimsWaitingForPod },
+      { resource: pods.resource, whileAny: [persistentVolumeClaims.resource], keys: claimsWaitingForPod },
       { resource: nodes.resource, keys: claimsOnNode },
     ],
     reconcile(view, key, now): Plan {

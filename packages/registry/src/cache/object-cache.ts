@@ -12,6 +12,7 @@ import type { World } from '@berth/world';
 import type { StoredObject } from '../contract/stored-object.ts';
 import { decodeStored } from '../contract/stored-object.ts';
 import { objectKey, parseStorageKey } from '../stored/resource-key.ts';
+import { type ChangeFilter, ChangeListeners } from './change-listeners.ts';
 import { type KindCache, ObjectIndex } from './object-index.ts';
 
 /** A change of one object. `before` is absent for a creation, `after` for a deletion. */
@@ -43,8 +44,8 @@ export interface ObjectCache extends AsyncDisposable {
   dependentsOf(uid: string): readonly { readonly resource: string; readonly object: StoredObject }[];
   /** Object counts by resource, for every resource that has been requested or seen. */
   counts(): ReadonlyMap<string, number>;
-  /** Calls the listener for every future change, in revision order, after the cache has applied it. */
-  onChange(listener: (change: ObjectChange) => void): Disposable;
+  /** Calls the listener for the future changes that pass the filter, in revision order, after the cache has applied it. */
+  onChange(listener: (change: ObjectChange) => void, filter?: ChangeFilter): Disposable;
   /** Resolves once the cache has reached `revision`; rejects with the signal's reason. */
   waitFor(revision: Revision, signal?: AbortSignal): Promise<void>;
 }
@@ -77,7 +78,7 @@ interface Waiter {
 class StoreObjectCache implements ObjectCache {
   readonly #options: ObjectCacheOptions;
   readonly #indexes = new Map<string, ObjectIndex>();
-  readonly #listeners = new Set<(change: ObjectChange) => void>();
+  readonly #listeners = new ChangeListeners<ObjectChange>((resource) => (this.#indexes.get(resource)?.size ?? 0) > 0);
   readonly #waiters = new Set<Waiter>();
   readonly #closing = new AbortController();
   readonly #running: Promise<void>;
@@ -114,9 +115,8 @@ class StoreObjectCache implements ObjectCache {
     return new Map([...this.#indexes].map(([resource, index]) => [resource, index.size]));
   }
 
-  onChange(listener: (change: ObjectChange) => void): Disposable {
-    this.#listeners.add(listener);
-    return { [Symbol.dispose]: () => this.#listeners.delete(listener) };
+  onChange(listener: (change: ObjectChange) => void, filter?: ChangeFilter): Disposable {
+    return this.#listeners.add(listener, filter);
   }
 
   waitFor(revision: Revision, signal?: AbortSignal): Promise<void> {
@@ -138,7 +138,6 @@ class StoreObjectCache implements ObjectCache {
     this.#closing.abort(new Error('the object cache is closed'));
     for (const waiter of this.#waiters) waiter.reject(this.#closing.signal.reason);
     await this.#running;
-    this.#listeners.clear();
   }
 
   /** Lists and watches, and relists whenever the watch stops, until the cache is closed. */
@@ -197,7 +196,7 @@ class StoreObjectCache implements ObjectCache {
       const ref = parseStorageKey(kv.key);
       if (ref !== undefined) changes.push(this.#change(ref.resource, objectKey(ref), decodeStored(kv), revision));
     }
-    for (const change of changes) this.#notify(change);
+    for (const change of changes) this.#listeners.notify(change);
     this.#synced = true;
     this.#advance(revision);
   }
@@ -210,7 +209,7 @@ class StoreObjectCache implements ObjectCache {
       const after = event.kind === 'put' ? decodeStored(event.kv) : undefined;
       return this.#change(ref.resource, objectKey(ref), after, revision);
     });
-    for (const change of changes) if (change !== undefined) this.#notify(change);
+    for (const change of changes) if (change !== undefined) this.#listeners.notify(change);
     return this.#advance(revision);
   }
 
@@ -219,17 +218,9 @@ class StoreObjectCache implements ObjectCache {
     const before = index.get(key);
     if (after === undefined) index.delete(key);
     else index.put(key, after);
-    return {
-      resource,
-      key,
-      revision,
-      ...(before === undefined ? {} : { before }),
-      ...(after === undefined ? {} : { after }),
-    };
-  }
-
-  #notify(change: ObjectChange): void {
-    for (const listener of this.#listeners) notify(listener, change);
+    if (index.size === (before === undefined ? 1 : 0)) this.#listeners.refresh();
+    if (before !== undefined && after !== undefined) return { resource, key, revision, before, after };
+    return { resource, key, revision, ...(before && { before }), ...(after && { after }) };
   }
 
   #indexOf(resource: string): ObjectIndex {
@@ -242,16 +233,5 @@ class StoreObjectCache implements ObjectCache {
     this.#revision = revision;
     for (const waiter of this.#waiters) if (waiter.revision <= revision) waiter.resolve();
     return true;
-  }
-}
-
-/** A listener that throws is a bug: the other listeners are still notified, then the process crashes. */
-function notify(listener: (change: ObjectChange) => void, change: ObjectChange): void {
-  try {
-    listener(change);
-  } catch (error) {
-    queueMicrotask(() => {
-      throw error;
-    });
   }
 }

@@ -35,16 +35,6 @@ export async function draftOf(
   return ownDraft(stored, conversion.store(answer), { ...context, fieldValidation: 'Ignore' });
 }
 
-/**
- * Fast path for status updates by the server's own components: the spec stays as stored, so it is not decoded.
- * Undefined for client requests, which must report every unknown field.
- */
-export function ownStatus(kind: Kind, value: unknown, { fieldValidation }: WriteContext): ObjectDraft | undefined {
-  if (fieldValidation !== undefined || kind.isCustom === true || !isStored(kind)) return undefined;
-  const { spec: _spec, ...rest } = value as { readonly spec?: unknown };
-  return decodeObject(kind, rest).object as ObjectDraft;
-}
-
 function ownDraft(kind: Kind, value: unknown, context: WriteContext): ObjectDraft {
   const { object, problems } = decodeObject(kind, value);
   const rejection = (all: readonly string[]): ApiError =>

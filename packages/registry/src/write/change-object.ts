@@ -31,8 +31,9 @@ import {
   writerOf,
 } from '../transaction/object-draft.ts';
 import { convertOne } from '../versions/convert-objects.ts';
-import { draftOf, ownStatus, storage } from '../versions/request-object.ts';
+import { storage } from '../versions/request-object.ts';
 import type { SubresourceForm } from './admission-subject.ts';
+import { changedDraft } from './changed-draft.ts';
 import { DynamicAdmissionRun } from './dynamic-admission-run.ts';
 import { type Decision, guardedWrite, putDecision, putDecisionInSteps } from './guarded-write.ts';
 import { isUnchanged, updateManagedFields } from './managed-fields.ts';
@@ -81,10 +82,7 @@ export function changeObject<T extends ApiObject>(
       const bytes = Math.max(kv.value.length, context.sentBytes ?? 0);
       await dependencies.steps.next(bytes);
       const isStatus = part === 'status' || part === 'status-and-labels';
-      const own = isStatus ? ownStatus(change.kind, value, context) : undefined;
-      const keepsSpec = own === undefined && keepsStoredSpec(change, value, before);
-      const draft = own ?? (await draftOf(change.kind, keepsSpec ? withoutSpec(value) : value, context, converted));
-      if (keepsSpec) draft['spec'] = before['spec'];
+      const draft = await changedDraft(change, value, converted);
       rejectOversizedEarly(draft, bytes);
       await dependencies.steps.next(bytes);
       checkPreconditions(kind, name, draft, before, context);
@@ -99,20 +97,6 @@ export function changeObject<T extends ApiObject>(
       return await changeStatus(open, request, part, draft, before);
     },
   });
-}
-
-/**
- * Whether the request has left the stored spec untouched, as a patch of other fields does. It is then not decoded,
- * defaulted or validated again. Other kinds than pods have rules that change the spec of an updated object in place.
- */
-function keepsStoredSpec({ kind, part }: ObjectChange<ApiObject>, value: unknown, before: StoredObject): boolean {
-  if (kind.resource !== resources.pods.resource || part === 'ephemeralcontainers' || part === 'resize') return false;
-  return (value as StoredObject | null)?.['spec'] === before['spec'];
-}
-
-function withoutSpec(value: unknown): object {
-  const { spec: _, ...rest } = value as StoredObject;
-  return rest;
 }
 
 /** The state that the phases of one attempt share. */

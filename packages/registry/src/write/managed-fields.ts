@@ -91,7 +91,10 @@ function withoutEntries({ metadata: { managedFields: _, ...metadata } }: ObjectD
 /** Compares two objects, ignoring the timestamps in managedFields. */
 export function isUnchanged(draft: ObjectDraft, before: StoredObject): boolean {
   // Most writes change the status, which comes last in an object.
-  return deepEqual(draft['status'], before['status']) && deepEqual(timeless(draft), timeless(before));
+  if (!deepEqual(draft['status'], before['status'])) return false;
+  return (
+    deepEqual(draft.metadata.annotations, before.metadata.annotations) && deepEqual(timeless(draft), timeless(before))
+  );
 }
 
 function timeless(object: ObjectDraft | StoredObject): object {

@@ -35,6 +35,8 @@ interface Pending {
 
 /** Maximum number of pending commands. More are rejected with `busy`. */
 const pendingMax = 8192;
+/** Proposals wait at most this long for the previous batch, so that a distant leader still has several in flight. */
+const batchWaitMs = 5;
 
 const rejectionCodes: Readonly<Record<ProposalRejection, StoreErrorCode>> = {
   'no-leader': 'unavailable',
@@ -63,6 +65,9 @@ export class Proposer {
   #nextSequence = 1;
   #ackedBelow = 1;
   #outbox: Pending[] = [];
+  /** The last proposal of the previous batch. */
+  #lastSent = 0;
+  #batchWait: Disposable | undefined;
   #lastLeader: number | undefined;
   #lastTerm = 0;
   #round = 0;
@@ -182,18 +187,24 @@ export class Proposer {
     pending.attempts += 1;
     pending.sentInRound = this.#round;
     this.#outbox.push(pending);
-    if (this.#outbox.length === 1) this.#port.world.timers.soon(() => this.#flush());
+    if (this.#outbox.length > 1) return;
+    const { timers } = this.#port.world;
+    if (pending.attempts === 1 && this.#pending.has(this.#lastSent))
+      this.#batchWait = timers.after(batchWaitMs, () => this.#flush());
+    else timers.soon(() => this.#flush());
   }
 
   /**
-   * Sends the proposals of one event loop turn together, because a message between threads costs as much as many
-   * writes.
+   * Sends the proposals of one event loop turn together, or all that were made while the previous batch was in flight. A
+   * message between threads and a sync of the log cost as much as many writes.
    */
   #flush(): void {
     const session = this.#session;
     const ackedBelow = this.#ackedBelow;
     const wanted = this.#outbox.filter(({ sequence }) => this.#pending.has(sequence));
     this.#outbox = [];
+    this.#batchWait = undefined;
+    this.#lastSent = wanted.at(-1)?.sequence ?? 0;
     const proposals = wanted.map(({ sequence, payload }) => ({ session, sequence, ackedBelow, payload }));
     if (proposals.length > 0) this.#port.send(proposals);
   }
@@ -267,6 +278,11 @@ export class Proposer {
     if (pending === undefined) return undefined;
     pending.deadline[Symbol.dispose]();
     this.#pending.delete(sequence);
+    if (sequence === this.#lastSent && this.#batchWait !== undefined) {
+      this.#batchWait[Symbol.dispose]();
+      this.#batchWait = undefined;
+      this.#port.world.timers.soon(() => this.#flush());
+    }
     // Sequences rise in the order of the map: the first one still waiting is the lowest.
     const [lowest] = this.#pending.keys();
     this.#ackedBelow = lowest ?? this.#nextSequence;

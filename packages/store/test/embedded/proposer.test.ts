@@ -56,6 +56,19 @@ test('the proposals of one event loop turn are sent together', async () => {
   expect(fixture.batches.at(-1)).toBe(3);
 });
 
+test.each(['is applied', 'is slow'])('proposals are sent together when the previous batch %s', async (event) => {
+  const fixture = await Fixture.withSession();
+  void fixture.propose();
+  const [{ session, sequence } = none] = await fixture.sent();
+  for (let each = 0; each < 3; each++) {
+    void fixture.propose();
+    expect(await fixture.sent()).toEqual([]);
+  }
+  if (event === 'is applied') fixture.compacted(session, sequence);
+  else fixture.timeouts.get(5)?.();
+  expect(await fixture.sent()).toHaveLength(3);
+});
+
 test('a proposal that failed before it was sent is not sent', async () => {
   const fixture = await Fixture.withSession();
   const first = fixture.propose();
@@ -77,6 +90,8 @@ class Fixture {
   readonly proposer: Proposer;
   /** How many proposals were sent each time. */
   readonly batches: number[] = [];
+  /** The latest timer of each delay. */
+  readonly timeouts = new Map<number, () => void>();
   readonly #rounds = new Set<() => void>();
   #sent: Proposal[] = [];
 
@@ -131,7 +146,10 @@ class Fixture {
     return {
       clock: { monotonicMs: () => 0, wallMs: () => 0 },
       timers: {
-        after: () => ({ [Symbol.dispose]: () => undefined }),
+        after: (delayMs, run) => {
+          this.timeouts.set(delayMs, run);
+          return { [Symbol.dispose]: () => undefined };
+        },
         soon: (run) => void setImmediate(run),
         every: (_intervalMs, run) => {
           this.#rounds.add(run);

@@ -40,7 +40,11 @@ export function entranceStatusController(reachOf: (view: View, gateway: string |
     name: 'entrance-status',
     watches: [
       ...[...routeInputs, nodes.resource].map((resource) => ({ resource, keys: () => [allKey] })),
-      { resource: resources.pods.resource, keys: (pod, view) => (readsPods(view, namespaceOf(pod)) ? [allKey] : []) },
+      {
+        resource: resources.pods.resource,
+        whileAny: [entrances.resource],
+        keys: (pod, view) => (readsPods(view, namespaceOf(pod)) ? [allKey] : []),
+      },
     ],
     reconcile: (view, _key, now) => ({
       writes: view

@@ -1,4 +1,12 @@
-import { formatTime, type Node, networkSettingsKey, resources, type Stored, servingProxyOf } from '@berth/api';
+import {
+  formatTime,
+  gatewayResources,
+  type Node,
+  networkSettingsKey,
+  resources,
+  type Stored,
+  servingProxyOf,
+} from '@berth/api';
 import { type ClaimRecord, claimWrites } from '../../claim-record.ts';
 import type { AnyObject, Controller, Now, Plan, View, Write } from '../../controller.ts';
 import { servicesOfPod } from '../../endpoints/service-pods.ts';
@@ -76,7 +84,11 @@ export function routeStatusController(reachOf: ReachOf): Controller {
     watches: [
       ...[...routeInputs, nodes.resource].map((resource) => ({ resource, keys: () => [allRoutes] })),
       { resource: ingresses.resource, keys: (ingress) => [releasePrefix + namespaceOf(ingress)] },
-      { resource: pods.resource, keys: (pod, view) => (readsPods(view, namespaceOf(pod)) ? [allRoutes] : []) },
+      {
+        resource: pods.resource,
+        whileAny: [ingresses.resource, gatewayResources.gateways],
+        keys: (pod, view) => (readsPods(view, namespaceOf(pod)) ? [allRoutes] : []),
+      },
       { resource: ingressClasses.resource, keys: () => [releasePrefix] },
       {
         resource: configMaps.resource,
