@@ -144,7 +144,7 @@ export class PolicyEnforcer implements AsyncDisposable {
     const sandbox = this.#sandboxes.get(sandboxId);
     if (this.mode !== 'enforce' || !sandbox?.entry?.ingress.length) return;
     // Packets for the connections of the address's former pod would count as replies.
-    await deleteFlows(commands, ['--orig-src', sandbox.address]).catch((error: unknown) => {
+    await deleteFlows(commands, [['--orig-src', sandbox.address]]).catch((error: unknown) => {
       // Nodes without the program have always run isolated pods. The cleanup for Services reports that it is missing.
       if (messageOf(error).endsWith('ENOENT')) return;
       throw new PodStepError(
