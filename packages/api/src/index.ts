@@ -593,7 +593,14 @@ export {
   imageOrigins,
   statusImagesMax,
 } from './images/image-availability.ts';
-export { architectureOf, awaitedCopy, imagePlacement, imageSources, isOnlyCopy } from './images/image-placement.ts';
+export {
+  architectureOf,
+  awaitedCopy,
+  imagePlacement,
+  imagePlacementInputs,
+  imageSources,
+  isOnlyCopy,
+} from './images/image-placement.ts';
 export {
   type ImageEntry,
   ImageReports,

@@ -36,8 +36,14 @@ export interface KindView<T extends ApiObject> {
   ownedBy(uid: string): readonly Stored<T>[];
   /** Objects of a namespace that carry all these labels; cheaper than filtering `list`. All of them when `labels` is empty. */
   labelled(namespace: string, labels: Readonly<Record<string, string>>): readonly Stored<T>[];
-  /** Pods by the node they are bound to, by a volume claim that they use (its key), or by their `dependentKeys`; Services by their `selectorKeys`. */
-  by(index: 'claim' | 'dependent' | 'node' | 'selector', value: string): readonly Stored<T>[];
+  /**
+   * Pods, local volumes and maintenances by their node; pods by a volume claim that they use (its key), or by their
+   * `dependentKeys`; Services by their `selectorKeys`. `time` is in milliseconds since 1970: Events by the second of their
+   * last occurrence, and finished pods by the minute of their creation, both without the objects that only a finalizer keeps.
+   */
+  by(index: 'claim' | 'dependent' | 'node' | 'selector' | 'time', value: string): readonly Stored<T>[];
+  /** The values that the index has, in no order, with the number of objects for each. */
+  groups(index: 'time'): ReadonlyMap<string, { readonly size: number }>;
 }
 
 /**

@@ -1,8 +1,8 @@
-import { type Event, parseTime, resources, type Stored } from '@berth/api';
+import { resources } from '@berth/api';
 import type { Controller, Plan } from './controller.ts';
 import { objectKey } from './object-key.ts';
 import type { ControllerSettings } from './settings.ts';
-import { remainingDelayMs } from './stored-time.ts';
+import { oldestObjects, remainingDelayMs } from './stored-time.ts';
 
 const allEvents = '*events';
 
@@ -22,17 +22,17 @@ export function eventExpiryController(settings: Pick<ControllerSettings, 'eventL
     watches: [],
     initialKeys: [allEvents],
     reconcile(view, _key, now): Plan {
-      const dated = view
-        .of(resources.events)
-        .list()
-        .map((event) => ({ event, remainingMs: remainingDelayMs(lastSeenMs(event), settings.eventLifetimeMs, now) }));
-      const expired = dated.filter(({ remainingMs }) => remainingMs <= 0);
-      const next = dated.reduce(
-        (least, { remainingMs }) => (remainingMs > 0 ? Math.min(least, remainingMs) : least),
-        idleMs,
-      );
+      const events = view.of(resources.events);
+      const expiredTimes: string[] = [];
+      let next = idleMs;
+      for (const time of events.groups('time').keys()) {
+        const remainingMs = remainingDelayMs(Number(time), settings.eventLifetimeMs, now);
+        if (remainingMs === 0) expiredTimes.push(time);
+        else next = Math.min(next, remainingMs);
+      }
+      const expired = oldestObjects(events, expiredTimes, batch + 1);
       return {
-        writes: expired.slice(0, batch).map(({ event }) => ({
+        writes: expired.slice(0, batch).map((event) => ({
           kind: 'delete',
           resource: 'events',
           key: objectKey(event),
@@ -43,12 +43,4 @@ export function eventExpiryController(settings: Pick<ControllerSettings, 'eventL
       };
     },
   };
-}
-
-function lastSeenMs({ series, lastTimestamp, eventTime, metadata }: Stored<Event>): number {
-  for (const text of [series?.lastObservedTime, lastTimestamp, eventTime, metadata.creationTimestamp]) {
-    const time = parseTime(text ?? '');
-    if (time !== undefined) return time;
-  }
-  return 0;
 }

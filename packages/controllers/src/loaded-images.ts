@@ -2,6 +2,7 @@ import {
   formatTime,
   imageOrigins,
   imagePlacement,
+  imagePlacementInputs,
   imageUserKinds,
   isSharedImage,
   loadedImagesOf,
@@ -14,6 +15,7 @@ import {
 import type { AnyObject, Controller, ReconcileKey, View, Write } from './controller.ts';
 import { objectKey } from './object-key.ts';
 import { remainingDelayMs } from './stored-time.ts';
+import { whenChanged } from './watch-filters.ts';
 
 const { loadedImages, namespaces, nodes } = resources;
 const { resource } = loadedImages;

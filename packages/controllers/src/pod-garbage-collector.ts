@@ -7,7 +7,7 @@ import { isDeleting } from './ownership.ts';
 import { disconnection, outageDelayMs } from './pod-disconnection.ts';
 import { isFinished } from './pod-state.ts';
 import type { ControllerSettings } from './settings.ts';
-import { remainingDelayMs } from './stored-time.ts';
+import { oldestObjects, remainingDelayMs } from './stored-time.ts';
 import { toleratedMs, unreachableTaint } from './toleration.ts';
 import { usesExclusiveClaim } from './volume/claim-sharing.ts';
 
@@ -103,8 +103,8 @@ function removal(pod: Stored<Pod>): Write {
 }
 
 function beyondThreshold(view: View, max: number): readonly Write[] {
-  const finished = view.of(resources.pods).list().filter(isFinished);
-  const excess = finished.length - max;
-  if (excess <= 0) return [];
-  return [...finished].sort(compareAge).slice(0, Math.min(excess, batch)).map(removal);
+  const pods = view.of(resources.pods);
+  const finished = pods.groups('time');
+  const excess = finished.values().reduce((sum, { size }) => sum + size, -max);
+  return excess <= 0 ? [] : oldestObjects(pods, finished.keys(), Math.min(excess, batch), compareAge).map(removal);
 }

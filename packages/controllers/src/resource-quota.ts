@@ -25,8 +25,8 @@ const { resourceQuotas } = resources;
 /** Recalculates the usage of each ResourceQuota. Additions were already counted when they were written. */
 export const resourceQuotaController: Controller = {
   name: 'resource-quota',
-  watches: [{ resource: everyKind, whileAny: [resourceQuotas.resource], keys: quotasInNamespace }],
-  // Every change in the namespace causes a full recount, and few changes affect the totals.
+  watches: [{ resource: everyKind, whileAny: [resourceQuotas.resource], keys: affectedQuotas }],
+  // Each change of the usage causes a recount of the namespace.
   throttleFactor: 100,
   reconcile(view, key): Plan {
     const quota = view.of(resourceQuotas).get(key);
@@ -48,9 +48,22 @@ export const resourceQuotaController: Controller = {
   },
 };
 
-function quotasInNamespace(object: AnyObject, view: View): readonly ObjectKey[] {
+function affectedQuotas(object: AnyObject, view: View, resource: string, other?: AnyObject): readonly ObjectKey[] {
   const namespace = accountedNamespace(object);
-  return namespace === '' ? [] : view.of(resourceQuotas).list(namespace).map(objectKey);
+  const quotas = namespace === '' ? [] : view.of(resourceQuotas).list(namespace);
+  const kind = quotas.length === 0 ? undefined : view.kinds().find((each) => each.resource === resource);
+  if (kind === undefined || resource === resourceQuotas.resource) return quotas.map(objectKey);
+  const isAffected = ({ spec = {} }: ResourceQuota): boolean => {
+    const share = (each: AnyObject | undefined, name: string): string | undefined => {
+      const counts = each !== undefined && accountedNamespace(each) === namespace && isInScope(spec, kind, each);
+      const amount = counts ? usageOf(kind, each).get(name) : undefined;
+      return amount === undefined ? undefined : formatQuantity(amount);
+    };
+    return Object.keys(spec.hard ?? {}).some(
+      (name) => isMeasuredIn(kind, name) && share(object, name) !== share(other, name),
+    );
+  };
+  return quotas.filter(isAffected).map(objectKey);
 }
 
 /** Cached objects are immutable, and each new object causes a recount of all of them. */

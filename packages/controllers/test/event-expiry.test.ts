@@ -40,3 +40,16 @@ test('a flood of expired events is deleted in bounded steps', () => {
   }
   expect(steps).toEqual([100, 100, 50]);
 });
+
+test('events that a finalizer keeps do not block the expiry of younger ones', () => {
+  const cluster = new FakeCluster();
+  const lastTimestamp = formatTime(cluster.now.wallMs - 5_000_000);
+  for (let at = 0; at < 100; at += 1) {
+    const metadata = { name: `kept-${at}`, namespace: 'default', finalizers: ['example.com/keep'] };
+    cluster.create('events', { apiVersion: 'v1', kind: 'Event', metadata, lastTimestamp });
+  }
+  event(cluster, 'younger', 4_000_000);
+  cluster.apply(controller.reconcile(cluster, key, cluster.now));
+  runTwice(cluster, controller, key);
+  expect(namesOf(cluster.all('events'))).not.toContain('younger');
+});

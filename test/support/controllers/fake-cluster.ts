@@ -2,22 +2,17 @@ import {
   type ApiObject,
   type DeploymentSpec,
   type DeploymentStatus,
-  dependentKeys,
   formatTime,
   type Kind,
   kinds,
   type NamespaceSpec,
   type NodeSpec,
   type ObjectMeta,
-  type Pod,
   type PodSpec,
   type PodStatus,
-  podClaims,
   type ReplicaSetStatus,
-  type Service,
   type Stored,
   sameValue,
-  selectorKeys,
 } from '@berth/api';
 import type {
   AnyObject,
@@ -37,6 +32,7 @@ import type {
   Write,
 } from '../../../packages/controllers/src/controller.ts';
 import { compareText, keyOf, objectKey } from '../../../packages/controllers/src/object-key.ts';
+import { fieldIndexes } from '../../../packages/registry/src/cache/object-index.ts';
 
 type Fields<T, Other extends string = never> = Partial<Omit<T, Other>>;
 
@@ -97,18 +93,10 @@ export class FakeCluster implements View {
         list(namespace).filter(({ metadata }) =>
           Object.entries(labels).every(([key, value]) => metadata.labels?.[key] === value),
         ),
-      by(index, value) {
-        if (index === 'node') return list().filter((pod) => (pod as AnyObject as Loose).spec?.nodeName === value);
-        if (index === 'selector')
-          return list().filter((service) =>
-            selectorKeys(service.metadata.namespace ?? '', (service as AnyObject as Service).spec.selector).includes(
-              value,
-            ),
-          );
-        if (index === 'dependent')
-          return list().filter((pod) => dependentKeys(pod as AnyObject as Pod).includes(value));
-        const [namespace, claim] = value.split('/');
-        return list(namespace).filter((pod) => podClaims(pod as AnyObject as Pod).some(({ name }) => name === claim));
+      by: (index, value) => list().filter((object) => fieldIndexes[index][resource]?.(object).includes(value)),
+      groups(index) {
+        const values = list().flatMap((object) => fieldIndexes[index][resource]?.(object) ?? []);
+        return new Map([...Map.groupBy(values, String)].map(([value, { length }]) => [value, { size: length }]));
       },
     };
   }

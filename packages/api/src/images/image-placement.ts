@@ -13,6 +13,11 @@ export function architectureOf({ metadata, status }: Node): string {
   return status?.nodeInfo?.architecture || metadata.labels?.['kubernetes.io/arch'] || 'unknown';
 }
 
+/** What `imagePlacement` reads of a node. */
+export function imagePlacementInputs(node: Node): readonly unknown[] {
+  return [isNodeReady(node), copiesImages(node), architectureOf(node), zoneOfNode(node), node.spec.unschedulable];
+}
+
 function copiesImages(node: Node): boolean {
   return isNodeReady(node) && !agentLacks(node, 'imageCopies');
 }

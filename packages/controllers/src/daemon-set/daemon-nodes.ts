@@ -2,11 +2,19 @@ import {
   type DaemonSet,
   type Node,
   type PodSpec,
+  type PodTemplateSpec,
+  resources,
+  revisionTemplate,
   type Stored,
+  sameValue,
   type Taint,
   type Toleration,
   tolerates,
+  upgradeDomainLabel,
 } from '@berth/api';
+import type { AnyObject, ObjectKey, View } from '../controller.ts';
+import { objectKey } from '../object-key.ts';
+import { notReadyTaint, unreachableTaint } from '../toleration.ts';
 import { isSelected } from '../upgrade-domains.ts';
 
 /** Daemon pods tolerate all node problems, because the node may need them to recover. */
@@ -36,8 +44,7 @@ export interface NodeFit {
   readonly mayStay: boolean;
 }
 
-export function nodeFit({ spec }: DaemonSet, node: Stored<Node>): NodeFit {
-  const pod = spec.template.spec;
+export function nodeFit({ spec: pod }: PodTemplateSpec, node: Stored<Node>): NodeFit {
   if (pod === undefined || !isSelected(pod, node)) return { shouldRun: false, mayStay: false };
   const tolerations = tolerationsOf(pod);
   const untolerated = (node.spec?.taints ?? []).filter(
@@ -47,6 +54,37 @@ export function nodeFit({ spec }: DaemonSet, node: Stored<Node>): NodeFit {
     shouldRun: !untolerated.some(({ effect }) => effect === 'NoSchedule' || effect === 'NoExecute'),
     mayStay: !untolerated.some(({ effect }) => effect === 'NoExecute'),
   };
+}
+
+export function isUp({ spec }: Node): boolean {
+  return !spec.taints?.some(({ key }) => key === notReadyTaint || key === unreachableTaint);
+}
+
+/** The DaemonSets for which the change of a node makes a difference. No other node is read. */
+export function daemonSetsOfNode(
+  node: AnyObject,
+  view: View,
+  _resource: string,
+  other?: AnyObject,
+): readonly ObjectKey[] {
+  return view
+    .of(resources.daemonSets)
+    .list()
+    .filter((set) => {
+      // During a rollback, and in the upgrade domains that wait, an earlier template applies.
+      const earlier = view.of(resources.controllerRevisions).ownedBy(set.metadata.uid).map(revisionTemplate);
+      return [set.spec.template, ...earlier].some(
+        (template) => !sameValue(placement(set, template, node), other && placement(set, template, other)),
+      );
+    })
+    .map(objectKey);
+}
+
+/** What a DaemonSet reads of a node. A node that may not run its pod is the same as no node. */
+function placement(set: DaemonSet, template: PodTemplateSpec, object: AnyObject): readonly unknown[] | undefined {
+  const node = object as Stored<Node>;
+  const { mayStay, shouldRun } = nodeFit(template, node);
+  return mayStay ? [shouldRun, isUp(node), node.metadata.labels?.[upgradeDomainLabel(set.metadata) ?? '']] : undefined;
 }
 
 /** Restricts the pod to one node. The scheduler binds it as soon as the node has capacity. */

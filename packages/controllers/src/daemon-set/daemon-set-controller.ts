@@ -26,9 +26,8 @@ import {
   rolloutStateOf,
 } from '../rollout/set-rollout.ts';
 import { positiveCounts, statusWrites } from '../status-write.ts';
-import { notReadyTaint, unreachableTaint } from '../toleration.ts';
 import { type DomainOf, ofFirstDomain, replicasToUpdate, upgradeDomains } from '../upgrade-domains.ts';
-import { boundTo, nodeFit, targetNode } from './daemon-nodes.ts';
+import { boundTo, daemonSetsOfNode, isUp, nodeFit, targetNode } from './daemon-nodes.ts';
 
 const { daemonSets, nodes, pods } = resources;
 
@@ -60,7 +59,7 @@ export const daemonSetController: Controller = {
   watches: [
     { resource: daemonSets.resource, keys: (object) => [objectKey(object)] },
     { resource: pods.resource, whileAny: [daemonSets.resource], keys: daemonSetOfPod },
-    { resource: nodes.resource, keys: (_node, view) => view.of(daemonSets).list().map(objectKey) },
+    { resource: nodes.resource, keys: daemonSetsOfNode },
     revisionWatch('DaemonSet'),
   ],
   reconcile(view, key, now): Plan {
@@ -170,8 +169,8 @@ function podsByNode(
     .list()
     .map((node) => ({
       name: node.metadata.name,
-      ...nodeFit(daemonSet, node),
-      isNodeReady: !node.spec.taints?.some(({ key }) => key === notReadyTaint || key === unreachableTaint),
+      ...nodeFit(daemonSet.spec.template, node),
+      isNodeReady: isUp(node),
       hasLeftoverPod: left.has(node.metadata.name),
       pods: (byNode.get(node.metadata.name) ?? []).map((pod) => ({
         pod,
@@ -272,7 +271,7 @@ function earlierCreation(
 ): readonly Write[] {
   const earlier = { ...set, spec: { ...set.spec, template: revisionTemplate(revision) } };
   const node = view.of(nodes).get(nodeName);
-  return node !== undefined && nodeFit(earlier, node).shouldRun
+  return node !== undefined && nodeFit(earlier.spec.template, node).shouldRun
     ? [creation(earlier, nodeName, revisionLabelOf(revision))]
     : [];
 }

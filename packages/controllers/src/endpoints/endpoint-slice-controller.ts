@@ -13,6 +13,7 @@ import {
 import type { AnyObject, Controller, ObjectKey, Plan, View } from '../controller.ts';
 import { keyOf, objectKey, splitKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
+import { whenChanged } from '../watch-filters.ts';
 import {
   type CanaryEndpoint,
   type CanaryEndpoints,
@@ -38,7 +39,7 @@ export const endpointSliceController: Controller = {
   watches: [
     { resource: 'services', keys: (service) => [objectKey(service)] },
     { resource: 'pods', keys: servicesOfPod },
-    { resource: 'nodes', keys: servicesOnNode },
+    { resource: 'nodes', keys: whenChanged(({ metadata }) => metadata.labels?.[zoneLabel], servicesOnNode) },
     { resource: sliceResource, keys: serviceOfSlice },
     ...canaryWatches,
   ],

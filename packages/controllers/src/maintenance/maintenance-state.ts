@@ -26,10 +26,7 @@ export function isAdmitted(maintenance: Maintenance): boolean {
 }
 
 export function maintenancesOf(nodeName: string | undefined, view: View): readonly Maintenance[] {
-  return view
-    .of(nodeMaintenances)
-    .list()
-    .filter(({ spec }) => spec.nodeName === nodeName);
+  return view.of(nodeMaintenances).by('node', nodeName ?? '');
 }
 
 export function isOpenDrill(uid: string, view: View): boolean {

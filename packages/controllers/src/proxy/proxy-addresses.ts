@@ -1,12 +1,17 @@
 import {
+  agentLacks,
+  agentVersion,
   allNodeAddresses,
   balancingAddress,
   drainingSince,
   isIpv4,
+  isNodeReady,
   isPrivateRange,
   type Node,
+  proxyNodeLabel,
   proxyNodes,
   proxyStatusOf,
+  publicAddressOf,
   publishedAddresses,
   resources,
   type Service,
@@ -14,7 +19,8 @@ import {
 } from '@berth/api';
 import { findCondition } from '../conditions.ts';
 import type { View } from '../controller.ts';
-import { listenPortOf, proxyServices } from './proxy-services.ts';
+import { oncePerVersion } from '../watch-filters.ts';
+import { gatewayAnnotation, listenPortOf, proxyServices } from './proxy-services.ts';
 
 export interface ProxyAddresses {
   /** Empty until a proxy listens. */
@@ -25,12 +31,28 @@ export interface ProxyAddresses {
   readonly lostPorts?: readonly number[];
 }
 
+/** What the endpoints of the proxies, and the status of routes and Entrances, depend on. */
+export function proxyInputs(node: Node): readonly unknown[] {
+  return [
+    [node.metadata.labels?.[proxyNodeLabel], proxyStatusOf(node), isNodeReady(node), drainingSince(node)],
+    [node.spec.podCIDR, node.status?.addresses, publicAddressOf(node), balancingAddress(node)],
+    [agentVersion(node), agentLacks(node, 'routeFilters')],
+  ];
+}
+
+const knownAddresses = oncePerVersion((all: readonly Node[]) =>
+  oncePerVersion((service: Service) => addressesOf(service, all)),
+);
+
 /** Where clients reach the frontends with this `gateway`. Reads Services and Nodes. */
 export function proxyAddresses(view: Pick<View, 'of'>, gateway: string | undefined): ProxyAddresses {
   const service = proxyServices(view).get(gateway);
-  const all = view.of(resources.nodes).list();
+  return service === undefined ? { addresses: [] } : knownAddresses(view.of(resources.nodes).list())(service);
+}
+
+function addressesOf(service: Service, all: readonly Node[]): ProxyAddresses {
+  const gateway = service.metadata.annotations?.[gatewayAnnotation];
   const nodes = proxyNodes(all);
-  if (service === undefined) return { addresses: [] };
   if (nodes.length === 0 && all.length > 0)
     return { addresses: [], problem: 'No node runs the ingress proxy: all have the label berth.dev/ingress=false' };
   const [failure] = nodes.flatMap((node) => {

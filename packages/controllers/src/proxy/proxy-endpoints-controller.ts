@@ -13,6 +13,8 @@ import type { AnyObject, Controller, Plan, Write } from '../controller.ts';
 import { managedByLabel, managerOf, serviceNameLabel } from '../endpoints/slice-labels.ts';
 import { sliceResource } from '../endpoints/slice-writes.ts';
 import { objectKey } from '../object-key.ts';
+import { whenChanged } from '../watch-filters.ts';
+import { proxyInputs } from './proxy-addresses.ts';
 import { listenPortOf, proxyNamespace, proxyServices } from './proxy-services.ts';
 
 const allSlices = '*proxy-endpoints';
@@ -24,7 +26,7 @@ const endpointsMax = 1000;
 export const proxyEndpointsController: Controller = {
   name: 'proxy-endpoints',
   watches: [
-    { resource: 'nodes', keys: () => [allSlices] },
+    { resource: 'nodes', keys: whenChanged(proxyInputs, () => [allSlices]) },
     { resource: 'services', keys: ({ metadata }) => (metadata.namespace === proxyNamespace ? [allSlices] : []) },
     { resource: sliceResource, keys: (slice) => (managerOf(slice) === manager ? [allSlices] : []) },
   ],

@@ -1,6 +1,5 @@
 import {
   claimFinalizer,
-  localVolumeLocation,
   namedStorageClass,
   type PersistentVolume,
   type PersistentVolumeClaim,
@@ -70,8 +69,7 @@ function unboundClaims(view: View): readonly ObjectKey[] {
 function claimsOnNode({ metadata }: AnyObject, view: View): readonly ObjectKey[] {
   const local = view
     .of(persistentVolumes)
-    .list()
-    .filter((volume) => localVolumeLocation(volume)?.nodeName === metadata.name)
+    .by('node', metadata.name)
     .flatMap((volume) => claimsOfVolume(volume, view));
   const used = view.of(pods).by('node', metadata.name).flatMap(claimsOfPod);
   return [...new Set([...local, ...used])];

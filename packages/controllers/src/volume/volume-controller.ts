@@ -64,8 +64,8 @@ function volumesOfRemovedNode({ metadata: { name } }: AnyObject, view: View): re
   if (view.of(nodes).get(name) !== undefined) return [];
   return view
     .of(persistentVolumes)
-    .list()
-    .filter((volume) => isDeleting(volume) && localVolumeLocation(volume)?.nodeName === name)
+    .by('node', name)
+    .filter(isDeleting)
     .map(({ metadata }) => metadata.name);
 }
 

@@ -2,9 +2,15 @@ import {
   type ApiObject,
   type ClusterRoleBinding,
   dependentKeys,
+  type Event,
+  isFinalPhase,
   keysOfSubjects,
+  localVolumeLocation,
+  type NodeMaintenance,
+  type PersistentVolume,
   type Pod,
   type PodCertificateRequest,
+  parseTime,
   podClaims,
   type RoleBinding,
   resources,
@@ -17,17 +23,31 @@ import { LabelIndex } from './label-index.ts';
 import { OrderedObjects } from './ordered-objects.ts';
 
 /**
- * Indexes besides namespace, owner and label. `node`: pods by node name. `claim`: pods by the claims that they use, as
+ * Indexes besides namespace, owner and label. `node`: pods, local volumes and maintenances by node name. `claim`: pods by the claims that they use, as
  * `NAMESPACE/NAME`. `pod`: PodCertificateRequests by pod UID. `dependent`: pods that depend on workloads, by their
  * `dependentKeys`. `selector`: Services by their `selectorKeys`. `subject`: role bindings by subject, as `NAMESPACE/SUBJECT` for namespaced ones.
+ * `time`: Events by the second of their last occurrence, and finished pods by the minute of their creation, in milliseconds.
  */
-export type IndexName = 'claim' | 'dependent' | 'node' | 'pod' | 'selector' | 'subject';
+export type IndexName = 'claim' | 'dependent' | 'node' | 'pod' | 'selector' | 'subject' | 'time';
 
 /** For each resource, the function that returns an object's index values. */
 type FieldIndex = Readonly<Record<string, (object: ApiObject) => readonly string[]>>;
 
-const fieldIndexes: Readonly<Record<IndexName, FieldIndex>> = {
-  node: { [resources.pods.resource]: (pod) => [(pod as Pod).spec.nodeName ?? ''] },
+export const fieldIndexes: Readonly<Record<IndexName, FieldIndex>> = {
+  node: {
+    [resources.pods.resource]: (pod) => [(pod as Pod).spec.nodeName ?? ''],
+    [resources.persistentVolumes.resource]: (volume) => [
+      localVolumeLocation(volume as PersistentVolume)?.nodeName ?? '',
+    ],
+    [resources.nodeMaintenances.resource]: (maintenance) => [(maintenance as NodeMaintenance).spec.nodeName],
+  },
+  time: {
+    [resources.events.resource]: (event) => {
+      const { eventTime, lastTimestamp, series } = event as Event;
+      return timeValues(event, 1_000, series?.lastObservedTime || lastTimestamp || eventTime);
+    },
+    [resources.pods.resource]: (pod) => (isFinalPhase((pod as Pod).status?.phase) ? timeValues(pod, 60_000) : []),
+  },
   claim: {
     [resources.pods.resource]: (pod) => {
       const { namespace } = pod.metadata;
@@ -53,6 +73,13 @@ const fieldIndexes: Readonly<Record<IndexName, FieldIndex>> = {
   },
 };
 
+/** Leaves out an object that only a finalizer keeps: it would stay the oldest, and block the deletion of the others. */
+function timeValues({ metadata }: ApiObject, unitMs: number, time?: string): readonly string[] {
+  if (metadata.deletionTimestamp !== undefined && !metadata.deletionGracePeriodSeconds) return [];
+  const wallMs = parseTime(time ?? '') ?? parseTime(metadata.creationTimestamp ?? '') ?? 0;
+  return [String(Math.ceil(wallMs / unitMs) * unitMs)];
+}
+
 /**
  * All objects of one kind, frozen. Keys are `namespace/name`, or `name` for cluster-scoped kinds. Lists are sorted by
  * key.
@@ -66,6 +93,8 @@ export interface KindCache<T extends ApiObject> {
   /** The objects that have all of these labels; the whole namespace if `labels` is empty. */
   labelled(namespace: string, labels: Readonly<Record<string, string>>): readonly Stored<T>[];
   by(index: IndexName, value: string): readonly Stored<T>[];
+  /** The values that the index has, in no order, with the number of objects for each. */
+  groups(index: IndexName): ReadonlyMap<string, { readonly size: number }>;
 }
 
 /** A reader that is further behind compares all objects. */
@@ -149,6 +178,10 @@ export class ObjectIndex implements KindCache<ApiObject> {
 
   by(index: IndexName, value: string): readonly StoredObject[] {
     return this.#byField.get(index)?.get(value)?.list() ?? nothing;
+  }
+
+  groups(index: IndexName): ReadonlyMap<string, { readonly size: number }> {
+    return this.#byField.get(index) ?? new Map();
   }
 
   put(key: string, object: StoredObject): void {

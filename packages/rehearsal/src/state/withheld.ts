@@ -64,6 +64,7 @@ export class Withheld {
         const owned = objects.ownedBy(uid);
         return owned.length > 0 ? owned : read(undefined, owned);
       },
+      groups: (index) => objects.groups(index),
       by: (index, value) => objects.by(index, value),
     };
   }

@@ -2,6 +2,7 @@ import {
   type ConnectionEnd,
   enforcedPolicies,
   type NetworkPolicy,
+  type Node,
   networkSettings,
   networkSettingsKey,
   type Pod,
@@ -15,6 +16,7 @@ import {
   selectedProxies,
 } from '@berth/api';
 import type { View } from '../../controller.ts';
+import { oncePerVersion } from '../../watch-filters.ts';
 import type { RouteProblem } from './route-inputs.ts';
 
 /** A policy with only the ports that it opens to all proxies. */
@@ -35,6 +37,10 @@ interface NamespaceAccess {
 const comparedCharactersMax = 200_000_000;
 const reducedPolicies = new WeakMap<NetworkPolicy, ReducedPolicy>();
 const anyProxy: ConnectionEnd = { kind: 'address', address: '' };
+const proxyPods = oncePerVersion((nodes: readonly Node[]) => {
+  const pods = proxyNodes(nodes).flatMap((node) => proxyPodOf(node, []) ?? []);
+  return { pods, addresses: pods.map(({ address }) => address).join() };
+});
 
 /** Whether network policies let the proxies connect to pods, in one state of the cluster. */
 export class ProxyAccess {
@@ -46,13 +52,11 @@ export class ProxyAccess {
 
   constructor(view: Pick<View, 'of'>) {
     const isEnforced = networkSettings(view.of(resources.configMaps).get(networkSettingsKey)).policies === 'enforce';
-    const pods = isEnforced
-      ? proxyNodes(view.of(resources.nodes).list()).flatMap((node) => proxyPodOf(node, []) ?? [])
-      : [];
+    const { addresses, pods } = proxyPods(isEnforced ? view.of(resources.nodes).list() : []);
     const namespaceLabels = view.of(resources.namespaces).get(proxyPeer.namespace)?.metadata.labels ?? {};
     this.#view = view;
     this.#proxies = { pods, namespaceLabels };
-    this.identity = JSON.stringify([pods.map(({ address }) => address), namespaceLabels]);
+    this.identity = addresses + JSON.stringify(namespaceLabels);
   }
 
   /** The message follows the name of the pod's Service. */

@@ -10,6 +10,8 @@ import {
   sameValue,
 } from '@berth/api';
 import type { AnyObject, Controller, View } from '../../controller.ts';
+import { proxyInputs } from '../../proxy/proxy-addresses.ts';
+import { whenChanged } from '../../watch-filters.ts';
 import { orderObstacle } from '../certificates/certificate-requests.ts';
 import { entranceEffects } from '../entrances/entrance-effects.ts';
 import {
@@ -39,7 +41,8 @@ export function entranceStatusController(reachOf: (view: View, gateway: string |
   return {
     name: 'entrance-status',
     watches: [
-      ...[...routeInputs, nodes.resource].map((resource) => ({ resource, keys: () => [allKey] })),
+      { resource: nodes.resource, keys: whenChanged(proxyInputs, () => [allKey]) },
+      ...routeInputs.map((resource) => ({ resource, keys: () => [allKey] })),
       {
         resource: resources.pods.resource,
         whileAny: [entrances.resource],

@@ -1,5 +1,6 @@
 import {
   agentLacks,
+  type Node,
   proxiesWithoutHolding,
   proxyNodes,
   resources,
@@ -9,6 +10,7 @@ import {
 import { externalFailure, needsNewAgent, tlsFailure } from '@berth/proxy';
 import type { View } from '../../controller.ts';
 import type { ProxyAddresses } from '../../proxy/proxy-addresses.ts';
+import { oncePerVersion } from '../../watch-filters.ts';
 import { certificateProblems } from '../certificates/certificate-problems.ts';
 import { ProxyAccess } from '../inputs/proxy-access.ts';
 import { certificatePrefix, type RouteProblem } from '../inputs/route-inputs.ts';
@@ -36,16 +38,14 @@ export class RouteProblems {
   readonly #backends = new Map<string, readonly RouteProblem[]>();
 
   constructor(view: Pick<View, 'of'>, nowMs: number) {
-    const nodes = proxyNodes(view.of(resources.nodes).list());
-    const proxies = nodes.flatMap((node) => servingProxyOf(node) ?? []);
+    const { faults, hasOldAgent, holds, isStale } = proxySummary(view.of(resources.nodes).list());
     this.#view = view;
     this.#entries = compileRoutes(view).entries;
     this.#nowMs = nowMs;
     this.#access = new ProxyAccess(view);
-    this.#faults = new Map(proxies.flatMap(({ faults = {} }) => Object.entries(faults)));
-    this.#hasOldAgent = nodes.some((node) => servingProxyOf(node) !== undefined && agentLacks(node, 'routeFilters'));
-    this.#isStale = proxies.some(({ stale }) => stale !== undefined);
-    const holds = proxiesWithoutHolding(view.of(resources.nodes).list()).length === 0;
+    this.#faults = faults;
+    this.#hasOldAgent = hasOldAgent;
+    this.#isStale = isStale;
     this.identity = `${this.#hasOldAgent} ${holds} ${this.#isStale} ${this.#access.identity}`;
   }
 
@@ -118,3 +118,14 @@ function secretText({ namespace }: RouteNeeds, key: string): string {
   const secretKey = key.slice(certificatePrefix.length);
   return secretKey.startsWith(`${namespace}/`) ? `Secret ${secretKey}` : 'the shared TLS Secret';
 }
+
+const proxySummary = oncePerVersion((all: readonly Node[]) => {
+  const nodes = proxyNodes(all);
+  const proxies = nodes.flatMap((node) => servingProxyOf(node) ?? []);
+  return {
+    faults: new Map(proxies.flatMap(({ faults = {} }) => Object.entries(faults))),
+    hasOldAgent: nodes.some((node) => servingProxyOf(node) !== undefined && agentLacks(node, 'routeFilters')),
+    isStale: proxies.some(({ stale }) => stale !== undefined),
+    holds: proxiesWithoutHolding(all).length === 0,
+  };
+});

@@ -12,7 +12,9 @@ import type { AnyObject, Controller, Now, Plan, View, Write } from '../../contro
 import { servicesOfPod } from '../../endpoints/service-pods.ts';
 import { serviceNameLabel } from '../../endpoints/slice-labels.ts';
 import { objectKey } from '../../object-key.ts';
+import { proxyInputs } from '../../proxy/proxy-addresses.ts';
 import { servicesWokenBy, wakeInputs } from '../../wakeables.ts';
+import { whenChanged } from '../../watch-filters.ts';
 import { dateRecheck } from '../certificates/certificate-problems.ts';
 import { type HostRecord, hostRecord, hostRecordNames } from '../inputs/host-claims.ts';
 import { certificatePrefix, namespaceOf, routeInputs, systemConfigMap } from '../inputs/route-inputs.ts';
@@ -82,7 +84,8 @@ export function routeStatusController(reachOf: ReachOf): Controller {
     name: 'route-status',
     sharesThrottle: true,
     watches: [
-      ...[...routeInputs, nodes.resource].map((resource) => ({ resource, keys: () => [allRoutes] })),
+      { resource: nodes.resource, keys: whenChanged(proxyInputs, () => [allRoutes]) },
+      ...routeInputs.map((resource) => ({ resource, keys: () => [allRoutes] })),
       { resource: ingresses.resource, keys: (ingress) => [releasePrefix + namespaceOf(ingress)] },
       {
         resource: pods.resource,
