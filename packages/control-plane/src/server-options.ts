@@ -4,11 +4,12 @@ import { hostname, networkInterfaces } from 'node:os';
 import { join as joinPath } from 'node:path';
 import { defaultTimings, type NodeLossSettings } from '@berth/controllers';
 import { Flags, type FlagTable, type ListenAddress, UsageError, usageText } from '@berth/flags';
-import { type CoreTimings, defaultRaftTimings } from '@berth/store';
+import { type CoreTimings, defaultRaftTimings, type Retention } from '@berth/store';
 import { messageOf } from '@berth/world';
 import { type AuditSettings, auditFileBytes, auditFilesKept, parseAuditPolicy } from './audit/audit-settings.ts';
 import { type IssuerFile, parseIssuers } from './authn/issuer-file.ts';
 import { type OidcSettings, oidcSettings } from './authn/oidc-flags.ts';
+import { historyRetention, retentionFlags, retentionFlagValues } from './audit/retention-flags.ts';
 import type { ClusterSettings } from './join/join-messages.ts';
 import { type LogLevel, logLevels } from './logging/log.ts';
 import { isLoopback } from './metrics/metrics-listener.ts';
@@ -72,6 +73,7 @@ export interface ServerOptions {
   readonly logLevel: LogLevel;
   readonly store: StoreChoice;
   readonly timings: ServerTimings;
+  readonly retention?: Retention;
   /** If absent, no snapshots are saved automatically. */
   readonly snapshots?: SnapshotSchedule;
   /** If absent, no audit log is written. */
@@ -133,6 +135,7 @@ export const serverFlags: FlagTable = {
   'store-ca': { value: 'FILE', help: "etcd's CA certificate" },
   'store-cert': { value: 'FILE', help: 'client certificate for etcd' },
   'store-key': { value: 'FILE', help: 'private key of the client certificate for etcd' },
+  ...retentionFlags,
   'snapshot-every': {
     value: 'DURATION',
     help: 'interval between automatic snapshots; off for none (default: 12h)',
@@ -246,6 +249,7 @@ export function parseServerOptions(argv: readonly string[], sources: OptionSourc
     }),
     logLevel: flags.oneOf('log-level', logLevels) ?? 'info',
     store: storeChoice(flags),
+    retention: historyRetention(flags),
     timings: present(Object.fromEntries(timingFlags.map(([flag, field]) => [field, flags.durationMs(flag)]))),
     http2: flags.oneOf('http2', ['true', 'false']) === 'true',
     schedulers: schedulers(flags, sources),
@@ -359,6 +363,7 @@ export function sharedFlags(options: ServerOptions): Readonly<Record<string, str
   const profiles = options.schedulers.map(({ schedulerName, strategy }) => `${schedulerName}=${strategy}`);
   return {
     ...Object.fromEntries(timingFlags.map(([flag, field]) => [flag, `${timings[field] / 1_000}s`])),
+    ...retentionFlagValues(options.retention),
     'rebalance-every': options.rebalanceEveryMs === undefined ? 'off' : `${options.rebalanceEveryMs / 1_000}s`,
     'scheduler-config': `sha256:${hash('sha256', profiles.sort().join()).slice(0, 12)}`,
   };

@@ -1,4 +1,4 @@
-import { parseDurationMs } from '@berth/api';
+import { parseDurationMs, wholeAmount } from '@berth/api';
 import { Command, CommanderError, Option } from 'commander';
 
 export interface ListenAddress {
@@ -112,6 +112,12 @@ export class Flags {
 
   durationMs(name: string): number | undefined {
     return this.#parsed(name, 'be a duration such as 500ms, 90s, 1h30m or 7d', parseDurationMs);
+  }
+
+  bytes(name: string): number | undefined {
+    return this.#parsed(name, 'be an amount such as 500Mi or 2Gi', (text) =>
+      /^[1-9]\d{0,5}[MG]i?$/.test(text) ? wholeAmount(text) : undefined,
+    );
   }
 
   #parsed<T>(name: string, expected: string, parse: (text: string) => T | undefined): T | undefined {

@@ -282,11 +282,9 @@ function parseEvictionMemory(flags: Flags): Pick<AgentOptions, 'evictionMemoryBy
 
 function parseLogRetention(flags: Flags): Pick<AgentOptions, 'logRetention'> {
   const retentionMs = flags.raw('log-retention') === 'off' ? 0 : flags.durationMs('log-retention');
-  const size = validText(flags, 'log-retention-size', (text) =>
-    /^[1-9]\d{0,5}[MG]i?$/.test(text) ? undefined : 'must be an amount such as 500Mi or 2Gi',
-  );
+  const size = flags.bytes('log-retention-size');
   if (retentionMs === undefined && size === undefined) return {};
-  const bytesMax = size === undefined ? logRetentionDefault.bytesMax : wholeAmount(size);
+  const bytesMax = size ?? logRetentionDefault.bytesMax;
   return { logRetention: { retentionMs: retentionMs ?? logRetentionDefault.retentionMs, bytesMax } };
 }
 

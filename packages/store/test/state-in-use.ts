@@ -3,6 +3,7 @@ import { crc32 } from 'node:zlib';
 import { emptyConfiguration, entryKinds, foundingBase, frameEntry, type LogBase, logIndex, term } from '@berth/raft';
 import { realWorld } from '@berth/world';
 import { AppliedState } from '../src/embedded/applied-state.ts';
+import type { Disk } from '../src/host/disk.ts';
 import { SnapshotSource } from '../src/snapshot/snapshot-source.ts';
 import { encodeCommand } from '../src/state/command.ts';
 import { StateDatabase } from '../src/state/state-database.ts';
@@ -19,8 +20,8 @@ export interface StateInUse {
 }
 
 /** `segmentBytes`: see `HistorySegments`. */
-export async function openState(path: string, segmentBytes?: number): Promise<StateInUse> {
-  const database = await StateDatabase.open(path);
+export async function openState(path: string, segmentBytes?: number, disk?: Disk): Promise<StateInUse> {
+  const database = await StateDatabase.open(path, disk);
   const start = {
     ...freshStart(foundingBase(emptyConfiguration)),
     ...(segmentBytes === undefined ? {} : { segmentBytes }),
@@ -52,9 +53,7 @@ export async function fillState(path: string): Promise<void> {
   for (let round = 0; round < 4; round++) write(round);
   await state.writer.settle();
   await state.writer.sync();
-  // The types of `level` leave out the methods that exist only on Node.js.
-  const level = state.database.level as unknown as { compactRange(start: string, end: string): Promise<void> };
-  await level.compactRange('', '~');
+  await state.database.level.compactRange('', '~');
   await state.close();
 }
 

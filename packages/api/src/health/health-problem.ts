@@ -161,7 +161,7 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
   ),
   HistoryShortened: warning(
     'The size limit has shortened the history below its retention time.',
-    'Reduce the size or the rate of the writes that the message names.',
+    'Reduce the size or the rate of the writes that the message names, or raise --history-retention-size.',
   ),
   APIServiceUnavailable: warning(
     'An aggregated API does not answer.',

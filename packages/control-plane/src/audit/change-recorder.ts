@@ -5,6 +5,7 @@ import {
   type Fence,
   type Operation,
   prefixRange,
+  type Retention,
   revision,
   type Store,
   type StoreEvent,
@@ -30,6 +31,8 @@ export interface ChangeRecorderOptions {
   readonly fence: Fence;
   readonly world: Pick<World, 'clock' | 'failures' | 'timers'>;
   readonly log: Pick<Logger, 'warn'>;
+  /** That of the history. The records are kept for a day in any case. */
+  readonly retention?: Retention | undefined;
 }
 
 /** A round begins after this much was written: long before the size limit of the history can drop any of it. */
@@ -73,7 +76,8 @@ export class ChangeRecorder implements AsyncDisposable {
       overdueMs: 60_000,
       retryMsMax: 30_000,
     });
-    this.#following.use(options.world.timers.every(roundEveryMs, () => this.#loop.request()));
+    const everyMs = Math.min(roundEveryMs, (options.retention ?? defaultRetention).historyMs / 2);
+    this.#following.use(options.world.timers.every(everyMs, () => this.#loop.request()));
     this.#follow();
   }
 
@@ -111,7 +115,11 @@ export class ChangeRecorder implements AsyncDisposable {
     // Avoid writes in an idle cluster.
     if (found.writers.size > 0)
       await this.#write(
-        progressWrite(progress, { through: found.through, nowMs, writers: [...found.writers.values()] }),
+        progressWrite(
+          progress,
+          { through: found.through, nowMs, writers: [...found.writers.values()] },
+          this.#options.retention,
+        ),
       );
     if (this.#unreadBytes >= this.#dueBytes) this.#loop.request();
   }

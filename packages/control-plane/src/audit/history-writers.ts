@@ -6,6 +6,8 @@ const progressKey = '/berth/change-records/progress';
 const hourMs = 3_600_000;
 /** The number of writers that are kept for each hour. */
 const writersMax = 10;
+/** With a longer retention, only the last week's writers are known. */
+const hoursMax = 168;
 
 export interface HistoryWriter {
   /** `user:NAME`, `controller:NAME`, `node:NAME`, `scheduler`… */
@@ -46,6 +48,7 @@ export function progressWrite(
     through,
     writers,
   }: { readonly through: number; readonly nowMs: number; readonly writers: readonly HistoryWriter[] },
+  retention: Retention = defaultRetention,
 ): Operation {
   const hour = Math.floor(nowMs / hourMs);
   const present = hours.find((each) => each.hour === hour);
@@ -54,7 +57,9 @@ export function progressWrite(
     bytes: writers.reduce((sum, { bytes }) => sum + bytes, present?.bytes ?? 0),
     writers: largestFirst([...(present?.writers ?? []), ...writers]).slice(0, writersMax),
   };
-  const earlier = recentHours(hours, nowMs, defaultRetention).filter((each) => each !== present);
+  const earlier = recentHours(hours, nowMs, retention)
+    .filter((each) => each !== present)
+    .slice(-hoursMax);
   const progress: RecorderProgress = { through, hours: [...earlier, written] };
   return { kind: 'put', key: progressKey, value: Buffer.from(JSON.stringify(progress)) };
 }

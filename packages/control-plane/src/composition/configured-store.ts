@@ -13,7 +13,7 @@ export const openConfiguredStore: OpenServerStore = async (context) => {
 
 /** etcd manages its own membership: a server only needs the endpoints, and a leader cannot choose its successor. */
 async function openEtcd(
-  { addresses, log, world }: ServerContext,
+  { addresses, log, options, world }: ServerContext,
   { endpoints, tls }: Extract<StoreChoice, { kind: 'etcd' }>,
 ): Promise<ServerStore> {
   const [first, ...others] = endpoints;
@@ -23,6 +23,7 @@ async function openEtcd(
     world,
     endpoints: [first, ...others],
     member: { memberId, ...addresses },
+    retention: options.retention ?? {},
     onNotice: (notice) => log.warn({ notice }, 'etcd'),
     ...(tls === undefined ? {} : { tls: await readTls(tls) }),
   });

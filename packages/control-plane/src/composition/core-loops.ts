@@ -1,6 +1,6 @@
 import type { Feature, Pod, Stored } from '@berth/api';
 import { allControllers, type Controller, type ControllerSettings, defaultTimings } from '@berth/controllers';
-import type { Fence } from '@berth/store';
+import type { Fence, Retention } from '@berth/store';
 import { ExtensionObjects } from '../aggregation/extension-objects.ts';
 import { NamespaceSweeps } from '../aggregation/namespace-sweeps.ts';
 import { ChangeRecorder } from '../audit/change-recorder.ts';
@@ -27,6 +27,7 @@ export interface CoreLoopPorts {
   /** Default: the standard profiles. */
   readonly schedulers?: readonly SchedulerConfig[];
   readonly timings?: ServerTimings;
+  readonly retention?: Retention | undefined;
   /** Where the scheduler runs. Default: `in-process`. */
   readonly engine?: 'on-demand' | 'in-process';
   /** The earliest time at which agents can have found this server, on the monotonic clock. Default: immediately. */
@@ -98,7 +99,7 @@ export function startCoreLoops(core: Core, ports: CoreLoopPorts): AsyncDisposabl
         recordEvent: (event) => recordEvent(schedulingReport(event)),
       }),
     );
-    loops.use(new ChangeRecorder({ store, fence, world, log }));
+    loops.use(new ChangeRecorder({ store, fence, world, log, retention: ports.retention }));
     return loops;
   });
 }

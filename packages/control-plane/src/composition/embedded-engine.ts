@@ -22,6 +22,7 @@ export async function openEmbeddedEngine(context: ServerContext): Promise<Server
     tls: peerTls(certificate.current),
     ...(found === undefined ? {} : { found }),
     timings: options.timings,
+    retention: options.retention ?? {},
     onRemoved: (reason) => log.warn({ reason }, 'this server is no longer a member of the cluster'),
     onNotice: (notice) => log.debug({ notice }, 'consensus'),
     onDamage: (damage) => log.error({ damage }, 'a store file is damaged: it will be repaired at the next start'),

@@ -74,6 +74,7 @@ export function startLeaderLoops(
       usage: nodes.usage,
       schedulers: options.schedulers,
       timings: options.timings,
+      retention: options.retention,
       engine: 'on-demand',
       agentsExpectedFromMs,
     });

@@ -36,7 +36,7 @@ export function openHealth(
     diskCheck(resources, options.dataDir),
     memoryCheck(resources),
     workCheck(world),
-    historyCheck(store, world.clock),
+    historyCheck(store, world.clock, options.retention),
     certificateCheck(() => ({ server: certificate.current.certificate, ca: trust.issuer.certificate }), world.clock),
     ...(faults === undefined ? [] : [storeCheck(faults)]),
   );

@@ -1,6 +1,6 @@
 import { X509Certificate } from 'node:crypto';
 import { formatDuration, type ProblemCode } from '@berth/api';
-import type { Store } from '@berth/store';
+import type { Retention, Store } from '@berth/store';
 import type { Clock, World } from '@berth/world';
 import { historyShortening } from '../audit/history-writers.ts';
 import type { ServerClocks } from '../cluster/server-clocks.ts';
@@ -90,10 +90,11 @@ export function clockCheck(clocks: Pick<ServerClocks, 'majorityOffset'>): Server
 export function historyCheck(
   store: Pick<Store, 'history' | 'range' | 'status'>,
   clock: Pick<Clock, 'wallMs'>,
+  retention?: Retention,
 ): ServerCheck {
   return async () => {
     const isLeader = store.status().leadership.kind === 'leader';
-    const shortening = isLeader ? await historyShortening(store, clock.wallMs()) : undefined;
+    const shortening = isLeader ? await historyShortening(store, clock.wallMs(), retention) : undefined;
     if (shortening === undefined) return [];
     const { keptMs, largestWriter, wantedMs } = shortening;
     const place = largestWriter.namespace === undefined ? '' : ` in namespace ${largestWriter.namespace}`;

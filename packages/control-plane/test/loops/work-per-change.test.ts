@@ -100,7 +100,7 @@ const proxyStatus = (ports: readonly number[]): string =>
 
 async function addNode(cluster: LoopCluster, at: number): Promise<void> {
   const name = `n${at}`;
-  const annotations = { [proxyStatusAnnotation]: proxyStatus([80, 443]), [buildVersionAnnotation]: '9.0.0' };
+  const annotations = { [proxyStatusAnnotation]: proxyStatus([10000, 10001]), [buildVersionAnnotation]: '9.0.0' };
   const { status } = node(name) as { readonly status: object };
   await cluster.create('nodes', undefined, {
     metadata: { name, annotations },

@@ -10,7 +10,7 @@ import {
 } from '@berth/store';
 import type { World } from '@berth/world';
 import type { StoredObject } from '../contract/stored-object.ts';
-import { decodeStored } from '../contract/stored-object.ts';
+import { decodeStored, releaseDecoded } from '../contract/stored-object.ts';
 import { objectKey, parseStorageKey } from '../stored/resource-key.ts';
 import { type ChangeFilter, ChangeListeners } from './change-listeners.ts';
 import { type KindCache, ObjectIndex } from './object-index.ts';
@@ -206,6 +206,7 @@ class StoreObjectCache implements ObjectCache {
     const changes = events.map((event) => {
       const ref = parseStorageKey(event.kind === 'put' ? event.kv.key : event.key);
       if (ref === undefined) return undefined;
+      if (event.previous !== undefined) releaseDecoded(event.previous.value);
       const after = event.kind === 'put' ? decodeStored(event.kv) : undefined;
       return this.#change(ref.resource, objectKey(ref), after, revision);
     });

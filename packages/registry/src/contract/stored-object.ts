@@ -20,9 +20,26 @@ const text = new TextDecoder();
 
 /**
  * Stored bytes are shared and immutable, so each value is parsed once: the object cache, selectors, tables and
- * controllers share one frozen object. An entry is garbage-collected with its bytes.
+ * controllers share one frozen object. An entry is garbage-collected with its bytes, and is null for an old version.
  */
-const decodedByValue = new WeakMap<Uint8Array, StoredObject>();
+const decodedByValue = new WeakMap<Uint8Array, StoredObject | null>();
+
+/** The old versions that are still parsed, for the watchers of the latest changes. At either limit, the oldest is dropped. */
+const oldVersions: Uint8Array[] = [];
+const oldVersionsMax = 256;
+const oldVersionBytesMax = 2 * 1024 * 1024;
+let oldVersionBytes = 0;
+
+/** Marks a value as replaced or deleted. The history keeps its bytes, which must not keep the parsed object. */
+export function releaseDecoded(value: Uint8Array): void {
+  oldVersions.push(value);
+  oldVersionBytes += value.length;
+  while (oldVersions.length > oldVersionsMax || oldVersionBytes > oldVersionBytesMax) {
+    const oldest = oldVersions.shift() as Uint8Array;
+    oldVersionBytes -= oldest.length;
+    decodedByValue.set(oldest, null);
+  }
+}
 
 /** An object that a writer has encoded, frozen and without `resourceVersion`. */
 export interface EncodedObject {
@@ -53,6 +70,7 @@ export function decodeStored<T extends ApiObject = ApiObject>(
   const resourceVersion = String(kv.modRevision);
   const known = decodedByValue.get(kv.value);
   if (known?.metadata.resourceVersion === resourceVersion) return known as Stored<T> & StoredObject;
+  if (known === null) releaseDecoded(kv.value);
   const encoded = kv.key === undefined ? undefined : handedOver.get(kv.key);
   if (encoded !== undefined && Buffer.compare(encoded.value, kv.value) === 0) {
     const own = atRevision(encoded.object as StoredObject, resourceVersion);

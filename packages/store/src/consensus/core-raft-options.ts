@@ -17,6 +17,7 @@ export function coreRaftOptions(options: CoreOptions, id: MemberId, incarnation:
     checkpointBytes: options.checkpointBytes,
     trailingEntries: options.trailingEntries,
     trailingBytes: options.trailingBytes,
+    maxCachedBytes: options.maxCachedBytes,
     snapshotChunkBytes: options.snapshotChunkBytes,
   });
 }

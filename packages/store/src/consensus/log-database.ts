@@ -3,6 +3,7 @@ import { type Entry, parseEntryFrame } from '@berth/raft';
 import { CodecError } from '../codec/byte-reader.ts';
 import { ByteWriter } from '../codec/byte-writer.ts';
 import { type Disk, type Level, realDisk } from '../host/disk.ts';
+import { RangeCompactor } from '../host/range-compactor.ts';
 import type { ChainIndex } from './chain-index.ts';
 import {
   decodeBase,
@@ -21,6 +22,7 @@ import {
 type LogBatch = ReturnType<Level['batch']>;
 
 const readAtOnce = 256;
+const writeBufferBytesMax = 4 * 1024 * 1024;
 
 /** A stored entry with its chain value, not yet verified. */
 export interface StoredEntry {
@@ -32,17 +34,20 @@ export interface StoredEntry {
 /** Entries, base and hard state in a LevelDB of their own, so that the state's compaction never stalls an append. */
 export class LogDatabase {
   readonly #level: Level;
+  readonly #compactor: RangeCompactor;
   readonly #scratch = new ByteWriter(64 * 1024);
   /** Other generations, and this generation up to this index, have been deleted. */
   #cleared: { readonly generation: number; readonly index: number } | undefined;
 
   private constructor(level: Level) {
     this.#level = level;
+    this.#compactor = new RangeCompactor(level, logKeys.entry(0, 0));
   }
 
   /** Uses small buffers, because larger ones only lengthen the pauses. Values are mostly text and compress well. */
   static async open(directory: string, disk: Disk = realDisk): Promise<LogDatabase> {
-    return new LogDatabase(await disk.openLevel(directory));
+    const writeBufferSize = Math.min(writeBufferBytesMax, disk.bufferBytes());
+    return new LogDatabase(await disk.openLevel(directory, { writeBufferSize }));
   }
 
   /** Undefined when there is none; throws a `CodecError` when it is damaged. */
@@ -119,6 +124,8 @@ export class LogDatabase {
         ? [logKeys.entries(generation, this.#cleared.index + 1, base)]
         : logKeys.obsolete(generation, base);
     for (const range of ranges) await this.#level.clear(range);
+    // The first call is part of the start, which a compaction would slow down.
+    if (this.#cleared !== undefined) this.#compactor.compactUpTo(logKeys.entry(generation, base));
     this.#cleared = { generation, index: base };
   }
 

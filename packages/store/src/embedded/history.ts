@@ -10,13 +10,12 @@ import type { StateDatabase } from '../state/state-database.ts';
 import type { HistoryPage, KeyValue, Transaction } from '../store.ts';
 import { StoreError } from '../store-error.ts';
 
-const recentBytesMax = 16 * 1024 * 1024;
-
 /** The transactions since the compact revision. The newest are in memory, the rest on disk. */
 export class History {
   readonly #database: StateDatabase;
   readonly #space: KeySpace;
   readonly #recent = new RecentHistory();
+  readonly #recentBytesMax: number;
   /** First revision from which `#recent` is complete. */
   #recentFrom: number;
   /** Raised when a corrupt record is found on disk: this server cannot serve that revision or earlier ones. */
@@ -27,6 +26,7 @@ export class History {
   constructor(database: StateDatabase, space: KeySpace, from: number) {
     this.#database = database;
     this.#space = space;
+    this.#recentBytesMax = database.disk.bufferBytes();
     this.#recentFrom = space.revision + 1;
     this.#damagedBelow = revision(from);
   }
@@ -43,7 +43,13 @@ export class History {
 
   append(transaction: Transaction): void {
     this.#recent.append(transaction);
-    while (this.#recent.bytes > recentBytesMax && this.#recent.length > 1) {
+    // A reader would take a transaction that is neither here nor on disk for damage. The writer's backlog is limited.
+    const { writtenRevision } = this.#database;
+    while (
+      this.#recent.bytes > this.#recentBytesMax &&
+      this.#recentFrom <= writtenRevision &&
+      this.#recent.length > 1
+    ) {
       this.#recent.dropOldest();
       this.#recentFrom = this.#recent.oldest?.revision ?? this.#recentFrom;
     }

@@ -84,6 +84,7 @@ export const defaultRaftTimings: CoreTimings = { tickMs: 50, heartbeatMs: 100, e
 const MiB = 1024 * 1024;
 
 export function compileOptions(options: EmbeddedStoreOptions): CompiledOptions {
+  const ports = options.ports ?? { disk: realDisk, openCoreLink: openWorkerLink };
   const core: CoreOptions = {
     dataDirectory: options.dataDirectory,
     initialization: initializationRequest(options.found),
@@ -97,11 +98,12 @@ export function compileOptions(options: EmbeddedStoreOptions): CompiledOptions {
     trailingEntries: 5_000,
     trailingBytes: 64 * MiB,
     snapshotChunkBytes: MiB,
+    maxCachedBytes: ports.disk.bufferBytes(),
     ...options.log,
   };
   return {
     core,
-    ports: options.ports ?? { disk: realDisk, openCoreLink: openWorkerLink },
+    ports,
     retention: { ...defaultRetention, ...options.retention },
     requestTimeoutMs: options.requestTimeoutMs ?? 10_000,
     maintenanceEveryMs: options.maintenanceEveryMs ?? 30_000,

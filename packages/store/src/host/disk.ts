@@ -1,10 +1,18 @@
 import { mkdir, open, readdir, readFile, rename, rm, stat, statfs, writeFile } from 'node:fs/promises';
+import { getHeapStatistics } from 'node:v8';
 import { Level as Database } from 'level';
 import { syncDirectory } from '../codec/sync-directory.ts';
 import { checkLevelFiles } from '../leveldb/level-files.ts';
 import { PinnedLevelFiles } from '../leveldb/pinned-level-files.ts';
 
-export type Level = Database<string, Uint8Array>;
+/** The types of `level` omit the methods that only its implementation for Node.js has. */
+export type Level = Database<string, Uint8Array> & { compactRange(from: string, to: string): Promise<void> };
+
+const MiB = 1024 * 1024;
+const bufferBytesMin = MiB;
+const bufferBytesMax = 16 * MiB;
+/** The launcher sizes the heap by the machine's memory. This gives 1 MiB for each GiB of it. */
+const heapBytesPerBufferByte = 768;
 
 /** An open file. The methods are those of Node's `FileHandle`. */
 export interface DiskFile {
@@ -23,6 +31,8 @@ export interface DiskFile {
  * `node:fs/promises`. Code that copies or repairs LevelDB's own files uses the real disk.
  */
 export interface Disk {
+  /** The size of each buffer and cache in front of the disk. A smaller one costs only reads and compactions. */
+  bufferBytes(): number;
   open(path: string, flags: 'r' | 'r+' | 'w' | 'w+', mode?: number): Promise<DiskFile>;
   readFile(path: string): Promise<Buffer>;
   writeFile(path: string, text: string): Promise<void>;
@@ -40,6 +50,10 @@ export interface Disk {
 }
 
 export const realDisk: Disk = {
+  bufferBytes() {
+    const bytes = Math.floor(getHeapStatistics().heap_size_limit / heapBytesPerBufferByte);
+    return Math.min(bufferBytesMax, Math.max(bufferBytesMin, bytes));
+  },
   open,
   readFile,
   writeFile,
@@ -51,9 +65,15 @@ export const realDisk: Disk = {
   statfs,
   syncDirectory,
   async openLevel(directory, options) {
-    const level: Level = new Database(directory, { keyEncoding: 'utf8', valueEncoding: 'view', ...options });
+    const cacheSize = realDisk.bufferBytes() >> 1;
+    const level = new Database<string, Uint8Array>(directory, {
+      keyEncoding: 'utf8',
+      valueEncoding: 'view',
+      cacheSize,
+      ...options,
+    });
     await level.open();
-    return level;
+    return level as Level;
   },
   checkLevelFiles,
   pinLevelFiles: (directory) => PinnedLevelFiles.open(directory),

@@ -33,6 +33,7 @@ export interface CoreOptions {
   readonly trailingEntries: number;
   readonly trailingBytes: number;
   readonly snapshotChunkBytes: number;
+  readonly maxCachedBytes: number;
 }
 
 export interface CoreTimings {

@@ -11,8 +11,8 @@ export interface HistorySegment {
 
 /**
  * The retained history as a list of segments. Everything before a segment boundary can be deleted without reading it,
- * because later records do not refer to it. Boundaries depend only on what was written, so they are the same on all
- * members. History from versions without segments counts as one segment.
+ * because later records do not refer to it. Boundaries are not part of the replicated state, but are the same on all
+ * members with the same retention. History from versions without segments counts as one segment.
  */
 export class HistorySegments {
   readonly #segmentBytes: number;

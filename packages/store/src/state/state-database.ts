@@ -2,6 +2,7 @@ import { CodecError } from '../codec/byte-reader.ts';
 import { ByteWriter } from '../codec/byte-writer.ts';
 import { sealed, unsealed } from '../codec/checksum.ts';
 import { type Disk, realDisk } from '../host/disk.ts';
+import { RangeCompactor } from '../host/range-compactor.ts';
 import type { OrderedMap } from '../mvcc/ordered-map.ts';
 import type { KeyValue } from '../store.ts';
 import type { HistoryJournal } from './history-journal.ts';
@@ -49,8 +50,9 @@ export interface StateBatch {
   readonly sessions: readonly (readonly [id: number, record: Uint8Array | undefined])[];
 }
 
-/** Four times LevelDB's own: keys that change all over the key space are merged into the tables that much more rarely. */
-const writeBufferSize = 16 * 1024 * 1024;
+/** The disk space of purged history is freed when it has reached this size and this share of the kept history. */
+const purgedBytesMin = 1024 * 1024;
+const purgedShareMin = 1 / 8;
 
 /**
  * The applied state on disk. Writes are not synced, because the log can replay them; the database is synced before the
@@ -61,15 +63,20 @@ export class StateDatabase {
   readonly disk: Disk;
   /** LevelDB copies each record immediately, so one buffer serves all of them. */
   readonly #scratch = new ByteWriter(4096);
+  readonly #compactor: RangeCompactor;
+  #purgedBytes = 0;
+  /** The history up to this revision can be read. It is 0 until the first write. */
+  writtenRevision = 0;
 
   private constructor(level: StateLevel, disk: Disk) {
     this.disk = disk;
     this.level = level;
+    this.#compactor = new RangeCompactor(level, recordKeys.history(0));
   }
 
   /** Creates the directory if needed. LevelDB's lock rejects a second process. */
   static async open(directory: string, disk: Disk = realDisk): Promise<StateDatabase> {
-    return new StateDatabase(await disk.openLevel(directory, { writeBufferSize }), disk);
+    return new StateDatabase(await disk.openLevel(directory, { writeBufferSize: disk.bufferBytes() }), disk);
   }
 
   /** The whole state in memory; throws a `CodecError` that says what is missing or altered. */
@@ -118,6 +125,7 @@ export class StateDatabase {
     }
     chain.put(recordKeys.meta, encodeMeta(batch.meta));
     await chain.write({ sync: options.sync });
+    this.writtenRevision = batch.meta.revision;
   }
 
   /** The first revision whose history is still there. */
@@ -161,6 +169,14 @@ export class StateDatabase {
     const chain = this.level.batch();
     for (const key of keys) chain.del(key);
     await chain.write();
+  }
+
+  /** Notes that `bytes` of history were deleted below a revision. */
+  purged(below: number, bytes: number, keptBytes: number): void {
+    this.#purgedBytes += bytes;
+    if (this.#purgedBytes < Math.max(purgedBytesMin, keptBytes * purgedShareMin)) return;
+    this.#purgedBytes = 0;
+    this.#compactor.compactUpTo(recordKeys.history(below));
   }
 
   async close(): Promise<void> {

@@ -335,11 +335,15 @@ export class StateWriter {
    */
   async #purge(): Promise<void> {
     this.#purging = true;
+    let deletedBytes = 0;
     const port = {
       database: this.#database,
       present: () => this.#machine.space.present,
       exclusively: (work: () => Promise<void>) => this.betweenWrites(work),
-      deleted: (bytes: number) => this.#segments.deleted(bytes),
+      deleted: (bytes: number) => {
+        deletedBytes += bytes;
+        this.#segments.deleted(bytes);
+      },
     };
     try {
       while (this.#machine.space.compactRevision > this.#purgedBelow) {
@@ -355,6 +359,8 @@ export class StateWriter {
         await purgeHistory(port, Math.max(from, segment), below);
         this.#oldest = gap === undefined ? below : gap.to + 1;
         this.#purgedBelow = this.#oldest;
+        this.#database.purged(below, deletedBytes, this.#segments.bytes);
+        deletedBytes = 0;
       }
     } catch (error) {
       this.#failed(error);

@@ -49,10 +49,19 @@ describe('three servers', () => {
     await cluster.stop(away);
     // The log is retained for a follower that may only be slow, so this takes more writes than the limits suggest.
     const leader = cluster.at(await indexOfLeader());
-    const base = leader.metrics().core?.status.baseIndex ?? 0;
-    for (let round = 0; (leader.metrics().core?.status.baseIndex ?? 0) < base + 200; round++)
-      await Promise.all(Array.from({ length: 10 }, (_, i) => put(store, `three/k${round}-${i}`, 'x'.repeat(100))));
+    const missed = leader.metrics().appliedIndex + 200;
+    // The metrics are up to a second old. The pause between the rounds keeps the snapshot small meanwhile.
+    let last = old;
+    await until(async () => {
+      const written = await Promise.all(
+        Array.from({ length: 10 }, (_, i) => put(store, `three/k${last}-${i}`, 'x'.repeat(100))),
+      );
+      last = revision(Math.max(...written));
+      return (leader.metrics().core?.status.baseIndex ?? 0) >= missed;
+    }, 50);
     const returned = await cluster.restart(away);
+    // A member knows its leader long before the snapshot has arrived, and a read would time out while it waits for that.
+    await until(() => returned.status().revision >= last);
     await cluster.settled();
     const notices = (): number => returned.metrics().core?.notices['snapshot-installed'] ?? 0;
     expect(await all(returned, 'three')).toEqual(await all(store, 'three'));

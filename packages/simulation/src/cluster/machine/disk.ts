@@ -65,6 +65,7 @@ export class SimDisk {
       stat: (path) => read(() => ({ size: this.#file(path).bytes.length })),
       statfs: () => read(() => ({ bsize: blockBytes, blocks, bavail: this.isFull ? 2 ** 12 : blocks / 2 })),
       syncDirectory: () => io.write(nothing, nothing),
+      bufferBytes: () => 16 * 1024 * 1024,
       openLevel: (path) => read(() => simulatedLevel(path, this.#level(path), io)),
       checkLevelFiles: () => read(() => ({ journals: { kind: 'whole' }, damage: undefined })),
       // The store then sends its snapshots as records.

@@ -71,6 +71,7 @@ export function simulatedLevel(location: string, content: LevelContent, io: Leve
   const level = {
     location,
     close,
+    compactRange: close,
     get: (key: string, { snapshot }: Range = {}) => answer((snapshot ?? content).records.get(key)),
     getMany: (keys: readonly string[]) => answer(keys.map((key) => content.records.get(key))),
     snapshot: () => ({ records: new Map(content.records), close }),
