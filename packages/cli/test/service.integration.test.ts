@@ -47,6 +47,7 @@ test('a server is installed, prints the next steps, lets another server join, an
   writeFileSync(issuers, '{apiVersion: apiserver.config.k8s.io/v1, kind: AuthenticationConfiguration}');
   const { code, out } = await installed(machine, 'server', [
     ...flags,
+    '--history-retention=2h',
     '--authentication-config',
     relative('.', issuers),
   ]);
@@ -75,6 +76,7 @@ test('a server is installed, prints the next steps, lets another server join, an
   expect((await installed(second, 'server', joining)).out).toContain('The server has joined the cluster');
   const { items } = await client.json<{ items: readonly { name: string }[] }>({ path: '/berth/v1/members' });
   expect(items.map(({ name }) => name).sort()).toEqual(['server-1', 'server-2']);
+  expect(JSON.stringify(items)).toContain('"history-retention":"7200s"');
   // The flags are world-readable, but only root can read the token.
   expect(readFileSync(join(second.settings, 'server.env'), 'utf8')).not.toContain(token);
   expect(statSync(join(second.settings, 'server.token')).mode & 0o777).toBe(0o600);

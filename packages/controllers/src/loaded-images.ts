@@ -6,6 +6,7 @@ import {
   imageUserKinds,
   isSharedImage,
   loadedImagesOf,
+  type Node,
   parseTime,
   resources,
   sameValue,
@@ -26,13 +27,23 @@ const unusedMs = 3_600_000;
 /** Records where the loaded images of a namespace must be, and deletes the records of images that are gone. */
 export const loadedImageController: Controller = {
   name: 'loaded-image',
-  watches: [loadedImages, namespaces, nodes, ...imageUserKinds].map((kind) => ({
-    resource: kind.resource,
-    keys: (object, view) => [
-      ...namespacesWithImages(object, view),
-      ...sharedImageKeys(object, view, kind === resources.pods),
-    ],
-  })),
+  watches: [
+    { resource: nodes.resource, keys: whenChanged(imagePlacementInputs, namespacesWithImages) },
+    {
+      resource: nodes.resource,
+      keys: whenChanged(
+        ({ status }: Node) => status?.images,
+        (node, view) => sharedImageKeys(node, view, false),
+      ),
+    },
+    ...[loadedImages, namespaces, ...imageUserKinds].map((kind) => ({
+      resource: kind.resource,
+      keys: (object: AnyObject, view: View) => [
+        ...namespacesWithImages(object, view),
+        ...sharedImageKeys(object, view, kind === resources.pods),
+      ],
+    })),
+  ],
   reconcile(view, namespace, now) {
     const uses = usesOfRecords(namespace, (kind, within) => view.of(kind).list(within));
     const origins = imageOrigins(namespace === sharedImageNamespace ? view.of(nodes).list() : []);

@@ -173,3 +173,12 @@ test('of the finished pods only the youngest are kept', () => {
   loops.settle();
   expect(namesOf(cluster.all('pods'))).toEqual(['b', 'd', 'running']);
 });
+
+test('finished pods are deleted by age, within a minute and across minutes', () => {
+  for (const [name, time] of Object.entries({ a: '09:01', b: '05:03', c: '05:02', d: '01:01' })) {
+    const metadata = { creationTimestamp: `2020-01-01T00:${time}Z` };
+    cluster.create('pods', pod(name, { metadata, status: { phase: 'Succeeded' } }));
+  }
+  loops.settle();
+  expect(namesOf(cluster.all('pods'))).toEqual(['a', 'b']);
+});

@@ -30,8 +30,9 @@ function clusterWith(statuses: readonly ProxyStatus[]) {
       proxyEndpointsController,
       loadBalancerController,
     ];
-    for (const controller of controllers) cluster.apply(controller.reconcile(cluster, '', cluster.now));
-    for (const controller of controllers) expect(controller.reconcile(cluster, '', cluster.now).writes).toEqual([]);
+    for (const controller of controllers) cluster.apply(controller.reconcile(cluster, '*load-balancers', cluster.now));
+    for (const controller of controllers)
+      expect(controller.reconcile(cluster, '*load-balancers', cluster.now).writes).toEqual([]);
     cluster.advance(1000);
   };
   const targets = (gateway?: string) =>

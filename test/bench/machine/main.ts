@@ -25,7 +25,7 @@ const { values } = parseArgs({
     /** An unpacked package. Default: a build of this checkout. */
     package: { type: 'string' },
     /** The machine's memory, from which the heap and the buffers are sized. */
-    'memory-gib': { type: 'string', default: '2' },
+    'memory-gib': { type: 'string', default: '1' },
     hours: { type: 'string', default: '24' },
     /** Seconds; 0 skips the idle measurements. */
     rest: { type: 'string', default: '60' },

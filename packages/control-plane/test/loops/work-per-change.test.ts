@@ -189,16 +189,14 @@ test.each<Change>([
   ['a pod is created', (c) => c.create('pods', 'kube-public', { metadata: { name: 'new' }, spec: { containers } })],
   ['a pod is deleted', (c) => c.registry.delete({ resource: 'pods', namespace: 'default', name: 'p1' }, {}, admin)],
   ['an Event is recorded', (c) => addEvent(c, 'new')],
-  [
-    'a node reports its images',
-    (c) => edit(c, 'nodes/n1', 'status', { images: [{ names: ['a:1'] }] }),
-    ['load-balancer'],
-  ],
+  ['a node reports its images', (c) => edit(c, 'nodes/n1', 'status', { images: [{ names: ['a:1'] }] })],
+  // An address pool may select nodes by any label.
   ['a node gets a label', (c) => edit(c, 'nodes/n1', 'metadata', { labels: { rack: '7' } }), ['load-balancer']],
-  ['a node is cordoned', (c) => edit(c, 'nodes/n1', 'spec', { unschedulable: true }), ['load-balancer']],
+  ['a node is cordoned', (c) => edit(c, 'nodes/n1', 'spec', { unschedulable: true })],
 ])('when %s, the controllers read no more objects in a larger cluster', async (_name, change, growing = []) => {
   const [few, many] = [await small.readsOf(change), await large.readsOf(change)];
-  const grown = Object.entries(many).filter(([name, reads]) => reads > (few[name] ?? 0) && !growing.includes(name));
+  // A periodic check may add a few reads. A pass over the nodes or their objects would add at least 16.
+  const grown = Object.entries(many).filter(([name, reads]) => reads > (few[name] ?? 0) + 4 && !growing.includes(name));
   expect(grown).toEqual([]);
   expect(small.missedWork()).toEqual([]);
 });

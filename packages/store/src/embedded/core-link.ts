@@ -8,10 +8,10 @@ import type { CoreOptions, FromCore, ToCore } from '../link/core-messages.ts';
 const startThread = workerOnDemand(new URL('../consensus-worker.ts', import.meta.url));
 
 /**
- * MiB of heap and buffers before the first full garbage collection. The consensus thread has few objects and many
+ * The heap and buffers before the first full garbage collection, as a multiple of the log's cache. The consensus thread has few objects and many
  * short-lived buffers; by default V8 would mark those objects several times a second under load.
  */
-const firstCollectionMb = 48;
+const firstCollectionFactor = 3;
 /**
  * MiB for the young generation, of which a third is in use at a time. Dead buffers count as external memory until they
  * are collected, and 64 MiB of it triggers a full collection, so young collections must come sooner.
@@ -36,7 +36,9 @@ class WorkerLink {
 
   constructor(options: CoreOptions, receive: (message: FromCore) => void, failed: (reason: string) => void) {
     // Only threads that start afterwards read this flag; running threads are unaffected.
-    setFlagsFromString(`--initial-old-space-size=${firstCollectionMb}`);
+    setFlagsFromString(
+      `--initial-old-space-size=${Math.ceil((firstCollectionFactor * options.maxCachedBytes) / 2 ** 20)}`,
+    );
     this.#worker = startThread({
       name: 'consensus',
       workerData: options,
