@@ -7,9 +7,9 @@ import { Flags, type FlagTable, type ListenAddress, UsageError, usageText } from
 import { type CoreTimings, defaultRaftTimings, type Retention } from '@berth/store';
 import { messageOf } from '@berth/world';
 import { type AuditSettings, auditFileBytes, auditFilesKept, parseAuditPolicy } from './audit/audit-settings.ts';
+import { historyRetention, retentionFlags, retentionFlagValues } from './audit/retention-flags.ts';
 import { type IssuerFile, parseIssuers } from './authn/issuer-file.ts';
 import { type OidcSettings, oidcSettings } from './authn/oidc-flags.ts';
-import { historyRetention, retentionFlags, retentionFlagValues } from './audit/retention-flags.ts';
 import type { ClusterSettings } from './join/join-messages.ts';
 import { type LogLevel, logLevels } from './logging/log.ts';
 import { isLoopback } from './metrics/metrics-listener.ts';
