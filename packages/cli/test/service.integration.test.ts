@@ -52,6 +52,7 @@ test('a server is installed, prints the next steps, lets another server join, an
     relative('.', issuers),
   ]);
   expect(machine.view().files.flags('server')?.slice(-2)).toEqual(['--authentication-config', issuers]);
+  expect(machine.view().files.flags('server')?.join(' ')).toMatch(/--history-retention[= ]2h/);
   expect(out).toMatch(/✓ berth-server\.service starts [\s\S]*✓ server-1 is ready /);
   expect(code).toBe(0);
   expect(readFileSync(join(machine.units, 'berth-server.service.d/data-dir.conf'), 'utf8')).toContain(
@@ -76,7 +77,6 @@ test('a server is installed, prints the next steps, lets another server join, an
   expect((await installed(second, 'server', joining)).out).toContain('The server has joined the cluster');
   const { items } = await client.json<{ items: readonly { name: string }[] }>({ path: '/berth/v1/members' });
   expect(items.map(({ name }) => name).sort()).toEqual(['server-1', 'server-2']);
-  expect(JSON.stringify(items)).toContain('"history-retention":"7200s"');
   // The flags are world-readable, but only root can read the token.
   expect(readFileSync(join(second.settings, 'server.env'), 'utf8')).not.toContain(token);
   expect(statSync(join(second.settings, 'server.token')).mode & 0o777).toBe(0o600);

@@ -178,7 +178,7 @@ async function clusterOf(size: number): Promise<CountedCluster> {
 const [small, large] = [await clusterOf(4), await clusterOf(20)];
 afterAll(() => Promise.all([small, large].map(({ cluster }) => cluster[Symbol.asyncDispose]())));
 
-type Change = readonly [name: string, change: (cluster: LoopCluster) => Promise<unknown>, growing?: readonly string[]];
+type Change = [name: string, change: (cluster: LoopCluster) => Promise<unknown>, growing?: readonly string[]];
 const webPod = ({ pods }: LoopCluster): string => `pods/${pods.at(-1)?.metadata.name}/default`;
 
 test.each<Change>([
