@@ -19,6 +19,8 @@ const ownedBy = (apiVersion: string) => ({
   ownerReferences: [{ apiVersion, kind: 'DaemonSet', name: 'd', uid: 'd', controller: true }],
 });
 const node = (name: string, version = '0.3.0'): Node => ({
+  apiVersion: 'v1',
+  kind: 'Node',
   metadata: {
     name,
     labels: { [zoneLabel]: name, [regionLabel]: 'eu', other: 'x' },

@@ -3,6 +3,7 @@ import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 import { extract } from 'tar-stream';
 import type { ContainerSecurity } from '../engine/container-spec.ts';
+import type { Engine } from '../engine/engine.ts';
 import { PodStepError } from '../pod-model/pod-ports.ts';
 import type { FillRequest } from '../volume/image-files.ts';
 
@@ -14,7 +15,7 @@ const accountFileBytesMax = 2 ** 20;
  * memberships in the image's `/etc/group` unless it is given a primary group, so that group is looked up here.
  */
 export async function strictIds(
-  request: Pick<FillRequest, 'engine' | 'image' | 'labels'>,
+  request: Pick<FillRequest, 'image' | 'labels'> & { readonly engine: Engine },
   security: Pick<ContainerSecurity, 'supplementalGroups' | 'user'>,
 ): Promise<readonly number[]> {
   const { engine, image, labels } = request;

@@ -12,6 +12,8 @@ function filesOf(...wanted: readonly Omit<ClusterTrustBundleProjection, 'path'>[
   const config = new ConfigStore();
   for (const name of names) {
     const bundle: ClusterTrustBundle = {
+      apiVersion: 'certificates.k8s.io/v1',
+      kind: 'ClusterTrustBundle',
       metadata: { name, labels: { name } },
       spec: { signerName, trustBundle: pem(name) },
     };

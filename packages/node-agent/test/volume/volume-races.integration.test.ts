@@ -91,7 +91,7 @@ async function imageArchive(): Promise<Buffer> {
 
 interface Scenario {
   readonly prepare: (volume: string) => void;
-  /** May reject: the pod can break its own volume. Returns the inode of what would be mounted, if anything. */
+  /** May reject: the pod can break its own volume. Returns the inode of what would be mounted, or the text read. */
   readonly run: (volume: string) => Promise<unknown>;
 }
 
@@ -131,6 +131,15 @@ const scenarios: Readonly<Record<Exclude<OperationName, 'inspect' | 'create'> | 
     },
   ],
   pin: [pin('a/b/new/newer', 'directory'), pin('a/b/new', 'file'), pin('a/b/file', 'nothing')],
+  read: [
+    {
+      prepare(volume) {
+        withTree(volume);
+        writeFileSync(join(volume, 'a/b/file'), 'inside');
+      },
+      run: (root) => access.run('read', root, { root, subPath: 'a/b/file', bytesMax: 100 }),
+    },
+  ],
   remove: [{ prepare: withTree, run: (volume) => access.run('remove', volume) }],
   project: [
     {
@@ -164,7 +173,7 @@ test.each(cases)('$name ($at) changes nothing outside a volume whose entries are
       result = await each.scenario.run(volume).catch(() => undefined);
     }
     expect(snapshot(outside), `seed ${seed}`).toEqual(before);
-    expect(inodes, `seed ${seed}`).not.toContain(result);
+    expect([...inodes, 'old'], `seed ${seed}`).not.toContain(result);
   }
   expect(calls).toBeGreaterThan(rounds * 2);
 });
