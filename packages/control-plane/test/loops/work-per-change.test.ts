@@ -178,22 +178,22 @@ async function clusterOf(size: number): Promise<CountedCluster> {
 const [small, large] = [await clusterOf(4), await clusterOf(20)];
 afterAll(() => Promise.all([small, large].map(({ cluster }) => cluster[Symbol.asyncDispose]())));
 
-type Change = [name: string, change: (cluster: LoopCluster) => Promise<unknown>, growing?: readonly string[]];
+type Change = [name: string, change: (cluster: LoopCluster) => Promise<unknown>, ...growing: string[]];
 const webPod = ({ pods }: LoopCluster): string => `pods/${pods.at(-1)?.metadata.name}/default`;
 
 test.each<Change>([
   ['a pod behind an Ingress stops being ready', (c) => edit(c, webPod(c), 'status', { conditions: [] })],
   ['a pod gets an annotation', (c) => edit(c, 'pods/p1/default', 'metadata', { annotations: { a: 'b' } })],
   // A changed usage makes a quota count its namespace again.
-  ['a pod finishes', (c) => edit(c, 'pods/p1/default', 'status', { phase: 'Succeeded' }), ['resource-quota']],
+  ['a pod finishes', (c) => edit(c, 'pods/p1/default', 'status', { phase: 'Succeeded' }), 'resource-quota'],
   ['a pod is created', (c) => c.create('pods', 'kube-public', { metadata: { name: 'new' }, spec: { containers } })],
   ['a pod is deleted', (c) => c.registry.delete({ resource: 'pods', namespace: 'default', name: 'p1' }, {}, admin)],
   ['an Event is recorded', (c) => addEvent(c, 'new')],
   ['a node reports its images', (c) => edit(c, 'nodes/n1', 'status', { images: [{ names: ['a:1'] }] })],
   // An address pool may select nodes by any label.
-  ['a node gets a label', (c) => edit(c, 'nodes/n1', 'metadata', { labels: { rack: '7' } }), ['load-balancer']],
+  ['a node gets a label', (c) => edit(c, 'nodes/n1', 'metadata', { labels: { rack: '7' } }), 'load-balancer'],
   ['a node is cordoned', (c) => edit(c, 'nodes/n1', 'spec', { unschedulable: true })],
-])('when %s, the controllers read no more objects in a larger cluster', async (_name, change, growing = []) => {
+])('when %s, the controllers read no more objects in a larger cluster', async (_name, change, ...growing) => {
   const [few, many] = [await small.readsOf(change), await large.readsOf(change)];
   // A periodic check may add a few reads. A pass over the nodes or their objects would add at least 16.
   const grown = Object.entries(many).filter(([name, reads]) => reads > (few[name] ?? 0) + 4 && !growing.includes(name));
