@@ -344,9 +344,11 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'control-plane/src/authz/authorization.ts': {},
         'control-plane/src/authz/role-escalation.ts': {},
         'control-plane/src/authz/role-grants.ts': {},
+        'control-plane/src/rest/impersonation.ts': { only: ['firstDenied', 'constraintOf'] },
       },
       tests: [
         'control-plane/test/guards/rbac.test.ts',
+        'control-plane/test/guards/constrained-impersonation.test.ts',
         'api/test/rbac/rule-cover.test.ts',
         'control-plane/test/security/role-escalation.test.ts',
       ],

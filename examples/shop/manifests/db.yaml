@@ -54,7 +54,7 @@ spec: { selector: { app: db, role: master }, ports: [{ port: 5432 }] }
 apiVersion: v1
 kind: Service
 metadata: { name: db-nearest }
-spec: { selector: { app: db }, ports: [{ port: 5432 }], trafficDistribution: PreferClose }
+spec: { selector: { app: db }, ports: [{ port: 5432 }], trafficDistribution: PreferSameZone }
 ---
 apiVersion: policy/v1
 kind: PodDisruptionBudget

@@ -41,7 +41,7 @@ metadata: { name: web }
 spec:
   selector: { app: web }
   ports: [{ name: http, port: 8080 }]
-  trafficDistribution: PreferClose
+  trafficDistribution: PreferSameZone
 ---
 apiVersion: autoscaling/v2
 kind: HorizontalPodAutoscaler

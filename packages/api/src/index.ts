@@ -753,7 +753,7 @@ export {
   usageHistoryPath,
 } from './metrics/usage-history.ts';
 export { type NodeMetrics, nodeMetrics } from './metrics/v1beta1/node-metrics.ts';
-export { type PodMetrics, podMetrics } from './metrics/v1beta1/pod-metrics.ts';
+export { metricsKinds, type PodMetrics, podMetrics } from './metrics/v1beta1/pod-metrics.ts';
 export { addressHints, foreignAddressAnnotations, foreignPoolAnnotations } from './network/address-hints.ts';
 export {
   type AddressRange,
@@ -1175,7 +1175,7 @@ export {
   parseIpv4,
 } from './text/ipv4.ts';
 export { type LinearPattern, linearPattern, patternSteps, patternTokens } from './text/linear-pattern.ts';
-export { checkDnsSubdomain, checkQualifiedName } from './text/name-format.ts';
+export { checkDnsSubdomain, checkDomainPrefixedPath, checkQualifiedName } from './text/name-format.ts';
 export { nameRank, searchWords } from './text/name-match.ts';
 export { generatedName, nameSuffix, nameSuffixLength } from './text/name-suffix.ts';
 export { nameSuggestion } from './text/name-suggestion.ts';

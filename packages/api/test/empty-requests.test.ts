@@ -149,7 +149,7 @@ describe('a pod is accepted with a warning', () => {
 });
 
 test('a Service may prefer nearby pods', () => {
-  const spec = { type: 'LoadBalancer', ports: [{ port: 80 }], trafficDistribution: 'PreferClose' };
+  const spec = { type: 'LoadBalancer', ports: [{ port: 80 }], trafficDistribution: 'PreferSameZone' };
   const body = { metadata: { name: 'a', namespace: 'b' }, spec };
   expect(createErrors(service, body)).toEqual([]);
   expect(objectWarnings(service, createdObject(service, body))).toEqual([]);

@@ -72,8 +72,8 @@ const invalidCases: readonly (readonly [Kind, object, string])[] = [
   [namespace, { metadata: { name: 'a.b' } }, 'metadata.name: Invalid value: "a.b": a lowercase RFC 1123 label'],
   [
     service,
-    { metadata: { ...metadata, name: '1a' }, spec: { ports } },
-    'metadata.name: Invalid value: "1a": a DNS-1035 label',
+    { metadata: { ...metadata, name: '1.a' }, spec: { ports } },
+    'metadata.name: Invalid value: "1.a": a lowercase RFC 1123 label',
   ],
   [
     configMap,

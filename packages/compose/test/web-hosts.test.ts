@@ -57,7 +57,7 @@ test('x-berth-traffic: near applies to every Service of its service, and to no o
   db: {image: a, x-berth-traffic: any}`);
   const distributionOf = (name: string) => find<Service>('Service', name).spec.trafficDistribution;
   for (const name of ['my-web', 'shop', 'my-web-ingress', 'my-web-published'])
-    expect(distributionOf(name)).toBe('PreferClose');
+    expect(distributionOf(name)).toBe('PreferSameZone');
   expect(distributionOf('db')).toBeUndefined();
   expect(convert('services: {web: {image: a, x-berth-traffic: close}}').errors).toEqual([
     expect.stringMatching(/x-berth-traffic: expected one of near, any, got .*close/),

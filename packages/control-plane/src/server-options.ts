@@ -88,6 +88,7 @@ export interface ServerOptions {
   readonly schedulers: readonly SchedulerConfig[];
   /** The interval in which the leader moves at most one pod to a better node. If absent, it moves none. */
   readonly rebalanceEveryMs?: number;
+  readonly shownFlags?: Readonly<Record<string, string>>;
 }
 
 /** Every flag of `berth server`. The help and the manual are generated from this table. */
@@ -253,6 +254,7 @@ export function parseServerOptions(argv: readonly string[], sources: OptionSourc
     timings: present(Object.fromEntries(timingFlags.map(([flag, field]) => [field, flags.durationMs(flag)]))),
     http2: flags.oneOf('http2', ['true', 'false']) === 'true',
     schedulers: schedulers(flags, sources),
+    shownFlags: flags.withoutSecrets(serverFlags),
   };
 }
 

@@ -62,6 +62,7 @@ import { attachmentController } from './volume/attachment-controller.ts';
 import { claimController } from './volume/claim-controller.ts';
 import { defaultClassController } from './volume/default-class.ts';
 import { ephemeralClaimController } from './volume/ephemeral-claims.ts';
+import { unusedClaimController } from './volume/unused-claims.ts';
 import { volumeController } from './volume/volume-controller.ts';
 import { adoptionController } from './volume-copy/adoption-controller.ts';
 import { copyCleanupController } from './volume-copy/copy-cleanup-controller.ts';
@@ -115,6 +116,7 @@ export function allControllers(settings: ControllerSettings): readonly Controlle
     defaultClassController,
     ephemeralClaimController,
     claimController(localSources),
+    unusedClaimController,
     volumeController,
     attachmentController,
     ...backupControllers,

@@ -55,6 +55,7 @@ test('a complete Deployment says so, and then there is nothing to do', () => {
     readyReplicas: 3,
     availableReplicas: 3,
     unavailableReplicas: 0,
+    terminatingReplicas: 0,
   });
   expect(condition(rollout.deployment, 'Progressing')).toMatchObject({
     status: 'True',

@@ -1,14 +1,16 @@
 import { resources } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
-import { makeReady, namesOf, pod, settings } from '../../../test/support/controllers/fixtures.ts';
-import { runTwice } from '../../../test/support/controllers/loops.ts';
+import { condition, makeReady, namesOf, pod, settings } from '../../../test/support/controllers/fixtures.ts';
+import { Loops, runTwice } from '../../../test/support/controllers/loops.ts';
 import { imageOf } from '../../../test/support/controllers/running-workloads.ts';
 import { disruptionBudgetController } from '../src/disruption/disruption-budget-controller.ts';
 import { accountSecretsController } from '../src/namespace/service-account-secrets.ts';
+import { unusedClaimController } from '../src/volume/unused-claims.ts';
+import { claim } from './claims.ts';
 import { SimulatedNodes, webSelector, webTemplate } from './simulated-nodes.ts';
 
-// The expectations in this file are what Kubernetes 1.33 does.
+// The expectations in this file are what Kubernetes does.
 
 const key = 'default/web';
 const metadata = { name: 'web', namespace: 'default' };
@@ -53,13 +55,14 @@ describe('StatefulSet', () => {
     expect(nodes.pods.map(imageOf)).toEqual(['v1', 'v1']);
   });
 
-  test('with OnDelete the current revision stays after all pods were replaced', () => {
+  test('with OnDelete the current revision moves after all pods were replaced', () => {
     const { cluster, edit, nodes, status } = start('statefulSets', { updateStrategy: { type: 'OnDelete' } });
     edit({ template: webTemplate('v2') });
+    const { updateRevision: currentRevision } = status() as { readonly updateRevision?: string };
+    expect(status()).not.toMatchObject({ currentRevision });
     cluster.delete('pods', 'default/web-0');
     nodes.pass(5);
-    expect(status()).toMatchObject({ updatedReplicas: 1, readyReplicas: 1 });
-    expect(status()).not.toHaveProperty('currentReplicas');
+    expect(status()).toMatchObject({ updatedReplicas: 1, readyReplicas: 1, currentReplicas: 1, currentRevision });
   });
 
   test('a terminating pod is ready and available, but neither current nor updated', () => {
@@ -160,4 +163,42 @@ test('the token Secret of an account that does not follow within seconds is dele
   cluster.advance(requeueAfterMs);
   runTwice(cluster, controller, key);
   expect(cluster.all('secrets')).toEqual([]);
+});
+
+test('a Deployment counts its terminating pods until they have finished', () => {
+  const { cluster, nodes, status } = start('deployments', { replicas: 2 });
+  const podKey = `default/${namesOf(cluster.all('pods'))[0]}`;
+  cluster.delete('pods', podKey);
+  nodes.loops.settle();
+  expect(status()).toMatchObject({ replicas: 2, terminatingReplicas: 1 });
+  cluster.editStatus('pods', podKey, { phase: 'Failed' });
+  nodes.loops.settle();
+  expect(status()).toMatchObject({ terminatingReplicas: 0 });
+});
+
+test('a bound claim is Unused from the moment at which its last pod finishes or is deleted', () => {
+  const cluster = new FakeCluster();
+  const loops = new Loops(cluster, [unusedClaimController]);
+  const unused = () => {
+    loops.settle();
+    cluster.advance(60_000);
+    return condition(cluster.at('persistentvolumeclaims', key), 'Unused');
+  };
+  const spec = { volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'web' } }] };
+  cluster.create('persistentvolumeclaims', claim('web'));
+  expect(unused()).toBeUndefined();
+  cluster.editStatus('persistentvolumeclaims', key, { phase: 'Bound' });
+  const first = unused();
+  expect(first).toMatchObject({ status: 'True', reason: 'NoPodsUsingPVC' });
+  expect(runTwice(cluster, unusedClaimController, key).writes).toEqual([]);
+  for (const name of ['a', 'b']) cluster.create('pods', pod(name, { spec }));
+  cluster.editStatus('pods', 'default/a', { phase: 'Succeeded' });
+  expect(unused()).toMatchObject({ status: 'False', reason: 'PodUsingPVC' });
+  cluster.editStatus('pods', 'default/b', { phase: 'Failed' });
+  expect(unused()?.status).toBe('True');
+  expect(unused()).not.toEqual(first);
+  cluster.create('pods', pod('c', { spec }));
+  expect(unused()?.status).toBe('False');
+  cluster.delete('pods', 'default/c');
+  expect(unused()?.status).toBe('True');
 });

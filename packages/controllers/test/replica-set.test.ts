@@ -54,6 +54,7 @@ test('the status counts the pods, and a second reconciliation changes nothing', 
   expect(cluster.at('replicasets.apps', key).status).toEqual({
     replicas: 3,
     fullyLabeledReplicas: 3,
+    terminatingReplicas: 0,
     readyReplicas: 1,
     availableReplicas: 1,
     observedGeneration: 1,

@@ -41,6 +41,8 @@ export function usageText(command: string, description: string, table: FlagTable
   return `Usage: ${command} [flags]\n\n${description}\n\n${lines.join('\n')}\n`;
 }
 
+const publicPlaceholder = /^(?:CIDR|CLAIM|COUNT|DIR|DURATION|FILE|HOST.*|LEVEL|MIB|NAME|PORT|true\|false)$/;
+
 /** A parsed command line. Each accessor validates the value, throws a `UsageError` if it is invalid, and returns undefined for an absent flag. */
 export class Flags {
   readonly #values = new Map<string, string[]>();
@@ -69,6 +71,17 @@ export class Flags {
       if (!(error instanceof CommanderError)) throw error;
       throw new UsageError(error.message.replace(/^error: /, ''), { cause: error });
     }
+  }
+
+  /** The flags that were given. A value is shown only if its placeholder is known to stand for no secret. */
+  withoutSecrets(table: FlagTable): Readonly<Record<string, string>> {
+    const shown = [...this.#values].map(([name, values]) => {
+      const { multiple, value = '' } = table[name] ?? {};
+      const text = values.slice(multiple ? 0 : -1).join();
+      const isPublic = value === 'URL' ? !/[@?#]/.test(text) : publicPlaceholder.test(value);
+      return [name, isPublic ? text : '[redacted]'];
+    });
+    return Object.fromEntries(shown);
   }
 
   has(name: string): boolean {

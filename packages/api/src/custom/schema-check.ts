@@ -6,6 +6,7 @@ import { linearPattern } from '../text/linear-pattern.ts';
 import { type CustomSchema, conditionsOf, valuesOf } from './custom-schema.ts';
 import { checkDefault, checkDefaultRules } from './default-check.ts';
 import { checkListType, checkMapType } from './list-type-check.ts';
+import { isKnownFormat } from './named-format.ts';
 import { checkRoot, type RootUse } from './root-check.ts';
 
 const types: readonly string[] = ['array', 'boolean', 'integer', 'number', 'object', 'string'];
@@ -192,4 +193,21 @@ function typedConditions({ allOf, anyOf }: CustomSchema): readonly CustomSchema[
   return [anyOf, allOf?.[0]?.anyOf].flatMap((either = []) =>
     deepEqual(either, [{ type: 'integer' }, { type: 'string' }]) ? either : [],
   );
+}
+
+/** A misspelled format is accepted, and then validates nothing. */
+export function* schemaWarnings(schema: CustomSchema): Generator<string> {
+  const { format = '', items, properties = {}, type = 'string' } = schema;
+  const isKnown =
+    type === 'string'
+      ? isKnownFormat(format)
+      : /^(?:integer int(?:32|64)|number (?:float|double))$/.test(`${type} ${format}`);
+  if (format !== '' && !isKnown) yield `unrecognized format ${JSON.stringify(format)}`;
+  for (const part of [
+    items,
+    valuesOf(schema),
+    ...Object.values(properties),
+    ...conditionsOf(schema).map(([, each]) => each),
+  ])
+    if (part) yield* schemaWarnings(part);
 }

@@ -14,6 +14,7 @@ export interface DecodedObject<T> {
    * Messages about dropped fields, e.g. `unknown field "spec.contaners"`. Strict rejects them, and Warn reports them.
    */
   readonly problems: readonly string[];
+  readonly warnings?: readonly string[] | undefined;
 }
 
 /**
@@ -22,12 +23,12 @@ export interface DecodedObject<T> {
  */
 export function decodeObject<T extends ApiObject>(kind: Kind<T>, body: unknown): DecodedObject<T> {
   checkKind(kind, body);
-  const { value, unknownFields, gates, decodeErrors } = kind.form.decode(body);
+  const { value, unknownFields, gates, decodeErrors, warnings } = kind.form.decode(body);
   if (decodeErrors.length > 0) throw mistyped(kind, decodeErrors);
   const object = { ...value, kind: kind.kind, apiVersion: kind.apiVersion };
   const reason = (gate?: string) => (gate === undefined ? '' : ` (Berth lacks the Kubernetes feature ${gate})`);
   const problems = unknownFields.map((path) => `unknown field ${JSON.stringify(path)}${reason(gates?.get(path))}`);
-  return { object: object as Draft<T>, problems };
+  return { object: object as Draft<T>, problems, warnings };
 }
 
 /** The 400 error of strict field validation. `problems` are `unknown field "x"` and `duplicate field "x"`. */

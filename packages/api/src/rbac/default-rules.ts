@@ -161,7 +161,9 @@ export const plainRules: Readonly<Record<string, readonly PolicyRule[]>> = {
       ['*'],
     ),
   ],
-  'system:monitoring': [onPaths(...health.flatMap((path) => [path, `${path}/*`]), '/metrics', '/metrics/slis')],
+  'system:monitoring': [
+    onPaths(...health.flatMap((path) => [path, `${path}/*`]), '/metrics', '/metrics/slis', '/flagz', '/statusz'),
+  ],
   'system:node-problem-detector': [on('', ['nodes'], ['get']), on('', ['nodes/status'], ['patch']), ...writeEvents],
   'system:persistent-volume-provisioner': [
     on('', ['persistentvolumes'], ['create', 'delete', ...read]),

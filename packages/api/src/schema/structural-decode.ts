@@ -22,6 +22,8 @@ export interface Decoded<T> {
   /** The feature gates of those that Kubernetes knows, by path. */
   readonly gates?: ReadonlyMap<string, string> | undefined;
   readonly decodeErrors: readonly DecodeError[];
+  /** About spellings in the input, which `value` may no longer have. */
+  readonly warnings?: readonly string[] | undefined;
 }
 
 type Json = Readonly<Record<string, unknown>>;
@@ -33,13 +35,14 @@ const reportsMax = 100;
 export function structuralDecode<T extends object>(message: Message<T>, input: unknown): Decoded<T> {
   const walk = new DecodeWalk();
   const value = walk.message(message, input);
-  return { value: value as T, unknownFields: walk.unknownFields, gates: walk.gates, decodeErrors: walk.decodeErrors };
+  return { value: value as T, unknownFields: walk.unknownFields, gates: walk.gates, decodeErrors: walk.decodeErrors, warnings: walk.warnings };
 }
 
 class DecodeWalk {
   readonly unknownFields: string[] = [];
   gates: Map<string, string> | undefined;
   readonly decodeErrors: DecodeError[] = [];
+  warnings: string[] | undefined;
   readonly #place: (string | number)[] = [];
   /** The message that holds the field being decoded; its name is part of Kubernetes' wording. */
   #owner: Message<object> | undefined;
@@ -72,6 +75,7 @@ class DecodeWalk {
     switch (type.kind) {
       case 'text':
         if (typeof given !== 'string') return this.#mistyped(given, 'string');
+        this.#warn(type.format?.warning?.(given));
         return type.format?.canonical?.(given) ?? given;
       case 'integer':
         return this.#integer(type, given);
@@ -168,6 +172,12 @@ class DecodeWalk {
         this.#place.length -= path.length;
       },
     });
+  }
+
+  #warn(text: string | undefined): void {
+    if (text === undefined) return;
+    this.warnings ??= [];
+    if (this.warnings.length < reportsMax) this.warnings.push(`${joinPath(this.#place)}: ${text}`);
   }
 
   #unknown(...path: readonly string[]): void {

@@ -7,6 +7,8 @@ export interface TextFormat {
   check(text: string): string | undefined;
   /** The spelling that is stored, where several are accepted. */
   canonical?(text: string): string;
+  /** The warning about the spelling that was sent, or undefined. */
+  warning?(text: string): string | undefined;
 }
 
 /** How a value is represented in JSON and protobuf. The walkers in this directory switch on `kind`. */

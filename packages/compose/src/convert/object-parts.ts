@@ -68,7 +68,7 @@ export function givenName(name: string, member: Fields | undefined): string {
   return external || member?.text('name') || name;
 }
 
-/** The name of a Service must start with a letter. */
+/** Starts with a letter, which 0.2.0 required, so that deployed stacks keep their Services. */
 export function serviceObjectName(name: string): string {
   const plain = objectName(name);
   return /^[a-z]/.test(plain) ? plain : objectName(`s-${plain}`);

@@ -13,6 +13,6 @@ export function withTrafficDistribution(
   );
   return objects.map((object) => {
     if (object.kind !== 'Service' || !near.has(object.metadata.labels?.[serviceLabel] ?? '')) return object;
-    return { ...object, spec: { ...(object as Service).spec, trafficDistribution: 'PreferClose' } };
+    return { ...object, spec: { ...(object as Service).spec, trafficDistribution: 'PreferSameZone' } };
   });
 }

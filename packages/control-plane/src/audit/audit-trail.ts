@@ -91,6 +91,9 @@ export class AuditTrail {
       verb,
       user: userOf(impersonator ?? requester),
       impersonatedUser: impersonator === undefined ? undefined : userOf(requester),
+      authenticationMetadata: requester?.constraint && {
+        impersonationConstraint: `impersonate:${requester.constraint.mode}`,
+      },
       sourceIPs: [request.ip],
       userAgent: request.headers['user-agent'],
       objectRef: resource === undefined ? undefined : objectRefOf(resource, sentName),

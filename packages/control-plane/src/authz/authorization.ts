@@ -26,7 +26,7 @@ export interface RbacAuthorizerOptions {
  * server applies. Nodes are always denied: an agent gets what it needs through its session, filtered to its own pods.
  */
 export function rbacAuthorizer({ cache, newest }: RbacAuthorizerOptions): Authorize {
-  return async (requester, access, freshness) => {
+  return withConstraints(async (requester, access, freshness) => {
     if (isSuperuser(requester)) return { allowed: true };
     if (requester.groups.includes(groups.nodes))
       return { allowed: false, reason: 'a node is served by the agent gateway, not by the API' };
@@ -38,6 +38,21 @@ export function rbacAuthorizer({ cache, newest }: RbacAuthorizerOptions): Author
     if (!cache.synced)
       throw serviceUnavailable('this server has not loaded the RBAC roles yet: retry, or try another server');
     return decide(cache, requester, access);
+  });
+}
+
+/** Constrains every decision and not only that about the URL, because a search or an export returns other objects. */
+function withConstraints(authorize: Authorize): Authorize {
+  return async (requester, access, freshness) => {
+    if (requester.constraint === undefined) return await authorize(requester, access, freshness);
+    const { impersonator, mode } = requester.constraint;
+    const verb = `impersonate-on:${mode}:${access.verb}`;
+    const { allowed, isNamespaced } = await authorize(impersonator, { ...access, verb }, freshness);
+    if (allowed) return { ...(await authorize(requester, access, freshness)), ...(isNamespaced && { isNamespaced }) };
+    return {
+      allowed: false,
+      reason: `the impersonating user ${JSON.stringify(impersonator.user)} lacks the verb "${verb}" for it`,
+    };
   };
 }
 

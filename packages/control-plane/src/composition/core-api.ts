@@ -44,6 +44,7 @@ export interface CoreApiPorts
     | 'openStream'
     | 'readiness'
     | 'limits'
+    | 'flags'
     | 'audit'
     | 'commonFeatures'
     | 'savedObject'

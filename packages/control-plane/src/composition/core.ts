@@ -1,4 +1,4 @@
-import { type ApiObject, bindingResource, componentStatus, type Kind, nodeMetrics, podMetrics } from '@berth/api';
+import { type ApiObject, bindingResource, componentStatus, type Kind, metricsKinds } from '@berth/api';
 import { connectRouteCompiler } from '@berth/controllers';
 import { createRegistry, type ObjectCache, openObjectCache, type Registry } from '@berth/registry';
 import type { MemberAddress, Store } from '@berth/store';
@@ -142,7 +142,7 @@ export function openCore(store: Store, world: World, ports: CorePorts): Core & A
   });
   const events: EventRecorder = parts.use(createEventRecorder({ registry, world, log, metrics: loopMetrics }));
   const { kinds } = registry;
-  for (const kind of [bindingResource, componentStatus, nodeMetrics, podMetrics, ...reviewKinds])
+  for (const kind of [bindingResource, componentStatus, ...metricsKinds, ...reviewKinds])
     parts.use(kinds.add<ApiObject>(kind as Kind));
   parts.use(serveDefinitions({ cache, kinds, log, converter: conversionWebhook.bind(undefined, webhooks) }));
   const extensions = parts.use(

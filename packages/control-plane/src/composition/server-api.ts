@@ -65,6 +65,7 @@ export async function openApi(
       tokens,
       tls: tls(),
       readiness,
+      flags: options.shownFlags,
       schedulers: options.schedulers,
       timings: options.timings,
       planner: context.planner,

@@ -18,6 +18,7 @@ import type { HandlerDependencies } from './handler-dependencies.ts';
 import { healthMetricsRoute, healthRoutes } from './health-routes.ts';
 import { timelineRoutes } from './history/timeline-routes.ts';
 import { listeningApp, secureContext, trackSessions } from './listening-app.ts';
+import { processRoutes } from './process-routes.ts';
 import { Reauthorizer } from './reauthorization.ts';
 import { type RequestHooks, requestHooks } from './request-hooks.ts';
 import { resourceRoutes } from './resource-routes.ts';
@@ -154,6 +155,7 @@ async function guardedRoutes(
   if (extensions !== undefined) proxyExtensionRequests(app, extensions, server.streams);
   discoveryRoutes(app, kinds, options.clusterInfo.advertisedAddress, extensions, options.commonFeatures);
   healthMetricsRoute(app, options.readiness);
+  processRoutes(app, options);
   openApiRoutes(app, kinds, extensions);
   timelineRoutes(app, server);
   searchRoutes(app, server);

@@ -1,11 +1,19 @@
 import type { IncomingHttpHeaders } from 'node:http';
-import { type AccessedResource, accessDenied, badRequest, serviceAccountGroups } from '@berth/api';
+import {
+  type AccessedResource,
+  accessDenied,
+  badRequest,
+  checkDomainPrefixedPath,
+  serviceAccountGroups,
+} from '@berth/api';
 import type { Requester } from '@berth/registry';
 import type { Authorize } from '../authz/access.ts';
+import { isSuperuser } from '../authz/authorization.ts';
 import { fromHeaderValue } from '../http/header-text.ts';
 
 const prefix = 'impersonate-';
 const extraPrefix = `${prefix}extra-`;
+const authenticationGroup = 'authentication.k8s.io';
 const authenticated = 'system:authenticated';
 const unauthenticated = 'system:unauthenticated';
 const serviceAccountPattern = /^system:serviceaccount:([^:]+):([^:]+)$/;
@@ -20,7 +28,8 @@ interface ImpersonationRequest {
 
 /**
  * Returns the effective requester. A user who may `impersonate` everything that the headers name acts as that identity,
- * without their own permissions. Throws an `ApiError` otherwise.
+ * without their own permissions. With `impersonate:MODE` instead, the identity gets a constraint.
+ * Throws an `ApiError` otherwise.
  */
 export async function impersonated(
   authorize: Authorize,
@@ -29,9 +38,10 @@ export async function impersonated(
 ): Promise<Requester> {
   const requested = impersonationOf(headers);
   if (requested === undefined) return requester;
-  for (const resource of requiredResources(requested)) {
-    if ((await authorize(requester, { verb: 'impersonate', path: '', resource })).allowed) continue;
-    const { group, name = '', namespace, plural, subresource } = resource;
+  const denied = await firstDenied(authorize, requester, 'impersonate', requiredResources(requested, ''));
+  const constraint = denied && (await constraintOf(authorize, requester, requested));
+  if (denied !== undefined && constraint === undefined) {
+    const { group, name = '', namespace, plural, subresource } = denied;
     throw accessDenied({
       user: requester.user,
       verb: 'impersonate',
@@ -50,7 +60,37 @@ export async function impersonated(
     groups: withAuthenticationGroup(user, own),
     ...(uid === undefined ? {} : { uid }),
     ...(Object.keys(extra).length === 0 ? {} : { extra }),
+    ...(constraint && { constraint }),
   };
+}
+
+async function firstDenied(
+  authorize: Authorize,
+  requester: Requester,
+  verb: string,
+  resources: readonly AccessedResource[],
+): Promise<AccessedResource | undefined> {
+  for (const resource of resources)
+    if (!(await authorize(requester, { verb, path: '', resource })).allowed) return resource;
+  return undefined;
+}
+
+/** Undefined unless the user may take the identity in constrained impersonation. */
+async function constraintOf(
+  authorize: Authorize,
+  impersonator: Requester,
+  requested: ImpersonationRequest,
+): Promise<Requester['constraint']> {
+  const resources = requiredResources(requested, authenticationGroup);
+  const mode = serviceAccountPattern.test(requested.user) ? 'serviceaccount' : 'user-info';
+  // Nodes have no access to the API, and superusers bypass more than authorization.
+  if (requested.user.startsWith('system:node:') || isSuperuser({ user: requested.user, groups: requested.groups }))
+    return undefined;
+  if (mode === 'serviceaccount' && resources.length > 1) return undefined;
+  if (resources.some(({ name }) => name === '') || Object.keys(requested.extra).some(checkDomainPrefixedPath))
+    return undefined;
+  const denied = await firstDenied(authorize, impersonator, `impersonate:${mode}`, resources);
+  return denied === undefined ? { impersonator, mode } : undefined;
 }
 
 /** Adds `system:authenticated`, or `system:unauthenticated` for `--as system:anonymous`. */
@@ -59,11 +99,14 @@ function withAuthenticationGroup(user: string, groups: readonly string[]): reado
   return groups.includes(group) ? groups : [...groups, group];
 }
 
-/** The resources on which the `impersonate` verb is required. */
-function requiredResources({ extra, groups, uid, user }: ImpersonationRequest): readonly AccessedResource[] {
+/** The resources on which the verb is required. `apiGroup` is that of users, groups and service accounts. */
+function requiredResources(
+  { extra, groups, uid, user }: ImpersonationRequest,
+  apiGroup: string,
+): readonly AccessedResource[] {
   const [, namespace, name] = serviceAccountPattern.exec(user) ?? [];
-  const core = { group: '', version: 'v1' } as const;
-  const other = { group: 'authentication.k8s.io', version: 'v1' } as const;
+  const core = { group: apiGroup, version: 'v1' } as const;
+  const other = { group: authenticationGroup, version: 'v1' } as const;
   return [
     namespace === undefined || name === undefined
       ? { ...core, plural: 'users', name: user }

@@ -39,6 +39,8 @@ export interface ApiServerOptions {
   readonly world: World;
   readonly log: Logger;
   readonly clusterInfo: ClusterInfo;
+  /** The command line for `/flagz`, without secrets. */
+  readonly flags?: Readonly<Record<string, string>> | undefined;
   /** The aggregated APIs. Absent only in tests that need none. */
   readonly extensions?: ExtensionApis;
   /** If absent, requests appear only in the access log. */

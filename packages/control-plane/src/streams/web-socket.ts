@@ -32,6 +32,7 @@ export async function acceptWebSocket(
   upgrade: Upgrade,
   served: readonly string[] | 'any',
   timers: Pick<Timers, 'every'>,
+  responseHeaders: readonly string[] = [],
 ): Promise<AcceptedWebSocket> {
   const { head, request, socket } = upgrade;
   const named = (request.headers['sec-websocket-protocol'] ?? '').split(',').map((name) => name.trim());
@@ -46,6 +47,7 @@ export async function acceptWebSocket(
   const { promise, resolve, reject } = Promise.withResolvers<AcceptedWebSocket>();
   const server = new (ws().WebSocketServer)({ noServer: true, clientTracking: false, maxPayload: messageBytesMax });
   server.on('headers', (headers) => {
+    headers.push(...responseHeaders);
     if (protocol !== '') headers.push(`Sec-WebSocket-Protocol: ${protocol}`);
   });
   server.on('wsClientError', (error) => reject(badRequest(error.message)));

@@ -60,3 +60,13 @@ test('a quota counts the increase in resources', async () => {
     expect.stringContaining('exceeded quota: few, requested: limits.cpu=50m, used: limits.cpu=250m'),
   ]);
 });
+
+test('an equivalent quantity changes nothing, and a replacement resizes too', async () => {
+  const { json } = await resize({ limits: { cpu: '0.2' } });
+  expect(json.metadata.generation).toBe(1);
+  json.spec.containers[0].resources.limits.cpu = '300m';
+  expect((await server.call('PUT', `${path}/resize`, json)).json).toMatchObject({
+    metadata: { generation: 2 },
+    spec: json.spec,
+  });
+});

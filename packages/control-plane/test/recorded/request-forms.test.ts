@@ -3,7 +3,7 @@ import { componentStatus } from '@berth/api';
 import { expect, test } from 'vitest';
 import { openServer, type Reply } from '../http/server-fixture.ts';
 
-/** A request, and what kube-apiserver 1.33.4 answered. `~` stands for the namespace's path. */
+/** A request, and what kube-apiserver 1.34.3 answered. `~` stands for the namespace's path. */
 interface Step {
   readonly series: string;
   readonly do: string;
@@ -23,6 +23,7 @@ const differences: readonly (readonly [request: RegExp, code: number])[] = [
   [/accept=application%2F\* /, 200],
   [/tolerationSeconds\W+1\.0/, 201],
   [/"path":"spec\/minReadySeconds"/, 422],
+  [/template\/metadata\/creationTimestamp/, 200],
   // Both reject it, with different codes.
   [/ "null"$|"replicas":"1"|\[\{"image":"x"\}\]/, 400],
   [/merge-patch\+json"\} \{"(kind|apiVersion)"(?<!strategic.*)/, 400],

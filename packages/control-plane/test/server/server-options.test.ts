@@ -20,6 +20,7 @@ test('the defaults create a new cluster with the embedded store', () => {
     timings: {},
     snapshots: { folder: '/var/lib/berth/server/snapshots', everyMs: 43_200_000, keep: 5 },
     http2: false,
+    shownFlags: { name: 's1', 'advertise-address': '10.0.0.1' },
     schedulers: [{ schedulerName: 'default-scheduler', strategy: 'pack' }],
   });
 });
@@ -114,4 +115,9 @@ test.each([
 
 test('the help names every flag', () => {
   for (const name of Object.keys(serverFlags)) expect(serverUsage()).toContain(`--${name} `);
+});
+
+test('the flags for /flagz contain no token and no credentials of a URL', () => {
+  const { shownFlags } = parse('--join', 'https://u:secret@a:6443', '--token=secret', '--store', 'etcd://a:2379');
+  expect(shownFlags).toEqual({ join: '[redacted]', token: '[redacted]', store: 'etcd://a:2379' });
 });

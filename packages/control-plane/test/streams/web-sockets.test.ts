@@ -113,3 +113,16 @@ describe('exec by WebSocket', () => {
     expect([code, json.message]).toEqual([400, 'Upgrade request required']);
   });
 });
+
+test('a user with get but without create on pods/exec connects with a warning', async () => {
+  const warning = async (): Promise<unknown> => {
+    const socket = open(`exec?${script}`, 'v5.channel.k8s.io');
+    const [[response], output] = await Promise.all([once(socket, 'upgrade'), outputOf(socket)]);
+    expect(output[1]).toBe('out\n');
+    return response.headers.warning;
+  };
+  expect(await warning()).toBeUndefined();
+  await host[Symbol.asyncDispose]();
+  host = await openStreamHost({ authorize: async (_user, { verb }) => ({ allowed: verb !== 'create' }) });
+  expect(await warning()).toContain('also requires create');
+});

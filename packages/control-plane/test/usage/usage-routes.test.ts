@@ -1,4 +1,4 @@
-import { nodeMetrics, podMetrics } from '@berth/api';
+import { metricsKinds } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import { realWorld } from '@berth/world';
 import { afterEach, beforeEach, expect, test } from 'vitest';
@@ -20,8 +20,7 @@ beforeEach(async () => {
   directory = new UsageDirectory({ ...realWorld, clock });
   const routes = { directory, clock, cache: { of: (resource: string) => server.cache.of(resource) } };
   server = await openServer({ extend: { guarded: (app) => usageRoutes(app, routes) } });
-  server.registry.typed.kinds.add(podMetrics);
-  server.registry.typed.kinds.add(nodeMetrics);
+  for (const kind of metricsKinds) server.registry.typed.kinds.add(kind);
   await server.registry.create('nodes', undefined, { metadata: { name: 'n1' } }, admin);
   await pod('web', { app: 'web' });
   await pod('db', { app: 'db' });
@@ -116,4 +115,15 @@ test('the API is read-only and rejects writes', async () => {
   expect((await server.call('GET', `${base}/pods?watch=true`)).code).toBe(405);
   expect((await server.call('DELETE', `${base}/namespaces/default/pods/web`)).code).toBe(405);
   expect((await server.call('GET', `${base}`)).json.resources).toHaveLength(2);
+});
+
+test.each(['/nodes', '/nodes/n1', '/pods', '/namespaces/default/pods/web'])('v1%s equals v1beta1', async (path) => {
+  await report('web');
+  const { code, text } = await server.call('GET', `/apis/metrics.k8s.io/v1${path}`);
+  expect([code, text]).toEqual([200, (await server.call('GET', base + path)).text.replaceAll('v1beta1', 'v1')]);
+});
+
+test.each(['v1', 'v1beta1'])('%s has its own schemas', async (version) => {
+  const { text } = await server.call('GET', `/openapi/v3/apis/metrics.k8s.io/${version}`);
+  expect(text).toContain(`metrics.${version}.PodMetrics"`);
 });

@@ -30,6 +30,7 @@ export function deploymentStatus(
     readyReplicas: total(sets, ({ status }) => status?.readyReplicas ?? 0),
     availableReplicas: available,
     unavailableReplicas: Math.max(0, total(sets, specSize) - available),
+    terminatingReplicas: total(sets, ({ status }) => status?.terminatingReplicas ?? 0),
     ...(collisionCount === undefined ? {} : { collisionCount }),
     conditions: withReplicaFailureCondition(state, withAvailableCondition(state, available, conditions, now)),
   };

@@ -1,7 +1,7 @@
 import type { Pod, ReplicaSet, Stored } from '@berth/api';
 import type { Now, View } from '../controller.ts';
 import { presenceOf } from '../pod-disconnection.ts';
-import { availableInMs, isActive, isReady } from '../pod-state.ts';
+import { availableInMs, isActive, isFinished, isReady } from '../pod-state.ts';
 import type { NodeLossSettings } from '../settings.ts';
 import { replacedPod } from './replacement.ts';
 
@@ -21,6 +21,8 @@ export interface PodCounts {
    * they recover.
    */
   readonly lost: readonly Stored<Pod>[];
+  /** The number of pods that are being deleted and have not finished. */
+  readonly terminating: number;
   /** The time until a timeout changes the classification of a pod, if any. */
   readonly changesInMs: number | undefined;
 }
@@ -44,8 +46,12 @@ export function countPods(
   const counted: CountedPod[] = [];
   const lost: Stored<Pod>[] = [];
   let changesInMs = Number.POSITIVE_INFINITY;
+  let terminating = 0;
   for (const pod of pods) {
-    if (!isActive(pod)) continue;
+    if (!isActive(pod)) {
+      if (!isFinished(pod)) terminating += 1;
+      continue;
+    }
     const presence = presenceOf(pod, view, now, settings);
     if (presence.kind === 'lost' || (presence.kind === 'waited-for' && replaced.has(pod.metadata.name))) {
       lost.push(pod);
@@ -66,6 +72,7 @@ export function countPods(
   return {
     counted: counted.filter(({ pod }) => !restarting.has(pod)),
     lost: [...lost, ...restarting.keys()],
+    terminating,
     changesInMs: Number.isFinite(changesInMs) ? changesInMs : undefined,
   };
 }

@@ -15,7 +15,7 @@ const failureCondition = 'ReplicaFailure';
 
 export function replicaSetStatus(
   replicaSet: Stored<ReplicaSet>,
-  { counted }: PodCounts,
+  { counted, terminating }: PodCounts,
   conditions: readonly ReplicaSetCondition[],
 ): ReplicaSetStatus {
   const wantedLabels = Object.entries(replicaSet.spec.template?.metadata?.labels ?? {});
@@ -26,6 +26,8 @@ export function replicaSetStatus(
     ).length,
     readyReplicas: counted.filter(({ ready }) => ready).length,
     availableReplicas: counted.filter(({ available }) => available).length,
+    // A ReplicationController has no such field.
+    ...(replicaSet.kind === 'ReplicationController' ? {} : { terminatingReplicas: terminating }),
     observedGeneration: replicaSet.metadata.generation ?? 0,
     ...(conditions.length === 0 ? {} : { conditions }),
   };

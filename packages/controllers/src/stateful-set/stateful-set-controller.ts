@@ -325,16 +325,14 @@ function updates(
 
 /** A revision that was rolled back stays the `updateRevision`, so that clients do not consider the rollout complete. */
 function statusOf(
-  { metadata, spec, status: before }: Stored<StatefulSet>,
+  { metadata, status: before }: Stored<StatefulSet>,
   unfinished: readonly Replica[],
   { history: { updateRevision }, label, serving }: RolloutState,
   { isComplete }: { readonly isComplete: boolean },
 ): StatefulSetStatus {
   const countOf = (revision: string): number =>
     unfinished.filter(({ pod }) => revisionOfPod(pod) === revision && !isDeleting(pod)).length;
-  // As in Kubernetes, only a rolling update moves the current revision.
-  const isRolledOut = isComplete && spec.updateStrategy?.type !== 'OnDelete';
-  const currentRevision = isRolledOut
+  const currentRevision = isComplete
     ? label
     : (before?.currentRevision ?? serving.stable?.metadata.name ?? updateRevision);
   return {

@@ -39,6 +39,7 @@ const services = [
   service([port(many)], { name: 'many', clusterIp: '' }),
   service([], { name: 'inside', clusterIp: '', externalName: 'web.default.svc.cluster.local' }),
   service([port([endpoint('10.244.1.8')])], { name: 'my-db', clusterIp: '10.96.0.11' }),
+  service([port([])], { name: '2fa', clusterIp: '10.96.0.12' }),
   service([], { name: 'outside', clusterIp: '', externalName: 'Example.org' }),
   service([port([endpoint('10.244.1.9', { port: 0 })], { name: '', port: 0 })], { name: 'portless', clusterIp: '' }),
 ];
@@ -79,6 +80,7 @@ test.each<[string, RecordType, string[]]>([
   ],
   ['inside.default.svc.cluster.local', 'A', ['CNAME web.default.svc.cluster.local', 'A 10.96.0.10']],
   ['outside.default.svc.cluster.local', 'CNAME', ['CNAME example.org']],
+  ['2fa.default.svc.cluster.local', 'A', ['A 10.96.0.12']],
   ['my_db.default.svc.cluster.local', 'A', ['A 10.96.0.11']],
   ['host.docker.internal', 'A', ['A 192.0.2.7']],
   ['dns-version.cluster.local', 'TXT', ['TXT 1.1.0']],

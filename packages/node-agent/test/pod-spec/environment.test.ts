@@ -170,12 +170,14 @@ test('services of the namespace and the API service get Docker-link-style variab
   const services = [
     entry('my-db', 'default', '10.96.0.7'),
     entry('other', 'elsewhere', '10.96.0.8'),
+    entry('2fa', 'default', '10.96.0.9'),
     entry('bare', 'default', ''),
   ];
   const variables = Object.fromEntries(
     serviceEnvironment(aPod(), [...services, entry('kubernetes', 'default', '10.96.0.1')]),
   );
   expect(variables).toMatchObject({
+    '2FA_SERVICE_HOST': '10.96.0.9',
     MY_DB_SERVICE_HOST: '10.96.0.7',
     MY_DB_SERVICE_PORT: '80',
     MY_DB_SERVICE_PORT_HTTP: '80',

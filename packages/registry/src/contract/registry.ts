@@ -13,6 +13,8 @@ export interface Requester {
   readonly uid?: string;
   /** Further attributes from authentication, e.g. the pod that a token is bound to. */
   readonly extra?: Readonly<Record<string, readonly string[]>>;
+  /** In constrained impersonation, each access also needs the impersonator's verb `impersonate-on:MODE:VERB`. */
+  readonly constraint?: { readonly impersonator: Requester; readonly mode: 'serviceaccount' | 'user-info' };
 }
 
 /** Duplicate keys in a request body, reported in Kubernetes' wording. */

@@ -36,7 +36,8 @@ export async function draftOf(
 }
 
 function ownDraft(kind: Kind, value: unknown, context: WriteContext): ObjectDraft {
-  const { object, problems } = decodeObject(kind, value);
+  const { object, problems, warnings = [] } = decodeObject(kind, value);
+  for (const text of warnings) context.warn?.(text);
   const rejection = (all: readonly string[]): ApiError =>
     context.isPatched === true ? invalidPatch(kind, all) : strictDecodingError(kind, all);
   // Kubernetes parses a patch or a custom resource before it looks for unknown fields.

@@ -18,7 +18,8 @@ type Address = Pick<Mention, 'host' | 'port'>;
 
 /** Only the start of a longer file is searched. */
 const searchedCharactersMax = 100_000;
-const hostPattern = /(?<![\w.$-])([a-z][\w-]{0,62}(?:\.[a-z\d][\w-]{0,62}){0,7})\.?(?::(\d{2,5})(?![\w.]))?(?![\w-])/gi;
+const hostPattern =
+  /(?<![\w.$-])((?:\d{1,62}-?)?[a-z][\w-]{0,62}(?:\.[a-z\d][\w-]{0,62}){0,7})\.?(?::(\d{2,5})(?![\w.]))?(?![\w-])/gi;
 const afterScheme = /:\/\/(?:[^\s/@]*@)?$/;
 /** A bare word is a host only after a key or a command that says so: `APP=web` names no Service. */
 const afterHostKey =
@@ -117,7 +118,7 @@ export class ServiceMentions {
       this.#addresses.set(text, addresses);
       const portName = kind === 'variable' && /HOST$/.test(name) ? name.replace(/HOST$/, 'PORT') : undefined;
       const paired = portName && texts.get(`${container} ${portName}`);
-      const linked = [...text.matchAll(/\b([A-Z][A-Z\d_]{0,62})_SERVICE_HOST\b(?!=)/g)].map(([, service = '']) => ({
+      const linked = [...text.matchAll(/\b([A-Z\d][A-Z\d_]{0,62})_SERVICE_HOST\b(?!=)/g)].map(([, service = '']) => ({
         host: service.toLowerCase(),
         port: undefined,
       }));

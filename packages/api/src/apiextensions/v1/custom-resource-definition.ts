@@ -1,9 +1,11 @@
+import { schemaWarnings } from '../../custom/schema-check.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { createdColumn, nameColumn } from '../../kind/table-column.ts';
 import { filled, required } from '../../schema/field.ts';
-import { flag, list, nested, text, texts, time } from '../../schema/field-builder.ts';
+import { flag, int64, list, nested, text, texts, time } from '../../schema/field-builder.ts';
 import { atomicList, mergedBy } from '../../schema/field-options.ts';
+import type { Int64 } from '../../schema/int64.ts';
 import { type Draft, type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
 import { type CustomResourceConversion, customResourceConversion } from './custom-resource-conversion.ts';
@@ -61,6 +63,10 @@ const customResourceDefinitionSpec: Message<CustomResourceDefinitionSpec> = mess
     }),
     preserveUnknownFields: flag(0, 'Must be false. Use x-kubernetes-preserve-unknown-fields in the schema instead.'),
   },
+  warn({ versions }, warnings) {
+    const texts = versions.flatMap(({ schema }) => [...schemaWarnings(schema?.openAPIV3Schema ?? {})]);
+    for (const warning of new Set(texts)) warnings.say(warning);
+  },
 });
 
 export interface CustomResourceDefinitionCondition {
@@ -69,6 +75,7 @@ export interface CustomResourceDefinitionCondition {
   readonly lastTransitionTime?: string;
   readonly reason?: string;
   readonly message?: string;
+  readonly observedGeneration?: Int64;
 }
 
 const customResourceDefinitionCondition: Message<CustomResourceDefinitionCondition> = message({
@@ -80,6 +87,7 @@ const customResourceDefinitionCondition: Message<CustomResourceDefinitionConditi
     lastTransitionTime: time(0, 'The time at which the status last changed.'),
     reason: text(0, 'A machine-readable reason in CamelCase.'),
     message: text(0, 'A human-readable explanation.'),
+    observedGeneration: int64(0, 'The generation that this condition describes.'),
   },
 });
 
@@ -87,6 +95,7 @@ export interface CustomResourceDefinitionStatus {
   readonly conditions?: readonly CustomResourceDefinitionCondition[];
   readonly acceptedNames: CustomResourceDefinitionNames;
   readonly storedVersions: readonly string[];
+  readonly observedGeneration?: Int64;
 }
 
 const customResourceDefinitionStatus: Message<CustomResourceDefinitionStatus> = message({
@@ -96,6 +105,7 @@ const customResourceDefinitionStatus: Message<CustomResourceDefinitionStatus> = 
     conditions: list(0, 'The current conditions.', customResourceDefinitionCondition, mergedBy('type')),
     acceptedNames: filled(nested(0, 'The names under which the resource is served.', customResourceDefinitionNames)),
     storedVersions: filled(texts(0, 'The versions in which objects may still be stored.', atomicList)),
+    observedGeneration: int64(0, 'The generation that this status describes.'),
   },
 });
 

@@ -1,7 +1,26 @@
 import type { FieldErrorList } from '../../errors/field-error-list.ts';
+import { type LabelSelectorRequirement, labelSelectorRequirement } from '../../meta/v1/label-selector.ts';
 import { required } from '../../schema/field.ts';
-import { flag, nested, text } from '../../schema/field-builder.ts';
+import { flag, list, nested, text } from '../../schema/field-builder.ts';
+import { atomicList } from '../../schema/field-options.ts';
 import { type FieldsOf, type Message, message } from '../../schema/message.ts';
+import { unchecked } from '../../schema/unchecked.ts';
+
+interface SelectorAttributes {
+  readonly rawSelector?: string;
+  readonly requirements?: readonly LabelSelectorRequirement[];
+}
+
+function selectorAttributes(of: 'Field' | 'Label'): Message<SelectorAttributes> {
+  return message({
+    name: `authorization.v1.${of}SelectorAttributes`,
+    description: 'A selector of a request. RBAC decides without it.',
+    fields: {
+      rawSelector: text(1, 'The selector as in a query.'),
+      requirements: list(2, 'The parsed selector.', unchecked(labelSelectorRequirement), atomicList),
+    },
+  });
+}
 
 export interface ResourceAttributes {
   readonly namespace?: string;
@@ -11,6 +30,8 @@ export interface ResourceAttributes {
   readonly resource?: string;
   readonly subresource?: string;
   readonly name?: string;
+  readonly fieldSelector?: SelectorAttributes;
+  readonly labelSelector?: SelectorAttributes;
 }
 
 const resourceAttributes: Message<ResourceAttributes> = message({
@@ -24,6 +45,8 @@ const resourceAttributes: Message<ResourceAttributes> = message({
     resource: text(5, 'The plural name of the resource; * for all.'),
     subresource: text(6, 'The subresource, e.g. log.'),
     name: text(7, 'The name of the object. Empty means all objects.'),
+    fieldSelector: nested(8, 'The field selector of the request.', selectorAttributes('Field')),
+    labelSelector: nested(9, 'The label selector of the request.', selectorAttributes('Label')),
   },
 });
 

@@ -1,6 +1,7 @@
 import { resourceNameError } from '../../core/v1/resource-validation.ts';
 import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { parseQuantity } from '../../quantity/quantity.ts';
+import type { WarningList } from '../../schema/field-warnings.ts';
 import type { Draft } from '../../schema/message.ts';
 import type { HorizontalPodAutoscaler, HorizontalPodAutoscalerSpec } from './horizontal-pod-autoscaler.ts';
 import type { MetricSpec, MetricTarget } from './metric.ts';
@@ -27,6 +28,28 @@ export function checkAutoscaler(
     'metrics',
     'must specify at least one Object or External metric to support scaling to zero replicas',
   );
+}
+
+/** Kubernetes rejects these references since 1.34. */
+export function warnOfAutoscaler(
+  { metrics = [], scaleTargetRef }: HorizontalPodAutoscalerSpec,
+  warnings: WarningList,
+): void {
+  const check = (field: string, form: RegExp, apiVersion = ''): void => {
+    if (!form.test(apiVersion))
+      warnings.add(
+        `${field}.apiVersion`,
+        `Kubernetes rejects ${JSON.stringify(apiVersion)}; expected GROUP/VERSION, such as apps/v1`,
+      );
+  };
+  const [anyGroup, namedGroup] = [/^[^/]*(?:\/[^/]*)?$/, /^[^/]+\/[^/]*$/];
+  check(
+    'scaleTargetRef',
+    scaleTargetRef.kind === 'ReplicationController' ? anyGroup : namedGroup,
+    scaleTargetRef.apiVersion,
+  );
+  for (const [index, { object }] of metrics.entries())
+    check(`metrics[${index}].object.describedObject`, anyGroup, object?.describedObject.apiVersion);
 }
 
 /** In the order in which Kubernetes validates them. */

@@ -1,5 +1,5 @@
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
-import { allVerbs, type Kind, kind, statusSubresource } from '../../kind/kind.ts';
+import { allVerbs, type Kind, kind, specDiffers, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, numberColumn, textColumn } from '../../kind/table-column.ts';
 import { filled, required } from '../../schema/field.ts';
 import { int32, int64, list, nested, text, time } from '../../schema/field-builder.ts';
@@ -8,7 +8,7 @@ import type { Int64 } from '../../schema/int64.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { unchecked } from '../../schema/unchecked.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
-import { checkAutoscaler, fillAutoscaler, metricTexts } from './autoscaler-rules.ts';
+import { checkAutoscaler, fillAutoscaler, metricTexts, warnOfAutoscaler } from './autoscaler-rules.ts';
 import {
   type CrossVersionObjectReference,
   crossVersionObjectReference,
@@ -38,6 +38,7 @@ const horizontalPodAutoscalerSpec: Message<HorizontalPodAutoscalerSpec> = messag
   },
   fill: fillAutoscaler,
   check: checkAutoscaler,
+  warn: warnOfAutoscaler,
 });
 
 export interface HorizontalPodAutoscalerCondition {
@@ -46,6 +47,7 @@ export interface HorizontalPodAutoscalerCondition {
   readonly lastTransitionTime?: string;
   readonly reason?: string;
   readonly message?: string;
+  readonly observedGeneration?: Int64;
 }
 
 const horizontalPodAutoscalerCondition: Message<HorizontalPodAutoscalerCondition> = message({
@@ -57,6 +59,7 @@ const horizontalPodAutoscalerCondition: Message<HorizontalPodAutoscalerCondition
     lastTransitionTime: time(3, 'The time at which the status last changed.'),
     reason: text(4, 'A machine-readable reason in CamelCase.'),
     message: text(5, 'A human-readable explanation.'),
+    observedGeneration: int64(6, 'The generation that this condition describes.', { keepZero: true, min: 0 }),
   },
 });
 
@@ -112,6 +115,7 @@ export const horizontalPodAutoscaler: Kind<HorizontalPodAutoscaler> = kind({
   verbs: allVerbs,
   subresources: [statusSubresource],
   nameError: checkDnsSubdomain,
+  specChanged: specDiffers,
   prepareForCreate: (object) => {
     object.status = { desiredReplicas: 0 };
   },

@@ -124,7 +124,7 @@ const immutableFields = [
 
 /**
  * The completions of an indexed Job can change together with the parallelism. The scheduling fields can change while a
- * Job is suspended and has never started.
+ * Job is suspended, and the resources of its containers once it also has no active pods.
  */
 export function checkJobUpdate({ spec }: Job, { spec: before, status }: Job, errors: FieldErrorList): void {
   const isElastic = spec.completionMode === 'Indexed' && spec.completions === spec.parallelism;
@@ -132,10 +132,16 @@ export function checkJobUpdate({ spec }: Job, { spec: before, status }: Job, err
     errors.invalid('spec.completions', spec.completions, 'field is immutable');
   for (const field of immutableFields)
     if (!deepEqual(spec[field], before[field])) errors.invalid(`spec.${field}`, spec[field], 'field is immutable');
-  const isWaiting = before.suspend === true && status?.startTime === undefined;
+  const isIdle = (status?.active ?? 0) === 0;
+  const hasStopped = isIdle && status?.conditions?.some((each) => each.type === 'Suspended' && each.status === 'True');
+  const isWaiting = before.suspend === true && (status?.startTime === undefined || hasStopped === true);
+  const sized = (containers: readonly object[] | undefined) =>
+    isWaiting && isIdle ? containers?.map((each) => ({ ...each, resources: undefined })) : containers;
   const fixed = (template: PodTemplateSpec): object => {
     const part = isWaiting ? withoutPlacement(template) : template;
-    return { ...part, spec: { ...part.spec, volumes: template.spec?.volumes?.map(withClaimDefaults) } };
+    const { containers, initContainers, volumes } = template.spec ?? {};
+    const compared = { containers: sized(containers), initContainers: sized(initContainers) };
+    return { ...part, spec: { ...part.spec, ...compared, volumes: volumes?.map(withClaimDefaults) } };
   };
   if (!deepEqual(fixed(spec.template), fixed(before.template)))
     errors.invalid('spec.template', '', 'field is immutable');

@@ -1,6 +1,7 @@
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind, statusSubresource } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
+import { parseQuantity } from '../../quantity/quantity.ts';
 import { required } from '../../schema/field.ts';
 import { list, nested, quantityMap, text, texts } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-options.ts';
@@ -52,6 +53,13 @@ const resourceQuotaSpec: Message<ResourceQuotaSpec> = message({
     hard: quantityMap(1, 'The maximum total amount of each resource.'),
     scopes: texts(2, 'Only objects that match all of these scopes count.', atomicList),
     scopeSelector: nested(3, 'Only objects that match this selector count.', scopeSelector),
+  },
+  warn({ hard = {} }, warnings) {
+    for (const [name, amount] of Object.entries(hard)) {
+      const limit = `limits.${name.replace(/^requests\./, '')}`;
+      if (hard[limit] !== undefined && parseQuantity(amount).nanos > parseQuantity(hard[limit]).nanos)
+        warnings.add(`hard[${name}]`, `${amount} is more than ${limit} (${hard[limit]}), so pods cannot use it all`);
+    }
   },
 });
 

@@ -102,6 +102,8 @@ export function warnOfService({ metadata, spec }: Service, warnings: WarningList
     warnings.say('spec.externalIPs is ignored when spec.type is "ExternalName"');
   for (const [index, range] of loadBalancerSourceRanges.entries())
     warnings.addIf(`spec.loadBalancerSourceRanges[${index}]`, ambiguityOfCidr(range));
+  if (spec.trafficDistribution === 'PreferClose')
+    warnings.add('spec.trafficDistribution', '"PreferClose" is deprecated; use "PreferSameZone"');
   if (clusterIP !== 'None') return;
   if (spec.loadBalancerIP !== undefined) warnings.say('spec.loadBalancerIP is ignored for headless services');
   if (externalIPs.length > 0) warnings.say('spec.externalIPs is ignored for headless services');

@@ -3,7 +3,7 @@ import { allVerbs, type Kind, kind, proxySubresource, statusSubresource } from '
 import { filled } from '../../schema/field.ts';
 import { nested } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
-import { checkDns1035Label } from '../../text/name-format.ts';
+import { checkDnsLabel } from '../../text/name-format.ts';
 import { serviceColumns } from './service-columns.ts';
 import { checkServiceUpdate, keepAllocated, prepareService } from './service-lifecycle.ts';
 import { type ServiceSpec, serviceSpec } from './service-spec.ts';
@@ -41,7 +41,7 @@ export const service: Kind<Service> = kind({
   subresources: [statusSubresource, proxySubresource('ServiceProxyOptions')],
   createdByUpdate: true,
   deleteReturnsObject: true,
-  nameError: checkDns1035Label,
+  nameError: checkDnsLabel,
   prepareForCreate: prepareService,
   prepareForUpdate: keepAllocated,
   checkUpdate: checkServiceUpdate,

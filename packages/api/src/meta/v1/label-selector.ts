@@ -12,7 +12,7 @@ export interface LabelSelectorRequirement {
   readonly values?: readonly string[];
 }
 
-const labelSelectorRequirement: Message<LabelSelectorRequirement> = message({
+export const labelSelectorRequirement: Message<LabelSelectorRequirement> = message({
   name: 'meta.v1.LabelSelectorRequirement',
   description: 'A requirement on one label.',
   fields: {

@@ -5,6 +5,7 @@ import { required } from '../../schema/field.ts';
 import { list, quantityMap, text, time } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
+import { nodeMetrics } from './node-metrics.ts';
 
 type Usage = Readonly<Record<string, string>>;
 
@@ -60,6 +61,12 @@ export const podMetrics: Kind<PodMetrics> = kind({
     textColumn('Window', 'The CPU measurement interval.', ({ window }) => window),
   ],
   selectableFields: {},
+});
+
+/** Both kinds in both versions, which have the same fields. */
+export const metricsKinds: readonly Kind[] = ([nodeMetrics, podMetrics] as readonly Kind[]).flatMap((beta) => {
+  const { form: _form, ...rules } = beta;
+  return [beta, kind({ ...rules, version: 'v1', message: { ...beta.message, name: `metrics.v1.${beta.kind}` } })];
 });
 
 function usageText(containers: readonly ContainerMetrics[], resource: string): string {

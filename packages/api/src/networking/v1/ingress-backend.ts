@@ -3,11 +3,8 @@ import type { FieldErrorList } from '../../errors/field-error-list.ts';
 import { required } from '../../schema/field.ts';
 import { int32, nested, text } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
-import { portName } from '../../schema/text-formats.ts';
-import type { TextFormat } from '../../schema/value-type.ts';
-import { checkDns1035Label, checkDnsSubdomain, checkPathSegment } from '../../text/name-format.ts';
-
-const dns1035Label: TextFormat = { name: 'RFC 1035 label', check: checkDns1035Label };
+import { dnsLabel, portName } from '../../schema/text-formats.ts';
+import { checkDnsSubdomain, checkPathSegment } from '../../text/name-format.ts';
 
 export interface ServiceBackendPort {
   readonly name?: string;
@@ -34,7 +31,7 @@ const ingressServiceBackend: Message<IngressServiceBackend> = message({
   name: 'networking.v1.IngressServiceBackend',
   description: 'A Service that receives the requests.',
   fields: {
-    name: required(text(1, 'The name of the Service.', { format: dns1035Label })),
+    name: required(text(1, 'The name of the Service.', { format: dnsLabel })),
     port: nested(2, 'The port of the Service.', serviceBackendPort, { default: {} }),
   },
 });

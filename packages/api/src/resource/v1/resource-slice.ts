@@ -131,5 +131,6 @@ export const resourceSlice: Kind<ResourceSlice> = kind({
   selectableFields: {
     'spec.nodeName': ({ spec }) => spec.nodeName,
     'spec.driver': ({ spec }) => spec.driver,
+    'spec.pool.name': ({ spec }) => spec.pool.name,
   },
 });

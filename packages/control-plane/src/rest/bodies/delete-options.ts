@@ -21,6 +21,7 @@ const optionsKind: BodyKind<DeleteOptions> = {
 
 /** Kubernetes keeps the pods of these by default, because their API versions are older than its garbage collector. */
 const orphaningKinds: readonly Kind[] = [resources.jobs, resources.replicationControllers];
+const unsafeOption = 'ignoreStoreReadErrorWithClusterBreakingPotential';
 const orphanWarning =
   'child pods are preserved by default when jobs are deleted; set propagationPolicy=Background to remove them or set propagationPolicy=Orphan to suppress this warning';
 
@@ -29,6 +30,7 @@ export function deleteOptions(call: ApiCall): { readonly request: DeleteRequest;
   const value =
     bodyBytes(call).length > 0 ? withoutVersion(parsedBody(call, optionsKind).value) : fromQuery(call.query);
   const options = readValue(optionsKind, value, { fieldValidation: 'Ignore' });
+  if (call.query[unsafeOption] === 'true') call.warn(`${unsafeOption} is ignored: Berth deletes only readable objects`);
   const request = deleteRequestOf(options);
   const dryRun = options.dryRun ?? [];
   if (request.propagation !== undefined || !orphaningKinds.includes(call.kind)) return { request, dryRun };

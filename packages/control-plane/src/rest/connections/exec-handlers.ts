@@ -8,12 +8,12 @@ import { nodeOf } from '../../streams/proxy/proxy-target.ts';
 import { acceptSpdy } from '../../streams/spdy-acceptance.ts';
 import { SpdyClient, type StreamType } from '../../streams/spdy-client.ts';
 import { relayProgram, type StreamClient } from '../../streams/stream-client.ts';
-import { acceptWebSocket, isWebSocket } from '../../streams/web-socket.ts';
+import { isWebSocket } from '../../streams/web-socket.ts';
 import { channelProtocols, WebSocketClient } from '../../streams/web-socket-client.ts';
 import type { ApiCall } from '../api-call.ts';
 import { podOf } from '../objects/object-handlers.ts';
 import { takeNodeStream } from '../request-shares.ts';
-import { admitConnection } from './connection-request.ts';
+import { acceptPodSocket, admitConnection } from './connection-request.ts';
 import { chosenContainer } from './pod-container.ts';
 
 /** The streams that a client requests, as in Kubernetes' PodExecOptions. */
@@ -86,13 +86,10 @@ function requestedStreamsOf(query: Query): RequestedStreams {
   throw badRequest('you must specify at least one of stdin, stdout, stderr');
 }
 
-async function accept(
-  { reply, server }: ApiCall,
-  upgrade: Upgrade,
-  requested: RequestedStreams,
-): Promise<StreamClient> {
+async function accept(call: ApiCall, upgrade: Upgrade, requested: RequestedStreams): Promise<StreamClient> {
+  const { reply, server } = call;
   if (isWebSocket(upgrade)) {
-    const accepted = await acceptWebSocket(upgrade, channelProtocols, server.world.timers);
+    const accepted = await acceptPodSocket(call, upgrade, channelProtocols);
     reply.hijack();
     return new WebSocketClient(accepted);
   }

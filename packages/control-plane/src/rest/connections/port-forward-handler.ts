@@ -10,11 +10,11 @@ import { join, NodeConnection } from '../../streams/node-connection.ts';
 import { forwardByChannels, portChannelProtocols } from '../../streams/port-channels.ts';
 import { nodeOf } from '../../streams/proxy/proxy-target.ts';
 import { acceptSpdy } from '../../streams/spdy-acceptance.ts';
-import { acceptWebSocket, isWebSocket } from '../../streams/web-socket.ts';
+import { isWebSocket } from '../../streams/web-socket.ts';
 import type { ApiCall } from '../api-call.ts';
 import { podOf } from '../objects/object-handlers.ts';
 import { takeNodeStream } from '../request-shares.ts';
-import { admitConnection } from './connection-request.ts';
+import { acceptPodSocket, admitConnection } from './connection-request.ts';
 
 const ws = onDemand<typeof import('ws')>(import.meta.url, 'ws');
 
@@ -49,7 +49,7 @@ export async function podPortForward(call: ApiCall): Promise<ApiResponse> {
   }
   const ports = portsOf(call.query);
   const served = [tunnelProtocol, ...(ports.length > 0 ? portChannelProtocols : [])];
-  const accepted = await acceptWebSocket(upgrade, served, call.server.world.timers);
+  const accepted = await acceptPodSocket(call, upgrade, served);
   call.reply.hijack();
   if (accepted.protocol === tunnelProtocol) await forwardBySpdy(ws().createWebSocketStream(accepted.socket), dial);
   else {

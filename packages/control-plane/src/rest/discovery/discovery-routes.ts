@@ -10,6 +10,7 @@ const fixedPaths = [
   '/.well-known/openid-configuration',
   '/api',
   '/apis',
+  '/flagz',
   '/healthz',
   '/livez',
   '/metrics',
@@ -18,6 +19,7 @@ const fixedPaths = [
   '/openapi/v3',
   '/openid/v1/jwks',
   '/readyz',
+  '/statusz',
   '/version',
 ];
 

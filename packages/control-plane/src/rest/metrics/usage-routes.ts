@@ -4,15 +4,14 @@ import {
   columnDefinitions,
   type Kind,
   methodNotAllowed,
+  metricsKinds,
   type Node,
   type NodeMetrics,
-  nodeMetrics,
   notAcceptable,
   notFound,
   type Pod,
   type PodMetrics,
   partialObjectMetadata,
-  podMetrics,
   resources,
   type Stored,
   serviceUnavailable,
@@ -45,38 +44,30 @@ interface PathParams {
   readonly name?: string;
 }
 
-const base = `/apis/${podMetrics.apiVersion}`;
 const retryAfterSeconds = 5;
 
 /** Serves `metrics.k8s.io`, which `kubectl top` uses. Every server responds from memory. */
 export function usageRoutes(app: FastifyInstance, options: UsageRoutesOptions): void {
   const { cache, directory } = options;
-  const pods = {
-    kind: podMetrics as Kind,
-    find: (query: Query, place: PathParams) =>
-      selected(cache, resources.pods, query, place).map((pod) => metricsOfPod(pod as Stored<Pod>, directory)),
-  };
-  const nodes = {
-    kind: nodeMetrics as Kind,
-    find: (query: Query, place: PathParams) =>
-      selected(cache, resources.nodes, query, place).map((node) => metricsOfNode(node as Stored<Node>, directory)),
-  };
-  const serve = ({ kind, find }: typeof pods | typeof nodes) => {
-    return (request: FastifyRequest, reply: FastifyReply): FastifyReply => {
+  const find = ({ namespaced }: Kind, query: Query, place: PathParams): readonly (Metrics | undefined)[] =>
+    namespaced
+      ? selected(cache, resources.pods, query, place).map((pod) => metricsOfPod(pod as Stored<Pod>, directory))
+      : selected(cache, resources.nodes, query, place).map((node) => metricsOfNode(node as Stored<Node>, directory));
+  for (const kind of metricsKinds) {
+    const { apiVersion, namespaced, plural } = kind;
+    const serve = (request: FastifyRequest, reply: FastifyReply): FastifyReply => {
       const { attributes } = stateOf(request).target;
       if (attributes.verb === 'watch') throw methodNotAllowed({ group: kind.group, resource: kind.plural }, 'watch');
       const place = request.params as PathParams;
-      const found = find(request.query as Query, place).filter((metrics) => metrics !== undefined);
+      const found = find(kind, request.query as Query, place).flatMap((each) => (each ? { ...each, apiVersion } : []));
       if (found.length === 0) throwIfUnknown(directory, kind, place.name);
       answer(options, { request, reply, kind }, found, place.name !== undefined);
       return reply;
     };
-  };
-  app.get(`${base}/pods`, serve(pods));
-  app.get(`${base}/namespaces/:namespace/pods`, serve(pods));
-  app.get(`${base}/namespaces/:namespace/pods/:name`, serve(pods));
-  app.get(`${base}/nodes`, serve(nodes));
-  app.get(`${base}/nodes/:name`, serve(nodes));
+    const collection = namespaced ? `namespaces/:namespace/${plural}` : plural;
+    for (const path of new Set([plural, collection, `${collection}/:name`]))
+      app.get(`/apis/${apiVersion}/${path}`, serve);
+  }
 }
 
 /** The pods or nodes that match the request's name and selectors. */

@@ -38,7 +38,9 @@ export const reviewKinds: readonly Kind[] = [
 export const reviewHandlers: Readonly<Record<string, (call: ApiCall) => Promise<ApiResponse>>> = {
   async [selfSubjectAccessReview.resource](call) {
     const { spec } = read(call, selfSubjectAccessReview);
-    return await accessResponse(call, spec, call.requester, spec);
+    // The question is what the impersonated user may do.
+    const { constraint: _constraint, ...user } = call.requester;
+    return await accessResponse(call, spec, user, spec);
   },
   async [subjectAccessReview.resource](call) {
     const { spec } = read(call, subjectAccessReview);

@@ -38,6 +38,10 @@ export async function createToken(call: ApiCall): Promise<ApiResponse> {
   const { namespace = '', uid } = account.metadata;
   if ((metadata.name ?? name.name) !== name.name)
     throw badRequest(`the name of the request (${metadata.name}) does not match the name on the URL (${name.name})`);
+  if ((metadata.uid ?? uid) !== uid)
+    call.warn(
+      `metadata.uid: the token is for the service account with the UID ${uid}, not ${metadata.uid}; Kubernetes rejects such a request`,
+    );
   const claims: AccountClaims = {
     namespace,
     serviceaccount: { name: name.name, uid },
