@@ -4,7 +4,7 @@ import { answersFile, readLines, type Seed, type Series, seedsFile } from './kub
 import { replay } from './kubernetes/replay.ts';
 
 /**
- * The responses were recorded from Kubernetes 1.33.4. `KUBERNETES_ANSWERS` selects a full recording; see
+ * The responses were recorded from Kubernetes 1.34.3. `KUBERNETES_ANSWERS` selects a full recording; see
  * `record-main.ts`.
  */
 const recording = readLines<Series>(process.env['KUBERNETES_ANSWERS'] ?? answersFile);

@@ -35,7 +35,6 @@ const pathRewrites: readonly PathRewrite[] = [
   { path: /^spec\.loadBalancerSourceRanges/, to: 'spec.LoadBalancerSourceRanges' },
   { path: /^(spec\.scopeSelector\.matchExpressions)\[\d+\]/, to: '$1' },
   { path: /^spec\.(nodeAffinity|volumeMode)$/, to: '$1', kinds: /^PersistentVolume/, unless: /^(?!.*immutable)/ },
-  { path: /^status\.allocatedResourceStatuses$/, to: 'status.allocatedResourceStatus' },
   { path: /^(spec\.finalizers)\[\d+\]$/, to: '$1' },
   { path: /^status\.phase$/, to: 'status.Phase', kinds: /^Namespace$/ },
   { path: /^spec\.taints/, to: 'metadata.taints', kinds: /^Node$/ },

@@ -25,17 +25,17 @@ const documented: readonly Documented[] = [
   {
     what: any,
     request:
-      /stopSignal|volumeAttributesClassName|VolumeAttributesClassName|modifyVolumeStatus|terminatingReplicas|\/tolerance|\/forNodes|nodeAllocatableUpdate|\/errorCode|clusterTrustBundle|\/image \{\}|dataSourceRef\/namespace|Pod\S+ add \/spec\/resources |StatefulSet\S+ add \S+\/maxUnavailable|preferredHolder|Lease\S+ add \/spec\/strategy/,
+      /stopSignal|terminatingReplicas|\/tolerance|nodeAllocatableUpdate|\/errorCode|clusterTrustBundle|\/image \{\}|dataSourceRef\/namespace|StatefulSet\S+ add \S+\/maxUnavailable|preferredHolder|Lease\S+ add \/spec\/strategy/,
   },
-  { what: /values/, request: /Pod\//, berth: /^status\.\S*observedGeneration/ },
-  { what: /warnings/, berth: /ignored for headless/ },
+  { what: any, request: /ontainers\/\d\/restartPolicy(?: |Rules)|hostnameOverride|fileKeyRef|podCertificate/ },
+  { what: /warnings/, berth: /so pods cannot use it all|"PreferClose" is deprecated/ },
+  { what: /values/, request: /Autoscaler\//, berth: /^metadata\.generation = \d/ },
+  { what: /accepts|fields/, request: /(?:Service\S+ replace \/metadata|Ingress.*\/service)\/name "1"$/ },
+  // Accepted with a warning.
+  { what: /accepts/, berth: /apiVersion: Kubernetes rejects/ },
+  { what: /fields/, request: /Autoscaler\S+ remove \/spec(?:\/scaleTargetRef)?$/ },
   { what: /accepts/, request: /Autoscaler\/h replace \/spec\/minReplicas 0/ },
   // Rejected at once, although Kubernetes stores it.
-  {
-    what: /rejects|fields/,
-    request: /StatefulSet/,
-    berth: /spec\.(?:template\.spec\.|volumeClaimTemplates\[0\]\.spec)/,
-  },
   {
     what: /rejects|fields/,
     berth: /ports\[0\]\.(?:hostIP|port): Invalid|variables\[1\]\.name: Duplicate/,
@@ -50,7 +50,7 @@ const documented: readonly Documented[] = [
   {
     what: /accepts/,
     request:
-      /preemptionPolicy(?: |":)"Never"|config\.mirror|alpha\.kubernetes\.io\/tolerations|pod-deletion-cost":"01|CronJob.*onPodConditions|\/reclaimPolicy ""/,
+      /preemptionPolicy(?: |":)"Never"|config\.mirror|alpha\.kubernetes\.io\/tolerations|pod-deletion-cost":"01|\/reclaimPolicy ""/,
   },
   { what: /accepts|fields/, request: /^update CSINode/ },
   // Stored in another form.
@@ -59,6 +59,7 @@ const documented: readonly Documented[] = [
     request: /"010\.0\.0\.1"|spec\.host"|\/reclaimPolicy ""|caBundle ""|deprecatedTopology|podFixed\/cpu "0.0001"/,
   },
   { what: /values/, berth: /(?:Status|Statuses|runtimeHandlers)\[0\]\.name = / },
+  { what: /values/, request: /Pod\/placing/, berth: /^spec\.topologySpread\S+\.matchExpressions\S+ = null/ },
   { what: /values/, request: /Node\//, berth: /^spec\.podCIDR/ },
   { what: /values/, request: /Service\/local.*nodePort(?:":| 0)/, berth: /^spec\.\S*[nN]odePort = / },
   { what: /warnings/, request: /^update Pod\/placing.*preference/ },
