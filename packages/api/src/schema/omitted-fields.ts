@@ -7,6 +7,7 @@ const fileOwners = 'AtomicWriteVolumeUserFields';
  * a stored field would change the hash of a template that an earlier release accepted without it.
  */
 export const omittedFields: readonly OmittedField[] = [
+  ['batch.v1.JobSpec', 17, 'scheduling', 'WorkloadWithJob'],
   ['core.v1.ClusterTrustBundleProjection', 6, 'user', fileOwners],
   ['core.v1.ConfigMapVolumeSource', 5, 'defaultUser', fileOwners],
   ['core.v1.DownwardAPIVolumeFile', 5, 'user', fileOwners],
@@ -17,6 +18,7 @@ export const omittedFields: readonly OmittedField[] = [
   ['core.v1.KeyToPath', 4, 'user', fileOwners],
   ['core.v1.NodeSpec', 8, 'podPreemptionPolicy', 'InPlacePodVerticalScalingSchedulerPreemption'],
   ['core.v1.NodeSystemInfo', 12, 'runningInUserNamespace', 'KubeletInUserNamespace'],
+  ['core.v1.PersistentVolumeClaimStatus', 10, 'healthStatus', 'CSIVolumeHealth'],
   ['core.v1.PodCertificateProjection', 8, 'user', fileOwners],
   ['core.v1.PodSpec', 44, 'evictionResponders', 'EvictionRequestAPI'],
   ['core.v1.PodStatus', 18, 'extendedResourceClaimStatus', 'DRAExtendedResource'],

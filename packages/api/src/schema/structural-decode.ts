@@ -35,7 +35,13 @@ const reportsMax = 100;
 export function structuralDecode<T extends object>(message: Message<T>, input: unknown): Decoded<T> {
   const walk = new DecodeWalk();
   const value = walk.message(message, input);
-  return { value: value as T, unknownFields: walk.unknownFields, gates: walk.gates, decodeErrors: walk.decodeErrors, warnings: walk.warnings };
+  return {
+    value: value as T,
+    unknownFields: walk.unknownFields,
+    gates: walk.gates,
+    decodeErrors: walk.decodeErrors,
+    warnings: walk.warnings,
+  };
 }
 
 class DecodeWalk {

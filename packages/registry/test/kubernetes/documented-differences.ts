@@ -32,10 +32,16 @@ const documented: readonly Documented[] = [
   { what: /values/, request: /Autoscaler\//, berth: /^metadata\.generation = \d/ },
   { what: /accepts|fields/, request: /(?:Service\S+ replace \/metadata|Ingress.*\/service)\/name "1"$/ },
   // Accepted with a warning.
-  { what: /accepts/, berth: /apiVersion: Kubernetes rejects/ },
+  {
+    what: /accepts/,
+    berth: /apiVersion: Kubernetes rejects|Kubernetes rejects this template|ClassName: is not supported/,
+  },
+  { what: /fields/, request: /volumeAttributesClassName "A b"/ },
+  { what: /warnings/, berth: /Berth lacks the Kubernetes feature/ },
   { what: /fields/, request: /Autoscaler\S+ remove \/spec(?:\/scaleTargetRef)?$/ },
   { what: /accepts/, request: /Autoscaler\/h replace \/spec\/minReplicas 0/ },
   // Rejected at once, although Kubernetes stores it.
+  { what: /rejects/, request: /StatefulSet\S+ add \/spec\/template\/spec\/hostname/ },
   {
     what: /rejects|fields/,
     berth: /ports\[0\]\.(?:hostIP|port): Invalid|variables\[1\]\.name: Duplicate/,
@@ -53,7 +59,14 @@ const documented: readonly Documented[] = [
       /preemptionPolicy(?: |":)"Never"|config\.mirror|alpha\.kubernetes\.io\/tolerations|pod-deletion-cost":"01|\/reclaimPolicy ""/,
   },
   { what: /accepts|fields/, request: /^update CSINode/ },
+  {
+    what: /accepts/,
+    request:
+      /^status Pod\/.*(?:observedGeneration -1|resourceClaimStatuses)|Constraints\/0\/matchLabelKeys\/- |volumeAttributesClassName ""$/,
+  },
   // Stored in another form.
+  { what: /values/, request: /^create Pod\//, berth: /^status\.conditions\[0\]\.observedGeneration = 1/ },
+  { what: /values/, request: /Pod\S+ add \/spec\/resources \{\}/ },
   {
     what: any,
     request: /"010\.0\.0\.1"|spec\.host"|\/reclaimPolicy ""|caBundle ""|deprecatedTopology|podFixed\/cpu "0.0001"/,
@@ -91,12 +104,13 @@ export function isDocumented(difference: Difference): boolean {
 
 /** Requests with one mistake, for which one server reports a follow-up error or a different path. */
 const followUps = [
+  /StatefulSet.*volumeClaimTemplates\/0\/(?:metadata|spec\/(?:dataSource|volumeMode))/,
   /Pod\/\S+ add \/spec\/tolerations \[\{\}\]|matchLabelKeys\/- |ports\/0\/containerPort(?: 0)?$/,
   /Service\/\S+ \w+ \/spec\/(?:ports\/(?:-|\d\/protocol)|clusterIP |clusterIPs\/0 )/,
   /PersistentVolume\/\S+ add \/spec\/(?:cephfs|fc|fl\w+|gce\w+|local|scaleIO|storageos) \{\}/,
   /^update (?:EndpointSlice.*addressType|PersistentVolume.*0\/key|PersistentVolumeClaim\/bound.*(?:apiGroup|storage)|VolumeAttachment)/,
   /^update (?:Node\S+ \w+ \/spec$|Event\/f \w+ \/regarding|StatefulSet.*serviceName|Job\/manual.*manualSelector)/,
-  /^create DaemonSet\S+ \w+ \/spec(?:\/selector|$)|completionMode ""|generateName":"A-"/,
+  /^create DaemonSet\S+ \w+ \/spec(?:\/selector|$)|completionMode "(?:Other)?"|generateName":"A-"/,
   /clientConfig\/service|ValidatingAdmissionPolicy\S+ \w+ \/(?:spec$|metadata|spec\/paramRef\/selector)/,
 ];
 

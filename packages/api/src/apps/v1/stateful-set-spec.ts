@@ -1,11 +1,14 @@
+import { checkClaimSpec } from '../../core/v1/claim-validation.ts';
 import { type PersistentVolumeClaim, persistentVolumeClaimMessage } from '../../core/v1/persistent-volume-claim.ts';
 import { type PodTemplateSpec, podTemplateSpec } from '../../core/v1/pod-template.ts';
+import { FieldErrorList } from '../../errors/field-error-list.ts';
 import { type LabelSelector, labelSelector } from '../../meta/v1/label-selector.ts';
 import { filled, required } from '../../schema/field.ts';
 import { int32, intOrString, list, nested, text } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-options.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { dnsLabel } from '../../schema/text-formats.ts';
+import { checkDnsLabel } from '../../text/name-format.ts';
 import { fillStatefulSetSpec, fillStatefulSetStrategy } from './workload-defaults.ts';
 import { checkStatefulSetSpec, checkStatefulSetStrategy } from './workload-validation.ts';
 
@@ -133,7 +136,14 @@ export const statefulSetSpec: Message<StatefulSetSpec> = message({
   },
   fill: fillStatefulSetSpec,
   check: checkStatefulSetSpec,
-  warn({ revisionHistoryLimit = 0 }, warnings) {
+  warn({ revisionHistoryLimit = 0, volumeClaimTemplates = [] }, warnings) {
+    for (const [index, { metadata, spec = {} }] of volumeClaimTemplates.entries()) {
+      const found = new FieldErrorList();
+      found.invalidIf('metadata.name', metadata?.name ?? '', checkDnsLabel(metadata?.name ?? ''));
+      checkClaimSpec(spec, found);
+      for (const { body, path } of found.errors)
+        warnings.add(`volumeClaimTemplates[${index}].${path}`, `${body}; Kubernetes rejects this template`);
+    }
     if (revisionHistoryLimit < 0)
       warnings.add(
         'revisionHistoryLimit',

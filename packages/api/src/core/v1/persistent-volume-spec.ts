@@ -160,7 +160,10 @@ export const persistentVolumeSpec: Message<PersistentVolumeSpec> = message({
       immutable: true,
     }),
     nodeAffinity: nested(9, 'The nodes that can access the volume.', volumeNodeAffinity),
-    volumeAttributesClassName: text(10, 'The name of the VolumeAttributesClass.', { keepZero: true }),
+    volumeAttributesClassName: text(10, 'The name of the VolumeAttributesClass.', {
+      keepZero: true,
+      noEffect: 'is not supported yet and has no effect',
+    }),
   },
   check: checkSource,
   warn: warnOfSource,

@@ -97,7 +97,10 @@ export const persistentVolumeClaimSpec: Message<PersistentVolumeClaimSpec> = mes
     }),
     dataSource: nested(7, 'A snapshot or claim from which to populate the volume.', typedLocalObjectReference),
     dataSourceRef: nested(8, 'An object of any kind from which to populate the volume.', typedObjectReference),
-    volumeAttributesClassName: text(9, 'The name of the VolumeAttributesClass.', { keepZero: true }),
+    volumeAttributesClassName: text(9, 'The name of the VolumeAttributesClass.', {
+      keepZero: true,
+      noEffect: 'is not supported yet and has no effect',
+    }),
   },
 });
 
