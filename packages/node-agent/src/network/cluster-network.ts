@@ -6,6 +6,7 @@ import type { NodeScope } from '../pod-model/container-identity.ts';
 import type { PortPredicate } from './address-owners.ts';
 import { type ApiAddresses, apiServiceKey, withReachableApi } from './api-endpoints.ts';
 import { runCleanup, type StaleFlow } from './connection-tracking.ts';
+import { mapLayout } from './endpoint-maps.ts';
 import { dropInvalidChain } from './fixed-rules.ts';
 import { type HostState, type HostStateOptions, readHostState } from './host-state.ts';
 import { serviceTableName } from './interface-names.ts';
@@ -295,9 +296,10 @@ export class ClusterNetwork implements Disposable {
     changes: ServiceChanges,
     stale: readonly StaleFlow[],
   ): Promise<void> {
-    const { apiAddresses, nft, reach } = this.#options;
-    const rules = known ?? new ServiceRules(host);
+    const { apiAddresses, commands, nft, reach } = this.#options;
+    let rules = known;
     try {
+      rules ??= new ServiceRules(host, await mapLayout(commands));
       const entries = new Map(
         changes.entries().map(([key, each]) => [key, each && withReachableApi(each, apiAddresses)]),
       );

@@ -1,6 +1,5 @@
 import { createHash } from 'node:crypto';
 import { chooseEndpoints, type EndpointChoice, type Reach, reachableOrAll, splitEndpoints } from './endpoint-choice.ts';
-import { listLengthMax } from './endpoint-maps.ts';
 import type { Chain, NamedSet } from './ruleset.ts';
 import type { LocalNode, ServiceTarget, TargetEndpoint } from './service-targets.ts';
 
@@ -8,8 +7,8 @@ import type { LocalNode, ServiceTarget, TargetEndpoint } from './service-targets
 export interface RulesetParts {
   readonly sets: Map<string, NamedSet>;
   readonly chains: Map<string, Chain>;
-  /** Puts the addresses into a shared map, and returns the expression that picks one. */
-  randomOf(ips: readonly string[]): string;
+  /** Puts the addresses into a shared map, and returns the expression that picks one. Undefined if it cannot. */
+  randomOf(ips: readonly string[]): string | undefined;
 }
 
 export interface TargetChains {
@@ -100,9 +99,9 @@ function balancingRules(
   if (target.affinitySeconds > 0 || otherPorts.length > 0) return choosingRules(parts, target, choice);
   const first = translation(target, `${endpoints[0]?.ip}:${port}`);
   if (endpoints.length === 1) return [first];
+  const address = choice.parts === undefined ? parts.randomOf(endpoints.map(({ ip }) => ip)) : undefined;
   // While the list shrinks, a packet can meet the old rule and the new elements. The second rule takes it.
-  if (choice.parts === undefined && endpoints.length <= listLengthMax)
-    return [translation(target, `${parts.randomOf(endpoints.map(({ ip }) => ip))} : ${port}`), first];
+  if (address !== undefined) return [translation(target, `${address} : ${port}`), first];
   const { keys, modulus } = randomKeys(choice);
   const choices = endpoints.map(({ ip }, index) => `${keys[index]} : ${ip}`).join(', ');
   return [translation(target, `numgen random mod ${modulus} map { ${choices} }:${port}`)];

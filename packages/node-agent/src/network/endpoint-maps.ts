@@ -1,3 +1,4 @@
+import type { HostCommands } from '../host/host-commands.ts';
 import type { NamedSet } from './ruleset.ts';
 
 /**
@@ -7,6 +8,13 @@ import type { NamedSet } from './ruleset.ts';
 const mapCount = 64;
 /** A longer list gets an anonymous map. */
 export const listLengthMax = 65_536;
+
+export type MapLayout = 'anonymous' | 'named';
+
+/** nft 0.9.8 writes the integer keys of a named map in the wrong byte order, without an error. 1.0.6 is known to work. */
+export async function mapLayout(commands: Pick<HostCommands, 'run'>): Promise<MapLayout> {
+  return / v(?:0\.|1\.0\.[0-5]\b)/.test(await commands.run('nft', ['--version'])) ? 'anonymous' : 'named';
+}
 
 /** The endpoint addresses of one rule. Its slot is a range of keys in one of the maps. */
 export interface EndpointList {

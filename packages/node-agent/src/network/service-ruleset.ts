@@ -4,7 +4,14 @@ import { type agentV1, entryKey, withBalancerIps } from '@berth/wire';
 import { addressOwners, type OwnedAddresses, type OwnersInput, type PortPredicate } from './address-owners.ts';
 import { addTargetChains, type TargetChains } from './endpoint-chains.ts';
 import { type Reach, unknownReach } from './endpoint-choice.ts';
-import { type EndpointList, EndpointMaps, placeOf, randomAddress } from './endpoint-maps.ts';
+import {
+  type EndpointList,
+  EndpointMaps,
+  listLengthMax,
+  type MapLayout,
+  placeOf,
+  randomAddress,
+} from './endpoint-maps.ts';
 import { fixedRules } from './fixed-rules.ts';
 import { putEntry, type ServiceChanges } from './network-update.ts';
 import { type Chain, emptyRuleset, type NamedSet, type Ruleset } from './ruleset.ts';
@@ -42,7 +49,7 @@ interface ServicePart extends Ruleset {
 
 /** The whole table, computed from nothing. */
 export function serviceRuleset({ services, isTaken, reach = unknownReach, ...host }: ServiceRulesetInput): Ruleset {
-  const rules = new ServiceRules(host);
+  const rules = new ServiceRules(host, 'named');
   rules.take(new Map(services.map((service) => [entryKey(service), service])), host);
   rules.assignAddresses(isTaken);
   return rules.nextStep(reach).to;
@@ -55,6 +62,7 @@ export function serviceRuleset({ services, isTaken, reach = unknownReach, ...hos
  */
 export class ServiceRules {
   #host: RulesHost;
+  readonly #layout: MapLayout;
   readonly #services = new Map<string, agentV1.ServiceEntry>();
   /** The Services that compete for addresses, without their endpoints. */
   readonly #claims = new Map<string, agentV1.ServiceEntry>();
@@ -68,7 +76,8 @@ export class ServiceRules {
   readonly #maps = new EndpointMaps();
   #fixed = emptyRuleset;
 
-  constructor(host: RulesHost) {
+  constructor(host: RulesHost, layout: MapLayout) {
+    this.#layout = layout;
     this.#host = host;
   }
 
@@ -154,7 +163,8 @@ export class ServiceRules {
 
   #partOf(key: string, targets: readonly ServiceTarget[], reach: Reach): ServicePart {
     const [sets, chains, lists] = [new Map<string, NamedSet>(), new Map<string, Chain>(), [] as EndpointList[]];
-    const randomOf = (ips: readonly string[]): string => {
+    const randomOf = (ips: readonly string[]): string | undefined => {
+      if (this.#layout === 'anonymous' || ips.length > listLengthMax) return undefined;
       const list = this.#maps.place(ips, this.#parts.get(key)?.lists[lists.length]);
       lists.push(list);
       return randomAddress(list);

@@ -67,6 +67,7 @@ describe.each(['first', 'last'])('a stored Service that is listed %s', (order) =
       [`${nodeIp}:30080`, '127.0.0.1:30080'],
     ],
     ['the port of an older load balancer', owner({ balancerIps: [nodeIp] }), rival({}, [nodeIp]), [`${nodeIp}:80`]],
+    ['the port of one that names no nodes', owner({ onNodes: 'all' }), rival({}, [nodeIp]), [`${nodeIp}:80`]],
     [
       'the external IP of an older Service',
       owner({}, { externalIps: [outsideIp] }),

@@ -194,3 +194,14 @@ test('the changes of a table from a server that is behind apply with its next ta
   await host.apply(table.change());
   expect([1, 2].map((at) => host.drain.isServed(podIp(at)))).toEqual([false, true]);
 });
+
+test.each([
+  ['0.9.8', false],
+  ['1.0.2', false],
+  ['1.0.6', true],
+  ['1.1.3', true],
+])('with nft %s, the use of named maps is %s', async (version, isNamed) => {
+  using host = Object.assign(new ModelledHost(), { nftVersion: `nftables v${version} (name)` });
+  await host.apply(new ChangingTable().change(web(1, 2)));
+  expect(host.kernel.sets.has('endpoints-0')).toBe(isNamed);
+});

@@ -19,6 +19,7 @@ async function openHost(stack: AsyncDisposableStack) {
   await network.add('node');
   const { path } = stack.use(await temporaryDirectory('rules'));
   const [host, nft] = [stack.use(new ModelledHost()), new NftTool(network.commands('node'), path)];
+  host.nftVersion = await network.shell('node', 'nft --version');
   // The agent would hide a rejected change behind a full replacement.
   host.onNft = (commands) => nft.apply(commands).catch((error: unknown) => expect.soft(error).toBeUndefined());
   return { host, network, nft };

@@ -59,6 +59,7 @@ export class ModelledHost implements Disposable {
   flows = '';
   /** Runs before each transaction, and may reject it. */
   onNft: (commands: readonly string[]) => unknown = () => undefined;
+  nftVersion = 'nftables v1.0.6 (Lester Gooch #5)';
   confirmed = 0;
   readonly #directory = mkdtempDisposableSync(join(tmpdir(), 'berth-host-'));
   readonly #grace: ReturnGrace;
@@ -73,6 +74,7 @@ export class ModelledHost implements Disposable {
       this.kernel.apply(commands);
     };
     const run: HostCommands['run'] = async (program, args, input = '') => {
+      if (program === 'nft') return this.nftVersion;
       const text = args[0] === '--load-file' ? readFileSync(args[1] ?? '', 'utf8') : input;
       this.started.push([program, ...args, text].join(' '));
       if (program === 'conntrack') return this.flows;
