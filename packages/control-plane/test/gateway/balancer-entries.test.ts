@@ -62,3 +62,10 @@ test.each<[string, string[], Partial<Service['spec']>, string[]]>([
 test('the entry does not change with the nodes in the status', () => {
   for (const listed of [[shared], [ip(0), shared], [ip(98), ip(99)]]) expect(entryOf(listed)).toEqual(entryOf([ip(0)]));
 });
+
+test('a port that the Service did not get stays closed beside an open one, and other entries keep their identity', () => {
+  const [open, closed] = [entryOf([ip(0)]), entryOf([])];
+  const { ports } = withBalancerIps({ ...open, ports: [...open.ports, ...closed.ports] }, routes);
+  expect(ports.map(({ balancerIps }) => balancerIps.toSorted())).toEqual([all, []]);
+  expect(withBalancerIps(closed, routes)).toBe(closed);
+});

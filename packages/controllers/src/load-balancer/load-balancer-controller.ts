@@ -20,6 +20,7 @@ import { serviceNameLabel, serviceOf } from '../endpoints/slice-labels.ts';
 import { sliceResource } from '../endpoints/slice-writes.ts';
 import { compareAge, keyOf, objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
+import { whenChanged } from '../watch-filters.ts';
 import { balancerClaimsName, claimState } from './balancer-claims.ts';
 import { type BalancerProblem, balancerWarning } from './balancer-warnings.ts';
 import { balancerOf } from './balancers.ts';
@@ -50,7 +51,7 @@ export const loadBalancerController: Controller = {
   name: 'load-balancer',
   watches: [
     { resource: 'services', keys: keysOfService },
-    { resource: 'nodes', keys: keysOfNode },
+    { resource: 'nodes', keys: whenChanged(nodeInputs, () => [allBalancers]) },
     { resource: 'configmaps', keys: (object) => (settingsKeys.includes(objectKey(object)) ? [allBalancers] : []) },
     { resource: sliceResource, keys: keysOfSlice },
     {
@@ -145,12 +146,9 @@ function isManaged(service: Stored<Service>): boolean {
   return isBalanced(service) || ingress.length > 0;
 }
 
-function keysOfNode(node: AnyObject, _view: View, _resource: unknown, other?: AnyObject): readonly ReconcileKey[] {
-  const read = ({ metadata: { annotations, deletionTimestamp, labels }, status }: Node) => ({
-    ...{ annotations, deletionTimestamp, labels, addresses: status?.addresses },
-    ready: findCondition(status?.conditions, 'Ready')?.status,
-  });
-  return other !== undefined && sameValue(read(node as Node), read(other as Node)) ? [] : [allBalancers];
+function nodeInputs({ metadata: { annotations, deletionTimestamp, labels }, status }: Node): unknown {
+  const ready = findCondition(status?.conditions, 'Ready')?.status;
+  return { annotations, deletionTimestamp, labels, ready, addresses: status?.addresses };
 }
 
 /** The location of endpoints matters only with `externalTrafficPolicy: Local`. */
