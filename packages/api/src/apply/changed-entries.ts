@@ -29,8 +29,9 @@ export function changedEntries(
     if (isOwn) isNew = false;
     const changed = changedEntry(entry, lost, isOwn ? taken : undefined);
     if (changed === undefined) return undefined;
+    const isSame = changed === entry.fieldsV1 && (!isOwn || entry.time === updater.time);
     if (Object.keys(changed).length > 0)
-      next.push({ ...entry, fieldsV1: changed, ...(isOwn ? { time: updater.time } : {}) });
+      next.push(isSame ? entry : { ...entry, fieldsV1: changed, ...(isOwn ? { time: updater.time } : {}) });
   }
   if (isNew) next.push(entryOf(updater, encodeFields(taken)));
   return next.sort(entryOrder);

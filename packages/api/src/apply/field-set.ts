@@ -40,7 +40,7 @@ export function intersection(one: FieldSet, other: FieldSet): FieldSet {
 
 /** The fields of `one` that are not in `other`. Descendants of a removed field are kept. */
 export function difference(one: FieldSet, other: FieldSet): FieldSet {
-  if (isEmpty(other)) return one;
+  if (isEmpty(one) || isEmpty(other)) return one;
   return {
     members: one.members.difference(other.members),
     children: eachChild(one, (below, element) => {
@@ -52,7 +52,7 @@ export function difference(one: FieldSet, other: FieldSet): FieldSet {
 
 /** The fields of `one` that are neither in `other` nor descendants of a field in `other`. */
 export function without(one: FieldSet, other: FieldSet): FieldSet {
-  if (isEmpty(other)) return one;
+  if (isEmpty(one) || isEmpty(other)) return one;
   return {
     members: one.members.difference(other.members),
     children: eachChild(one, (below, element) => {

@@ -29,7 +29,8 @@ export function itemsIn(value: unknown): readonly unknown[] {
 /** Whether neither value has children that could be owned separately. If so, they are treated as units. */
 export function hasNoChildren(shape: Shape, one: unknown, other: unknown): boolean {
   if (shape.kind === 'unit') return true;
-  const size = (value: unknown): number =>
-    shape.kind === 'list' ? itemsIn(value).length : Object.keys(fieldsIn(value)).length;
-  return size(one) === 0 && size(other) === 0;
+  if (shape.kind === 'list') return itemsIn(one).length === 0 && itemsIn(other).length === 0;
+  for (const _ in fieldsIn(one)) return false;
+  for (const _ in fieldsIn(other)) return false;
+  return true;
 }

@@ -22,7 +22,10 @@ export function orderedObject<T extends ApiObject>(kind: Kind<T>, object: T): ob
  * readers. Frozen parts of `object` must come from stored objects. Undefined if the encoding has to be parsed.
  */
 export function frozenObject<T extends ApiObject>(kind: Kind<T>, object: T): T | undefined {
-  return kind.form.frozen?.(withoutVersion(kind, object)) as T | undefined;
+  // The copy omits undefined fields, which is cheaper than removing one.
+  const metadata = object.metadata.resourceVersion === undefined ? object.metadata : { ...object.metadata, resourceVersion: undefined };
+  const whole = { ...object, kind: kind.kind, apiVersion: kind.apiVersion, metadata };
+  return kind.form.frozen?.(whole) as T | undefined;
 }
 
 /** Like `encodeObject`, but faster for an object with frozen parts. `object` is the result of `frozenObject`. */

@@ -90,11 +90,12 @@ function rangeRule(min: number | undefined, max: number | undefined): string {
 function checkList(type: ListType, elements: readonly unknown[], errors: FieldErrorList): void {
   if (type.itemsMax !== undefined && elements.length > type.itemsMax)
     errors.tooMany('', elements.length, type.itemsMax);
-  const seen = new Set<unknown>();
+  let seen: Set<unknown> | undefined;
   elements.forEach((element, index) => {
     checkValue(type.of, index, element, errors);
     const key = uniqueKey(type, element);
     if (key === undefined || key === '') return;
+    seen ??= new Set();
     if (seen.has(key)) errors.duplicate(type.unique === undefined ? placeOf(index) : `[${index}].${type.unique}`, key);
     seen.add(key);
   });

@@ -12,15 +12,19 @@ export function selectorKeys(namespace: string, selector: Labels = {}): readonly
 
 /** The objects whose selectors match the labels. `indexed` returns the objects that have one of the `selectorKeys`. */
 export function selecting<T>(namespace: string, labels: Labels, indexed: (key: string) => readonly T[]): readonly T[] {
-  const pairs = Object.keys(labels)
-    .sort()
-    .map((name) => `${name}=${labels[name]}`);
-  const below = (prefix: string, from: number): readonly T[] =>
-    pairs.slice(from).flatMap((pair, at) => {
-      const key = `${prefix} ${pair}`;
-      return indexed(key).length === 0 ? [] : [...indexed(complete(key)), ...below(key, from + at + 1)];
-    });
-  return below(namespace, 0);
+  const names = Object.keys(labels);
+  const found: T[] = [];
+  const search = (prefix: string, previous: string): void => {
+    for (const name of names) {
+      if (name <= previous) continue;
+      const key = `${prefix} ${name}=${labels[name]}`;
+      if (indexed(key).length === 0) continue;
+      for (const object of indexed(complete(key))) found.push(object);
+      search(key, name);
+    }
+  };
+  search(namespace, '');
+  return found;
 }
 
 function complete(key: string): string {

@@ -9,8 +9,13 @@ const shape =
 
 /** `2006-01-02T15:04:05Z`: what `metav1.Time` fields hold. Fractions of a second are cut off. */
 export function formatTime(wallMs: number): string {
-  return `${formatSeconds(Math.floor(wallMs / 1000))}Z`;
+  const seconds = Math.floor(wallMs / 1000);
+  if (seconds !== lastFormatted.seconds) lastFormatted = { seconds, text: `${formatSeconds(seconds)}Z` };
+  return lastFormatted.text;
 }
+
+/** Nearly every write formats the current second. */
+let lastFormatted = { seconds: Number.NaN, text: '' };
 
 /** `2006-01-02T15:04:05.000000Z`: what `metav1.MicroTime` fields hold. */
 export function formatMicroTime(wallMs: number): string {
@@ -24,13 +29,24 @@ const formattedShape =
 
 /** Whether the text is a valid time as `formatTime` writes it. Much faster than parsing and formatting it again. */
 export function isFormattedTime(text: string): boolean {
-  return (
-    formattedShape.test(text) && Number(text.slice(8, 10)) <= daysIn(Number(text.slice(0, 4)), Number(text.slice(5, 7)))
-  );
+  return formattedShape.test(text) && digitsAt(text, 8) <= daysIn(yearOf(text), digitsAt(text, 5));
+}
+
+/** The value of two digits. */
+function digitsAt(text: string, at: number): number {
+  return (text.charCodeAt(at) - 48) * 10 + text.charCodeAt(at + 1) - 48;
+}
+
+function yearOf(text: string): number {
+  return digitsAt(text, 0) * 100 + digitsAt(text, 2);
 }
 
 /** Milliseconds since the epoch, possibly fractional; undefined if the string is not an RFC 3339 time. */
 export function parseTime(text: string): number | undefined {
+  if (isFormattedTime(text)) {
+    const seconds = (digitsAt(text, 11) * 60 + digitsAt(text, 14)) * 60 + digitsAt(text, 17);
+    return daysFromCivil(yearOf(text), digitsAt(text, 5), digitsAt(text, 8)) * dayMs + seconds * 1000;
+  }
   const parts = shape.exec(text);
   if (parts === null) return undefined;
   const [, year, month, day, hour, minute, second, fraction = '', , sign, offsetHours = '0', offsetMinutes = '0'] =

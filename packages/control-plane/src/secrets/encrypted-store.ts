@@ -36,13 +36,14 @@ export function encryptedStore(store: Store, encryption: SecretEncryption): Stor
 
   return {
     clusterId: store.clusterId,
-    async range(request): Promise<RangeResponse> {
-      const response = await store.range(request);
-      if (request.keysOnly === true || !touchesSecrets(request)) return response;
-      return { ...response, kvs: decryptAll(response.kvs) };
+    range(request): Promise<RangeResponse> {
+      const read = store.range(request);
+      if (request.keysOnly === true || !touchesSecrets(request)) return read;
+      return read.then((response) => ({ ...response, kvs: decryptAll(response.kvs) }));
     },
     async txn(request) {
       const { failure, success } = request;
+      if (!success.some(isOnSecrets) && failure?.some(isOnSecrets) !== true) return await store.txn(request);
       const sealed = (operation: Operation): Operation => encryptedOperation(operation, encryption);
       const response = await store.txn({
         ...request,
@@ -110,6 +111,10 @@ function decryptResponse(
     default:
       return unreachable(response);
   }
+}
+
+function isOnSecrets(operation: Operation): boolean {
+ return operation.kind === 'put' ? isSecretKey(operation.key) : touchesSecrets(operation);
 }
 
 function touchesSecrets({ from, to }: KeyRange): boolean {

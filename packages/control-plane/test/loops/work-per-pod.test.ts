@@ -1,11 +1,12 @@
-import { parsedObjectCount } from '@berth/registry';
-import { expect, test } from 'vitest';
+import { GCProfiler, getHeapStatistics } from 'node:v8';
+import { listenerCallCount, parsedObjectCount } from '@berth/registry';
+import { expect, onTestFinished, test } from 'vitest';
 import { LoopCluster, node, webDeployment } from './loop-cluster.ts';
 
 const pods = 100;
 
 // These counts do not depend on the machine. If one rises, pods have become more expensive: see docs/reference/performance.md.
-test('the transactions, parsed objects and reconciliations for creating a pod are bounded, also beside many Services', async () => {
+test('the work for creating a pod is bounded, also beside many Services', async () => {
   await using cluster = new LoopCluster();
   cluster.start();
   await cluster.settle();
@@ -17,12 +18,22 @@ test('the transactions, parsed objects and reconciliations for creating a pod ar
       spec: { selector: { app }, ports: [{ port: 80 }] },
     });
   await cluster.settle();
+  const { stringify } = JSON;
+  let serializations = 0;
+  JSON.stringify = (...given: unknown[]): string => {
+    serializations += 1;
+    return Reflect.apply(stringify, JSON, given);
+  };
+  onTestFinished(() => void Object.assign(JSON, { stringify }));
   const counts = async () => ({
     transactions: cluster.memory.status().revision,
+    serializations,
+    callbacks: listenerCallCount(),
     parses: parsedObjectCount(),
     reconciliations: (await cluster.metrics.reconciliations.get()).values.reduce((sum, { value }) => sum + value, 0),
   });
   const before = await counts();
+  const allocatedBytes = countAllocations();
 
   await cluster.create('deployments.apps', 'default', webDeployment(pods));
   await cluster.settle();
@@ -30,9 +41,26 @@ test('the transactions, parsed objects and reconciliations for creating a pod ar
   await cluster.settle();
 
   expect(cluster.deployment?.status?.availableReplicas).toBe(pods);
+  const bytes = allocatedBytes();
   const after = await counts();
   const perPod = (name: keyof typeof after): number => (after[name] - before[name]) / pods;
   expect(perPod('transactions')).toBeLessThan(3.5);
+  console.log('COUNTS', perPod('serializations'), perPod('callbacks'), perPod('transactions'), bytes / pods);
+  expect(perPod('serializations')).toBeLessThan(111);
+  expect(perPod('callbacks') / perPod('transactions')).toBeLessThan(222);
+  // This count includes compilation, and varies by a few percent.
+  expect(bytes / pods).toBeLessThan(999_000);
   expect(perPod('parses')).toBeLessThan(0.1);
   expect(perPod('reconciliations')).toBeLessThan(1);
 });
+
+/** The result gives the bytes that were allocated on the heap since this call. */
+function countAllocations(): () => number {
+  const profiler = new GCProfiler();
+  profiler.start();
+  const usedBefore = getHeapStatistics().used_heap_size;
+  return () => {
+    const growth = getHeapStatistics().used_heap_size - usedBefore;
+    return profiler.stop().statistics.reduce((sum, { afterGC, beforeGC }) => sum + beforeGC.heapStatistics.usedHeapSize - afterGC.heapStatistics.usedHeapSize, growth);
+  };
+}

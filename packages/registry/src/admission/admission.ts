@@ -19,13 +19,17 @@ export class Admission {
   }
 
   async permit(request: AdmissionRequest): Promise<void> {
-    for (const step of this.#of(request.kind, request.operation))
-      if (step.permit !== undefined) await step.permit(request);
+    for (const step of this.#of(request.kind, request.operation)) {
+ const pending = step.permit?.(request);
+ if (pending !== undefined) await pending;
+}
   }
 
   async complete(draft: ObjectDraft, request: AdmissionRequest): Promise<void> {
-    for (const step of this.#of(request.kind, request.operation))
-      if (step.complete !== undefined) await step.complete(draft, request);
+    for (const step of this.#of(request.kind, request.operation)) {
+ const pending = step.complete?.(draft, request);
+ if (pending !== undefined) await pending;
+}
   }
 
   /** Rejects the write with all field errors that the steps found. */
@@ -35,8 +39,10 @@ export class Admission {
     { isSibling = false }: { readonly isSibling?: boolean } = {},
   ): Promise<void> {
     const errors = new FieldErrorList();
-    for (const step of this.#of(request.kind, request.operation))
-      if (step.admit !== undefined && !(isSibling && step.admitsTemplate)) await step.admit(draft, request, errors);
+    for (const step of this.#of(request.kind, request.operation)) {
+ const pending = isSibling && step.admitsTemplate ? undefined : step.admit?.(draft, request, errors);
+ if (pending !== undefined) await pending;
+}
     rejectIfInvalid(request.kind, draft, errors.errors);
   }
 

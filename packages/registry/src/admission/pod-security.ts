@@ -3,6 +3,7 @@ import {
   annotationChanges,
   checkPodSecurityLabels,
   FieldErrorList,
+  deepEqual,
   forbidden,
   type Pod,
   podSecurityPolicy,
@@ -61,10 +62,10 @@ export const podSecurity: AdmissionStep = {
 
 /** An update can change a pod's images, add ephemeral containers, and change annotations that the agent acts on. */
 function changesWhatRuns(pod: CheckedPod, former: CheckedPod): boolean {
-  const images = ({ spec: { containers, ephemeralContainers = [], initContainers = [] } }: CheckedPod): string =>
-    JSON.stringify([...initContainers, ...containers, ...ephemeralContainers].map(({ image }) => image));
+  const images = ({ spec: { containers, ephemeralContainers = [], initContainers = [] } }: CheckedPod) =>
+ [...initContainers, ...containers, ...ephemeralContainers].map(({ image }) => image);
   const changes = annotationChanges('Pod', pod.annotations, former.annotations);
-  return changes.some(({ rule }) => rule?.podSecurity !== undefined) || images(pod) !== images(former);
+  return changes.some(({ rule }) => rule?.podSecurity !== undefined) || (pod.spec !== former.spec && !deepEqual(images(pod), images(former)));
 }
 
 async function namespaceMetadata({ reader }: AdmissionRequest, name: string): Promise<Pod['metadata']> {

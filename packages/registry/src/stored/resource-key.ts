@@ -38,9 +38,13 @@ export function nextKey(key: string): string {
 /** The reverse of `storageKey`; undefined for keys that are not objects of the API. */
 export function parseStorageKey(key: string): (ObjectName & Pick<Resource, 'resource'>) | undefined {
   if (!key.startsWith(registryPrefix)) return undefined;
-  const [resource, first, second, ...rest] = key.slice(registryPrefix.length).split('/');
-  if (resource === undefined || first === undefined || rest.length > 0) return undefined;
-  return second === undefined ? { resource, name: first } : { resource, namespace: first, name: second };
+  const first = key.indexOf('/', registryPrefix.length);
+  if (first < 0) return undefined;
+  const resource = key.slice(registryPrefix.length, first);
+  const second = key.indexOf('/', first + 1);
+  if (second < 0) return { resource, name: key.slice(first + 1) };
+  if (key.includes('/', second + 1)) return undefined;
+  return { resource, namespace: key.slice(first + 1, second), name: key.slice(second + 1) };
 }
 
 /** `namespace/name`, or `name` for cluster-scoped kinds: the key that controllers and indexes use. */

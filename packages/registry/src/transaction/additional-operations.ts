@@ -9,14 +9,14 @@ export class AdditionalOperations {
   readonly reader: StateReader;
   /** Returns a random integer in [0, below). */
   readonly integer: (below: number) => number;
-  readonly #owner: string;
+  readonly #owner: () => string;
   readonly #compare: Compare[] = [];
   readonly #success: Operation[] = [];
   readonly #sent: (() => void)[] = [];
   readonly #settled: ((at: Revision | undefined) => void)[] = [];
 
   /** `owner` is stored in each allocation, as an aid for debugging. */
-  constructor(reader: StateReader, integer: (below: number) => number, owner: string) {
+  constructor(reader: StateReader, integer: (below: number) => number, owner: () => string) {
     this.reader = reader;
     this.integer = integer;
     this.#owner = owner;
@@ -31,7 +31,7 @@ export class AdditionalOperations {
   }
 
   take(pool: AllocationPool, item: string): void {
-    const { compare, put } = pool.take(item, this.#owner);
+    const { compare, put } = pool.take(item, this.#owner());
     this.#compare.push(compare);
     this.#success.push(put);
   }

@@ -22,17 +22,18 @@ export class StateReader {
   }
 
   async get(key: string): Promise<KeyValue | undefined> {
-    return (await this.range({ from: key })).kvs[0];
+    this.#used = true;
+    return (await this.#store.range({ from: key, consistency: this.#consistency })).kvs[0];
   }
 
   async range(range: KeyRange): Promise<RangeResponse> {
     this.#used = true;
-    return await this.#store.range({ ...range, consistency: this.#consistency });
+    return await this.#store.range({ consistency: this.#consistency, ...range });
   }
 
   async keys(range: KeyRange): Promise<readonly string[]> {
     this.#used = true;
-    const { kvs } = await this.#store.range({ ...range, keysOnly: true, consistency: this.#consistency });
+    const { kvs } = await this.#store.range({ keysOnly: true, consistency: this.#consistency, ...range });
     return kvs.map((kv) => kv.key);
   }
 }

@@ -56,12 +56,15 @@ export async function guardedWrite<T extends ApiObject>(
   const { store, locks, world } = dependencies;
   const key = storageKey(write.kind, write.name);
   const begunMs = world.clock.monotonicMs();
-  using own = new DisposableStack();
+  let unlock: (() => void) | undefined;
+  using _lock = { [Symbol.dispose]: () => unlock?.() };
   let hasLock = locks.isLocked(key);
-  const acquireLock = async (): Promise<void> =>
-    void own.defer(await locks.next(key, (before) => waitForEarlierWriter(world.timers, before)));
+  const acquireLock = async (): Promise<void> => {
+ unlock = await locks.next(key, (before) => waitForEarlierWriter(world.timers, before));
+};
   if (hasLock) await acquireLock();
-  let state = await firstState(store, write, key);
+  const first = write.startFrom === 'absent' ? undefined : await new StateReader(store, { kind: 'local' }).get(key);
+  let state: State = { current: first, newest: false };
   for (
     let attempt = 0;
     attempt < attemptsMin || world.clock.monotonicMs() - begunMs < conflictTimeoutMs;
@@ -102,7 +105,7 @@ function additionalOpsFor(
   { name, uid }: AnyWrite,
   reader: StateReader,
 ): AdditionalOperations {
-  return new AdditionalOperations(reader, (below) => world.random.integer(below), ownerText(name, uid));
+  return new AdditionalOperations(reader, (below) => world.random.integer(below), () => ownerText(name, uid));
 }
 
 /** A write of an object of any type. */
@@ -119,11 +122,6 @@ type Verdict = Decision | { readonly kind: 'reject'; readonly error: ApiError };
 type Attempt<T extends ApiObject> =
   | (Outcome<T> & { /** The revision of the write. */ readonly at: Revision })
   | { readonly kind: 'conflict'; readonly current: KeyValue | undefined };
-
-async function firstState(store: Store, write: AnyWrite, key: string): Promise<State> {
-  if (write.startFrom === 'absent') return { current: undefined, newest: false };
-  return { current: await new StateReader(store, { kind: 'local' }).get(key), newest: false };
-}
 
 async function settle(
   write: AnyWrite,

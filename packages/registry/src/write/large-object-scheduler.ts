@@ -6,6 +6,7 @@ export const largeBytes: number = 64 * 1024;
 /** Processes large objects at one step per event loop iteration, so that other work can run between the steps. */
 export class LargeObjectScheduler {
   readonly #timers: World['timers'];
+  readonly #now: Promise<void> = Promise.resolve();
   #last: Promise<void> = Promise.resolve();
 
   constructor({ timers }: Pick<World, 'timers'>) {
@@ -13,10 +14,10 @@ export class LargeObjectScheduler {
   }
 
   /** Resolves when the next step for an object of this size may run; immediately for a small object. */
-  async next(bytes: number | undefined): Promise<void> {
-    if (bytes === undefined || bytes <= largeBytes) return;
+  next(bytes: number | undefined): Promise<void> {
+    if (bytes === undefined || bytes <= largeBytes) return this.#now;
     this.#last = this.#last.then(() => this.#yieldToEventLoop());
-    await this.#last;
+    return this.#last;
   }
 
   /** Runs interruptible work to completion, yielding between its parts if the object is large. */
