@@ -113,7 +113,7 @@ export function createRegistry(options: RegistryOptions): Registry {
       }),
     patch: (kind, name, part, patch, context) => {
       const make = (current: object): unknown => applyPatch(kind.message, patch, current);
-      const change = { kind, name, part, context: { ...context, isPatched: true }, make, patch } as const;
+      const change = { kind, name, part, context: { isPatched: true, ...context }, make, patch } as const;
       return withApiErrors('write', () => convertOutcome(kind, changeObject(dependencies, change)));
     },
     delete: (kind, name, request, context) =>
@@ -142,9 +142,9 @@ async function converted<T extends ApiObject>(kind: Kind<T>, written: Written<T>
   return kind.conversion === undefined ? written : new Written(await convertOne(kind, written));
 }
 
-async function convertOutcome<T extends ApiObject>(kind: Kind<T>, outcome: Promise<Outcome<T>>): Promise<Outcome<T>> {
-  const { kind: end, written } = await outcome;
-  return { kind: end, written: await converted(kind, written) };
+function convertOutcome<T extends ApiObject>(kind: Kind<T>, outcome: Promise<Outcome<T>>): Promise<Outcome<T>> {
+  if (kind.conversion === undefined) return outcome;
+  return outcome.then(async ({ kind: end, written }) => ({ kind: end, written: await converted(kind, written) }));
 }
 
 async function convertPage(kind: Kind, page: ObjectPage): Promise<ObjectPage> {

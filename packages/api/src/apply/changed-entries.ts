@@ -1,7 +1,7 @@
 import type { ManagedFieldsEntry } from '../meta/v1/object-meta.ts';
 import { isJsonObject } from '../patch/patch-error.ts';
-import { difference, type FieldSet, isEmpty, noFields, union } from './field-set.ts';
-import { decodeFields, encodeFields } from './fields-v1.ts';
+import { difference, type FieldSet, isEmpty, noFields } from './field-set.ts';
+import { encodeFields } from './fields-v1.ts';
 import { entryOrder, updatersMax } from './managers.ts';
 
 /** The manager of an update, as managedFields identify it. */
@@ -12,8 +12,7 @@ export type Updater = Required<Pick<ManagedFieldsEntry, 'manager' | 'apiVersion'
 
 /**
  * Updates managedFields incrementally: all managers lose the fields in `lost`, and `updater` gets those in `taken`, a
- * subset of `lost`. Unaffected entries are not decoded. Undefined if there may be too many updaters or an entry is
- * malformed.
+ * subset of `lost`. No entry is decoded. Undefined if there may be too many updaters.
  */
 export function changedEntries(
   entries: readonly ManagedFieldsEntry[],
@@ -28,7 +27,6 @@ export function changedEntries(
     const isOwn = isNew && isOf(entry, updater);
     if (isOwn) isNew = false;
     const changed = changedEntry(entry, lost, isOwn ? taken : undefined);
-    if (changed === undefined) return undefined;
     const isSame = changed === entry.fieldsV1 && (!isOwn || entry.time === updater.time);
     if (Object.keys(changed).length > 0)
       next.push(isSame ? entry : { ...entry, fieldsV1: changed, ...(isOwn ? { time: updater.time } : {}) });
@@ -54,13 +52,32 @@ function isOf({ apiVersion, manager, operation, subresource = '' }: ManagedField
 
 type Encoded = NonNullable<ManagedFieldsEntry['fieldsV1']>;
 
-function changedEntry({ fieldsV1 = {} }: ManagedFieldsEntry, lost: FieldSet, taken?: FieldSet): Encoded | undefined {
-  const given = taken ?? noFields;
-  if (hasAll(fieldsV1, given) && !hasAny(fieldsV1, difference(lost, given))) return fieldsV1;
-  const fields = decodeFields(fieldsV1);
-  if (fields === undefined) return undefined;
-  const left = difference(fields, lost);
-  return encodeFields(union(left, given));
+/** Copies only the paths that change. `isOwned` says whether the field that has these children is itself a member. */
+function changedFields(encoded: object, lost: FieldSet, given: FieldSet, isOwned = false): Encoded {
+  const next: Record<string, unknown> = {};
+  for (const element of [...new Set([...Object.keys(encoded), ...given.members, ...given.children.keys()])].sort()) {
+    if (element === '.') continue;
+    const inner = below(encoded, element);
+    const owns = given.members.has(element) || (isMember(inner) && !lost.members.has(element));
+    const changed =
+      owns === isMember(inner) && !lost.children.has(element)
+        ? inner
+        : changedFields(
+            inner ?? {},
+            lost.children.get(element) ?? noFields,
+            given.children.get(element) ?? noFields,
+            owns,
+          );
+    if (changed === undefined || (!owns && Object.keys(changed).length === 0)) continue;
+    if (isOwned) next['.'] ??= {};
+    next[element] = changed;
+  }
+  return next;
+}
+
+function changedEntry({ fieldsV1 = {} }: ManagedFieldsEntry, lost: FieldSet, given: FieldSet = noFields): Encoded {
+  const isSame = hasAll(fieldsV1, given) && !hasAny(fieldsV1, difference(lost, given));
+  return isSame ? fieldsV1 : changedFields(fieldsV1, lost, given);
 }
 
 function hasAny(encoded: object, { children, members }: FieldSet): boolean {

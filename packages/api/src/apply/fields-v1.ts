@@ -1,5 +1,6 @@
 import { isJsonObject, type JsonObject } from '../patch/patch-error.ts';
 import { parseExactJson } from '../schema/int64.ts';
+import { scalarJson } from '../schema/sorted-json.ts';
 import type { FieldPath, FieldSet } from './field-set.ts';
 
 /** Marks a field with children as a member of the set itself. */
@@ -21,7 +22,8 @@ function encodeBelow({ children, members }: FieldSet, encoded: Record<string, Js
     encoded[element] =
       below === undefined ? nothing : encodeBelow(below, members.has(element) ? { [itself]: nothing } : {});
   }
-  return encoded;
+  // Stored objects share frozen parts instead of copying them.
+  return Object.freeze(encoded);
 }
 
 /** Undefined if the value is not valid FieldsV1. */
@@ -75,7 +77,7 @@ export function valueElement(value: unknown): string {
 /** The path element of a list item that is identified by key fields. */
 export function keyElement(keys: readonly (readonly [name: string, value: unknown])[]): string {
   const inOrder = keys.length < 2 ? keys : keys.toSorted(([one], [other]) => (one < other ? -1 : 1));
-  return `k:{${inOrder.map(([name, value]) => `${JSON.stringify(name)}:${JSON.stringify(value)}`).join(',')}}`;
+  return `k:{${inOrder.map(([name, value]) => `${scalarJson(name)}:${scalarJson(value)}`).join(',')}}`;
 }
 
 /** Normalizes an element that another program wrote, e.g. with spaces. */

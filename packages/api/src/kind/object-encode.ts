@@ -23,7 +23,10 @@ export function orderedObject<T extends ApiObject>(kind: Kind<T>, object: T): ob
  */
 export function frozenObject<T extends ApiObject>(kind: Kind<T>, object: T): T | undefined {
   // The copy omits undefined fields, which is cheaper than removing one.
-  const metadata = object.metadata.resourceVersion === undefined ? object.metadata : { ...object.metadata, resourceVersion: undefined };
+  const metadata =
+    object.metadata.resourceVersion === undefined
+      ? object.metadata
+      : { ...object.metadata, resourceVersion: undefined };
   const whole = { ...object, kind: kind.kind, apiVersion: kind.apiVersion, metadata };
   return kind.form.frozen?.(whole) as T | undefined;
 }

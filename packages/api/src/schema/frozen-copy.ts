@@ -1,4 +1,5 @@
 import type { Message } from './message.ts';
+import { sortedKeys } from './sorted-json.ts';
 import type { ValueType } from './value-type.ts';
 
 type Fields = Readonly<Record<string, unknown>>;
@@ -12,6 +13,7 @@ const inexact = Symbol('inexact');
  * that JSON would change, such as one with a floating-point number above 2^53.
  */
 export function frozenCopy(message: Message<object>, value: object): object | undefined {
+  presentCount = 0;
   try {
     return frozenMessage(message, value);
   } catch (error) {
@@ -21,26 +23,33 @@ export function frozenCopy(message: Message<object>, value: object): object | un
 }
 
 const fieldPositions = new WeakMap<Message<object>, ReadonlyMap<string, number>>();
+/** A stack with the positions of the present fields, of all messages that the walk is in. */
+const present: number[] = [];
+let presentCount = 0;
 
 function frozenMessage(message: Message<object>, value: object): object {
   const { fieldList } = message;
-  const positions = fieldPositions.get(message) ?? new Map(fieldList.map(({ name }, at) => [name, at]));
-  fieldPositions.set(message, positions);
+  let positions = fieldPositions.get(message);
+  if (positions === undefined) {
+    positions = new Map(fieldList.map(({ name }, at) => [name, at]));
+    fieldPositions.set(message, positions);
+  }
   // Most fields of a message are absent, so sorting the present ones is faster than looking up all.
-  const present: number[] = [];
+  const start = presentCount;
   for (const name in value) {
     const position = positions.get(name);
     if (position === undefined) continue;
-    let at = present.length;
-    for (; at > 0 && (present[at - 1] as number) > position; at--) present[at] = present[at - 1] as number;
+    let at = presentCount++;
+    for (; at > start && (present[at - 1] as number) > position; at--) present[at] = present[at - 1] as number;
     present[at] = position;
   }
   const copy: Record<string, unknown> = {};
-  for (const position of present) {
-    const { name, type } = fieldList[position] as (typeof fieldList)[number];
+  for (let at = start; at < presentCount; at += 1) {
+    const { name, type } = fieldList[present[at] as number] as (typeof fieldList)[number];
     const given = (value as Fields)[name];
     if (given !== undefined) copy[name] = frozenValue(type, given);
   }
+  presentCount = start;
   return Object.freeze(copy);
 }
 
@@ -48,7 +57,7 @@ function frozenValue(type: ValueType, value: unknown): unknown {
   if (typeof value !== 'object' || value === null) return exactScalar(value);
   if (Object.isFrozen(value)) return value;
   if (type.kind === 'message') return frozenMessage(type.message, value);
-  if (type.kind === 'map') return frozenFields(value as Fields, Object.keys(value).sort());
+  if (type.kind === 'map') return frozenFields(value as Fields, sortedKeys(value));
   if (type.kind === 'list' && type.of.kind === 'message')
     return Object.freeze((value as readonly unknown[]).map((element) => frozenValue(type.of, element)));
   return frozenJson(value);

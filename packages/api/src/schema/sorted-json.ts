@@ -4,9 +4,22 @@
  */
 export function sortedJson(value: unknown): string {
   if (Array.isArray(value)) return `[${value.map(sortedJson).join(',')}]`;
-  if (typeof value !== 'object' || value === null) return JSON.stringify(value) ?? 'null';
+  if (typeof value !== 'object' || value === null) return scalarJson(value);
   const fields = Object.entries(value)
     .filter(([, field]) => field !== undefined)
     .sort(([left], [right]) => (left < right ? -1 : 1));
-  return `{${fields.map(([name, field]) => `${JSON.stringify(name)}:${sortedJson(field)}`).join(',')}}`;
+  return `{${fields.map(([name, field]) => `${scalarJson(name)}:${sortedJson(field)}`).join(',')}}`;
+}
+
+const plainText = /^[\w ./:-]*$/;
+
+/** Names and most values need no escaping, and so no call of the serializer. */
+export function scalarJson(value: unknown): string {
+  return typeof value === 'string' && plainText.test(value) ? `"${value}"` : (JSON.stringify(value) ?? 'null');
+}
+
+/** Most maps are in order already, and each sort allocates a kilobyte. */
+export function sortedKeys(value: object): readonly string[] {
+  const keys = Object.keys(value);
+  return keys.every((key, at) => at === 0 || (keys[at - 1] as string) < key) ? keys : keys.sort();
 }

@@ -6,6 +6,7 @@ import { base64Encode, base64Error, canonicalBase64 } from './base64.ts';
 import { type Int64, isNumeric } from './int64.ts';
 import type { Message, NamedField } from './message.ts';
 import { omittedFields } from './omitted-fields.ts';
+import { sortedKeys } from './sorted-json.ts';
 import type { IntegerType, JsonType, ValueType } from './value-type.ts';
 
 /** A value of the wrong JSON type, reported in the wording of Kubernetes' decoder. */
@@ -122,7 +123,7 @@ class DecodeWalk {
   #map(of: ValueType, given: unknown): unknown {
     if (typeof given !== 'object' || Array.isArray(given)) return this.#mistyped(given, goType({ kind: 'map', of }));
     const map: Record<string, unknown> = {};
-    for (const key of Object.keys(given as Json).sort()) {
+    for (const key of sortedKeys(given as Json)) {
       this.#place.push(`[${key}]`);
       if (key === '__proto__') this.#error('the key "__proto__" is not accepted');
       else map[key] = this.#value(of, (given as Json)[key] ?? zeroOf(of));

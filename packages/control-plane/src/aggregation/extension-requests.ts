@@ -13,6 +13,7 @@ import type { ExtensionApi, ExtensionApis } from './extension-apis.ts';
  */
 export function proxyExtensionRequests(app: FastifyInstance, extensions: ExtensionApis, streams: OpenStreams): void {
   app.addHook('onRequest', async (request, reply) => {
+    if (request.url.startsWith('/api/')) return;
     const [, root, ...rest] = pathOf(request).split('/');
     const [group = '', version = ''] = root === 'openapi' ? rest.slice(2) : rest;
     if (root !== 'apis' && !(root === 'openapi' && rest[0] === 'v3' && rest[1] === 'apis')) return;

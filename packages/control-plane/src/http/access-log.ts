@@ -13,6 +13,7 @@ const noteLengthMax = 2_000;
  */
 export function logAccess(request: FastifyRequest, code: number, elapsedMs: number): void {
   const { impersonator, auditAnnotations, requester, target } = stateOf(request);
+  if (target.kind !== 'mutating' && code < 500 && request.log.level === 'info') return;
   const { verb, path, resource } = target.attributes;
   const entry = {
     user: requester?.user,

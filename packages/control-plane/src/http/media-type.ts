@@ -8,6 +8,7 @@ export interface MediaType {
 /** In the order of preference: by `q`, then as written. Entries with `q=0` are left out. */
 export function parseAccept(header: string | undefined): readonly MediaType[] {
   if (header === undefined || header.trim() === '') return [{ type: '*/*', parameters: {} }];
+  if (!/[,;]/.test(header)) return [parseMediaType(header)];
   return header
     .split(',')
     .map(parseMediaType)

@@ -65,11 +65,22 @@ export function createRequestMetrics(registry: MetricsRegistry): RequestMetrics 
     labelNames: requestLabels,
     registers,
   });
-  const watchEvents = new Counter({
+  // Plain numbers until a scrape, because a label lookup for each watcher costs more than its event.
+  const unreported = new Map<
+    string,
+    { readonly labels: Record<'group' | 'version' | 'kind', string>; count: number }
+  >();
+  new Counter({
     name: 'apiserver_watch_events_total',
     help: 'Events sent to watchers.',
     labelNames: ['group', 'version', 'kind'],
     registers,
+    collect() {
+      for (const events of unreported.values()) {
+        this.inc(events.labels, events.count);
+        events.count = 0;
+      }
+    },
   });
   const terminated = new Counter({
     name: 'apiserver_terminated_watchers_total',
@@ -107,8 +118,12 @@ export function createRequestMetrics(registry: MetricsRegistry): RequestMetrics 
     },
     longRunning: (labels, change) => longRunning.inc({ ...labels }, change),
     watchEventCounter({ group, version, kind }) {
-      const counter = watchEvents.labels({ group, version, kind });
-      return (count) => counter.inc(count);
+      const key = `${group}/${version}/${kind}`;
+      const events = unreported.get(key) ?? { labels: { group, version, kind }, count: 0 };
+      unreported.set(key, events);
+      return (count) => {
+        events.count += count;
+      };
     },
     watcherTerminated: (resource) => terminated.inc({ resource }),
   };

@@ -33,6 +33,7 @@ export function parseResourcePath(path: string): ResourcePath | undefined {
 
 /** Removes the part after `proxy`, which belongs to the proxy target. */
 function beforeProxied(path: string): string {
+  if (!path.includes('/proxy')) return path;
   const segments = path.split('/');
   const place = segments[3] === 'namespaces' ? 7 : 5;
   return segments[place] === 'proxy' ? segments.slice(0, place + 1).join('/') : path;

@@ -23,7 +23,7 @@ import { Reauthorizer } from './reauthorization.ts';
 import { type RequestHooks, requestHooks } from './request-hooks.ts';
 import { resourceRoutes } from './resource-routes.ts';
 import { sendError } from './responses/error-response.ts';
-import { compressForBrowsers, sendInChunks } from './responses/large-response.ts';
+import { prepareLargeResponse } from './responses/large-response.ts';
 import { searchRoutes } from './search/search-routes.ts';
 import { type ApiServerOptions, defaultLimits, type ServerLimits, type TlsOptions } from './server-options.ts';
 import { serverVersion } from './server-version.ts';
@@ -149,8 +149,7 @@ async function guardedRoutes(
       audit.captureResponse(request, payload);
       return payload;
     });
-  app.addHook('onSend', compressForBrowsers);
-  app.addHook('onSend', sendInChunks);
+  app.addHook('onSend', prepareLargeResponse);
   const { extensions } = options;
   if (extensions !== undefined) proxyExtensionRequests(app, extensions, server.streams);
   discoveryRoutes(app, kinds, options.clusterInfo.advertisedAddress, extensions, options.commonFeatures);

@@ -76,7 +76,7 @@ const subresources: Readonly<Record<string, Handlers>> = {
 export function resourceRoutes(app: FastifyInstance, server: HandlerDependencies): void {
   app.removeAllContentTypeParsers();
   app.addContentTypeParser('*', receiveBody(server.limits.bodyBytes));
-  const serve = async (request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply> => {
+  const serve = async (request: FastifyRequest, reply: FastifyReply): Promise<FastifyReply | undefined> => {
     const { decision, holds, target, requester } = stateOf(request);
     if (target.path === undefined || requester === undefined || decision === undefined) throw routeNotFound();
     using _work = holds.retain();
@@ -104,7 +104,8 @@ export function resourceRoutes(app: FastifyInstance, server: HandlerDependencies
     // Before anything is changed: 406 must not come after a write.
     if (request.method !== 'GET' && target.kind !== 'longRunning') formatOf(call);
     send(reply, inAcceptedEncoding(call, await handler(call)));
-    return reply;
+    // Returning the reply makes Fastify wait for the end of its stream.
+    return reply.sent ? undefined : reply;
   };
   const method = ['GET', 'HEAD', 'POST', 'PUT', 'PATCH', 'DELETE'];
   app.route({ method, url: '/api/:version/*', handler: serve });

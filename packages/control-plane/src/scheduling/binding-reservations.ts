@@ -149,9 +149,10 @@ class BindingReservations {
   }
 
   #othersOn(nodeName: string, uid: string, { pending }: ReservationQueue): readonly Pod[] {
-    const others: Pod[] = [];
-    for (const other of this.#cache.of(pods).by('node', nodeName))
-      if (other.metadata.uid !== uid && !pending.has(other.metadata.uid)) others.push(other);
+    const others: Pod[] = this.#cache
+      .of(pods)
+      .by('node', nodeName)
+      .filter(({ metadata }) => metadata.uid !== uid && !pending.has(metadata.uid));
     for (const [other, pod] of pending) if (other !== uid) others.push(pod);
     return others;
   }

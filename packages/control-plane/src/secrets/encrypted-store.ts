@@ -114,7 +114,7 @@ function decryptResponse(
 }
 
 function isOnSecrets(operation: Operation): boolean {
- return operation.kind === 'put' ? isSecretKey(operation.key) : touchesSecrets(operation);
+  return operation.kind === 'put' ? isSecretKey(operation.key) : touchesSecrets(operation);
 }
 
 function touchesSecrets({ from, to }: KeyRange): boolean {

@@ -61,6 +61,12 @@ function countAllocations(): () => number {
   const usedBefore = getHeapStatistics().used_heap_size;
   return () => {
     const growth = getHeapStatistics().used_heap_size - usedBefore;
-    return profiler.stop().statistics.reduce((sum, { afterGC, beforeGC }) => sum + beforeGC.heapStatistics.usedHeapSize - afterGC.heapStatistics.usedHeapSize, growth);
+    return profiler
+      .stop()
+      .statistics.reduce(
+        (sum, { afterGC, beforeGC }) =>
+          sum + beforeGC.heapStatistics.usedHeapSize - afterGC.heapStatistics.usedHeapSize,
+        growth,
+      );
   };
 }

@@ -1,12 +1,23 @@
 import { listenerCallCount } from '@berth/registry';
 import { expect, test } from 'vitest';
-import { ApiClient, freePorts, inMemory, startTestServer, temporaryDirectory } from '../../../../test/support/control-plane/running-server.ts';
+import {
+  ApiClient,
+  freePorts,
+  inMemory,
+  startTestServer,
+  temporaryDirectory,
+} from '../../../../test/support/control-plane/running-server.ts';
 
 // If this fails, give the new listener or watch its `resources` and `whileAny`.
 test("a pod's change calls few of a server's listeners, and those of a feature only while it is used", async () => {
   await using directory = await temporaryDirectory();
   const { openStore } = inMemory();
-  await using server = await startTestServer({ name: 's', dataDir: directory.path, ports: await freePorts(3), openStore });
+  await using server = await startTestServer({
+    name: 's',
+    dataDir: directory.path,
+    ports: await freePorts(3),
+    openStore,
+  });
   const client = await ApiClient.admin(server);
   await client.until('/api/v1/namespaces/default/serviceaccounts/default', ({ status }) => status === 200);
   const pods = '/api/v1/namespaces/default/pods';

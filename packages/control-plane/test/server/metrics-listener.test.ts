@@ -54,7 +54,12 @@ test('no log line shows a credential', () => {
   });
   const log = openLog({ level: 'info', serverName: 's1', destination });
   log.info(
-    { token: 'sesame', headers: { authorization: 'sesame' }, object: { data: { password: 'sesame' } } },
+    {
+      token: 'sesame',
+      headers: { authorization: 'sesame' },
+      object: { data: { password: 'sesame' } },
+      err: Object.assign(new Error('failed'), { token: 'sesame' }),
+    },
     'joined',
   );
   expect(lines).toHaveLength(1);

@@ -36,7 +36,13 @@ export const garbageCollector: Controller = {
   name: 'garbage-collector',
   seesExtensions: true,
   watches: [
-    { resource: everyKind, keys: (object, view, resource) => affectedKeys({ resource, object }, view, ownersIn(view)) },
+    {
+      resource: everyKind,
+      keys: (object, view, resource, other) =>
+        other !== undefined && hasSameOwnership(object, other)
+          ? []
+          : affectedKeys({ resource, object }, view, ownersIn(view)),
+    },
   ],
   reconcile(view, key, now): Plan {
     const item = itemOf(key, view);
@@ -168,6 +174,12 @@ function withoutFinalizer(object: AnyObject, finalizer: string): AnyObject {
     object,
     (object.metadata.finalizers ?? []).filter((other) => other !== finalizer),
   );
+}
+
+/** Most updates change only a status, and share these fields with the previous state. */
+function hasSameOwnership({ metadata: one }: AnyObject, { metadata: other }: AnyObject): boolean {
+  if (one.uid !== other.uid || one.finalizers !== undefined || other.finalizers !== undefined) return false;
+  return one.ownerReferences === other.ownerReferences && one.annotations === other.annotations;
 }
 
 function update({ resource }: Dependent, object: AnyObject): Write {

@@ -18,18 +18,12 @@ export class Admission {
     return this.#of(kind, operation).some(({ complete }) => complete !== undefined);
   }
 
-  async permit(request: AdmissionRequest): Promise<void> {
-    for (const step of this.#of(request.kind, request.operation)) {
- const pending = step.permit?.(request);
- if (pending !== undefined) await pending;
-}
+  permit(request: AdmissionRequest): Promise<void> | undefined {
+    return inTurn(this.#of(request.kind, request.operation), (step) => step.permit?.(request));
   }
 
-  async complete(draft: ObjectDraft, request: AdmissionRequest): Promise<void> {
-    for (const step of this.#of(request.kind, request.operation)) {
- const pending = step.complete?.(draft, request);
- if (pending !== undefined) await pending;
-}
+  complete(draft: ObjectDraft, request: AdmissionRequest): Promise<void> | undefined {
+    return inTurn(this.#of(request.kind, request.operation), (step) => step.complete?.(draft, request));
   }
 
   /** Rejects the write with all field errors that the steps found. */
@@ -39,10 +33,9 @@ export class Admission {
     { isSibling = false }: { readonly isSibling?: boolean } = {},
   ): Promise<void> {
     const errors = new FieldErrorList();
-    for (const step of this.#of(request.kind, request.operation)) {
- const pending = isSibling && step.admitsTemplate ? undefined : step.admit?.(draft, request, errors);
- if (pending !== undefined) await pending;
-}
+    await inTurn(this.#of(request.kind, request.operation), (step) =>
+      isSibling && step.admitsTemplate ? undefined : step.admit?.(draft, request, errors),
+    );
     rejectIfInvalid(request.kind, draft, errors.errors);
   }
 
@@ -56,10 +49,27 @@ export class Admission {
   }
 
   #of(kind: Kind, operation: WriteOperation): readonly AdmissionStep[] {
+    return this.#concerned.get(kind)?.get(operation) ?? this.#select(kind, operation);
+  }
+
+  #select(kind: Kind, operation: WriteOperation): readonly AdmissionStep[] {
     const known = this.#concerned.get(kind) ?? new Map<WriteOperation, readonly AdmissionStep[]>();
     this.#concerned.set(kind, known);
-    const found = known.get(operation) ?? this.#steps.filter((step) => step.appliesTo(kind, operation));
+    const found = this.#steps.filter((step) => step.appliesTo(kind, operation));
     known.set(operation, found);
     return found;
   }
+}
+
+/** Waits only for the steps that return a promise. */
+function inTurn(
+  steps: readonly AdmissionStep[],
+  run: (step: AdmissionStep) => unknown,
+  from = 0,
+): Promise<void> | undefined {
+  for (let at = from; at < steps.length; at += 1) {
+    const pending = run(steps[at] as AdmissionStep);
+    if (pending instanceof Promise) return pending.then(inTurn.bind(undefined, steps, run, at + 1));
+  }
+  return undefined;
 }

@@ -31,6 +31,8 @@ export function annotationAdmission(mayOverride: MayOverride = isMaster): Admiss
       const { before, context, kind } = request;
       // Controllers copy from templates, which were checked when they were written or are older than these rules.
       if (context.requester.groups.includes('system:servers')) return;
+      if (draft.metadata.annotations === before?.metadata.annotations && !podTemplatePath(kind.resource)?.length)
+        return;
       const ownKind = kind.isCustom === true ? '' : kind.kind;
       const own = annotationChanges(ownKind, draft.metadata.annotations, before?.metadata.annotations);
       for (const [path, changes] of [['metadata', own] as const, ...templateChanges(draft, request)]) {

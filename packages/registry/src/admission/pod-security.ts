@@ -2,8 +2,8 @@ import {
   type ApiObject,
   annotationChanges,
   checkPodSecurityLabels,
-  FieldErrorList,
   deepEqual,
+  FieldErrorList,
   forbidden,
   type Pod,
   podSecurityPolicy,
@@ -63,9 +63,12 @@ export const podSecurity: AdmissionStep = {
 /** An update can change a pod's images, add ephemeral containers, and change annotations that the agent acts on. */
 function changesWhatRuns(pod: CheckedPod, former: CheckedPod): boolean {
   const images = ({ spec: { containers, ephemeralContainers = [], initContainers = [] } }: CheckedPod) =>
- [...initContainers, ...containers, ...ephemeralContainers].map(({ image }) => image);
+    [...initContainers, ...containers, ...ephemeralContainers].map(({ image }) => image);
   const changes = annotationChanges('Pod', pod.annotations, former.annotations);
-  return changes.some(({ rule }) => rule?.podSecurity !== undefined) || (pod.spec !== former.spec && !deepEqual(images(pod), images(former)));
+  return (
+    changes.some(({ rule }) => rule?.podSecurity !== undefined) ||
+    (pod.spec !== former.spec && !deepEqual(images(pod), images(former)))
+  );
 }
 
 async function namespaceMetadata({ reader }: AdmissionRequest, name: string): Promise<Pod['metadata']> {

@@ -21,13 +21,12 @@ export class LabelIndex {
   /** `before` is the previous object under the key, `after` the current one. */
   update(key: string, before: StoredObject | undefined, after: StoredObject | undefined): void {
     const keepsLabels = after !== undefined && before?.metadata.labels === after.metadata.labels;
-    const kept = new Set(after === undefined || keepsLabels ? [] : groupNames(after));
-    for (const name of before === undefined || keepsLabels ? [] : groupNames(before)) {
-      if (kept.has(name)) continue;
-      const group = this.#groups.get(name);
-      group?.delete(key);
-      if (group?.size === 0) this.#groups.delete(name);
-    }
+    if (before !== undefined && !keepsLabels)
+      for (const name of new Set(groupNames(before)).difference(new Set(after && groupNames(after)))) {
+        const group = this.#groups.get(name);
+        group?.delete(key);
+        if (group?.size === 0) this.#groups.delete(name);
+      }
     if (after !== undefined) this.add(key, after);
   }
 
@@ -45,9 +44,19 @@ export class LabelIndex {
   }
 }
 
-function groupNames({ metadata }: StoredObject): readonly string[] {
-  const { namespace = '' } = metadata;
-  return Object.entries(metadata.labels ?? {}).map(([name, value]) => groupName(namespace, name, value));
+/** The versions of a pod, and the pods of one template, share their labels and often change together. */
+let last:
+  | { readonly labels: object | undefined; readonly namespace: string; readonly names: readonly string[] }
+  | undefined;
+
+function groupNames({ metadata: { labels, namespace = '' } }: StoredObject): readonly string[] {
+  if (last?.namespace !== namespace || last.labels !== labels)
+    last = {
+      labels,
+      namespace,
+      names: Object.entries(labels ?? {}).map(([name, value]) => groupName(namespace, name, value)),
+    };
+  return last.names;
 }
 
 /** Neither namespaces nor labels contain a space. */

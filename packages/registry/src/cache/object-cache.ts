@@ -106,8 +106,10 @@ class StoreObjectCache implements ObjectCache {
 
   dependentsOf(uid: string): readonly { readonly resource: string; readonly object: StoredObject }[] {
     const found: { readonly resource: string; readonly object: StoredObject }[] = [];
-    for (const [resource, index] of this.#indexes)
-      if (index.size > 0) for (const object of index.withOwner(uid)) found.push({ resource, object });
+    this.#indexes.forEach((index, resource) => {
+      const owned = index.withOwner(uid);
+      if (owned.length > 0) for (const object of owned) found.push({ resource, object });
+    });
     return found;
   }
 

@@ -50,8 +50,8 @@ export const fieldIndexes: Readonly<Record<IndexName, FieldIndex>> = {
   },
   claim: {
     [resources.pods.resource]: (pod) => {
-      const { namespace } = pod.metadata;
-      return [...new Set(podClaims(pod as Pod).map(({ name }) => `${namespace}/${name}`))];
+      const keys = podClaims(pod as Pod).map(({ name }) => `${pod.metadata.namespace}/${name}`);
+      return keys.length < 2 ? keys : [...new Set(keys)];
     },
   },
   pod: {
@@ -220,9 +220,10 @@ export class ObjectIndex implements KindCache<ApiObject> {
     if (namespace !== undefined) groups.push([this.#byNamespace, namespace]);
     for (const { controller, uid } of ownerReferences ?? [])
       groups.push([controller === true ? this.#byController : this.#byOwner, uid]);
-    for (const [name, members] of this.#byField)
-      for (const value of fieldIndexes[name][this.#resource]?.(object) ?? [])
-        if (value !== '') groups.push([members, value]);
+    this.#byField.forEach((members, name) => {
+      const values = fieldIndexes[name][this.#resource]?.(object);
+      if (values?.length) for (const value of values) if (value !== '') groups.push([members, value]);
+    });
     return groups;
   }
 }

@@ -1,12 +1,5 @@
 // Servers of 0.2.0 record no manager for their own writes. These functions recognize such writes by their results.
-import {
-  type HorizontalPodAutoscaler,
-  isOwnEntry,
-  type Kind,
-  type ManagedFieldsEntry,
-  type PersistentVolumeClaim,
-  resources,
-} from '@berth/api';
+import { type HorizontalPodAutoscaler, isOwnEntry, type Kind, type ManagedFieldsEntry, resources } from '@berth/api';
 import type { Store } from '@berth/store';
 import { decodeStored, type ObjectName, type StoredObject } from '../contract/stored-object.ts';
 import { storageRange } from '../stored/resource-key.ts';
@@ -48,7 +41,7 @@ export function unrecordedBinding(object: StoredObject): Fields | undefined {
   if (object.kind !== 'PersistentVolumeClaim' || annotations?.['pv.kubernetes.io/bound-by-controller'] === undefined)
     return undefined;
   if (managedFields.some((entry) => isOwnEntry(entry) && owns(entry, 'spec', 'volumeName'))) return undefined;
-  const { storageClassName, volumeMode, volumeName } = object['spec'] as PersistentVolumeClaim['spec'];
+  const { storageClassName, volumeMode, volumeName } = object['spec'] as Fields;
   const own = Object.entries(annotations).filter(([key]) => /^(pv|volume|volume\.beta)\.kubernetes\.io\//.test(key));
   const protection = finalizers.filter((name) => name.startsWith('kubernetes.io/'));
   return {

@@ -60,8 +60,8 @@ export async function guardedWrite<T extends ApiObject>(
   using _lock = { [Symbol.dispose]: () => unlock?.() };
   let hasLock = locks.isLocked(key);
   const acquireLock = async (): Promise<void> => {
- unlock = await locks.next(key, (before) => waitForEarlierWriter(world.timers, before));
-};
+    unlock = await locks.next(key, (before) => waitForEarlierWriter(world.timers, before));
+  };
   if (hasLock) await acquireLock();
   const first = write.startFrom === 'absent' ? undefined : await new StateReader(store, { kind: 'local' }).get(key);
   let state: State = { current: first, newest: false };
@@ -105,7 +105,11 @@ function additionalOpsFor(
   { name, uid }: AnyWrite,
   reader: StateReader,
 ): AdditionalOperations {
-  return new AdditionalOperations(reader, (below) => world.random.integer(below), () => ownerText(name, uid));
+  return new AdditionalOperations(
+    reader,
+    (below) => world.random.integer(below),
+    () => ownerText(name, uid),
+  );
 }
 
 /** A write of an object of any type. */
@@ -175,8 +179,8 @@ function transaction(
   const change: Operation =
     decision.kind === 'put' ? { kind: 'put', key, value: decision.value } : { kind: 'delete', from: key };
   return {
-    compare: [unchanged, ...additionalOps.compare],
-    success: [change, ...additionalOps.success],
+    compare: additionalOps.compare.toSpliced(0, 0, unchanged),
+    success: additionalOps.success.toSpliced(0, 0, change),
     failure: [{ kind: 'range', from: key }],
     ...(context.fence === undefined ? {} : { fence: context.fence }),
     cause: context.cause,

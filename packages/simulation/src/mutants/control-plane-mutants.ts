@@ -13,8 +13,8 @@ export const controlPlaneMutants: readonly Mutant[] = [
     'B30',
     'a loop ignores the keys of the previous version of a changed object',
     'control-plane/src/loops/control-loop.ts',
-    'if (before !== undefined) this.#wake(',
-    'if (before !== undefined && after === undefined) this.#wake(',
+    'const old = before && keys(',
+    'const old = after ? undefined : before && keys(',
   ),
   mutant(
     'B31',

@@ -47,7 +47,8 @@ export class ReadBarrier {
       const leftMs = startMs + this.#port.timeoutMs - clock.monotonicMs();
       const outcome = await this.#round(leftMs);
       if (typeof outcome === 'number') {
-        await this.#applied(outcome, startMs + this.#port.timeoutMs - clock.monotonicMs());
+        if (this.#port.appliedIndex() < outcome)
+          await this.#applied(outcome, startMs + this.#port.timeoutMs - clock.monotonicMs());
         return;
       }
       if (outcome === 'closed') throw closedError();
@@ -90,9 +91,9 @@ export class ReadBarrier {
     this.#gathering = round;
     const id = this.#nextId++;
     this.#rounds.set(id, round);
-    queueMicrotask(() => {
+    this.#port.world.timers.soon(() => {
       this.#gathering = undefined;
-      this.#port.ask(id);
+      if (!this.#closed) this.#port.ask(id);
     });
     return round;
   }

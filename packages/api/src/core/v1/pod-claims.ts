@@ -15,7 +15,7 @@ export interface PodClaim {
 /** Every claim that a pod uses, in the order of its volumes. */
 export function podClaims(pod: { readonly metadata: ObjectMeta; readonly spec: PodSpec }): readonly PodClaim[] {
   const { volumes } = pod.spec;
-  if (volumes === undefined) return noClaims;
+  if (!volumes?.some((volume) => volume.persistentVolumeClaim ?? volume.ephemeral)) return noClaims;
   return volumes.flatMap(({ name: volume, ephemeral, persistentVolumeClaim: claim }): readonly PodClaim[] => {
     if (claim !== undefined)
       return [{ volume, name: claim.claimName, isEphemeral: false, readOnly: claim.readOnly === true }];

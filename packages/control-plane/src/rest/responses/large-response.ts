@@ -11,25 +11,36 @@ const chunkBytes = 256 * 1024;
 const zippedFromBytes = 16 * 1024;
 const zip = promisify(gzip);
 
-/**
- * An `onSend` hook that compresses large responses for browsers, which may be remote. Other clients are usually close,
- * so compression would only add latency.
- */
-export async function compressForBrowsers(
+/** An `onSend` hook. Small responses pass it synchronously. */
+export function prepareLargeResponse(
   request: FastifyRequest,
   reply: FastifyReply,
   payload: unknown,
+  done: (error: Error | null, payload?: unknown) => void,
+): void {
+  if (!(payload instanceof Uint8Array) || payload.length < zippedFromBytes) done(null, payload);
+  else compressForBrowsers(request, reply, payload).then((bytes) => done(null, sendInChunks(reply, bytes)), done);
+}
+
+/**
+ * Compresses large responses for browsers, which may be remote. Other clients are usually close,
+ * so compression would only add latency.
+ */
+async function compressForBrowsers(
+  request: FastifyRequest,
+  reply: FastifyReply,
+  payload: Uint8Array,
 ): Promise<unknown> {
   const { 'accept-encoding': accepted = '', 'sec-fetch-mode': mode } = request.headers;
   const isBrowser = mode !== undefined && /\bgzip\b/.test(String(accepted));
-  if (!isBrowser || !(payload instanceof Uint8Array) || payload.length < zippedFromBytes) return payload;
+  if (!isBrowser) return payload;
   if (reply.hasHeader('content-encoding')) return payload;
   reply.headers({ 'content-encoding': 'gzip', vary: 'accept-encoding' }).removeHeader('content-length');
   return await zip(payload, { level: 1 });
 }
 
-/** An `onSend` hook that writes a large response in chunks and yields to the event loop between them. */
-export async function sendInChunks(_request: FastifyRequest, reply: FastifyReply, payload: unknown): Promise<unknown> {
+/** Writes a large response in chunks and yields to the event loop between them. */
+function sendInChunks(reply: FastifyReply, payload: unknown): unknown {
   if (!(payload instanceof Uint8Array) || payload.length <= chunkBytes) return payload;
   reply.header('content-length', payload.length);
   return chunksOf(payload);

@@ -42,10 +42,11 @@ export class WatchStream implements WatchSink {
    */
   events(events: readonly StoreEvent[], revision: Revision): boolean {
     const { response, encodings, form, selects, hiddenUpTo = 0, onSent } = this.#options;
-    const lines = events.flatMap((event) => {
+    const lines: Buffer[] = [];
+    for (const event of events) {
       const transition = transitionOf(event, selects);
-      return transition === undefined ? [] : [encodings.of(event, transition, form)];
-    });
+      if (transition !== undefined) lines.push(encodings.of(event, transition, form));
+    }
     this.#isExpired ||= lines.length > 0 && revision <= hiddenUpTo;
     if (this.#isExpired) return false;
     if (lines.length > 0 && !response.offer(...lines)) return false;
