@@ -79,7 +79,10 @@ class ChangeWalk {
     const names = Object.keys(now);
     for (const name of Object.keys(old)) if (!Object.hasOwn(now, name)) names.push(name);
     for (const name of names) {
-      if (old[name] === now[name] && now[name] !== undefined) continue;
+      if (old[name] === now[name] && now[name] !== undefined) {
+        this.#unit(old[name], now[name]);
+        continue;
+      }
       this.#path.push(fieldElement(name));
       this.compare(typeOfField(record, name), fieldIn(record, before, name), fieldIn(record, after, name));
       this.#path.pop();

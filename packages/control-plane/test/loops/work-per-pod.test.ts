@@ -45,11 +45,10 @@ test('the work for creating a pod is bounded, also beside many Services', async 
   const after = await counts();
   const perPod = (name: keyof typeof after): number => (after[name] - before[name]) / pods;
   expect(perPod('transactions')).toBeLessThan(3.5);
-  console.log('COUNTS', perPod('serializations'), perPod('callbacks'), perPod('transactions'), bytes / pods);
-  expect(perPod('serializations')).toBeLessThan(111);
-  expect(perPod('callbacks') / perPod('transactions')).toBeLessThan(222);
+  expect(perPod('serializations')).toBeLessThan(6);
+  expect(perPod('callbacks') / perPod('transactions')).toBeLessThan(14);
   // This count includes compilation, and varies by a few percent.
-  expect(bytes / pods).toBeLessThan(999_000);
+  expect(bytes / pods).toBeLessThan(280_000);
   expect(perPod('parses')).toBeLessThan(0.1);
   expect(perPod('reconciliations')).toBeLessThan(1);
 });
