@@ -249,6 +249,11 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
   ],
   'give a revision traffic': [
     {
+      name: 'barriers',
+      code: { 'control-plane/src/sections/session-sections.ts': { only: ['applied', 'appliedRevision'] } },
+      tests: ['control-plane/test/sections/session-sections.test.ts'],
+    },
+    {
       name: 'ports of revisions',
       code: {
         'compose/src/convert/revision-ports.ts': { only: ['withRevisionPorts', 'revisionPolicies', 'withIndex'] },

@@ -1065,7 +1065,14 @@ export { sameValue } from './schema/semantic-equality.ts';
 export { type Decoded, type DecodeError, structuralDecode } from './schema/structural-decode.ts';
 export { MergedMap } from './section/merged-map.ts';
 export { bucketOf, PersistentMap } from './section/persistent-map.ts';
-export { type Section, type SectionEntries, sectionReportBytesMax } from './section/section.ts';
+export {
+  barrierTimeoutMs,
+  changedEntryKeys,
+  type Section,
+  type SectionContent,
+  type SectionEntries,
+  sectionReportBytesMax,
+} from './section/section.ts';
 export {
   type FieldRequirement,
   type FieldRequirements,

@@ -4,6 +4,7 @@ import { imageSection } from '@berth/api';
 import { realWorld as world } from '@berth/world';
 import { ScriptedAgent } from '../../../test/support/control-plane/scripted-agent.ts';
 import { ImageStore } from '../../../test/support/node-agent/image-store.ts';
+import { EarlierServerState } from '../../node-agent/src/earlier-releases/earlier-servers.ts';
 import { joinAt } from '../../node-agent/src/identity/join-cluster.ts';
 import { ImageAllowance } from '../../node-agent/src/image/image-allowance.ts';
 import { serveImages } from '../../node-agent/src/image/image-endpoints.ts';
@@ -30,6 +31,7 @@ export async function joinImageNode(
   const stack = new DisposableStack();
   const agent = stack.use(new ScriptedAgent(gateway, nodeName, identity));
   const engine = new ImageStore();
+  const state = new EarlierServerState((name, content) => sections.set(name, content));
   const sections = new NodeSections({
     reports: {
       sectionApplied: (value) => agent.send({ $case: 'sectionApplied', value }),
@@ -73,7 +75,7 @@ export async function joinImageNode(
   stack.use(
     world.timers.every(10, () => {
       for (const { $case, value } of agent.received.splice(0)) {
-        if ($case === 'section') sections.take(value);
+        if ($case === 'section') state.takeSection(value);
         if ($case === 'openTunnel') tunnels.open(value, undefined as never);
       }
     }),

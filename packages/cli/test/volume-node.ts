@@ -1,6 +1,7 @@
 import { realWorld as world } from '@berth/world';
 import type { ScriptedAgent } from '../../../test/support/control-plane/scripted-agent.ts';
 import { type TestPod, testCaptures, testSpace } from '../../../test/support/node-agent/capture-fixture.ts';
+import { EarlierServerState } from '../../node-agent/src/earlier-releases/earlier-servers.ts';
 import { HostCommands } from '../../node-agent/src/host/host-commands.ts';
 import { silentLog as log } from '../../node-agent/src/logging/log.ts';
 import { openVolumeCopies, type VolumeCopiesOptions } from '../../node-agent/src/node-volume-copies.ts';
@@ -34,6 +35,7 @@ export async function openVolumeNode(agent: ScriptedAgent, dataDir: string): Pro
       report: (value) => agent.send({ $case: 'folder', value }),
     }),
   );
+  const state = new EarlierServerState((name, content) => sections.set(name, content));
   const sections = new NodeSections({
     reports: {
       sectionApplied: (value) => agent.send({ $case: 'sectionApplied', value }),
@@ -63,7 +65,7 @@ export async function openVolumeNode(agent: ScriptedAgent, dataDir: string): Pro
   stack.use(
     world.timers.every(10, () => {
       for (const { $case, value } of agent.received.splice(0)) {
-        if ($case === 'section') sections.take(value);
+        if ($case === 'section') state.takeSection(value);
         if ($case === 'removeFolder') void volumes.remove(value);
       }
     }),

@@ -76,6 +76,7 @@ export const usedBy: Readonly<
   directoryRecords: [],
   imageCopies: [],
   retainedLogs: [],
+  resumedSessions: [],
   itemChanges: [],
   syncGrace: [],
   revisionPorts: [servicesAtEarlierPorts],

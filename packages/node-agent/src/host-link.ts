@@ -2,7 +2,6 @@ import type { Server } from 'node:http';
 import type { World } from '@berth/world';
 import type { NodeIdentity } from './identity/node-identity.ts';
 import type { Log } from './logging/log.ts';
-import { wholeUpdate } from './network/network-update.ts';
 import type { NodeWork } from './node-work.ts';
 import { isMember, isSandbox } from './pod-model/observed-container.ts';
 import type { LinkedMachine } from './server-link.ts';
@@ -86,7 +85,7 @@ export function openHostLink({
     onSession: () => grace.sessionOpened(),
     assignment: {
       onNode: (node) => network.nodeChanged(node),
-      onNetwork: (table) => grace.take(wholeUpdate(table)),
+      onNetwork: (table) => grace.take(table),
       onVolumes: (volumes) => storage.disk.learn(volumes),
       onRemoveFolder: (request) => void storage.localVolumes.remove(request),
       leftovers: () => files.uids(),

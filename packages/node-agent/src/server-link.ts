@@ -1,4 +1,4 @@
-import { kubernetesVersion } from '@berth/api';
+import { barrierTimeoutMs, kubernetesVersion } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import { messageOf, type World } from '@berth/world';
 import type { Log } from './logging/log.ts';
@@ -59,11 +59,13 @@ export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
     config,
     checkpoint,
     sections: work.sections,
+    savesToDisk: offline !== undefined,
     log,
     onSynced: (uids) => reports.retainOnly(uids),
     ...machine.assignment,
   });
   const dispatch = (message: ServerPayload, from: ServerSession): void => {
+    work.drain.timeoutMs = barrierTimeoutMs(from.intervalFactor);
     switch (message.$case) {
       case 'openTunnel':
         machine.openTunnel(message.value, from.client);
@@ -78,6 +80,8 @@ export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
       case 'barrier':
         work.drain.confirmed(message.value);
         return;
+      case 'sectionChange':
+      case 'stateComplete':
       case 'section':
       case 'pod':
       case 'config':
@@ -94,6 +98,7 @@ export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
         if (offline?.end(reports) === true) options.onBackOnline?.();
         assignment.take(message);
         return;
+      case 'part':
       case 'welcome':
       case 'heartbeatAck':
       case 'servers':
@@ -108,6 +113,7 @@ export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
 
   const stack = new AsyncDisposableStack();
   stack.defer(() => checkpoint.idle());
+  stack.use(assignment);
   const { killContainer: kill } = machine;
   if (kill !== undefined) stack.use(followDrills({ sections: work.sections, session, kill, world, log }));
   stack.use(session).start({
@@ -129,6 +135,7 @@ export function openServerLink(options: ServerLinkOptions): AsyncDisposable {
       agentVersion: kubernetesVersion.gitVersion,
       opensStreams: true,
       streamsLogs: true,
+      state: assignment.received.offer(),
       features: { sections: [...work.sections.names()], appliesItemChanges: true },
       node: Buffer.from(JSON.stringify(describedNode(facts, machine.health()))),
     }),

@@ -13,7 +13,7 @@ export type { Log } from './logging/log.ts';
 export { agentInstruments } from './metrics/agent-metrics.ts';
 export { AddressPool } from './network/address-pool.ts';
 export { chooseEndpoints } from './network/endpoint-choice.ts';
-export { wholeUpdate } from './network/network-update.ts';
+export { wholeTable } from './network/network-update.ts';
 export { NodeReach } from './network/node-reach.ts';
 export { offersOf } from './network/service-targets.ts';
 export { type NodeFacts, nodeStatus } from './node/node-status.ts';

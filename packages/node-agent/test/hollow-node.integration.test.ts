@@ -1,6 +1,6 @@
 import type { Pod } from '@berth/api';
 import { expect, test } from 'vitest';
-import { openHollowNode } from '../../../test/support/node-agent/hollow-node.ts';
+import { openHollowNode } from './support/hollow-node.ts';
 import { identityFor, ScriptedServer } from './support/scripted-server.ts';
 import { TestCa } from './support/test-authority.ts';
 
@@ -27,6 +27,9 @@ test('a hollow node that loses its session reconnects and reports its pods again
   const hellos = server.hellos.length;
   // As a server does after a heartbeat timeout.
   server.sessions.at(-1)?.end();
+  await server.until('it has reconnected', () => server.hellos.length > hellos);
+  server.assign(pod);
+  server.synced();
   await server.until(
     'it reports its pod again',
     () => server.hellos.length > hellos && server.seen.get('a') !== undefined,

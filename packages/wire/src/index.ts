@@ -8,6 +8,7 @@ export * as sectionV1 from './generated/berth/agent/v1/section.ts';
 export * as consensusV1 from './generated/berth/consensus/v1/consensus.ts';
 export * as serverV1 from './generated/berth/server/v1/server.ts';
 export * as registrationV1 from './generated/kubelet/pluginregistration/v1/registration.ts';
+export { type NetworkEntry, networkEntries, networkSection, tableOfEntries } from './network-section.ts';
 export {
   connectingMsMax,
   grpcNetwork,
@@ -17,6 +18,14 @@ export {
   tcpKeepAliveMs,
   withTcpKeepAlive,
 } from './rpc-network.ts';
+export {
+  addHashes,
+  bucketCount,
+  decodeEntries,
+  type EntryChange,
+  encodeEntries,
+  packHashes,
+} from './section-changes.ts';
 export { type ChannelEnd, type ChannelMessage, ChannelSocket, channel, drained } from './streams/channel-socket.ts';
 export { ChannelWebSocket } from './streams/channel-web-socket.ts';
 export { SpdyConnection } from './streams/spdy-connection.ts';

@@ -10,12 +10,13 @@ import {
   policySection,
   type SectionEntries,
 } from '../../../packages/api/src/index.ts';
+import { framed, SectionEncoder } from '../../../packages/control-plane/src/sections/section-encoder.ts';
 import { ClusterZone } from '../../../packages/node-agent/src/dns/cluster-zone.ts';
 import { isClusterNameServer } from '../../../packages/node-agent/src/dns/upstream-servers.ts';
 import type { HostCommands } from '../../../packages/node-agent/src/host/host-commands.ts';
 import { silentLog } from '../../../packages/node-agent/src/logging/log.ts';
 import { ClusterNetwork } from '../../../packages/node-agent/src/network/cluster-network.ts';
-import { wholeUpdate } from '../../../packages/node-agent/src/network/network-update.ts';
+import type { NetworkUpdate } from '../../../packages/node-agent/src/network/network-update.ts';
 import type { NftTool } from '../../../packages/node-agent/src/network/nft-tool.ts';
 import { NodeReach } from '../../../packages/node-agent/src/network/node-reach.ts';
 import { offlineSaveIntervalMs, SavedState } from '../../../packages/node-agent/src/offline/saved-state.ts';
@@ -33,27 +34,30 @@ import {
   type NodeAssignmentOptions,
 } from '../../../packages/node-agent/src/session/node-assignment.ts';
 import { NodeSections } from '../../../packages/node-agent/src/session/node-sections.ts';
+import { PartReceiver } from '../../../packages/node-agent/src/session/part-receiver.ts';
 import { ReportQueue } from '../../../packages/node-agent/src/session/report-queue.ts';
 import { ReturnGrace } from '../../../packages/node-agent/src/session/return-grace.ts';
 import { podOf } from '../../../packages/node-agent/test/support/offline-state.ts';
 import { FakeWorld } from '../../../packages/testing/src/fake-world.ts';
-import { agentV1 } from '../../../packages/wire/src/index.ts';
+import { type agentV1, networkSection } from '../../../packages/wire/src/index.ts';
 
-/** Decodes a message of the server. */
-export type Message = () => AssignmentMessage;
+type Entries = Iterable<readonly [string, object]>;
 
-export function tableMessage(table: agentV1.NetworkTable): Message {
-  const bytes = agentV1.NetworkTable.encode(table).finish();
-  return () => ({ $case: 'network', value: agentV1.NetworkTable.decode(bytes) });
+/** The data of a server's parts for one section. */
+export interface Message {
+  readonly name: string;
+  readonly frames: readonly Buffer[];
 }
 
-export function sectionMessage(
-  name: string,
-  changed: [string, object][],
-  { complete = false }: { complete?: boolean } = {},
-): Message {
-  const entries = changed.map(([key, entry]) => ({ key, json: JSON.stringify(entry) }));
-  return () => ({ $case: 'section', value: { name, version: 1, complete, entries, removedKeys: [] } });
+let version = 0;
+
+/** Adds the entries, or replaces those of `before`. */
+export function sectionMessage(name: string, entries: Entries, before?: Entries): Message {
+  const texts = (all: Entries) => new Map([...all].map(([key, entry]) => [key, JSON.stringify(entry)]));
+  const encoder = new SectionEncoder(name);
+  const changes = before ? encoder.difference(texts(before), texts(entries)) : encoder.resume(texts(entries));
+  const sections = [{ name, version: ++version, directsTraffic: false }];
+  return { name, frames: [...changes, framed({ $case: 'stateComplete', value: { sections } })] };
 }
 
 const clusterCidr = '10.128.0.0/9';
@@ -130,7 +134,7 @@ export class BenchedAgent implements AsyncDisposable {
     checkpoint.put('node', 'self', Buffer.from('{}'));
     checkpoint.put('pods', 'u1', Buffer.from(JSON.stringify(pod)));
     const grace = new ReturnGrace({ nodeName, timers: world.timers, onTable: (table) => this.#network.offer(table) });
-    const onNetwork = (table: agentV1.NetworkTable): void => grace.take(wholeUpdate(table));
+    const onNetwork = (table: NetworkUpdate): void => grace.take(table);
     const options: Partial<NodeAssignmentOptions> = { checkpoint, sections, log, onNetwork };
     this.#assignment = new NodeAssignment(options as NodeAssignmentOptions);
   }
@@ -147,12 +151,18 @@ export class BenchedAgent implements AsyncDisposable {
 
   /** Resolves when the rules, the DNS zone and the checkpoint have the change. */
   async receive(message: Message): Promise<void> {
-    const payload = message();
+    const receiver = new PartReceiver();
     this.#applied = Promise.withResolvers();
-    this.#assignment.take(payload);
-    if (payload.$case === 'network') await this.#tableApplied();
+    for (const frame of message.frames)
+      for (const each of receiver.take(frame)) this.#assignment.take(each as AssignmentMessage);
+    if (message.name === networkSection.name) await this.#tableApplied();
     await setImmediate();
     await this.#checkpoint.idle();
+  }
+
+  /** As at the start of a session, the next checkpoint is written whole. */
+  reconnect(): void {
+    this.#assignment[Symbol.dispose]();
   }
 
   async podChanged(ready: 'True' | 'False'): Promise<void> {

@@ -5,9 +5,9 @@
 
 import { parseArgs } from 'node:util';
 import { formatIpv4, overlaySection, parseIpv4, policySection } from '../../../packages/api/src/index.ts';
-import type { agentV1 } from '../../../packages/wire/src/index.ts';
+import { type agentV1, networkEntries, networkSection } from '../../../packages/wire/src/index.ts';
 import { endpoint, port, service } from '../../support/node-agent/network-table.ts';
-import { BenchedAgent, type Message, sectionMessage, tableMessage } from './benched-agent.ts';
+import { BenchedAgent, type Message, sectionMessage } from './benched-agent.ts';
 
 const endpointsPerService = 30;
 const peerGroups = 9;
@@ -22,12 +22,16 @@ function routeOf(node: number): agentV1.NodeRoute {
   return { nodeName: nodeName(node), nodeIp: address('172.16.0.1', node), podCidr, zone: zoneOf(node) };
 }
 
-function serviceOf(at: number, nodes: number): agentV1.ServiceEntry {
+function serviceOf(at: number, nodes: number, replacements = 0): agentV1.ServiceEntry {
   const isHeadless = at % 10 === 9;
   const endpoints = numbers(endpointsPerService).map((pod) => {
     const node = (at + pod * 167) % nodes;
     const hostname = isHeadless ? `member-${pod}` : '';
-    return endpoint(podIp(node, pod), { nodeName: nodeName(node), zone: zoneOf(node), hostname });
+    return endpoint(podIp(node, pod === 1 ? 1 + (replacements % 2) * 100 : pod), {
+      nodeName: nodeName(node),
+      zone: zoneOf(node),
+      hostname,
+    });
   });
   const clusterIp = isHeadless ? '' : address('10.96.0.10', at);
   return service([port(endpoints)], { namespace: `team-${at % 100}`, name: `service-${at}`, clusterIp });
@@ -83,34 +87,37 @@ async function measure(count: number, rounds: number): Promise<Map<string, numbe
     });
     rows.set(`${name}, ms`, totalMs / rounds);
   };
-  let version = 0;
-  const whole = (): Message => {
-    const services = numbers(count).map((at) => serviceOf(at, count));
-    return tableMessage({ version: ++version, services, routes: numbers(count).map(routeOf) });
-  };
-  const difference = (change: Partial<agentV1.ItemChanges>): Promise<void> => {
-    const items = { routes: [], removedRoutes: [], endpoints: [], ...change };
-    const table = { version: ++version, services: [], routes: [] };
-    return agent.receive(tableMessage({ ...table, difference: { removedServices: [], keepsRoutes: true, items } }));
-  };
+  const table = (services: agentV1.ServiceEntry[], routes: agentV1.NodeRoute[] = []) =>
+    networkEntries({ services, routes });
+  const { name: network } = networkSection;
 
-  await agent.receive(sectionMessage(policySection.name, policiesOf(count), { complete: true }));
+  await agent.receive(sectionMessage(policySection.name, policiesOf(count)));
   await agent.saveOfflineState();
-  await once('first table', whole());
+  await once(
+    'first table',
+    sectionMessage(
+      network,
+      table(
+        numbers(count).map((at) => serviceOf(at, count)),
+        numbers(count).map(routeOf),
+      ),
+    ),
+  );
   await mean('one endpoint replaced', (round) => {
-    const { name, namespace, ports } = serviceOf(round % count, count);
-    const old = ports[0]?.endpoints[1] as agentV1.Endpoint;
-    const changes = { changed: [{ ...old, ip: address(old.ip, 100) }], removed: [`${old.ip}:${old.port}`] };
-    return difference({ endpoints: [{ service: `${namespace}/${name}`, portIndex: 0, ...changes }] });
+    const [before, after] = [0, 1].map((step) =>
+      table([serviceOf(round % count, count, Math.floor(round / count) + step)]),
+    );
+    return agent.receive(sectionMessage(network, after ?? [], before));
   });
-  await mean('one route added', (round) => difference({ routes: [routeOf(count + round)] }));
+  await mean('one route added', (round) => agent.receive(sectionMessage(network, table([], [routeOf(count + round)]))));
   await mean('readiness of a local pod', (round) => agent.podChanged(round % 2 === 0 ? 'False' : 'True'));
-  await once('table of a new session', whole());
+  agent.reconnect();
+  await once('table of a new session', sectionMessage(network, []));
   rows.set('heap with table and policies, MiB', heapMib() - emptyMib);
   await mean('one policy peer changed', (round) =>
     agent.receive(sectionMessage(policySection.name, [peersOf(round, count, 50)])),
   );
-  await agent.receive(sectionMessage(overlaySection.name, numbers(count).map(overlayNodeOf), { complete: true }));
+  await agent.receive(sectionMessage(overlaySection.name, numbers(count).map(overlayNodeOf)));
   await mean('one overlay node added', (round) =>
     agent.receive(sectionMessage(overlaySection.name, [overlayNodeOf(count + round)])),
   );

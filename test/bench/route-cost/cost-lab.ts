@@ -7,6 +7,7 @@ import { connect } from 'node:tls';
 import { type ProxySectionEntry, proxySection } from '@berth/api';
 import { freePorts } from '@berth/testing';
 import { realWorld } from '@berth/world';
+import { EarlierServerState } from '../../../packages/node-agent/src/earlier-releases/earlier-servers.ts';
 import { silentLog } from '../../../packages/node-agent/src/logging/log.ts';
 import { NodeSections } from '../../../packages/node-agent/src/session/node-sections.ts';
 import { ApiClient, adminIdentity } from '../../support/control-plane/running-server.ts';
@@ -46,6 +47,7 @@ interface Parts {
 export class CostLab {
   readonly #parts: Parts;
   readonly #agentPeakMs = turnProbe();
+  readonly #received = new EarlierServerState((name, content) => this.#sections.set(name, content));
   readonly #sections = new NodeSections({
     world: realWorld,
     log: silentLog,
@@ -172,7 +174,7 @@ export class CostLab {
       this.#agent ??= this.#session();
       const { received } = this.#agent;
       const message = received.splice(0, received.findIndex(({ $case }) => $case === 'section') + 1).at(-1);
-      if (message?.$case === 'section') this.#sections.take(message.value);
+      if (message?.$case === 'section') this.#received.takeSection(message.value);
       await sleep(5);
     }
   }

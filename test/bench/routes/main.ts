@@ -2,7 +2,7 @@
 
 import { type Kind, kinds, resources } from '../../../packages/api/src/index.ts';
 import { proxyProvider } from '../../../packages/control-plane/src/ingress/proxy-provider.ts';
-import { SectionFeed, sectionUpdates } from '../../../packages/control-plane/src/sections/section-feed.ts';
+import { SectionFeed } from '../../../packages/control-plane/src/sections/section-feed.ts';
 import type { SectionContext } from '../../../packages/control-plane/src/sections/section-provider.ts';
 import {
   type AnyObject,
@@ -65,7 +65,7 @@ class RouteServer {
 
   updateNode(): void {
     const section = this.#feed.read('n1');
-    sectionUpdates('ingress', this.#sent, section);
+    this.#feed.encoder.difference(this.#sent ?? new Map(), section.entries);
     this.#sent = section.entries;
   }
 

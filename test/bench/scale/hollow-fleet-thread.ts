@@ -63,18 +63,9 @@ const log: Log = {
 const nodes = new Map<number, HollowNode>();
 let added = 0;
 
-/** Most large messages are the same for all nodes. Decoding each once leaves the CPU to the servers. */
-const recent: (readonly [Buffer, agentV1.ServerMessage])[] = [];
-
 function decode(bytes: Buffer): agentV1.ServerMessage {
   counts.bytes += bytes.length;
-  if (bytes.length < 200) return agentV1.ServerMessage.decode(bytes);
-  const known = recent.find(([other]) => other.equals(bytes));
-  if (known !== undefined) return known[1];
-  const message = agentV1.ServerMessage.decode(bytes);
-  if (message.message?.$case === 'network' || message.message?.$case === 'section')
-    recent.length = Math.min(16, recent.unshift([bytes, message]));
-  return message;
+  return agentV1.ServerMessage.decode(bytes);
 }
 
 const service = agentV1.AgentGatewayService;

@@ -1,10 +1,11 @@
-import { formatTime, type Node, type Pod, type PodStatus } from '@berth/api';
-import type { agentV1, RpcNetwork } from '@berth/wire';
-import { realWorld } from '@berth/world';
+import { barrierTimeoutMs, formatTime, type Node, type Pod, type PodStatus } from '@berth/api';
+import { type agentV1, networkSection, type RpcNetwork } from '@berth/wire';
+import { realWorld, type World } from '@berth/world';
 import type { NodeIdentity } from '../../../packages/node-agent/src/identity/node-identity.ts';
 import { type Log, silentLog } from '../../../packages/node-agent/src/logging/log.ts';
 import { KnownServers } from '../../../packages/node-agent/src/session/known-servers.ts';
 import type { NodeEpoch } from '../../../packages/node-agent/src/session/node-epoch.ts';
+import { ReceivedState } from '../../../packages/node-agent/src/session/received-state.ts';
 import { ReportQueue } from '../../../packages/node-agent/src/session/report-queue.ts';
 import type { ServerPayload } from '../../../packages/node-agent/src/session/server-session.ts';
 import { SessionClient } from '../../../packages/node-agent/src/session/session-client.ts';
@@ -20,6 +21,10 @@ export interface HollowNodeOptions {
   readonly network?: HollowNetwork;
   readonly epoch?: NodeEpoch;
   readonly rpc?: RpcNetwork;
+  readonly world?: World;
+  /** Default: one that keeps only hashes. With `none`, the node speaks the protocol of 0.2.0. */
+  readonly state?: ReceivedState | 'none';
+  readonly onMessage?: (payload: ServerPayload) => void;
   readonly onSession?: () => void;
   /** Of the session client. Default: none. */
   readonly log?: Log;
@@ -38,19 +43,17 @@ export interface HollowNode extends AsyncDisposable {
   reportUsage(): void;
 }
 
-/** A terminating pod waits at most this long for its barrier, as on a real node. */
-const barrierTimeoutMs = 5_000;
-
 /**
  * A node without a host: every pod is ready as soon as it is assigned, and gone as soon as it is deleted. It uses the
  * real session client, so it reconnects and reports its pods again. Resolves on the first welcome.
  */
 export async function openHollowNode(options: HollowNodeOptions): Promise<HollowNode> {
-  const { identity, onRemoved, capacity, network, rpc } = options;
+  const { identity, onRemoved, capacity, network, rpc, world = realWorld } = options;
+  const state = options.state === 'none' ? undefined : (options.state ?? new ReceivedState(() => []));
   const files = { loadServers: async () => undefined, saveServers: async () => undefined };
   const servers = await KnownServers.open(files, identity.servers, silentLog);
   const reports = new ReportQueue(() => client.flush());
-  const pods = new HollowPods(reports, { hasNetwork: network !== undefined });
+  const pods = new HollowPods(reports, world, { hasNetwork: network !== undefined });
   const welcomed = Promise.withResolvers<void>();
   const addresses = network && [{ type: 'InternalIP', address: network.address }];
   const node = { metadata: network?.metadata ?? {}, spec: {}, status: { capacity, allocatable: capacity, addresses } };
@@ -58,7 +61,7 @@ export async function openHollowNode(options: HollowNodeOptions): Promise<Hollow
     identity: () => identity,
     servers,
     epoch: options.epoch ?? memoryEpoch(),
-    world: realWorld,
+    world,
     log: options.log ?? silentLog,
     reports,
     ...(rpc && { rpc }),
@@ -72,14 +75,22 @@ export async function openHollowNode(options: HollowNodeOptions): Promise<Hollow
       protocolVersion: 1,
       agentVersion: '0.1.0',
       ...(network && { features: { sections: [...network.sections], appliesItemChanges: true } }),
+      state: state?.offer(),
       node: Buffer.from(JSON.stringify(node)),
     }),
     onWelcome() {
+      state?.begin();
       pods.begin();
       welcomed.resolve();
       options.onSession?.();
     },
-    onMessage: (payload) => pods.take(payload),
+    onMessage(payload, { intervalFactor }) {
+      if (payload.$case === 'sectionChange') state?.change(payload.value);
+      if (payload.$case === 'stateComplete') state?.complete(payload.value);
+      pods.heartbeatFactor = intervalFactor;
+      pods.take(payload);
+      options.onMessage?.(payload);
+    },
     onUnreachable: () => undefined,
     onCaBundle: () => undefined,
     onRemoved,
@@ -92,6 +103,10 @@ export async function openHollowNode(options: HollowNodeOptions): Promise<Hollow
 }
 
 class HollowPods {
+  heartbeatFactor = 1;
+  readonly #world: World;
+  /** As on a real node, nothing is confirmed before `synced`. */
+  #held: ServerPayload[] | undefined;
   readonly #reports: ReportQueue;
   readonly #running = new Set<string>();
   /** The pods that the current session has listed, up to `synced`. */
@@ -103,19 +118,21 @@ class HollowPods {
   /** The terminating pods. Each waits for the barrier of the first table after its deletion. */
   readonly #draining = new Set<{ readonly deletedAt: number; barrier?: number; finish(): void }>();
 
-  constructor(reports: ReportQueue, { hasNetwork }: { readonly hasNetwork: boolean }) {
+  constructor(reports: ReportQueue, world: World, { hasNetwork }: { readonly hasNetwork: boolean }) {
     this.#reports = reports;
+    this.#world = world;
     this.#hasNetwork = hasNetwork;
   }
 
   usage(): agentV1.NodeUsage {
     const usage = { cpuNanocores: 1_000_000, memoryBytes: 2 ** 24, windowMs: 5_000 };
     const pods = [...this.#running].map((uid) => ({ uid, containers: [{ name: 'main', usage }] }));
-    return { takenAtMs: Date.now(), node: usage, pods, series: [] };
+    return { takenAtMs: Math.round(this.#world.clock.wallMs()), node: usage, pods, series: [] };
   }
 
   begin(): void {
     this.#named = new Set();
+    this.#held = [];
   }
 
   take(payload: ServerPayload): void {
@@ -126,24 +143,33 @@ class HollowPods {
     if (payload.$case === 'pod') this.#assigned(JSON.parse(Buffer.from(payload.value.pod).toString()) as Pod);
     if (payload.$case === 'reportPod') this.#reports.repeatPod(payload.value.uid);
     if (payload.$case === 'podGone') this.#forget(payload.value.uid);
-    if (this.#hasNetwork) this.#takeNetwork(payload);
+    if (this.#held === undefined) this.#takeNetwork(payload);
+    else if (payload.$case !== 'sectionChange') this.#held.push(payload);
     if (payload.$case === 'synced') {
+      for (const each of this.#held ?? []) this.#takeNetwork(each);
+      this.#held = undefined;
       this.#reports.retainOnly(this.#named);
       for (const uid of this.#running) if (!this.#named.has(uid)) this.#running.delete(uid);
     }
   }
 
   #takeNetwork({ $case, value }: ServerPayload): void {
-    if ($case === 'section' && !value.hasMoreParts) this.#reports.sectionApplied(value);
+    if (!this.#hasNetwork) return;
+    if ($case === 'stateComplete') for (const { name, version } of value.sections) this.#applied(name, version);
+    if ($case === 'section' && !value.hasMoreParts) this.#applied(value.name, value.version);
+    if ($case === 'network') this.#applied(networkSection.name, value.version);
     if ($case === 'barrier')
       for (const { barrier = Number.POSITIVE_INFINITY, finish } of this.#draining)
         if (barrier <= value.revision) finish();
-    if ($case !== 'network') return;
-    this.#reports.networkApplied(value.version);
+  }
+
+  #applied(name: string, version: number): void {
+    this.#reports.sectionApplied({ name, version });
+    if (name !== networkSection.name) return;
     for (const pod of this.#draining) {
-      if (pod.barrier !== undefined || pod.deletedAt >= value.version) continue;
-      pod.barrier = value.version;
-      this.#reports.barrier(value.version);
+      if (pod.barrier !== undefined || pod.deletedAt >= version) continue;
+      pod.barrier = version;
+      this.#reports.barrier(version);
     }
   }
 
@@ -154,7 +180,7 @@ class HollowPods {
       this.#reports.podStatus({ namespace, name, uid, status: Buffer.alloc(0), gone: true });
     };
     const pod = { deletedAt: Number(resourceVersion), finish };
-    const timer = realWorld.timers.after(barrierTimeoutMs, finish);
+    const timer = this.#world.timers.after(barrierTimeoutMs(this.heartbeatFactor), finish);
     if (this.#running.delete(uid) && this.#hasNetwork) this.#draining.add(pod);
     else finish();
   }
@@ -166,7 +192,9 @@ class HollowPods {
     else if (!this.#running.has(uid)) {
       this.#running.add(uid);
       this.#made += 1;
-      const status = Buffer.from(JSON.stringify(readyStatus(spec, `${this.#block}.${2 + (this.#made % 250)}`)));
+      const status = Buffer.from(
+        JSON.stringify(readyStatus(spec, `${this.#block}.${2 + (this.#made % 250)}`, this.#world)),
+      );
       this.#reports.podStatus({ namespace, name, uid, status, gone: false });
     }
   }
@@ -177,8 +205,8 @@ class HollowPods {
   }
 }
 
-function readyStatus({ containers }: Pod['spec'], podIP: string): PodStatus {
-  const now = formatTime(Date.now());
+function readyStatus({ containers }: Pod['spec'], podIP: string, { clock }: World): PodStatus {
+  const now = formatTime(clock.wallMs());
   const conditions = (['Initialized', 'ContainersReady', 'Ready'] as const).map((type) => ({
     type,
     status: 'True' as const,

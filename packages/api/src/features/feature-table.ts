@@ -39,6 +39,7 @@ const rows = {
   directoryRecords: { title: 'records of volume directories', since: '0.3.0', needs: 'both', earlier: 'harmless' },
   imageCopies: { title: 'copies and backups of loaded images', since: '0.3.0', needs: 'both', earlier: 'harmless' },
   retainedLogs: { title: 'logs of deleted pods', since: '0.3.0', needs: 'both', earlier: 'harmless' },
+  resumedSessions: { title: 'sessions that resume', since: '0.3.0', needs: 'both', earlier: 'harmless' },
   itemChanges: { title: 'updates of single endpoints', since: '0.2.0', needs: 'nodes', earlier: 'harmless' },
   syncGrace: { title: 'the grace period of syncing nodes', since: '0.3.0', needs: 'servers', earlier: 'harmless' },
   revisionPorts: {

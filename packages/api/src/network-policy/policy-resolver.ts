@@ -62,7 +62,7 @@ interface PeerGroup {
   readonly names: ReadonlyMap<number, string>;
   /** All sections that use the group share this map. */
   readonly entries: ReadonlyMap<string, PolicyPeersEntry>;
-  /** The nodes whose sections have used it. */
+  /** The nodes whose sections use it. */
   readonly nodes: Set<string>;
 }
 
@@ -79,14 +79,14 @@ interface SectionDraft {
 
 /**
  * Computes the policy section of each node. The members of a selector are looked up once for all nodes, and kept until
- * one of them changes. After a change of a policy, a namespace, a node or the proxy's ports, use a new resolver.
+ * one of them changes. After a change of the mode, a node, or the proxy's ports or namespace, use a new resolver.
  */
 export class PolicyResolver {
   readonly #cluster: PolicyCluster;
   readonly #groups = new Map<string, PeerGroup>();
   readonly #drafts = new Map<string, SectionDraft>();
   readonly #policies = new Map<string, readonly SelectingPolicy[]>();
-  readonly #proxyRules = new Map<NetworkPolicy, readonly ResolvedRule[]>();
+  readonly #proxyRules = new WeakMap<NetworkPolicy, readonly ResolvedRule[]>();
   #proxies: ProxyPeers | undefined;
 
   constructor(cluster: PolicyCluster) {
@@ -95,15 +95,41 @@ export class PolicyResolver {
 
   /** Call with the states of a pod before and after a change. Returns the nodes whose sections may have changed. */
   podChanged(states: readonly PolicyPod[]): ReadonlySet<string> {
-    const affected = new Set(states.map(({ nodeName }) => nodeName));
-    for (const nodeName of affected) this.#drafts.delete(nodeName);
+    const isAffected = (query: PeerQuery): boolean =>
+      states.some((pod) => this.#coversNamespace(query, pod.namespace) && isMember(query, pod));
+    return this.#dropDrafts(states).union(this.#dropGroups(isAffected));
+  }
+
+  /** Like `podChanged`, for a policy. The policies of a namespace share their limits, so all its pods are affected. */
+  policyChanged(namespace: string): ReadonlySet<string> {
+    this.#policies.delete(namespace);
+    const affected = this.#dropDrafts(this.#cluster.podsIn(namespace, {}));
+    for (const [key, { nodes }] of this.#groups) if (nodes.size === 0) this.#groups.delete(key);
+    return affected;
+  }
+
+  /** Like `podChanged`, with the labels of a namespace; undefined where it does not exist. */
+  namespaceChanged(before: Labels | undefined, after: Labels | undefined): ReadonlySet<string> {
+    return this.#dropGroups(({ namespaces }) => {
+      if (typeof namespaces === 'string') return false;
+      const [was, is] = [before, after].map((labels) => labels !== undefined && matchesLabels(namespaces, labels));
+      return was !== is;
+    });
+  }
+
+  #dropDrafts(pods: readonly PolicyPod[]): ReadonlySet<string> {
+    const affected = new Set(pods.map(({ nodeName }) => nodeName));
+    for (const nodeName of affected) {
+      for (const key of this.#drafts.get(nodeName)?.groups.keys() ?? []) this.#groups.get(key)?.nodes.delete(nodeName);
+      this.#drafts.delete(nodeName);
+    }
+    return affected;
+  }
+
+  #dropGroups(isAffected: (query: PeerQuery) => boolean): ReadonlySet<string> {
+    const affected = new Set<string>();
     for (const [key, { nodes, queries }] of this.#groups) {
-      if (
-        !states.some((pod) =>
-          queries.some((query) => this.#coversNamespace(query, pod.namespace) && isMember(query, pod)),
-        )
-      )
-        continue;
+      if (!queries.some(isAffected)) continue;
       this.#groups.delete(key);
       for (const nodeName of nodes) affected.add(nodeName);
     }
@@ -112,8 +138,9 @@ export class PolicyResolver {
 
   sectionOf(nodeName: string): PolicySection {
     if (this.#cluster.policies().length === 0) return new Map();
-    const draft = this.#drafts.get(nodeName) ?? this.#draftOf(nodeName);
-    if (!draft.readsPeerPorts) this.#drafts.set(nodeName, draft);
+    const known = this.#drafts.get(nodeName);
+    const draft = known?.readsPeerPorts === false ? known : this.#draftOf(nodeName);
+    this.#drafts.set(nodeName, draft);
     const parts = new Map<string, PolicySection>([['', draft.entries]]);
     for (const [key, queries] of draft.groups) {
       const { entries, nodes } = this.#groupOf(key, queries);

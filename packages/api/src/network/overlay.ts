@@ -45,6 +45,8 @@ export interface OverlayNode {
   readonly supportsOverlay: boolean;
   readonly facts?: NodeNetworkFacts;
   readonly rotationRequest?: string;
+  /** If two nodes report the same key, agents ignore the later one. Servers up to 0.2.0 order the entries instead. */
+  readonly createdAt?: string;
 }
 
 /** The entry `settings` of the overlay section. */

@@ -1,7 +1,7 @@
 import type { serverV1 } from '@berth/wire';
 import type { World } from '@berth/world';
 import { Metadata, status } from '@grpc/grpc-js';
-import { barrierTimeoutMs, type FeedPeer } from '../gateway/node-feeds.ts';
+import type { FeedPeer } from '../gateway/node-feeds.ts';
 import type { ServerClients } from './server-clients.ts';
 
 const shareTimeoutMs = 2_000;
@@ -18,14 +18,12 @@ export function feedPeer(
   const send = (reports: serverV1.SharedReport[]): void =>
     void clients.to(gatewayAddress).shareReports({ reports }, new Metadata(), within(shareTimeoutMs), () => undefined);
   return {
-    awaitApplied: (revision) =>
+    awaitApplied: (revision, timeoutMs) =>
       new Promise((resolve) =>
-        clients
-          .to(gatewayAddress)
-          .awaitApplied({ revision }, new Metadata(), within(barrierTimeoutMs), (error, response) =>
-            // A server that is down has no sessions, and one of an earlier release cannot tell.
-            resolve(error === null ? response.applied : error.code !== status.DEADLINE_EXCEEDED),
-          ),
+        clients.to(gatewayAddress).awaitApplied({ revision }, new Metadata(), within(timeoutMs), (error, response) =>
+          // A server that is down has no sessions, and one of an earlier release cannot tell.
+          resolve(error === null ? response.applied : error.code !== status.DEADLINE_EXCEEDED),
+        ),
       ),
     shareReports(reports) {
       let message: serverV1.SharedReport[] = [];

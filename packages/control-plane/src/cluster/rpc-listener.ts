@@ -109,7 +109,7 @@ function usageHistoryHandler({
   };
 }
 
-/** The generated service, except that a network table or section that goes to many agents is encoded once. */
+/** The generated service, except that a network table or section that goes to many agents of 0.2.0 is encoded once. */
 function sharedAgentGateway(): typeof agentV1.AgentGatewayService {
   const encoded = new WeakMap<object, Buffer>();
   const { session } = agentV1.AgentGatewayService;

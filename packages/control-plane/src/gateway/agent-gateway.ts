@@ -1,5 +1,4 @@
-import type { ConfigKind } from '@berth/api';
-import { backoffDelay, originalName, resources } from '@berth/api';
+import { backoffDelay, resources } from '@berth/api';
 import { heartbeatFactor, reconnectDelayMs } from '@berth/controllers';
 import type { ObjectChange, Registry } from '@berth/registry';
 import type { Store } from '@berth/store';
@@ -9,9 +8,10 @@ import { status } from '@grpc/grpc-js';
 import type { Registry as MetricsRegistry } from 'prom-client';
 import type { TunnelRequest } from '../http/tunnel-port.ts';
 import type { RecordEvent } from '../loops/event-recorder.ts';
+import { SendWindow } from '../sections/send-window.ts';
 import { AgentReports, type AgentReportsOptions } from './agent-reports.ts';
 import { AgentSession, type SessionCall } from './agent-session.ts';
-import { configKinds } from './config-kinds.ts';
+import { ConfigDispatch, nodeOf } from './config-dispatch.ts';
 import { DuplicateAgents, type RivalSource } from './duplicate-agents.ts';
 import { defaultGatewayLimits, type GatewayLimits, silenceTickMs } from './gateway-limits.ts';
 import { type GatewayMetrics, gatewayMetrics } from './gateway-metrics.ts';
@@ -59,10 +59,6 @@ export interface SessionChange {
 /** Leaves time for the rest of a shutdown, which is cut off after 15 s. */
 const goodbyeSpreadMsMax = 8_000;
 
-const kindOfResource: ReadonlyMap<string, ConfigKind> = new Map(
-  Object.entries(configKinds).map(([kind, { resource }]) => [resource, kind as ConfigKind]),
-);
-
 /**
  * The gRPC gateway for agents. It keeps one session per node, feeds it from the object cache and writes its reports
  * through the registry.
@@ -75,6 +71,8 @@ export class AgentGateway implements AsyncDisposable {
   readonly #limits: GatewayLimits;
   readonly #sessions = new Map<string, AgentSession>();
   readonly #syncing = new WeakSet<AgentSession>();
+  readonly #window = new SendWindow();
+  readonly #configs = new ConfigDispatch(this.#sessions);
   readonly #listeners = new Set<(change: SessionChange) => void>();
   readonly #roster: ServerRoster;
   readonly #reports: AgentReports;
@@ -83,7 +81,6 @@ export class AgentGateway implements AsyncDisposable {
   readonly #ticker: Disposable;
   /** Why agents are redirected to other servers, once that has started. */
   #redirectReason: string | undefined;
-  #turn = Promise.resolve();
 
   constructor(options: AgentGatewayOptions) {
     const { cache, log, metrics, registry, world } = options;
@@ -113,6 +110,7 @@ export class AgentGateway implements AsyncDisposable {
     this.#following = cache.onChange((change) => this.#dispatch(change));
     this.#ticker = onSharedTick(world.timers, silenceTickMs, () => {
       this.#checkTimeouts();
+      this.#window.tick();
       this.reportImpairment();
       const removal = options.removal?.();
       // A removed server no longer reports its sessions, so the cluster would consider its nodes lost.
@@ -219,20 +217,26 @@ export class AgentGateway implements AsyncDisposable {
     // Not logged, because agents retry constantly during quorum loss.
     if (impairment !== undefined && hello.hasSession === true)
       return endWithStatus(call, status.UNAVAILABLE, impairment);
+    if (this.#window.isFull && hello.hasSession === true)
+      return endWithStatus(call, status.UNAVAILABLE, 'this server is busy sending other nodes their state');
     if (isSilenced(hello, cache)) return endWithStatus(call, status.UNAVAILABLE, 'a drill has silenced this node');
     let confirmed = 0;
+    const factor = heartbeatFactor(this.#nodeCount(), this.#sessions.size);
     const session: AgentSession = new AgentSession({
       call,
-      node,
       process: admission.process,
-      understandsRejection: hello.isDuplicate !== undefined,
+      ...{ hello, node, cache, world },
+      window: this.#window,
+      heartbeatFactor: factor,
+      tickMs: () => this.feeds.tickMs,
       onConditionsChange: () => this.#reports.nodeChanged(session),
-      opensStreams: hello.opensStreams === true,
-      streamsLogs: hello.streamsLogs === true,
-      understandsImpairment: hello.hasSession !== undefined,
-      cache,
+      onReference: (key, change) => this.#configs.referenceChanged(session, key, change),
+      onSynced: () => {
+        if (this.#syncing.delete(session)) this.#notify(this.#stateOf(session));
+        log.info({ node: nodeName, revision: confirmed }, 'agent session synced');
+      },
       servers: () => this.#roster.current,
-      feeds: this.feeds.forSession(hello, node),
+      sections: this.feeds.forSession(hello),
       confirmedRevision: () => confirmed,
     });
     this.#begin(session);
@@ -245,29 +249,19 @@ export class AgentGateway implements AsyncDisposable {
         clusterDomain,
         clusterDns: '',
         confirmsBarriers: true,
+        ...(hello.state && { sendsParts: true }),
       },
     });
     session.serversChanged();
     session.reportImpairment(impairment);
-    const factor = heartbeatFactor(this.#nodeCount(), this.#sessions.size);
-    const turn = factor > 1 ? session.awaitTurn(factor, this.#nextTurn()) : session.sendAll();
+    if (factor > 1) session.acknowledge({ sequence: 0 });
     this.#reports.follow(call, session, node);
-    if (factor > 1) await turn;
+    await this.feeds.refresh(session);
+    session.sendAll();
     confirmed = await this.#confirm(session);
     if (session.ended.aborted) return;
-    this.feeds.refresh();
-    session.sendSynced();
-    if (this.#syncing.delete(session)) this.#notify(this.#stateOf(session));
-    log.info({ node: nodeName, revision: confirmed }, 'agent session synced');
-  }
-
-  /**
-   * When a server is lost, all its agents arrive at once. Each gets its state in its own turn of the event loop, so that
-   * heartbeats are answered in between.
-   */
-  #nextTurn(): Promise<void> {
-    this.#turn = this.#turn.then(() => new Promise((resolve) => this.#options.world.timers.soon(resolve)));
-    return this.#turn;
+    await this.feeds.refresh(session);
+    session.sendAll('synced');
   }
 
   #reject(call: SessionCall, { code, message }: Rejected): void {
@@ -284,11 +278,11 @@ export class AgentGateway implements AsyncDisposable {
     if (reconnectDelayMs(this.#nodeCount()) > 0) this.#syncing.add(session);
     this.#notify(this.#stateOf(session));
     session.ended.addEventListener('abort', () => this.#ended(session), { once: true });
+    session.ended.addEventListener('abort', () => this.feeds.progressed(session), { once: true });
   }
 
   #ended(session: AgentSession): void {
     const { nodeName, processId } = session;
-    this.feeds.progressed(session);
     const isReplaced = this.#sessions.get(nodeName) !== session;
     this.metrics.sessionsEnded.inc({ cause: isReplaced ? 'replaced' : 'closed' });
     if (isReplaced) return;
@@ -337,15 +331,7 @@ export class AgentGateway implements AsyncDisposable {
       return;
     }
     if (resource === 'nodes') this.#dispatchNode(key, change);
-    const kind = kindOfResource.get(resource);
-    if (kind === undefined) return;
-    const [name = '', namespace = ''] = key.split('/').reverse();
-    const original = originalName(change.before ?? change.after ?? { metadata: {} });
-    for (const session of this.#sessions.values()) {
-      if (original !== undefined) session.configChanged({ kind, namespace, name: original });
-      session.configChanged({ kind, namespace, name });
-      if (kind === 'PersistentVolume') session.volumeChanged(name);
-    }
+    else this.#configs.dispatch(change);
   }
 
   #dispatchPod(key: string, { after, before }: ObjectChange): void {
@@ -385,10 +371,6 @@ export class AgentGateway implements AsyncDisposable {
       if (problem !== undefined) session.end(status.DEADLINE_EXCEEDED, problem);
     }
   }
-}
-
-function nodeOf(pod: ObjectChange['after']): string | undefined {
-  return (pod?.['spec'] as { readonly nodeName?: string } | undefined)?.nodeName;
 }
 
 function ended(session: AgentSession): Promise<void> {

@@ -71,7 +71,7 @@ export class AgentReports {
     const reporter: Reporter = { nodeName, context, signal };
     call.on('data', ({ message }: agentV1.AgentMessage) => {
       if (signal.aborted) return;
-      session.recordMessage();
+      session.recordMessage(message);
       if (message !== undefined) this.#take(message, session, { check, registration, reporter });
     });
     // The agent has closed its side of the stream and is disconnecting.
@@ -93,7 +93,7 @@ export class AgentReports {
       case 'heartbeat':
         if (message.value.wallMs !== undefined)
           session.conditions.noteClock(message.value.wallMs - this.#options.world.clock.wallMs());
-        session.acknowledge(message.value);
+        this.#options.feeds.progressed(session);
         return;
       case 'nodeStatus': {
         const status = check.nodeStatus(message.value.status);
@@ -107,11 +107,7 @@ export class AgentReports {
         this.#takeEvent(check.event(message.value), session.nodeName);
         return;
       case 'networkApplied':
-        session.feeds.networkApplied(message.value.version);
-        this.#options.feeds.progressed(session);
-        return;
       case 'sectionApplied':
-        session.feeds.sectionApplied(message.value);
         this.#options.feeds.progressed(session);
         return;
       case 'sectionReport':

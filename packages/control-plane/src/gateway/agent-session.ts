@@ -1,32 +1,40 @@
 import { type ConfigReference, configKey, type Node } from '@berth/api';
 import type { agentV1, serverV1 } from '@berth/wire';
+import type { World } from '@berth/world';
 import type { ServerDuplexStream, status } from '@grpc/grpc-js';
-import { type AssignmentSource, NodeAssignment } from './node-assignment.ts';
+import { EarlierAgentSender } from '../earlier-releases/earlier-agents.ts';
+import { coalesceMs } from '../sections/paced-announcer.ts';
+import { PartSender } from '../sections/part-sender.ts';
+import type { SendWindow } from '../sections/send-window.ts';
+import type { AgentPayload, Message, Outgoing, SessionProtocol } from '../sections/session-protocol.ts';
+import type { SessionSections } from '../sections/session-sections.ts';
+import { type AssignmentSource, NodeAssignment, type OnReference } from './node-assignment.ts';
 import { endWithStatus } from './rpc-caller.ts';
 import { SessionConditions } from './session-conditions.ts';
-import type { SessionFeeds } from './session-feeds.ts';
-import { type Message, SessionOutbox } from './session-outbox.ts';
+import { SessionOutbox } from './session-outbox.ts';
 
 export type SessionCall = ServerDuplexStream<agentV1.AgentMessage, agentV1.ServerMessage>;
 
 export interface AgentSessionOptions {
   readonly call: SessionCall;
   readonly process: serverV1.AgentProcess;
-  /** See `Hello.is_duplicate`. */
-  readonly understandsRejection: boolean;
+  readonly hello: agentV1.Hello;
+  readonly world: World;
+  readonly window: SendWindow;
+  readonly heartbeatFactor: number;
+  /** The session gets one message with changes or an acknowledgement in this time. */
+  tickMs(): number;
   onConditionsChange(): void;
-  /** See `Hello.opens_streams`. */
-  readonly opensStreams: boolean;
-  /** See `Hello.streams_logs`. */
-  readonly streamsLogs: boolean;
-  /** See `Hello.has_session`. */
-  readonly understandsImpairment: boolean;
+  /** Called when the agent has received its first state. */
+  onSynced(): void;
+  /** Called when the session starts or stops to refer to an object. */
+  readonly onReference: OnReference;
   readonly cache: AssignmentSource;
   /** The Node as the agent's hello describes it. */
   readonly node?: Node | undefined;
   /** Returns the current server list; called at send time. */
   servers(): agentV1.Servers;
-  readonly feeds: SessionFeeds;
+  readonly sections: SessionSections;
   /** Revision up to which a quorum has confirmed what is sent; read when `synced` is sent. */
   confirmedRevision(): number;
 }
@@ -35,7 +43,7 @@ export interface AgentSessionOptions {
 export interface SilenceLimits {
   readonly silentTicks: number;
   readonly blockedTicks: number;
-  /** Multiplies `silentTicks` once it has been sent to the agent. */
+  /** Multiplies both limits once it has been sent to the agent. */
   readonly heartbeatFactor: number;
 }
 
@@ -55,11 +63,13 @@ export class AgentSession {
   readonly streamsLogs: boolean;
   readonly understandsRejection: boolean;
   readonly conditions: SessionConditions;
-  readonly feeds: SessionFeeds;
+  readonly sections: SessionSections;
   readonly #call: SessionCall;
   readonly #options: AgentSessionOptions;
   readonly #assignment: NodeAssignment;
   readonly #outbox: SessionOutbox;
+  readonly #protocol: SessionProtocol;
+  readonly #held: Disposable;
   readonly #ended = new AbortController();
   #reportedImpairment: string | undefined;
   #owesSynced = false;
@@ -67,22 +77,41 @@ export class AgentSession {
   #ageTicks = 0;
   #silentTicks = 0;
   #blockedTicks = 0;
-  #heartbeatFactor = 1;
+  #writtenAtTick = 0;
+  #nextTurnMs = 0;
+  #turn: Disposable | undefined;
+  #heartbeatFactor: number;
   #sentHeartbeatFactor = 1;
   #unacknowledgedTicks = 0;
 
   constructor(options: AgentSessionOptions) {
+    const { hello, onSynced, sections, world } = options;
     this.nodeName = options.process.nodeName;
     this.processId = options.process.processId;
-    this.understandsRejection = options.understandsRejection;
+    this.understandsRejection = hello.isDuplicate !== undefined;
     this.conditions = new SessionConditions(options.onConditionsChange);
-    this.opensStreams = options.opensStreams;
-    this.streamsLogs = options.streamsLogs;
-    this.feeds = options.feeds;
+    this.opensStreams = hello.opensStreams === true;
+    this.streamsLogs = hello.streamsLogs === true;
+    this.sections = sections;
+    this.#heartbeatFactor = options.heartbeatFactor;
     this.#call = options.call;
     this.#options = options;
-    this.#assignment = new NodeAssignment(this.nodeName, options.cache, options.node);
-    this.#outbox = new SessionOutbox(options.call, (mark) => this.#render(mark));
+    this.#assignment = new NodeAssignment(this.nodeName, options.cache, options.node, options.onReference);
+    const window = options.window.share(() => this.#outbox.flush());
+    const context = { hello, sections, window, world, onSynced, heartbeatFactor: () => this.#heartbeatFactor };
+    this.#protocol = hello.state ? new PartSender(context) : new EarlierAgentSender(context, options.node);
+    const next: SessionProtocol['next'] = (take) => {
+      const messages = this.ended.aborted ? undefined : this.#protocol.next(take);
+      if (messages?.[0]?.$case === 'part') this.#acknowledged();
+      return messages;
+    };
+    this.#outbox = new SessionOutbox(options.call, { next }, (mark) => this.#render(mark));
+    this.#held = this.#outbox.holdMarks();
+    // A pod that changes before `sendAll` must not get ahead of its policies.
+    this.#outbox.mark('node', 'volumes', 'sections');
+    this.ended.addEventListener('abort', () => {
+      for (const part of [window, this.#turn, this.#assignment]) part?.[Symbol.dispose]();
+    });
     const ended = (): void => this.#ended.abort(new Error(`the session of node ${this.nodeName} has ended`));
     options.call.once('close', ended);
     options.call.once('cancelled', ended);
@@ -102,31 +131,16 @@ export class AgentSession {
     return this.#outbox.waiting;
   }
 
-  /** Sends everything that is assigned to the node. */
-  sendAll(): void {
+  /** Sends everything of the node that is out of date. Nothing of it is sent before the first call. */
+  sendAll(...then: readonly 'synced'[]): void {
     const localVolumes = this.#assignment.localVolumesToRemove().map(localVolumeMark);
-    const sections = this.feeds.sectionNames().map(sectionMark);
     const pods = this.#assignment.podKeys().map(podMark);
-    this.#outbox.mark('node', 'volumes', ...sections, ...pods, ...localVolumes, 'network');
-  }
-
-  /** Tells the agent of a large cluster its heartbeat factor, and sends it no state until `turn` has resolved. */
-  async awaitTurn(heartbeatFactor: number, turn: Promise<void>): Promise<void> {
-    this.#heartbeatFactor = heartbeatFactor;
-    this.acknowledge({ sequence: 0 });
-    using _held = this.#outbox.holdMarks();
-    this.sendAll();
-    await turn;
-  }
-
-  /** Sends everything that is out of date, followed by `synced`. */
-  sendSynced(): void {
-    this.sendAll();
-    this.#outbox.mark('synced');
+    this.#outbox.mark('node', 'volumes', 'sections', ...pods, ...localVolumes, ...then);
+    this.#held[Symbol.dispose]();
   }
 
   serversChanged(): void {
-    this.#outbox.mark('servers');
+    this.send({ $case: 'servers', value: this.#options.servers() });
   }
 
   /** Asks the agent to report a pod again, because its status was overwritten. */
@@ -154,13 +168,23 @@ export class AgentSession {
     if (this.#assignment.removal(name).length > 0) this.#outbox.mark(localVolumeMark(name));
   }
 
-  networkChanged(): void {
-    this.#outbox.mark('network');
+  /** The changes go with the next pod or acknowledgement, or else in the session's next turn. */
+  sectionsChanged(): void {
+    const { clock, timers } = this.#options.world;
+    this.#outbox.defer('sections');
+    const waitMs = this.#nextTurnMs - clock.monotonicMs();
+    if (this.#owesSynced) this.sendAll('synced');
+    else if (waitMs <= coalesceMs) this.#takeTurn();
+    else this.#turn ??= timers.after(waitMs, () => this.#takeTurn());
   }
 
-  sectionChanged(name: string): void {
-    this.#outbox.mark(sectionMark(name));
-    if (this.#owesSynced) this.sendSynced();
+  /** Sends the deferred changes. A turn that a heartbeat brings forward delays the next one. */
+  #takeTurn(): void {
+    const [nowMs, tickMs] = [this.#options.world.clock.monotonicMs(), this.#options.tickMs()];
+    this.#turn?.[Symbol.dispose]();
+    this.#turn = undefined;
+    this.#nextTurnMs = Math.min(Math.max(this.#nextTurnMs, nowMs), nowMs + tickMs) + tickMs;
+    this.#outbox.mark();
   }
 
   /** Sends a message ahead of all state. Returns false if the agent's queue is full. */
@@ -171,28 +195,43 @@ export class AgentSession {
   /** Sends only what has changed. `reason` is undefined while the server is healthy. */
   reportImpairment(reason: string | undefined): void {
     if (reason === this.#reportedImpairment) return;
-    const { servers, understandsImpairment } = this.#options;
-    if (understandsImpairment) {
+    const { hello, servers } = this.#options;
+    if (hello.hasSession !== undefined) {
       if (this.send({ $case: 'impairment', value: { reason: reason ?? '' } })) this.#reportedImpairment = reason;
     } else if (reason !== undefined && this.#ageTicks >= goodbyeAfterTicks && servers().servers.length > 1) {
       if (this.send({ $case: 'goodbye', value: { reason } })) this.#reportedImpairment = reason;
     }
   }
 
-  /** Records a message from the agent as a sign of life. */
-  recordMessage(): void {
+  /** Records a message from the agent as a sign of life, and responds to it if it is a heartbeat. */
+  recordMessage(message: AgentPayload | undefined): void {
     this.#messagesHeard += 1;
     this.#silentTicks = 0;
-    // After a reconnection, heartbeats wait behind the agent's reports, while its state may still wait for its turn.
+    const { written } = this.#outbox;
+    const hasParts = this.#options.hello.state !== undefined;
+    const heartbeat = message?.$case === 'heartbeat' ? message.value : undefined;
+    if (message !== undefined) this.#protocol.received(message);
+    if (heartbeat !== undefined && (heartbeat.sequence > 0 || !hasParts)) {
+      this.#takeTurn();
+      if (!hasParts || this.#outbox.written === written) this.acknowledge(heartbeat);
+      return;
+    }
+    if (heartbeat !== undefined) this.#outbox.flush();
+    // On a slow link, heartbeats wait behind the agent's reports.
     const factor = this.#sentHeartbeatFactor;
-    if (factor > 1 && this.#unacknowledgedTicks > unacknowledgedTicksMax * factor) this.acknowledge({ sequence: 0 });
+    if ((hasParts || factor > 1) && this.#unacknowledgedTicks > unacknowledgedTicksMax * factor)
+      this.acknowledge({ sequence: 0 });
   }
 
   acknowledge({ sequence }: agentV1.Heartbeat): void {
-    this.#unacknowledgedTicks = 0;
     const intervalFactor = this.#heartbeatFactor;
     const value = intervalFactor > 1 ? { sequence, intervalFactor } : { sequence };
-    if (this.send({ $case: 'heartbeatAck', value })) this.#sentHeartbeatFactor = intervalFactor;
+    if (this.send({ $case: 'heartbeatAck', value })) this.#acknowledged();
+  }
+
+  #acknowledged(): void {
+    this.#unacknowledgedTicks = 0;
+    this.#sentHeartbeatFactor = this.#heartbeatFactor;
   }
 
   /**
@@ -204,11 +243,14 @@ export class AgentSession {
     this.#ageTicks += 1;
     this.#silentTicks += 1;
     this.#unacknowledgedTicks += 1;
-    this.#blockedTicks = this.#outbox.isBlocked ? this.#blockedTicks + 1 : 0;
+    const { isBlocked, written } = this.#outbox;
+    this.#blockedTicks = isBlocked && written === this.#writtenAtTick ? this.#blockedTicks + 1 : 0;
+    this.#writtenAtTick = written;
     this.#heartbeatFactor = limits.heartbeatFactor;
     if (this.#silentTicks > limits.silentTicks * this.#sentHeartbeatFactor)
       return 'no message was received from the agent in time';
-    if (this.#blockedTicks > limits.blockedTicks) return 'the agent is not reading its messages';
+    if (this.#blockedTicks > limits.blockedTicks * this.#sentHeartbeatFactor)
+      return 'the agent is not reading its messages';
     return undefined;
   }
 
@@ -217,17 +259,17 @@ export class AgentSession {
     this.#ended.abort(new Error(details));
   }
 
-  #render(mark: string): readonly Message[] {
-    if (this.#ended.signal.aborted) return [];
+  #render(mark: string): readonly Outgoing[] {
     if (mark === 'node') return this.#assignment.node();
     if (mark === 'volumes') return this.#assignment.volumes();
-    if (mark === 'servers') return [{ $case: 'servers', value: this.#options.servers() }];
-    if (mark === 'network') return this.feeds.renderNetwork();
-    if (mark.startsWith('section:')) return this.feeds.renderSection(mark.slice('section:'.length));
+    if (mark === 'sections') return [{ $case: 'sections', value: this.sections.takeDue() }];
     if (mark === 'synced') {
+      const due = this.#render('sections');
       // The agent would take a section that has not arrived for an empty one.
-      this.#owesSynced = this.feeds.hasUnsentSection;
-      return this.#owesSynced ? [] : [{ $case: 'synced', value: { revision: this.#options.confirmedRevision() } }];
+      this.#owesSynced = this.sections.hasUnsent;
+      return this.#owesSynced
+        ? due
+        : [...due, { $case: 'synced', value: { revision: this.#options.confirmedRevision() } }];
     }
     if (mark.startsWith('report:')) return [{ $case: 'reportPod', value: { uid: mark.slice('report:'.length) } }];
     if (mark.startsWith('folder:')) return this.#assignment.removal(mark.slice('folder:'.length));
@@ -235,10 +277,6 @@ export class AgentSession {
     if (mark.startsWith('selected:')) return this.#assignment.selected(mark.slice('selected:'.length));
     return this.#assignment.config(mark.slice('config:'.length));
   }
-}
-
-function sectionMark(name: string): string {
-  return `section:${name}`;
 }
 
 function podMark(key: string): string {

@@ -35,6 +35,20 @@ export interface NetworkState {
 
 /** The table without its version: equal states give equal tables, whatever the order of their lists. */
 export function networkTable(state: NetworkState): Omit<agentV1.NetworkTable, 'version'> {
+  const routes = state.nodes.flatMap(nodeRoute).toSorted(routeOrder.compare);
+  return {
+    services: serviceEntries(state, routes).sort((a, b) =>
+      order(`${a.namespace}/${a.name}`, `${b.namespace}/${b.name}`),
+    ),
+    routes,
+    ...(state.dnsConfigMap === undefined ? {} : { dns: dnsSettings(state.dnsConfigMap) }),
+  };
+}
+
+export function serviceEntries(
+  state: Omit<NetworkState, 'nodes'>,
+  routes: readonly agentV1.NodeRoute[],
+): agentV1.ServiceEntry[] {
   const slices = state.slices
     .filter((slice) => slice.addressType === 'IPv4')
     .map((slice) => withDisconnectedHosts(slice, state))
@@ -43,23 +57,17 @@ export function networkTable(state: NetworkState): Omit<agentV1.NetworkTable, 'v
     slices,
     (slice) => `${slice.metadata.namespace}/${slice.metadata.labels?.[serviceNameLabel]}`,
   );
-  const routes = state.nodes.flatMap(nodeRoute).toSorted(routeOrder.compare);
-  const services = state.services.map((service) => {
+  return state.services.map((service) => {
     const key = objectKey(service);
     const own = slicesOf.get(key) ?? [];
     const entry = serviceEntry(service, own, routes);
     const hasBackends = own.length > 0 || Object.keys(service.spec.selector ?? {}).length > 0;
     return key === clusterDnsKey && !hasBackends ? answeredByNodes(entry, routes) : entry;
   });
-  return {
-    services: services.toSorted((a, b) => order(`${a.namespace}/${a.name}`, `${b.namespace}/${b.name}`)),
-    routes,
-    ...(state.dnsConfigMap === undefined ? {} : { dns: dnsSettings(state.dnsConfigMap) }),
-  };
 }
 
 /** A disconnected pod with a host name counts as serving, though not as ready: no other pod can answer for its name, so DNS keeps it. */
-function withDisconnectedHosts(slice: EndpointSlice, state: NetworkState): EndpointSlice {
+function withDisconnectedHosts(slice: EndpointSlice, state: Omit<NetworkState, 'nodes'>): EndpointSlice {
   const isKept = ({ conditions, hostname, targetRef }: Endpoint): boolean =>
     hostname !== undefined &&
     conditions?.ready === false &&

@@ -47,12 +47,26 @@ interface ReferredConfig {
 
 export type AssignmentSource = Pick<ObjectCache, 'of'>;
 
+export type OnReference = (key: string, change: 'added' | 'removed') => void;
+
+/** The nodes on which a volume has or gets a directory. */
+export function nodesOfVolume(volume: Stored<PersistentVolume> | undefined): readonly string[] {
+  if (volume === undefined) return [];
+  const locations = [
+    localVolumeLocation(volume),
+    volumeHistoryOf(volume).adoption,
+    ...copyLocations(volumeCopiesOf(volume)),
+  ];
+  return locations.flatMap((location) => location?.nodeName ?? []);
+}
+
 /**
  * Tracks what one agent was sent and computes what it needs next. Keys name pods (`namespace/name`) or referenced
  * objects (`Secret/namespace/name`). Each call compares the current cache with what was sent, so intermediate changes
  * cost nothing and the latest state is never missed.
  */
-export class NodeAssignment {
+export class NodeAssignment implements Disposable {
+  readonly #onReference: OnReference | undefined;
   readonly #nodeName: string;
   readonly #source: AssignmentSource;
   readonly #described: Node | undefined;
@@ -62,10 +76,15 @@ export class NodeAssignment {
   #volumes: readonly agentV1.NodeVolume[] | undefined;
 
   /** `described` is the Node in the agent's hello. The stored one may still have the version of its predecessor. */
-  constructor(nodeName: string, source: AssignmentSource, described?: Node) {
+  constructor(nodeName: string, source: AssignmentSource, described?: Node, onReference?: OnReference) {
+    this.#onReference = onReference;
     this.#described = described;
     this.#nodeName = nodeName;
     this.#source = source;
+  }
+
+  [Symbol.dispose](): void {
+    for (const key of this.#configs.keys()) this.#onReference?.(key, 'removed');
   }
 
   /** Keys of all pods that are assigned now or were sent before. */
@@ -101,11 +120,7 @@ export class NodeAssignment {
   /** Whether a volume is a directory of this node, or was one when the list was last sent. */
   concernsVolume(name: string): boolean {
     const volume = this.#source.of(resources.persistentVolumes).get(name);
-    const locations =
-      volume === undefined
-        ? []
-        : [localVolumeLocation(volume), volumeHistoryOf(volume).adoption, ...copyLocations(volumeCopiesOf(volume))];
-    if (locations.some((location) => location?.nodeName === this.#nodeName)) return true;
+    if (nodesOfVolume(volume).includes(this.#nodeName)) return true;
     return this.#volumes?.some((each) => each.name === name) === true;
   }
 
@@ -195,6 +210,7 @@ export class NodeAssignment {
       const config = this.#configs.get(known);
       if (config !== undefined) config.users.add(user);
       else this.#configs.set(known, { reference, users: new Set([user]), references: [], sent: undefined });
+      this.#onReference?.(known, 'added');
       messages.push(...this.config(known));
     }
     return messages;
@@ -212,6 +228,7 @@ export class NodeAssignment {
     // A retained copy leaves the node with the last pod of its revision.
     if (config.users.size > 0) return this.config(key);
     this.#configs.delete(key);
+    this.#onReference?.(key, 'removed');
     const messages = config.references.flatMap((known) => this.#dropReference(known, key));
     if (config.sent === undefined) return messages;
     const { kind, namespace, name } = config.reference;

@@ -1,19 +1,22 @@
-import { type Node, sectionReportBytesMax } from '@berth/api';
+import { barrierTimeoutMs, resources, sectionReportBytesMax } from '@berth/api';
+import { highestHeartbeatFactor } from '@berth/controllers';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
-import type { agentV1, sectionV1, serverV1 } from '@berth/wire';
+import { type agentV1, networkSection, type sectionV1, type serverV1 } from '@berth/wire';
 import { onSharedTick, type World } from '@berth/world';
 import type { Logger } from 'pino';
+import { AppliedRevision } from '../sections/applied-revision.ts';
 import { NodeReports, reportRefreshMs } from '../sections/node-reports.ts';
+import { PacedAnnouncer, tickMsOf } from '../sections/paced-announcer.ts';
 import { SectionFeed } from '../sections/section-feed.ts';
 import type { OpenSectionProvider } from '../sections/section-provider.ts';
+import { SessionSections } from '../sections/session-sections.ts';
 import type { AgentSession } from './agent-session.ts';
-import { NetworkFeed } from './network-feed.ts';
-import { SessionFeeds, type TrafficVersions } from './session-feeds.ts';
+import { NetworkProvider } from './network-provider.ts';
 
 /** The calls to one other server. They never reject. */
 export interface FeedPeer {
   /** Resolves to false if that server's nodes have not applied the revision in time. */
-  awaitApplied(revision: number): Promise<boolean>;
+  awaitApplied(revision: number, timeoutMs: number): Promise<boolean>;
   shareReports(reports: readonly serverV1.SharedReport[]): void;
 }
 
@@ -25,25 +28,19 @@ export interface NodeFeedsOptions {
   feedPeers?(): readonly FeedPeer[];
 }
 
-/** A barrier that takes longer fails. An agent stops waiting at the same time. */
-export const barrierTimeoutMs = 5_000;
 /** After a report has gone to the other servers, further ones are collected for this long. */
 const shareDelayMs = 100;
+/** A new session waits at most this share of a tick for the current state. */
+const firstStateShare = 1 / 4;
 
-interface Barrier {
-  readonly versions: TrafficVersions;
-  readonly waitingFor: Set<AgentSession>;
-  pass(): void;
-}
-
-/** Sends the network table and the sections to the agents of this server, and tracks what they have applied. */
+/** Sends the sections to the agents of this server, and tracks what they have applied. */
 export class NodeFeeds implements Disposable {
   readonly reports: NodeReports;
   readonly #options: NodeFeedsOptions;
   readonly #sessions: ReadonlyMap<string, AgentSession>;
-  readonly #network: NetworkFeed;
+  readonly #announcer: PacedAnnouncer;
   readonly #sections: readonly SectionFeed[];
-  readonly #barriers = new Set<Barrier>();
+  readonly #applied: AppliedRevision;
   /** The newest revision that each session has asked for while an earlier request of it is in progress. */
   readonly #requests = new Map<AgentSession, number>();
   /** The barriers in progress, by revision. The nodes of a rollout ask for the same ones. */
@@ -57,53 +54,64 @@ export class NodeFeeds implements Disposable {
     this.#options = options;
     this.#sessions = sessions;
     this.reports = new NodeReports(world);
-    const sessionCount = (): number => sessions.size;
-    const announceTable = (): void => {
-      for (const session of sessions.values()) session.networkChanged();
-    };
-    this.#network = new NetworkFeed(cache, world, announceTable, sessionCount);
-    this.#sections = sections.map((open) => {
-      const announce = (): void => {
-        for (const session of sessions.values()) session.sectionChanged(feed.name);
-      };
-      const feed: SectionFeed = new SectionFeed(open, { cache, world, reports: this.reports }, announce, sessionCount);
-      return feed;
-    });
+    this.#announcer = new PacedAnnouncer(
+      world,
+      () => this.tickMs,
+      () => this.#announce(this.#sections),
+    );
+    this.#applied = new AppliedRevision(() => [...sessions.values()].map((session) => session.sections));
+    this.#sections = [...sections, () => new NetworkProvider(cache)].map(
+      (open) => new SectionFeed(open, { cache, world, reports: this.reports }, () => this.#announcer.changed()),
+    );
     const isReporting = (nodeName: string, section: string): boolean =>
-      sessions.get(nodeName)?.feeds.hasSection(section) === true;
+      sessions.get(nodeName)?.sections.has(section) === true;
     this.#refreshing = onSharedTick(world.timers, reportRefreshMs, () => {
       for (const report of this.reports.refresh(isReporting)) this.#share(report);
     });
   }
 
   [Symbol.dispose](): void {
-    for (const part of [this.#refreshing, this.#sharing, this.#network, ...this.#sections]) part?.[Symbol.dispose]();
+    for (const part of [this.#refreshing, this.#sharing, this.#announcer, ...this.#sections]) part?.[Symbol.dispose]();
   }
 
-  forSession(hello: agentV1.Hello, node?: Node): SessionFeeds {
-    return new SessionFeeds(hello, node, this.#network, this.#sections);
+  get tickMs(): number {
+    return tickMsOf(this.#sessions.size);
+  }
+
+  forSession({ features, nodeName }: agentV1.Hello): SessionSections {
+    const names = new Set(features?.sections).add(networkSection.name);
+    return new SessionSections(
+      nodeName,
+      this.#sections.filter(({ name }) => names.has(name)),
+    );
   }
 
   consider(change: ObjectChange): void {
-    this.#network.consider(change);
-    for (const feed of this.#sections) feed.consider(change);
+    for (const feed of this.#sections) if (feed.consider(change)) this.#announce([feed]);
   }
 
-  /** Lets the next session that is updated get the state of the cache. The others get it in their turn. */
-  refresh(): void {
-    this.#network.refresh();
+  /** Resolves when the sections of a new session are as current as the cache is now. */
+  async refresh(session: AgentSession): Promise<void> {
+    await this.#announcer.hurry(firstStateShare);
+    session.sections.read();
   }
 
-  /** Called when a session has confirmed a version, or has ended. */
-  progressed(session: AgentSession): void {
-    for (const { pass, versions, waitingFor } of this.#barriers) {
-      if (session.ended.aborted || session.feeds.hasApplied(versions)) waitingFor.delete(session);
-      if (waitingFor.size === 0) pass();
-    }
+  /** Called when a session may have confirmed a version, or is no longer among the sessions. */
+  progressed({ ended, sections }: AgentSession): void {
+    if (ended.aborted) this.#applied.removed(sections);
+    else this.#applied.progressed(sections);
   }
 
-  takeReport({ feeds, nodeName }: AgentSession, { json, name: section }: sectionV1.SectionReport): void {
-    if (!feeds.hasSection(section)) return;
+  #announce(feeds: readonly SectionFeed[]): void {
+    const changed = feeds.filter((feed) => feed.changedSince !== undefined && feed.isReady());
+    if (changed.length === 0) return;
+    for (const session of this.#sessions.values()) if (session.sections.read(changed)) session.sectionsChanged();
+    for (const feed of changed) feed.announced();
+    this.#applied.review();
+  }
+
+  takeReport({ sections, nodeName }: AgentSession, { json, name: section }: sectionV1.SectionReport): void {
+    if (!sections.has(section)) return;
     const report = { nodeName, section, json };
     if (json.length <= sectionReportBytesMax && this.reports.put(report)) this.#share(report);
     else this.#options.log.warn({ node: nodeName, section, bytes: json.length }, 'ignored an invalid section report');
@@ -136,7 +144,7 @@ export class NodeFeeds implements Disposable {
     const peers = this.#options.feedPeers?.() ?? [];
     const results = await Promise.all([
       this.awaitOwnNodes(revision),
-      ...peers.map((peer) => peer.awaitApplied(revision)),
+      ...peers.map((peer) => peer.awaitApplied(revision, this.#barrierTimeoutMs)),
     ]);
     return results.every(Boolean);
   }
@@ -146,7 +154,7 @@ export class NodeFeeds implements Disposable {
     const { cache, world } = this.#options;
     const { promise, resolve } = Promise.withResolvers<boolean>();
     const timeout = new AbortController();
-    using _timer = world.timers.after(barrierTimeoutMs, () => {
+    using _timer = world.timers.after(this.#barrierTimeoutMs, () => {
       timeout.abort();
       resolve(false);
     });
@@ -155,21 +163,13 @@ export class NodeFeeds implements Disposable {
     } catch {
       return false;
     }
-    const versions = await this.#sendTrafficState(revision);
-    const waitingFor = new Set(this.#sessions.values().filter(({ feeds }) => !feeds.hasApplied(versions)));
-    if (waitingFor.size === 0) return true;
-    const barrier: Barrier = { versions, waitingFor, pass: () => resolve(true) };
-    this.#barriers.add(barrier);
-    return await promise.finally(() => this.#barriers.delete(barrier));
+    void this.#announcer.hurry(1);
+    using _waiting = this.#applied.whenReached(revision, () => resolve(true));
+    return await promise;
   }
 
-  async #sendTrafficState(revision: number): Promise<TrafficVersions> {
-    const feeds = this.#sections.filter(({ directsTraffic }) => directsTraffic);
-    await Promise.all([this.#network, ...feeds].map((feed) => feed.announced(revision)));
-    return {
-      network: this.#network.announcedVersion,
-      sections: new Map(feeds.map(({ announcedRevision, name }) => [name, announcedRevision])),
-    };
+  get #barrierTimeoutMs(): number {
+    return barrierTimeoutMs(highestHeartbeatFactor(this.#options.cache.of(resources.nodes).list().length));
   }
 
   #share(report: serverV1.SharedReport): void {

@@ -1,6 +1,5 @@
 import type { agentV1 } from '@berth/wire';
-
-export type Message = NonNullable<agentV1.ServerMessage['message']>;
+import type { Message, Outgoing, SessionProtocol } from '../sections/session-protocol.ts';
 
 /** The writing side of a session's stream. */
 export interface MessageStream {
@@ -19,24 +18,38 @@ const urgentMax = 1_000;
  */
 export class SessionOutbox {
   readonly #stream: MessageStream;
-  readonly #render: (mark: string) => readonly Message[];
+  readonly #render: (mark: string) => readonly Outgoing[];
+  readonly #protocol: Pick<SessionProtocol, 'next'>;
   readonly #marks = new Set<string>();
   readonly #urgent: Message[] = [];
   #isBlocked = false;
   #holdsMarks = false;
+  /** False while all marks are deferred. */
+  #isDue = false;
+  #written = 0;
 
-  constructor(stream: MessageStream, render: (mark: string) => readonly Message[]) {
+  constructor(
+    stream: MessageStream,
+    protocol: Pick<SessionProtocol, 'next'>,
+    render: (mark: string) => readonly Outgoing[],
+  ) {
     this.#stream = stream;
+    this.#protocol = protocol;
     this.#render = render;
     stream.on('drain', () => {
       this.#isBlocked = false;
-      this.#flush();
+      this.flush();
     });
   }
 
   /** Whether the stream is under backpressure. */
   get isBlocked(): boolean {
     return this.#isBlocked;
+  }
+
+  /** The number of messages that the stream has accepted. */
+  get written(): number {
+    return this.#written;
   }
 
   get waiting(): number {
@@ -47,7 +60,7 @@ export class SessionOutbox {
   send(message: Message): boolean {
     if (this.#urgent.length >= urgentMax) return false;
     this.#urgent.push(message);
-    this.#flush();
+    this.flush();
     return true;
   }
 
@@ -57,7 +70,13 @@ export class SessionOutbox {
    */
   mark(...marks: readonly string[]): void {
     for (const mark of marks) this.#marks.add(mark);
-    this.#flush();
+    this.#isDue = this.#marks.size > 0;
+    this.flush();
+  }
+
+  /** Queues a mark that is sent with the next call of `mark`. */
+  defer(mark: string): void {
+    this.#marks.add(mark);
   }
 
   /** Sends only urgent messages until the result is disposed of. */
@@ -65,27 +84,35 @@ export class SessionOutbox {
     this.#holdsMarks = true;
     const release = (): void => {
       this.#holdsMarks = false;
-      this.#flush();
+      this.flush();
     };
     return { [Symbol.dispose]: release };
   }
 
-  #flush(): void {
+  /** Call when the protocol may be able to send more. */
+  flush(): void {
     while (!this.#isBlocked) {
       const urgent = this.#urgent.shift();
       if (urgent !== undefined) {
         this.#write(urgent);
         continue;
       }
-      const [mark] = this.#marks;
-      if (mark === undefined || this.#holdsMarks) return;
-      this.#marks.delete(mark);
-      // Write all messages of a mark together: a pod's references, then the pod.
-      for (const message of this.#render(mark)) this.#write(message);
+      const messages = this.#protocol.next(this.#take);
+      if (messages === undefined) return;
+      for (const message of messages) this.#write(message);
     }
   }
 
+  readonly #take = (): readonly Outgoing[] | undefined => {
+    const [mark] = this.#marks;
+    if (mark === undefined || this.#holdsMarks || !this.#isDue) return undefined;
+    this.#marks.delete(mark);
+    this.#isDue = this.#marks.size > 0;
+    return this.#render(mark);
+  };
+
   #write(message: Message): void {
+    this.#written += 1;
     if (!this.#stream.write({ message })) this.#isBlocked = true;
   }
 }

@@ -50,7 +50,6 @@ export function overlayOf(cache: Pick<ObjectCache, 'of'>): {
     .of(nodes)
     .list()
     .flatMap((node) => candidateOf(node) ?? [])
-    // If two nodes report the same key, agents ignore the later one.
     .sort((a, b) => a.createdAt.localeCompare(b.createdAt) || a.node.name.localeCompare(b.node.name));
   const isOn = overlay === 'on';
   return {
@@ -82,6 +81,7 @@ function overlayNode(node: Node): OverlayNode | undefined {
   const facts = networkFactsOf(node);
   return {
     name: route.nodeName,
+    createdAt: node.metadata.creationTimestamp ?? '',
     zone: route.zone,
     family: 'IPv4',
     address: route.nodeIp,

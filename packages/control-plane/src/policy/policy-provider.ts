@@ -19,7 +19,7 @@ import { CachedPolicyCluster } from './cached-policy-cluster.ts';
 const { configMaps, namespaces, networkPolicies, nodes, pods } = resources;
 const noEntries: PolicySection = new Map();
 
-/** Sends each node the policies of its pods. A change of a pod rebuilds only the sections that mention the pod. */
+/** Sends each node the policies of its pods. A change of a pod, policy or namespace rebuilds only the sections that it affects. */
 export class PolicyProvider implements SectionProvider<PolicySectionEntry> {
   readonly section: typeof policySection = policySection;
   readonly #cache: ObjectCache;
@@ -28,6 +28,8 @@ export class PolicyProvider implements SectionProvider<PolicySectionEntry> {
   #resolver: PolicyResolver;
   /** Whether the last section announced enforced policies, so that new pods wait for their entries. */
   #podsWait = false;
+  /** Whether the current resolver has built sections with policies. */
+  #hasPolicies = false;
 
   constructor(cache: ObjectCache) {
     this.#cache = cache;
@@ -36,13 +38,21 @@ export class PolicyProvider implements SectionProvider<PolicySectionEntry> {
   }
 
   concerns(change: ObjectChange): boolean {
-    const { resource } = change;
+    const { after, before, key, resource } = change;
     if (resource !== networkPolicies.resource && this.#cluster.policies().length === 0) return false;
     if (resource === pods.resource) return this.#podChanged(change);
+    // Other changes are not followed while there is no policy, and every node must learn of the first and the last.
+    if (resource === networkPolicies.resource && this.#hasPolicies && this.#cluster.policies().length > 0)
+      return this.#rebuild(this.#resolver.policyChanged(key.slice(0, key.indexOf('/'))));
+    if (resource === namespaces.resource && key !== proxyPeer.namespace) {
+      const [old, now] = [before, after].map((namespace) => namespace && (namespace.metadata.labels ?? {}));
+      return this.#rebuild(this.#resolver.namespaceChanged(old, now));
+    }
     if (!changesAllSections(change, this.#cache)) return false;
     this.#cluster = new CachedPolicyCluster(this.#cache);
     this.#resolver = new PolicyResolver(this.#cluster);
     this.#sections.clear();
+    this.#hasPolicies = false;
     return true;
   }
 
@@ -52,9 +62,9 @@ export class PolicyProvider implements SectionProvider<PolicySectionEntry> {
   }
 
   build(): (nodeName: string) => PolicySection {
-    const hasPolicies = this.#cluster.policies().length > 0;
-    this.#podsWait = hasPolicies && this.#cluster.mode() === 'enforce';
-    if (!hasPolicies) return () => noEntries;
+    this.#hasPolicies = this.#cluster.policies().length > 0;
+    this.#podsWait = this.#hasPolicies && this.#cluster.mode() === 'enforce';
+    if (!this.#hasPolicies) return () => noEntries;
     return (nodeName) => {
       const section = this.#sections.get(nodeName) ?? this.#resolver.sectionOf(nodeName);
       this.#sections.set(nodeName, section);
@@ -68,8 +78,12 @@ export class PolicyProvider implements SectionProvider<PolicySectionEntry> {
     );
     if (isDeepStrictEqual(before, after)) return false;
     const states = [before, after].filter((state) => state !== undefined);
-    for (const nodeName of this.#resolver.podChanged(states)) this.#sections.delete(nodeName);
-    return true;
+    return this.#rebuild(this.#resolver.podChanged(states));
+  }
+
+  #rebuild(nodeNames: ReadonlySet<string>): boolean {
+    for (const nodeName of nodeNames) this.#sections.delete(nodeName);
+    return nodeNames.size > 0;
   }
 }
 

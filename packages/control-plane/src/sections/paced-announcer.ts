@@ -1,73 +1,62 @@
 import type { World } from '@berth/world';
 
 /** A burst of changes, such as the slices of a rolling update, becomes one update. */
-const coalesceMs = 20;
-/** A message and its confirmation take a server about 0.4 ms, so updates take at most about a tenth of its time. */
-const gapMsPerSession = 4;
-/** A barrier can wait for two gaps, and must pass well within its timeout. */
-const gapMsMax = 1_500;
+export const coalesceMs = 20;
+/** A server's budget for changes and acknowledgements of heartbeats. */
+const messagesPerSecondMax = 500;
 
-interface Collected {
-  /** The revision of the first change. */
-  revision: number;
-  readonly timer: Disposable;
-  readonly announced: PromiseWithResolvers<void>;
+/** The time in which a server can send one message to each of its sessions. */
+export function tickMsOf(sessionCount: number): number {
+  return (sessionCount * 1_000) / messagesPerSecondMax;
 }
 
-/** Collects the changes of something that every session gets. The more sessions, the longer the gap between updates. */
+/** Collects the changes of all sections for one tick, so that all sessions need the same few differences. */
 export class PacedAnnouncer implements Disposable {
   readonly #world: World;
-  readonly #sessionCount: () => number;
+  readonly #tickMs: () => number;
   readonly #announce: () => void;
-  #collected: Collected | undefined;
+  #collected: { readonly timers: DisposableStack; readonly announced: PromiseWithResolvers<void> } | undefined;
   #lastMs = Number.NEGATIVE_INFINITY;
 
-  constructor(world: World, sessionCount: () => number, announce: () => void) {
+  constructor(world: World, tickMs: () => number, announce: () => void) {
     this.#world = world;
-    this.#sessionCount = sessionCount;
+    this.#tickMs = tickMs;
     this.#announce = announce;
   }
 
-  get isCollecting(): boolean {
-    return this.#collected !== undefined;
-  }
-
-  /** A change that is not in the store has no revision. */
-  changed(revision: number = Number.POSITIVE_INFINITY): void {
-    this.#collected ??= {
-      revision,
-      timer: this.#world.timers.after(Math.max(coalesceMs, this.#remainingGapMs()), () => this.flush()),
-      announced: Promise.withResolvers(),
-    };
-    this.#collected.revision = Math.min(this.#collected.revision, revision);
+  changed(): void {
+    if (this.#collected !== undefined) return;
+    this.#collected = { timers: new DisposableStack(), announced: Promise.withResolvers() };
+    this.#flushAfter(Math.max(coalesceMs, this.#remainingMs(1)));
   }
 
   /** Announces the collected changes now. */
   flush(): void {
-    const collected = this.#collected;
-    if (collected === undefined) return;
-    collected.timer[Symbol.dispose]();
-    this.#collected = undefined;
+    if (this.#collected === undefined) return;
+    this[Symbol.dispose]();
     this.#lastMs = this.#world.clock.monotonicMs();
     this.#announce();
-    collected.announced.resolve();
   }
 
-  /** Resolves when the changes up to this revision have been announced, which is at once if the gap allows it. */
-  async announced(revision: number): Promise<void> {
-    const collected = this.#collected;
-    if (collected === undefined || collected.revision > revision) return;
-    if (this.#remainingGapMs() <= coalesceMs) this.flush();
-    else await collected.announced.promise;
+  /** Announces the collected changes when this share of the tick has passed. Undefined if there is nothing to wait for. */
+  hurry(share: number): Promise<void> | undefined {
+    const remainingMs = this.#remainingMs(share);
+    if (remainingMs <= coalesceMs) this.flush();
+    else if (share < 1) this.#flushAfter(remainingMs);
+    return this.#collected?.announced.promise;
   }
 
   [Symbol.dispose](): void {
-    this.#collected?.timer[Symbol.dispose]();
+    this.#collected?.timers.dispose();
     this.#collected?.announced.resolve();
+    this.#collected = undefined;
   }
 
-  #remainingGapMs(): number {
-    const gapMs = Math.min(gapMsMax, gapMsPerSession * this.#sessionCount());
-    return this.#lastMs + gapMs - this.#world.clock.monotonicMs();
+  #flushAfter(delayMs: number): void {
+    this.#collected?.timers.use(this.#world.timers.after(delayMs, () => this.flush()));
+  }
+
+  #remainingMs(share: number): number {
+    return this.#lastMs + share * this.#tickMs() - this.#world.clock.monotonicMs();
   }
 }

@@ -1,106 +1,90 @@
 import { MergedMap, PersistentMap, type SectionEntries } from '@berth/api';
 import type { ObjectChange } from '@berth/registry';
-import type { sectionV1 } from '@berth/wire';
-import { entryDifference, type SerializedEntries } from './entry-difference.ts';
-import { PacedAnnouncer } from './paced-announcer.ts';
+import type { SerializedEntries } from './entry-difference.ts';
+import { SectionEncoder } from './section-encoder.ts';
 import type { OpenSectionProvider, SectionContext, SectionProvider } from './section-provider.ts';
 
 export interface NodeSection {
   readonly version: number;
   readonly entries: SerializedEntries;
+  /** The entries before their serialization. */
+  readonly values: SectionEntries<unknown>;
 }
 
 /** One section for all sessions of a server. It is built only when a session reads it after a change. */
 export class SectionFeed implements Disposable {
   readonly name: string;
   readonly directsTraffic: boolean;
+  readonly encoder: SectionEncoder;
   readonly #context: SectionContext;
   readonly #provider: SectionProvider;
-  readonly #announcer: PacedAnnouncer;
+  readonly #onChange: () => void;
   readonly #entryTexts = new WeakMap<object, string>();
   readonly #serialized = new WeakMap<SectionEntries<unknown>, SerializedEntries>();
   #built: ((nodeName: string) => SectionEntries<unknown>) | undefined;
   #last = { entries: new PersistentMap<unknown>(), texts: new PersistentMap<string>() };
-  #isAwaited = false;
+  #lastRead: NodeSection | undefined;
+  #isUsed = false;
   #changedRevision = 1;
-  #announcedRevision = 1;
-  /** Sessions are updated one after another, and most of them need the same messages. */
-  #lastUpdates:
-    | (NodeSection & {
-        readonly sent: SerializedEntries | undefined;
-        readonly parts: readonly sectionV1.SectionUpdate[];
-      })
-    | undefined;
+  #changedSince: number | undefined;
 
-  constructor(
-    open: OpenSectionProvider,
-    context: Omit<SectionContext, 'invalidate'>,
-    onChange: () => void,
-    sessionCount: () => number = () => 0,
-  ) {
+  constructor(open: OpenSectionProvider, context: Omit<SectionContext, 'invalidate'>, onChange: () => void) {
     this.#context = {
       ...context,
       invalidate: () => this.#invalidate(),
       prepare: (entries) => void this.#textsOf(entries),
     };
-    this.#announcer = new PacedAnnouncer(context.world, sessionCount, onChange);
+    this.#onChange = onChange;
     this.#provider = open(this.#context);
     this.name = this.#provider.section.name;
+    this.encoder = new SectionEncoder(this.name);
     this.directsTraffic = this.#provider.directsTraffic === true;
   }
 
   [Symbol.dispose](): void {
-    this.#announcer[Symbol.dispose]();
     this.#provider[Symbol.dispose]?.();
   }
 
-  /** The revision of the last change that has been announced to all sessions; at least 1. */
-  get announcedRevision(): number {
-    return this.#announcer.isCollecting ? this.#announcedRevision : this.#changedRevision;
+  /** The revision of the first change that the sessions have not read. It is infinite for a change outside the store. */
+  get changedSince(): number | undefined {
+    return this.#changedSince;
   }
 
-  consider(change: ObjectChange): void {
-    if (!this.#provider.concerns(change)) return;
+  /** Returns true if the change must reach the nodes before any later pod. */
+  consider(change: ObjectChange): boolean {
+    if (!this.#provider.concerns(change)) return false;
     this.#invalidate(change.revision);
     this.#changedRevision = change.revision;
-    if (this.#provider.isUrgent?.(change) === true) this.#announcer.flush();
+    return this.#provider.isUrgent?.(change) === true;
   }
 
-  /** Resolves when the changes up to this revision have been announced. */
-  announced(revision: number): Promise<void> {
-    return this.#announcer.announced(revision);
+  /** Call when all sessions have read the section. */
+  announced(): void {
+    this.#changedSince = undefined;
+    this.#isUsed = this.#built !== undefined;
   }
 
-  /** If it is false, `read` would block. The sessions are notified when that has passed. */
+  /** If it is false, `read` would block. A change is reported when that has passed. */
   isReady(): boolean {
-    const isReady = this.#built !== undefined || this.#provider.isReady?.() !== false;
-    this.#isAwaited ||= !isReady;
-    return isReady;
+    this.#isUsed = true;
+    return this.#built !== undefined || this.#provider.isReady?.() !== false;
   }
 
   read(nodeName: string): NodeSection {
     this.#built ??= this.#provider.build();
-    const serialized = this.#textsOf(this.#built(nodeName));
+    const values = this.#built(nodeName);
     // The cache announces a change before it advances its own revision.
-    return { version: Math.max(this.#changedRevision, this.#context.cache.revision), entries: serialized };
+    const version = this.#provider.version ?? Math.max(this.#changedRevision, this.#context.cache.revision);
+    if (this.#lastRead?.values !== values || this.#lastRead.version !== version)
+      this.#lastRead = { version, values, entries: this.#textsOf(values) };
+    return this.#lastRead;
   }
 
-  /** Like `sectionUpdates`. Sessions that need the same messages get the same objects. */
-  updates(sent: SerializedEntries | undefined, current: NodeSection): readonly sectionV1.SectionUpdate[] {
-    const last = this.#lastUpdates;
-    if (sent === current.entries) return [];
-    if (last?.entries === current.entries && last.sent === sent && last.version === current.version) return last.parts;
-    this.#lastUpdates = { ...current, sent, parts: sectionUpdates(this.name, sent, current) };
-    return this.#lastUpdates.parts;
-  }
-
-  #invalidate(revision?: number): void {
-    // No session has read the section since the last change was announced.
-    if (this.#built === undefined && !this.#isAwaited && !this.#announcer.isCollecting) return;
-    this.#isAwaited = false;
+  #invalidate(revision = Number.POSITIVE_INFINITY): void {
     this.#built = undefined;
-    this.#announcedRevision = this.announcedRevision;
-    this.#announcer.changed(revision);
+    if (!this.#isUsed) return;
+    this.#changedSince = Math.min(revision, this.#changedSince ?? revision);
+    this.#onChange();
   }
 
   #textsOf(entries: SectionEntries<unknown>): SerializedEntries {
@@ -129,33 +113,4 @@ export class SectionFeed implements Disposable {
     this.#entryTexts.set(entry, text);
     return text;
   }
-}
-
-/** A part ends at this size, so that no tenant's objects can make a message too large for the agent. */
-const partLength = 1024 * 1024;
-
-/** The messages that turn `sent` into `current`; none if they are equal. */
-export function sectionUpdates(
-  name: string,
-  sent: SerializedEntries | undefined,
-  { entries: current, version }: NodeSection,
-): readonly sectionV1.SectionUpdate[] {
-  if (sent === current) return [];
-  const parts: sectionV1.SectionEntry[][] = [[]];
-  let length = 0;
-  const { changed, removedKeys } = entryDifference(sent, current);
-  for (const entry of changed) {
-    if (length >= partLength) [parts[parts.length], length] = [[], 0];
-    parts.at(-1)?.push(entry);
-    length += entry.json.length;
-  }
-  if (sent !== undefined && length === 0 && removedKeys.length === 0) return [];
-  return parts.map((entries, at) => ({
-    name,
-    version,
-    entries,
-    complete: sent === undefined && at === 0,
-    removedKeys: at === 0 ? [...removedKeys] : [],
-    hasMoreParts: at < parts.length - 1,
-  }));
 }

@@ -17,6 +17,8 @@ export interface SectionProvider<Entry = unknown> extends Partial<Disposable> {
    * entry or map should get the same object, because it is then serialized and compared only once.
    */
   build(): (nodeName: string) => SectionEntries<Entry>;
+  /** The revision of the last `build` that changed an entry, if all nodes must get the same version for equal entries. */
+  readonly version?: number;
   /** The section directs traffic to pods, so a terminating pod waits until all nodes have applied it. */
   readonly directsTraffic?: boolean;
 }

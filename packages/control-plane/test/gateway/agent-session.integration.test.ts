@@ -16,7 +16,7 @@ afterEach(async () => {
 });
 
 describe('session start', () => {
-  test('welcome, the node, its pods with what they refer to, the network, then synced', async () => {
+  test('welcome, the node, the network, its pods with what they refer to, then synced', async () => {
     await putConfig(fixture, 'configmaps', 'settings', { data: { a: '1' } });
     await putConfig(fixture, 'secrets', 'password');
     await putConfig(fixture, 'secrets', 'of-somebody-else');
@@ -43,12 +43,12 @@ describe('session start', () => {
       'welcome',
       'servers',
       'volumes',
+      'network',
       'ServiceAccount default',
       'Pod late',
       'ConfigMap settings',
       'Secret password',
       'Pod web',
-      'network',
       'synced',
     ]);
     expect(agent.received[0]).toEqual({

@@ -26,7 +26,7 @@ test('the agents of a large cluster learn their heartbeat factor first, and all 
       'welcome',
       { $case: 'heartbeatAck', value: { sequence: 0, intervalFactor: 2 } },
     ]);
-    expect(agent.received.slice(-3).map(({ $case }) => $case)).toEqual(['pod', 'network', 'synced']);
+    expect(agent.received.slice(-3).map(({ $case }) => $case)).toEqual(['network', 'pod', 'synced']);
   }
 });
 

@@ -136,7 +136,7 @@ test('a report expires when the agent is replaced by an earlier one that lacks t
   const sessions = new Map<string, AgentSession>();
   using feeds = new NodeFeeds({ cache: fixture.cache, world, log, sections: [configMapSection] }, sessions);
   for (const [nodeName, sections] of Object.entries({ current: [section.name], earlier: [] })) {
-    sessions.set(nodeName, { feeds: feeds.forSession({ features: { sections } } as never) } as AgentSession);
+    sessions.set(nodeName, { sections: feeds.forSession({ features: { sections } } as never) } as AgentSession);
     feeds.reports.put({ nodeName, section: section.name, json: '{}' });
   }
   await world.advance(60_000);

@@ -1,5 +1,6 @@
 import { expect, test } from 'vitest';
-import { type Message, SessionOutbox } from '../../src/gateway/session-outbox.ts';
+import { SessionOutbox } from '../../src/gateway/session-outbox.ts';
+import type { Message } from '../../src/sections/session-protocol.ts';
 
 function outbox(render: (mark: string) => readonly Message[] = gone) {
   const sent: string[] = [];
@@ -15,6 +16,7 @@ function outbox(render: (mark: string) => readonly Message[] = gone) {
         drained = listener;
       },
     },
+    { next: (take) => take() as readonly Message[] | undefined },
     render,
   );
   const drain = (accepts: number): void => {

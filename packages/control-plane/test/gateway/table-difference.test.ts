@@ -2,8 +2,8 @@ import { agentV1 } from '@berth/wire';
 import { SeededRandom } from '@berth/world';
 import { expect, test } from 'vitest';
 import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
-import { completeTable } from '../../../node-agent/src/session/network-difference.ts';
-import { tableDifference } from '../../src/gateway/table-difference.ts';
+import { completeTable } from '../../../node-agent/src/earlier-releases/earlier-servers.ts';
+import { tableDifference } from '../../src/earlier-releases/table-difference.ts';
 
 const { NetworkTable } = agentV1;
 const encoded = (table: agentV1.NetworkTable): Uint8Array => NetworkTable.encode(table).finish();

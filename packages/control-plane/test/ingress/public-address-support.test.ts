@@ -6,9 +6,9 @@ import { ownBuild } from '@berth/upgrade';
 import { realWorld as world } from '@berth/world';
 import { pino } from 'pino';
 import { expect, test } from 'vitest';
-import { NetworkFeed } from '../../src/gateway/network-feed.ts';
 import { ReportCheck } from '../../src/gateway/report-check.ts';
 import { featureAdmission } from '../../src/upgrade/server-features.ts';
+import { followNetwork } from '../gateway/followed-network.ts';
 
 const { configMaps, nodes, services } = resources;
 const context = { requester: { user: 'admin', groups: [] }, cause: 'user:admin' };
@@ -53,8 +53,7 @@ test('public addresses and a zone can only be turned off while a server has an e
 test('a new node behind a shared public address serves the load balancers, whose status does not change', async () => {
   await using stack = new AsyncDisposableStack();
   const { addNode, cache, registry } = await openCluster(stack);
-  const feed = stack.use(new NetworkFeed(cache, world, () => undefined));
-  stack.use(cache.onChange((change) => feed.consider(change)));
+  const feed = stack.use(followNetwork(cache, world));
   const [metadata, ports] = [{ namespace: 'kube-system', name: 'web' }, [{ port: 80, protocol: 'TCP' }]];
   await registry.create(services, 'kube-system', { metadata, spec: { type: 'LoadBalancer', ports } }, context);
   const status = { loadBalancer: { ingress: [{ ip: '203.0.113.1', ports }] } };

@@ -1,6 +1,6 @@
 import type { Pod } from '@berth/api';
 import { expect, test } from 'vitest';
-import { NetworkFeed } from '../../src/gateway/network-feed.ts';
+import { followNetwork } from '../gateway/followed-network.ts';
 import { admin, LoopCluster, node } from './loop-cluster.ts';
 
 test("a stateful pod's name is in every network table while its node is lost and returns", async () => {
@@ -41,12 +41,11 @@ test("a stateful pod's name is in every network table while its node is lost and
   }
   await cluster.settle(10_000);
   const states: string[] = [];
-  using feed = new NetworkFeed(cluster.cache, cluster.world, ({ services }) => {
+  using feed = followNetwork(cluster.cache, cluster.world, ({ services }) => {
     const endpoints = services.find(({ name }) => name === 'db')?.ports[0]?.endpoints;
     const { ready, serving } = endpoints?.find(({ hostname }) => hostname === 'db-0') ?? {};
     states.push(ready ? 'ready' : serving ? 'serving' : 'gone');
   });
-  using _following = cluster.cache.onChange((change) => feed.consider(change));
   expect(feed.current.services.map(({ name }) => name)).toContain('db');
 
   cluster.sessions.set('n0', false);

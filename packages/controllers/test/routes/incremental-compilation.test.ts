@@ -5,8 +5,8 @@ import { expect, onTestFinished, test } from 'vitest';
 import { certificatePem, tlsData } from '../../../../test/support/controllers/test-certificate.ts';
 import { proxyProvider } from '../../../control-plane/src/ingress/proxy-provider.ts';
 import { publicDnsProvider } from '../../../control-plane/src/public-dns/public-dns-provider.ts';
-import type { SerializedEntries } from '../../../control-plane/src/sections/entry-difference.ts';
-import { SectionFeed, sectionUpdates } from '../../../control-plane/src/sections/section-feed.ts';
+import { entryDifference, type SerializedEntries } from '../../../control-plane/src/sections/entry-difference.ts';
+import { SectionFeed } from '../../../control-plane/src/sections/section-feed.ts';
 import type { SectionContext } from '../../../control-plane/src/sections/section-provider.ts';
 import { ObjectIndex } from '../../../registry/src/cache/object-index.ts';
 import type { ObjectChange } from '../../../registry/src/index.ts';
@@ -192,10 +192,9 @@ class Server {
 
   updateNode(): Readonly<Record<string, string>> {
     const section = this.#feed.read('n1');
-    for (const { entries, removedKeys } of sectionUpdates('ingress', this.#sent, section)) {
-      for (const key of removedKeys) this.#received.delete(key);
-      for (const { json, key } of entries) this.#received.set(key, json);
-    }
+    const { changed, removedKeys } = entryDifference(this.#sent, section.entries);
+    for (const key of removedKeys) this.#received.delete(key);
+    for (const { json, key } of changed) this.#received.set(key, json);
     this.#sent = section.entries;
     return Object.fromEntries(this.#received);
   }

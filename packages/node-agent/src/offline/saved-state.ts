@@ -162,7 +162,7 @@ export class SavedState implements StatusGate, AsyncDisposable {
   }
 
   #set(kind: CheckpointKind, key: string, bytes: Uint8Array | undefined): void {
-    if (!this.#isSynced || (kind === 'sections' && !savedSections.has(key))) return;
+    if (!this.#isSynced || kind === 'changes' || (kind === 'sections' && !savedSections.has(key))) return;
     if (bytes === undefined) this.#entries.delete(`${kind} ${key}`);
     else this.#entries.set(`${kind} ${key}`, { kind, key, bytes });
     if (kind === 'network' || kind === 'differences') this.#writer.networkChanged();

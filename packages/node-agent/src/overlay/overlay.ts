@@ -143,7 +143,9 @@ export class Overlay implements AsyncDisposable {
   configure(entries: SectionEntries<OverlaySettings | OverlayNode>): void {
     this.#settings = entries.get('settings') as OverlaySettings | undefined;
     if (this.#settings === undefined) this.#firstApplied.resolve();
-    this.#nodes = [...entries].flatMap(([key, entry]) => (key.startsWith('node/') ? [entry as OverlayNode] : []));
+    this.#nodes = [...entries]
+      .flatMap(([key, entry]) => (key.startsWith('node/') ? [entry as OverlayNode] : []))
+      .sort(olderFirst);
     // Nodes that share a namespace have no tunnels, so other nodes do not concern them.
     if (!this.#isShared) this.#request('machine');
     this.#keyTimer ??= this.#options.world.timers.after(keyDelayMs, () => {
@@ -360,4 +362,9 @@ export class Overlay implements AsyncDisposable {
     const missing = needsWg && this.#machine?.hasWg === false ? [missingProgram] : [];
     return [...missing, ...topology.problems, ...this.#kernel.devices.problems];
   }
+}
+
+function olderFirst(left: OverlayNode, right: OverlayNode): number {
+  if (left.createdAt === undefined || right.createdAt === undefined) return 0;
+  return (left.createdAt === right.createdAt ? left.name < right.name : left.createdAt < right.createdAt) ? -1 : 1;
 }

@@ -126,6 +126,8 @@ export interface PodCgroups {
 }
 
 export interface ServedAddresses {
+  /** The longest wait until all nodes have dropped a terminating pod. Default: that of a small cluster. */
+  readonly timeoutMs?: number;
   /** Whether any node may still send new connections to a pod's address. */
   isServed(podIp: string): boolean;
   /** Whether all nodes have applied the state of this store revision. */

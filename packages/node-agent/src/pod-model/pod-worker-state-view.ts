@@ -19,6 +19,8 @@ export interface PodWorkerStateView {
    */
   readonly deletionSeenMs: number | undefined;
   readonly lastServedMs: number | undefined;
+  /** See `ServedAddresses.timeoutMs`. */
+  readonly unservedLimitMs?: number | undefined;
   /** The pod-level limits that were applied to the cgroup of this sandbox. */
   readonly podCgroupLimits: { readonly sandboxId: string; readonly limits: ContainerLimits } | undefined;
   /** Why the pod may still be suspended after a capture of its volumes. */

@@ -1,4 +1,4 @@
-import { type Pod, secondsToMs } from '@berth/api';
+import { barrierTimeoutMs, type Pod, secondsToMs } from '@berth/api';
 import { isRunningMember, type ObservedMember, type RunningMember } from '../pod-model/observed-container.ts';
 import {
   abandonedMembers,
@@ -13,8 +13,6 @@ import { graceMsMin, planStop } from './stop-plan.ts';
 
 /** The short grace period for containers whose pod object no longer exists. */
 const goneGraceMs = 1000;
-/** The longest wait until all nodes and proxies have dropped a terminating pod, unless its grace period is shorter. */
-const unservedLimitMs = 5000;
 /** An additional wait, in which the requests on the last new connections arrive. */
 const settleMs = 100;
 
@@ -97,7 +95,7 @@ function leftGraceMs({ goal, workerState, nowMs }: PodSituation, { id }: Observe
 
 /** To avoid dropped requests, the pod leaves its services before it gets the stop signal. */
 function isStillServed(draft: PlanDraft, { goal, workerState, nowMs }: PodSituation): boolean {
-  const { deletionSeenMs, lastServedMs } = workerState;
+  const { deletionSeenMs, lastServedMs, unservedLimitMs = barrierTimeoutMs(1) } = workerState;
   if (goal.kind === 'gone' || podGraceMs(goal.pod) === 0) return false;
   if (deletionSeenMs === undefined || lastServedMs === undefined) return false;
   const untilMs = Math.min(lastServedMs + settleMs, deletionSeenMs + Math.min(unservedLimitMs, podGraceMs(goal.pod)));

@@ -17,6 +17,7 @@ export class PodWorkerState implements PodWorkerStateView {
   sandboxAttempt = -1;
   sandboxFailure: Failure | undefined;
   deletionSeenMs: number | undefined;
+  unservedLimitMs: number | undefined;
   lastServedMs: number | undefined;
   podCgroupLimits: PodWorkerStateView['podCgroupLimits'];
   resumeFailure: string | undefined;

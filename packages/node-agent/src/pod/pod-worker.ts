@@ -262,6 +262,7 @@ export class PodWorker implements Disposable {
     if (this.#goal.kind === 'gone' || !(isBeingDeleted(this.#goal.pod) || this.#shutdown !== undefined)) return;
     const nowMs = ports.world.clock.monotonicMs();
     this.#workerState.deletionSeenMs ??= nowMs;
+    this.#workerState.unservedLimitMs = ports.served.timeoutMs;
     const addresses = ports.containers
       .ofPod(uid)
       .flatMap(({ identity }) => (identity.role === 'sandbox' ? [identity.podIp] : []));

@@ -2,7 +2,15 @@ import { mkdir, readdir, readFile, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 import { unfinishedSuffix, writeFileAtomically } from '@berth/world';
 
-export type CheckpointKind = 'pods' | 'config' | 'node' | 'network' | 'differences' | 'sections' | 'offline';
+export type CheckpointKind =
+  | 'pods'
+  | 'config'
+  | 'node'
+  | 'network'
+  | 'differences'
+  | 'sections'
+  | 'changes'
+  | 'offline';
 
 /** The methods of a checkpoint, for one that is not kept in files. */
 export type CheckpointStore = Pick<Checkpoint, keyof Checkpoint>;
@@ -85,9 +93,9 @@ export class Checkpoint {
     return join(this.#directory, kind, name.endsWith(unfinishedSuffix) ? name.replaceAll('.', '%2E') : name);
   }
 
-  /** The differences must neither be deleted nor replaced before the table that contains them is written. */
+  /** The differences must neither be deleted nor replaced before the section that contains them is written. */
   #queueOf(kind: CheckpointKind, key: string): string {
-    return this.#path(kind === 'differences' ? 'network' : kind, key);
+    return this.#path(kind === 'differences' ? 'network' : kind === 'changes' ? 'sections' : kind, key);
   }
 
   #enqueue(path: string, write: () => Promise<void>): void {

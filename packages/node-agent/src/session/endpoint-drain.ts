@@ -1,3 +1,4 @@
+import { barrierTimeoutMs } from '@berth/api';
 import type { agentV1, sectionV1 } from '@berth/wire';
 import type { World } from '@berth/world';
 import type { NetworkUpdate } from '../network/network-update.ts';
@@ -11,8 +12,8 @@ export interface EndpointDrainOptions {
   readonly world: Pick<World, 'clock'>;
 }
 
-/** A removal that no pod has asked about is forgotten after this long. */
-const removalLifetimeMs = 10_000;
+/** A removal that no pod has asked about is forgotten after this many timeouts. */
+const removalTimeouts = 2;
 
 const readyAddresses = ({ ports }: agentV1.ServiceEntry, nodeName: string): readonly string[] =>
   ports
@@ -27,6 +28,7 @@ export class EndpointDrain implements ServedAddresses {
   /** Addresses that this node has removed from its rules, and that other nodes may still use. */
   readonly #removals = new Map<string, { readonly revision: number; readonly atMs: number }>();
   #serverConfirms = false;
+  timeoutMs: number = barrierTimeoutMs(1);
   #confirmedRevision = 0;
 
   constructor(options: EndpointDrainOptions) {
@@ -53,7 +55,8 @@ export class EndpointDrain implements ServedAddresses {
   /** Call when this node's rules reflect the table. */
   applied(update: NetworkUpdate): void {
     const atMs = this.#options.world.clock.monotonicMs();
-    for (const [ip, removal] of this.#removals) if (atMs - removal.atMs > removalLifetimeMs) this.#removals.delete(ip);
+    for (const [ip, removal] of this.#removals)
+      if (atMs - removal.atMs > removalTimeouts * this.timeoutMs) this.#removals.delete(ip);
     for (const ip of this.#ready.update(update))
       if (!this.#ready.has(ip)) this.#removals.set(ip, { revision: update.version, atMs });
   }

@@ -1,15 +1,18 @@
-import type { Node, Pod } from '@berth/api';
-import type { agentV1 } from '@berth/wire';
+import type { Node, Pod, SectionContent } from '@berth/api';
+import { type agentV1, networkSection } from '@berth/wire';
+import { EarlierServerState } from '../earlier-releases/earlier-servers.ts';
 import { messageOf } from '../engine/engine-error.ts';
 import type { Log } from '../logging/log.ts';
+import type { NetworkUpdate } from '../network/network-update.ts';
 import type { PodManager } from '../pod/pod-manager.ts';
 import { type ConfigObject, type ConfigStore, configKey, isConfigKind } from '../pod-spec/config-store.ts';
 import { affectedClaims } from '../volume/affected-claims.ts';
 import { type CheckpointStore, loadEntries, type StoredEntry } from './checkpoint.ts';
-import { completeTable } from './network-difference.ts';
+import { networkUpdates } from './network-updates.ts';
 import type { NodeSections } from './node-sections.ts';
+import { ReceivedState } from './received-state.ts';
+import { SectionCheckpoint, savedSection, sectionKinds } from './section-checkpoint.ts';
 import type { ServerPayload } from './server-session.ts';
-import { savedTable, TableCheckpoint } from './table-checkpoint.ts';
 
 /** The server messages that describe the desired state of this node. */
 export type AssignmentMessage = Extract<
@@ -25,7 +28,9 @@ export type AssignmentMessage = Extract<
       | 'synced'
       | 'removeFolder'
       | 'volumes'
-      | 'section';
+      | 'section'
+      | 'sectionChange'
+      | 'stateComplete';
   }
 >;
 
@@ -34,11 +39,13 @@ export interface NodeAssignmentOptions {
   readonly config: ConfigStore;
   readonly checkpoint: CheckpointStore;
   readonly sections?: NodeSections;
+  /** Set with `--offline-start`, which compares the saved policies and so needs them whole. */
+  readonly savesToDisk?: boolean;
   readonly log: Log;
   /** Called when the server has sent the full pod list. */
   readonly onSynced: (uids: ReadonlySet<string>) => void;
   readonly onNode: (node: Node) => void;
-  readonly onNetwork: (table: agentV1.NetworkTable) => void;
+  readonly onNetwork: (update: NetworkUpdate) => void;
   readonly onVolumes?: (volumes: agentV1.NodeVolumes) => void;
   readonly onRemoveFolder?: (request: agentV1.RemoveFolder) => void;
   /** Pods of which only files are left. */
@@ -48,14 +55,16 @@ export interface NodeAssignmentOptions {
 /** The order in which a checkpoint is applied. Pods come last, so that none is connected before its policies are known. */
 const restoreOrder = ['node', 'sections', 'network', 'config', 'pods'] as const;
 
-/** Applies the server's messages for this node: its pods, the objects that they reference, and the network table. */
-export class NodeAssignment {
+/** Applies the server's messages for this node: its pods, the objects that they reference, and its sections. */
+export class NodeAssignment implements Disposable {
   readonly #options: NodeAssignmentOptions;
-  readonly #tableCheckpoint: TableCheckpoint;
+  readonly received: ReceivedState = new ReceivedState();
+  readonly #earlier = new EarlierServerState((name, content) => this.#section(name, content));
+  readonly #networkUpdate = networkUpdates();
+  readonly #saved: SectionCheckpoint;
   /** Received since the session began. */
   #pods = new Set<string>();
   #configs = new Set<string>();
-  #table: agentV1.NetworkTable | undefined;
   #wasSynced = false;
   /** The entries that `restoreFrom` has added to the checkpoint. */
   #added: readonly StoredEntry[] = [];
@@ -64,7 +73,12 @@ export class NodeAssignment {
 
   constructor(options: NodeAssignmentOptions) {
     this.#options = options;
-    this.#tableCheckpoint = new TableCheckpoint(options.checkpoint);
+    this.#saved = new SectionCheckpoint(options.checkpoint, options.savesToDisk ? ['sections'] : []);
+  }
+
+  /** Leaves a checkpoint that an agent of an earlier release can read. */
+  [Symbol.dispose](): void {
+    this.#saved.compact();
   }
 
   /** True once a server with a quorum has described this node. */
@@ -72,8 +86,10 @@ export class NodeAssignment {
     return this.#wasSynced;
   }
 
-  /** Call when a session begins. The server then sends the full state again. */
+  /** Call when a session begins. The server then sends all pods again, and what differs of the sections. */
   begin(): void {
+    this.received.begin();
+    this.#saved.compact();
     this.#pods = new Set();
     this.#configs = new Set();
     this.#held = [];
@@ -95,7 +111,14 @@ export class NodeAssignment {
     if (hasStartedPods || (await this.#options.checkpoint.load('pods')).length > 0) this.end();
   }
 
+  /** Throws if a change of a section cannot be read. The session must then end. */
   take(payload: AssignmentMessage): void {
+    if (payload.$case === 'stateComplete') this.received.complete(payload.value);
+    if (payload.$case === 'sectionChange') this.received.change(payload.value);
+    else this.#holdOrTake(payload);
+  }
+
+  #holdOrTake(payload: AssignmentMessage): void {
     if (this.#held !== undefined && payload.$case !== 'synced') {
       this.#held.push(payload);
       return;
@@ -114,7 +137,7 @@ export class NodeAssignment {
   async restore(): Promise<void> {
     const { checkpoint, log } = this.#options;
     log.warn({}, 'no server with a quorum can be reached: continuing with the last known state');
-    this.#restore(await loadEntries(checkpoint, [...restoreOrder, 'differences']));
+    this.#restore(await loadEntries(checkpoint, [...new Set([...restoreOrder, ...sectionKinds])]));
   }
 
   /** Like `restore`, for the state from before a boot. It becomes the checkpoint, from which a later agent continues. */
@@ -122,8 +145,7 @@ export class NodeAssignment {
     const { checkpoint } = this.#options;
     if (this.#wasSynced) return;
     // These are written first, so that no later agent finds pods without their policies.
-    for (const { bytes, key, kind } of entries)
-      if (kind === 'sections' || kind === 'network' || kind === 'differences') checkpoint.put(kind, key, bytes);
+    for (const { bytes, key, kind } of entries) if (sectionKinds.includes(kind)) checkpoint.put(kind, key, bytes);
     await checkpoint.idle();
     if (!this.#wasSynced) this.#added = entries;
     this.#restore(entries);
@@ -134,8 +156,8 @@ export class NodeAssignment {
     if (this.#wasSynced) return;
     const apply: Record<(typeof restoreOrder)[number], (entry: StoredEntry) => void> = {
       node: ({ bytes }) => this.#node(bytes),
-      sections: ({ bytes, key }) => this.#options.sections?.restore(key, Buffer.from(bytes).toString()),
-      network: ({ bytes }) => this.#options.onNetwork(savedTable(bytes, entries)),
+      sections: ({ key }) => this.#applySection(key, savedSection(key, entries)),
+      network: () => this.#applySection(networkSection.name, savedSection(networkSection.name, entries)),
       config: ({ bytes, key }) => this.#config(key.split('/')[0] ?? '', bytes),
       pods: ({ bytes }) => this.#pod(bytes),
     };
@@ -168,16 +190,15 @@ export class NodeAssignment {
       case 'node':
         this.#node(payload.value.node);
         return;
+      case 'stateComplete':
+        for (const [name, content] of this.received.takeComplete()) this.#section(name, content);
+        return;
       case 'network':
-        this.#table = completeTable(this.#table, payload.value);
-        this.#tableCheckpoint.save(payload.value, this.#table);
-        this.#options.onNetwork(this.#table);
+        this.#earlier.takeTable(payload.value);
         return;
-      case 'section': {
-        const section = this.#options.sections?.take(payload.value);
-        if (section !== undefined) checkpoint.put('sections', payload.value.name, Buffer.from(section));
+      case 'section':
+        this.#earlier.takeSection(payload.value);
         return;
-      }
       case 'synced':
         this.#takeHeld();
         this.#options.sections?.synced();
@@ -201,12 +222,23 @@ export class NodeAssignment {
     // Entries that were restored from the checkpoint in the meantime did not come from this server.
     this.#pods.clear();
     this.#configs.clear();
-    for (const payload of held) this.take(payload);
+    for (const payload of held) this.#holdOrTake(payload);
     // Their files may not exist yet, so `retainOnly` could miss them.
     for (const { key, kind } of this.#added)
       if ((kind === 'pods' && !this.#pods.has(key)) || (kind === 'config' && !this.#configs.has(key)))
         this.#options.checkpoint.delete(kind, key);
     this.#added = [];
+  }
+
+  #section(name: string, content: SectionContent): void {
+    this.#saved.save(name, content);
+    this.#applySection(name, content);
+  }
+
+  #applySection(name: string, content: SectionContent | undefined): void {
+    if (content === undefined) return;
+    if (name === networkSection.name) this.#options.onNetwork(this.#networkUpdate(content));
+    else this.#options.sections?.set(name, content);
   }
 
   #pod(bytes: Uint8Array): void {

@@ -1,5 +1,4 @@
-import type { Section, SectionEntries } from '@berth/api';
-import type { sectionV1 } from '@berth/wire';
+import type { Section, SectionContent, SectionEntries } from '@berth/api';
 import { RetryLoop, type World } from '@berth/world';
 import type { Log } from '../logging/log.ts';
 import type { ReportQueue } from './report-queue.ts';
@@ -16,25 +15,14 @@ export interface NodeSectionsOptions {
   readonly log: Log;
 }
 
-interface Content {
-  readonly version: number;
-  readonly entries: SectionEntries<unknown>;
-}
-
 interface Subscription {
   readonly apply: ApplySection<unknown>;
   readonly pending: PendingEffects | undefined;
   /** Defined while a confirmation waits. */
   confirming?: Promise<unknown> | undefined;
   readonly loop: RetryLoop;
-  content: Content | undefined;
-  /** The entries after the parts of an update that is not complete yet. */
-  partial?: Map<string, unknown> | undefined;
+  content: SectionContent | undefined;
 }
-
-/** The JSON of long entries is kept, so that a change of another entry does not serialize them again. */
-const longTexts = new WeakMap<object, string>();
-const keptLengthMin = 1_000;
 
 /** The sections that servers send to this node. Components subscribe before the agent opens its first session. */
 export class NodeSections {
@@ -51,7 +39,7 @@ export class NodeSections {
 
   /**
    * Calls `apply` with all entries after each change, one call at a time, and confirms the version to the server when
-   * it returns. An unchanged entry keeps its identity within a session. If the server does not know the section,
+   * it returns. An unchanged entry keeps its identity. If the server does not know the section,
    * `apply` is called once without entries and with version 0.
    */
   subscribe<Entry>(
@@ -76,40 +64,14 @@ export class NodeSections {
     this.#options.reports.sectionReport({ name, json: JSON.stringify(report) });
   }
 
-  /** Applies an update. Returns the whole section for the checkpoint; undefined if there is nothing to store. */
-  take(update: sectionV1.SectionUpdate): string | undefined {
-    const { complete, entries: changed, hasMoreParts, name, removedKeys, version } = update;
-    const subscription = this.#subscriptions.get(name);
-    if (subscription === undefined) return undefined;
-    const entries = complete ? new Map() : (subscription.partial ?? new Map(subscription.content?.entries));
-    for (const key of removedKeys) entries.delete(key);
-    for (const { json, key } of changed) {
-      const entry: unknown = JSON.parse(json);
-      entries.set(key, entry);
-      if (json.length > keptLengthMin && typeof entry === 'object') longTexts.set(entry as object, json);
-    }
-    subscription.partial = hasMoreParts === true ? entries : undefined;
-    if (hasMoreParts === true) return undefined;
-    this.#set(name, { version, entries });
-    const texts = [...entries].map(
-      ([key, entry]) => `[${JSON.stringify(key)},${longTexts.get(entry) ?? JSON.stringify(entry)}]`,
-    );
-    return `[${version},[${texts.join()}]]`;
-  }
-
-  /** Applies what `take` has returned to an earlier process. */
-  restore(name: string, checkpoint: string): void {
-    const [version, entries] = JSON.parse(checkpoint) as [number, [string, unknown][]];
-    this.#set(name, { version, entries: new Map(entries) });
-  }
-
   /** Call when a server has sent all that it has. */
   synced(): void {
     for (const [name, { content }] of this.#subscriptions)
-      if (content === undefined) this.#set(name, { version: 0, entries: new Map() });
+      if (content === undefined) this.set(name, { version: 0, entries: new Map() });
   }
 
-  #set(name: string, content: Content): void {
+  /** Ignores a section without a subscription. */
+  set(name: string, content: SectionContent): void {
     const subscription = this.#subscriptions.get(name);
     if (subscription === undefined) return;
     subscription.content = content;

@@ -1,4 +1,4 @@
-import type { agentV1, sectionV1 } from '@berth/wire';
+import { type agentV1, networkSection, type sectionV1 } from '@berth/wire';
 
 type Message = NonNullable<agentV1.AgentMessage['message']>;
 
@@ -24,8 +24,6 @@ export class ReportQueue {
   readonly #latestWaiting = new Set<string>();
   readonly #events: Message[] = [];
   #nodeStatus: Message | undefined;
-  #network: Message | undefined;
-  #networkSent: Message | undefined;
   #drivers: Message | undefined;
   #driversSent: Message | undefined;
   #usage: Message | undefined;
@@ -121,8 +119,7 @@ export class ReportQueue {
   }
 
   networkApplied(version: number): void {
-    this.#network = { $case: 'networkApplied', value: { version } };
-    this.#wake();
+    this.sectionApplied({ name: networkSection.name, version });
   }
 
   /** Only the latest usage is sent, and never resent, because the next one follows soon. */
@@ -131,11 +128,15 @@ export class ReportQueue {
     this.#wake();
   }
 
-  /** Queues all known state again for a new session. */
-  restart(): void {
+  /** Queues all statuses again. Call when a new session has its state, so that one which fails earlier costs no writes. */
+  repeatPods(): void {
     for (const uid of this.#pods.keys()) this.#waiting.add(uid);
+    this.#wake();
+  }
+
+  /** Queues the other known state again for a new session. */
+  restart(): void {
     for (const key of this.#latest.keys()) this.#latestWaiting.add(key);
-    this.#networkSent = undefined;
     this.#driversSent = undefined;
     this.#wake();
   }
@@ -160,10 +161,6 @@ export class ReportQueue {
     if (this.#drivers !== this.#driversSent) {
       this.#driversSent = this.#drivers;
       return this.#drivers;
-    }
-    if (this.#network !== undefined && this.#network !== this.#networkSent) {
-      this.#networkSent = this.#network;
-      return this.#network;
     }
     const event = this.#events.shift();
     if (event !== undefined) return event;

@@ -1,8 +1,8 @@
-import { type agentV1, withBalancerIps } from '@berth/wire';
+import { type agentV1, networkSection, tableOfEntries, withBalancerIps } from '@berth/wire';
 import type { Timers } from '@berth/world';
 import { changedKeys, type NetworkUpdate, putEntry, wholeUpdate } from '../network/network-update.ts';
 import { type CheckpointStore, loadEntries } from './checkpoint.ts';
-import { savedTable } from './table-checkpoint.ts';
+import { savedSection } from './section-checkpoint.ts';
 
 /** After this time, the servers' table applies as it is. */
 const graceMs = 5000;
@@ -39,8 +39,8 @@ export class ReturnGrace implements Disposable {
   async restore(checkpoint: Pick<CheckpointStore, 'load'>): Promise<void> {
     try {
       const entries = await loadEntries(checkpoint, ['network', 'differences']);
-      const saved = entries.find(({ kind }) => kind === 'network');
-      this.#passed ??= saved && new Map(wholeUpdate(savedTable(saved.bytes, entries)).services);
+      const saved = savedSection(networkSection.name, entries);
+      this.#passed ??= saved && new Map(wholeUpdate(tableOfEntries(saved.version, saved.entries)).services);
     } catch {
       // Without it, the first table applies as it is.
     }

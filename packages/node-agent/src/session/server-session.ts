@@ -1,5 +1,5 @@
-import { agentV1, channelOptions, epochHeader, grpcNetwork, type RpcNetwork } from '@berth/wire';
-import { responseTimeout, type World } from '@berth/world';
+import { agentV1, channelOptions, epochHeader, grpcNetwork, type RpcNetwork, type sectionV1 } from '@berth/wire';
+import { messageOf, responseTimeout, type World } from '@berth/world';
 import {
   type ClientDuplexStream,
   connectivityState,
@@ -8,12 +8,12 @@ import {
   type ServiceError,
   status,
 } from '@grpc/grpc-js';
+import { earlierConfirmation } from '../earlier-releases/earlier-servers.ts';
 import type { NodeIdentity } from '../identity/node-identity.ts';
 import { checkServerCertificate } from '../identity/server-certificate.ts';
 import type { NodeEpoch } from './node-epoch.ts';
+import { messageBytesMax, PartReceiver } from './part-receiver.ts';
 
-/** The size limit for messages in either direction. A network table of 10,000 services is well below it. */
-const messageBytesMax = 64 * 2 ** 20;
 /** The timeout from the connection to `welcome`. */
 const welcomeMs = 3000;
 /** The timeout from `welcome` to `synced`, if the messages are held until then. */
@@ -70,6 +70,10 @@ export class ServerSession {
   #acceptedIn: agentV1.Epoch | undefined;
   /** What a server that states no epoch has sent before `synced`, whose revision shows its history. */
   #held: { readonly welcome: agentV1.Welcome; readonly messages: ServerPayload[] } | undefined;
+  /** Undefined with a server up to 0.2.0. */
+  #parts: PartReceiver | undefined;
+  #heartbeatMs = 0;
+  #intervalMs = 0;
   #full = false;
   #lastMessageMs: number;
   #sequence = 0;
@@ -127,6 +131,12 @@ export class ServerSession {
   }
 
   send(message: AgentPayload): void {
+    if (message.$case !== 'sectionApplied') this.#write(message);
+    else if (this.#parts === undefined) this.#write(earlierConfirmation(message.value));
+    else if (this.#parts.confirm(message.value)) this.#sendHeartbeat(0);
+  }
+
+  #write(message: AgentPayload): void {
     if (!this.#call.writable) return;
     this.#full = !this.#call.write({ message });
   }
@@ -160,12 +170,33 @@ export class ServerSession {
       this.#giveUp('the node has entered a later epoch');
     else if (!this.#welcomed) this.#takeFirst(message);
     else if (message.$case === 'heartbeatAck') this.#intervalFactor = message.value.intervalFactor || 1;
+    else if (message.$case === 'part') this.#takePart(message.value);
     else if (this.#held === undefined) this.#options.onMessage(message, this);
     else if (message.$case === 'impairment') this.#giveUp(`the server is impaired: ${message.value.reason}`);
     else {
       this.#held.messages.push(message);
       if (message.$case === 'synced') this.#accept(this.#held.welcome, this.#held.messages, message.value.revision);
     }
+  }
+
+  #takePart({ data, intervalFactor, wantsReceipt }: sectionV1.Part): void {
+    this.#intervalFactor = intervalFactor || 1;
+    try {
+      const messages = this.#parts?.take(data) ?? [];
+      if (wantsReceipt) this.#sendHeartbeat(0);
+      for (const message of messages) if (!this.#over) this.#receive({ message });
+    } catch (error) {
+      this.#giveUp(`cannot process the state from the server: ${messageOf(error)}`);
+    }
+  }
+
+  /** The sequence 0 is a response, which gets no acknowledgement. */
+  #sendHeartbeat(sequence: number): void {
+    const { clock } = this.#options.world;
+    // After a response, the server's next changes come before the next regular heartbeat is due.
+    this.#heartbeatMs = clock.monotonicMs() + (sequence === 0 ? this.#intervalMs / 2 : 0);
+    const wallMs = Math.max(0, Math.round(clock.wallMs()));
+    this.#write({ $case: 'heartbeat', value: { sequence, wallMs, progress: this.#parts?.progress() } });
   }
 
   #takeFirst(message: ServerPayload): void {
@@ -176,6 +207,10 @@ export class ServerSession {
     this.#welcomed = true;
     this.#stopTimers();
     this.#beat(message.value.heartbeatIntervalMs || 300);
+    if (message.value.sendsParts === true) {
+      this.#parts = new PartReceiver();
+      this.#sendHeartbeat(0);
+    }
     const { epoch, world } = this.#options;
     if (this.#epochHeader !== undefined || epoch.isFirst) this.#accept(message.value, []);
     else {
@@ -216,7 +251,8 @@ export class ServerSession {
   #beat(intervalMs: number): void {
     const { timers, clock } = this.#options.world;
     let lastMs = clock.monotonicMs();
-    let sentMs = lastMs;
+    this.#heartbeatMs = lastMs;
+    this.#intervalMs = intervalMs;
     const beat = () => {
       const nowMs = clock.monotonicMs();
       const factor = this.#options.needsShortTimeout?.() === true ? 1 : this.#intervalFactor;
@@ -229,13 +265,9 @@ export class ServerSession {
         this.#giveUp('the server stopped responding to heartbeats');
         return;
       }
-      if (factor > 1 && nowMs - sentMs < (factor - 0.5) * intervalMs) return;
-      sentMs = nowMs;
-      this.#sequence += 1;
-      this.send({
-        $case: 'heartbeat',
-        value: { sequence: this.#sequence, wallMs: Math.max(0, Math.round(clock.wallMs())) },
-      });
+      if (factor === 1 || nowMs - this.#heartbeatMs >= (factor - 0.5) * intervalMs)
+        this.#sendHeartbeat(++this.#sequence);
+      else if (this.#parts?.hasProgress === true) this.#sendHeartbeat(0);
     };
     this.#timers.push(timers.every(intervalMs, beat));
   }

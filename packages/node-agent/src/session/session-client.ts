@@ -17,7 +17,7 @@ const largeClusterPauseMs = 400;
 const rejectedPauseMs = 5000;
 /** The timeout for unary calls. */
 const requestTimeoutMs = 5000;
-/** Repeated sessions shorter than this count as failures, because another agent may keep displacing this one. */
+/** Repeated sessions that are shorter than this, or end before `synced`, count as failures. */
 const shortMs = 2000;
 
 /**
@@ -39,6 +39,7 @@ const impairedRoundsMax = 5;
 interface CurrentSession {
   readonly session: ServerSession;
   readonly sinceMs: number;
+  isSynced?: true;
   /** The server can revoke `impaired`, but not `leaving`. In both states the agent looks for another server. */
   state: 'healthy' | 'impaired' | 'leaving';
 }
@@ -64,7 +65,7 @@ export class SessionClient implements AsyncDisposable {
   #change = new AbortController();
   /** Set when a session ends: the least time to wait before the next attempt. */
   #backoffMs = 0;
-  #shortSessions = 0;
+  #failedSessions = 0;
   /** Of the last session. */
   #intervalFactor = 1;
   #isRemoved = false;
@@ -329,6 +330,9 @@ export class SessionClient implements AsyncDisposable {
       this.#impaired(current, payload.value.reason);
       handlers.onImpairment?.();
     } else handlers.onMessage(payload, current.session);
+    if (payload.$case !== 'synced' || current.isSynced) return;
+    current.isSynced = true;
+    this.#options.reports.repeatPods();
   }
 
   /** An empty `reason` means that the server has recovered. */
@@ -351,10 +355,15 @@ export class SessionClient implements AsyncDisposable {
     if (this.#stop.signal.aborted) return;
     const { log, world } = this.#options;
     if (current.state !== 'leaving') log.warn({ address: current.session.address, reason }, 'session ended');
-    this.#shortSessions = world.clock.monotonicMs() - current.sinceMs < shortMs ? this.#shortSessions + 1 : 0;
+    const hasFailed = !current.isSynced || world.clock.monotonicMs() - current.sinceMs < shortMs;
+    this.#failedSessions = hasFailed ? this.#failedSessions + 1 : 0;
     this.#intervalFactor = current.session.intervalFactor;
     if (this.#intervalFactor > 1) this.#backoffMs = Math.max(this.#backoffMs, largeClusterPauseMs);
-    if (this.#shortSessions > 1) this.#backoffMs = backoffDelay(this.#shortSessions - 2, pauseMsMin, pauseMsMax);
+    if (this.#failedSessions > 1)
+      this.#backoffMs = Math.max(
+        this.#backoffMs,
+        backoffDelay(this.#failedSessions - 2, pauseMsMin, pauseMsMax * this.#intervalFactor),
+      );
     if (kind === 'removed') this.#removed(reason, handlers);
     if (kind === 'duplicate') this.#rejected(reason, handlers);
     if (kind !== 'lost') this.#backoffMs = rejectedPauseMs;

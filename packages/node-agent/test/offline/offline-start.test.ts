@@ -140,7 +140,7 @@ test('a disk that cannot be written is erased, and one that cannot be erased del
   report();
   reports.networkApplied(1);
   await machine.world.advance(60_000);
-  expect([reports.next()?.$case, reports.next()]).toEqual(['networkApplied', undefined]);
+  expect([reports.next()?.$case, reports.next()]).toEqual(['sectionApplied', undefined]);
   machine.failing = ['write'];
   await machine.world.advance(2_000);
   expect([reports.next()?.$case, machine.bytes]).toEqual(['podStatus', undefined]);

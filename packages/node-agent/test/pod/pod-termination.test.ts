@@ -1,3 +1,4 @@
+import { barrierTimeoutMs } from '@berth/api';
 import { expect, test } from 'vitest';
 import { aPod, FakeNode } from '../support/fake-node.ts';
 import { container, deleted } from '../support/pod-status-helpers.ts';
@@ -75,16 +76,23 @@ test('a pod that has just become ready is stopped only after all nodes have seen
   expect(node.engine.calls).toContain('signal SIGTERM web/0');
 });
 
-test('a pod that is never removed from its service is stopped after five seconds', async () => {
-  await using node = new FakeNode();
-  const pod = await node.run(aPod());
-  node.served.add('10.244.0.2');
-  node.podManager.assign(deleted(pod, 30));
-  await node.world.advance(4900);
-  expect(node.gone).toEqual([]);
-  await node.world.advance(110);
-  expect(node.gone).toEqual(['u1']);
-});
+test.each([
+  { factor: 1, limitMs: 5_000 },
+  { factor: 17, limitMs: 19_400 },
+])(
+  'a pod that is never removed from its service is stopped after $limitMs ms at the heartbeat factor $factor',
+  async ({ factor, limitMs }) => {
+    await using node = new FakeNode();
+    node.barrierTimeoutMs = barrierTimeoutMs(factor);
+    const pod = await node.run(aPod());
+    node.served.add('10.244.0.2');
+    node.podManager.assign(deleted(pod, 30));
+    await node.world.advance(limitMs - 100);
+    expect(node.gone).toEqual([]);
+    await node.world.advance(110);
+    expect(node.gone).toEqual(['u1']);
+  },
+);
 
 test('the preStop hook runs before the signal', async () => {
   await using node = new FakeNode();

@@ -22,8 +22,7 @@ function agent() {
   };
   followDrills({ sections, session, kill: async (id) => void seen.killed.push(id), world, log });
   const send = async (fault: DrillFault, thenMs: number): Promise<void> => {
-    const entries = [{ key: fault.id, json: JSON.stringify(fault) }];
-    sections.take({ name: 'drill', complete: true, entries, removedKeys: [], version: 1 });
+    sections.set('drill', { version: 1, entries: new Map([[fault.id, fault]]) });
     await world.runFor(thenMs);
   };
   return { seen, send, session, world };

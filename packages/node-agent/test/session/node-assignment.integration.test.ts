@@ -5,6 +5,7 @@ import type { Node, Pod } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { silentLog } from '../../src/logging/log.ts';
+import { wholeTable } from '../../src/network/network-update.ts';
 import { ConfigStore } from '../../src/pod-spec/config-store.ts';
 import { Checkpoint } from '../../src/session/checkpoint.ts';
 import { type AssignmentMessage, NodeAssignment } from '../../src/session/node-assignment.ts';
@@ -38,7 +39,7 @@ function assignmentFor(node: FakeNode, config: ConfigStore = new ConfigStore()) 
     log: silentLog,
     onSynced: (uids) => heard.synced.push([...uids]),
     onNode: (object) => heard.nodes.push(object),
-    onNetwork: (table) => heard.tables.push(table),
+    onNetwork: (table) => heard.tables.push(wholeTable(table)),
     leftovers: async () => [],
   });
   return { assignment, config, heard };

@@ -3,10 +3,10 @@ import { FakeWorld } from '@berth/testing';
 import { agentV1, type sectionV1 } from '@berth/wire';
 import { expect, test } from 'vitest';
 import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
+import { completeTable, EarlierServerState } from '../../src/earlier-releases/earlier-servers.ts';
 import { silentLog } from '../../src/logging/log.ts';
 import { wholeUpdate } from '../../src/network/network-update.ts';
 import { EndpointDrain } from '../../src/session/endpoint-drain.ts';
-import { completeTable } from '../../src/session/network-difference.ts';
 import { NodeSections } from '../../src/session/node-sections.ts';
 import { ReportQueue } from '../../src/session/report-queue.ts';
 
@@ -19,17 +19,18 @@ function update(version: number, entries: Record<string, number>, rest: Partial<
 
 function open() {
   const [world, reports] = [new FakeWorld(), new ReportQueue(() => undefined)];
-  return { world, reports, sections: new NodeSections({ world, reports, log: silentLog }) };
+  const sections = new NodeSections({ world, reports, log: silentLog });
+  return { world, reports, sections, earlier: new EarlierServerState((name, content) => sections.set(name, content)) };
 }
 
 test('a section is confirmed only after it was applied, and a failure is retried with the newest entries', async () => {
-  const { reports, sections, world } = open();
+  const { reports, earlier, sections, world } = open();
   const seen: object[] = [];
   sections.subscribe(section, (entries) => {
     if (seen.push(Object.fromEntries(entries)) === 1) throw new Error('nft was killed');
   });
-  sections.take(update(5, { a: 1, b: 2 }, { complete: true }));
-  sections.take(update(6, { c: 3 }, { removedKeys: ['a'] }));
+  earlier.takeSection(update(5, { a: 1, b: 2 }, { complete: true }));
+  earlier.takeSection(update(6, { c: 3 }, { removedKeys: ['a'] }));
   await world.advance(0);
   expect(reports.next()).toBeUndefined();
   await world.advance(1000);
@@ -41,7 +42,7 @@ test('a section is confirmed only after it was applied, and a failure is retried
 });
 
 test('a pending effect delays the confirmation of its version and of later ones, but no change', async () => {
-  const { reports, sections, world } = open();
+  const { reports, earlier, sections, world } = open();
   const seen: number[] = [];
   const effects = [world.timers.sleep(1000)];
   sections.subscribe(
@@ -50,7 +51,7 @@ test('a pending effect delays the confirmation of its version and of later ones,
     () => effects.pop(),
   );
   for (const version of [5, 6]) {
-    sections.take(update(version, { a: version }));
+    earlier.takeSection(update(version, { a: version }));
     await world.advance(100);
   }
   expect([seen, reports.next()]).toEqual([[5, 6], undefined]);
@@ -59,24 +60,21 @@ test('a pending effect delays the confirmation of its version and of later ones,
 });
 
 test('an update in several parts is applied as a whole', async () => {
-  const { sections, world } = open();
+  const { earlier, sections, world } = open();
   const seen: object[] = [];
   sections.subscribe(section, (entries) => void seen.push(Object.fromEntries(entries)));
-  sections.take(update(5, { a: 1 }, { complete: true, hasMoreParts: true }));
+  earlier.takeSection(update(5, { a: 1 }, { complete: true, hasMoreParts: true }));
   await world.advance(0);
-  sections.take(update(5, { b: 2 }));
+  earlier.takeSection(update(5, { b: 2 }));
   await world.advance(0);
   expect(seen).toEqual([{ a: 1, b: 2 }]);
 });
 
 test('a restarted agent restores a section, and keeps it beside a server that does not send it', async () => {
-  const before = open().sections;
-  before.subscribe(section, () => undefined);
-  const checkpoint = before.take(update(5, { a: 1 }, { complete: true })) ?? '';
   const { sections, world } = open();
   const seen: object[] = [];
   sections.subscribe(section, (entries, version) => void seen.push([version, ...entries]));
-  sections.restore(section.name, checkpoint);
+  sections.set(section.name, { version: 5, entries: new Map([['a', 1]]) });
   sections.synced();
   await world.advance(0);
   expect(seen).toEqual([[5, ['a', 1]]]);

@@ -21,12 +21,15 @@ test('only the latest status of each pod is queued, and a new session gets all o
   expect(sent()).toEqual(['a {"phase":"Running"}']);
   queue.forgetPod('b');
   queue.networkApplied(3);
-  expect(sent()).toEqual(['networkApplied']);
+  expect(sent()).toEqual(['sectionApplied']);
   queue.restart();
-  expect(sent()).toEqual(['a {"phase":"Running"}', 'networkApplied']);
+  expect(sent()).toEqual(['sectionApplied']);
+  queue.repeatPods();
+  expect(sent()).toEqual(['a {"phase":"Running"}']);
   queue.retainOnly(new Set());
+  queue.repeatPods();
   queue.restart();
-  expect(sent()).toEqual(['networkApplied']);
+  expect(sent()).toEqual(['sectionApplied']);
 });
 
 test('the event queue is bounded and drops the oldest first', () => {

@@ -92,6 +92,9 @@ test('when its server dies the agent fails over without delay and resends all st
   );
   const other = sent === first ? second : first;
   await sent[Symbol.asyncDispose]();
+  await other.until('the agent has come over', () => other.heartbeats > 0);
+  expect(other.seen.size).toBe(0);
+  other.synced();
   await other.until('the other one has the status', () => other.seen.has('a'));
   expect(pauses).toEqual([]);
 });
@@ -259,6 +262,8 @@ test('an agent keeps its session with an impaired server until another server we
   await other.until('the agent has asked repeatedly', () => other.rejectedCount >= 3);
   expect(client.server).toBe(impaired.address);
   other.rejectAll(undefined);
+  await other.until('the agent has come over', () => other.heartbeats > 0);
+  other.synced();
   await other.until('the agent reports to the other server', () => other.seen.has('a'));
   await impaired.until('the old session has ended', () => impaired.sessions.length === 0);
   expect(welcomes).toEqual(['s1', 's2']);

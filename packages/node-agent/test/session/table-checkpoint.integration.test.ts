@@ -5,6 +5,7 @@ import { agentV1 } from '@berth/wire';
 import { expect, test } from 'vitest';
 import { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
 import { silentLog } from '../../src/logging/log.ts';
+import { wholeTable } from '../../src/network/network-update.ts';
 import { Checkpoint, loadEntries } from '../../src/session/checkpoint.ts';
 import { NodeAssignment, type NodeAssignmentOptions } from '../../src/session/node-assignment.ts';
 import { intercept } from '../support/file-faults.ts';
@@ -15,7 +16,11 @@ const encoded = (table?: agentV1.NetworkTable) => Buffer.from(table ? agentV1.Ne
 function agentIn(directory: string) {
   const checkpoint = new Checkpoint(directory);
   let table: agentV1.NetworkTable | undefined;
-  const options: Partial<NodeAssignmentOptions> = { checkpoint, log: silentLog, onNetwork: (next) => (table = next) };
+  const options: Partial<NodeAssignmentOptions> = {
+    checkpoint,
+    log: silentLog,
+    onNetwork: (next) => (table = wholeTable(next)),
+  };
   const assignment = new NodeAssignment(options as NodeAssignmentOptions);
   const entry = (at: number, version: number) =>
     service([port([endpoint(`10.244.0.${version}`, { hostname: 'h'.repeat(12_000) })])], { name: `s${100 + at}` });

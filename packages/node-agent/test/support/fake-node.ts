@@ -28,6 +28,7 @@ export class FakeNode implements AsyncDisposable {
   readonly hooks: string[] = [];
   /** The addresses that are service endpoints. */
   readonly served: Set<string> = new Set();
+  barrierTimeoutMs = 5_000;
   confirmedRevision: number = Number.POSITIVE_INFINITY;
   oomKills: { has(containerId: string): boolean } = new Set();
   restarts = 0;
@@ -147,6 +148,7 @@ export class FakeNode implements AsyncDisposable {
         attach: async () => undefined,
       },
       served: {
+        timeoutMs: this.barrierTimeoutMs,
         isServed: (address) => this.served.has(address),
         isConfirmed: (revision) => revision <= this.confirmedRevision,
       },

@@ -14,6 +14,8 @@ export function detectEscapes(report: (message: string) => void): Disposable {
     Error.stackTraceLimit = 40;
     const lines = (new Error(what).stack ?? '').split('\n').slice(1);
     Error.stackTraceLimit = stackTraceLimit;
+    // Synchronous compression creates an asynchronous resource, but does not use the thread pool.
+    if (lines.some((line) => /syncBufferWrapper.*node:zlib/.test(line))) return;
     const outside = lines.filter((line) => !line.includes(import.meta.url) && !/[( ]node:/.test(line));
     const line = outside.find((each) => !each.includes('/node_modules/')) ?? outside[0] ?? 'at an unknown line';
     report(`${what} is used ${line.trim()}`);

@@ -61,8 +61,8 @@ export const agentMutants: readonly Mutant[] = [
   mutant(
     'D37',
     'the agent keeps deleted Services in its network table',
-    'node-agent/src/session/network-difference.ts',
-    'for (const key of difference.removedServices) services.delete(key);',
+    'node-agent/src/session/network-updates.ts',
+    'else services.delete(key);',
     '',
   ),
   mutant(

@@ -164,9 +164,9 @@ export class NodeHost implements ClusterHost {
       assignment: {
         onNode: (node) => network.nodeChanged(node),
         onNetwork(table) {
-          network.table = table;
+          network.table = agentParts.wholeTable(table);
           reports.networkApplied(table.version);
-          drain.applied(agentParts.wholeUpdate(table));
+          drain.applied(table);
           podManager.networkChanged();
         },
         onRemoveFolder({ folder, name, uid }) {

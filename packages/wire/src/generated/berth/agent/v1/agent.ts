@@ -20,7 +20,17 @@ import {
   type ServiceError,
   type UntypedServiceImplementation,
 } from "@grpc/grpc-js";
-import { NetworkBarrier, SectionApplied, SectionReport, SectionUpdate } from "./section.ts";
+import {
+  KnownState,
+  NetworkBarrier,
+  Part,
+  Progress,
+  SectionApplied,
+  SectionChange,
+  SectionReport,
+  SectionUpdate,
+  StateComplete,
+} from "./section.ts";
 
 export const protobufPackage = "berth.agent.v1";
 
@@ -163,7 +173,11 @@ export interface Hello {
    * ignore this field and the next.
    */
   epoch?: Epoch | undefined;
-  refused?: RefusedServers | undefined;
+  refused?:
+    | RefusedServers
+    | undefined;
+  /** The agent accepts `Part`. Without it, or from a server up to 0.2.0, it gets `NetworkTable` and `SectionUpdate`. */
+  state?: KnownState | undefined;
 }
 
 /** The history of a cluster from one recovery or restore to the next. In a cluster's first epoch, all fields are empty. */
@@ -197,7 +211,14 @@ export interface AgentFeatures {
 export interface Heartbeat {
   sequence: number;
   /** The node's clock in milliseconds since the Unix epoch, for the condition `ClockSkew`. */
-  wallMs?: number | undefined;
+  wallMs?:
+    | number
+    | undefined;
+  /**
+   * With `Welcome.sends_parts`. The agent then also responds to the welcome and to parts, with the sequence 0, which the
+   * server does not acknowledge. In a large cluster, such a response replaces the next regular heartbeat.
+   */
+  progress?: Progress | undefined;
 }
 
 export interface NodeStatus {
@@ -228,7 +249,7 @@ export interface AgentEvent {
   message: string;
 }
 
-/** The node has applied the network table with this `NetworkTable.version`. */
+/** Without `Welcome.sends_parts`: the node has applied the network table with this `NetworkTable.version`. */
 export interface NetworkApplied {
   version: number;
 }
@@ -395,6 +416,9 @@ export interface ServerMessage {
     | { $case: "volumes"; value: NodeVolumes }
     | { $case: "section"; value: SectionUpdate }
     | { $case: "barrier"; value: NetworkBarrier }
+    | { $case: "part"; value: Part }
+    | { $case: "sectionChange"; value: SectionChange }
+    | { $case: "stateComplete"; value: StateComplete }
     | undefined;
 }
 
@@ -407,7 +431,11 @@ export interface Welcome {
   /** Address of the DNS service; empty before it exists. */
   clusterDns: string;
   /** The server responds to `NetworkBarrier`. */
-  confirmsBarriers?: boolean | undefined;
+  confirmsBarriers?:
+    | boolean
+    | undefined;
+  /** The server has understood `Hello.state`. */
+  sendsParts?: boolean | undefined;
 }
 
 /**
@@ -1472,6 +1500,7 @@ function createBaseHello(): Hello {
     silencedBy: undefined,
     epoch: undefined,
     refused: undefined,
+    state: undefined,
   };
 }
 
@@ -1521,6 +1550,9 @@ export const Hello: MessageFns<Hello> = {
     }
     if (message.refused !== undefined) {
       RefusedServers.encode(message.refused, writer.uint32(1050).fork()).join();
+    }
+    if (message.state !== undefined) {
+      KnownState.encode(message.state, writer.uint32(1058).fork()).join();
     }
     return writer;
   },
@@ -1656,6 +1688,14 @@ export const Hello: MessageFns<Hello> = {
             }
 
             message.refused = RefusedServers.decode(reader, reader.uint32());
+            continue;
+          }
+          case 132: {
+            if (tag !== 1058) {
+              break;
+            }
+
+            message.state = KnownState.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -1903,7 +1943,7 @@ export const AgentFeatures: MessageFns<AgentFeatures> = {
 };
 
 function createBaseHeartbeat(): Heartbeat {
-  return { sequence: 0, wallMs: undefined };
+  return { sequence: 0, wallMs: undefined, progress: undefined };
 }
 
 export const Heartbeat: MessageFns<Heartbeat> = {
@@ -1913,6 +1953,9 @@ export const Heartbeat: MessageFns<Heartbeat> = {
     }
     if (message.wallMs !== undefined) {
       writer.uint32(16).uint64(message.wallMs);
+    }
+    if (message.progress !== undefined) {
+      Progress.encode(message.progress, writer.uint32(26).fork()).join();
     }
     return writer;
   },
@@ -1944,6 +1987,14 @@ export const Heartbeat: MessageFns<Heartbeat> = {
             }
 
             message.wallMs = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.progress = Progress.decode(reader, reader.uint32());
             continue;
           }
         }
@@ -3373,6 +3424,15 @@ export const ServerMessage: MessageFns<ServerMessage> = {
       case "barrier":
         NetworkBarrier.encode(message.message.value, writer.uint32(170).fork()).join();
         break;
+      case "part":
+        Part.encode(message.message.value, writer.uint32(178).fork()).join();
+        break;
+      case "sectionChange":
+        SectionChange.encode(message.message.value, writer.uint32(186).fork()).join();
+        break;
+      case "stateComplete":
+        StateComplete.encode(message.message.value, writer.uint32(194).fork()).join();
+        break;
     }
     return writer;
   },
@@ -3534,6 +3594,30 @@ export const ServerMessage: MessageFns<ServerMessage> = {
             message.message = { $case: "barrier", value: NetworkBarrier.decode(reader, reader.uint32()) };
             continue;
           }
+          case 22: {
+            if (tag !== 178) {
+              break;
+            }
+
+            message.message = { $case: "part", value: Part.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 23: {
+            if (tag !== 186) {
+              break;
+            }
+
+            message.message = { $case: "sectionChange", value: SectionChange.decode(reader, reader.uint32()) };
+            continue;
+          }
+          case 24: {
+            if (tag !== 194) {
+              break;
+            }
+
+            message.message = { $case: "stateComplete", value: StateComplete.decode(reader, reader.uint32()) };
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3555,6 +3639,7 @@ function createBaseWelcome(): Welcome {
     clusterDomain: "",
     clusterDns: "",
     confirmsBarriers: undefined,
+    sendsParts: undefined,
   };
 }
 
@@ -3577,6 +3662,9 @@ export const Welcome: MessageFns<Welcome> = {
     }
     if (message.confirmsBarriers !== undefined) {
       writer.uint32(160).bool(message.confirmsBarriers);
+    }
+    if (message.sendsParts !== undefined) {
+      writer.uint32(168).bool(message.sendsParts);
     }
     return writer;
   },
@@ -3640,6 +3728,14 @@ export const Welcome: MessageFns<Welcome> = {
             }
 
             message.confirmsBarriers = reader.bool();
+            continue;
+          }
+          case 21: {
+            if (tag !== 168) {
+              break;
+            }
+
+            message.sendsParts = reader.bool();
             continue;
           }
         }

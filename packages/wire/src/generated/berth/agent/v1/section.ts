@@ -14,8 +14,68 @@ export const protobufFileName = "berth/agent/v1/section.proto";
 /** Sections are named parts of a node's desired state, such as its policies or routes. Each is a map of JSON entries. */
 
 /**
- * Sent for each section that the agent names in `Hello` and the server knows: complete at the start of a session, and
- * then as differences.
+ * The next bytes of a stream that carries the node's objects and its sections, each as a `ServerMessage` after
+ * its 32-bit big-endian length. A part has at most 64 kB. It also acknowledges the heartbeats before it.
+ */
+export interface Part {
+  data: Buffer;
+  /** The server waits for `Progress`. Otherwise the agent may delay that for one heartbeat interval, without its factor. */
+  wantsReceipt: boolean;
+  /** As in `HeartbeatAck`. */
+  intervalFactor: number;
+}
+
+export interface Progress {
+  /** The sum over `Part.data` in this session. */
+  receivedBytes: number;
+  /** Since the last heartbeat. */
+  applied: SectionApplied[];
+}
+
+/** What the agent has received in earlier sessions. An entry belongs to one of 256 buckets, by the hash of its key. */
+export interface KnownState {
+  /** By section. For each bucket that is not empty, its number in one byte and its hash in eight, big-endian. */
+  hashes: { [key: string]: Buffer };
+}
+
+export interface KnownState_HashesEntry {
+  key: string;
+  value: Buffer;
+}
+
+/**
+ * A step from the agent's entries towards those of the server. The agent keeps its result even if the session ends. It
+ * is sent for the section `network`, and for each one that the agent names in `Hello` and the server knows.
+ */
+export interface SectionChange {
+  name: string;
+  /** The numbers of the buckets to empty first. */
+  clearedBuckets: Buffer;
+  /** As in `KnownState`, to be added to the agent's hashes modulo 2^64. Only servers compute hashes. */
+  hashes: Buffer;
+  /**
+   * A JSON array, compressed with raw DEFLATE. An item is `[KEY]` for a removal, `[KEY, VALUE]`, or `[KEY, CRC32, EDITS]`.
+   * The edits form the JSON of the value: each is a text, or `[START, END]` in the UTF-16 JSON of the previous value.
+   */
+  entries: Buffer;
+}
+
+/** The entries of these sections now equal those of the server. The agent applies them, but not before `Synced`. */
+export interface StateComplete {
+  sections: SectionVersion[];
+}
+
+export interface SectionVersion {
+  name: string;
+  /** The store revision that the entries were built from. */
+  version: number;
+  /** Barriers wait for its `SectionApplied`. */
+  directsTraffic: boolean;
+}
+
+/**
+ * Replaces `SectionChange` if the agent or the server is of 0.2.0 or earlier: complete at the start of a session, and then
+ * as differences.
  */
 export interface SectionUpdate {
   name: string;
@@ -56,6 +116,430 @@ export interface SectionReport {
 export interface NetworkBarrier {
   revision: number;
 }
+
+function createBasePart(): Part {
+  return { data: Buffer.alloc(0), wantsReceipt: false, intervalFactor: 0 };
+}
+
+export const Part: MessageFns<Part> = {
+  encode(message: Part, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.data.length !== 0) {
+      writer.uint32(10).bytes(message.data);
+    }
+    if (message.wantsReceipt !== false) {
+      writer.uint32(16).bool(message.wantsReceipt);
+    }
+    if (message.intervalFactor !== 0) {
+      writer.uint32(24).uint32(message.intervalFactor);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Part {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePart();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.data = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.wantsReceipt = reader.bool();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.intervalFactor = reader.uint32();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseProgress(): Progress {
+  return { receivedBytes: 0, applied: [] };
+}
+
+export const Progress: MessageFns<Progress> = {
+  encode(message: Progress, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.receivedBytes !== 0) {
+      writer.uint32(8).uint64(message.receivedBytes);
+    }
+    for (const v of message.applied) {
+      SectionApplied.encode(v!, writer.uint32(18).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): Progress {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseProgress();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.receivedBytes = longToNumber(reader.uint64());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.applied.push(SectionApplied.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseKnownState(): KnownState {
+  return { hashes: {} };
+}
+
+export const KnownState: MessageFns<KnownState> = {
+  encode(message: KnownState, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    globalThis.Object.entries(message.hashes).forEach(([key, value]: [string, Buffer]) => {
+      KnownState_HashesEntry.encode({ key: key as any, value }, writer.uint32(10).fork()).join();
+    });
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): KnownState {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseKnownState();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            const entry1 = KnownState_HashesEntry.decode(reader, reader.uint32());
+            if (entry1.value !== undefined) {
+              message.hashes[entry1.key] = entry1.value;
+            }
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseKnownState_HashesEntry(): KnownState_HashesEntry {
+  return { key: "", value: Buffer.alloc(0) };
+}
+
+export const KnownState_HashesEntry: MessageFns<KnownState_HashesEntry> = {
+  encode(message: KnownState_HashesEntry, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.key !== "") {
+      writer.uint32(10).string(message.key);
+    }
+    if (message.value.length !== 0) {
+      writer.uint32(18).bytes(message.value);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): KnownState_HashesEntry {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseKnownState_HashesEntry();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.key = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.value = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSectionChange(): SectionChange {
+  return { name: "", clearedBuckets: Buffer.alloc(0), hashes: Buffer.alloc(0), entries: Buffer.alloc(0) };
+}
+
+export const SectionChange: MessageFns<SectionChange> = {
+  encode(message: SectionChange, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.clearedBuckets.length !== 0) {
+      writer.uint32(18).bytes(message.clearedBuckets);
+    }
+    if (message.hashes.length !== 0) {
+      writer.uint32(26).bytes(message.hashes);
+    }
+    if (message.entries.length !== 0) {
+      writer.uint32(34).bytes(message.entries);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SectionChange {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSectionChange();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.clearedBuckets = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.hashes = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.entries = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseStateComplete(): StateComplete {
+  return { sections: [] };
+}
+
+export const StateComplete: MessageFns<StateComplete> = {
+  encode(message: StateComplete, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.sections) {
+      SectionVersion.encode(v!, writer.uint32(10).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StateComplete {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStateComplete();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.sections.push(SectionVersion.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseSectionVersion(): SectionVersion {
+  return { name: "", version: 0, directsTraffic: false };
+}
+
+export const SectionVersion: MessageFns<SectionVersion> = {
+  encode(message: SectionVersion, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.name !== "") {
+      writer.uint32(10).string(message.name);
+    }
+    if (message.version !== 0) {
+      writer.uint32(16).uint64(message.version);
+    }
+    if (message.directsTraffic !== false) {
+      writer.uint32(24).bool(message.directsTraffic);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): SectionVersion {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseSectionVersion();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.name = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.version = longToNumber(reader.uint64());
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.directsTraffic = reader.bool();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
 
 function createBaseSectionUpdate(): SectionUpdate {
   return { name: "", version: 0, complete: false, entries: [], removedKeys: [], hasMoreParts: undefined };

@@ -1,8 +1,48 @@
 import { isDeepStrictEqual } from 'node:util';
-import { type agentV1, entryKey, routeOrder, withEndpointChanges, withListChanges } from '@berth/wire';
+import type { SectionContent } from '@berth/api';
+import {
+  type agentV1,
+  entryKey,
+  networkEntries,
+  networkSection,
+  routeOrder,
+  type sectionV1,
+  withEndpointChanges,
+  withListChanges,
+} from '@berth/wire';
 import { perEntry } from '../network/per-entry.ts';
 
 const keyOf = perEntry(entryKey);
+
+/** Turns the tables and updates of a server up to 0.2.0 into sections. */
+export class EarlierServerState {
+  readonly #onSection: (name: string, content: SectionContent) => void;
+  readonly #entries = new Map<string, ReadonlyMap<string, unknown>>();
+  #table: agentV1.NetworkTable | undefined;
+
+  constructor(onSection: (name: string, content: SectionContent) => void) {
+    this.#onSection = onSection;
+  }
+
+  takeTable(received: agentV1.NetworkTable): void {
+    this.#table = completeTable(this.#table, received);
+    this.#onSection(networkSection.name, { version: received.version, entries: networkEntries(this.#table) });
+  }
+
+  takeSection({ complete, entries: changed, hasMoreParts, name, removedKeys, version }: sectionV1.SectionUpdate): void {
+    const entries = new Map(complete ? [] : this.#entries.get(name));
+    for (const key of removedKeys) entries.delete(key);
+    for (const { json, key } of changed) entries.set(key, JSON.parse(json));
+    this.#entries.set(name, entries);
+    if (hasMoreParts !== true) this.#onSection(name, { version, entries });
+  }
+}
+
+/** A server up to 0.2.0 needs a message for each confirmation. */
+export function earlierConfirmation(value: sectionV1.SectionApplied): NonNullable<agentV1.AgentMessage['message']> {
+  if (value.name !== networkSection.name) return { $case: 'sectionApplied', value };
+  return { $case: 'networkApplied', value: { version: value.version } };
+}
 
 /** The complete table that a message describes. `before` is the previous table, whose unchanged entries it shares. */
 export function completeTable(
