@@ -148,7 +148,9 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       name: 'garbage collection',
       code: {
         'controllers/src/garbage-collector/assumptions.ts': {},
-        'controllers/src/garbage-collector/garbage-collector.ts': { except: ['affectedKeys', 'hasGcFinalizer'] },
+        'controllers/src/garbage-collector/garbage-collector.ts': {
+          except: ['watches', 'hasSameOwnership', 'affectedKeys', 'hasGcFinalizer'],
+        },
         'controllers/src/garbage-collector/owner-resolver.ts': {},
       },
       tests: ['controllers/test/guards/garbage-collection.test.ts', 'controllers/test/garbage-collector.test.ts'],

@@ -141,14 +141,17 @@ export function podFeatures(spec: PodSpec): readonly Feature[] {
   return podRows.filter((feature) => features[feature].podField?.(spec) !== undefined);
 }
 
+const containerLists = ['initContainers', 'containers', 'ephemeralContainers'] as const;
+
 function containerField(
   spec: PodSpec,
   field: string,
   uses: (container: Container, list: string) => unknown,
 ): string | undefined {
-  for (const list of ['initContainers', 'containers', 'ephemeralContainers'] as const) {
-    const index = spec[list]?.findIndex((container) => uses(container, list)) ?? -1;
-    if (index >= 0) return `${list}[${index}].${field}`;
+  for (const list of containerLists) {
+    const containers = spec[list];
+    for (let index = 0; containers !== undefined && index < containers.length; index += 1)
+      if (uses(containers[index] as Container, list)) return `${list}[${index}].${field}`;
   }
   return undefined;
 }

@@ -18,12 +18,13 @@ export function replicaSetStatus(
   { counted, terminating }: PodCounts,
   conditions: readonly ReplicaSetCondition[],
 ): ReplicaSetStatus {
-  const wantedLabels = Object.entries(replicaSet.spec.template?.metadata?.labels ?? {});
+  const wantedLabels = replicaSet.spec.template?.metadata?.labels ?? {};
   return {
     replicas: counted.length,
-    fullyLabeledReplicas: counted.filter(({ pod }) =>
-      wantedLabels.every(([key, value]) => pod.metadata.labels?.[key] === value),
-    ).length,
+    fullyLabeledReplicas: counted.filter(({ pod }) => {
+      for (const key in wantedLabels) if (pod.metadata.labels?.[key] !== wantedLabels[key]) return false;
+      return true;
+    }).length,
     readyReplicas: counted.filter(({ ready }) => ready).length,
     availableReplicas: counted.filter(({ available }) => available).length,
     // A ReplicationController has no such field.

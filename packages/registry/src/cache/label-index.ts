@@ -40,7 +40,10 @@ export class LabelIndex {
     );
     const candidates = rarest?.list() ?? nothing;
     if (wanted.length === 1) return candidates;
-    return candidates.filter(({ metadata }) => wanted.every(([name, value]) => metadata.labels?.[name] === value));
+    return candidates.filter(({ metadata }) => {
+      for (const name in labels) if (metadata.labels?.[name] !== labels[name]) return false;
+      return true;
+    });
   }
 }
 

@@ -56,7 +56,8 @@ export class OrderedObjects {
   }
 
   list(): readonly StoredObject[] {
-    this.#list ??= Object.freeze(this.keys().map((key) => this.#objects.get(key) as StoredObject));
+    // Not frozen, because a loop over a frozen array allocates for each element.
+    this.#list ??= this.keys().map((key) => this.#objects.get(key) as StoredObject);
     return this.#list;
   }
 
