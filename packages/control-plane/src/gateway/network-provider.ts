@@ -34,6 +34,7 @@ type Change = readonly [key: string, entry: NetworkEntry | undefined];
 
 /** Gives every node the Services, routes and DNS settings. Only the entries whose inputs have changed are rebuilt. */
 export class NetworkProvider implements SectionProvider<NetworkEntry> {
+  readonly followsPods = {} as const;
   readonly section: Section<NetworkEntry> = networkSection;
   readonly directsTraffic = true;
   /** Agents that share a machine wait for each other's versions. */

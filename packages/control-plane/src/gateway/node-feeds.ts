@@ -39,6 +39,7 @@ export class NodeFeeds implements Disposable {
   readonly #options: NodeFeedsOptions;
   readonly #sessions: ReadonlyMap<string, AgentSession>;
   readonly #announcer: PacedAnnouncer;
+  readonly #following = new DisposableStack();
   readonly #sections: readonly SectionFeed[];
   readonly #applied: AppliedRevision;
   /** The newest revision that each session has asked for while an earlier request of it is in progress. */
@@ -63,6 +64,14 @@ export class NodeFeeds implements Disposable {
     this.#sections = [...sections, () => new NetworkProvider(cache)].map(
       (open) => new SectionFeed(open, { cache, world, reports: this.reports }, () => this.#announcer.changed()),
     );
+    for (const feed of this.#sections)
+      if (feed.followsPods !== undefined)
+        this.#following.use(
+          cache.onChange((change) => feed.consider(change) && this.#announce([feed]), {
+            resources: ['pods'],
+            ...feed.followsPods,
+          }),
+        );
     const isReporting = (nodeName: string, section: string): boolean =>
       sessions.get(nodeName)?.sections.has(section) === true;
     this.#refreshing = onSharedTick(world.timers, reportRefreshMs, () => {
@@ -71,7 +80,8 @@ export class NodeFeeds implements Disposable {
   }
 
   [Symbol.dispose](): void {
-    for (const part of [this.#refreshing, this.#sharing, this.#announcer, ...this.#sections]) part?.[Symbol.dispose]();
+    for (const part of [this.#following, this.#refreshing, this.#sharing, this.#announcer, ...this.#sections])
+      part?.[Symbol.dispose]();
   }
 
   get tickMs(): number {
@@ -87,6 +97,8 @@ export class NodeFeeds implements Disposable {
   }
 
   consider(change: ObjectChange): void {
+    // Sections subscribe to pods themselves, and none reads Events.
+    if (change.resource === 'pods' || change.resource === 'events') return;
     for (const feed of this.#sections) if (feed.consider(change)) this.#announce([feed]);
   }
 

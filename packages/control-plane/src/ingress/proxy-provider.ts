@@ -3,6 +3,7 @@ import {
   type Endpoint,
   type EndpointSlice,
   endpointSplits,
+  gatewayResources,
   isStandby,
   type Node,
   PersistentMap,
@@ -93,6 +94,7 @@ export function proxyProvider({ readsPods, routeTable, routeInputs }: RouteCompi
     return {
       section: proxySection,
       directsTraffic: true,
+      followsPods: { whileAny: [resources.ingresses.resource, gatewayResources.gateways] },
       concerns,
       isReady,
       build() {

@@ -21,6 +21,7 @@ const noEntries: PolicySection = new Map();
 
 /** Sends each node the policies of its pods. A change of a pod, policy or namespace rebuilds only the sections that it affects. */
 export class PolicyProvider implements SectionProvider<PolicySectionEntry> {
+  readonly followsPods: { readonly whileAny: readonly string[] } = { whileAny: [networkPolicies.resource] };
   readonly section: typeof policySection = policySection;
   readonly #cache: ObjectCache;
   readonly #sections = new Map<string, PolicySection>();

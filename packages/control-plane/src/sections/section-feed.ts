@@ -15,6 +15,7 @@ export interface NodeSection {
 export class SectionFeed implements Disposable {
   readonly name: string;
   readonly directsTraffic: boolean;
+  readonly followsPods: SectionProvider['followsPods'];
   readonly encoder: SectionEncoder;
   readonly #context: SectionContext;
   readonly #provider: SectionProvider;
@@ -37,6 +38,7 @@ export class SectionFeed implements Disposable {
     this.#onChange = onChange;
     this.#provider = open(this.#context);
     this.name = this.#provider.section.name;
+    this.followsPods = this.#provider.followsPods;
     this.encoder = new SectionEncoder(this.name);
     this.directsTraffic = this.#provider.directsTraffic === true;
   }

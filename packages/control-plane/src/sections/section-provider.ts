@@ -6,7 +6,9 @@ import type { NodeReports } from './node-reports.ts';
 /** Computes one section for the nodes whose agents are connected to this server. */
 export interface SectionProvider<Entry = unknown> extends Partial<Disposable> {
   readonly section: Section<Entry, unknown>;
-  /** Whether the change can affect the entries. Called for every change in the cluster, so it must be cheap. */
+  /** Only with this does `concerns` get the changes of pods. See `ChangeFilter` for `whileAny`. */
+  readonly followsPods?: { readonly whileAny?: readonly string[] };
+  /** Whether the change can affect the entries. Called for most changes in the cluster, so it must be cheap. */
   concerns(change: ObjectChange): boolean;
   /** While it is false, the nodes keep what they have. The provider then calls `invalidate` when it is ready. */
   isReady?(): boolean;

@@ -33,7 +33,7 @@ test("a pod's change calls few of a server's listeners, and those of a feature o
     return Math.min(...counts);
   };
   const unused = await callsPerChange();
-  expect(unused).toBeLessThanOrEqual(16);
+  expect(unused).toBeLessThanOrEqual(17);
 
   const budgets = '/apis/policy/v1/namespaces/default/poddisruptionbudgets';
   const budget = { metadata: { name: 'b' }, spec: { minAvailable: 1, selector: { matchLabels: { app: 'other' } } } };
