@@ -90,14 +90,10 @@ export class CertificateManager implements AsyncDisposable {
     this.#objects = new AcmeObjects({ ...options, signal: this.#stopping.signal });
     this.#challenges = new PendingChallenges(options, this.#objects);
     this.#advice = new RenewalAdvice(options.world.clock);
-    this.#listening = options.cache.onChange(
-      () => {
-        // Most clusters have never used ACME.
-        const isUsed = [acmeObjectNames.settings, acmeObjectNames.orders].some((name) => this.#objects.configMap(name));
-        if (isUsed) this.#checkAfter(settleMs);
-      },
-      { resources: routeInputs },
-    );
+    // Most clusters have never used ACME.
+    const isUsed = () =>
+      [acmeObjectNames.settings, acmeObjectNames.orders].some((name) => this.#objects.configMap(name));
+    this.#listening = options.cache.onChange(() => isUsed() && this.#checkAfter(settleMs), { resources: routeInputs });
     if (this.#objects.configMap(acmeObjectNames.settings) !== undefined) this.#checkAfter(settleMs);
   }
 

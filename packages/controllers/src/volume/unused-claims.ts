@@ -23,7 +23,11 @@ export const unusedClaimController: Controller = {
   name: 'unused-claim',
   watches: [
     { resource: persistentVolumeClaims.resource, keys: (claim) => [objectKey(claim)] },
-    { resource: pods.resource, keys: (pod, _view, _resource, other) => affectedClaims(pod as Stored<Pod>, other) },
+    {
+      resource: pods.resource,
+      whileAny: [persistentVolumeClaims.resource],
+      keys: (pod, _view, _resource, other) => affectedClaims(pod as Stored<Pod>, other),
+    },
   ],
   reconcile(view, key, now): Plan {
     const claim = view.of(persistentVolumeClaims).get(key);

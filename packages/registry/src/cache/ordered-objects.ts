@@ -56,8 +56,7 @@ export class OrderedObjects {
   }
 
   list(): readonly StoredObject[] {
-    // Not frozen, because a loop over a frozen array allocates for each element.
-    this.#list ??= this.keys().map((key) => this.#objects.get(key) as StoredObject);
+    this.#list ??= Object.freeze(this.keys().map((key) => this.#objects.get(key) as StoredObject));
     return this.#list;
   }
 
