@@ -50,3 +50,19 @@ test('the pod keeps running while its volume is copied, and after the move is ca
   expect(status()).toMatchObject({ phase: 'Failed', message: 'claim default/data: the request was cancelled' });
   expect(cluster.at('pods', 'default/db')).toEqual(pod);
 });
+
+test('a volume whose pod a budget protects moves after the others', () => {
+  const { cluster, run, status } = drainWithVolumes();
+  const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
+  cluster.edit('pods', 'default/db', ({ spec }) => ({ spec: { ...spec, volumes } }));
+  cluster.create('poddisruptionbudgets.policy', {
+    metadata: { name: 'primary', namespace: 'default' },
+    spec: { minAvailable: 1, selector: { matchLabels: { app: 'db' } } },
+  });
+  cluster.failing = 'first';
+  run(5);
+  expect(status()?.claims).toMatchObject([
+    { name: 'data', state: 'Pending' },
+    { name: 'wal', state: 'Moving' },
+  ]);
+});

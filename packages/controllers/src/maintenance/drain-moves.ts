@@ -1,9 +1,10 @@
 import { currentMaintenanceStatus, type DrainItem, moveFromAnnotation, movingCondition, resources } from '@berth/api';
 import { findCondition } from '../conditions.ts';
-import type { View, Write } from '../controller.ts';
+import type { Now, View, Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
-import { claimedVolume } from '../volume-copy/claimed-volume.ts';
+import { claimedVolume, usersOf } from '../volume-copy/claimed-volume.ts';
+import { planStop } from '../volume-copy/pod-stopping.ts';
 import { isItemOf } from './drain-evictions.ts';
 import type { Maintenance } from './maintenance-state.ts';
 
@@ -16,7 +17,7 @@ export type Moves = { readonly claims: readonly DrainItem[] } & (
 );
 
 /** Requests the moves of the node's volumes, one at a time. The move controller carries them out. */
-export function moves(maintenance: Maintenance, view: View): Moves {
+export function moves(maintenance: Maintenance, view: View, now: Now): Moves {
   const { drain, nodeName } = maintenance.spec;
   if (drain?.moveVolumes !== true) return { kind: 'done', claims: [] };
   const known = currentMaintenanceStatus(maintenance).claims ?? [];
@@ -26,10 +27,18 @@ export function moves(maintenance: Maintenance, view: View): Moves {
     // An ephemeral volume is deleted with its pod.
     .filter((claim) => !isDeleting(claim) && controllerOf(claim)?.kind !== 'Pod')
     .flatMap((claim) => claimedVolume(claim, view) ?? [])
-    .map(({ claim, location }) => ({ claim, on: location.nodeName, item: known.find((each) => isItemOf(each, claim)) }))
+    .map((member) => ({
+      ...member,
+      on: member.location.nodeName,
+      item: known.find((each) => isItemOf(each, member.claim)),
+    }))
     .filter(({ item, on }) => on === nodeName || item !== undefined);
   const remaining = members.filter(({ on }) => on === nodeName);
-  const current = remaining.find(({ item }) => item?.state === 'Moving') ?? remaining[0];
+  const current =
+    remaining.find(({ item }) => item?.state === 'Moving') ??
+    // An operator releases the budget of a primary only when a standby runs on another node.
+    remaining.find((member) => 'writes' in planStop(usersOf([member], view), '', view, now)) ??
+    remaining[0];
   const claims = members.map(({ claim, on }): DrainItem => {
     const { name, namespace = '' } = claim.metadata;
     if (on !== nodeName) return { namespace, name, state: 'Moved', message: `the volume is on node ${on}` };

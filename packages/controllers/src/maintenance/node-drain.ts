@@ -39,7 +39,7 @@ export function drainPlan(maintenance: Maintenance, view: View, now: Now): Plan 
   if (node?.spec.unschedulable !== true || !cordonHoldersOf(node).includes(maintenance.metadata.uid))
     return { writes: [] };
   if (action === 'Cordon') return report({ phase: 'Cordoned' });
-  const moved = moves(maintenance, view);
+  const moved = moves(maintenance, view, now);
   const { claims } = moved;
   if (moved.kind === 'failed') return report({ phase: 'Failed', message: moved.message, claims });
   // Pods run while their volumes are copied. But a move waits for pods that would not be recreated.
