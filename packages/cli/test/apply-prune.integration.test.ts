@@ -279,3 +279,27 @@ test('an object waits for a webhook of the same run, for a limited time, and for
     code: 0,
   });
 });
+
+test('a definition that is larger than an annotation can be applied, changed, and applied on the server', async () => {
+  const definition = (field: string, more: object = {}) => {
+    const properties = { [field]: { type: 'string', description: 'x'.repeat(300_000) } };
+    const schema = { openAPIV3Schema: { type: 'object', properties } };
+    const versions = [{ name: 'v1', served: true, storage: true, schema }];
+    const spec = {
+      group: 'example.org',
+      scope: 'Cluster',
+      names: { kind: 'Pool', plural: 'pools', ...more },
+      versions,
+    };
+    return object('CustomResourceDefinition', 'pools.example.org', { spec }, 'apiextensions.k8s.io/v1');
+  };
+  const body = definition('kept');
+  const outcomes = [];
+  for (const each of [definition('removed', { shortNames: ['removed'] }), body, body])
+    outcomes.push((await cluster.apply('large', [each])).lines.join().split(' ').at(-1));
+  expect(outcomes).toEqual(['created', 'configured', 'unchanged']);
+  const path = '/apis/apiextensions.k8s.io/v1/customresourcedefinitions/pools.example.org';
+  expect(JSON.stringify((await cluster.client.json<{ spec: object }>({ path })).spec).includes('removed')).toBe(false);
+  const query = { fieldManager: 'kubectl' };
+  await cluster.client.json({ method: 'PATCH', path, query, contentType: 'application/apply-patch+yaml', body });
+});

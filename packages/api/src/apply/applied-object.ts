@@ -1,3 +1,4 @@
+import { annotationsFit } from '../meta/v1/object-meta-validation.ts';
 import { isJsonObject, type JsonObject } from '../patch/patch-error.ts';
 import { deepEqual } from '../schema/deep-equal.ts';
 import { parseExactJson } from '../schema/int64.ts';
@@ -133,7 +134,10 @@ function withLastApplied(object: JsonObject, applied: JsonObject): JsonObject {
   const metadata = metadataOf(applied);
   const own = 'annotations' in metadata ? { ...metadata, annotations: sent } : metadata;
   const text = `${sortedJson({ ...applied, metadata: own })}\n`;
-  return { ...object, metadata: { ...metadataOf(object), annotations: { ...annotations, [lastApplied]: text } } };
+  const { [lastApplied]: _outdated, ...others } = annotations;
+  const updated = { ...annotations, [lastApplied]: text };
+  // As in Kubernetes, a record that is too large is removed.
+  return { ...object, metadata: { ...metadataOf(object), annotations: annotationsFit(updated) ? updated : others } };
 }
 
 function metadataOf(object: JsonObject): JsonObject {

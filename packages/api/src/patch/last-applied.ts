@@ -1,3 +1,4 @@
+import { annotationsFit } from '../meta/v1/object-meta-validation.ts';
 import { parseExactJson } from '../schema/int64.ts';
 
 /** The same annotation as kubectl uses, so both tools can manage one object. */
@@ -13,8 +14,16 @@ type Fields = Readonly<Record<string, unknown>>;
 export function withLastApplied<T extends Annotated>(object: T, namespace: string | undefined): T {
   const { [annotation]: _before, ...annotations } = object.metadata.annotations ?? {};
   const metadata = { ...object.metadata, ...(namespace === undefined ? {} : { namespace }), annotations };
-  const record = `${goJson({ ...object, metadata })}\n`;
-  return { ...object, metadata: { ...metadata, annotations: { ...annotations, [annotation]: record } } };
+  const recorded = (omitted?: string) => ({
+    ...annotations,
+    [annotation]: `${goJson({ ...object, metadata }, omitted)}\n`,
+  });
+  const whole = recorded();
+  // An apply replaces the versions of a CustomResourceDefinition as a whole, so it needs no record of their schemas.
+  return {
+    ...object,
+    metadata: { ...metadata, annotations: annotationsFit(whole) ? whole : recorded('openAPIV3Schema') },
+  };
 }
 
 /** The last applied configuration; undefined if the annotation is missing or invalid. */
@@ -32,8 +41,8 @@ export function lastApplied(live: Annotated): Fields | undefined {
  * Serializes like Go: sorted keys, with angle brackets and ampersands escaped. Otherwise switching between kubectl and
  * berth would look like a change.
  */
-function goJson(value: unknown): string {
-  return JSON.stringify(inKeyOrder(value)).replaceAll(
+function goJson(value: unknown, omitted: string | undefined): string {
+  return JSON.stringify(inKeyOrder(value), (key, inner: unknown) => (key === omitted ? undefined : inner)).replaceAll(
     /[<>&\u2028\u2029]/g,
     (character) => `\\u${character.charCodeAt(0).toString(16).padStart(4, '0')}`,
   );

@@ -58,13 +58,17 @@ export function checkLabels(field: string, labels: ObjectMeta['labels'], errors:
 
 function checkAnnotations(annotations: ObjectMeta['annotations'], errors: FieldErrorList): void {
   if (annotations === undefined) return;
-  let bytes = 0;
-  for (const [key, value] of Object.entries(annotations)) {
+  for (const key of Object.keys(annotations)) {
     const error = checkQualifiedName(key.toLowerCase());
     if (error !== undefined) errors.invalid('annotations', key, error);
-    bytes += utf8Length(key) + utf8Length(value);
   }
-  if (bytes > annotationsBytesMax) errors.tooLong('annotations', annotationsBytesMax);
+  if (!annotationsFit(annotations)) errors.tooLong('annotations', annotationsBytesMax);
+}
+
+export function annotationsFit(annotations: object): boolean {
+  let bytes = 0;
+  for (const [key, value] of Object.entries(annotations)) bytes += utf8Length(key) + utf8Length(String(value));
+  return bytes <= annotationsBytesMax;
 }
 
 function checkOwners(owners: readonly OwnerReference[] | undefined, errors: FieldErrorList): void {
