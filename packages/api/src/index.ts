@@ -975,7 +975,7 @@ export { findObject, patchForRestore, type RestoreClient } from './restore/resto
 export { planRestoration, restoreObstacle } from './restore/restore-plan.ts';
 export { requestRestore, restoresPath } from './restore/restore-request.ts';
 export { replacementDirectory, restoreTaskOf, restoreTaskSource } from './restore/restore-tasks.ts';
-export { restoreWarnings } from './restore/restore-warnings.ts';
+export { replicaWarnings, restoreWarnings } from './restore/restore-warnings.ts';
 export { awaitedOwners, mergedOwners, seededUid, withOwnerUids } from './restore/restored-owners.ts';
 export { revisionRestoration } from './restore/revision-restoration.ts';
 export { completed, mapResumably, type Resumable } from './resumable-work.ts';

@@ -8,6 +8,7 @@ import {
   isCustomResource,
   kinds,
   mergedOwners,
+  replicaWarnings,
   seededUid,
   sourceReference,
   withOwnerUids,
@@ -137,4 +138,15 @@ test('a copy of a namespace uses its own loaded images, and keeps the text of it
   const copied = (kind: string) =>
     copiedObject({ apiVersion: 'v1', kind, metadata: { name: 'web' }, data: content('shop') }, 'shop', 'copy')['data'];
   expect(['Pod', 'ConfigMap'].map(copied)).toEqual([content('copy'), content('shop')]);
+});
+
+test("a restore warns of an owner's claims that were not captured together", () => {
+  const claim = (name: string, owner: string) =>
+    core('PersistentVolumeClaim', { metadata: { name, ownerReferences: [{ kind: 'Database', name: owner }] } });
+  const claims = [claim('db-1', 'db'), claim('db-1-wal', 'db'), claim('other-1', 'other')];
+  const caveats = { 'db-1': { usedWith: ['db-1-wal'] } };
+  expect(replicaWarnings(claims, caveats)).toEqual([]);
+  expect(replicaWarnings([...claims, claim('db-2', 'db')], caveats)).toEqual([
+    expect.stringContaining('db-1, db-1-wal, db-2 of Database db are from different moments'),
+  ]);
 });

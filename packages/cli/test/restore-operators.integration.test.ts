@@ -71,6 +71,16 @@ test('an owner is not restored without its Secret', async () => {
   await expect(shop.read(shop.database)).rejects.toThrow('not found');
 });
 
+test('an object that cannot be overwritten does not hold back the owner that still has it', async () => {
+  const { output, run, shop } = await scene('immutable');
+  const body = { immutable: true, stringData: { added: 'later' } };
+  await cluster.client.json({ method: 'PATCH', path: shop.secret, contentType: 'application/merge-patch+json', body });
+  await shop.setPrimary('db-1');
+  expect(await run()).toBe(1);
+  expect(output()).toMatch(/secret\/password: .*immutable/);
+  expect((await shop.read(shop.database)).status).toEqual({ primary: 'db-2' });
+});
+
 test('objects that have outlived their owner belong to it again', async () => {
   const { run, secretOwners, shop } = await scene('orphans');
   await shop.remove(shop.database, 'Orphan');

@@ -18,6 +18,7 @@ import {
   type ObjectSource,
   type Restoration,
   type Restore,
+  replicaWarnings,
   requestRestore,
   restoreErrorAnnotation,
   restoreFromAnnotation,
@@ -87,8 +88,10 @@ export async function restoreNamespace(
     terminal.line('Nothing was restored, because every object exists. Pass --replace to overwrite them.');
     return 0;
   }
-  const restored = [...planned.replaced.keys(), ...planned.filled].map(({ target }) => claim ?? target.name);
-  for (const warning of restoreWarnings(new Map(restored.map((name) => [name, contents.caveats?.[name]]))))
+  const claims = [...planned.replaced.keys(), ...planned.filled].map(({ past }) => past);
+  const restored = claims.map(({ metadata }) => claim ?? metadata.name);
+  const caveats = new Map(restored.map((name) => [name, contents.caveats?.[name]]));
+  for (const warning of [...restoreWarnings(caveats), ...replicaWarnings(claims, contents.caveats)])
     terminal.line(`Warning: ${warning}`);
   const isEarlier = await lacksObjectRestores(client);
   if (isEarlier) terminal.line(`Warning: ${earlierRestoreWarning}`);

@@ -102,7 +102,7 @@ export async function writeAll(
   const blocked = new Map<unknown, string>();
   const incomplete = new Map<string, TargetRestoration>();
   for (const restoration of restorations) {
-    const { past, path, target } = restoration;
+    const { past, path, present, target } = restoration;
     const { uid } = past.metadata;
     let isWritten = false;
     await attempt(restoration, async () => {
@@ -119,8 +119,11 @@ export async function writeAll(
     });
     if (isRequired?.(restoration) === true && !uids.has(uid))
       return [...failures, 'the objects after it, which depend on it'];
-    // Its controller would create an empty claim or a new password.
-    if (!isWritten) for (const owner of ownersOf(past)) blocked.set(owner.uid, `it needs ${titleOf(target)}`);
+    if (isWritten) continue;
+    // Its controller would create an empty claim or a new password, unless it still has this object.
+    const presentOwners = new Set<unknown>(present && ownersOf(present).map((owner) => owner.uid));
+    for (const owner of ownersOf(past))
+      if (!presentOwners.has(uids.get(owner.uid))) blocked.set(owner.uid, `it needs ${titleOf(target)}`);
   }
   for (const restoration of incomplete.values())
     await attempt(restoration, async () => void (await updateOwners(run, restoration, { hasMoreSteps: false })));
