@@ -47,3 +47,15 @@ test.each<[object, object]>([
 ])('a Service with %j drops server-allocated values and keeps requested ones', (spec, wanted) => {
   expect(withoutAllocations({ metadata, spec })['spec']).toEqual(wanted);
 });
+
+test('a pod is created without the topology labels of its former node, but with those that a user set', () => {
+  const [zone, region] = ['topology.kubernetes.io/zone', 'topology.kubernetes.io/region'];
+  const owner = (manager: string, ...keys: readonly string[]) => ({
+    manager,
+    operation: 'Update',
+    fieldsV1: { 'f:metadata': { 'f:labels': Object.fromEntries(keys.map((key) => [`f:${key}`, {}])) } },
+  });
+  const managedFields = [owner('berth-control-plane', zone, 'app'), owner('kubectl', region)];
+  const metadata = { name: 'box', labels: { [zone]: 'a', [region]: 'eu', app: 'box' }, managedFields };
+  expect(forCreation({ kind: 'Pod', metadata }).metadata['labels']).toEqual({ [region]: 'eu', app: 'box' });
+});

@@ -1,3 +1,7 @@
+import { isOwnEntry } from '../apply/managers.ts';
+import { regionLabel, zoneLabel } from '../core/v1/topology-labels.ts';
+import type { ManagedFieldsEntry } from '../meta/v1/object-meta.ts';
+
 type Fields = Readonly<Record<string, unknown>>;
 
 /** An object of any kind, as a client reads it. */
@@ -105,7 +109,10 @@ export function forCreation(past: ComparedObject): ComparedObject {
   };
   switch (kindOf(past)) {
     case 'Pod':
-      return withSpec(object, { nodeName: undefined, ephemeralContainers: undefined });
+      return withSpec(withMetadata(object, { labels: withoutNodeLabels(past) }), {
+        nodeName: undefined,
+        ephemeralContainers: undefined,
+      });
     case 'Job':
       return withoutJobLabels(object);
     case 'Secret':
@@ -203,6 +210,12 @@ function isTokenSecret(secret: ComparedObject): boolean {
 
 function isStateAnnotation(name: string): boolean {
   return stateAnnotations.some((pattern) => pattern.test(name));
+}
+
+/** A pod's labels without those that its binding copied from the node. The next node may be in another zone. */
+function withoutNodeLabels({ metadata }: ComparedObject): Fields {
+  const own = JSON.stringify(((metadata['managedFields'] ?? []) as readonly ManagedFieldsEntry[]).filter(isOwnEntry));
+  return without(metadata['labels'], (key) => [regionLabel, zoneLabel].includes(key) && own.includes(`"f:${key}"`));
 }
 
 function presentJobLabels(job: ComparedObject, present: ComparedObject): Fields {
