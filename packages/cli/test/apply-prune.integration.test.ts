@@ -5,6 +5,7 @@ import { afterAll, beforeAll, expect, test } from 'vitest';
 import { ApiClient, ApiFailure, type ApiRequest } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { apply } from '../src/commands/apply.ts';
+import { deleteObjects } from '../src/commands/delete.ts';
 import { planRequestOf } from '../src/plan/plan-request.ts';
 import { restore } from '../src/restore/restore.ts';
 import { type CiCluster, configMap, openCiCluster, workload } from './ci-cluster.ts';
@@ -239,6 +240,16 @@ test('one run takes custom resources before their new or changed definition', as
     }
     expect(await cluster.names('/apis/example.com/v1/databases')).toEqual([field]);
   }
+  // The command looks for the deleted object only after its kind is gone.
+  using late = new (class extends ApiClient {
+    override async text(request: ApiRequest): Promise<string> {
+      if (request.path.endsWith('/databases'))
+        await eventually(() => expect(super.text(request)).rejects.toMatchObject({ code: 404 }));
+      return await super.text(request);
+    }
+  })(loadKubeconfig(cluster.kubeconfig));
+  await cluster.file('kinds.json', JSON.stringify({ apiVersion: 'v1', kind: 'List', items: input('second') }));
+  expect(await deleteObjects(late, recordingTerminal(), [], { filename, namespace: 'kinds', wait: true })).toBe(0);
 });
 
 test('a role that covers only the kinds of its files prunes all but the configuration of revisions', async () => {

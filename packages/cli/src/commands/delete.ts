@@ -43,7 +43,11 @@ export async function deleteObjects(
     return 'deleted';
   };
   const exitCode = await removeAll({ client, terminal, args, options }, remove);
-  if (options.wait) for (const { target, uid } of deleted) await waitUntilGone(client, target, uid);
+  for (const { target, uid } of options.wait ? deleted : [])
+    await waitUntilGone(client, target, uid).catch((error: unknown) => {
+      // The kind was deleted with its definition.
+      if (!(error instanceof ApiFailure && error.code === 404)) throw error;
+    });
   return exitCode;
 }
 
