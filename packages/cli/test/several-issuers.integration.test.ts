@@ -2,13 +2,14 @@ import { mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { request } from 'node:https';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { finished } from 'node:stream/promises';
 import { parseServerOptions } from '@berth/control-plane';
 import { eventually } from '@berth/testing';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { parse } from 'yaml';
 import { type IdentityProvider, openIdentityProvider } from '../../../test/support/control-plane/identity-provider.ts';
 import { ApiClient } from '../src/client/api-client.ts';
-import { loadKubeconfig } from '../src/client/kubeconfig.ts';
+import { bearerHeader, loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { type ClusterFixture, openCluster } from './cluster-fixture.ts';
 
 const guide = readFileSync(new URL('../../../docs/applications/deploy-from-ci.md', import.meta.url), 'utf8');
@@ -54,6 +55,12 @@ beforeAll(async () => {
       '--oidc-username-prefix=-',
     ],
   });
+  const roleRef = { kind: 'ClusterRole', name: 'cluster-admin' };
+  await cluster.client.json({
+    method: 'POST',
+    path: '/apis/rbac.authorization.k8s.io/v1/clusterrolebindings',
+    body: { metadata: { name: 'ci' }, roleRef, subjects: [{ kind: 'User', name: 'ci:shop' }] },
+  });
   kubeconfig.clusters[0].cluster.server = cluster.client.server;
   write('staging.crt', loadKubeconfig(cluster.kubeconfig).ca);
   client = new ApiClient(loadKubeconfig(write('ci.kubeconfig', kubeconfig), 'staging'));
@@ -91,7 +98,16 @@ test("other repositories, branches and audiences, and another issuer's key, are 
     await expect(userOf(token)).rejects.toMatchObject({ code: 401 });
 });
 
-test('a changed file applies without a restart, and an unreachable issuer keeps its keys', async () => {
+test('without its token file, a kubeconfig uses its token, or the error names the setting', () => {
+  const access = { ...loadKubeconfig(cluster.kubeconfig), tokenFile: join(directory, 'missing') };
+  expect(bearerHeader({ ...access, token: 'inline' })).toEqual({ authorization: 'Bearer inline' });
+  expect(() => bearerHeader(access)).toThrow(/tokenFile of the kubeconfig.*missing/);
+});
+
+test('a changed file applies without a restart, also to open watches, and an unreachable issuer keeps its keys', async () => {
+  await userOf(gitlab.token(gitlabJob));
+  const watch = await client.open({ path: '/api/v1/pods', query: { watch: true } });
+  const closed = finished(watch.resume());
   await userOf(github.token(githubJob));
   github[Symbol.dispose]();
   const [entry] = config.jwt;
@@ -100,6 +116,7 @@ test('a changed file applies without a restart, and an unreachable issuer keeps 
   await eventually(() => userOf(github.token({ ...githubJob, aud: 'b' })), 200);
   await expect(userOf(gitlab.token(gitlabJob))).rejects.toMatchObject({ code: 401 });
   expect(await userOf(signOn.token({ aud: 'berth', sub: 'jane' }))).toBe('jane');
+  await closed;
 });
 
 test('a server does not start with a file of which a part would be ignored', () => {

@@ -10,14 +10,20 @@ export interface ClusterAccess {
   readonly clientCertificate: string | undefined;
   readonly clientKey: string | undefined;
   readonly token: string | undefined;
-  /** An absolute path. It takes precedence over `token`. */
+  /** An absolute path. As in kubectl, it takes precedence over `token` if it can be read. */
   readonly tokenFile?: string;
   readonly namespace: string;
 }
 
 /** The file is read for each request, because a command can run for longer than a token is valid. */
 export function bearerHeader({ token, tokenFile }: ClusterAccess): { readonly authorization?: string } {
-  const current = tokenFile === undefined ? token : readFileSync(tokenFile, 'utf8').trim();
+  let current = token;
+  try {
+    if (tokenFile !== undefined) current = readFileSync(tokenFile, 'utf8').trim();
+  } catch (cause) {
+    if (token === undefined)
+      throw new Error(`cannot read the tokenFile of the kubeconfig: ${(cause as Error).message}`, { cause });
+  }
   return current === undefined ? {} : { authorization: `Bearer ${current}` };
 }
 

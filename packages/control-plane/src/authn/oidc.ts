@@ -29,6 +29,7 @@ interface Provider {
  */
 export class OidcIssuers {
   readonly #options: OidcOptions;
+  readonly #listeners = new Set<() => void>();
   #providers: ReadonlyMap<string | undefined, Provider> = new Map();
 
   constructor(authenticators: readonly JwtAuthenticator[], options: OidcOptions) {
@@ -46,6 +47,12 @@ export class OidcIssuers {
         return [issuer.url, { issuer, keys, users: new TokenUsers(authenticator) }];
       }),
     );
+    for (const listener of this.#listeners) listener();
+  }
+
+  onChange(listener: () => void): Disposable {
+    this.#listeners.add(listener);
+    return { [Symbol.dispose]: () => this.#listeners.delete(listener) };
   }
 
   /** See `ReviewToken`. */

@@ -38,6 +38,7 @@ export interface CoreApiPorts
   extends Pick<
     ApiServerOptions,
     | 'reviewToken'
+    | 'issuers'
     | 'tokens'
     | 'tls'
     | 'openTunnel'

@@ -62,6 +62,7 @@ export async function openApi(
       ...nodes,
       authenticator: starting.use(createApiAuthenticator({ ...identities, trust, reviewToken, clock: world.clock })),
       reviewToken,
+      issuers: state.issuers,
       tokens,
       tls: tls(),
       readiness,

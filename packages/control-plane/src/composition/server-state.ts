@@ -19,6 +19,7 @@ import { type OpenServerStore, type ServerStore, withDeprecatedNames } from './s
 export interface ServerState extends ServerStore, Core {
   readonly tokens: ServiceAccountTokens;
   readonly reviewToken: ReviewToken;
+  readonly issuers: OidcIssuers;
   readonly nodeStreams: NodeStreams;
   readonly identities: ServerIdentities;
   readonly readiness: ServerReadiness;
@@ -69,5 +70,5 @@ export async function openState(
   if (issuerFile !== undefined) starting.use(followIssuerFile(issuerFile, oidc, issuers, context));
   const reviewToken: ReviewToken = async (token, audiences) =>
     (await accounts(token, audiences)) ?? (await issuers.review(token, audiences));
-  return { ...opened, ...core, secrets, tokens, reviewToken, identities, readiness, nodeStreams };
+  return { ...opened, ...core, secrets, tokens, reviewToken, issuers, identities, readiness, nodeStreams };
 }

@@ -13,6 +13,7 @@ export interface LongRunningRequest {
 
 export interface ReauthorizerOptions {
   readonly cache: Pick<ObjectCache, 'onChange'>;
+  readonly issuers?: { onChange(listener: () => void): Disposable };
   readonly world: Pick<World, 'timers'>;
   /** Whether an error is a definite denial and not a temporary failure. */
   isDenial(error: unknown): boolean;
@@ -29,8 +30,8 @@ const tokenSecret = 'kubernetes.io/service-account-token';
 const recheckDelayMs = 250;
 
 /**
- * Closes watches, logs and streams whose user has lost access. All are reauthorized when roles change, and those of a
- * service account when an object that its token may be bound to is deleted.
+ * Closes watches, logs and streams whose user has lost access. All are reauthorized when roles or issuers change, and
+ * those of a service account when an object that its token may be bound to is deleted.
  */
 export class Reauthorizer implements Disposable {
   readonly #options: ReauthorizerOptions;
@@ -38,6 +39,7 @@ export class Reauthorizer implements Disposable {
   /** Deleted objects that tokens may be bound to. */
   readonly #gone = new Set<string>();
   readonly #following: Disposable;
+  readonly #followingIssuers: Disposable | undefined;
   #recheckEveryRequest = false;
   #recheckTimer: Disposable | undefined;
 
@@ -46,6 +48,7 @@ export class Reauthorizer implements Disposable {
     this.#following = options.cache.onChange((change) => this.#take(change), {
       resources: [...rolesAndBindings, pods.resource, serviceAccounts.resource, secrets.resource],
     });
+    this.#followingIssuers = options.issuers?.onChange(() => this.#scheduleFullRecheck());
   }
 
   /** Dispose of the result when the request ends normally. */
@@ -56,6 +59,7 @@ export class Reauthorizer implements Disposable {
 
   [Symbol.dispose](): void {
     this.#following[Symbol.dispose]();
+    this.#followingIssuers?.[Symbol.dispose]();
     this.#recheckTimer?.[Symbol.dispose]();
     this.#requests.clear();
   }
@@ -88,12 +92,14 @@ export class Reauthorizer implements Disposable {
     } catch (error) {
       if (!this.#requests.has(request)) return;
       if (this.#options.isDenial(error)) request.end();
-      else {
-        // Without a quorum there is no decision, so retry until there is one.
-        this.#recheckEveryRequest = true;
-        this.#recheckTimer ??= this.#options.world.timers.after(recheckDelayMs, () => void this.#recheckAll());
-      }
+      // Without a quorum there is no decision, so retry until there is one.
+      else this.#scheduleFullRecheck();
     }
+  }
+
+  #scheduleFullRecheck(): void {
+    this.#recheckEveryRequest = true;
+    this.#recheckTimer ??= this.#options.world.timers.after(recheckDelayMs, () => void this.#recheckAll());
   }
 }
 

@@ -39,6 +39,8 @@ export interface ApiServerOptions {
   readonly world: World;
   readonly log: Logger;
   readonly clusterInfo: ClusterInfo;
+  /** Open streams are authenticated again when the OIDC issuers change. */
+  readonly issuers?: { onChange(listener: () => void): Disposable };
   /** The command line for `/flagz`, without secrets. */
   readonly flags?: Readonly<Record<string, string>> | undefined;
   /** The aggregated APIs. Absent only in tests that need none. */
