@@ -23,6 +23,7 @@ usage: npm run sim -- --cluster [OPTION]
   --recoveries      like --operations, and end with recoveries and restores of the cluster
   --canaries        add a Deployment with canary and zone steps, and a release that fails
   --wakes           add a workload that scales to zero, and requests for it
+  --overload        limit the bandwidth and the servers' CPU, and add shortages of both
   --hashes FILE     write the hash of every seed to this file
   --verify FILE     run the seeds of such a file again, in reverse order, and compare their hashes
   --seed N          run one seed twice, and check that both hashes are equal
@@ -79,6 +80,7 @@ async function runCluster(values: ReturnType<typeof parse>['values'], from: numb
     hasOperations: values.operations === true || values.recoveries === true,
     hasRecoveries: values.recoveries === true,
     hasCanaries: values.canaries === true,
+    hasOverload: values.overload === true,
     hasWakes: values.wakes === true,
   };
   if (values.hours !== undefined || values.directed === true)
@@ -121,6 +123,7 @@ function parse() {
         recoveries: { type: 'boolean' },
         canaries: { type: 'boolean' },
         wakes: { type: 'boolean' },
+        overload: { type: 'boolean' },
         short: { type: 'boolean' },
         trace: { type: 'boolean' },
       },

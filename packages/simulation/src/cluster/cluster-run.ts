@@ -12,6 +12,7 @@ import { cordonProblems } from './invariants/maintenance-checks.ts';
 import { describeChange, Observer } from './invariants/observer.ts';
 import { operationProblems } from './invariants/operation-checks.ts';
 import { startReachChecks } from './invariants/reach-checks.ts';
+import { RestingWork } from './invariants/resting-work.ts';
 import { settledProblems } from './invariants/settled-state.ts';
 import { appOf, isActive } from './invariants/stored-state.ts';
 import type { Problem, Violation } from './invariants/violation.ts';
@@ -134,6 +135,8 @@ class ClusterRun {
     watching.use(startCanaryChecks(this.#cluster, observer));
     watching.use(startWakeChecks(this.#cluster, observer));
     const keys = new Set(observer.state.internalKeys);
+    const work = await this.#measureRest();
+    observer.startMs = this.virtual.nowMs;
     await this.#runSteps();
     const { lostPodLifetimeMs } = this.#scenario.settings;
     if (this.#faults.lostNodes.size > 0 && lostPodLifetimeMs < convergenceMs) await this.#runFor(lostPodLifetimeMs);
@@ -143,6 +146,8 @@ class ClusterRun {
       ...this.#laggingServers(),
       ...operationProblems(this.#expectation),
     ]);
+    if (work !== undefined)
+      await this.#until('after the goal was reached', () => work.problemsOf(work.sample()), restMs);
     await this.#rest();
     this.outcome = this.#describeOutcome();
     await (this.#recoveries.arePlanned ? this.#recoveries.run() : this.#tearDown(keys));
@@ -188,7 +193,20 @@ class ClusterRun {
     await this.#until('after the bootstrap', () =>
       hasQuota() ? convergenceProblems(this.#expectation) : [{ invariant: 11, message: 'the quota has no status' }],
     );
-    observer.startMs = this.virtual.nowMs;
+  }
+
+  /** Undefined if the servers have no CPU costs. */
+  async #measureRest(): Promise<RestingWork | undefined> {
+    if (this.#scenario.settings.cpuFactor === 0) return undefined;
+    const work = new RestingWork(
+      this.virtual,
+      this.#cluster.servers.map(({ host }) => host),
+    );
+    await this.#runFor(restMs);
+    work.sample();
+    await this.#runFor(restMs);
+    work.level = work.sample();
+    return work;
   }
 
   async #runSteps(): Promise<void> {
@@ -231,10 +249,10 @@ class ClusterRun {
     });
   }
 
-  async #until(when: string, problems: () => Iterable<Problem>): Promise<void> {
+  async #until(when: string, problems: () => Iterable<Problem>, everyMs = pollMs): Promise<void> {
     const { observer, virtual } = this;
     if (observer.violation === undefined) observer.note(() => `PHASE ${when}`);
-    for (const endMs = virtual.nowMs + convergenceMs; observer.violation === undefined; await this.#runFor(pollMs)) {
+    for (const endMs = virtual.nowMs + convergenceMs; observer.violation === undefined; await this.#runFor(everyMs)) {
       const [problem] = problems();
       if (problem === undefined) return;
       if (virtual.nowMs > endMs)

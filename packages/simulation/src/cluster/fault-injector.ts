@@ -85,6 +85,16 @@ export class FaultInjector {
       case 'cut':
         this.#cut(fault, names, undo);
         return;
+      case 'slow-link':
+        for (const { host } of hosts) undo.use(cluster.environment.network.limit(host, fault.mbitPerSecond));
+        return;
+      case 'slow-cpu':
+        add(
+          servers,
+          cluster.environment.scenario.settings.cpuFactor * (fault.factor - 1),
+          ({ host: { cpu } }, by) => cpu && Object.assign(cpu, { factor: cpu.factor + by }),
+        );
+        return;
       case 'slow-disk':
         add(servers, fault.delayMs, ({ disk }, by) => Object.assign(disk, { extraSyncMs: disk.extraSyncMs + by }));
         return;

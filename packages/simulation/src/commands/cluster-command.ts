@@ -3,20 +3,27 @@ import { messageOf } from '@berth/world';
 import { type ClusterResult, runScenario } from '../cluster/cluster-run.ts';
 import { invariantNames, type Violation } from '../cluster/invariants/violation.ts';
 import { formatScenario, parseScenario, type Scenario } from '../cluster/scenario/scenario.ts';
-import { generateScenario } from '../cluster/scenario/scenario-generation.ts';
+import { generateScenario, type ScenarioOptions } from '../cluster/scenario/scenario-generation.ts';
 import { shrinkScenario } from '../cluster/scenario/scenario-shrinking.ts';
 import { counted, print, printProgress } from './output.ts';
 
 const shrinkRunsMax = 150;
 const progressSeeds = 25;
 
-export interface ClusterOptions {
+/** The options that add steps to a scenario, by their flags. */
+const additions = Object.entries({
+  operations: 'hasOperations',
+  canaries: 'hasCanaries',
+  wakes: 'hasWakes',
+  recoveries: 'hasRecoveries',
+  overload: 'hasOverload',
+} as const);
+const hashLine = new RegExp(
+  `^(\\d+) (short|full)((?:\\+(?:${additions.map(([flag]) => flag).join('|')}))*) ([0-9a-f]{16})$`,
+);
+
+export interface ClusterOptions extends ScenarioOptions {
   readonly traces: boolean;
-  readonly isShort: boolean;
-  readonly hasOperations: boolean;
-  readonly hasCanaries: boolean;
-  readonly hasWakes: boolean;
-  readonly hasRecoveries: boolean;
 }
 
 export interface ClusterSearch extends ClusterOptions {
@@ -40,18 +47,9 @@ function cpuSeconds(): number {
 }
 
 /** Runs seeds in one thread. Returns the exit code. */
-export async function searchCluster({
-  from,
-  hasCanaries,
-  hasWakes,
-  hasRecoveries,
-  hasOperations,
-  isShort,
-  keepsGoing,
-  minutes,
-  hashFile,
-  seeds,
-}: ClusterSearch): Promise<number> {
+export async function searchCluster(options: ClusterSearch): Promise<number> {
+  const { from, hashFile, isShort, keepsGoing, minutes, seeds } = options;
+  const flags = additions.filter(([, option]) => options[option]).map(([flag]) => flag);
   const endMs = performance.now() + minutes * 60_000;
   let [count, failures, simulatedMs] = [0, 0, 0];
   const summary = (): string =>
@@ -59,20 +57,15 @@ export async function searchCluster({
   if (hashFile !== undefined) await writeFile(hashFile, '');
   while (count < seeds && performance.now() < endMs && (failures === 0 || keepsGoing)) {
     const seed = from + count++;
-    const result = await runScenario(
-      generateScenario(seed, { hasCanaries, hasOperations, hasRecoveries, hasWakes, isShort }),
-    );
+    const result = await runScenario(generateScenario(seed, options));
     simulatedMs += result.simulatedMs;
     if (hashFile !== undefined)
-      await appendFile(
-        hashFile,
-        `${seed} ${isShort ? 'short' : 'full'}${hasOperations ? '+operations' : ''}${hasCanaries ? '+canaries' : ''}${hasWakes ? '+wakes' : ''}${hasRecoveries ? '+recoveries' : ''} ${result.hash}\n`,
-      );
+      await appendFile(hashFile, `${seed} ${[isShort ? 'short' : 'full', ...flags].join('+')} ${result.hash}\n`);
     if (result.violation !== undefined) {
       failures++;
       print(`seed ${seed} violates ${describe(result.violation)}`);
       printProgress(
-        `To minimize it: npm run -s sim -- --cluster ${isShort ? '--short ' : ''}${hasOperations ? '--operations ' : ''}${hasCanaries ? '--canaries ' : ''}${hasWakes ? '--wakes ' : ''}${hasRecoveries ? '--recoveries ' : ''}--shrink ${seed} > scenario.json`,
+        `To minimize it: npm run -s sim -- --cluster ${isShort ? '--short ' : ''}${flags.map((flag) => `--${flag} `).join('')}--shrink ${seed} > scenario.json`,
       );
     }
     if (count % progressSeeds === 0) printProgress(summary());
@@ -93,18 +86,8 @@ export async function verifyHashes(file: string): Promise<number> {
   let [count, differences, escapes] = [0, 0, 0];
   const summary = (): string =>
     `${counted(count, 'seed')} repeated, ${counted(differences, 'difference')}, ${counted(escapes, 'escape')} in ${Math.round(cpuSeconds())} CPU seconds`;
-  for (const {
-    hash: expected,
-    hasCanaries,
-    hasOperations,
-    hasRecoveries,
-    hasWakes,
-    isShort,
-    seed,
-  } of entries.toReversed()) {
-    const { hash, violation } = await runScenario(
-      generateScenario(seed, { hasCanaries, hasOperations, hasRecoveries, hasWakes, isShort }),
-    );
+  for (const { hash: expected, seed, ...options } of entries.toReversed()) {
+    const { hash, violation } = await runScenario(generateScenario(seed, options));
     if (hash !== expected) {
       differences++;
       print(`seed ${seed} has the hash ${hash} instead of ${expected}`);
@@ -119,13 +102,8 @@ export async function verifyHashes(file: string): Promise<number> {
   return differences + escapes === 0 ? 0 : 1;
 }
 
-interface HashEntry {
+interface HashEntry extends ScenarioOptions {
   readonly seed: number;
-  readonly isShort: boolean;
-  readonly hasOperations: boolean;
-  readonly hasCanaries: boolean;
-  readonly hasWakes: boolean;
-  readonly hasRecoveries: boolean;
   readonly hash: string;
 }
 
@@ -134,28 +112,21 @@ function parseHashes(text: string): HashEntry[] {
     .trimEnd()
     .split('\n')
     .map((line, index) => {
-      const [, seed, length, operations, canaries, wakes, recoveries, hash] =
-        /^(\d+) (short|full)(\+operations)?(\+canaries)?(\+wakes)?(\+recoveries)? ([0-9a-f]{16})$/.exec(line) ?? [];
+      const [, seed, length, flags = '', hash] = hashLine.exec(line) ?? [];
       if (hash === undefined)
         throw new Error(`line ${index + 1} must have a seed, "short" or "full", and a hash, got "${line}"`);
       return {
         seed: Number(seed),
         isShort: length === 'short',
-        hasOperations: operations !== undefined,
-        hasCanaries: canaries !== undefined,
-        hasWakes: wakes !== undefined,
-        hasRecoveries: recoveries !== undefined,
+        ...Object.fromEntries(additions.map(([flag, option]) => [option, flags.includes(flag)])),
         hash,
       };
     });
 }
 
 /** Runs a seed twice, and compares the hashes. */
-export async function runClusterSeed(
-  seed: number,
-  { hasCanaries, hasOperations, hasRecoveries, hasWakes, isShort, traces }: ClusterOptions,
-): Promise<number> {
-  const scenario = generateScenario(seed, { hasCanaries, hasOperations, hasRecoveries, hasWakes, isShort });
+export async function runClusterSeed(seed: number, { traces, ...options }: ClusterOptions): Promise<number> {
+  const scenario = generateScenario(seed, options);
   print(formatScenario(scenario));
   const first = await runScenario(scenario, { traces });
   const code = report(`seed ${seed}`, first);

@@ -25,7 +25,15 @@ async function connection() {
   const socket = network.dial(client, 'b:1', () => undefined);
   socket.onClose = () => events.push('closed');
   await virtual.runFor(10);
-  return { virtual, network, server, socket, events, send: (text: string) => socket.send(1, () => events.push(text)) };
+  return {
+    virtual,
+    network,
+    client,
+    server,
+    socket,
+    events,
+    send: (text: string) => socket.send(1, () => events.push(text)),
+  };
 }
 
 test.each<readonly [string, () => unknown]>([
@@ -54,6 +62,32 @@ test('a connection delivers in order what was sent during a cut', async () => {
   send('second');
   await virtual.runFor(1_000);
   expect(events).toEqual(['first', 'second']);
+});
+
+test('connections share a slow link equally, and a small message waits only behind those of its own connection', async () => {
+  const { client, network, socket, virtual } = await connection();
+  network.limit(client.host, 8);
+  const dial = () => network.dial(client, 'b:1', () => undefined);
+  const tenths: Record<string, number> = {};
+  const arrival = (name: string) => () => Object.assign(tenths, { [name]: Math.round(virtual.nowMs / 100) });
+  socket.send(1_000_000, arrival('first'));
+  socket.send(10, arrival('behind'));
+  dial().send(2_000_000, arrival('larger'));
+  dial().send(10, arrival('beside'));
+  await virtual.runFor(5_000);
+  expect(tenths).toEqual({ beside: 0, first: 20, behind: 20, larger: 30 });
+});
+
+test('the work of a process delays its own events, but not those of its threads', async () => {
+  const virtual = new VirtualWorld({ seed: 1 });
+  const host = { ...processOn(virtual, 'a').host, cpu: { factor: 2, workMs: 0 } };
+  const main = new SimProcess(virtual, host, virtual.random);
+  const work = (process: SimProcess) =>
+    process.later(1, () => {
+      process.charge(50);
+      return virtual.nowMs;
+    });
+  expect(await virtual.run(Promise.all([main, main, main, main.thread()].map(work)))).toEqual([1, 101, 201, 1]);
 });
 
 test('a peer learns of a killed process at once, but of a power loss only by keepalive', async () => {

@@ -55,6 +55,11 @@ test.concurrent('a workload that scales to zero keeps all invariants', { timeout
   expect(search).toEqual({ code: 0, output: expect.stringContaining('from 1, 0 failures') });
 });
 
+test.concurrent('slow links and servers keep all invariants', { timeout }, async () => {
+  const search = await simulate('--short', '--overload', '--search', '1');
+  expect(search).toEqual({ code: 0, output: expect.stringContaining('from 1, 0 failures') });
+});
+
 test.concurrent('the scenarios that found bugs keep all invariants', { timeout }, async () => {
   const files = readdirSync(regressions).map((name) => join(regressions, name));
   const { code, output } = await simulate(...files.flatMap((file) => ['--replay', file]));

@@ -14,7 +14,16 @@ export class Cluster {
     const { settings } = environment.scenario;
     const hostsOf = (role: Host['role'], count: number, block: string): Host[] =>
       hostNames(role, count).map((name, index) => {
-        const host = { name, role, ip: `${block}.${index + 1}`, zone: zoneOf(index, settings), isUp: true, skewMs: 0 };
+        const cpu = role === 'server' && settings.cpuFactor > 0 ? { factor: settings.cpuFactor, workMs: 0 } : undefined;
+        const host = {
+          name,
+          role,
+          ip: `${block}.${index + 1}`,
+          zone: zoneOf(index, settings),
+          isUp: true,
+          skewMs: 0,
+          cpu,
+        };
         environment.network.add(host);
         return host;
       });

@@ -51,7 +51,7 @@ export interface ClusterHost {
 }
 
 /** A logger for the product that passes every entry to the observer. */
-export function logOf(host: string, observer: HostObserver): agentParts.Log {
+export function logOf(host: string, observer: Pick<HostObserver, 'logged'>): agentParts.Log {
   const at =
     (level: 'info' | 'warn' | 'error') =>
     (fields: object | string, message = ''): void =>

@@ -1,6 +1,6 @@
 import { type Store, StoreError, storeErrors, type WatchSink } from '@berth/store';
 import type { SeededRandom } from '@berth/world';
-import { orderedDelivery, type SimProcess } from '../machine/host.ts';
+import { cpuCostsMs, orderedDelivery, type SimProcess } from '../machine/host.ts';
 import type { Environment } from './environment.ts';
 
 /** What the store contract allows, and a remote or overloaded store does often. */
@@ -14,7 +14,8 @@ export interface StoreFaults {
   rejectsWrites: boolean;
 }
 
-interface Surroundings extends Pick<Environment, 'observer' | 'virtual'> {
+interface Surroundings extends Pick<Environment, 'virtual'> {
+  readonly observer: Pick<Environment['observer'], 'acknowledged' | 'proposed' | 'rejected'>;
   readonly process: SimProcess;
   readonly random: SeededRandom;
 }
@@ -30,6 +31,7 @@ export function faultyStore(store: Store, faults: Readonly<StoreFaults>, surroun
       await process.world.timers.sleep(1);
       throw new StoreError('busy', 'the leader has too many uncommitted writes');
     }
+    process.charge(cpuCostsMs.proposal);
     observer.proposed(request);
     const response = await store.txn(request).catch((error: unknown) => {
       if (error instanceof StoreError && storeErrors[error.code].outcome === 'not-applied') observer.rejected(request);
@@ -57,7 +59,10 @@ export function faultyStore(store: Store, faults: Readonly<StoreFaults>, surroun
       return true;
     };
     const delayed: WatchSink = {
-      events: (events, revision) => pass(() => sink.events(events, revision)),
+      events(events, revision) {
+        process.charge(events.length * cpuCostsMs.watchEvent);
+        return pass(() => sink.events(events, revision));
+      },
       bookmark: (revision) => pass(() => sink.bookmark?.(revision) ?? true),
       end: (reason) => void pass(() => sink.end(reason) === undefined),
     };

@@ -129,7 +129,7 @@ export class ServerHost implements ClusterHost {
     const { network, observer, scenario, volumes } = this.#environment;
     const { world } = process;
     const rpc = simulatedRpc(network, process);
-    const embedded = await this.#openStore(process, rpc);
+    const embedded = await this.#openStore(process);
     if (!this.isAbandoned) observer.storeOpened(this.host.name, embedded);
     const store = this.isAbandoned
       ? embedded
@@ -137,19 +137,7 @@ export class ServerHost implements ClusterHost {
     const self = { memberId: embedded.memberId, ...this.addresses };
     const log = logOf(self.name, observer) as unknown as GatewayCoreOptions['log'];
     const core = openCore(store, world, { self, settings: clusterSettings, signer: placeholderSigner(caBundle), log });
-    const { directory, gateway, usage } = await openGatewayCore(
-      {
-        ...core,
-        members: embedded.members,
-        recordEvent: core.events.record,
-        clusterDomain: clusterSettings.clusterDomain,
-        authorities: () => caBundle,
-        removal: () => undefined,
-        clients: new ServerClients(credentials.createInsecure(), rpc, world.clock),
-        listener: listenerOf(self.gatewayAddress, rpc),
-      },
-      new AsyncDisposableStack(),
-    );
+    const { directory, gateway, usage } = await openSimulatedGateway(core, rpc, embedded.members);
     if (volumes !== undefined && !this.isAbandoned) startServerTasks(volumes, process, core, gateway.feeds.reports);
     startCoreLoops(core, {
       sessions: directory,
@@ -165,20 +153,25 @@ export class ServerHost implements ClusterHost {
     if (process.isAlive) this.running = { store: embedded, core };
   }
 
-  #openStore(process: SimProcess, rpc: RpcNetwork): Promise<EmbeddedStore> {
-    const { observer, scenario, virtual } = this.#environment;
+  #openStore(process: SimProcess): Promise<EmbeddedStore> {
+    const { network, observer, scenario, virtual } = this.#environment;
     const { hasShortLog, tickMs } = scenario.settings;
     const { world } = process;
     const disk = this.disk.openedBy(process);
+    const thread = process.thread();
     const openCoreLink: OpenCoreLink = (options, receive) => {
       const toMain = orderedDelivery(virtual, (run) => process.deliver(run));
-      const toCore = orderedDelivery(virtual, (run) => process.deliver(run));
+      const toCore = orderedDelivery(virtual, (run) => thread.deliver(run));
       const ended = Promise.withResolvers<void>();
       const take = runCore(
-        world,
+        thread.world,
         options,
         { post: (message) => toMain(threadDelayMs, () => receive(message)), end: ended.resolve },
-        { disk, rpc, credentials: new TrustingCredentials(tls) },
+        {
+          disk: this.disk.openedBy(thread),
+          rpc: simulatedRpc(network, thread),
+          credentials: new TrustingCredentials(tls),
+        },
       );
       const post = (message: Parameters<typeof take>[0]): void => toCore(threadDelayMs, () => take(message));
       const stop = (): Promise<void> => {
@@ -208,6 +201,26 @@ class TrustingCredentials extends PeerCredentials {
   override errorOf(): undefined {
     return undefined;
   }
+}
+
+export function openSimulatedGateway(
+  core: RunningServer['core'],
+  rpc: RpcNetwork,
+  members: GatewayCoreOptions['members'],
+): ReturnType<typeof openGatewayCore> {
+  return openGatewayCore(
+    {
+      ...core,
+      members,
+      recordEvent: core.events.record,
+      clusterDomain: clusterSettings.clusterDomain,
+      authorities: () => caBundle,
+      removal: () => undefined,
+      clients: new ServerClients(credentials.createInsecure(), rpc, core.world.clock),
+      listener: listenerOf(core.self.gatewayAddress, rpc),
+    },
+    new AsyncDisposableStack(),
+  );
 }
 
 function listenerOf(address: string, rpc: RpcNetwork): GatewayCoreOptions['listener'] {

@@ -37,6 +37,8 @@ export class NodeChecks {
     this.#lostMs.set(name, this.#nowMs());
     if (this.#faults.isQuiet([name], ['skew', 'transfer-leadership', 'engine-down']))
       this.#fail(13, `${name} became Unknown, although no fault kept it from the servers`);
+    else if (this.#faults.isQuiet([name], ['slow-link', 'slow-cpu']))
+      this.#fail(31, `${name} became Unknown, although links or servers were only slow`);
   }
 
   podChanged(before: StoredPod, after: StoredPod | undefined): void {

@@ -31,13 +31,14 @@ export const invariantNames = {
   28: 'no pod silently runs on older data',
   29: 'a lost standby copy is reported, and never used',
   30: 'copies leave space for the pods',
+  31: 'overload ends, and replaces no healthy pod',
 } as const;
 
 export type Invariant = keyof typeof invariantNames;
 
 /** Whether an invariant is checked after a recovery. The others assume that the stored state never goes back. */
 export function spansRecoveries(invariant: Invariant): boolean {
-  return [0, 1, 2, 10].includes(invariant) || invariant >= 26;
+  return [0, 1, 2, 10].includes(invariant) || (invariant >= 26 && invariant <= 30);
 }
 
 export interface Problem {

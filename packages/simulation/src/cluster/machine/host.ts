@@ -9,7 +9,26 @@ export interface Host {
   isUp: boolean;
   /** How far its wall clock is ahead. */
   skewMs: number;
+  /** Without it, work takes no time. */
+  readonly cpu?: Cpu | undefined;
 }
+
+interface Cpu {
+  /** Multiplies `cpuCostsMs`. */
+  factor: number;
+  /** The sum of all costs so far, without the factor. */
+  workMs: number;
+}
+
+/** The work of a server's main thread. A heartbeat adds up to 0.2 ms and a new pod to about 3 ms, as on real servers. */
+export const cpuCostsMs = {
+  connection: 2,
+  message: 0.1,
+  byte: 0.000_002,
+  proposal: 0.3,
+  watchEvent: 0.2,
+  clockRead: 0.005,
+} as const;
 
 /** The time that one turn of the event loop takes. */
 const turnMs = 0.02;
@@ -25,8 +44,11 @@ export class SimProcess {
   readonly died: AbortSignal;
   readonly #death = new AbortController();
   readonly #virtual: VirtualWorld;
-  /** The events that arrived during a pause, oldest first. */
+  /** The events that arrived during a pause or during other work, oldest first. */
   readonly #held: (() => void)[] = [];
+  readonly #threads: SimProcess[] = [];
+  #cpu: Cpu | undefined;
+  #busyUntilMs = 0;
   #pauses = 0;
   #isDraining = false;
   #pendingTimers = 0;
@@ -34,6 +56,7 @@ export class SimProcess {
 
   constructor(virtual: VirtualWorld, host: Host, random: Random) {
     this.host = host;
+    this.#cpu = host.cpu;
     this.died = this.#death.signal;
     this.#virtual = virtual;
     const startMs = virtual.nowMs;
@@ -42,7 +65,10 @@ export class SimProcess {
       soon: (run) => void this.schedule(turnMs, run),
     };
     const clock = {
-      monotonicMs: () => virtual.clock.monotonicMs() - startMs,
+      monotonicMs: () => {
+        this.charge(cpuCostsMs.clockRead);
+        return Math.max(virtual.clock.monotonicMs(), this.#busyUntilMs) - startMs;
+      },
       wallMs: () => virtual.clock.wallMs() + host.skewMs,
     };
     this.world = { clock, timers, random };
@@ -54,6 +80,22 @@ export class SimProcess {
 
   get pendingTimers(): number {
     return this.#pendingTimers;
+  }
+
+  /** Later events wait until this work is done. */
+  charge(costMs: number): void {
+    if (this.#cpu === undefined) return;
+    this.#cpu.workMs += costMs;
+    this.#busyUntilMs = Math.max(this.#busyUntilMs, this.#virtual.nowMs) + costMs * this.#cpu.factor;
+  }
+
+  /** A worker thread, whose events do not wait for the work of this one. */
+  thread(): SimProcess {
+    if (this.#cpu === undefined) return this;
+    const thread = new SimProcess(this.#virtual, this.host, this.world.random);
+    thread.#cpu = undefined;
+    this.#threads.push(thread);
+    return thread;
   }
 
   /** Like `timers.after`, but without its minimum of one millisecond. */
@@ -81,8 +123,10 @@ export class SimProcess {
   /** Runs an event now, after the pause if the process is paused, or never if it is dead. */
   deliver(run: () => void): void {
     if (!this.isAlive) return;
-    if (this.#pauses > 0 || this.#held.length > 0) this.#held.push(run);
-    else run();
+    if (this.#pauses > 0 || this.#held.length > 0 || this.#busyUntilMs > this.#virtual.nowMs) {
+      this.#held.push(run);
+      if (!this.#isDraining) this.#drain();
+    } else run();
   }
 
   /** Settles like the result of `work`, which runs inside the process after `delayMs`. */
@@ -93,9 +137,11 @@ export class SimProcess {
   /** Stops the process until the result is disposed of, like SIGSTOP. */
   pause(): Disposable {
     this.#pauses++;
+    const threads = this.#threads.map((thread) => thread.pause());
     return {
       [Symbol.dispose]: () => {
         this.#pauses--;
+        for (const thread of threads) thread[Symbol.dispose]();
         if (!this.#isDraining) this.#drain();
       },
     };
@@ -105,13 +151,16 @@ export class SimProcess {
     this.isAlive = false;
     this.#held.length = 0;
     this.#death.abort();
+    for (const thread of this.#threads) thread.kill();
   }
 
   #drain(): void {
     this.#isDraining = this.#pauses === 0 && this.#held.length > 0;
     if (!this.#isDraining) return;
-    this.#virtual.timers.after(0, () => {
-      if (this.#pauses === 0) this.#held.shift()?.();
+    const dueMs = this.#busyUntilMs;
+    this.#virtual.timers.after(Math.max(0, dueMs - this.#virtual.nowMs), () => {
+      // The promises of the previous event can have added work.
+      if (this.#pauses === 0 && this.#busyUntilMs === dueMs) this.#held.shift()?.();
       this.#drain();
     });
   }

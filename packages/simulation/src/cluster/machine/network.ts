@@ -1,5 +1,6 @@
 import type { SeededRandom, VirtualWorld } from '@berth/world';
-import { type Host, orderedDelivery, type SimProcess } from './host.ts';
+import { cpuCostsMs, type Host, orderedDelivery, type SimProcess } from './host.ts';
+import { Link } from './link.ts';
 
 export interface NetworkSettings {
   /** The one-way delay between zones. */
@@ -8,6 +9,8 @@ export interface NetworkSettings {
   readonly loss: number;
   /** The undelivered bytes of a connection beyond which a writer has to wait. */
   readonly windowBytes: number;
+  /** Of each host, in each direction; 0 for no limit. */
+  readonly mbitPerSecond: number;
 }
 
 /** Drops the packets from some hosts to others, on every port or on one. */
@@ -23,6 +26,8 @@ interface Listener {
 }
 
 interface Packet {
+  /** What the link has yet to carry. */
+  bytes?: number;
   /** Runs in the kernel of the receiving host. */
   arrive(): void;
 }
@@ -33,6 +38,8 @@ const firstRetransmitMs = 200;
 const longestRetransmitMs = 6_400;
 /** The packets that TCP sends without receiving an acknowledgement. */
 const congestionWindow = 10;
+/** After each piece of this size, a transfer notices a closed connection or a slower link. */
+const pieceBytes = 131_072;
 
 /** The network between the hosts. Its connections behave like TCP: ordered, with retransmission and resets. */
 export class Network {
@@ -41,6 +48,9 @@ export class Network {
   readonly settings: NetworkSettings;
   readonly #hosts = new Map<string, Host>();
   readonly #listeners = new Map<string, Listener>();
+  readonly #links = new Map<Host, readonly [outgoing: Link, incoming: Link]>();
+  /** Of all messages that were sent. */
+  sentBytes = 0;
   readonly #cuts = new Set<Cut>();
 
   constructor(virtual: VirtualWorld, random: SeededRandom, settings: NetworkSettings) {
@@ -51,6 +61,21 @@ export class Network {
 
   add(host: Host): void {
     this.#hosts.set(host.ip, host);
+    this.#links.set(host, [new Link(this.virtual), new Link(this.virtual)]);
+    if (this.settings.mbitPerSecond > 0) this.limit(host, this.settings.mbitPerSecond);
+  }
+
+  limit(host: Host, mbitPerSecond: number): Disposable {
+    const limits = new DisposableStack();
+    for (const link of this.#links.get(host) ?? []) limits.use(link.limit(mbitPerSecond));
+    return limits;
+  }
+
+  /** Only the slower of the two links counts. Of equal ones, a server's is the busier. */
+  bottleneck(from: Host, to: Host): Link {
+    const [outgoing, incoming] = [this.#links.get(from)?.[0], this.#links.get(to)?.[1]] as [Link, Link];
+    if (outgoing.bytesPerMs === incoming.bytesPerMs) return from.role === 'server' ? outgoing : incoming;
+    return outgoing.bytesPerMs < incoming.bytesPerMs ? outgoing : incoming;
   }
 
   cut(cut: Cut): Disposable {
@@ -90,6 +115,7 @@ export class Network {
         }
         server.attach(listener.process);
         listener.process.deliver(() => {
+          listener.process.charge(cpuCostsMs.connection);
           listener.accept(server);
           server.send(0, connected);
         });
@@ -115,6 +141,7 @@ export class Socket {
   #undeliveredBytes = 0;
   #unacknowledged = 0;
   #retransmitMs = 0;
+  #isTransferring = false;
   #isClosed = false;
   #hasSentReset = false;
 
@@ -147,12 +174,16 @@ export class Socket {
     this.#undeliveredBytes += bytes;
     const isFull = this.#undeliveredBytes > this.#network.settings.windowBytes;
     const { peer } = this;
+    const costMs = bytes === 0 ? 0 : cpuCostsMs.message + bytes * cpuCostsMs.byte;
+    this.#process?.charge(costMs);
+    this.#network.sentBytes += bytes;
     const read = (): void => {
+      peer.#process?.charge(costMs);
       this.#undeliveredBytes -= bytes;
       if (isFull && written !== undefined) this.#process?.schedule(localDelayMs, written);
       if (!peer.#isClosed) receive();
     };
-    this.transmit({ arrive: () => (peer.#isClosed ? peer.#sendReset() : peer.#process?.deliver(read)) });
+    this.transmit({ bytes, arrive: () => (peer.#isClosed ? peer.#sendReset() : peer.#process?.deliver(read)) });
     if (!isFull) written?.();
   }
 
@@ -187,7 +218,7 @@ export class Socket {
 
   transmit(packet: Packet): void {
     this.#queue.push(packet);
-    if (this.#retransmitMs === 0) this.#flush();
+    if (this.#retransmitMs === 0 && !this.#isTransferring) this.#flush();
   }
 
   #break(): void {
@@ -203,6 +234,23 @@ export class Socket {
     this.transmit({ arrive: () => peer.#process?.deliver(() => peer.#break()) });
   }
 
+  /** Returns true if the next packet has to wait for its link. */
+  #startTransfer(): boolean {
+    const [packet] = this.#queue;
+    if (!packet?.bytes || this.peer.#isClosed) return false;
+    const link = this.#network.bottleneck(this.local, this.remote);
+    if (!link.delays(packet.bytes)) return false;
+    const bytes = Math.min(packet.bytes, pieceBytes);
+    packet.bytes -= bytes;
+    this.#isTransferring = true;
+    this.#retransmitMs = 0;
+    link.transfer(bytes, () => {
+      this.#isTransferring = false;
+      this.#flush();
+    });
+    return true;
+  }
+
   #flush(): void {
     const network = this.#network;
     const { loss, zoneDelayMs } = network.settings;
@@ -211,6 +259,7 @@ export class Socket {
     if (isAcknowledged) this.#unacknowledged = 0;
     const delayMs = this.local.zone === this.remote.zone ? localDelayMs : zoneDelayMs;
     while (isOpen && this.#unacknowledged < congestionWindow && !(loss > 0 && network.random.chance(loss))) {
+      if (this.#startTransfer()) return;
       const packet = this.#queue.shift();
       if (packet === undefined) break;
       if (!isAcknowledged) this.#unacknowledged++;

@@ -1,6 +1,7 @@
 import { SeededRandom } from '@berth/world';
 import { drawCanary } from './canary-generation.ts';
 import { drawDatabase, drawOperations, drawRecoveries, drawShortages } from './operation-generation.ts';
+import { withOverload } from './overload-generation.ts';
 import {
   type Fault,
   gatewayPort,
@@ -19,6 +20,7 @@ export interface ScenarioOptions {
   readonly isShort?: boolean;
   readonly hasOperations?: boolean;
   readonly hasCanaries?: boolean;
+  readonly hasOverload?: boolean;
   readonly hasWakes?: boolean;
   readonly hasRecoveries?: boolean;
 }
@@ -35,6 +37,7 @@ export function generateScenario(
   {
     hasCanaries = false,
     hasOperations = false,
+    hasOverload = false,
     hasRecoveries = false,
     hasWakes = false,
     isShort = false,
@@ -63,7 +66,12 @@ export function generateScenario(
   const all = startsOffline ? withOfflineBoot(offline, steps, settings, durationMs) : steps;
   // A fault can roll back a good release.
   const isCompared = settings.isCompared && !hasCanaries;
-  return { seed, settings: { ...settings, startsOffline, isCompared }, steps: all.sort((a, b) => a.atMs - b.atMs) };
+  const scenario = {
+    seed,
+    settings: { ...settings, startsOffline, isCompared },
+    steps: all.sort((a, b) => a.atMs - b.atMs),
+  };
+  return hasOverload ? withOverload(scenario, durationMs) : scenario;
 }
 
 /**
@@ -100,6 +108,8 @@ function drawSettings(random: SeededRandom): Settings {
     zoneDelayMs: random.pick([1, 5, 20]),
     loss: random.pick([0, 0, 0, 0.002]),
     windowBytes: random.pick([1_024, 65_536]),
+    mbitPerSecond: 0,
+    cpuFactor: 0,
     syncMs: random.pick([1, 5, 15]),
     engineMs: random.pick([2, 20, 80]),
     tickMs: random.pick([50, 100, 100]),

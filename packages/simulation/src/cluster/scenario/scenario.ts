@@ -17,6 +17,10 @@ export interface Settings {
   readonly zoneDelayMs: number;
   readonly loss: number;
   readonly windowBytes: number;
+  /** Of each host; 0 for no limit. */
+  readonly mbitPerSecond: number;
+  /** Multiplies the CPU costs of the servers; with 0, their work takes no time. */
+  readonly cpuFactor: number;
   readonly syncMs: number;
   readonly engineMs: number;
   readonly tickMs: number;
@@ -40,6 +44,8 @@ export const plainSettings: Settings = {
   zoneDelayMs: 1,
   loss: 0,
   windowBytes: 65_536,
+  mbitPerSecond: 0,
+  cpuFactor: 0,
   syncMs: 2,
   engineMs: 10,
   tickMs: 100,
@@ -163,6 +169,9 @@ export type PodChange = 'delete-pod' | 'force-delete-pod' | 'evict-pod' | 'unlab
 export type Fault =
   | { readonly kind: 'kill' | 'power-loss' | 'pause'; readonly hosts: readonly string[] }
   | { readonly kind: 'skew'; readonly hosts: readonly string[]; readonly skewMs: number }
+  | { readonly kind: 'slow-link'; readonly hosts: readonly string[]; readonly mbitPerSecond: number }
+  /** Multiplies the setting `cpuFactor`. */
+  | { readonly kind: 'slow-cpu'; readonly hosts: readonly string[]; readonly factor: number }
   | {
       readonly kind: 'cut';
       readonly hosts: readonly string[];
