@@ -1,7 +1,8 @@
 import { FakeWorld } from '@berth/testing';
 import { agentV1, type serverV1 } from '@berth/wire';
-import { expect, test } from 'vitest';
+import { expect, onTestFinished, test, vi } from 'vitest';
 import { UsageSharing, type UsageSharingOptions } from '../../src/cluster/usage-sharing.ts';
+import { UsageDirectory } from '../../src/usage/usage-directory.ts';
 
 const usage = (takenAtMs: number, bytes = 1): agentV1.NodeUsage => ({
   takenAtMs,
@@ -64,4 +65,15 @@ test('a server that joins does not receive earlier reports', async () => {
   sharing.offer('n2', usage(2));
   await world.advance(1_000);
   expect(sent).toMatchObject([{ nodes: ['n2 at 2'] }]);
+});
+
+test('a shared report is decoded only when it is first read, and a malformed one counts as missing', () => {
+  using directory = new UsageDirectory(new FakeWorld());
+  const decode = vi.spyOn(agentV1.NodeUsage, 'decode');
+  onTestFinished(() => decode.mockRestore());
+  for (const takenAtMs of [1, 2, 3]) directory.put('n1', agentV1.NodeUsage.encode(usage(takenAtMs)).finish());
+  expect([directory.get('n1')?.takenAtMs, directory.get('n1')?.pods.has('u')]).toEqual([3, true]);
+  expect(decode).toHaveBeenCalledTimes(1);
+  directory.put('n1', Uint8Array.of(0xff));
+  expect(directory.get('n1')).toBeUndefined();
 });
