@@ -114,6 +114,7 @@ async function addNode(at: number): Promise<void> {
       },
     },
     rpc: countingNetwork(),
+    hasLifecycle: true,
     log,
     onSession: () => void counts.sessions++,
     onRemoved(reason) {

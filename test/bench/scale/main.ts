@@ -8,8 +8,9 @@ import { Stages } from './stages.ts';
 const usage = `npm run bench:scale -- [--nodes 500] [--zones 24] [--rest 20] [--etcd PROGRAM] [--servers CHECKOUT]
 
 Runs three servers with hollow agents, which use real sessions but report pods as running at once. For each node, the
-cluster has 30 pods and one Service; for every five an Ingress; and for every ten a namespace with a network policy.
-One node in each zone is an ingress proxy. At the end, a zone is lost, a follower is restarted and the leader is killed.
+cluster has 30 pods and one Service; for every five an Ingress; and for every ten a namespace with a network policy
+and a Job. It also has five load balancers, two DaemonSets and the agents' Events. One node in each zone is an ingress
+proxy. At the end, a zone is lost, a follower is restarted and the leader is killed.
   --rest     seconds to measure the cluster at rest
   --etcd     keep the state in one member of this etcd, whose own use is not counted
   --servers  run the servers of another checkout

@@ -2,7 +2,7 @@ import { type Node, proxyNodeLabel } from '@berth/api';
 import { mergePatch } from '../kubernetes/load-client.ts';
 import { inParallel, pause, until } from '../kubernetes/waiting.ts';
 import type { Report } from '../kubernetes/workloads.ts';
-import { Applications, replicas } from './applications.ts';
+import { Applications, daemonSets, jobCompletions, replicas } from './applications.ts';
 import type { ScaleCluster, Server } from './scale-cluster.ts';
 
 export interface ScaleSize {
@@ -22,6 +22,7 @@ interface Use {
 }
 
 const rolledOutDeployments = 20;
+const nodesPerJob = 10;
 const addedNodes = 5;
 /** Events, the deletion of replaced pods and the last updates of the nodes follow a change within this time. */
 const settlingMs = 3_000;
@@ -69,23 +70,33 @@ export class Stages {
     await this.#measure('Service created', nodes, () => applications.prepare());
     await this.#measureRest('without pods');
     await this.#measure('pod created until Ready', nodes * replicas, () => applications.create());
+    await this.#measure('pod of a DaemonSet', nodes * daemonSets, () => applications.createDaemonSets(nodes));
     await this.#measureRest('with pods');
+    const jobs = Math.ceil(nodes / nodesPerJob);
+    await this.#measure('pod of a Job', jobs * jobCompletions, () => applications.runJobs(jobs));
     const rolled = Math.min(nodes, rolledOutDeployments);
     await this.#measure('pod replaced in a rollout', rolled * replicas, () => applications.rollOut(rolled));
     await this.#measure('further node joined', addedNodes, () => addNodes(addedNodes));
-    this.#report('nodes wrongly lost so far', lost.size);
+    let wronglyLost = 0;
+    const reportLost = (row: string, isStopped: (at: number) => boolean = () => false): void => {
+      const { length } = [...lost].filter((name) => !isStopped(Number(name.slice('node-'.length))));
+      this.#report(row, length);
+      wronglyLost += length;
+      lost.clear();
+    };
+    reportLost('nodes wrongly lost so far');
     await this.#loseZone(applications);
     await pause(settlingMs);
-    lost.clear();
+    reportLost('zone lost: nodes wrongly lost', (at) => at % zones === zones - 1);
     try {
       await this.#measureReconnections('follower restarted', () => this.#followers[1].restart());
-      this.#report('follower restarted: nodes wrongly lost', lost.size);
-      lost.clear();
+      reportLost('follower restarted: nodes wrongly lost');
       await this.#measureReconnections('leader killed', () => this.#loseLeader());
-      this.#report('leader killed: nodes wrongly lost', lost.size);
+      reportLost('leader killed: nodes wrongly lost');
     } finally {
       await this.#reportEndedSessions();
     }
+    if (wronglyLost > 0) throw new Error(`${wronglyLost} healthy nodes were declared lost`);
   }
 
   async #reportEndedSessions(): Promise<void> {

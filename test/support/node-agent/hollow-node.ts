@@ -3,6 +3,7 @@ import { type agentV1, networkSection, type RpcNetwork } from '@berth/wire';
 import { realWorld, type World } from '@berth/world';
 import type { NodeIdentity } from '../../../packages/node-agent/src/identity/node-identity.ts';
 import { type Log, silentLog } from '../../../packages/node-agent/src/logging/log.ts';
+import { EventReports } from '../../../packages/node-agent/src/session/event-reports.ts';
 import { KnownServers } from '../../../packages/node-agent/src/session/known-servers.ts';
 import type { NodeEpoch } from '../../../packages/node-agent/src/session/node-epoch.ts';
 import { ReceivedState } from '../../../packages/node-agent/src/session/received-state.ts';
@@ -25,6 +26,8 @@ export interface HollowNodeOptions {
   /** Default: one that keeps only hashes. With `none`, the node speaks the protocol of 0.2.0. */
   readonly state?: ReceivedState | 'none';
   readonly onMessage?: (payload: ServerPayload) => void;
+  /** The pods of Jobs succeed at once, and every new pod has the Events of a real start. */
+  readonly hasLifecycle?: boolean;
   readonly onSession?: () => void;
   /** Of the session client. Default: none. */
   readonly log?: Log;
@@ -53,7 +56,7 @@ export async function openHollowNode(options: HollowNodeOptions): Promise<Hollow
   const files = { loadServers: async () => undefined, saveServers: async () => undefined };
   const servers = await KnownServers.open(files, identity.servers, silentLog);
   const reports = new ReportQueue(() => client.flush());
-  const pods = new HollowPods(reports, world, { hasNetwork: network !== undefined });
+  const pods = new HollowPods(reports, world, options);
   const welcomed = Promise.withResolvers<void>();
   const addresses = network && [{ type: 'InternalIP', address: network.address }];
   const node = { metadata: network?.metadata ?? {}, spec: {}, status: { capacity, allocatable: capacity, addresses } };
@@ -115,13 +118,15 @@ class HollowPods {
   #block = '';
   #made = 0;
   readonly #hasNetwork: boolean;
+  readonly #hasLifecycle: boolean;
   /** The terminating pods. Each waits for the barrier of the first table after its deletion. */
   readonly #draining = new Set<{ readonly deletedAt: number; barrier?: number; finish(): void }>();
 
-  constructor(reports: ReportQueue, world: World, { hasNetwork }: { readonly hasNetwork: boolean }) {
+  constructor(reports: ReportQueue, world: World, { hasLifecycle = false, network }: HollowNodeOptions) {
     this.#reports = reports;
     this.#world = world;
-    this.#hasNetwork = hasNetwork;
+    this.#hasNetwork = network !== undefined;
+    this.#hasLifecycle = hasLifecycle;
   }
 
   usage(): agentV1.NodeUsage {
@@ -185,18 +190,31 @@ class HollowPods {
     else finish();
   }
 
-  #assigned({ metadata, spec }: Pod): void {
+  #assigned(pod: Pod): void {
+    const { metadata, spec, status: stored } = pod;
     const { deletionTimestamp, name = '', namespace = '', uid = '' } = metadata;
     this.#named.add(uid);
     if (deletionTimestamp !== undefined) this.#terminate(metadata);
     else if (!this.#running.has(uid)) {
       this.#running.add(uid);
       this.#made += 1;
-      const status = Buffer.from(
-        JSON.stringify(readyStatus(spec, `${this.#block}.${2 + (this.#made % 250)}`, this.#world)),
+      const ready = readyStatus(
+        spec,
+        stored?.podIP ?? `${this.#block}.${2 + (this.#made % 250)}`,
+        stored?.startTime ?? formatTime(this.#world.clock.wallMs()),
       );
+      const hasSucceeded = this.#hasLifecycle && metadata.ownerReferences?.[0]?.kind === 'Job';
+      const status = Buffer.from(JSON.stringify(hasSucceeded ? { phase: 'Succeeded' } : ready));
+      if (this.#hasLifecycle && stored?.phase === 'Pending') this.#reportStart(pod);
       this.#reports.podStatus({ namespace, name, uid, status, gone: false });
     }
+  }
+
+  #reportStart(pod: Pod): void {
+    const events = new EventReports(this.#reports);
+    for (const { name: container } of pod.spec.containers)
+      for (const reason of ['Pulled', 'Created', 'Started'])
+        events.emit(pod, { type: 'Normal', container, role: 'container', reason, message: `${reason} ${container}` });
   }
 
   #forget(uid: string): void {
@@ -205,8 +223,7 @@ class HollowPods {
   }
 }
 
-function readyStatus({ containers }: Pod['spec'], podIP: string, { clock }: World): PodStatus {
-  const now = formatTime(clock.wallMs());
+export function readyStatus({ containers }: Pod['spec'], podIP: string, now: string): PodStatus {
   const conditions = (['Initialized', 'ContainersReady', 'Ready'] as const).map((type) => ({
     type,
     status: 'True' as const,
