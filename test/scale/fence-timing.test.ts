@@ -103,11 +103,11 @@ const faults: Record<string, (servers: ModelServers) => unknown> = {
 };
 
 describe.each([
-  { before: 0, after: 0 },
+  { before: 1, after: 1 },
   { before: 700, after: 700 },
   { before: 5_000, after: 5_000 },
-  { before: 0, after: 5_000 },
-  { before: 5_000, after: 0 },
+  { before: 1, after: 5_000 },
+  { before: 5_000, after: 1 },
 ])('with $before other nodes before the fault and $after after it', ({ after, before }) => {
   test.each(Object.entries(faults))('fenced pods are dead before the failover if %s', async (_what, fault) => {
     const servers = new ModelServers({ seed: 1, mbitPerSecond: 0, cpuFactor: 0, runsControllers: false });

@@ -37,17 +37,22 @@ export async function storeInitialState(
   await virtual.run(Promise.resolve(core[Symbol.asyncDispose]()));
 }
 
-async function createObjects({ registry, world }: Core, hosts: readonly Host[], { hasPolicies, podsPerNode: replicas }: Content): Promise<void> {
+async function createObjects(
+  { registry, world }: Core,
+  hosts: readonly Host[],
+  { hasPolicies, podsPerNode: replicas }: Content,
+): Promise<void> {
   const create = (kind: unknown, namespace: string | undefined, name: string, spec: object) =>
     registry.create(kind as Kind, namespace, { metadata: { name }, spec }, context);
   for (const at of hosts.keys()) {
     const [namespace, app] = [`team-${Math.floor(at / perNamespace)}`, `app-${at}`];
     if (at % perNamespace === 0) {
       await create(resources.namespaces, undefined, namespace, {});
-      if (hasPolicies) await create(resources.networkPolicies, namespace, 'own', {
-        podSelector: {},
-        ingress: [{ from: [{ podSelector: {} }] }],
-      });
+      if (hasPolicies)
+        await create(resources.networkPolicies, namespace, 'own', {
+          podSelector: {},
+          ingress: [{ from: [{ podSelector: {} }] }],
+        });
     }
     const containers = [{ name: 'main', image: 'app:1', resources: { requests: { cpu: '200m', memory: '256Mi' } } }];
     const template = { metadata: { labels: { app } }, spec: { containers } };

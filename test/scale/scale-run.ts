@@ -27,6 +27,8 @@ export class Overload extends Error {}
 
 const electionMs = 1_500;
 const quietMs = 6_000;
+/** Work that writes nothing, such as a new leader's pass over all keys, may outlast this many quiet periods. */
+const busyRestsMax = 4;
 const settlingMsMax = 600_000;
 /** At rest, heartbeats may take a tenth of each of the three main threads, and all other work a little more. */
 const restingCoresMax = 0.35;
@@ -123,7 +125,7 @@ export class ScaleRun {
     const { errors, network, store, virtual } = this.servers;
     const start = { ms: virtual.nowMs, sessions: this.nodes.sessions, bytes: network.sentBytes, ...store.status() };
     await stage(this);
-    for (let [busyMs, before] = [virtual.nowMs, '']; ; await virtual.runFor(1_000)) {
+    for (let [busyMs, before, busyRests] = [virtual.nowMs, '', 0]; ; await virtual.runFor(1_000)) {
       const [sessions, writes] = [this.nodes.sessions - start.sessions, store.status().revision - start.revision];
       const megabytes = (network.sentBytes - start.bytes) / 1e6;
       const counts = `${sessions} sessions were opened and ${writes} writes made`;
@@ -139,6 +141,7 @@ export class ScaleRun {
           this.#work.level ??= cores;
           return { seconds: (busyMs - start.ms) / 1_000, sessions, writes, megabytes, cores };
         }
+        if (++busyRests > busyRestsMax) errors.push(problem);
       }
       if (problem === undefined) continue;
       busyMs = virtual.nowMs;

@@ -186,6 +186,30 @@ const recoveryBugs: readonly Mutant[] = [
   ]),
 ].map((each) => ({ ...each, needsRecoveries: true }));
 
+const partSender = 'control-plane/src/sections/part-sender.ts';
+const largeClusters = 'controllers/src/large-clusters.ts';
+const overloadBugs: readonly Mutant[] = [
+  {
+    ...mutant(
+      'L1',
+      'every session gets the whole state in one message, and all of them at once',
+      [partSender, 'const partBytesMax = ', 'const partBytesMax = 1_000 * '],
+      [partSender, 'const limit = this.#receivedBytes + ', 'const limit = Infinity + '],
+      [partSender, '!window.maySend()', 'false'],
+      ['node-agent/src/session/received-state.ts', 'this.#offered = new Map(this.#drafts);', 'this.#drafts.clear();'],
+    ),
+    scaleArguments: '--nodes 120 --pods 3 --mbit 20 --policies',
+  },
+  ...[
+    mutant('L2', 'the heartbeat factor stops growing', [largeClusters, 'return Math.max(1, ', 'return Math.min(1, ']),
+    mutant('L3', 'the nodes of a lost server get only the ordinary grace period', [
+      largeClusters,
+      'return noticeMs + reconnectDelayMs(nodeCount);',
+      'return 0;',
+    ]),
+  ].map((each) => ({ ...each, scaleArguments: '--nodes 640 --pods 1' })),
+];
+
 /** The bugs that the simulation of the whole cluster must find. */
 export const clusterMutants: readonly Mutant[] = [
   ...datastoreMutants,
@@ -198,4 +222,5 @@ export const clusterMutants: readonly Mutant[] = [
   ...canaryBugs,
   ...wakeBugs,
   ...recoveryBugs,
+  ...overloadBugs,
 ];

@@ -8,6 +8,7 @@ import { mutants } from './mutant-table.ts';
 const loader = fileURLToPath(new URL('./mutant-loader.ts', import.meta.url));
 const simulation = fileURLToPath(new URL('../main.ts', import.meta.url));
 const scenarios = fileURLToPath(new URL('../../../raft/test/scenario-main.ts', import.meta.url));
+const scale = fileURLToPath(new URL('../../../../test/scale/main.ts', import.meta.url));
 const timeLimitMs = 60 * 60_000;
 
 export interface MutantRunOptions {
@@ -68,7 +69,7 @@ export async function runClusterMutants({
   print('| --- | --- | --- | --- |');
   let caught = 0;
   for (const mutant of chosen) {
-    const { failed, lines } = await run(mutant, simulation, [
+    const search = [
       '--cluster',
       ...(mutant.needsOperations ? ['--operations'] : []),
       ...(mutant.needsCanaries ? ['--canaries'] : []),
@@ -78,8 +79,10 @@ export async function runClusterMutants({
       String(from),
       '--search',
       String(seeds),
-    ]);
-    const [, seed, invariant] = /^seed (\d+) violates invariant (.+?\)) at /.exec(lines[0] ?? '') ?? [];
+    ];
+    const size = mutant.scaleArguments?.split(' ');
+    const { failed, lines } = await run(mutant, size ? scale : simulation, size ?? search);
+    const [, seed, invariant] = /^seed (\d+) violates invariant (.+?\)) at /m.exec(lines.join('\n')) ?? [];
     if (seed !== undefined) caught++;
     print(
       `| ${mutant.id} | ${mutant.bug} | ${seed ?? (failed ? 'does not start' : `over ${seeds}`)} | ${invariant ?? '-'} |`,

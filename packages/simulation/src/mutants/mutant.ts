@@ -23,6 +23,8 @@ export interface Mutant {
   readonly needsWakes?: true;
   /** Likewise for `--recoveries`. */
   readonly needsRecoveries?: true;
+  /** The bug needs many nodes, so `sim:scale` runs with these arguments instead of the search. */
+  readonly scaleArguments?: string;
   readonly patches: readonly Patch[];
 }
 
