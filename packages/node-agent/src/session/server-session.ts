@@ -16,6 +16,8 @@ import { messageBytesMax, PartReceiver } from './part-receiver.ts';
 
 /** The timeout from the connection to `welcome`. */
 const welcomeMs = 3000;
+/** The reason of a session that has ended at this timeout. */
+export const noWelcome = 'no welcome';
 /** The timeout from `welcome` to `synced`, if the messages are held until then. */
 const heldMs = 30_000;
 /** The session is closed after this long without a message. The server acknowledges every heartbeat. */
@@ -159,7 +161,7 @@ export class ServerSession {
     }
     this.#stopTimers();
     const { timeoutFactor = 1, world } = this.#options;
-    this.#timers.push(responseTimeout(world.timers, welcomeMs * timeoutFactor, () => this.#giveUp('no welcome')));
+    this.#timers.push(responseTimeout(world.timers, welcomeMs * timeoutFactor, () => this.#giveUp(noWelcome)));
   }
 
   #receive({ message }: agentV1.ServerMessage): void {

@@ -5,7 +5,7 @@ import { jitteredDelayMs, messageOf } from '@berth/world';
 import { type CallOptions, Metadata, type ServiceError, status } from '@grpc/grpc-js';
 import { ConnectionLog } from './connection-log.ts';
 import { ServerRotation } from './server-rotation.ts';
-import { type AgentPayload, type ServerPayload, ServerSession, type SessionEnd } from './server-session.ts';
+import { type AgentPayload, noWelcome, type ServerPayload, ServerSession, type SessionEnd } from './server-session.ts';
 import type { SessionClientOptions, SessionHandlers } from './session-ports.ts';
 
 /** The backoff after every known server has failed once. */
@@ -26,6 +26,11 @@ const shortMs = 2000;
  */
 const connectMsMin = 1000;
 const connectMsMax = 8000;
+/**
+ * A server that connects but sends no welcome is busy, and each further handshake would make it busier. So the timeouts
+ * double each time, up to this factor.
+ */
+const busyFactorMax = 8;
 
 /** A silenced agent first asks for a session after this time, by which all servers know the fault. */
 const silenceMsMin = 1000;
@@ -68,6 +73,7 @@ export class SessionClient implements AsyncDisposable {
   #failedSessions = 0;
   /** Of the last session. */
   #intervalFactor = 1;
+  #busyFactor = 1;
   #isRemoved = false;
   #wasWelcomed = false;
   #rejection: string | undefined;
@@ -202,10 +208,16 @@ export class SessionClient implements AsyncDisposable {
         this.#backoffMs = 0;
         await this.#pause(backoffMs);
       } else if (await this.#attempt(handlers)) {
-        await this.#pause(pauseMs);
+        await this.#pause(Math.max(pauseMs, this.#impairedPauseMs));
         pauseMs = nextBackoffDelay(pauseMs, pauseMsMax);
       }
     }
+  }
+
+  /** All agents of an impaired server look for another at once, and their handshakes must not overload the leader. */
+  get #impairedPauseMs(): number {
+    const factor = this.#current?.state === 'impaired' ? this.#current.session.intervalFactor : 1;
+    return factor === 1 ? 0 : largeClusterPauseMs * (this.needsShortTimeout ? 1 : factor);
   }
 
   /** Ends early when the current session changes. */
@@ -223,6 +235,7 @@ export class SessionClient implements AsyncDisposable {
     const end = address === undefined ? noServer : await this.#open(address, impaired !== undefined, handlers);
     if (end === undefined || this.#stop.signal.aborted || this.#current?.state === 'healthy') return false;
     log.debug({ server: address, reason: end.reason }, 'no session with this server');
+    if (end.reason === noWelcome) this.#busyFactor = Math.min(2 * this.#busyFactor, busyFactorMax);
     if (end.kind === 'rejected') log.error({ server: address, reason: end.reason }, 'the server rejected this node');
     if (end.kind === 'removed') this.#removed(end.reason, handlers);
     if (end.kind === 'duplicate') this.#rejected(end.reason, handlers);
@@ -253,7 +266,7 @@ export class SessionClient implements AsyncDisposable {
       },
       connectMs: backoffDelay(this.#rotation.rounds - 1, connectMsMin, connectMsMax),
       // A long wait for a server that is down would outlast the lease of a volume fence.
-      timeoutFactor: this.needsShortTimeout ? 1 : this.#intervalFactor,
+      timeoutFactor: this.needsShortTimeout ? 1 : Math.max(this.#intervalFactor, this.#busyFactor),
       rpc,
       world,
       onWelcome: (welcome, from) => this.#begin(welcome, from, handlers),
@@ -304,6 +317,7 @@ export class SessionClient implements AsyncDisposable {
     this.#isRemoved = false;
     this.#silencedBy = undefined;
     this.#wasWelcomed = true;
+    this.#busyFactor = 1;
     this.#connectionLog.reset();
     this.#opening = undefined;
     this.#current?.session.close();
@@ -344,8 +358,8 @@ export class SessionClient implements AsyncDisposable {
       log.info({ address }, 'the server has recovered');
       this.#opening?.close();
     } else log.warn({ address, reason }, 'the server is impaired: looking for another one');
-    if (reason !== '' && current.session.intervalFactor > 1) this.#backoffMs = largeClusterPauseMs;
     current.state = reason === '' ? 'healthy' : 'impaired';
+    this.#backoffMs = this.#impairedPauseMs;
     this.#changed();
   }
 
