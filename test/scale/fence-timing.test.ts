@@ -83,7 +83,10 @@ async function resize({ store }: ModelServers, from: number, to: number): Promis
   for (let at = Math.min(from, to); at < Math.max(from, to); at++) {
     const key = `/registry/nodes/other-${at}`;
     const value = Buffer.from(JSON.stringify({ metadata: { name: `other-${at}` }, spec: {} }));
-    await store.txn({ compare: [], success: [to > from ? { kind: 'put', key, value } : { kind: 'delete', from: key }] });
+    await store.txn({
+      compare: [],
+      success: [to > from ? { kind: 'put', key, value } : { kind: 'delete', from: key }],
+    });
   }
 }
 

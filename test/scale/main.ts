@@ -5,14 +5,14 @@ import { Overload, ScaleRun, stages } from './scale-run.ts';
 const usage = `npm run sim:scale -- [--nodes 5000] [--pods 30] [--zones 24] [--mbit 1000] [--cpu 1] [--seed 1] [--policies] [--skip STAGE] [--trace]
 
 Takes a large cluster through these stages on virtual time: ${Object.keys(stages).join(', ')}.
-  --nodes  101 to 16000
-  --pods   on each node, 1 to 30
-  --zones  at least 4
-  --mbit   the bandwidth of each machine, in Mbit/s
-  --cpu    multiplies the servers' CPU costs
+  --nodes     101 to 16000
+  --pods      on each node, 1 to 30
+  --zones     at least 4
+  --mbit      the bandwidth of each machine, in Mbit/s
+  --cpu       multiplies the servers' CPU costs
   --policies  give each namespace a network policy
-  --skip   leave out a stage other than the first; may be given several times
-  --trace  print the progress of each simulated second
+  --skip      leave out a stage other than the first; may be given several times
+  --trace     print the progress of each simulated second
 `;
 
 const text = (value: string) => ({ type: 'string', default: value }) as const;

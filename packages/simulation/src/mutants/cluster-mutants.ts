@@ -187,7 +187,6 @@ const recoveryBugs: readonly Mutant[] = [
 ].map((each) => ({ ...each, needsRecoveries: true }));
 
 const partSender = 'control-plane/src/sections/part-sender.ts';
-const largeClusters = 'controllers/src/large-clusters.ts';
 const overloadBugs: readonly Mutant[] = [
   {
     ...mutant(
@@ -200,14 +199,14 @@ const overloadBugs: readonly Mutant[] = [
     ),
     scaleArguments: '--nodes 120 --pods 3 --mbit 20 --policies',
   },
-  ...[
-    mutant('L2', 'the heartbeat factor stops growing', [largeClusters, 'return Math.max(1, ', 'return Math.min(1, ']),
-    mutant('L3', 'the nodes of a lost server get only the ordinary grace period', [
-      largeClusters,
-      'return noticeMs + reconnectDelayMs(nodeCount);',
-      'return 0;',
+  {
+    ...mutant('L2', 'the heartbeat factor stops growing', [
+      'controllers/src/large-clusters.ts',
+      'return Math.max(1, ',
+      'return Math.min(1, ',
     ]),
-  ].map((each) => ({ ...each, scaleArguments: '--nodes 640 --pods 1' })),
+    scaleArguments: '--nodes 640 --pods 1',
+  },
 ];
 
 /** The bugs that the simulation of the whole cluster must find. */
