@@ -1,7 +1,7 @@
 import { engineSettingsPrefix, parseEngineSettings } from '../core/v1/engine-settings.ts';
-import { isFields } from '../core/v1/json-annotation.ts';
 import { imageNamespace, isSharedImage, recordedName } from '../core/v1/namespace-images.ts';
 import { isFinalPhase } from '../core/v1/pod-phase.ts';
+import { valuesAtFields } from '../json-path/path-values.ts';
 import type { ApiObject, Stored } from '../kind/api-object.ts';
 import type { Kind } from '../kind/kind.ts';
 import * as resources from '../resources.ts';
@@ -43,9 +43,10 @@ export function imageUses(
       if (nodeName !== undefined) use.podNodes.add(nodeName);
     }
   };
-  for (const { data } of list(controllerRevisions)) add(valueAt(data, 'spec', 'template'), 'Revision');
-  for (const kind of workloads) for (const each of list(kind)) add(valueAt(each, 'spec', 'template'), 'Workload');
-  for (const each of list(cronJobs)) add(valueAt(each, 'spec', 'jobTemplate', 'spec', 'template'), 'Workload');
+  for (const { data } of list(controllerRevisions)) add(valuesAtFields(data, 'spec.template')[0], 'Revision');
+  for (const kind of workloads)
+    for (const each of list(kind)) add(valuesAtFields(each, 'spec.template')[0], 'Workload');
+  for (const each of list(cronJobs)) add(valuesAtFields(each, 'spec.jobTemplate.spec.template')[0], 'Workload');
   for (const { spec } of list(replicaSets)) add(spec.template, spec.replicas === 0 ? 'Revision' : 'Workload');
   for (const { spec, status } of list(jobs)) {
     const isOver = status?.conditions?.some((each) => /^(?:Complete|Failed) True$/.test(`${each.type} ${each.status}`));
@@ -60,15 +61,16 @@ export function imageUses(
  * template may be any value, because the data of a ControllerRevision is not validated.
  */
 export function loadedImagesOf(namespace: string, template: unknown): readonly string[] {
-  const items = (field: string): readonly unknown[] => [valueAt(template, 'spec', field)].flat();
-  const seeds = Object.entries(valueAt(template, 'metadata', 'annotations') ?? {}).flatMap(([key, text]) =>
+  const seeds = Object.entries(valuesAtFields(template, 'metadata.annotations')[0] ?? {}).flatMap(([key, text]) =>
     key.startsWith(engineSettingsPrefix) && typeof text === 'string'
       ? Object.values(parseEngineSettings(text)?.seeds ?? {})
       : [],
   );
   return [
-    ...['initContainers', 'containers', 'ephemeralContainers'].flatMap(items).map((each) => valueAt(each, 'image')),
-    ...items('volumes').map((each) => valueAt(each, 'image', 'reference')),
+    ...['initContainers', 'containers', 'ephemeralContainers'].flatMap((list) =>
+      valuesAtFields(template, `spec.${list}.image`),
+    ),
+    ...valuesAtFields(template, 'spec.volumes.image.reference'),
     // The data that a pod hands over stays on its node, and is removed after use.
     ...seeds.filter(({ fromPod }) => fromPod === undefined).map(({ image }) => image),
   ].flatMap((name) =>
@@ -76,8 +78,4 @@ export function loadedImagesOf(namespace: string, template: unknown): readonly s
       ? recordedName(name)
       : [],
   );
-}
-
-function valueAt(value: unknown, ...path: readonly string[]): unknown {
-  return path.reduce((found, field) => (isFields(found) ? found[field] : undefined), value);
 }

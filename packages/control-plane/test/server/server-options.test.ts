@@ -9,6 +9,7 @@ test('the defaults create a new cluster with the embedded store', () => {
   expect(parse('--name', 's1', '--advertise-address', '10.0.0.1')).toEqual({
     name: 's1',
     dataDir: '/var/lib/berth/server',
+    retention: { historyBytes: 2 ** 30, historyMs: 86_400_000 },
     listen: { host: '0.0.0.0', port: 6443 },
     gatewayListen: { host: '0.0.0.0', port: 6444 },
     peerListen: { host: '0.0.0.0', port: 6445 },

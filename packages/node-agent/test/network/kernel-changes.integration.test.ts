@@ -49,7 +49,7 @@ const client = `
   let [seen, left] = [[], Infinity];
   process.on('message', () => { left = 200; }).on('disconnect', () => process.exit());
   net.createServer((socket) => socket.end(socket.localAddress)).listen(8080, '0.0.0.0', async () => {
-    for (;;) {
+    while (process.connected) {
       seen.push(await require('node:stream/consumers').text(net.connect(80, '10.96.0.10')).catch(({ code }) => code));
       if (--left === 0) process.send(seen.splice(0));
     }
