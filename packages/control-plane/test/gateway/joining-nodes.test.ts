@@ -18,7 +18,7 @@ async function costsWith(nodeCount: number) {
   };
   const reconcile = async (): Promise<void> => {
     await model.world.runFor(10);
-    const now = { wallMs: 0, monotonicMs: 0 };
+    const now = { wallMs: 0, monotonicMs: 0, observingSinceMonotonicMs: 0 };
     const { writes } = loadBalancerController.reconcile(model.cache as unknown as View, '*load-balancers', now);
     const statuses = writes.flatMap((write) => (write.kind === 'updateStatus' ? write.object : []));
     expect(statuses).toHaveLength(5);

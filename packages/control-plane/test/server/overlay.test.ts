@@ -66,7 +66,7 @@ test("a server publishes the nodes' keys, the relays and the candidates for pool
     .poll(() => overlay()['node/n2'])
     .toEqual({
       ...{ name: 'n2', zone: 'a', family: 'IPv4', address: '10.0.1.2', podCidr: expect.any(String) },
-      ...{ supportsOverlay: true, facts: n2.facts },
+      ...{ supportsOverlay: true, facts: n2.facts, createdAt: expect.any(String) },
     });
 
   n2.report({ ...n2.facts, keys: { ...n2.facts.keys, mesh: 'x endpoint 192.0.2.1:1' } });
