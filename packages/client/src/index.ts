@@ -38,7 +38,7 @@ export {
 } from './object-references.ts';
 export { inParallel } from './parallel-work.ts';
 export type { RolloutOutcome, Surplus } from './prune-decision.ts';
-export { planPruning, prune, pruneWaitSeconds, surplusText, targetName } from './pruner.ts';
+export { planPruning, prune, pruneWaitSeconds, surplusText, targetName, unlessGone } from './pruner.ts';
 export {
   discover,
   pathOf,

@@ -1,5 +1,5 @@
 import { defaultContainerName, type EndedRun, type EndedRunList, type Job, type Pod } from '@berth/api';
-import { discover, pathOf, resolveResource } from '@berth/client';
+import { discover, pathOf, resolveResource, unlessGone } from '@berth/client';
 import type { Terminal } from '../terminal/terminal.ts';
 import { type ApiClient, ApiFailure } from './api-client.ts';
 import type { LogChoice, LogSource } from './log-sources.ts';
@@ -94,7 +94,7 @@ async function resolveTarget(
   const resource = type === undefined ? undefined : resolveResource(await discover(client), type);
   if (resource === undefined || resource.plural === 'pods') {
     if (selector !== undefined) throw new Error('specify either a pod or --selector, got both');
-    const pod = await client.json<Pod>({ path: podPath(namespace, name) }).catch(ignoreNotFound);
+    const pod = await client.json<Pod>({ path: podPath(namespace, name) }).catch(unlessGone);
     return { filter: { pod: name }, pods: pod === undefined ? [] : [pod] };
   }
   const filter = { owner: `${resource.kind}/${name}`, labelSelector: selector };
@@ -108,12 +108,8 @@ async function resolveTarget(
     );
     return { filter, pods };
   }
-  const own = await podSelectorOf(client, resource, namespace, name).catch(ignoreNotFound);
+  const own = await podSelectorOf(client, resource, namespace, name).catch(unlessGone);
   if (own === undefined) return { filter, pods: [] };
   const labelSelector = narrowed(own);
   return { filter: workloadKinds.test(resource.kind) ? filter : { labelSelector }, pods: await list(labelSelector) };
-}
-
-export function ignoreNotFound(error: unknown): undefined {
-  if (!(error instanceof ApiFailure) || error.code !== 404) throw error;
 }

@@ -1,4 +1,4 @@
-import { discover, pathOf, qualifiedName, selectionsOf, type Target } from '@berth/client';
+import { discover, pathOf, qualifiedName, selectionsOf, type Target, unlessGone } from '@berth/client';
 import { type ManifestRun, runManifests } from '../apply/manifest-run.ts';
 import { type ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';
@@ -43,11 +43,8 @@ export async function deleteObjects(
     return 'deleted';
   };
   const exitCode = await removeAll({ client, terminal, args, options }, remove);
-  for (const { target, uid } of options.wait ? deleted : [])
-    await waitUntilGone(client, target, uid).catch((error: unknown) => {
-      // The kind was deleted with its definition.
-      if (!(error instanceof ApiFailure && error.code === 404)) throw error;
-    });
+  // The kind may have been deleted with its definition.
+  for (const { target, uid } of options.wait ? deleted : []) await waitUntilGone(client, target, uid).catch(unlessGone);
   return exitCode;
 }
 

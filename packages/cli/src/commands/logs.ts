@@ -1,6 +1,7 @@
 import { once } from 'node:events';
+import { unlessGone } from '@berth/client';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
-import { ignoreNotFound, type LogPlace, logHistory } from '../client/log-history.ts';
+import { type LogPlace, logHistory } from '../client/log-history.ts';
 import { type LogChoice, type LogSource, logSources } from '../client/log-sources.ts';
 import { NoPods, podPath } from '../client/pod-choice.ts';
 import { wholeLines } from '../client/whole-lines.ts';
@@ -104,7 +105,7 @@ async function chosenSources(
   try {
     return { isHistory: false, sources: await present() };
   } catch (error) {
-    if (!(error instanceof NoPods)) ignoreNotFound(error);
+    if (!(error instanceof NoPods)) unlessGone(error);
     const sources = await logHistory(place, choice, since);
     if (sources.length === 0) withoutLogs(error);
     return { isHistory: true, sources };
