@@ -1,6 +1,6 @@
 import { EventEmitter } from 'node:events';
 import type { SectionContent } from '@berth/api';
-import { openObjectCache } from '@berth/registry';
+import { type ObjectCache, openObjectCache } from '@berth/registry';
 import { memoryStore } from '@berth/store';
 import { agentV1, type RpcNetwork } from '@berth/wire';
 import { VirtualWorld } from '@berth/world';
@@ -23,22 +23,31 @@ interface Connection {
   close(): void;
 }
 
-const noCounts = () => ({ sessions: 0, bytes: 0, messages: 0, responses: 0, largestBytes: 0, queuedBytesMax: 0 });
+type Counts = Record<'sessions' | 'bytes' | 'messages' | 'responses' | 'largestBytes' | 'queuedBytesMax', number>;
+
+const noCounts = (): Counts => ({
+  sessions: 0,
+  bytes: 0,
+  messages: 0,
+  responses: 0,
+  largestBytes: 0,
+  queuedBytesMax: 0,
+});
 
 /** A real gateway and real session clients on virtual time. The encoded messages to the agents share one link equally. */
 export class VirtualGateway {
-  readonly world = new VirtualWorld({ seed: 1, clockReadUs: 0 });
-  readonly store = memoryStore(this.world);
-  readonly cache = openObjectCache({ store: this.store, world: this.world });
+  readonly world: VirtualWorld = new VirtualWorld({ seed: 1, clockReadUs: 0 });
+  readonly store: ReturnType<typeof memoryStore> = memoryStore(this.world);
+  readonly cache: ObjectCache = openObjectCache({ store: this.store, world: this.world });
   readonly gateway: AgentGateway;
-  readonly synced = new Set<string>();
+  readonly synced: Set<string> = new Set();
   /** The details of the errors with which the gateway has ended sessions. */
   readonly errors: string[] = [];
   readonly #connections = new Set<Connection>();
   readonly #busy = new Set<Connection>();
   #queuedBytes = 0;
-  mbitPerSecond = Number.POSITIVE_INFINITY;
-  counts = noCounts();
+  mbitPerSecond: number = Number.POSITIVE_INFINITY;
+  counts: Counts = noCounts();
   /** Can change what an agent sends. */
   intercept: ((nodeName: string, message: NonNullable<agentV1.AgentMessage['message']>) => void) | undefined;
 
@@ -75,7 +84,10 @@ export class VirtualGateway {
   }
 
   /** `step` changes the first endpoint. */
-  async putService(at: number, { endpointCount = 30, step = 0 } = {}): Promise<void> {
+  async putService(
+    at: number,
+    { endpointCount = 30, step = 0 }: { endpointCount?: number; step?: number } = {},
+  ): Promise<void> {
     const spec = { clusterIP: `10.96.${at >> 8}.${at & 255}`, ports: [{ port: 80 }] };
     if (step === 0) await this.put(`services/d/s${at}`, { spec });
     const endpoints = Array.from({ length: endpointCount }, (_, index) => {
