@@ -18,9 +18,7 @@ const additions = Object.entries({
   recoveries: 'hasRecoveries',
   overload: 'hasOverload',
 } as const);
-const hashLine = new RegExp(
-  `^(\\d+) (short|full)((?:\\+(?:${additions.map(([flag]) => flag).join('|')}))*) ([0-9a-f]{16})$`,
-);
+const hashLine = /^(\d+) (short|full)((?:\+(?:operations|canaries|wakes|recoveries|overload))*) ([0-9a-f]{16})$/;
 
 export interface ClusterOptions extends ScenarioOptions {
   readonly traces: boolean;
