@@ -1,8 +1,9 @@
 import { existsSync, statSync } from 'node:fs';
 import { dirname, join, normalize } from 'node:path';
 import { expect, test } from 'vitest';
-import { anchorsOf, linksOf, tablesOf, withoutLinkTargets } from './markdown.ts';
+import { anchorsOf, linksOf } from './markdown.ts';
 import { readSource, root, sourceFiles } from './source-tree.ts';
+import { decisionRecords, decisionTables, isDecision } from './tables/decision-tables.ts';
 
 const pages = sourceFiles().filter((file) => file.endsWith('.md'));
 
@@ -27,24 +28,18 @@ test('the index of the manual lists every page', () => {
 test('the index of decision records lists every record, and their numbers are unique', () => {
   const decisions = pages.filter(isDecision);
   const listed = linksOf(readSource('docs/decisions/README.md')).map(({ target }) => `docs/decisions/${target}`);
-  expect(listed.filter(isDecision)).toEqual(decisions);
+  expect(listed.filter(isDecision).sort(), 'run `npm run tables`').toEqual(decisions.sort());
   const numbers = decisions.map((page) => Number(page.slice('docs/decisions/'.length).split('-')[0]));
   expect(numbers).toEqual([...new Set(numbers)]);
 });
 
-test('every decision record has a status, which the index repeats', () => {
-  const listed = tablesOf(readSource('docs/decisions/README.md')).flatMap(({ rows }) =>
-    rows.map(([, , status]) => status),
+test('every decision record has a title, a status, and a subject of the index', () => {
+  const subjects = decisionTables.map(({ heading }) => heading);
+  const incomplete = decisionRecords.filter(
+    ({ status, subject, title }) => title === '' || status === '' || !subjects.includes(subject),
   );
-  const stated = pages
-    .filter(isDecision)
-    .map((page) => /^\*\*Status:\*\* (.+)\.$/m.exec(readSource(page))?.[1] ?? `none in ${page}`);
-  expect(stated.map((status) => withoutLinkTargets(status).toLowerCase())).toEqual(listed);
+  expect(incomplete, `the subjects are: ${subjects.join('; ')}`).toEqual([]);
 });
-
-function isDecision(page: string): boolean {
-  return /^docs\/decisions\/\d{4}-[a-z0-9-]+\.md$/.test(page);
-}
 
 function resolves(page: string, target: string): boolean {
   const [path = '', anchor] = target.split('#');
