@@ -16,10 +16,15 @@ function otherRows(treatment: string): readonly PageRow[] {
   const groups = Map.groupBy(rows, (row) =>
     [row.key.replace(/[^/]*$/, ''), ...('remedy' in row ? [row.remedy] : [])].join('\n'),
   );
-  return [...groups].map(([cells, group]) => {
+  const prefixRows = [...groups].map(([cells, group]) => {
     const [prefix = '', ...remedy] = cells.split('\n');
     return [prefix === '' ? 'none' : code(prefix), codes(group.map(({ key }) => key.slice(prefix.length))), ...remedy];
   });
+  // Prefixes with the same names and remedy share a row.
+  return [...Map.groupBy(prefixRows, (row) => row.slice(1).join('\n'))].map(([cells, group]) => [
+    group.map(([prefix]) => prefix).join(' '),
+    ...cells.split('\n'),
+  ]);
 }
 
 export const ingressTables: readonly TableSource[] = Object.entries({
