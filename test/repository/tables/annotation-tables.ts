@@ -1,24 +1,56 @@
 import { annotationTable } from '@berth/api';
-import { code, type PageRow, type TableSource } from './page-rows.ts';
+import { cellLines, code, type PageRow, type TableSource } from './page-rows.ts';
 
 type AnnotationRule = (typeof annotationTable)[string][number];
 
-export const annotationTables: readonly TableSource[] = Object.entries(annotationTable).map(([heading, rules]) => ({
-  page: 'docs/reference/annotations.md',
-  heading,
-  rows: ({ columns }) => rules.map((rule) => rowOf(rule, columns)),
-}));
+const page = 'docs/reference/annotations.md';
+const isState = ({ setBy }: AnnotationRule): boolean => setBy === 'controller';
 
-function rowOf(rule: AnnotationRule, columns: readonly string[]): PageRow {
-  const { effect, isImmutable, key, kinds, onInvalid, podSecurity, schema, setBy } = rule;
-  const cells: Readonly<Record<string, string>> = {
-    annotation: code(key.endsWith('/') ? key + (rule.isPerVolume === true ? 'VOLUME' : 'CONTAINER') : key),
-    on: kinds.join(', ') || 'any kind',
+export const annotationTables: readonly TableSource[] = [
+  ...Object.entries(annotationTable).map(([heading, rules]) => ({
+    page,
+    heading,
+    rows: () => rowsOf(rules.filter((rule) => !isState(rule))),
+  })),
+  {
+    page,
+    heading: 'State that Berth writes',
+    rows: () => rowsOf(Object.values(annotationTable).flat().filter(isState)),
+  },
+];
+
+/** One row for each set of kinds, in which annotations with the same description share a line. */
+function rowsOf(rules: readonly AnnotationRule[]): readonly PageRow[] {
+  return [...Map.groupBy(rules, kindsOf)]
+    .sort(([a], [b]) => (a < b ? -1 : 1))
+    .map(([kinds, members]) => [
+      kinds,
+      cellLines(
+        [...Map.groupBy(members, descriptionOf)].map(([text, alike]) => `${alike.map(nameOf).join(', ')}: ${text}`),
+      ),
+    ]);
+}
+
+function kindsOf({ kinds }: AnnotationRule): string {
+  return kinds.join(', ') || 'any kind';
+}
+
+function nameOf({ isImmutable, isPerVolume, kept, key, onInvalid, setBy }: AnnotationRule): string {
+  const name = code(key.endsWith('/') ? key + (isPerVolume === true ? 'VOLUME' : 'CONTAINER') : key);
+  const marks = Object.entries({
+    checked: onInvalid === 'refuse',
+    administrator: setBy === 'administrator',
+    binding: setBy === 'binding',
+    immutable: isImmutable === true || setBy === 'binding',
+    kept: kept !== undefined,
+  }).flatMap(([mark, applies]) => (applies ? mark : []));
+  return marks.length === 0 ? name : `${name} (${marks.join(', ')})`;
+}
+
+function descriptionOf({ effect, podSecurity, schema }: AnnotationRule): string {
+  return [
     effect,
-    value: onInvalid === 'refuse' ? `${schema.description} (checked)` : schema.description,
-    'set by': rule.kept === undefined ? setBy : `${setBy} (kept)`,
-    'may change': isImmutable === true || setBy === 'binding' ? 'no' : 'yes',
-    '`baseline` and `restricted` allow': podSecurity?.allowed ?? 'all values',
-  };
-  return columns.map((column) => cells[column] ?? '');
+    ...(schema.description === 'any text' ? [] : [`Value: ${schema.description}.`]),
+    ...(podSecurity === undefined ? [] : [`With Pod Security \`baseline\` or \`restricted\`: ${podSecurity.allowed}.`]),
+  ].join(' ');
 }

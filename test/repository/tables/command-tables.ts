@@ -6,6 +6,8 @@ import { code, codes, type PageRow, type TableSource } from './page-rows.ts';
 const page = 'docs/reference/cli.md';
 /** A flag that this many commands share, with the same description, is documented once for all of them. */
 const commonFlagMinCommands = 3;
+/** Simpler examples repeat the syntax in their row, so only `--help` shows them. */
+const combinesFlags = / --\w.* --\w/;
 
 export const commandTables: readonly TableSource[] = [
   ...Object.entries(commandGroups).map(([heading, names]) => ({ page, heading, rows: () => commandRows(names) })),
@@ -43,7 +45,9 @@ async function commandHelps(): Promise<readonly CommandHelp[]> {
       .filter(({ long }) => long !== '--help')
       .map((option) => ({ flag: option.flags, meaning: help.optionDescription(option) }));
     const takes = command.usage().replace(/^\[options\] ?(\[command\] ?)?/, '');
-    const example = examplesOf(path.replace(/^berth ?/, '')).find(({ line }) => line !== path)?.line;
+    const example = examplesOf(path.replace(/^berth ?/, ''))
+      .slice(0, 1)
+      .find(({ line }) => combinesFlags.test(line))?.line;
     const itself = { call: `${path} ${takes}`.trim(), meaning: command.description(), example, flags };
     const isRunnable = below.length === 0 || (command.parent !== null && flags.length > 0);
     return [...(isRunnable ? [itself] : []), ...below.flatMap((each) => visit(each, `${path} ${each.name()}`))];
@@ -79,7 +83,7 @@ async function commandRows(names: readonly string[]): Promise<readonly PageRow[]
   const helps = await commandHelps();
   const common = commonFlags(helps);
   const inGroup = helps.filter(({ call }) => names.includes(call.split(' ')[1] ?? ''));
-  return inGroup.map((help) => {
+  return inGroup.map((help, index) => {
     const {
       own = [],
       common: shared = [],
@@ -88,12 +92,28 @@ async function commandRows(names: readonly string[]): Promise<readonly PageRow[]
     const lines = [
       help.meaning,
       ...(kubectl.length === 0 ? [] : [`as in kubectl: ${shortFlags(kubectl)}`]),
-      ...own.map(({ flag, meaning }) => `${code(flag)} ${meaning}`),
+      ...flagLines(own, inGroup.slice(0, index)),
       ...(shared.length === 0 ? [] : [shortFlags(shared)]),
       ...(help.example === undefined ? [] : [`Example: ${code(help.example)}`]),
     ];
     return [code(help.call), lines.join('<br>')];
   });
+}
+
+/** A flag that an earlier command of the table has explained refers to that command. */
+function flagLines(flags: readonly FlagHelp[], earlier: readonly CommandHelp[]): readonly string[] {
+  const bySource = Map.groupBy(flags, ({ flag, meaning }) =>
+    earlier.find(
+      (help) =>
+        sectionOf(help, { flag, meaning }, new Map()) === 'own' &&
+        help.flags.some((other) => other.flag === flag && other.meaning === meaning),
+    ),
+  );
+  return [...bySource].flatMap(([source, alike]) =>
+    source === undefined
+      ? alike.map(({ flag, meaning }) => `${code(flag)} ${meaning}`)
+      : `as in ${code(source.call.replace(/^berth | [<[].*/g, ''))}: ${shortFlags(alike)}`,
+  );
 }
 
 const shortFlags = (flags: readonly FlagHelp[]): string => codes(flags.map(({ flag }) => flag.split(/[, ]/)[0] ?? ''));

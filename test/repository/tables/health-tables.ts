@@ -1,16 +1,17 @@
 import { problemCodes } from '@berth/api';
 import { code, type TableSource } from './page-rows.ts';
 
+const headings: Readonly<Record<string, string>> = { Critical: 'Critical problems', Warning: 'Warnings' };
+
 export const healthTables: readonly TableSource[] = [
-  {
-    page: 'docs/reference/health.md',
-    heading: 'Problems',
-    rows: () =>
-      Object.entries(problemCodes).map(([name, { action, meaning, severity }]) => [
-        code(name),
-        severity,
-        meaning,
-        action.replaceAll('{name}', 'NAME').replaceAll('{object}', 'KIND/NAME').replaceAll('"', '`'),
-      ]),
-  },
-];
+  ...Map.groupBy(Object.entries(problemCodes), ([, { severity }]) => severity),
+].map(([severity, problems]) => ({
+  page: 'docs/reference/health.md',
+  heading: headings[severity] ?? severity,
+  rows: () =>
+    problems.map(([name, { action, meaning }]) => [
+      code(name),
+      meaning,
+      action.replaceAll('{name}', 'NAME').replaceAll('{object}', 'KIND/NAME').replaceAll('"', '`'),
+    ]),
+}));

@@ -1,24 +1,28 @@
 import { dirname, join, normalize } from 'node:path';
-import { linksOf, tablesOf } from '../markdown.ts';
+import { tablesOf } from '../markdown.ts';
 import { readSource } from '../source-tree.ts';
 import type { PageRow, TableSource } from './page-rows.ts';
 
 const page = 'docs/reference/limits.md';
 
-/** The second cell of every row is a number that links to its constant: `[3 MiB](../packages/…/file.ts#bodyBytes)`. */
+/** The second cell of every row has numbers that link to their constants: `[3 MiB](../packages/…/file.ts#bodyBytes)`. */
 export const limitTables: readonly TableSource[] = tablesOf(readSource(page)).map(({ heading }) => ({
   page,
   heading,
-  rows: ({ rows }) => rows.map(withNumber),
+  rows: ({ rows }) => rows.map(withNumbers),
 }));
 
-function withNumber([what = '', number = '', ...rest]: PageRow): PageRow {
-  const [link] = linksOf(number);
-  const [file = '', constant] = link?.target.split('#') ?? [];
-  if (link === undefined || constant === undefined)
-    throw new Error(`${page}: the number of "${what}" does not link to its constant`);
-  const value = valueIn(readSource(normalize(join(dirname(page), file))), constant);
-  return [what, `[${inUnitOf(link.text, value)}](${link.target})`, ...rest];
+const numberLink = /\[([^\]]+)\]\(([^#)]+)#([^)]+)\)/g;
+
+function withNumbers([what = '', numbers = '', ...rest]: PageRow): PageRow {
+  const words = numbers.replaceAll(numberLink, '');
+  if (words === numbers || /\d/.test(words))
+    throw new Error(`${page}: a number of "${what}" does not link to its constant`);
+  const current = numbers.replaceAll(numberLink, (_link, text: string, file: string, constant: string) => {
+    const value = valueIn(readSource(normalize(join(dirname(page), file))), constant);
+    return `[${inUnitOf(text, value)}](${file}#${constant})`;
+  });
+  return [what, current, ...rest];
 }
 
 const units: Readonly<Record<string, number>> = {

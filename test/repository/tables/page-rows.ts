@@ -18,6 +18,7 @@ export type PageRow = readonly string[];
 
 export const code = (text: string): string => `\`${text}\``;
 export const codes = (texts: readonly string[]): string => texts.map(code).join(' ');
+export const cellLines = (lines: readonly string[]): string => lines.join('<br> ');
 
 /** Returns the cells that follow the generated ones in the existing row with the same first cell. */
 export function preservedCells(existing: PageTable, first: string, from: number): PageRow {

@@ -7,22 +7,19 @@ import {
   resources,
   zoneLabel,
 } from '@berth/api';
-import { parseServerOptions, serverFlags, sharedFlags } from '../../../packages/control-plane/src/server-options.ts';
+import { parseServerOptions, sharedFlags } from '../../../packages/control-plane/src/server-options.ts';
 import { settingsConfigMaps } from '../../../packages/control-plane/src/settings/config-maps.ts';
 import { code, codes, preservedCells, type TableSource } from './page-rows.ts';
 
 const annotations = Object.values(annotationTable)
   .flat()
   .filter(({ setBy }) => setBy !== 'controller');
-const annotationRows = (rules: typeof annotations) =>
-  rules.map(({ effect, key }) => [code(key), effect.replace('On `kube-system`: ', '')]);
+const annotationRows = (rules: typeof annotations) => [[codes(rules.map(({ key }) => key))]];
 
 const tables: Readonly<Record<string, TableSource['rows']>> = {
-  'Server flags': () =>
-    Object.keys(sharedFlags(parseServerOptions([], { readFile: () => '' }))).map((flag) => [
-      code(`--${flag}`),
-      serverFlags[flag]?.help ?? '',
-    ]),
+  'Server flags': () => [
+    [codes(Object.keys(sharedFlags(parseServerOptions([], { readFile: () => '' }))).map((flag) => `--${flag}`))],
+  ],
   ConfigMaps: (existing) =>
     settingsConfigMaps.map(({ key, mayDelete, schema }) => {
       const [keys = '', ...rest] = preservedCells(existing, code(key), 2);
