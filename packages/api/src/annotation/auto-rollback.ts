@@ -17,6 +17,7 @@ export function monitorSeconds(metadata: ObjectMeta): number | undefined {
 
 /** Parses `true`, `false` or a duration such as `45s` or `5m`. Returns undefined for `false` and invalid values. */
 function parse(text: string): number | undefined {
+  if (text === '') return undefined;
   if (text === 'true') return monitorSecondsDefault;
   const [, count = '', unit] = /^([0-9]{1,5})(s|m|h)$/.exec(text) ?? [];
   const seconds = Number(count) * (unit === 'h' ? 3_600 : unit === 'm' ? 60 : 1);

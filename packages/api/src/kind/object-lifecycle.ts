@@ -30,12 +30,11 @@ export function prepareForCreate<T extends ApiObject>(kind: Kind<T>, object: Dra
 export function prepareForUpdate<T extends ApiObject>(kind: Kind<T>, object: Draft<T>, old: T): void {
   const metadata = metadataOf(object);
   const before = old.metadata;
-  metadata.uid ??= before.uid;
+  for (const name of ['uid', 'deletionTimestamp', 'deletionGracePeriodSeconds'] as const)
+    setField(metadata, name, metadata[name] ?? before[name]);
   // The client's value is ignored.
-  metadata.creationTimestamp = before.creationTimestamp;
-  metadata.deletionTimestamp ??= before.deletionTimestamp;
-  metadata.deletionGracePeriodSeconds ??= before.deletionGracePeriodSeconds;
-  metadata.generation = before.generation;
+  setField(metadata, 'creationTimestamp', before.creationTimestamp);
+  setField(metadata, 'generation', before.generation);
   dropUndefined(metadata);
   dropRepeatedOwners(metadata);
   if (kind.hasStatus) takeStatus(object, old);
@@ -68,8 +67,8 @@ export function withStatus<T extends ApiObject>(
   const object = { ...old, metadata: { ...old.metadata } } as Draft<T>;
   if (labelsAndAnnotations === 'taken') {
     const metadata = metadataOf(object);
-    metadata.labels = next.metadata.labels;
-    metadata.annotations = next.metadata.annotations;
+    setField(metadata, 'labels', next.metadata.labels);
+    setField(metadata, 'annotations', next.metadata.annotations);
     dropUndefined(metadata);
   }
   takeStatus(object, next);
@@ -97,7 +96,12 @@ function takeStatus(object: object, source: object): void {
   else target.status = status;
 }
 
+/** Adds no undefined field, because deleting it again turns the object into a slow hash table. */
+function setField<Name extends keyof LooseMeta>(metadata: LooseMeta, name: Name, value: LooseMeta[Name]): void {
+  if (metadata[name] !== value) metadata[name] = value;
+}
+
 function dropUndefined(fields: object): void {
   const record = fields as Record<string, unknown>;
-  for (const name of Object.keys(record)) if (record[name] === undefined) delete record[name];
+  for (const name in record) if (record[name] === undefined) delete record[name];
 }

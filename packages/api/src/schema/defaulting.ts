@@ -14,7 +14,7 @@ export function applyDefaults<T extends object>(message: Message<T>, value: T): 
       if (initial !== undefined) fields[field.name] = initial;
     }
   }
-  for (const name of Object.keys(fields)) {
+  for (const name in fields) {
     const field = message.fieldsByName.get(name);
     if (field !== undefined) descend(field.type, fields[name]);
   }

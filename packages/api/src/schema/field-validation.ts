@@ -17,7 +17,7 @@ export function validateFields<T extends object>(message: Message<T>, value: T, 
     if (fields[field.name] === undefined && field.staysAbsent !== true) errors.absent(field.name);
     else errors.required(field.name);
   }
-  for (const name of Object.keys(fields)) {
+  for (const name in fields) {
     const field = message.fieldsByName.get(name);
     const given = fields[name];
     if (field === undefined || given === undefined) continue;

@@ -58,9 +58,13 @@ function frozenValue(type: ValueType, value: unknown): unknown {
   if (Object.isFrozen(value)) return value;
   if (type.kind === 'message') return frozenMessage(type.message, value);
   if (type.kind === 'map') return frozenFields(value as Fields, sortedKeys(value));
-  if (type.kind === 'list' && type.of.kind === 'message')
-    return Object.freeze((value as readonly unknown[]).map((element) => frozenValue(type.of, element)));
+  if (type.kind === 'list' && type.of.kind === 'message') return frozenList(type.of, value as readonly unknown[]);
   return frozenJson(value);
+}
+
+/** A closure in `frozenValue` would allocate its context for every scalar too. */
+function frozenList(of: ValueType, elements: readonly unknown[]): readonly unknown[] {
+  return Object.freeze(elements.map((element) => frozenValue(of, element)));
 }
 
 function frozenJson(value: unknown): unknown {

@@ -62,7 +62,8 @@ class DecodeWalk {
     const owner = this.#owner;
     this.#owner = message;
     const value: Record<string, unknown> = {};
-    for (const name of Object.keys(input)) {
+    for (const name in input) {
+      if (!Object.hasOwn(input, name)) continue;
       const given = (input as Json)[name];
       const field = message.fieldsByName.get(name);
       if (field === undefined) {

@@ -2,6 +2,7 @@
 
 const octet = '(?:25[0-5]|2[0-4][0-9]|1[0-9][0-9]|[1-9]?[0-9])';
 const ipv4Pattern = new RegExp(`^${octet}(?:\\.${octet}){3}$`);
+const leadingZero = /\b0\d/;
 
 export function isIpv4(text: string): boolean {
   return ipv4Pattern.test(text);
@@ -39,6 +40,7 @@ export function checkCidr(text: string): string | undefined {
  * programs as eight, so nodes must never see it.
  */
 export function withoutLeadingZeros(text: string): string {
+  if (!leadingZero.test(text)) return text;
   return /^\d+(?:\.\d+){3}(?:\/\d+)?$/.test(text) ? text.replace(/\b0+(?=\d)/g, '') : text;
 }
 

@@ -1,5 +1,6 @@
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 import type { PodSpec } from './pod-spec.ts';
+import type { Volume } from './volume.ts';
 
 /** A pod volume that is backed by a PersistentVolumeClaim. */
 export interface PodClaim {
@@ -15,7 +16,7 @@ export interface PodClaim {
 /** Every claim that a pod uses, in the order of its volumes. */
 export function podClaims(pod: { readonly metadata: ObjectMeta; readonly spec: PodSpec }): readonly PodClaim[] {
   const { volumes } = pod.spec;
-  if (!volumes?.some((volume) => volume.persistentVolumeClaim ?? volume.ephemeral)) return noClaims;
+  if (!volumes?.some(hasClaim)) return noClaims;
   return volumes.flatMap(({ name: volume, ephemeral, persistentVolumeClaim: claim }): readonly PodClaim[] => {
     if (claim !== undefined)
       return [{ volume, name: claim.claimName, isEphemeral: false, readOnly: claim.readOnly === true }];
@@ -24,6 +25,7 @@ export function podClaims(pod: { readonly metadata: ObjectMeta; readonly spec: P
   });
 }
 
+const hasClaim = (volume: Volume): unknown => volume.persistentVolumeClaim ?? volume.ephemeral;
 const noClaims: readonly PodClaim[] = [];
 
 /** Condition of a terminated pod: its node has unmounted its volumes, so they can be detached. */

@@ -70,13 +70,11 @@ export function podReferences(
 
 /** Whether a namespace image is used by a container, a volume, or a volume seed or handover annotation. */
 function usesNamespaceImages(pod: Pod): boolean {
-  const images = [
-    ...containersOf(pod).map(({ image }) => image),
-    ...(pod.spec.volumes ?? []).map(({ image }) => image?.reference),
-  ];
+  const isLocal = (image = ''): boolean => imageNamespace(image) !== undefined;
   const annotations = Object.values(pod.metadata.annotations ?? {});
   return (
-    images.some((image = '') => imageNamespace(image) !== undefined) ||
+    containersOf(pod).some(({ image }) => isLocal(image)) ||
+    pod.spec.volumes?.some(({ image }) => isLocal(image?.reference)) ||
     annotations.some((text) => text.includes('"berth.local/'))
   );
 }
@@ -115,7 +113,7 @@ type Add = (
 ) => void;
 
 function containersOf(pod: Pod): readonly Container[] {
-  return [...(pod.spec.initContainers ?? []), ...pod.spec.containers, ...(pod.spec.ephemeralContainers ?? [])];
+  return (pod.spec.initContainers ?? []).concat(pod.spec.containers, pod.spec.ephemeralContainers ?? []);
 }
 
 function addEnvFrom(source: EnvFromSource, add: Add): void {
