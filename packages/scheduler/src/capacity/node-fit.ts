@@ -4,7 +4,7 @@ import { cpuColumn, memoryColumn, podsColumn, ResourceTable } from '../node/reso
 import { amountsOf } from '../pod/pod-requests.ts';
 import { toleratesCordon } from '../rule/filter/node-unschedulable.ts';
 import { checkDevices } from './device-check.ts';
-import { type PodFootprint, podFootprint } from './pod-footprint.ts';
+import { type PodFootprint, podFootprint, type SharedFootprints } from './pod-footprint.ts';
 
 /** Whether a node has the capacity for a pod. */
 export type Room =
@@ -23,6 +23,7 @@ const short = (why: string): Room => ({ kind: 'short', why });
 export class NodeRoom {
   readonly #resources = new ResourceTable();
   readonly #footprints = new WeakMap<Pod, PodFootprint>();
+  readonly #shared: SharedFootprints = new WeakMap();
   readonly #allocatable = new WeakMap<Node, Amounts>();
 
   /**
@@ -41,17 +42,11 @@ export class NodeRoom {
   }
 
   #shortage(node: Node, present: readonly PodFootprint[], { requests }: PodFootprint): string | undefined {
-    const free: number[] = [];
     const total = this.#allocatableOf(node);
-    for (const [at, column] of total.columns.entries()) free[column] = total.amounts[at] as number;
-    for (const { requests: taken } of present)
-      for (let at = 0; at < taken.columns.length; at += 1) {
-        const column = taken.columns[at] as number;
-        free[column] = (free[column] ?? 0) - (taken.amounts[at] as number);
-      }
-    for (const [at, column] of requests.columns.entries()) {
-      const asked = requests.amounts[at] as number;
-      const left = free[column] ?? 0;
+    for (const column of requests.columns) {
+      const asked = amountIn(requests, column);
+      let left = amountIn(total, column);
+      for (const other of present) left -= amountIn(other.requests, column);
       if (left >= asked) continue;
       const name = this.#resources.nameOf(column);
       const has = this.#amountOn(node, name);
@@ -63,8 +58,7 @@ export class NodeRoom {
   }
 
   #amountOn(node: Node, resource: string): number {
-    const { columns, amounts } = this.#allocatableOf(node);
-    return amounts[columns.indexOf(this.#resources.columnOf(resource))] ?? 0;
+    return amountIn(this.#allocatableOf(node), this.#resources.columnOf(resource));
   }
 
   #allocatableOf(node: Node): Amounts {
@@ -79,11 +73,16 @@ export class NodeRoom {
   #footprint(pod: Pod): PodFootprint {
     let known = this.#footprints.get(pod);
     if (known === undefined) {
-      known = podFootprint(pod, this.#resources);
+      known = podFootprint(pod, this.#resources, this.#shared);
       this.#footprints.set(pod, known);
     }
     return known;
   }
+}
+
+function amountIn({ amounts, columns }: Amounts, column: number): number {
+  const at = columns.indexOf(column);
+  return at < 0 ? 0 : (amounts[at] as number);
 }
 
 function portTaken(present: readonly PodFootprint[], { ports }: PodFootprint): string | undefined {

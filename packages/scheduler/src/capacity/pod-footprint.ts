@@ -3,7 +3,7 @@ import { standardDeviceResources } from '../device/devices.ts';
 import type { ResourceTable } from '../node/resource-table.ts';
 import { devicesAnnotation } from '../pod/device-demand.ts';
 import { type PodRequests, podRequests } from '../pod/pod-requests.ts';
-import { placementSpec } from '../pod/scheduling-view.ts';
+import { type PlacementSpec, sharedPlacementSpec } from '../pod/scheduling-view.ts';
 
 /** The resources that a pod uses on its node. */
 export interface PodFootprint {
@@ -15,12 +15,20 @@ export interface PodFootprint {
   readonly isFinished: boolean;
 }
 
-export function podFootprint(pod: Pod, resources: ResourceTable): PodFootprint {
+/** The part of a footprint that the pods of one template share. It is valid for one resource table. */
+export type SharedFootprints = WeakMap<PlacementSpec, Pick<PodFootprint, 'ports' | 'requests'>>;
+
+export function podFootprint(pod: Pod, resources: ResourceTable, known: SharedFootprints): PodFootprint {
   const { metadata, status } = pod;
-  const placing = placementSpec(pod);
-  return {
+  const placing = sharedPlacementSpec(pod);
+  const shared = known.get(placing) ?? {
     requests: podRequests(placing, resources, standardDeviceResources),
     ports: hostPorts(placing),
+  };
+  known.set(placing, shared);
+  return {
+    requests: shared.requests,
+    ports: shared.ports,
     deviceAssignment: metadata.annotations?.[devicesAnnotation],
     isFinished: isFinalPhase(status?.phase),
   };

@@ -99,7 +99,7 @@ export function schedulingView(pod: Pod): SchedulingView {
     labels: metadata.labels ?? none,
     owner: metadata.ownerReferences?.find(({ controller }) => controller === true)?.uid ?? '',
     annotations: knownAnnotations(metadata.annotations),
-    placing: inStartDomain(sharedPlacementSpec(pod, pin !== undefined), pod),
+    placing: inStartDomain(sharedPlacementSpec(pod), pod),
     phase: phaseOf(pod),
     ...given('pin', pin),
     ...given('nodeName', spec.nodeName),
@@ -109,16 +109,26 @@ export function schedulingView(pod: Pod): SchedulingView {
 
 const none: Readonly<Record<string, string>> = {};
 
-/** The versions of a pod, and pods of one template, share their frozen spec. */
-const placementSpecs = new WeakMap<PodSpec, PlacementSpec>();
+/** By the frozen list of containers, which the versions of a pod and the pods of one template share. */
+const placementSpecs = new WeakMap<object, { readonly spec: PodSpec; readonly placing: PlacementSpec }>();
 
-function sharedPlacementSpec(pod: Pod, isPinned: boolean): PlacementSpec {
+export function sharedPlacementSpec(pod: Pod): PlacementSpec {
   const { spec } = pod;
+  const isResizing = countedSpec(pod) !== spec;
+  const known = placementSpecs.get(spec.containers);
+  if (known !== undefined && !isResizing && hasFieldsOf(spec, known.spec) && hasFieldsOf(known.spec, spec))
+    return known.placing;
+  const placing = placementSpec(pod, pinOf(spec) !== undefined);
   const hasOwnClaims = spec.volumes?.some(({ ephemeral }) => ephemeral !== undefined) === true;
-  if (!Object.isFrozen(spec) || hasOwnClaims || countedSpec(pod) !== spec) return placementSpec(pod, isPinned);
-  const placing = placementSpecs.get(spec) ?? placementSpec(pod, isPinned);
-  placementSpecs.set(spec, placing);
+  if (Object.isFrozen(spec) && !hasOwnClaims && !isResizing) placementSpecs.set(spec.containers, { spec, placing });
   return placing;
+}
+
+/** Ignores the node name, which is all that a binding changes. */
+function hasFieldsOf(spec: PodSpec, other: PodSpec): boolean {
+  let name: keyof PodSpec;
+  if (spec !== other) for (name in other) if (name !== 'nodeName' && spec[name] !== other[name]) return false;
+  return true;
 }
 
 /** Adds the upgrade domain of a pod that is not bound yet to its required node affinity. */
@@ -153,7 +163,7 @@ function knownAnnotations(annotations: Readonly<Record<string, string>> | undefi
 }
 
 /** Fields are always in the same order and never undefined, so equal specs serialize identically. */
-export function placementSpec(pod: Pod, isPinned = false): PlacementSpec {
+function placementSpec(pod: Pod, isPinned: boolean): PlacementSpec {
   const spec = countedSpec(pod);
   const placing: { -readonly [K in keyof PlacementSpec]: PlacementSpec[K] } = {
     containers: spec.containers.map(placementContainer),
