@@ -95,9 +95,10 @@ export function createRegistry(options: RegistryOptions): Registry {
         return convertPage(kind, indexed ?? (await listObjects(store, selection, list, fresh, world.clock.wallMs())));
       }),
     create: (kind, namespace, value, context) =>
-      withApiErrors('write', async () =>
-        converted(kind, await createObject(dependencies, { kind, namespace, value, context })),
-      ),
+      withApiErrors('write', () => {
+        const created = createObject(dependencies, { kind, namespace, value, context });
+        return kind.conversion === undefined ? created : created.then((written) => converted(kind, written));
+      }),
     replace: (kind, name, part, value, context) =>
       withApiErrors('write', () =>
         convertOutcome(kind, changeObject(dependencies, { kind, name, part, context, make: () => value })),

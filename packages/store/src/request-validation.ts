@@ -1,5 +1,5 @@
 import { boundedRange, inRange } from './key-range.ts';
-import type { KeyRange, Operation, RangeRequest, TxnRequest, WatchRequest } from './store.ts';
+import type { Compare, KeyRange, Operation, RangeRequest, TxnRequest, WatchRequest } from './store.ts';
 import { StoreError } from './store-error.ts';
 
 /**
@@ -54,30 +54,28 @@ export function checkWatch(request: WatchRequest): void {
 
 /** Keys, values and 64 bytes for each part: no less than the encoded transaction takes. */
 export function txnBytes(request: TxnRequest): number {
-  let bytes = request.compare.length * operationOverheadBytes;
-  for (const compare of request.compare) bytes += compare.key.length;
-  for (const branch of [request.success, request.failure ?? []]) {
-    for (const operation of branch) {
-      bytes += operationOverheadBytes;
-      bytes += operation.kind === 'put' ? operation.key.length + operation.value.length : operation.from.length;
-    }
-  }
-  return bytes;
+  const { compare, failure = [], success } = request;
+  return compare.reduce(addBytes, 0) + success.reduce(addBytes, 0) + failure.reduce(addBytes, 0);
+}
+
+function addBytes(sum: number, part: Compare | Operation): number {
+  if (!('kind' in part)) return sum + operationOverheadBytes + part.key.length;
+  return sum + operationOverheadBytes + (part.kind === 'put' ? part.key.length + part.value.length : part.from.length);
 }
 
 /** As in etcd, a key may be changed once per transaction: two events of one key at one revision would have no order. */
 function checkBranch(name: string, operations: readonly Operation[]): void {
-  const put = new Set<string>();
+  const put = operations.length > 1 ? new Set<string>() : undefined;
   for (const operation of operations) {
     if (operation.kind !== 'put') {
       checkKeyRange(name, operation);
       continue;
     }
     checkKey(name, operation.key);
-    if (put.has(operation.key)) throw invalid(`${name} changes key "${operation.key}" twice`);
-    put.add(operation.key);
+    if (put?.has(operation.key)) throw invalid(`${name} changes key "${operation.key}" twice`);
+    put?.add(operation.key);
   }
-  if (put.size === 0) return;
+  if (!put?.size) return;
   for (const operation of operations) {
     if (operation.kind !== 'delete') continue;
     const range = boundedRange(operation);

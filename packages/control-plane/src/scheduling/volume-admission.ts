@@ -60,11 +60,11 @@ export function volumeBinding(options: VolumeAdmissionOptions): AdmissionStep {
     name: 'volume-binding',
     appliesTo: ({ resource }, operation) =>
       resource === pods.resource && (operation === 'bind' || operation === 'create'),
+    skipsAdmit: (draft) => podClaims(draft as typeof draft & Stored<Pod>).length === 0,
     async admit(draft, request) {
       const pod = draft as typeof draft & Stored<Pod>;
       const { nodeName = '' } = pod.spec;
-      const claims = nodeName === '' ? [] : podClaims(pod);
-      if (claims.length === 0) return;
+      if (nodeName === '') return;
       const { cache } = options;
       const { revision } = await request.reader.range({ from: storageKey(nodes, { name: nodeName }) });
       await cache.waitFor(revision);
@@ -72,7 +72,7 @@ export function volumeBinding(options: VolumeAdmissionOptions): AdmissionStep {
       // The node-capacity step rejects a binding to a missing node.
       if (node === undefined) return;
       const binder = new ClaimBinder(options, request, pod, node);
-      for (const claim of new Map(claims.map((each) => [each.name, each])).values()) {
+      for (const claim of new Map(podClaims(pod).map((each) => [each.name, each])).values()) {
         const obstacle = binder.bind(claim);
         // A pod that was created with a node name bypassed scheduling. It waits on that node for its claims.
         if (obstacle !== undefined && request.operation === 'bind')

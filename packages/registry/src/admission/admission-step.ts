@@ -39,6 +39,8 @@ export interface AdmissionStep {
   permit?(request: AdmissionRequest): Promise<void> | void;
   /** Fills in what the client omitted, before the object is validated. */
   complete?(draft: ObjectDraft, request: AdmissionRequest): Promise<void> | void;
+  /** Whether `admit` has nothing to do for this write. Asking costs less than calling an asynchronous function. */
+  skipsAdmit?(draft: ObjectDraft, request: AdmissionRequest): boolean;
   /** Checks a valid object and allocates what it needs. For a deletion, it receives the stored object. */
   admit?(draft: ObjectDraft, request: AdmissionRequest, errors: FieldErrorList): Promise<void> | void;
   /** Releases the allocations of a deleted object. Called for kinds whose `delete` operation `concerns` accepts. */

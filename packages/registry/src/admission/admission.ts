@@ -27,16 +27,19 @@ export class Admission {
   }
 
   /** Rejects the write with all field errors that the steps found. */
-  async admit(
+  admit(
     draft: ObjectDraft,
     request: AdmissionRequest,
     { isSibling = false }: { readonly isSibling?: boolean } = {},
-  ): Promise<void> {
+  ): Promise<void> | void {
     const errors = new FieldErrorList();
-    await inTurn(this.#of(request.kind, request.operation), (step) =>
-      isSibling && step.admitsTemplate ? undefined : step.admit?.(draft, request, errors),
+    const pending = inTurn(this.#of(request.kind, request.operation), (step) =>
+      (isSibling && step.admitsTemplate) || step.skipsAdmit?.(draft, request)
+        ? undefined
+        : step.admit?.(draft, request, errors),
     );
-    rejectIfInvalid(request.kind, draft, errors.errors);
+    const finish = (): void => rejectIfInvalid(request.kind, draft, errors.errors);
+    return pending === undefined ? finish() : pending.then(finish);
   }
 
   async release(

@@ -27,12 +27,12 @@ export function annotationAdmission(mayOverride: MayOverride = isMaster): Admiss
     name: 'annotations',
     // The sub-resources `status` and `binding` can write annotations too.
     appliesTo: (_kind, operation) => operation !== 'delete' && operation !== 'resize',
+    skipsAdmit: (draft, { before, context, kind }) =>
+      // Controllers copy from templates, which were checked when they were written or are older than these rules.
+      context.requester.groups.includes('system:servers') ||
+      (draft.metadata.annotations === before?.metadata.annotations && !podTemplatePath(kind.resource)?.length),
     async admit(draft, request, errors) {
       const { before, context, kind } = request;
-      // Controllers copy from templates, which were checked when they were written or are older than these rules.
-      if (context.requester.groups.includes('system:servers')) return;
-      if (draft.metadata.annotations === before?.metadata.annotations && !podTemplatePath(kind.resource)?.length)
-        return;
       const ownKind = kind.isCustom === true ? '' : kind.kind;
       const own = annotationChanges(ownKind, draft.metadata.annotations, before?.metadata.annotations);
       for (const [path, changes] of [['metadata', own] as const, ...templateChanges(draft, request)]) {

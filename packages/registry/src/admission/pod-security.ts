@@ -38,15 +38,18 @@ export const podSecurity: AdmissionStep = {
     resource === resources.pods.resource
       ? operation !== 'delete' && operation !== 'resize'
       : (operation === 'create' || operation === 'update') && podTemplatePath(resource) !== undefined,
+  // A pod that is older than the level can still be labelled, bound or finished.
+  skipsAdmit(draft, { before, kind: { resource } }) {
+    const former = resource === resources.pods.resource ? before && checkedPod(resource, before) : undefined;
+    const pod = former && checkedPod(resource, draft);
+    return former !== undefined && pod !== undefined && !changesWhatRuns(pod, former);
+  },
   async admit(draft, request) {
-    const { before, context, kind, name } = request;
+    const { context, kind, name } = request;
     const { namespace = '' } = name;
     const pod = checkedPod(kind.resource, draft);
     if (pod === undefined) return;
     const isPod = kind.resource === resources.pods.resource;
-    const former = isPod && before !== undefined ? checkedPod(kind.resource, before) : undefined;
-    // A pod that is older than the level can still be labelled, bound or finished.
-    if (former !== undefined && !changesWhatRuns(pod, former)) return;
     const settings = await settingsOf(request);
     if (isExempt(settings, namespace, pod) || settings.exemptUsers.includes(context.requester.user)) return;
     const { labels = {} } = await namespaceMetadata(request, namespace);
@@ -63,8 +66,9 @@ export const podSecurity: AdmissionStep = {
 /** An update can change a pod's images, add ephemeral containers, and change annotations that the agent acts on. */
 function changesWhatRuns(pod: CheckedPod, former: CheckedPod): boolean {
   const images = ({ spec: { containers, ephemeralContainers = [], initContainers = [] } }: CheckedPod) =>
-    [...initContainers, ...containers, ...ephemeralContainers].map(({ image }) => image);
-  const changes = annotationChanges('Pod', pod.annotations, former.annotations);
+    initContainers.concat(containers, ephemeralContainers).map(({ image }) => image);
+  const changes =
+    pod.annotations === former.annotations ? [] : annotationChanges('Pod', pod.annotations, former.annotations);
   return (
     changes.some(({ rule }) => rule?.podSecurity !== undefined) ||
     (pod.spec !== former.spec && !deepEqual(images(pod), images(former)))

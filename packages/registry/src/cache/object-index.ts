@@ -50,8 +50,8 @@ export const fieldIndexes: Readonly<Record<IndexName, FieldIndex>> = {
   },
   claim: {
     [resources.pods.resource]: (pod) => {
-      const keys = podClaims(pod as Pod).map(({ name }) => `${pod.metadata.namespace}/${name}`);
-      return keys.length < 2 ? keys : [...new Set(keys)];
+      const claims = podClaims(pod as Pod);
+      return claims.length === 0 ? [] : [...new Set(claims.map(({ name }) => `${pod.metadata.namespace}/${name}`))];
     },
   },
   pod: {
@@ -101,8 +101,8 @@ export interface KindCache<T extends ApiObject> {
 const keptChanges = 512;
 const nothing: readonly StoredObject[] = Object.freeze([]);
 
-/** An index and the value that selects one group of objects in it. */
-type Group = readonly [groups: Map<string, OrderedObjects>, name: string];
+/** Takes an index and the value that selects one group of objects in it. */
+type GroupVisitor = (groups: Map<string, OrderedObjects>, name: string, key: string, object: StoredObject) => void;
 
 export class ObjectIndex implements KindCache<ApiObject> {
   readonly #all = new OrderedObjects();
@@ -186,17 +186,11 @@ export class ObjectIndex implements KindCache<ApiObject> {
 
   put(key: string, object: StoredObject): void {
     const before = this.#all.get(key);
-    const next = this.#groupsOf(object);
-    // Leave the object in the groups that it stays in: reinserting costs more the larger a group is.
-    if (before !== undefined)
-      for (const old of this.#groupsOf(before)) if (!next.some((each) => isSame(each, old))) dropFrom(old, key);
     this.#all.set(key, object);
     this.#record(key);
-    for (const [groups, name] of next) {
-      const group = groups.get(name) ?? new OrderedObjects();
-      groups.set(name, group);
-      group.set(key, object);
-    }
+    // Leave the object in the groups that it stays in: reinserting costs more the larger a group is.
+    this.#visitGroups(key, object, addTo);
+    if (before !== undefined && before !== object) this.#visitGroups(key, before, dropFrom);
     this.#labels?.update(key, before, object);
   }
 
@@ -205,7 +199,7 @@ export class ObjectIndex implements KindCache<ApiObject> {
     if (before === undefined) return;
     this.#all.delete(key);
     this.#record(key);
-    for (const group of this.#groupsOf(before)) dropFrom(group, key);
+    this.#visitGroups(key, before, dropFrom);
     this.#labels?.update(key, before, undefined);
   }
 
@@ -214,17 +208,16 @@ export class ObjectIndex implements KindCache<ApiObject> {
     if (this.#changes.push(key) > 2 * keptChanges) this.#changes.splice(0, keptChanges);
   }
 
-  #groupsOf(object: StoredObject): readonly Group[] {
-    const groups: Group[] = [];
+  #visitGroups(key: string, object: StoredObject, visit: GroupVisitor): void {
     const { namespace, ownerReferences } = object.metadata;
-    if (namespace !== undefined) groups.push([this.#byNamespace, namespace]);
-    for (const { controller, uid } of ownerReferences ?? [])
-      groups.push([controller === true ? this.#byController : this.#byOwner, uid]);
+    if (namespace !== undefined) visit(this.#byNamespace, namespace, key, object);
+    ownerReferences?.forEach(({ controller, uid }) => {
+      visit(controller === true ? this.#byController : this.#byOwner, uid, key, object);
+    });
     this.#byField.forEach((members, name) => {
       const values = fieldIndexes[name][this.#resource]?.(object);
-      if (values?.length) for (const value of values) if (value !== '') groups.push([members, value]);
+      if (values?.length) for (const value of values) if (value !== '') visit(members, value, key, object);
     });
-    return groups;
   }
 }
 
@@ -233,12 +226,15 @@ function byKey({ metadata: left }: StoredObject, { metadata: right }: StoredObje
   return (a ?? '') < (b ?? '') ? -1 : 1;
 }
 
-function isSame([leftGroups, leftName]: Group, [groups, name]: Group): boolean {
-  return leftGroups === groups && leftName === name;
+function addTo(groups: Map<string, OrderedObjects>, name: string, key: string, object: StoredObject): void {
+  const group = groups.get(name) ?? new OrderedObjects();
+  if (group.size === 0) groups.set(name, group);
+  group.set(key, object);
 }
 
-function dropFrom([groups, name]: Group, key: string): void {
+/** Does nothing if the group has a later version of the object. */
+function dropFrom(groups: Map<string, OrderedObjects>, name: string, key: string, object: StoredObject): void {
   const group = groups.get(name);
-  group?.delete(key);
+  if (group?.get(key) === object) group.delete(key);
   if (group?.size === 0) groups.delete(name);
 }

@@ -38,8 +38,8 @@ export class DynamicAdmissionRun {
   }
 
   /** Runs the validating phase, and rejects if the write is denied. */
-  async validate(draft: ObjectDraft, before: StoredBytes | undefined): Promise<void> {
-    await this.#admissionSession?.validate(new ObjectSubject(this.#requested, before, draft));
+  validate(draft: ObjectDraft, before: StoredBytes | undefined): Promise<void> | undefined {
+    return this.#admissionSession?.validate(new ObjectSubject(this.#requested, before, draft));
   }
 
   /** Runs both phases for a deletion. */

@@ -37,7 +37,7 @@ export interface GuardedWrite<T extends ApiObject> {
    * Decides what to do with the current object (undefined if there is none). May be called several times, at first on a
    * state that may be stale. A rejection is final only if it was decided on the latest state.
    */
-  decide(current: KeyValue | undefined, additionalOps: AdditionalOperations): Decision | Promise<Decision>;
+  decide(current: KeyValue | undefined, additionalOps: AdditionalOperations): Promise<Decision>;
 }
 
 /** A write that keeps conflicting for this long is rejected. */
@@ -74,7 +74,7 @@ export async function guardedWrite<T extends ApiObject>(
     const additionalOps = additionalOpsFor(dependencies, write, reader);
     let at: Revision | undefined;
     try {
-      const verdict = await settle(write, state.current, additionalOps);
+      const verdict = await write.decide(state.current, additionalOps).catch(rejection);
       const final = verdict.kind !== 'reject' && verdict.kind !== 'keep';
       if (!final && !state.newest) {
         const known = state.current?.modRevision;
@@ -127,17 +127,9 @@ type Attempt<T extends ApiObject> =
   | (Outcome<T> & { /** The revision of the write. */ readonly at: Revision })
   | { readonly kind: 'conflict'; readonly current: KeyValue | undefined };
 
-async function settle(
-  write: AnyWrite,
-  current: KeyValue | undefined,
-  additionalOps: AdditionalOperations,
-): Promise<Verdict> {
-  try {
-    return await write.decide(current, additionalOps);
-  } catch (error) {
-    if (error instanceof ApiError) return { kind: 'reject', error };
-    throw error;
-  }
+function rejection(error: unknown): Verdict {
+  if (error instanceof ApiError) return { kind: 'reject', error };
+  throw error;
 }
 
 async function execute<T extends ApiObject>(
@@ -182,9 +174,9 @@ function transaction(
     compare: additionalOps.compare.toSpliced(0, 0, unchanged),
     success: additionalOps.success.toSpliced(0, 0, change),
     failure: [{ kind: 'range', from: key }],
-    ...(context.fence === undefined ? {} : { fence: context.fence }),
     cause: context.cause,
-    ...(isDeletionStep(context, current, decision) ? { isDeletion: true } : {}),
+    ...(context.fence && { fence: context.fence }),
+    ...(isDeletionStep(context, current, decision) ? { isDeletion: true } : undefined),
   };
 }
 

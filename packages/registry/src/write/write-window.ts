@@ -17,19 +17,21 @@ export class WriteWindow {
   }
 
   /** Calls `send` synchronously unless the write has to wait. */
-  async run<Result>({ fence, requester }: WriteContext, send: () => Promise<Result>): Promise<Result> {
+  run<Result>({ fence, requester }: WriteContext, send: () => Promise<Result>): Promise<Result> {
     const isBackground = fence !== undefined || requester.groups.some((group) => backgroundGroups.has(group));
-    if (!isBackground) return await send();
-    if (this.#sent < backgroundWritesMax) this.#sent += 1;
-    else await new Promise<void>((resolve) => this.#queued.push(resolve));
-    try {
-      return await send();
-    } finally {
-      const next = this.#queued.shift();
-      if (next === undefined) this.#sent -= 1;
-      else next();
-    }
+    if (!isBackground) return send();
+    const hasCapacity = this.#sent < backgroundWritesMax;
+    const sent = hasCapacity ? send() : new Promise<void>((resolve) => this.#queued.push(resolve)).then(send);
+    if (hasCapacity) this.#sent += 1;
+    sent.then(this.#release, this.#release);
+    return sent;
   }
+
+  readonly #release = (): void => {
+    const next = this.#queued.shift();
+    if (next === undefined) this.#sent -= 1;
+    else next();
+  };
 }
 
 const backgroundGroups: ReadonlySet<string> = new Set(['system:servers', 'system:nodes']);

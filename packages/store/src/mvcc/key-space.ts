@@ -107,8 +107,7 @@ export class KeySpace {
     const operations = succeeded ? request.success : (request.failure ?? []);
     const next = revision(this.#revision + 1);
     const events: StoreEvent[] = [];
-    const responses: OperationResponse[] = [];
-    for (const operation of operations) responses.push(this.#execute(operation, next, events));
+    const responses = operations.map((operation) => this.#execute(operation, next, events));
     if (events.length === 0)
       return { response: { succeeded, revision: this.#revision, responses }, transaction: undefined };
     this.#revision = next;
