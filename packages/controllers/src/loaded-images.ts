@@ -38,6 +38,7 @@ export const loadedImageController: Controller = {
     },
     ...[loadedImages, namespaces, ...imageUserKinds].map((kind) => ({
       resource: kind.resource,
+      whileAny: [loadedImages.resource],
       keys: (object: AnyObject, view: View) => [
         ...namespacesWithImages(object, view),
         ...sharedImageKeys(object, view, kind === resources.pods),

@@ -3,8 +3,10 @@ import type { AnyObject } from './controller.ts';
 
 /** The owner reference of the object's controller. */
 export function controllerOf({ metadata }: { readonly metadata: ObjectMeta }): OwnerReference | undefined {
-  return metadata.ownerReferences?.find((owner) => owner.controller === true);
+  return metadata.ownerReferences?.find(isController);
 }
+
+const isController = (owner: OwnerReference): boolean => owner.controller === true;
 
 /** The controller reference to set on a dependent of `owner`. */
 export function controllerReference(owner: AnyObject): OwnerReference {

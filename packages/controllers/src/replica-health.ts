@@ -148,7 +148,8 @@ function wasKilledBefore({ lastState, state }: ContainerStatus, timeMs: number):
 }
 
 function statusesOf(status: Pod['status']): readonly ContainerStatus[] {
-  return [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])];
+  const statuses = status?.containerStatuses ?? [];
+  return status?.initContainerStatuses?.concat(statuses) ?? statuses;
 }
 
 function restartSummary({ lastState, name, restartCount }: ContainerStatus): string {

@@ -1,4 +1,4 @@
-import { unreachable } from '@berth/api';
+import { deepEqual, unreachable } from '@berth/api';
 import {
   type Controller,
   type EventDraft,
@@ -134,7 +134,7 @@ export class ControlLoop implements AsyncDisposable {
     const { view } = this.#leadership;
     const old = before && keys(before, view, resource, after);
     const now = after && keys(after, view, resource, before);
-    if (old?.length) this.#wake(old, wokenByChange(change));
+    if (old?.length && !deepEqual(old, now)) this.#wake(old, wokenByChange(change));
     if (now?.length) this.#wake(now, wokenByChange(change));
   }
 

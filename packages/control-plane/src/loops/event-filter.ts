@@ -37,15 +37,15 @@ export class EventFilter {
 
   /** Returns the event to write, possibly with a combined message, or undefined if it exceeds the rate limit. */
   admit(report: EventReport): EventReport | undefined {
-    const combined = this.#combine(report);
     const source = sourceOf(report);
+    const combined = this.#combine(report, source);
     return this.#takeToken(separatelyLimited.has(report.reason) ? `${source} ${report.reason}` : source)
       ? combined
       : undefined;
   }
 
-  #combine(report: EventReport): EventReport {
-    const key = `${sourceOf(report)} ${report.type} ${report.reason}`;
+  #combine(report: EventReport, source: string): EventReport {
+    const key = `${source} ${report.type} ${report.reason}`;
     const nowMs = this.#clock.monotonicMs();
     const known = this.#similar.get(key);
     const similar =

@@ -72,7 +72,8 @@ export class ClaimFeed {
 
   /** Updates the exclusive claims that a pod has acquired or released. */
   #followPod(before: Stored<Pod> | undefined, after: Stored<Pod> | undefined): readonly ClusterChange[] {
-    const [held, holds] = [before, after].map((pod) => pod !== undefined && holdsClaims(pod));
+    const held = before !== undefined && holdsClaims(before);
+    const holds = after !== undefined && holdsClaims(after);
     const pod = after ?? before;
     if (held === holds || pod === undefined) return [];
     const claims = podClaims(pod).flatMap(({ name }) => this.#find(`${pod.metadata.namespace}/${name}`));

@@ -45,12 +45,29 @@ test('the work for creating a pod is bounded, also beside many Services', async 
   const after = await counts();
   const perPod = (name: keyof typeof after): number => (after[name] - before[name]) / pods;
   expect(perPod('transactions')).toBeLessThan(3.5);
-  expect(perPod('serializations')).toBeLessThan(6);
-  expect(perPod('callbacks') / perPod('transactions')).toBeLessThan(14);
+  expect(perPod('serializations')).toBeLessThan(5.5);
+  expect(perPod('callbacks') / perPod('transactions')).toBeLessThan(13);
   // This count includes compilation, and varies by a few percent.
-  expect(bytes / pods).toBeLessThan(280_000);
+  expect(bytes / pods).toBeLessThan(200_000);
   expect(perPod('parses')).toBeLessThan(0.1);
   expect(perPod('reconciliations')).toBeLessThan(1);
+});
+
+test('a Service that is created between two changes of a pod follows the second', async () => {
+  await using cluster = new LoopCluster();
+  cluster.start();
+  await cluster.settle();
+  await cluster.create('nodes', undefined, node('n1'));
+  cluster.sessions.set('n1', true);
+  await cluster.create('deployments.apps', 'default', webDeployment(1));
+  await cluster.settle();
+  const spec = { selector: { app: 'web' }, ports: [{ port: 80 }] };
+  await cluster.create('services', 'default', { metadata: { name: 'web' }, spec });
+  await cluster.completeRollout();
+
+  expect(cluster.cache.of('endpoints').get('default/web')).toMatchObject({
+    subsets: [{ addresses: [{ ip: '10.244.0.9' }] }],
+  });
 });
 
 /** The result gives the bytes that were allocated on the heap since this call. */

@@ -42,12 +42,28 @@ function isReachable(ip: string): boolean {
   return isIpAddress(ip) && checkEndpointAddress(ip) === undefined;
 }
 
-export function servicesOfPod(pod: AnyObject, view: View): readonly ObjectKey[] {
-  const { labels = {}, namespace = '' } = pod.metadata;
+interface Selection {
+  /** The count of changes in the index of Services. Only a server's cache has one. */
+  readonly version: number | undefined;
+  readonly metadata: AnyObject['metadata'];
+  readonly keys: readonly ObjectKey[];
+}
+
+/** Several controllers ask for both versions of a pod, and the pods of one template share their frozen labels. */
+const lastSelections = new WeakMap<object, Selection>();
+
+export function servicesOfPod({ metadata }: AnyObject, view: View): readonly ObjectKey[] {
+  const { labels = {}, namespace = '' } = metadata;
   const services = view.of(resources.services);
-  return selecting(namespace, labels, (key) => services.by('selector', key))
+  const { version } = services as Partial<Selection>;
+  const last = lastSelections.get(services);
+  if (last?.metadata.labels === labels && last.metadata.namespace === namespace && last.version === version)
+    return last.keys;
+  const keys = selecting(namespace, labels, (key) => services.by('selector', key))
     .filter(hasSelector)
     .map(objectKey);
+  if (version !== undefined && Object.isFrozen(labels)) lastSelections.set(services, { version, metadata, keys });
+  return keys;
 }
 
 /** The zone of a node is part of the endpoints on it. */

@@ -83,6 +83,7 @@ function itemOf(key: ReconcileKey, view: View): Dependent | undefined {
 function affectedKeys(item: Dependent, view: View, owners: OwnerResolver): readonly ReconcileKey[] {
   const { resource, object } = item;
   const isPresent = view.of(resource).get(objectKey(object))?.metadata.uid === object.metadata.uid;
+  if (isPresent && object.metadata.ownerReferences === undefined && !hasGcFinalizer(object)) return [];
   const { absent, waiting } = owners.classify(object, view);
   const self =
     isPresent && (absent.length > 0 || waiting.length > 0 || hasGcFinalizer(object)) ? [keyOfItem(item)] : [];
