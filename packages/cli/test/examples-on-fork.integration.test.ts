@@ -15,7 +15,7 @@ import { loadManifests } from '../src/client/manifest-files.ts';
 const root = fileURLToPath(new URL('../../../', import.meta.url));
 const variables = { DB_PASSWORD: 'x', GREETING: 'hello', CERTIFICATE: 'pem', FROM_OUTSIDE: 'outside' };
 /** Files for other programs, and drills, which a fork does not run. */
-const notObjects = /^apiVersion: (audit|skaffold)|^kind: Drill/m;
+const notObjects = /^apiVersion: (apiserver|audit|skaffold)|^kind: Drill/m;
 
 /** The namespace for an example, and its objects. */
 type Example = readonly [string, readonly object[]];
