@@ -46,6 +46,9 @@ export class SimProcess {
   readonly #virtual: VirtualWorld;
   /** The events that arrived during a pause or during other work, oldest first. */
   readonly #held: (() => void)[] = [];
+  /** This many of them have run. They are removed together, because `shift` copies a long array. */
+  #released = 0;
+  readonly #deathListeners = new Set<() => void>();
   readonly #threads: SimProcess[] = [];
   #cpu: Cpu | undefined;
   #busyUntilMs = 0;
@@ -147,11 +150,28 @@ export class SimProcess {
     };
   }
 
+  /** For thousands of listeners: `died` compares each new one with all others. */
+  onDeath(listener: () => void): Disposable {
+    this.#deathListeners.add(listener);
+    return { [Symbol.dispose]: () => void this.#deathListeners.delete(listener) };
+  }
+
   kill(): void {
     this.isAlive = false;
     this.#held.length = 0;
+    for (const listener of this.#deathListeners) listener();
+    this.#deathListeners.clear();
     this.#death.abort();
     for (const thread of this.#threads) thread.kill();
+  }
+
+  #takeHeld(): (() => void) | undefined {
+    const run = this.#held[this.#released++];
+    if (2 * this.#released >= this.#held.length) {
+      this.#held.splice(0, this.#released);
+      this.#released = 0;
+    }
+    return run;
   }
 
   #drain(): void {
@@ -160,7 +180,7 @@ export class SimProcess {
     const dueMs = this.#busyUntilMs;
     this.#virtual.timers.after(Math.max(0, dueMs - this.#virtual.nowMs), () => {
       // The promises of the previous event can have added work.
-      if (this.#pauses === 0 && this.#busyUntilMs === dueMs) this.#held.shift()?.();
+      if (this.#pauses === 0 && this.#busyUntilMs === dueMs) this.#takeHeld()?.();
       this.#drain();
     });
   }

@@ -164,8 +164,7 @@ export class Socket {
       }
       this.#isClosed = true;
     };
-    process.died.addEventListener('abort', died);
-    this.#resources.defer(() => process.died.removeEventListener('abort', died));
+    this.#resources.use(process.onDeath(died));
   }
 
   /** `receive` runs in the peer's process. `written` runs in this process once the window has room. */
