@@ -104,7 +104,9 @@ export class PolicyResolver {
   policyChanged(namespace: string): ReadonlySet<string> {
     this.#policies.delete(namespace);
     const affected = this.#dropDrafts(this.#cluster.podsIn(namespace, {}));
-    for (const [key, { nodes }] of this.#groups) if (nodes.size === 0) this.#groups.delete(key);
+    // The key of a rule's own group stays the same when its selectors change.
+    for (const [key, { nodes }] of this.#groups)
+      if (nodes.size === 0 || key.startsWith(`${namespace}/`)) this.#groups.delete(key);
     return affected;
   }
 

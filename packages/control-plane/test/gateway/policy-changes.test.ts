@@ -1,4 +1,5 @@
 import { PolicyResolver, policySectionText } from '@berth/api';
+import type { ObjectChange } from '@berth/registry';
 import { expect, test, vi } from 'vitest';
 import { AgentSession } from '../../src/gateway/agent-session.ts';
 import { CachedPolicyCluster } from '../../src/policy/cached-policy-cluster.ts';
@@ -43,6 +44,24 @@ test('after any changes, each node has the policies that a full computation give
       teams.map((node) => policySectionText(resolver.sectionOf(`n${node}`))),
     );
   }
+});
+
+test('a changed rule loses its former peers when the cache learns at once of it and of a moved pod', async () => {
+  const { model, steps } = await openTeams();
+  await steps.allow(0, 1);
+  await model.world.runFor(100);
+  const [provider, changes] = [new PolicyProvider(model.cache), [] as ObjectChange[]];
+  provider.build()('n0');
+  using _listener = model.cache.onChange((change) => changes.push(change));
+  await steps.allow(0, 2);
+  await steps.place(0, 1);
+  await model.world.runFor(100);
+  // A cache that lists everything again reports the differences afterwards.
+  for (const change of changes) provider.concerns(change);
+  const peers = [...provider.build()('n1').values()].flatMap((entry) =>
+    entry.kind === 'peers' ? entry.addresses : [],
+  );
+  expect(peers.sort()).toEqual(['10.128.1.3', '10.128.2.4']);
 });
 
 test('a policy, a label of a namespace and a Secret cost work only for the nodes that they concern', async () => {
