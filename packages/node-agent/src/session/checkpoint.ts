@@ -10,6 +10,7 @@ export type CheckpointKind =
   | 'differences'
   | 'sections'
   | 'changes'
+  | 'bases'
   | 'offline';
 
 /** The methods of a checkpoint, for one that is not kept in files. */
@@ -95,7 +96,8 @@ export class Checkpoint {
 
   /** The differences must neither be deleted nor replaced before the section that contains them is written. */
   #queueOf(kind: CheckpointKind, key: string): string {
-    return this.#path(kind === 'differences' ? 'network' : kind === 'changes' ? 'sections' : kind, key);
+    if (kind === 'changes' || kind === 'bases') return this.#path('sections', key);
+    return this.#path(kind === 'differences' ? 'network' : kind, key);
   }
 
   #enqueue(path: string, write: () => Promise<void>): void {

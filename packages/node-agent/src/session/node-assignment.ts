@@ -53,7 +53,7 @@ export interface NodeAssignmentOptions {
 }
 
 /** The order in which a checkpoint is applied. Pods come last, so that none is connected before its policies are known. */
-const restoreOrder = ['node', 'sections', 'network', 'config', 'pods'] as const;
+const restoreOrder = ['node', 'sections', 'bases', 'network', 'config', 'pods'] as const;
 
 /** Applies the server's messages for this node: its pods, the objects that they reference, and its sections. */
 export class NodeAssignment implements Disposable {
@@ -157,6 +157,7 @@ export class NodeAssignment implements Disposable {
     const apply: Record<(typeof restoreOrder)[number], (entry: StoredEntry) => void> = {
       node: ({ bytes }) => this.#node(bytes),
       sections: ({ key }) => this.#applySection(key, savedSection(key, entries)),
+      bases: (entry) => apply.sections(entry),
       network: () => this.#applySection(networkSection.name, savedSection(networkSection.name, entries)),
       config: ({ bytes, key }) => this.#config(key.split('/')[0] ?? '', bytes),
       pods: ({ bytes }) => this.#pod(bytes),

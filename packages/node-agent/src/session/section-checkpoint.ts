@@ -1,11 +1,11 @@
 import { crc32 } from 'node:zlib';
-import { changedEntryKeys, type SectionContent } from '@berth/api';
+import { changedEntryKeys, policySection, type SectionContent } from '@berth/api';
 import { networkSection } from '@berth/wire';
 import { TableFormat } from '../earlier-releases/table-format.ts';
 import type { CheckpointKind, CheckpointStore, StoredEntry } from './checkpoint.ts';
 
 /** The kinds of a checkpoint's entries that hold sections. */
-export const sectionKinds: readonly CheckpointKind[] = ['sections', 'changes', 'network', 'differences'];
+export const sectionKinds: readonly CheckpointKind[] = ['sections', 'bases', 'changes', 'network', 'differences'];
 
 /** A smaller section is always written whole. */
 const largeSectionBytes = 64 * 1024;
@@ -15,6 +15,11 @@ const differencesMax = 64;
 interface SectionFormat {
   readonly kind: CheckpointKind;
   readonly journalKind: CheckpointKind;
+  /**
+   * Where the whole section moves once it has differences. An agent of 0.2.0 would apply it without them, whereas
+   * without the section it keeps the kernel's policies and starts no pod.
+   */
+  readonly baseKind?: CheckpointKind;
   readonly key: string;
   whole(content: SectionContent): Uint8Array;
   difference(content: SectionContent, keys: readonly string[]): Uint8Array;
@@ -25,6 +30,8 @@ interface Journal {
   readonly format: SectionFormat;
   /** The checksum of the whole section, and then each difference after its length. */
   readonly parts: Uint8Array[];
+  /** The whole section, if its format has a `baseKind`. */
+  readonly base: StoredEntry | undefined;
   content: SectionContent;
   spareBytes: number;
 }
@@ -56,10 +63,14 @@ export class SectionCheckpoint {
   }
 
   #append(journal: Journal, content: SectionContent): boolean {
-    const { format, parts } = journal;
+    const { base, format, parts } = journal;
     if (parts.length > differencesMax) return false;
     const bytes = format.difference(content, changedEntryKeys(journal.content.entries, content.entries));
     if (bytes.length > journal.spareBytes) return false;
+    if (base !== undefined && parts.length === 1) {
+      this.#checkpoint.put(base.kind, base.key, base.bytes);
+      this.#checkpoint.delete(format.kind, format.key);
+    }
     parts.push(Buffer.concat([uint32(bytes.length), bytes]));
     journal.spareBytes -= bytes.length;
     journal.content = content;
@@ -72,17 +83,20 @@ export class SectionCheckpoint {
     const bytes = format.whole(content);
     this.#checkpoint.put(format.kind, format.key, bytes);
     this.#checkpoint.delete(format.journalKind, format.key);
+    const base = format.baseKind && { kind: format.baseKind, key: format.key, bytes };
+    if (base !== undefined) this.#checkpoint.delete(base.kind, base.key);
     if (bytes.length < largeSectionBytes || this.#wholeKinds.includes(format.kind)) this.#journals.delete(name);
-    else this.#journals.set(name, { format, content, parts: [uint32(crc32(bytes))], spareBytes: bytes.length / 8 });
+    else
+      this.#journals.set(name, { format, base, content, parts: [uint32(crc32(bytes))], spareBytes: bytes.length / 8 });
   }
 }
 
 /** Reads a section from the entries of a checkpoint, with its differences. */
 export function savedSection(name: string, entries: readonly StoredEntry[]): SectionContent | undefined {
   const format = formatOf(name);
-  const bytesOf = (wanted: CheckpointKind) =>
+  const bytesOf = (wanted: CheckpointKind | undefined) =>
     entries.find(({ key, kind }) => kind === wanted && key === format.key)?.bytes;
-  const whole = bytesOf(format.kind);
+  const whole = bytesOf(format.kind) ?? bytesOf(format.baseKind);
   if (whole === undefined) return undefined;
   const journal = Buffer.from(bytesOf(format.journalKind) ?? []);
   const differences: Uint8Array[] = [];
@@ -105,6 +119,7 @@ function formatOf(name: string): SectionFormat {
   return {
     kind: 'sections',
     journalKind: 'changes',
+    ...(name === policySection.name && { baseKind: 'bases' }),
     key: name,
     whole: ({ entries, version }) => encoded([version, [...entries]]),
     difference: ({ entries, version }, keys) =>

@@ -30,6 +30,13 @@ test('a change of a large section writes only its entries, and an agent that sto
   expect([files.size, wholeFile()]).toEqual([1, [2, [...entries]]]);
 });
 
+test('an agent that is killed leaves no outdated policies where 0.2.0 reads them, and later prefers those of 0.2.0', () => {
+  const { files } = saveTwice();
+  expect(files.has('sections')).toBe(false);
+  files.set('sections', { kind: 'sections', key: 'policies', bytes: Buffer.from('[3,[]]') });
+  expect(savedSection('policies', [...files.values()])).toEqual({ version: 3, entries: new Map() });
+});
+
 test('for an offline start, the file of a section is always current', () => {
   const { entries, wholeFile } = saveTwice(['sections']);
   expect(wholeFile()).toEqual([2, [...entries]]);

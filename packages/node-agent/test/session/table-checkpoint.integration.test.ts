@@ -8,6 +8,8 @@ import { silentLog } from '../../src/logging/log.ts';
 import { wholeTable } from '../../src/network/network-update.ts';
 import { Checkpoint, loadEntries } from '../../src/session/checkpoint.ts';
 import { NodeAssignment, type NodeAssignmentOptions } from '../../src/session/node-assignment.ts';
+import type { NodeSections } from '../../src/session/node-sections.ts';
+import { SectionCheckpoint } from '../../src/session/section-checkpoint.ts';
 import { intercept } from '../support/file-faults.ts';
 
 const encoded = (table?: agentV1.NetworkTable) => Buffer.from(table ? agentV1.NetworkTable.encode(table).finish() : []);
@@ -75,4 +77,18 @@ test('an agent that is killed while it replaces the whole table does not go back
   send(4);
   await checkpoint.idle();
   expect(versions).toEqual([2, 3, 3, 4]);
+});
+
+test('an agent that was killed restores the last version of large policies', async () => {
+  using directory = mkdtempDisposableSync(join(tmpdir(), 'berth-table-'));
+  const checkpoint = new Checkpoint(directory.path);
+  const saved = new SectionCheckpoint(checkpoint);
+  for (const version of [1, 2])
+    saved.save('policies', { version, entries: new Map([['rules', 'x'.repeat(100_000)]]).set('peer', `${version}`) });
+  await checkpoint.idle();
+  const peers: unknown[] = [];
+  const sections: Partial<NodeSections> = { set: (_name, { entries }) => void peers.push(entries.get('peer')) };
+  const options: Partial<NodeAssignmentOptions> = { checkpoint, log: silentLog, sections: sections as NodeSections };
+  await new NodeAssignment(options as NodeAssignmentOptions).restore();
+  expect(peers).toEqual(['2']);
 });
