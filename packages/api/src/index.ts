@@ -682,6 +682,7 @@ export {
 } from './ingress/traefik-names.ts';
 export {
   ApiFailure,
+  conflictAttemptsMax,
   type FailureCause,
   found,
   type JsonClient,

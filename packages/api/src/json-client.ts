@@ -5,6 +5,12 @@ export interface FailureCause {
   readonly message?: string;
 }
 
+/**
+ * After this many conflicts in a row, a client that reads and then writes an object reports the conflict. During a rollout,
+ * about every second attempt conflicts with a controller's write of the status.
+ */
+export const conflictAttemptsMax = 32;
+
 /** A non-2xx response, built from the server's Status or else from the response body. */
 export class ApiFailure extends Error {
   readonly code: number;

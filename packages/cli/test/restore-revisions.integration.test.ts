@@ -168,6 +168,23 @@ test('a restart for a restored ConfigMap does not count as a change since the pl
   expect(await writeRestoration(admin, plan, { restoreAt: at })).toMatchObject({ outcome: 'restored' });
 });
 
+test('a restore outlasts the status writes of a rollout', async () => {
+  const path = apps('deployments/failed');
+  const past = await admin.json<ComparedObject>({ path });
+  let collisionCount = 0;
+  const client = {
+    asOf: (moment: string) => admin.asOf(moment),
+    async json<T>(request: JsonRequest): Promise<T> {
+      if (request.method === 'PUT' && ++collisionCount <= 10)
+        await patch(`${path}/status`, { status: { collisionCount } });
+      return admin.json(request);
+    },
+  };
+  const plan = await planRestoration(admin, { path, past, present: past });
+  expect(await writeRestoration(client, plan, { restoreAt: at })).toMatchObject({ outcome: 'restored' });
+  expect(collisionCount).toBeGreaterThan(10);
+});
+
 test('a stuck rollout without automatic rollback gets its old pods back', async () => {
   const labels = { app: 'stuck' };
   const spec = (image: string) => ({

@@ -1,6 +1,7 @@
 import {
   ApiFailure,
   canaryPromotedAnnotation,
+  conflictAttemptsMax,
   type Deployment,
   type JsonClient,
   type ReplicaSet,
@@ -15,9 +16,6 @@ export interface DeploymentName {
 }
 
 export type RolloutAction = 'promote' | 'promoteAll' | 'abort';
-
-/** After this many conflicts with the controller's own writes, the conflict is reported. */
-const attemptsMax = 8;
 
 function appsPath(namespace: string, ...parts: readonly string[]): string {
   return ['/apis/apps/v1/namespaces', ...[namespace, ...parts].map(encodeURIComponent)].join('/');
@@ -59,7 +57,7 @@ export async function actOnRollout(
       });
       return;
     } catch (error) {
-      if (!(error instanceof ApiFailure && error.code === 409) || attempt === attemptsMax) throw error;
+      if (!(error instanceof ApiFailure && error.code === 409) || attempt === conflictAttemptsMax) throw error;
     }
   }
 }

@@ -1,4 +1,4 @@
-import { ApiFailure } from '../json-client.ts';
+import { ApiFailure, conflictAttemptsMax } from '../json-client.ts';
 import { deepEqual } from '../schema/deep-equal.ts';
 import {
   type ComparedObject,
@@ -33,9 +33,6 @@ export interface Restoration {
   complete?(written: ComparedObject): Promise<string | undefined>;
 }
 
-/** Controllers write the status all the time, so a conflict that leaves the desired state as it was is retried this often. */
-const attemptsMax = 5;
-
 /**
  * Writes the desired object with its past owners, field managers and status. The server omits owners that are gone.
  * Without a source, it is an ordinary write (see `lacksObjectRestores`). An object that changed since it was shown to
@@ -67,7 +64,7 @@ export async function writeRestoration(
     try {
       return { written: await client.json({ ...request, query, body }), outcome };
     } catch (error) {
-      if (!(error instanceof ApiFailure) || attempt === attemptsMax) throw error;
+      if (!(error instanceof ApiFailure) || attempt === conflictAttemptsMax) throw error;
       if (error.causes.some(({ field = '' }) => allocatedField.test(field))) {
         object = withoutAllocations(object);
         outcome = `${outcome}, with another address: ${error.message}`;

@@ -1,5 +1,5 @@
 import { restoreRevisionsAnnotation } from '../core/v1/backup-annotations.ts';
-import { ApiFailure, noneIfForbidden } from '../json-client.ts';
+import { ApiFailure, conflictAttemptsMax, noneIfForbidden } from '../json-client.ts';
 import {
   atStepStart,
   canaryPromotedAnnotation,
@@ -46,9 +46,6 @@ const revisionKinds: ReadonlyMap<string, string> = new Map([
   ['StatefulSet', 'ControllerRevision'],
   ['DaemonSet', 'ControllerRevision'],
 ]);
-
-/** After this many conflicts with writes of a revision's status, the conflict is reported. */
-const attemptsMax = 8;
 
 /**
  * Adds the revisions of a workload whose spec does not say what served, or what was aborted. The workload is written with
@@ -179,7 +176,7 @@ async function writeRevisions(
         await client.json({ ...request, query: { ...restoreQuery, restore: true }, body });
         break;
       } catch (error) {
-        if (!(error instanceof ApiFailure && error.code === 409) || attempt === attemptsMax) throw error;
+        if (!(error instanceof ApiFailure && error.code === 409) || attempt === conflictAttemptsMax) throw error;
       }
     }
   }

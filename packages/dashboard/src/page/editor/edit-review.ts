@@ -1,4 +1,4 @@
-import { deepEqual, objectDifference } from '@berth/api';
+import { conflictAttemptsMax, deepEqual, objectDifference } from '@berth/api';
 import { ApiFailure, found, type JsonClient, type Manifest, type ManifestObject } from '@berth/client';
 import { fieldManager } from '../cluster/api-request.ts';
 import { jsonClient } from '../cluster/json-client.ts';
@@ -18,8 +18,6 @@ export interface Edit {
   readonly text: string;
 }
 
-/** Writes that lose the race against another writer are merged again this often. */
-const attemptsMax = 10;
 const fieldsMax = 20;
 
 /** The object that the text describes, with its hidden values. It is undefined if there are errors. */
@@ -139,7 +137,7 @@ async function writeEdit(client: JsonClient, { base, kind }: Edit, { choices, dr
       });
       return { live, merged, conflicts, after };
     } catch (error) {
-      if (!(error instanceof ApiFailure) || error.code !== 409 || attempt >= attemptsMax) throw error;
+      if (!(error instanceof ApiFailure) || error.code !== 409 || attempt >= conflictAttemptsMax) throw error;
     }
   }
 }
