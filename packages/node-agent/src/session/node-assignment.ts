@@ -136,7 +136,7 @@ export class NodeAssignment implements Disposable {
   /** Restores the last known state from the checkpoint while no server with a quorum is reachable. */
   async restore(): Promise<void> {
     const { checkpoint, log } = this.#options;
-    log.warn({}, 'no server with a quorum can be reached: continuing with the last known state');
+    log.warn({}, 'no server with a quorum has sent the current state: continuing with the last known state');
     this.#restore(await loadEntries(checkpoint, [...new Set([...restoreOrder, ...sectionKinds])]));
   }
 
