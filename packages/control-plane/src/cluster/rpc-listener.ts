@@ -6,6 +6,7 @@ import { type handleUnaryCall, type ServerCredentials, status } from '@grpc/grpc
 import type { AgentGateway } from '../gateway/agent-gateway.ts';
 import { callerOf } from '../gateway/rpc-caller.ts';
 import { OpenConnections } from '../http/open-connections.ts';
+import { encodeServerMessage } from '../sections/section-encoder.ts';
 import type { RpcAuthenticator } from './rpc-authenticator.ts';
 import type { ServerEpoch } from './server-epoch.ts';
 import type { ServerService } from './server-service.ts';
@@ -115,7 +116,7 @@ function sharedAgentGateway(): typeof agentV1.AgentGatewayService {
   const { session } = agentV1.AgentGatewayService;
   const responseSerialize = (value: agentV1.ServerMessage): Buffer => {
     const { message } = value;
-    if (message?.$case !== 'network' && message?.$case !== 'section') return session.responseSerialize(value);
+    if (message?.$case !== 'network' && message?.$case !== 'section') return Buffer.from(encodeServerMessage(value));
     let bytes = encoded.get(message.value);
     if (bytes === undefined) {
       bytes = session.responseSerialize(value);

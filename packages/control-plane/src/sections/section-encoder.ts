@@ -15,10 +15,25 @@ const noEntries: SerializedEntries = new Map();
 const noBytes: Buffer = Buffer.alloc(0);
 /** Beyond this many layers, their last buckets are forgotten, and made again when a session needs them. */
 const rememberedLayersMax = 1_024;
+/** After a longer message, the writer is released with its buffer. */
+const reusedBytesMax = 65_536;
+
+/** A new writer would allocate its buffer several times for each message. */
+let idleWriter: ReturnType<typeof agentV1.ServerMessage.encode> | undefined;
+
+export function encodeServerMessage(value: agentV1.ServerMessage): Uint8Array {
+  const reused = idleWriter;
+  // If the encoding throws, the writer contains a part of the message.
+  idleWriter = undefined;
+  const writer = agentV1.ServerMessage.encode(value, reused);
+  const bytes = writer.finish();
+  if (bytes.length <= reusedBytesMax) idleWriter = writer;
+  return bytes;
+}
 
 /** A message as it appears in the data of parts: after its length. */
 export function framed(message: agentV1.ServerMessage['message']): Buffer {
-  const bytes = agentV1.ServerMessage.encode({ message }).finish();
+  const bytes = encodeServerMessage({ message });
   const frame = Buffer.allocUnsafe(4 + bytes.length);
   frame.set(bytes, frame.writeUInt32BE(bytes.length));
   return frame;

@@ -3,7 +3,7 @@ import fc from 'fast-check';
 import { expect, test } from 'vitest';
 import { PartReceiver } from '../../../node-agent/src/session/part-receiver.ts';
 import { ReceivedState } from '../../../node-agent/src/session/received-state.ts';
-import { SectionEncoder } from '../../src/sections/section-encoder.ts';
+import { framed, SectionEncoder } from '../../src/sections/section-encoder.ts';
 
 const name = 'test';
 
@@ -75,4 +75,11 @@ test('an agent forgets a section whose change does not fit its entries', () => {
   const edited = new Map([['a', JSON.stringify([{ text: 'x'.repeat(500) }, {}])]]);
   expect(() => deliver(state, encoder.difference(long('x'), edited))).toThrow('the entry a has the checksum');
   expect(state.offer()).toEqual({ hashes: {} });
+});
+
+test('a message that cannot be encoded leaves nothing in the next one', () => {
+  const barrier = (revision: number) => framed({ $case: 'barrier', value: { revision } });
+  const before = barrier(7);
+  expect(() => barrier(0.5)).toThrow();
+  expect(barrier(7)).toEqual(before);
 });
