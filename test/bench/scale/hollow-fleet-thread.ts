@@ -126,7 +126,7 @@ async function addNode(at: number): Promise<void> {
 }
 
 async function serve(request: FleetRequest): Promise<void> {
-  if (request.kind === 'add') await inParallel(request.nodes, 4, () => addNode(added++));
+  if (request.kind === 'add') await inParallel(request.nodes, 16, () => addNode(added++));
   if (request.kind === 'stop-zone')
     for (const [at, node] of nodes)
       if (at % zones === request.zone && nodes.delete(at)) void node[Symbol.asyncDispose]();

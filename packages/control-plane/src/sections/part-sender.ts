@@ -7,10 +7,16 @@ import type { DueSection } from './session-sections.ts';
 const partBytesMax = 63_900;
 /** The bytes that one session may have on their way. The limit starts small, and follows the speed of the link. */
 const allowanceBytes = { first: 1_024, min: 256, max: 4 * partBytesMax };
-/** The time that a heartbeat's acknowledgement may spend behind them. */
+/** The time that a heartbeat's acknowledgement may spend behind them, unless a round trip takes longer. */
 const queueMs = 200;
 /** An agent that sends no receipt for this many ticks of the gateway no longer counts towards the server's window. */
 const heldTicks = 5;
+
+interface Burst {
+  readonly bytes: number;
+  /** Until its receipt. */
+  readonly elapsedMs: number;
+}
 
 /** Sends a node's state as a stream of bytes, in parts that are small enough not to delay other messages. */
 export class PartSender implements SessionProtocol {
@@ -30,8 +36,10 @@ export class PartSender implements SessionProtocol {
   /** Nothing is sent while the receipt for a burst that has used up the allowance is outstanding. */
   #awaited: { readonly sinceMs: number; readonly bytes: number } | undefined;
   readonly #startedMs: number;
-  /** From the welcome to the agent's immediate response. */
+  /** The shortest time for a response since the welcome or the last slow burst. */
   #roundTripMs: number | undefined;
+  /** While it is set, the next burst has the smallest size. */
+  #slowBurst: Burst | undefined;
 
   constructor(context: ProtocolContext) {
     this.#context = context;
@@ -50,7 +58,7 @@ export class PartSender implements SessionProtocol {
       this.#burstBytes = 0;
       return synced && [synced];
     }
-    const limit = this.#receivedBytes + this.#allowance;
+    const limit = this.#receivedBytes + (this.#slowBurst ? allowanceBytes.min : this.#allowance);
     const end = Math.min(limit, this.#sentBytes + partBytesMax);
     const pieces: Buffer[] = [];
     for (let rest = this.#rest; rest !== undefined && this.#sentBytes < end; rest = this.#peek(take)) {
@@ -81,18 +89,26 @@ export class PartSender implements SessionProtocol {
     if (receivedBytes <= this.#receivedBytes || receivedBytes > this.#sentBytes) return;
     this.#receivedBytes = receivedBytes;
     if (this.#awaited !== undefined && receivedBytes === this.#sentBytes) {
-      const elapsedMs = nowMs - this.#awaited.sinceMs;
-      this.#roundTripMs = Math.min(this.#roundTripMs, elapsedMs);
-      this.#adapt(this.#awaited.bytes, (this.#roundTripMs + queueMs) / elapsedMs);
+      this.#adapt({ bytes: this.#awaited.bytes, elapsedMs: nowMs - this.#awaited.sinceMs }, this.#roundTripMs);
       this.#awaited = undefined;
     }
     window.hold(this.#sentBytes - receivedBytes, heldTicks);
   }
 
-  /** `ratio` is the time that the burst was allowed to take, divided by the time that it took. */
-  #adapt(burstBytes: number, ratio: number): void {
+  /**
+   * A busy server or agent delays receipts too, and smaller bursts would make it busier. So a slow burst is judged only
+   * after the next one has measured the round trip again.
+   */
+  #adapt(burst: Burst, knownRoundTripMs: number): void {
+    const slow = this.#slowBurst;
+    const roundTripMs = slow ? burst.elapsedMs : Math.min(knownRoundTripMs, burst.elapsedMs);
+    const { bytes, elapsedMs } = slow ?? burst;
+    const ratio = (roundTripMs + Math.max(queueMs, roundTripMs)) / elapsedMs;
+    this.#roundTripMs = roundTripMs;
+    this.#slowBurst = ratio < 1 && !slow ? burst : undefined;
+    if (this.#slowBurst) return;
     const wanted =
-      ratio < 1 ? this.#allowance * Math.max(ratio, 1 / 4) : Math.max(this.#allowance, burstBytes * Math.min(ratio, 8));
+      ratio < 1 ? this.#allowance * Math.max(ratio, 1 / 4) : Math.max(this.#allowance, bytes * Math.min(ratio, 8));
     this.#allowance = Math.round(Math.min(allowanceBytes.max, Math.max(allowanceBytes.min, wanted)));
   }
 

@@ -38,6 +38,19 @@ test.each([
   expect([await model.untilSynced(agents), model.counts.sessions]).toEqual([true, 2 * agents]);
 });
 
+test('a server that has become busy does not cut the state into more and smaller parts', async () => {
+  const model = await new VirtualGateway().populate(20);
+  let pods = 0;
+  const onMessage = ({ $case }: { readonly $case: string }) => $case === 'pod' && pods++;
+  for (let at = 0; at < 20; at++) model.startAgent(`n${at}`, { onMessage });
+  await model.untilSynced(20);
+  model.readDelayMs = () => 250 + model.world.random.integer(600);
+  model.resetCounts();
+  for (let at = 0; at < 20; at++) await putPod(model, `n${at}`, 200_000);
+  expect(await model.world.runUntil(() => pods === 20, 15_000)).toBe(true);
+  expect(model.counts.sessions).toBe(0);
+});
+
 test('an agent with current state gets almost nothing, and keeps the identity of unchanged entries', async () => {
   const model = await new VirtualGateway().populate(400);
   const versions = model.observe('n0');

@@ -47,6 +47,8 @@ export class VirtualGateway {
   readonly #busy = new Set<Connection>();
   #queuedBytes = 0;
   mbitPerSecond: number = Number.POSITIVE_INFINITY;
+  /** The time until the gateway reads an agent's message. */
+  readDelayMs: () => number = () => 1;
   counts: Counts = noCounts();
   /** Can change what an agent sends. */
   intercept: ((nodeName: string, message: NonNullable<agentV1.AgentMessage['message']>) => void) | undefined;
@@ -150,6 +152,7 @@ export class VirtualGateway {
   }
 
   #open(nodeName: string): EventEmitter {
+    const travelling: agentV1.AgentMessage[] = [];
     const unread: agentV1.AgentMessage[] = [];
     let isPaused = false;
     const read = (): void => {
@@ -178,8 +181,11 @@ export class VirtualGateway {
     const write = ({ message }: agentV1.AgentMessage): boolean => {
       if (message !== undefined) this.intercept?.(nodeName, message);
       this.counts.responses += 1;
-      unread.push(agentV1.AgentMessage.decode(agentV1.AgentMessage.encode({ message }).finish()));
-      this.world.timers.after(1, read);
+      travelling.push(agentV1.AgentMessage.decode(agentV1.AgentMessage.encode({ message }).finish()));
+      this.world.timers.after(this.readDelayMs(), () => {
+        unread.push(...travelling.splice(0, 1));
+        read();
+      });
       return true;
     };
     const client = Object.assign(new EventEmitter(), { writable: true, cancel: close, write });
