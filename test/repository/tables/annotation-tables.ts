@@ -1,5 +1,5 @@
 import { annotationTable } from '@berth/api';
-import { cellLines, code, type PageRow, type TableSource } from './page-rows.ts';
+import { code, type PageRow, type TableSource } from './page-rows.ts';
 
 type AnnotationRule = (typeof annotationTable)[string][number];
 
@@ -19,16 +19,13 @@ export const annotationTables: readonly TableSource[] = [
   },
 ];
 
-/** One row for each set of kinds, in which annotations with the same description share a line. */
+/** Annotations of the same kinds with the same description share a row. */
 function rowsOf(rules: readonly AnnotationRule[]): readonly PageRow[] {
   return [...Map.groupBy(rules, kindsOf)]
     .sort(([a], [b]) => (a < b ? -1 : 1))
-    .map(([kinds, members]) => [
-      kinds,
-      cellLines(
-        [...Map.groupBy(members, descriptionOf)].map(([text, alike]) => `${alike.map(nameOf).join(', ')}: ${text}`),
-      ),
-    ]);
+    .flatMap(([kinds, members]) =>
+      [...Map.groupBy(members, descriptionOf)].map(([text, alike]) => [alike.map(nameOf).join(', '), kinds, text]),
+    );
 }
 
 function kindsOf({ kinds }: AnnotationRule): string {

@@ -20,7 +20,8 @@ function otherRows(treatment: string): readonly PageRow[] {
     const [prefix = '', ...remedy] = cells.split('\n');
     return [prefix === '' ? 'none' : code(prefix), codes(group.map(({ key }) => key.slice(prefix.length))), ...remedy];
   });
-  // Prefixes with the same names and remedy share a row.
+  // Prefixes with the same names and remedy share a row. The rows for all other names come last.
+  prefixRows.sort(([, a], [, b]) => Number(a === code('*')) - Number(b === code('*')));
   return [...Map.groupBy(prefixRows, (row) => row.slice(1).join('\n'))].map(([cells, group]) => [
     group.map(([prefix]) => prefix).join(' '),
     ...cells.split('\n'),
