@@ -1,8 +1,10 @@
+import { readFileSync } from 'node:fs';
 import { availableParallelism, cpus, loadavg } from 'node:os';
+import { join } from 'node:path';
 import { inspect, parseArgs } from 'node:util';
 import { ownCheckout } from '../kubernetes/control-planes.ts';
 import { interrupt } from '../kubernetes/waiting.ts';
-import { startScaleCluster } from './scale-cluster.ts';
+import { type Server, startScaleCluster } from './scale-cluster.ts';
 import { Stages } from './stages.ts';
 
 const usage = `npm run bench:scale -- [--nodes 500] [--zones 24] [--rest 20] [--etcd PROGRAM] [--servers CHECKOUT]
@@ -24,6 +26,13 @@ const { values: flags } = parseArgs({
   },
 });
 
+/** The log is deleted with the cluster. */
+function printWarnings({ directory, name }: Server): void {
+  const lines = readFileSync(join(directory, 'log'), 'utf8').split('\n');
+  const warnings = lines.filter((line) => line !== '' && !line.startsWith('{"level":"info"'));
+  process.stderr.write(`The last warnings of ${name}:\n${warnings.slice(-20).join('\n')}\n`);
+}
+
 async function main(): Promise<number> {
   const [nodes, zones, rest] = [Number(flags.nodes), Number(flags.zones), Number(flags.rest)];
   const isValid =
@@ -41,7 +50,10 @@ async function main(): Promise<number> {
   process.stdout.write(`| | ${nodes} nodes |\n| --- | --- |\n`);
   await Stages.run(cluster, { nodes, zones, restMs: rest * 1000 }, (row, value) =>
     process.stdout.write(`| ${row} | ${Number(value.toPrecision(3))} |\n`),
-  );
+  ).catch((error: unknown) => {
+    for (const server of cluster.servers) printWarnings(server);
+    throw error;
+  });
   const machine = `${availableParallelism()} x ${cpus()[0]?.model}, Node ${process.versions.node}`;
   process.stdout.write(`\n${machine}, load ${load.toFixed(1)} at the start\n`);
   return 0;
