@@ -73,7 +73,6 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
   },
   'control-plane/src/gateway/node-assignment.ts': {
     "furtherReferences: kind !== 'PersistentVolumeClaim' -> false": 'No other referenced kind has spec.volumeName.',
-    'furtherReferences: volumeName === undefined -> false': 'A reference without a name finds no volume.',
   },
   'control-plane/src/gateway/pod-certificates.ts': {
     'podCertificateHandler: maxExpirationSeconds === undefined -> false': 'An undefined field is not stored.',
@@ -125,8 +124,16 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
   'controllers/src/namespace/namespace-controller.ts': {
     "deletions: kind.resource === 'pods' -> true": 'Other kinds are deleted only when no pod is left to wait for.',
   },
+  'api/src/features/feature-table.ts': {
+    'podRows: features[feature].podField !== undefined -> true': 'Saves time: a row without a field matches no pod.',
+  },
+  'controllers/src/feature-uses.ts': {
+    'servicesAtEarlierPorts: service.metadata.annotations?.[targetPortsAnnotation] !== undefined -> true':
+      'Saves time: without the annotation, both ports are equal.',
+  },
   'controllers/src/pod-garbage-collector.ts': {
     'beyondThreshold: excess <= 0 -> <': 'An excess of zero selects no pod.',
+    'beyondThreshold: excess <= 0 -> false': 'A negative excess selects no pod either.',
   },
   'controllers/src/restore/restore-placement.ts': {
     'groupOf: !found.has(each) -> true': 'A key that is set again is not visited again.',

@@ -372,7 +372,10 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         },
         'control-plane/src/gateway/local-volume-reports.ts': { only: ['mustRemove', 'changed'] },
       },
-      tests: ['control-plane/test/guards/node-authorization.test.ts'],
+      tests: [
+        'control-plane/test/guards/node-authorization.test.ts',
+        'control-plane/test/guards/retained-config.test.ts',
+      ],
     },
     {
       name: 'rules over the limit of a port',
@@ -423,6 +426,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: [
         'controllers/test/feature-uses.test.ts',
         'api/test/feature-table.test.ts',
+        'api/test/pod-features.test.ts',
         'upgrade/test/planner.test.ts',
       ],
     },

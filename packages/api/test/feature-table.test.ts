@@ -24,3 +24,13 @@ test.each([
 ])('a node with %s lacks canaries: %s', (_what, lacks, annotations) => {
   expect(agentLacks({ metadata: { annotations } } as Node, 'canaries')).toBe(lacks);
 });
+
+test('an earlier agent lacks no feature that only servers provide', () => {
+  const node: Node = {
+    apiVersion: 'v1',
+    kind: 'Node',
+    metadata: { annotations: { [buildVersionAnnotation]: '0.2.0' } },
+    spec: {},
+  };
+  expect([agentLacks(node, 'podGroups'), agentLacks(node, 'envFiles')]).toEqual([false, true]);
+});

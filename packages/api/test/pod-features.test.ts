@@ -11,13 +11,25 @@ const main = (fields: object) => ({ volumes, containers: [{ ...container, ...fie
 const init = (fields: object) => ({ initContainers: [{ ...container, name: 'init', ...fields }] });
 const rule = { action: 'Restart', exitCodes: { operator: 'In', values: [0] } };
 const file = (fields: object) =>
-  main({ env: [{ name: 'A', valueFrom: { fileKeyRef: { volumeName: 'v', path: 'env', key: 'A', ...fields } } }] });
+  main({
+    env: [
+      { name: 'B' },
+      { name: 'A', valueFrom: { fileKeyRef: { volumeName: 'v', path: 'env', key: 'A', ...fields } } },
+    ],
+  });
 const mount = (recursiveReadOnly: string) =>
-  main({ volumeMounts: [{ name: 'v', mountPath: '/v', readOnly: true, recursiveReadOnly }] });
+  main({
+    volumeMounts: [
+      { name: 'host', mountPath: '/host' },
+      { name: 'v', mountPath: '/v', readOnly: true, recursiveReadOnly },
+    ],
+  });
 
 test.each<[string, object]>([
   ['', init({ restartPolicy: 'Always' })],
   ['', mount('Disabled')],
+  ['', main({ env: [{ name: 'B' }] })],
+  ['hostnameOverride', { hostnameOverride: 'web.example.com' }],
   ['', { securityContext: { supplementalGroupsPolicy: 'Merge' } }],
   ['restartRules', main({ restartPolicy: 'Always' })],
   ['restartRules', init({ restartPolicy: 'Never' })],
@@ -56,6 +68,11 @@ test.each([{}, { basic: {}, gang: { minCount: 1 } }, { gang: {} }])(
     );
   },
 );
+
+test('an ephemeral container needs features too', () => {
+  const spec = { containers: [container], ephemeralContainers: mount('Enabled').containers };
+  expect(podFeatures(decodeObject(resources.pods, { spec }).object.spec)).toEqual(['recursiveReadOnly']);
+});
 
 test('serviceAccountTokenInSecrets needs tokenRequests', () => {
   const driver = { metadata: { name: 'a.example' }, spec: { serviceAccountTokenInSecrets: true } };

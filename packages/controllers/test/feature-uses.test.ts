@@ -1,7 +1,13 @@
-import { canaryStateAnnotation, resources, snapshotResources, withCloneRecord } from '@berth/api';
+import {
+  canaryStateAnnotation,
+  resources,
+  snapshotResources,
+  targetPortsAnnotation,
+  withCloneRecord,
+} from '@berth/api';
 import { expect, test } from 'vitest';
 import { FakeCluster } from '../../../test/support/controllers/fake-cluster.ts';
-import { lostFeatures } from '../src/index.ts';
+import { lostFeatures, podUses } from '../src/index.ts';
 import { RouteCluster } from './routes/route-cluster.ts';
 
 const [nginx, router] = ['nginx.ingress.kubernetes.io/', 'traefik.ingress.kubernetes.io/router.'];
@@ -95,4 +101,59 @@ test.each<[string, readonly string[], object]>([
   const cluster = new FakeCluster();
   cluster.create(resource, { metadata: { name: 'a' }, ...object });
   expect(lostFeatures(cluster, '0.0.1').map(([feature]) => feature)).toEqual(expected);
+});
+
+const spec = { containers: [{ name: 'a' }], schedulingGroup: { podGroupName: 'g' } };
+const template = { spec: { template: { spec } } };
+const owned = {
+  name: 'a',
+  ownerReferences: [{ apiVersion: 'apps/v1', kind: 'Deployment', uid: 'd', controller: true }],
+};
+
+test.each<[keyof typeof resources, boolean, object]>([
+  ['podGroups', true, {}],
+  ['pods', true, { spec, metadata: owned }],
+  ['pods', false, { spec, status: { phase: 'Succeeded' } }],
+  ['cronJobs', true, { spec: { jobTemplate: template } }],
+  ['daemonSets', true, template],
+  ['deployments', true, template],
+  ['jobs', true, template],
+  ['replicaSets', true, template],
+  ['replicaSets', false, { ...template, metadata: owned }],
+  ['replicationControllers', true, template],
+  ['statefulSets', true, template],
+])('object %# of %s is named for a pod field that 0.2.0 lacks: %s', (name, isNamed, object) => {
+  const cluster = new FakeCluster();
+  const { kind, resource } = resources[name];
+  cluster.create(resource, { kind, metadata: { name: 'a' }, ...object });
+  expect(lostFeatures(cluster, '0.2.0')).toEqual(isNamed ? [['podGroups', [expect.stringContaining(kind)]]] : []);
+});
+
+test('a use names its field, and only kinds that run pods have one', () => {
+  const object = { apiVersion: 'v1', kind: 'Any', metadata: {}, ...template };
+  expect([...podUses(resources.jobs.resource, object)]).toEqual([['podGroups', 'spec.template.spec.schedulingGroup']]);
+  expect([...podUses(resources.services.resource, object)]).toEqual([]);
+});
+
+test.each([
+  [['0', '1'], [['revisionPorts', ['Service shop/web']]]],
+  [['1'], []],
+])('with pods at the port indexes %j, a downgrade loses %j', (indexes, expected) => {
+  const cluster = new FakeCluster();
+  const ports = [
+    { name: 'http', port: 80, targetPort: 8081 },
+    { name: 'metrics', port: 90 },
+  ];
+  const annotations = { [targetPortsAnnotation]: '{"http":[8080,8081]}' };
+  const service = {
+    metadata: { namespace: 'shop', name: 'web', annotations },
+    spec: { selector: { app: 'web' }, ports },
+  };
+  cluster.create('services', service);
+  for (const index of indexes) {
+    const metadata = { namespace: 'shop', name: `web-${index}`, labels: { app: 'web', 'berth.dev/port-index': index } };
+    const pod = { metadata, spec: { containers: [] }, status: { podIP: `10.244.${index}.2` } };
+    cluster.create('pods', pod);
+  }
+  expect(lostFeatures(cluster, '0.2.0')).toEqual(expected);
 });

@@ -2,6 +2,7 @@ import {
   awaitedCopy,
   ImageReports,
   imagePlacement,
+  imagePlacementInputs,
   imageRecordKey,
   imageUses,
   isOnlyCopy,
@@ -207,6 +208,7 @@ describe('a shared image', () => {
   test.each([
     ['follows a node that had it, whatever its clock', { a1: [2, 0], a2: [1, 2_000] }, '2 on a1'],
     ['follows a later load on any node', { a2: [2, 2_000] }, '2 on a2'],
+    ['follows a later load while its node still has it', { a1: [1, 0], a2: [2, 2_000] }, '2 on a2'],
     ['does not follow a returning node', { a1: [1, 0], a2: [2, 1_000] }, '1 on a1'],
   ])('%s', (_title, copies, expected) => {
     const reported = reports(words('a1 a2').map(nodeOf), copies);
@@ -306,4 +308,16 @@ test('the last load survives losses, returns, cordons and replacements of nodes 
       ]);
     }
   }
+});
+
+test.each(['a1:lost', 'a1:earlier', 'a1:arm', 'a1:cordoned', 'b1'])(
+  'a change from a1 to %s concerns the placement',
+  (text) => {
+    expect(imagePlacementInputs(nodeOf(text))).not.toEqual(imagePlacementInputs(nodeOf('a1')));
+  },
+);
+
+test('the loss of a node with an earlier agent concerns the placement', () => {
+  const earlier = nodeOf('a1:earlier');
+  expect(imagePlacementInputs({ ...earlier, status: {} })).not.toEqual(imagePlacementInputs(earlier));
 });

@@ -26,12 +26,12 @@ const deleted = { deletionTimestamp: '2026-01-01T00:00:00Z' };
 const ownedBy = (kind: string, controller = true) => ({ ownerReferences: [{ kind: 'Other' }, { kind, controller }] });
 
 /** Objects are named `x` by default. The backup has the data of the claim with the UID `saved`. */
-function restored(state: State, { keepsNodes = false, saved = 'other' } = {}) {
+function restored(state: State, { keepsNodes = false, saved = 'other', images = [] as object[] } = {}) {
   const notes: string[] = [];
   const restore = {
     target: { access: { url: '/new' }, named: (name: string) => ({ name, signature: () => 'signed' }) },
     entry: { name: 'x', uid: 'x' },
-    manifest: { volumes: [{ claimUid: saved, snapshot: 'saved-files' }], namespaces: {} },
+    manifest: { volumes: [{ claimUid: saved, snapshot: 'saved-files' }], namespaces: {}, images },
     keepsNodes,
     world: { clock: { wallMs: () => 1 }, random: { uuid: () => 'id' } },
     note: (text: string) => notes.push(text),
@@ -145,4 +145,15 @@ test.each<[string, Parts, unknown]>([
   ],
 ])('a pod that %s', (_title, pod, expected) => {
   expect(restored({ pods: [{ spec: { nodeName: 'a' }, ...pod }] }).result('pods')).toEqual(expected);
+});
+
+test.each([true, false])('with keepsNodes %s, an image lists only the copies that exist', (keepsNodes) => {
+  const spec = { image: 'berth.local/team/web:1', architecture: 'amd64', contentId: '1', namespaceUid: 'n' };
+  const record = { spec, copies: { nodes: ['a'] } };
+  const onNodes = keepsNodes ? record.copies : {};
+  const imageAfter = (images: object[]) =>
+    restored({ loadedImages: [record] }, { keepsNodes, images }).result('loadedImages');
+  const backup = expect.objectContaining({ backupUid: 'x', snapshot: 's' });
+  expect(imageAfter([])).toHaveProperty('copies', onNodes);
+  expect(imageAfter([{ spec, namespace: 'team', snapshot: 's' }])).toHaveProperty('copies', { ...onNodes, backup });
 });

@@ -63,7 +63,7 @@ async function rollingOut({ kind = 'Deployment', rollback = 'true', secretOfV2 =
       ? create('replicasets.apps', { metadata: own, spec })
       : create('controllerrevisions.apps', { metadata: own, revision: 1, data: { spec } });
   };
-  const addPod = (version: string) =>
+  const addPod = (version: string, volumes: object[] = []) =>
     create('pods', {
       metadata: {
         name: version,
@@ -73,7 +73,7 @@ async function rollingOut({ kind = 'Deployment', rollback = 'true', secretOfV2 =
           kind === 'Deployment' ? { ...owner, kind: 'ReplicaSet', name: `web-${version}` } : owner,
         ],
       },
-      spec: { ...template('v1').spec, nodeName: 'n1' },
+      spec: { ...template('v1').spec, nodeName: 'n1', volumes },
     });
   await addRevision('v1', proven);
   await create('secrets', { metadata: { name: 'v1', labels: { tool: 'flux' }, annotations: { tool: 'helm' } }, data });
@@ -115,6 +115,22 @@ test.each(['Deployment', 'StatefulSet', 'DaemonSet'])(
     expect(await listed('secrets')).toEqual([]);
   },
 );
+
+test('a claim with the name and annotations of a copy does not stand for a missing claim', async () => {
+  const { addPod } = await rollingOut();
+  await addPod('v1', [{ name: 'data', persistentVolumeClaim: { claimName: 'v1' } }]);
+  await remove('secrets', 'v1');
+  const [copy] = await listed('secrets');
+  await create('persistentvolumeclaims', {
+    metadata: { name: copyName, annotations: copy?.metadata.annotations },
+    spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } },
+  });
+  await synced();
+  const messages = new NodeAssignment('n1', fixture.cache).pod('shop/v1');
+  const kinds = messages.flatMap((each) => (each.$case === 'config' ? each.value.kind : []));
+  expect(kinds).toContain('Secret');
+  expect(kinds).not.toContain('PersistentVolumeClaim');
+});
 
 test.each([
   ['secrets', 'pull', {}, true],
