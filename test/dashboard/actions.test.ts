@@ -170,3 +170,19 @@ test('an edit user runs a CronJob, and scales, restarts and rolls back a Deploym
   await viewer.locator('.object-actions').waitFor({ state: 'attached' });
   expect(await viewer.locator('.object-actions > *').count()).toBe(0);
 });
+
+test.each([
+  ['', '12'],
+  ['1', '2'],
+])('typing "%s" before the number of replicas has loaded and "%s" afterwards gives 12', async (before, after) => {
+  const { page } = await dashboard().open('#/resources/deployments.apps/shop/worker');
+  const typing = Promise.withResolvers<void>();
+  await page.route('**/scale', (route) => typing.promise.then(() => route.continue()));
+  await press(page, 'Scale');
+  await page.locator('dialog input:focus').waitFor();
+  await page.keyboard.type(before);
+  typing.resolve();
+  await page.locator('dialog [type=submit]:enabled').waitFor();
+  await page.keyboard.type(after);
+  expect(await page.getByRole('spinbutton', { name: 'Replicas' }).inputValue()).toBe('12');
+});

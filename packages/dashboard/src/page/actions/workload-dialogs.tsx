@@ -1,6 +1,6 @@
 import type { ControllerRevision, ReplicaSet, StatefulSet, Stored } from '@berth/api';
 import { counted } from '@berth/scenario';
-import { type ReactElement, useState } from 'react';
+import { type ReactElement, useLayoutEffect, useRef, useState } from 'react';
 import { patchObject, restart } from '../cluster/actions.ts';
 import { apiRequest } from '../cluster/api-request.ts';
 import { useAutoscalerWarning } from '../cluster/autoscaler.ts';
@@ -22,8 +22,14 @@ export function ScaleDialog({ kind, object, onClose }: ActionDialogProps): React
   const path = `${objectPath(kind, namespace, name)}/scale`;
   const { problem, value } = useApiQuery<{ readonly spec?: { readonly replicas?: number } }>(path);
   const [typed, setTyped] = useState<string>();
+  const field = useRef<HTMLInputElement>(null);
+  const isLoaded = value !== undefined;
+  // Otherwise a digit that is typed as the number appears would be appended to it.
+  useLayoutEffect(() => {
+    if (isLoaded && typed === undefined) field.current?.select();
+  }, [isLoaded, typed]);
   const current = value?.spec?.replicas ?? 0;
-  const text = typed ?? (value === undefined ? '' : String(current));
+  const text = typed ?? (isLoaded ? String(current) : '');
   const replicas = text === '' ? current : Number(text);
   const autoscaler = useAutoscalerWarning(kind, object);
   const { spec } = object as Partial<StatefulSet>;
@@ -59,7 +65,7 @@ export function ScaleDialog({ kind, object, onClose }: ActionDialogProps): React
     <Dialog title={`Scale ${kind.kind} ${name}`} onClose={onClose}>
       <Confirmation
         label="Scale"
-        isReady={value !== undefined}
+        isReady={isLoaded}
         nameToType={losesClaims ? name : undefined}
         act={scale}
         onCancel={onClose}
@@ -67,6 +73,7 @@ export function ScaleDialog({ kind, object, onClose }: ActionDialogProps): React
         <label>
           Replicas
           <input
+            ref={field}
             data-autofocus
             type="number"
             min={0}
