@@ -178,6 +178,9 @@ test('a set may create its own namespace, and span others', async () => {
   expect(await configMaps('fresh')).toEqual(['a']);
 });
 
+/** The nodes have no agents, for which the server would wait 5 s at each request for the log of a crashing pod. */
+const clientWithoutLogs = () => Object.assign(watchedClient(), { forbidden: /\/log$/ });
+
 const release = (name: string, image: string, annotations = {}) => [
   configMap(name),
   workload('Deployment', 'web', image, { annotations, container: { envFrom: [{ configMapRef: { name } }] } }),
@@ -186,7 +189,8 @@ const release = (name: string, image: string, annotations = {}) => [
 test('without --wait, a Service is pruned only after a success, and a ConfigMap only after its revision', async () => {
   const left = async () => [...(await configMaps('undo')), ...(await cluster.names(core('undo', 'services')))];
   await cluster.apply('undo', [...release('v1', 'web:1'), service], { ...pruning, wait: true });
-  expect((await cluster.apply('undo', release('v2', 'web:crashing'), pruning)).code).toBe(0);
+  using client = clientWithoutLogs();
+  expect((await cluster.apply('undo', release('v2', 'web:crashing'), pruning, client)).code).toBe(0);
   expect(await left()).toEqual(['v1', 'v2', 'web']);
   await cluster.apply('undo', release('v2', 'web:2'), pruning);
   expect(await left()).toEqual(['v1', 'v2']);
@@ -198,7 +202,10 @@ test('the copy of a ConfigMap that another tool has pruned lasts until the next 
   const annotations = { 'berth.dev/auto-rollback': '5s' };
   await cluster.apply('copy', release('v1', 'web:1', annotations), { wait: true });
   await cluster.client.json({ method: 'DELETE', path: core('copy', 'configmaps/v1') });
-  expect((await cluster.apply('copy', release('v2', 'web:crashing', annotations), { wait: true })).code).toBe(3);
+  using client = clientWithoutLogs();
+  expect((await cluster.apply('copy', release('v2', 'web:crashing', annotations), { wait: true }, client)).code).toBe(
+    3,
+  );
   expect(await configMaps('copy')).toEqual([expect.stringMatching(/^v1-retained-/), 'v2']);
   const at = (await cluster.client.json<Secret>({ path: core('copy', 'pods') })).metadata.resourceVersion ?? '';
   await cluster.client.json({ method: 'DELETE', path: '/apis/apps/v1/namespaces/copy/deployments/web' });

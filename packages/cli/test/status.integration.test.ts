@@ -587,14 +587,17 @@ test('berth status reports the problems of other servers', async () => {
   const file = servers.dataDir('a-file');
   await writeFile(file, '');
   const timings = ['--node-loss-after', '1m', '--lost-pod-lifetime', '600s'];
+  let aheadMs = 60_000;
   await servers.start('s2', [...join, ...timings, '--snapshot-dir', `${file}/snapshots`], {
-    world: shiftedWorld(() => 60_000),
+    world: shiftedWorld(() => aheadMs),
   });
   await servers.start('s3', join);
   const roles = async () =>
     (await client.json<HealthResponse>({ path: '/berth/v1/health' })).controlPlane.servers.map(({ role }) => role);
   await expect.poll(roles).toEqual(['leader', 'voter', 'voter']);
   await servers.stop('s3');
+  // A server compares the clocks only every 10 s, unless its own clock jumps.
+  aheadMs += 2_000;
   for (const [code, line] of Object.entries(onSeveralServers)) await expectProblem(client, code, line);
 });
 

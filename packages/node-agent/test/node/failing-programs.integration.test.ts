@@ -215,10 +215,10 @@ test.each(rows.flatMap(([program, some, work, type]) => some.map((fault) => [pro
     host.break(program, fault);
     start();
     const report = new RegExp(`^${type}: .*${work}.*${program}.*${faults[fault].error}`);
-    await expect.poll(conditions).toEqual([expect.stringMatching(report)]);
+    await expect.poll(conditions, { interval: 10 }).toEqual([expect.stringMatching(report)]);
     host.repair();
     await host.onRepair?.();
-    await expect.poll(conditions).toEqual([]);
+    await expect.poll(conditions, { interval: 10 }).toEqual([]);
   },
 );
 
