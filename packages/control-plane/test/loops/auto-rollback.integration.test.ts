@@ -1,4 +1,5 @@
 import type { Deployment, DeploymentCondition } from '@berth/api';
+import { randomCases } from '@berth/testing';
 import { expect, test } from 'vitest';
 import { LoopCluster, node, webDeployment } from './loop-cluster.ts';
 import { type ImageBehavior, SimulatedAgents } from './simulated-agents.ts';
@@ -31,7 +32,7 @@ const behaviors: Readonly<Record<string, ImageBehavior>> = {
 };
 
 const nodes = ['n1', 'n2', 'n3', 'n4'];
-const seeds = Array.from({ length: 40 }, (_, at) => at + 1);
+const seeds = Array.from({ length: randomCases(40) }, (_, at) => at + 1);
 const stepMs = 1_000;
 
 /** A Deployment with automatic rollback and ready replicas of the image `good`. */
@@ -91,7 +92,7 @@ function isServed(cluster: LoopCluster, image: string, replicas: number): boolea
   return readyReplicasOf(cluster, image) === replicas && cluster.pods.length === replicas;
 }
 
-test('40 bad revisions are rolled back with the right signal, and the old revision serves throughout', async () => {
+test('bad revisions are rolled back with the right signal, and the old revision serves throughout', async () => {
   for (const seed of seeds) {
     const { agents, cluster, replicas } = await serving(seed);
     await using _cluster = cluster;
@@ -110,7 +111,7 @@ test('40 bad revisions are rolled back with the right signal, and the old revisi
   }
 });
 
-test('40 good rollouts complete, although one node is lost and another is busy', async () => {
+test('good rollouts complete, although one node is lost and another is busy', async () => {
   for (const seed of seeds) {
     const { agents, cluster, replicas } = await serving(seed, nodes[(seed + 1) % nodes.length]);
     await using _cluster = cluster;

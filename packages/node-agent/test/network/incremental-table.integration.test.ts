@@ -1,6 +1,6 @@
 import assert from 'node:assert';
 import { parseCidr } from '@berth/api';
-import { dice } from '@berth/testing';
+import { dice, randomCases } from '@berth/testing';
 import type { agentV1 } from '@berth/wire';
 import fc from 'fast-check';
 import { expect, test } from 'vitest';
@@ -56,7 +56,7 @@ test('after any changes, the rules, the zone and the served pods equal those of 
         );
       }
     }),
-    { numRuns: 15 },
+    { numRuns: randomCases(15) },
   );
 });
 
