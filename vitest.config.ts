@@ -22,11 +22,27 @@ const integrationTests = [
   'test/repository/**/*.test.ts',
 ];
 
+/** The slowest files that run whole servers, real or simulated. Only `npm run test:system` runs them. */
+const slowTests = [
+  'packages/cli/test/{deploy-from-ci,examples,first-run,migrate-files,operations}.integration.test.ts',
+  'packages/cli/test/{point-in-time-reads,recovery,restore-guards,rollout,service,status}.integration.test.ts',
+  'packages/control-plane/test/http/{incomplete-bodies,large-bodies}.integration.test.ts',
+  'packages/control-plane/test/released/released-data.test.ts',
+  'packages/control-plane/test/server/{ca-rotation,members,revocation,server-process,team-access}.test.ts',
+  'packages/control-plane/test/tenancy/{marker-leaks,shared-limits}.test.ts',
+  'packages/control-plane/test/usage-history/usage-history.integration.test.ts',
+  'packages/simulation/test/cluster/{fixed-searches,regressions,search}.test.ts',
+  'packages/store/test/embedded/{kill,membership,stalls}.test.ts',
+  'test/rest-api/openapi-document.test.ts',
+  'test/scale/small-size.test.ts',
+];
+
 const filesOf = (patterns: readonly string[]): string[] =>
   globSync(patterns, { cwd: import.meta.dirname, exclude: ['**/node_modules'] });
 
 const files = filesOf(['packages/*/test/**/*.test.ts', 'test/**/*.{test,system}.ts']);
 const integrationFiles = new Set(filesOf(integrationTests));
+const slowFiles = new Set(filesOf(slowTests));
 
 /** The project of a file follows from what the file requires. */
 function projectOf(file: string): string {
@@ -36,6 +52,7 @@ function projectOf(file: string): string {
   if (requirements.includes('docker')) return file.startsWith('packages/') ? 'engine' : 'system';
   if (requirements.includes('chromium')) return 'browser';
   if (requirements.length > 0) return 'programs';
+  if (slowFiles.has(file)) return 'slow';
   return integrationFiles.has(file) || file.startsWith('test/') ? 'integration' : 'unit';
 }
 
@@ -82,8 +99,11 @@ const clusterSettings = {
 const allCases = {
   ...sharedSettings,
   ...project('cases', 1),
-  include: files.filter((file) => requirementsOf(file).length === 0 && hasRandomCases(file)),
+  include: files.filter((file) => ['unit', 'integration'].includes(projectOf(file)) && hasRandomCases(file)),
 };
+
+/** `npm run test:system` hides the installed programs from the slow tests, as `npm test` does from its own. */
+const basePath = process.env['BERTH_BASE_PATH'] ?? process.env['PATH'];
 
 const config: ViteUserConfig = defineConfig({
   test: {
@@ -92,6 +112,7 @@ const config: ViteUserConfig = defineConfig({
       { ...sharedSettings, ...project('unit', 0), setupFiles: [...setupFiles, 'test/unit-guard.ts'] },
       { ...sharedSettings, ...project('integration', 0) },
       ...(process.env['BERTH_REPEAT_CASES'] === undefined ? [] : [allCases]),
+      { ...sharedSettings, ...project('slow', 1), env: { ...sharedSettings.env, PATH: basePath } },
       { ...sharedSettings, ...project('programs', 2) },
       // Chromium aborts its requests when a link of the machine changes.
       { ...sharedSettings, ...project('browser', 3) },

@@ -6,7 +6,7 @@ import { runChecks, toolEnvironment } from './checks.mjs';
 import { ensurePackages, root, runHere } from './setup.mjs';
 import { fail } from './terminal.mjs';
 
-const projects = ['--project', 'unit', '--project', 'integration'];
+const projects = ['--project', 'unit', '--project', 'integration', '--project', 'slow'];
 
 /** The output of a command; undefined when it fails. */
 function outputOf(command, ...args) {

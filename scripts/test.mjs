@@ -1,5 +1,5 @@
-// npm test: checks types, style and dead code, and runs the tests that need nothing but Node.js.
-// npm run test:system (--system): runs the tests that need root, Docker or other programs, and all random cases.
+// npm test: checks types, style and dead code, and runs the fast tests that need nothing but Node.js.
+// npm run test:system (--system): runs the tests that need root, Docker or other programs, the slow tests and all random cases.
 // Other arguments select tests as in Vitest, and only what those tests need is set up: `npm test -- packages/store`.
 import { spawnSync } from 'node:child_process';
 import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
@@ -15,11 +15,12 @@ const projects = (...names) => names.flatMap((name) => ['--project', name]);
 const commands = {
   default: {
     args: projects('unit', 'integration'),
-    other: '`npm run test:system` runs the tests that need root, Docker or other programs, and all random cases.',
+    other:
+      '`npm run test:system` runs the tests that need root, Docker or other programs, the slow tests and all random cases.',
   },
   system: {
-    args: projects('cases', 'programs', 'browser', 'engine', 'system'),
-    other: '`npm test` runs the checks, and the tests that need only Node.js.',
+    args: projects('cases', 'slow', 'programs', 'browser', 'engine', 'system'),
+    other: '`npm test` runs the checks, and the fast tests that need only Node.js.',
   },
 };
 
@@ -45,7 +46,7 @@ async function runTests(words, directory) {
   const selection = isSystem ? words.slice(1) : words;
   const command = isSystem ? commands.system : commands.default;
   const env = {
-    ...(isSystem && { BERTH_REPEAT_CASES: '1', BERTH_TEST_CASES: '1' }),
+    ...(isSystem && { BERTH_REPEAT_CASES: '1', BERTH_TEST_CASES: '1', BERTH_BASE_PATH: directory }),
     ...(selection.length === 0 && { BERTH_OTHER_TESTS: command.other }),
     ...toolEnvironment,
   };
@@ -53,9 +54,9 @@ async function runTests(words, directory) {
     process.stdout.write(`${commands.system.other}\n${commands.default.other}\nBoth take Vitest's arguments:\n\n`);
     return await runHere('vitest', ['run', '--help'], { env });
   }
+  if (isSystem || words.length === 0) linkBasePrograms(env.PATH, directory);
   if (words.length === 0) {
     await runChecks();
-    linkBasePrograms(env.PATH, directory);
     return await runHere('vitest', ['run', ...command.args], { env: { ...env, PATH: directory } });
   }
   const args = isSystem || selectsAllFiles(selection, env, directory) ? [...command.args, ...selection] : selection;
