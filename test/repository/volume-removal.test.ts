@@ -28,3 +28,11 @@ test('rsync deletes files only in a new capture, or in a copy whose record allow
   expect(filesWith(/--delete/)).toEqual(['volume/capture/capture-scripts.ts', 'volume/copy/rsync.ts']);
   expect(filesWith(/await receiveVolume\(/)).toEqual(filesWith(/await beginOverwrite\(/));
 });
+
+test('every epoch begins in the file that stops unfinished work', () => {
+  const callers = sourceFiles().filter(
+    (file) =>
+      /^packages\/(?!store\/)[^/]+\/src\//.test(file) && /\b(?:recoverMember|restoreSnapshot)\(/.test(readSource(file)),
+  );
+  expect(callers).toEqual(['packages/control-plane/src/recovery/new-epoch.ts']);
+});

@@ -261,6 +261,8 @@ export {
   lastBackupOf,
   lastBackupTimeAnnotation,
   type RestoreSource,
+  recoveredAtAnnotation,
+  recoveryRetentionDays,
   restoredAnnotation,
   restoreErrorAnnotation,
   restoreFromAnnotation,
@@ -449,6 +451,7 @@ export {
   afterRestore,
   type CopyAttempt,
   copyLocations,
+  type FoundCopy,
   hasSucceeded,
   refreshTarget,
   standbyLocations,
@@ -460,6 +463,7 @@ export {
   volumeCopiesOf,
   volumeLock,
   withRefreshAttempt,
+  withStandbyInventory,
   withVolumeCopies,
 } from './core/v1/volume-copies.ts';
 export {
@@ -973,7 +977,7 @@ export {
 } from './restore/restorable-object.ts';
 export { type ObjectSource, type Restoration, writeRestoration } from './restore/restoration.ts';
 export { findObject, patchForRestore, type RestoreClient } from './restore/restore-client.ts';
-export { planRestoration, restoreObstacle } from './restore/restore-plan.ts';
+export { planRestoration, restoreObstacle, wouldBeRetaken } from './restore/restore-plan.ts';
 export { requestRestore, restoresPath } from './restore/restore-request.ts';
 export { replacementDirectory, restoreTaskOf, restoreTaskSource } from './restore/restore-tasks.ts';
 export { replicaWarnings, restoreWarnings } from './restore/restore-warnings.ts';
@@ -1122,6 +1126,7 @@ export {
   directoryFindingsOf,
   directoryRoles,
   directorySection,
+  provisionedName,
   snapshotRoles,
   validRole,
   withDirectoryFinding,
@@ -1153,6 +1158,7 @@ export { attachmentName, volumeReferences } from './storage/v1/volume-references
 export {
   type CheckTask,
   type CopyTask,
+  copyStartMs,
   type FenceTask,
   type ReleaseTask,
   type RemovalTask,

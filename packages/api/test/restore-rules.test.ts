@@ -9,6 +9,7 @@ import {
   kinds,
   mergedOwners,
   replicaWarnings,
+  restoreObstacle,
   seededUid,
   sourceReference,
   withOwnerUids,
@@ -149,4 +150,11 @@ test("a restore warns of an owner's claims that were not captured together", () 
   expect(replicaWarnings([...claims, claim('db-2', 'db')], caveats)).toEqual([
     expect.stringContaining('db-1, db-1-wal, db-2 of Database db are from different moments'),
   ]);
+});
+
+test('a deleted snapshot of a claim is not taken again', () => {
+  const taken = core('VolumeSnapshot', { spec: { source: { persistentVolumeClaimName: 'data' } } });
+  const imported = core('VolumeSnapshot', { spec: { source: { volumeSnapshotContentName: 'kept' } } });
+  expect(restoreObstacle(taken, undefined)).toContain('would be taken again');
+  expect(restoreObstacle(taken, taken) ?? restoreObstacle(imported, undefined)).toBeUndefined();
 });

@@ -39,6 +39,7 @@ export { whileLeader } from './loops/while-leader.ts';
 export type { ModelledNetwork } from './overlay/network-status-route.ts';
 export { printKubeconfig } from './pki/kubeconfig.ts';
 export { createCaCertificate, createCertificateRequest, generateKeyPair } from './pki/x509.ts';
+export { recoverState, restoreState } from './recovery/new-epoch.ts';
 export {
   blankSecret,
   type ClusterExport,

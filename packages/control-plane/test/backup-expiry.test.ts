@@ -1,9 +1,10 @@
 import { backupExcludeAnnotation, type Kind, resources } from '@berth/api';
 import type { Snapshot } from '@berth/restic';
+import { temporaryDirectory } from '@berth/testing';
 import { expect, test, vi } from 'vitest';
 import { entriesOf } from '../src/backup/backup-catalog.ts';
 import { expireBackups, openWithRoom } from '../src/backup/backup-expiry.ts';
-import type { BackupWork } from '../src/backup/backup-storage.ts';
+import { type BackupWork, storeBackup } from '../src/backup/backup-storage.ts';
 
 interface Saved {
   /** Changes the copy of the claim shop/data. With null, the backup has none. */
@@ -38,6 +39,7 @@ function prepared(
     spec: { ...series, target: 'default', keep: { last: 1 }, ...spec },
   };
   const schedules = [schedule];
+  const annotations: Record<string, string> = {};
   const objects: Record<string, readonly { readonly metadata: { readonly name: string } }[]> = {
     [resources.backups.resource]: backups,
     [resources.backupSchedules.resource]: schedules,
@@ -47,7 +49,7 @@ function prepared(
     list: () => objects[resource] ?? [],
     get: (key: string) =>
       resource === resources.backupTargets.resource
-        ? { spec: { namespaceBackupsMax, repositoryId: 'id' } }
+        ? { metadata: { annotations }, spec: { namespaceBackupsMax, repositoryId: 'id' } }
         : objects[resource]?.find(({ metadata }) => `shop/${metadata.name}` === key),
   });
   const catalog = {
@@ -58,7 +60,7 @@ function prepared(
       onRead?.();
       const volumes =
         copy === null ? [] : [{ namespace: 'shop', claim: 'data', bytes: 1, isConsistent: true, ...copy }];
-      return JSON.stringify({ version: 1, volumes });
+      return JSON.stringify({ version: 1, volumes, failed: [] });
     },
     async remove(ids: readonly string[]) {
       stored = stored.filter(({ id }) => !ids.includes(id));
@@ -78,7 +80,7 @@ function prepared(
     writer: { delete: async () => undefined },
   } as unknown as BackupWork;
   const left = () => stored.map(({ id }) => Number(id));
-  return { catalog, expire: () => expireBackups(work, occasion), left, schedule, schedules, work };
+  return { annotations, catalog, expire: () => expireBackups(work, occasion), left, schedule, schedules, work };
 }
 
 /** The indexes of the backups that stay. */
@@ -258,4 +260,34 @@ test('the manifest of a last good backup is read once', async () => {
   const onRead = vi.fn();
   expect(await kept([{ onRead }, { copy: null }])).toEqual([0, 1]);
   expect(onRead).toHaveBeenCalledOnce();
+});
+
+test.each([
+  [-1, [0, 1, 3]],
+  [0, [3]],
+])('%i ms from the end of the week after a recovery, the backups %j stay', async (offsetMs, expected) => {
+  const { annotations, expire, left, work } = prepared(
+    ['0', '1000', '1001', '1002'].map((started) => ({ tags: { started } })),
+  );
+  annotations['berth.dev/recovered-at'] = '1970-01-01T00:00:01Z';
+  Object.assign(work.context.dependencies, { world: { clock: { wallMs: () => 1_000 + 7 * 86_400_000 + offsetMs } } });
+  await expire();
+  expect(left()).toEqual(expected);
+});
+
+test.each([
+  [{ final: 'true', complete: 'false' }, false],
+  [{}, false],
+  [{ final: 'false' }, true],
+  [{ complete: 'false' }, true],
+])('a repeated backup replaces its entry with the tags %j: %s', async (tags, isReplaced) => {
+  await using directory = await temporaryDirectory('entry');
+  const { catalog, left, work } = prepared([{ tags, status: { phase: 'Running', step: 'Storing' } }]);
+  const backup = vi.fn();
+  Object.assign(catalog, { backup });
+  Object.assign(work.context.dependencies, { world: { clock: { wallMs: () => 0 } } });
+  const { stored } = await storeBackup(work, { directory: directory.path, volumes: [], images: [] } as never);
+  expect(stored).toContain(isReplaced ? '0 volumes' : '1 volume');
+  expect(left()).toEqual(isReplaced ? [] : [0]);
+  expect(backup.mock.calls.map(([, { tags }]) => tags.includes('final=true'))).toEqual(isReplaced ? [true] : []);
 });

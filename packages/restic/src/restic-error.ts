@@ -86,7 +86,9 @@ export function resticError(url: string, output: string, { isRestore }: { readon
       : `the target ${url} is full: add space, ${url.startsWith('/') ? 'or' : 'after which you can also'} delete backups with "berth backup delete"`,
     locked: `the repository ${url} is locked by ${holder}: try again when it has finished. If it was killed, its lock expires after 30 minutes; while nothing else uses the repository, "restic -r ${url} unlock --remove-all" removes it at once`,
     'no-repository': `there is no repository at ${url}`,
-    damaged: `the repository ${url} is damaged (${detail}): examine it with "restic check --read-data", or use a new target`,
+    damaged: /no matching ID/i.test(detail)
+      ? `the backup was deleted, or the repository ${url} is damaged (${detail}): if "berth backup list" shows the backup, run "restic check --read-data"`
+      : `the repository ${url} is damaged (${detail}): examine it with "restic check --read-data", or use a new target`,
     other: `restic failed for ${url}: ${detail}`,
   };
   return new ResticError(failure, messages[failure]);

@@ -12,6 +12,7 @@ import {
   lastBackupTimeAnnotation,
   postBackupPrefix,
   preBackupPrefix,
+  recoveredAtAnnotation,
   restoredAnnotation,
   restoreErrorAnnotation,
   restoreFromAnnotation,
@@ -86,4 +87,8 @@ export const backupRules: readonly AnnotationRule[] = [
   ),
   kept(restoringAnnotation, volume, 'No pod can mount the volume until it is filled from a backup.'),
   kept(restoredAnnotation, volume, 'Identifies the last completed restore.'),
+  {
+    ...state(recoveredAtAnnotation, ['BackupTarget'], 'Earlier backups [stay for 7 days](restores.md#what-changes).'),
+    kept: 'unless-named',
+  },
 ];

@@ -1,4 +1,5 @@
 import { deepEqual } from '../schema/deep-equal.ts';
+import type { VolumeSnapshot } from '../snapshot/snapshot-objects.ts';
 import { claimRestoration } from './claim-restoration.ts';
 import { jobRestoration } from './job-restoration.ts';
 import {
@@ -8,6 +9,7 @@ import {
   hasRestoredStatus,
   kindOf,
   managingOwner,
+  specOf,
 } from './restorable-object.ts';
 import type { Restoration } from './restoration.ts';
 import type { RestoreClient } from './restore-client.ts';
@@ -23,9 +25,17 @@ export function restoreObstacle(
   { isWithOwner = false }: { readonly isWithOwner?: boolean } = {},
 ): string | undefined {
   if (present?.metadata['deletionTimestamp'] !== undefined) return 'is being deleted: try again when it is gone';
+  if (present === undefined && wouldBeRetaken(past))
+    return 'cannot be restored, because it would be taken again with the present data of its claim';
   const owner = isWithOwner || kindOf(past) === 'PersistentVolumeClaim' ? undefined : managingOwner(present ?? past);
   if (owner === undefined) return undefined;
   return `is managed by ${owner.kind.toLowerCase()}/${owner.name}, which would change it back: restore that instead`;
+}
+
+/** Whether the object is a snapshot of a claim, and not the import of an existing snapshot. */
+export function wouldBeRetaken(object: ComparedObject): boolean {
+  const { source } = specOf(object) as NonNullable<VolumeSnapshot['spec']>;
+  return kindOf(object) === 'VolumeSnapshot' && source?.persistentVolumeClaimName !== undefined;
 }
 
 /** Decides what to write, without writing anything. `at` is the moment of `past`. */

@@ -19,16 +19,10 @@ export function restoreTaskOf(
   if (source === undefined) return undefined;
   const { bytes, directory: saved, id, snapshot, target } = source;
   const repository = { target, namespace: source.namespace };
+  const isNew = directory.endsWith(`-restored-${uid}`);
   const tasks: Readonly<Record<string, ResticTask>> = {
-    Staging: { kind: 'stage', directory, id, repository, snapshot, saved, bytes },
-    Committing: {
-      kind: 'commit',
-      directory,
-      id,
-      namespace,
-      claim: name,
-      isNew: directory.endsWith(`-restored-${uid}`),
-    },
+    Staging: { kind: 'stage', directory, id, repository, snapshot, saved, bytes, isNew },
+    Committing: { kind: 'commit', directory, id, namespace, claim: name, isNew },
     Discarding: { kind: 'discard', directory },
   };
   const task = tasks[step];

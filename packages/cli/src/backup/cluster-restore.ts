@@ -11,9 +11,10 @@ import {
   readManifest,
   releaseServerNames,
   restoredClusterChanges,
+  restoreState,
   storeFolder,
 } from '@berth/control-plane';
-import { restoreSnapshot, verifySnapshot } from '@berth/store';
+import { verifySnapshot } from '@berth/store';
 import type { World } from '@berth/world';
 import type { OutputFlags } from '../terminal/list-output.ts';
 import { terminalSteps } from '../terminal/steps.ts';
@@ -127,7 +128,8 @@ export async function restoreCluster(
     }
     await cp(join(temporary, contentDirectory, contentFiles.keys), join(dataDir, 'pki'), { recursive: true });
     const note = (text: string): void => terminal.error(`Warning: ${text}`);
-    await restoreSnapshot({
+    await restoreState({
+      note,
       world,
       snapshot,
       dataDirectory: storeFolder(dataDir),

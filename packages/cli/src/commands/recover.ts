@@ -1,5 +1,5 @@
-import { storeFolder } from '@berth/control-plane';
-import { chooseSurvivor, inspectMember, recoverMember, type Survivor } from '@berth/store';
+import { recoverState, storeFolder } from '@berth/control-plane';
+import { chooseSurvivor, inspectMember, type Survivor } from '@berth/store';
 import type { World } from '@berth/world';
 import type { ApiClient } from '../client/api-client.ts';
 import { type MemberEntry, type MemberList, readMembers } from '../client/members.ts';
@@ -115,7 +115,8 @@ export async function recover(terminal: Terminal, world: World, flags: RecoverFl
   const others = survivors[0]?.inspection.members.length ?? 1;
   const warning = `${chosen} will become the only member of its cluster. Data that only the other ${others - 1} held will be lost, and they must join again with empty data directories.`;
   if (!(await confirmed(terminal, warning, flags.yes === true))) return 1;
-  const { revision } = await recoverMember({
+  const { revision } = await recoverState({
+    note: (text) => terminal.error(`Warning: ${text}`),
     world,
     dataDirectory: storeFolder(chosen),
     acceptLoss: flags.acceptLoss === true,

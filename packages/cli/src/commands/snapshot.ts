@@ -5,13 +5,13 @@ import {
   giveUpSecretKeys,
   missingSecretKeys,
   releaseServerNames,
+  restoreState,
   setAsideDifferingHome,
   storedSettings,
   storeFolder,
 } from '@berth/control-plane';
 import {
   inspectSnapshot,
-  restoreSnapshot,
   type SnapshotDescription,
   type SnapshotHeader,
   saveSnapshot,
@@ -89,7 +89,8 @@ export async function restore(terminal: Terminal, world: World, file: string, fl
     await rename(directory, aside);
     terminal.line(`the old store was moved to ${aside}`);
   }
-  const { revision, valuesIn } = await restoreSnapshot({
+  const { revision, valuesIn } = await restoreState({
+    note: (text) => terminal.error(`Warning: ${text}`),
     world,
     snapshot: file,
     dataDirectory: directory,

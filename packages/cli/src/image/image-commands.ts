@@ -49,8 +49,6 @@ export async function loadImages(context: ImageContext, names: readonly string[]
     await sendImages(context, scope.images, [{ ...outgoingImage(name, local), ids: local }], scope.nodes);
     const users = scope.namespace === undefined ? 'all namespaces' : `the namespace ${scope.namespace}`;
     context.terminal.line(`${name} is on ${count} ${count === 1 ? 'node' : 'nodes'}, for pods of ${users}`);
-    if (scope.namespace === undefined)
-      context.terminal.error('Warning: only images that are loaded with -n are copied to other nodes and backed up');
     if (scope.namespace === undefined && name.endsWith(':latest'))
       context.terminal.error('Warning: pods pull the tag latest by default; set `imagePullPolicy: IfNotPresent`');
   }

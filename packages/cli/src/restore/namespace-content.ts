@@ -5,7 +5,7 @@ import {
   managingOwner,
   ownersOf,
   specOf,
-  type VolumeSnapshot,
+  wouldBeRetaken,
 } from '@berth/api';
 import { discover, noneIfForbidden, pathOf, type ResourceInfo, type Target } from '@berth/client';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
@@ -126,8 +126,7 @@ function skipReason(
     return 'its controller creates it again if needed';
   if (kind === 'Lease') return 'its holder acquires it again';
   if (kind === 'Backup' || kind === 'Restore') return 'it would run again';
-  if (kind === 'VolumeSnapshot' && isLocalSnapshot(object as ComparedObject & VolumeSnapshot))
-    return 'it would be taken again, with other data';
+  if (wouldBeRetaken(object)) return 'it would be taken again, with other data';
   if (kind === 'LoadedImage') return 'load the image again, or restore it from a backup';
   if (kind === 'HealthReport') return 'its health check reports again';
   const { phase } = (object['status'] ?? {}) as { readonly phase?: string };
@@ -135,11 +134,6 @@ function skipReason(
   const selects = ({ past }: PastObject): boolean =>
     kindOf(past) === 'Service' && past.metadata.name === name && specOf(past)['selector'] !== undefined;
   return kind === 'Endpoints' && all.some(selects) ? byControlPlane : undefined;
-}
-
-/** An installed snapshot controller, which other drivers need, would have added a finalizer. */
-function isLocalSnapshot({ metadata: { finalizers = [] }, spec }: VolumeSnapshot): boolean {
-  return spec?.source?.persistentVolumeClaimName !== undefined && finalizers.length === 0;
 }
 
 async function objectsOf(past: ApiClient, resource: ResourceInfo, namespace: string): Promise<ComparedObject[]> {

@@ -114,6 +114,7 @@ function rowOf(
     time: copyMs === undefined ? undefined : formatTime(copyMs),
     warning: claim && standbyWarning(claim),
   };
+  const isDeleted = [claim, volume].some((each) => each?.metadata.deletionTimestamp !== undefined);
   return {
     claim: name === undefined ? undefined : `${namespace}/${name}`,
     volume: volume?.metadata.name ?? claim?.spec?.volumeName,
@@ -125,8 +126,9 @@ function rowOf(
     lastBackupTime: claim && lastBackupOf(claim)?.time,
     lastBackupInconsistency: claim?.metadata.annotations?.[lastBackupInconsistencyAnnotation],
     standby: claim && standbyRequestOf(claim) && standby,
-    status:
-      activity === undefined
+    status: isDeleted
+      ? 'Terminating'
+      : activity === undefined
         ? ((claim && volumeFaultOf(claim)?.reason) ?? (volume ?? claim)?.status?.phase ?? '')
         : `Moving: ${activity.message}`,
   };

@@ -27,6 +27,8 @@ export interface CatalogEntry extends StoredBackup {
   readonly timeMs: number;
   /** Earlier snapshots of the same backup, which it stored while it was running. */
   readonly superseded: readonly string[];
+  /** The backup's last step wrote it, so it is never replaced. */
+  readonly isFinal: boolean;
   /** The snapshots of its images, as in `SavedImage`. Backups share them. */
   readonly images?: readonly string[];
   /** Absent if every copy is consistent. */
@@ -106,6 +108,7 @@ export function tagsOf(entry: Omit<CatalogEntry, 'snapshot' | 'superseded' | 'ta
     `schedule=${entry.schedule}`,
     `started=${entry.timeMs}`,
     `complete=${entry.isComplete}`,
+    `final=${entry.isFinal}`,
     `volumes=${entry.volumes}`,
     `inconsistent=${entry.inconsistentVolumes ?? 0}`,
     ...[...(entry.inconsistentByNamespace ?? [])].map(([name, count]) => `${inconsistentPrefix}${name}=${count}`),
@@ -118,7 +121,10 @@ export function tagsOf(entry: Omit<CatalogEntry, 'snapshot' | 'superseded' | 'ta
 export function entriesOf(snapshots: readonly Snapshot[], target: string): readonly CatalogEntry[] {
   const entries = [...Map.groupBy(snapshots, ({ tags }) => tags['uid']).values()].flatMap((alike) => {
     // The clocks of two leaders may differ, but a backup only gains volumes.
-    const ordered = alike.toSorted((a, b) => Number(a.tags['volumes']) - Number(b.tags['volumes']));
+    const ordered = alike.toSorted(
+      (a, b) =>
+        Number(a.tags['volumes']) - Number(b.tags['volumes']) || Number(isFinal(a.tags)) - Number(isFinal(b.tags)),
+    );
     const { id, tags } = ordered.pop() as Snapshot;
     const inconsistentVolumes = Number(tags['inconsistent']);
     const { backup: name, namespace = '', schedule = '', scope = '', uid } = tags;
@@ -138,10 +144,16 @@ export function entriesOf(snapshots: readonly Snapshot[], target: string): reado
         timeMs,
         time: formatTime(timeMs),
         isComplete: tags['complete'] === 'true',
+        isFinal: isFinal(tags),
       },
     ];
   });
   return entries.toSorted((a, b) => a.timeMs - b.timeMs);
+}
+
+/** Release 0.2.0 does not write the tag, but has nothing to add to a complete entry. */
+function isFinal(tags: Snapshot['tags']): boolean {
+  return (tags['final'] ?? tags['complete']) === 'true';
 }
 
 function countsByNamespace(tags: Snapshot['tags']): ReadonlyMap<string, number> {

@@ -1,4 +1,12 @@
-import { type BackupStatus, backupExcludeAnnotation, isBackupFinished, resources } from '@berth/api';
+import {
+  type BackupStatus,
+  backupExcludeAnnotation,
+  isBackupFinished,
+  parseTime,
+  recoveredAtAnnotation,
+  recoveryRetentionDays,
+  resources,
+} from '@berth/api';
 import {
   expiredBackups,
   lastGoodBackups,
@@ -94,7 +102,7 @@ async function removable(
   count: number,
 ): Promise<readonly CatalogEntry[]> {
   const needed = backupsInUse(work.context.dependencies.cache).add(work.backup.metadata.uid);
-  const untried = candidates.filter(({ uid }) => !needed.has(uid));
+  const untried = candidates.filter((entry) => !needed.has(entry.uid) && !precedesRecovery(work, entry));
   const found: CatalogEntry[] = [];
   while (found.length < count && untried.length > 0) {
     const next = untried.splice(0, count - found.length);
@@ -102,6 +110,13 @@ async function removable(
     found.push(...next.filter(({ uid }) => !lastGood.has(uid)));
   }
   return found;
+}
+
+/** A recovered state has an earlier retention, lacks later claims, and may back up the data that the operator wants to replace. */
+function precedesRecovery({ context: { dependencies }, target }: BackupWork, { timeMs }: CatalogEntry): boolean {
+  const { annotations } = findTarget(dependencies.cache, target.name).metadata;
+  const recoveredMs = parseTime(annotations?.[recoveredAtAnnotation] ?? '') ?? Number.NEGATIVE_INFINITY;
+  return timeMs <= recoveredMs && dependencies.world.clock.wallMs() < recoveredMs + recoveryRetentionDays * 86_400_000;
 }
 
 async function lastGoodUids(

@@ -145,7 +145,14 @@ export async function visibleEntries({
 }
 
 function described({ isAdministrator, namespace = '' }: Call, entry: CatalogEntry): StoredBackup {
-  const { namespaceUid: _namespaceUid, superseded: _superseded, timeMs: _timeMs, uid: _uid, ...rest } = entry;
+  const {
+    isFinal: _isFinal,
+    namespaceUid: _namespaceUid,
+    superseded: _superseded,
+    timeMs: _timeMs,
+    uid: _uid,
+    ...rest
+  } = entry;
   const { images: _images, inconsistentByNamespace, ...stored } = rest;
   if (!isOfCluster(entry) || isAdministrator) return stored;
   // The size of a cluster backup describes other namespaces.

@@ -85,7 +85,7 @@ function checkRoom(work: BackupWork, entries: readonly CatalogEntry[]): void {
     );
 }
 
-/** Writes the objects and the list of copied volumes to the catalog, in place of what this backup wrote before. */
+/** Writes the objects and the list of copied volumes to the catalog, in place of this backup's interim entry. */
 export async function storeBackup(work: BackupWork, files: ObjectFiles): Promise<TargetResult> {
   const { spec, status: { batches, step, volumes: listed = [] } = {} } = work.backup;
   const recorded = batches === undefined ? [] : await recordedResults(work);
@@ -103,8 +103,8 @@ export async function storeBackup(work: BackupWork, files: ObjectFiles): Promise
   );
   // A backup of a namespace is worth little without any of its data. That of the cluster still has the state and keys.
   const isUseless = spec.scope !== 'Cluster' && hasFailures && manifest.volumes.length === 0;
-  const stored = isUseless && batches === undefined ? {} : await writeWithImages(work, files, manifest);
-  const settled = volumes.filter(({ state }) => state === 'Stored' || state === 'Failed');
+  const stored: TargetResult = isUseless && batches === undefined ? {} : await writeWithImages(work, files, manifest);
+  const settled = stored.volumes ?? volumes.filter(({ state }) => state === 'Stored' || state === 'Failed');
   const saved = new Set(files.volumes.map(({ claimUid }) => claimUid)).difference(earlier);
   for (const volume of settled) if (saved.has(volume.claimUid)) await annotateClaim(work, volume);
   if (batches === undefined || step === 'Storing')
@@ -186,20 +186,30 @@ export function seriesOf({
   return { namespace, namespaceUid, schedule, scope };
 }
 
-/** Images are stored in the last step, so that they delay no interim result. */
+/** Images are stored in the last step, so that they delay no interim result. The result has volumes if a final entry stays. */
 async function writeWithImages(work: BackupWork, files: ObjectFiles, manifest: Manifest): Promise<TargetResult> {
   const images =
     work.backup.status?.step === 'Storing'
       ? await storeImages(work, files.images)
       : { missingImages: missingImages(files.images, 'its copy was not finished') };
-  const stored = await writeEntry(work, files, { ...manifest, ...images });
-  return { stored: stored + imagesText(images), lacksImages: lacksImages(images) };
+  const offered = { ...manifest, ...images };
+  const kept = await writeEntry(work, files, offered);
+  const saved = kept ?? offered;
+  return {
+    stored: storedText(work, saved) + imagesText(saved),
+    lacksImages: lacksImages(saved),
+    ...(kept && { volumes: resultsIn(kept) }),
+  };
 }
 
-/** Returns a description of what is stored. */
-async function writeEntry(work: BackupWork, { directory }: ObjectFiles, manifest: Manifest): Promise<string> {
+/** If the backup has a final entry, this writes nothing and returns its manifest. */
+async function writeEntry(
+  work: BackupWork,
+  { directory }: ObjectFiles,
+  manifest: Manifest,
+): Promise<Manifest | undefined> {
   const { backup, context, target } = work;
-  const { saveState, world } = context.dependencies;
+  const { world } = context.dependencies;
   const { name, uid } = backup.metadata;
   const volumes = manifest.volumes.length;
   const bytes = manifest.volumes.reduce((sum, volume) => sum + volume.bytes, 0);
@@ -213,19 +223,29 @@ async function writeEntry(work: BackupWork, { directory }: ObjectFiles, manifest
   const timeMs = Math.min(parseTime(backup.status?.startedAt ?? '') ?? 0, world.clock.wallMs());
   const isComplete = manifest.failed.length === 0 && !lacksImages(manifest);
   const images = (manifest.images ?? []).map(({ snapshot }) => snapshot);
-  const tags = tagsOf({ ...seriesOf(work), name, uid, timeMs, isComplete, volumes, ...counts, bytes, images });
+  const isFinal = backup.status?.step === 'Storing';
+  const tags = tagsOf({ ...seriesOf(work), name, uid, timeMs, isComplete, isFinal, volumes, ...counts, bytes, images });
   await writeJson(join(directory, contentFiles.manifest), manifest);
-  await context.exclusively(target.catalog.access.url, async () => {
+  return await context.exclusively(target.catalog.access.url, async () => {
     const entries = await target.entries();
+    const earlier = entries.find((entry) => entry.uid === uid);
+    if (earlier?.isFinal) return await readManifest(target.catalog, earlier);
     checkRoom(work, entries);
     await target.catalog.backup(directory, { tags });
-    const earlier = entries.find((entry) => entry.uid === uid);
     // Snapshots that stay are not listed, and are removed with the backup.
     if (earlier !== undefined)
       await target.catalog.remove([...earlier.superseded, earlier.snapshot]).catch(() => undefined);
+    return undefined;
   });
-  const whole = saveState === undefined ? 'the keys and namespaces (not the state in etcd)' : 'the state, the keys';
-  const count = `${volumes} ${volumes === 1 ? 'volume' : 'volumes'}`;
+}
+
+function storedText({ backup, context }: BackupWork, { volumes }: Manifest): string {
+  const bytes = volumes.reduce((sum, volume) => sum + volume.bytes, 0);
+  const whole =
+    context.dependencies.saveState === undefined
+      ? 'the keys and namespaces (not the state in etcd)'
+      : 'the state, the keys';
+  const count = `${volumes.length} ${volumes.length === 1 ? 'volume' : 'volumes'}`;
   return `stored ${backup.spec.scope === 'Cluster' ? whole : 'the objects'} and ${count} (${formatBytes(bytes)})`;
 }
 

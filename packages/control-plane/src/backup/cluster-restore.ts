@@ -1,5 +1,4 @@
 import {
-  type ApiObject,
   awaitsClone,
   awaitsRestore,
   type BackupTarget,
@@ -7,20 +6,18 @@ import {
   directoryCreatedAnnotation,
   imageRecordKey,
   isFinalPhase,
-  type Kind,
   localVolumeLocation,
   type PersistentVolume,
   type PersistentVolumeClaim,
   resources,
   restoreFromAnnotation,
-  type Stored,
   withoutVolumeState,
 } from '@berth/api';
-import { storageKey, storageRange } from '@berth/registry';
+import { storageRange } from '@berth/registry';
 import { type KeyRange, type KeyValue, type Operation, prefixRange } from '@berth/store';
 import type { World } from '@berth/world';
 import { revoke } from '../authn/identity-records.ts';
-import { parsed } from '../cluster/stored-settings.ts';
+import { StateChanges } from '../recovery/state-changes.ts';
 import type { CatalogEntry, Manifest } from './backup-catalog.ts';
 import { signedSource } from './backup-contents.ts';
 import { missingImageText } from './backup-images.ts';
@@ -37,36 +34,6 @@ export interface ClusterRestore {
   readonly world: Pick<World, 'clock' | 'random'>;
   /** Receives what the user has to know. */
   readonly note: (text: string) => void;
-}
-
-/** The restored state, and the changes to it. */
-class StateChanges {
-  readonly operations: Operation[] = [];
-  readonly #valuesIn: (range: KeyRange) => readonly KeyValue[];
-
-  constructor(valuesIn: (range: KeyRange) => readonly KeyValue[]) {
-    this.#valuesIn = valuesIn;
-  }
-
-  list<T extends ApiObject>(kind: Kind<T>): readonly Stored<T>[] {
-    return this.#valuesIn(storageRange(kind)).map((kv) => parsed<Stored<T>>(kv));
-  }
-
-  put<T extends ApiObject>(kind: Kind<T>, object: Stored<T>): void {
-    this.operations.push({
-      kind: 'put',
-      key: storageKey(kind, object.metadata),
-      value: Buffer.from(JSON.stringify(object)),
-    });
-  }
-
-  delete<T extends ApiObject>(kind: Kind<T>, object: Stored<T>): void {
-    this.operations.push({ kind: 'delete', from: storageKey(kind, object.metadata) });
-  }
-
-  deleteRange(range: KeyRange): void {
-    this.operations.push({ kind: 'delete', ...range });
-  }
 }
 
 /** The changes that turn the state in a backup into a cluster that new machines can join. */
@@ -97,10 +64,10 @@ function resetImages(state: StateChanges, { entry, keepsNodes, manifest, note }:
 
 /** Returns the name of the target that the backup was made to. */
 function resetBackups(state: StateChanges, { entry, keepsNodes, note, target }: ClusterRestore): string {
-  const backups = state.list(resources.backups);
-  const name = backups.find(({ metadata }) => metadata.uid === entry.uid)?.spec.target ?? 'default';
-  for (const backup of backups)
-    if ((backup.status?.phase ?? 'Running') === 'Running') state.delete(resources.backups, backup);
+  const own = state.list(resources.backups).find(({ metadata }) => metadata.uid === entry.uid);
+  const name = own?.spec.target ?? 'default';
+  // Every backup is running in the state that it saves, which needs no warning.
+  if (own !== undefined) state.delete(resources.backups, own);
   // The original cluster may still run, and a rehearsal must not remove its backups.
   for (const each of state.list(resources.backupTargets)) {
     const url = each.metadata.name === name ? target.access.url : each.spec.url;

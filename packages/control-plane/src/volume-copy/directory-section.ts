@@ -4,6 +4,7 @@ import {
   directoryRoles,
   directorySection,
   type PersistentVolume,
+  provisionedName,
   resources,
   type Stored,
   snapshotResources,
@@ -70,7 +71,9 @@ export function findingWriter(
     );
     for (const { finding, node } of found) {
       const resource = finding.state === 'missing' ? contents : volumes;
-      const known = objects.get(`${resource} ${finding.volume}`);
+      const known =
+        objects.get(`${resource} ${finding.volume}`) ??
+        cache.of(resource).get(provisionedName(finding.directory) ?? '');
       const change = (object: Stored<ApiObject>) => {
         const changed =
           finding.state === 'missing'

@@ -2,7 +2,7 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, rmSync, writeFileSync } from 'node:fs';
 import { basename, join } from 'node:path';
 import { gunzipSync } from 'node:zlib';
-import { readStoppedMember, recoverMember, restoreSnapshot } from '@berth/store';
+import { readStoppedMember } from '@berth/store';
 import { realWorld } from '@berth/world';
 import { expect, test } from 'vitest';
 import {
@@ -11,6 +11,7 @@ import {
   startTestServer,
   temporaryDirectory,
 } from '../../../../test/support/control-plane/running-server.ts';
+import { recoverState, restoreState } from '../../src/recovery/new-epoch.ts';
 
 interface ReleasedObject {
   readonly apiVersion: string;
@@ -78,7 +79,7 @@ export function fixtureChecks(fixture: string): void {
   test('a data directory opens with all its objects', async () => {
     await using directory = await temporaryDirectory();
     execFileSync('tar', ['-xzf', archive, '--no-same-owner', '-C', directory.path]);
-    await recoverMember({ world: realWorld, dataDirectory: join(directory.path, 'store') });
+    await recoverState({ note: () => undefined, world: realWorld, dataDirectory: join(directory.path, 'store') });
     // Without this file, the server creates a new CA in place of the one that the fixture lacks.
     rmSync(join(directory.path, 'server.json'));
     await expectAllObjects(directory.path);
@@ -89,7 +90,13 @@ export function fixtureChecks(fixture: string): void {
     const snapshot = join(directory.path, 'cluster.snapshot');
     writeFileSync(snapshot, unpacked('cluster.snapshot.gz'));
     const member = { name: 'server-1', peerAddress: '', apiAddress: '', gatewayAddress: '' };
-    await restoreSnapshot({ world: realWorld, snapshot, dataDirectory: join(directory.path, 'store'), member });
+    await restoreState({
+      note: () => undefined,
+      world: realWorld,
+      snapshot,
+      dataDirectory: join(directory.path, 'store'),
+      member,
+    });
     await expectAllObjects(directory.path);
   });
 }

@@ -17,6 +17,7 @@ import {
   restoringAnnotation,
   type Stored,
   sameValue,
+  volumeHistoryOf,
   volumeLock,
 } from '@berth/api';
 import type { Now, Plan, View, Write } from '../controller.ts';
@@ -235,11 +236,16 @@ function release(run: Run): readonly Write[] {
     }),
   );
   const missing = missingClaims(run);
+  const isAdopted = (member: Member) => isRestored(member) && volumeHistoryOf(member.volume).isCopy === false;
   const results = [
-    ...members.map(({ name }) => `the data of claim ${name} is restored`),
+    ...members.map((member) =>
+      isAdopted(member)
+        ? `claim ${member.name} keeps its adopted directory`
+        : `the data of claim ${member.name} is restored`,
+    ),
     ...missing.map((name) => `claim ${name} was deleted or lost its volume during the restore`),
   ];
-  const phase = missing.length === 0 ? 'Completed' : 'Failed';
+  const phase = missing.length === 0 && !members.some(isAdopted) ? 'Completed' : 'Failed';
   const status: RestoreStatus = {
     phase,
     message: results.join('; '),
@@ -314,7 +320,9 @@ function report(
   activity?: string,
 ): readonly Write[] {
   const retryOf = (member: TrackedMember) =>
-    member.state.error && `the restore failed and will be tried again: ${errorOf(member, view)}`;
+    historyLock(member.volume)
+      ? undefined
+      : member.state.error && `the restore failed and will be tried again: ${errorOf(member, view)}`;
   const lines = members.map((member) => `${member.name}: ${retryOf(member) ?? progressOf(member)}`);
   const status = { claims: members.map(({ state }) => state), message: activity ?? lines.join(' | '), ...changes };
   const shown = pending.flatMap((member) =>

@@ -1,7 +1,25 @@
-import { copyLocations, historyLock, isSameLocation, resources, volumeHistoryOf, withVolumeHistory } from '@berth/api';
+import {
+  copyLocations,
+  historyLock,
+  isSameLocation,
+  resources,
+  restoredAnnotation,
+  restoreSourceOf,
+  restoringAnnotation,
+  volumeHistoryOf,
+  withVolumeHistory,
+} from '@berth/api';
 import type { Controller, Now, View, Write } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';
-import { type ClaimedVolume, claimedVolume, claimKeyOf, copiesWrite, relocated, usersOf } from './claimed-volume.ts';
+import {
+  type ClaimedVolume,
+  claimedVolume,
+  claimKeyOf,
+  copiesWrite,
+  relocated,
+  usersOf,
+  type Volume,
+} from './claimed-volume.ts';
 import { podDeletion } from './pod-stopping.ts';
 
 const { nodes, persistentVolumeClaims, persistentVolumes } = resources;
@@ -38,9 +56,17 @@ function adoptionWrites(own: ClaimedVolume, view: View, now: Now): readonly Writ
   const message = `switched from ${location.directory} on node ${location.nodeName} to ${adoption.directory} on node ${adoption.nodeName}`;
   return [
     copiesWrite(
-      relocated(volume, node, { directory: adoption.directory, cause: 'adoption' }, now),
+      relocated(withoutRestore(volume), node, { directory: adoption.directory, cause: 'adoption' }, now),
       { move: undefined, standby: undefined, obsolete },
       { about: claim, type: 'Normal', reason: 'VolumeAdopted', message },
     ),
   ];
+}
+
+/** The administrator has chosen the data, so the restore that has locked the volume must not replace it. */
+function withoutRestore(volume: Volume): Volume {
+  const { [restoringAnnotation]: lock, ...others } = volume.metadata.annotations ?? {};
+  const source = restoreSourceOf(lock);
+  const annotations = { ...others, ...(source && { [restoredAnnotation]: source.id }) };
+  return { ...volume, metadata: { ...volume.metadata, annotations } };
 }

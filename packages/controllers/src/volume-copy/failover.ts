@@ -115,6 +115,8 @@ function storedDecision(group: StandbyGroup, view: View, now: Now): FailoverDeci
   if (predatesRestore(group) && !isFailoverRequested(group)) return reject('the standby copy is older than a restore');
   const target = targetOf(group);
   if (!isReady(target, view)) return reject(`node ${target}, which has the standby copy, is not ready`);
+  if (group.members.some(({ standby }) => standby.inventory))
+    return wait(`waiting for node ${target} to list its copies`);
   const obstacle = failoverObstacle(target, volumes, view);
   if (obstacle !== undefined) return reject(`the pods could not start on the standby copy: ${obstacle}`);
   if (volumes.some(({ copies }) => copies.move?.phase === 'Committing')) return wait('waiting for a move to finish');

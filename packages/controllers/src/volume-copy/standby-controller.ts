@@ -37,7 +37,7 @@ import {
   standbyWrites,
 } from './standby-group.ts';
 import { discarding, placementWrites } from './standby-placement.ts';
-import { pauseSecondsOf, refreshInMs, refreshWrites, resultWrites } from './standby-refresh.ts';
+import { inventoryWrites, pauseSecondsOf, refreshInMs, refreshWrites, resultWrites } from './standby-refresh.ts';
 import { checkWrites } from './volume-checks.ts';
 
 const { persistentVolumeClaims, persistentVolumes } = resources;
@@ -121,6 +121,7 @@ function plansFor(
 
 function groupWrites(group: StandbyGroup, view: View, now: Now): readonly Write[] {
   return firstOf(
+    () => inventoryWrites(group),
     () => resultWrites(group, now),
     () => placementWrites(group, view, now),
     () => standbyWrites(group.members, (member) => withSettings(member, group, view, now)),

@@ -2,6 +2,7 @@ import {
   awaitsRestore,
   type CopyAttempt,
   directoryCreatedAnnotation,
+  type FoundCopy,
   hasSucceeded,
   refreshTarget,
   sameValue,
@@ -125,6 +126,39 @@ function promotion(
   return [copiesWrite(volume, { standby: { ...rest, nodeName, complete, spare }, obsolete })];
 }
 
+/**
+ * In a new epoch, the node's records decide which directory is the complete copy: that of the latest refresh which
+ * `resultWrites` would have accepted. The first write decides for the whole group.
+ */
+export function inventoryWrites(group: StandbyGroup): readonly Write[] {
+  const asked = group.members.filter(({ standby }) => standby.inventory !== undefined);
+  if (asked.some(({ standby }) => standby.inventory?.copies === undefined)) return [];
+  const members = refreshedMembers(group);
+  const decided = members.find((member) => !asked.includes(member))?.standby.complete;
+  const chosen = decided ?? latestRefresh(members, group);
+  return standbyWrites(asked, (member) => {
+    const { inventory: _, ...standby } = withRefreshAttempt(member.standby, undefined);
+    const { directory } = usableCopies(member).find(({ startedMs }) => startedMs === chosen?.asOfMs) ?? {};
+    if (chosen === undefined || directory === undefined) return standby;
+    const { directory: former = `${directory}-spare`, durationMs = 0, predatesRestore } = standby.complete ?? {};
+    const complete = { ...chosen, directory, durationMs, ...(predatesRestore && { predatesRestore }) };
+    return { ...standby, complete, spare: directory === former ? standby.spare : former };
+  });
+}
+
+function usableCopies({ standby: { complete, inventory } }: StandbyMember): readonly FoundCopy[] {
+  return inventory?.copies?.filter(({ startedMs }) => startedMs >= (complete?.asOfMs ?? 0)) ?? [];
+}
+
+/** The attempts of one refresh have the same start time. */
+function latestRefresh(members: readonly StandbyMember[], group: StandbyGroup) {
+  const refreshes = [...Map.groupBy(members.flatMap(usableCopies), ({ startedMs }) => startedMs)]
+    .filter(([, copies]) => copies.length === members.length)
+    .map(([asOfMs, copies]) => ({ ...consistencyOf(copies, group), asOfMs, generation: asOfMs.toString(36) }))
+    .toSorted((a, b) => b.asOfMs - a.asOfMs);
+  return refreshes.find(({ isConsistent }) => isConsistent || pauseSecondsOf(group) === undefined) ?? refreshes[0];
+}
+
 /** Why no refresh of these volumes can start now. */
 export function refreshObstacle(members: readonly StandbyMember[], view: View): string | undefined {
   for (const member of members) {
@@ -141,7 +175,11 @@ export function refreshInMs(group: StandbyGroup, view: View, now: Now): number {
   const members = refreshedMembers(group);
   const attempts = attemptsOf(members);
   const isRunning = attempts.some(({ endedMs }) => endedMs === undefined);
-  if (members.length === 0 || isRunning || refreshObstacle(members, view) !== undefined)
+  // The spare directory may have the only complete copy.
+  const awaitsInventory = members.some(
+    ({ standby: { inventory, replacement } }) => inventory && !inventory.copies && !replacement,
+  );
+  if (members.length === 0 || isRunning || awaitsInventory || refreshObstacle(members, view) !== undefined)
     return Number.POSITIVE_INFINITY;
   const intervalMs = 1_000 * Math.min(...members.map(({ request }) => request.intervalSeconds));
   if (attempts.length > 0) {
@@ -169,7 +207,9 @@ export function refreshWrites(group: StandbyGroup, view: View, now: Now): readon
     id: uniqueSuffix(members[0].volume, now),
     directories: members.map(({ location }) => location.directory),
   };
-  return standbyWrites(members, ({ standby, volume }) =>
-    withRefreshAttempt(standby, { ...newAttempt(volume, 'standby', now), refresh }),
+  return standbyWrites(group.members, ({ standby: { inventory: _, ...standby }, volume }) =>
+    members.some((each) => each.volume === volume)
+      ? withRefreshAttempt(standby, { ...newAttempt(volume, 'standby', now), refresh })
+      : standby,
   );
 }

@@ -154,7 +154,7 @@ export class VolumeTasks {
     const { directories, disk } = this.#options;
     const path = this.#staging(task.directory);
     const marker = directories.own(join(path, `complete-${checked(task.id)}`));
-    if (existsSync(marker)) return;
+    if (existsSync(marker) || this.#isCommitted(task)) return;
     await disk.mark();
     await removeStagedFiles(this.#options, volumeOf(task), task.directory);
     await this.#restoreInto(path, task, context);
@@ -170,23 +170,31 @@ export class VolumeTasks {
   }
 
   /** Can be repeated after an interruption at any point. */
-  async #commit({ claim, directory, id, isNew, namespace }: Task<'commit'>): Promise<void> {
+  async #commit(task: Task<'commit'>): Promise<void> {
+    const { claim, directory, id, namespace } = task;
+    const isCommitted = this.#isCommitted(task);
     const { directories, runningPods } = this.#options;
     const staging = this.#staging(directory);
     const own = (name: string): string => directories.own(join(staging, name));
-    if (!existsSync(own(`complete-${checked(id)}`))) throw new Error('the restored files are not complete');
+    if (!isCommitted && !existsSync(own(`complete-${checked(id)}`)))
+      throw new Error('the restored files are not complete');
     const user = runningPods().find((running) => usesClaim(running, namespace, [claim]));
-    if (user !== undefined) throw new Error(`pod ${user.pod.metadata.name} still uses the volume`);
+    if (user !== undefined && !isCommitted) throw new Error(`pod ${user.pod.metadata.name} still uses the volume`);
     const volume = directories.persistentVolume(directory);
-    const isTaken = existsSync(directories.own(volume));
-    if (existsSync(own('new')) && !(isTaken && isNew)) {
-      if (isTaken)
+    if (existsSync(own('new')) && !isCommitted) {
+      if (existsSync(directories.own(volume)))
         await this.#options.applyQuota(await displaceDirectory(directories, directory, `${namespace}/${claim}`));
       await rename(own('new'), directories.own(volume));
     }
-    await this.#options.sync(staging);
+    await this.#options.sync(directories.persistent);
     await this.#remove(staging);
     await this.#options.applyQuota(volume);
+  }
+
+  /** A restored state repeats a restore whose backup may be gone by now. */
+  #isCommitted({ directory, isNew }: Task<'commit' | 'stage'>): boolean {
+    const { directories } = this.#options;
+    return isNew === true && existsSync(directories.own(directories.persistentVolume(checked(directory))));
   }
 
   /** Only root can enter `path`, so nothing interferes with restic. It is removed if the restore fails. */

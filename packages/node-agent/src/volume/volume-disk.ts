@@ -129,7 +129,7 @@ export class VolumeDisk {
       directory: each.folder,
       claim: `${each.claimNamespace}/${each.claimName}`,
     }));
-    const message = `${this.#directories.persistent} ${missingDirectoriesText(names)} Restore them from a backup, or delete the claims`;
+    const message = `${this.#directories.persistent} ${missingDirectoriesText(names)} If "berth volume list" shows no orphaned directory with their data, restore them from a backup, or delete the claims`;
     return { reason: 'DirectoryMissing', message };
   }
 
@@ -142,7 +142,7 @@ export class VolumeDisk {
       names.push(claim === '' ? name : `${name} (claim ${claim})`);
     }
     if (names.length === 0) return undefined;
-    const message = `${this.#directories.persistent} has directories without a PersistentVolume: ${someOf(names)}. Adopt them with "berth volume adopt", or move or delete them`;
+    const message = `${this.#directories.persistent} has directories without a PersistentVolume: ${someOf(names)}. They may have the latest data of a claim: adopt them with "berth volume adopt", or check their content before you delete them`;
     return { reason: 'DirectoryWithoutVolume', message };
   }
 

@@ -1,4 +1,12 @@
-import { type DirectoryRole, type PersistentVolume, withVolumeHistory } from '@berth/api';
+import {
+  type DirectoryRole,
+  localVolumeDriver,
+  type PersistentVolume,
+  validRole,
+  volumeHistoryOf,
+  withDirectoryFinding,
+  withVolumeHistory,
+} from '@berth/api';
 import { expect, test } from 'vitest';
 import {
   type DirectoryRecord,
@@ -92,6 +100,8 @@ test.each<[DirectoryRecord | undefined, DirectoryRole | undefined, string]>([
   [incomplete, undefined, ''],
   [used, valid(5), ''],
   [used, undefined, 'used'],
+  [{ ...used, generation: 0 }, undefined, 'used'],
+  [{ ...used, generation: 0 }, valid(0), ''],
   [{ ...used, volume: 'other' }, valid(5), 'used'],
   [abandoned, valid(4), 'abandoned'],
   [abandoned, former(5), ''],
@@ -109,4 +119,24 @@ test('a snapshot gets no record, and is reported only if it is missing', () => {
   const role = { kind: 'snapshot', volume: 'u', taskId: 't' } as const;
   expect([recordForRole(unrecorded, role, 0), findingsOf('d', unrecorded, role)]).toEqual([undefined, []]);
   expect(findingsOf('d', undefined, role)).toEqual([{ directory: 'd', volume: 'u', taskId: 't', state: 'missing' }]);
+});
+
+test('a claim that is provisioned again does not ignore the directories of its earlier volume', () => {
+  const name = 'pvc-00000000-0000-4000-8000-000000000000';
+  const provisioned = (volumeHandle: string): PersistentVolume => ({
+    ...volumeAt(0),
+    metadata: { name, uid: 'new' },
+    spec: { csi: { driver: localVolumeDriver, volumeHandle, volumeAttributes: { node: 'a' } } },
+  });
+  const again = provisioned(name);
+  const conflict = (nodeName: string, directory: string, record: object, volume = again) =>
+    volumeHistoryOf(withDirectoryFinding(volume, nodeName, { ...used, ...record, directory })).conflict;
+  expect(mountRefusal(abandoned, again)).toContain('is older than the record');
+  expect(recordForRole(abandoned, validRole(again), 0)).toBeUndefined();
+  expect(conflict('a', name, abandoned)).toEqual({ generation: 5 });
+  expect(conflict('a', `${name}-restored`, used)?.newer?.directory).toBe(`${name}-restored`);
+  expect(conflict('b', name, { generation: 0 })?.newer?.nodeName).toBe('b');
+  expect(mountRefusal(used, again) ?? conflict('a', name, used) ?? conflict('b', 'other', used)).toBeUndefined();
+  for (const chosen of [provisioned(`${name}-7`), withVolumeHistory(again, { generation: 6 })])
+    expect(mountRefusal(abandoned, chosen) ?? conflict('b', name, used, chosen)).toBeUndefined();
 });

@@ -76,3 +76,16 @@ test.each([
     expect([...events, nowMs]).toEqual(['evict a', 'evict b', 'kill 0 at 5000', 'kill 1 at 5000', endMs]);
   },
 );
+
+test('an inventory has only the complete copies that exist', async () => {
+  await using scratch = await temporaryDirectory('failover');
+  const volumes = join(scratch.path, 'volumes');
+  const records = { whole: 'complete standby-1 true {"captureId":"c"}', partial: 'incomplete\n', gone: 'complete x' };
+  for (const name of ['.copies', 'whole', 'partial']) mkdirSync(join(volumes, name), { recursive: true });
+  for (const [name, text] of Object.entries(records)) writeFileSync(join(volumes, '.copies', name), text);
+  expect(
+    await openSource(scratch.path).check({ kind: 'check', directory: 'gone', inventory: Object.keys(records) }),
+  ).toEqual({
+    copies: { whole: { taskId: 'standby-1', result: { captureId: 'c' }, isTrusted: true } },
+  });
+});

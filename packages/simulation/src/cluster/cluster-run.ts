@@ -61,7 +61,7 @@ export async function runScenario(
   if (scenario.settings.isCompared && observer.violation === undefined && run.outcome !== undefined) {
     const reference = new ClusterRun(withoutFaults(scenario), false);
     await reference.execute();
-    observer.recoveries = 0;
+    observer.isRecovering = false;
     const { violation } = reference.observer;
     if (violation !== undefined) observer.fail(violation.invariant, `without faults, ${violation.message}`);
     else if (reference.outcome !== undefined && reference.outcome !== run.outcome)

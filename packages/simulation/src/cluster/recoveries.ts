@@ -1,4 +1,4 @@
-import { resources } from '@berth/api';
+import { type Backup, resources } from '@berth/api';
 import { restoredClusterChanges } from '@berth/control-plane';
 import type { Cluster } from './hosts/cluster.ts';
 import type { NodeHost } from './hosts/node-host.ts';
@@ -7,7 +7,7 @@ import type { Observer } from './invariants/observer.ts';
 import { conditionOf } from './invariants/stored-state.ts';
 import type { Problem } from './invariants/violation.ts';
 import type { Recovery } from './scenario/scenario.ts';
-import { consistentCopies } from './volumes/database.ts';
+import { consistentCopies, type DatabaseVolume, databaseVolumes } from './volumes/database.ts';
 import { DiskEvents } from './volumes/disk-events.ts';
 import { signature } from './volumes/server-tasks.ts';
 
@@ -51,8 +51,12 @@ export class Recoveries {
   plan(recovery: Recovery): void {
     const planned: Planned = { ...recovery };
     this.#planned.unshift(planned);
+    this.#save(planned);
+  }
+
+  #save(planned: Planned): void {
     const { process, running } = this.#cluster.leader ?? {};
-    if (running === undefined || recovery.kind === 'recover') return;
+    if (running === undefined || planned.kind === 'recover') return;
     process
       ?.later(0, async () => {
         const pieces: Uint8Array[] = [];
@@ -66,6 +70,14 @@ export class Recoveries {
     using _checks = this.#cluster.environment.virtual.timers.every(sampleMs, () => this.#checkSessions());
     const backup = this.#backup();
     const disks = new DiskEvents(this.#cluster, this.#observer, this.#waits.runFor);
+    const completed = this.#observer.state.of(resources.backups).list();
+    const { volumes } = this.#cluster.environment;
+    if (volumes !== undefined) volumes.recoveredBackups = completed.map(({ metadata }) => metadata.uid);
+    using _backups = this.#observer.onCommit(() => this.#checkBackups(completed));
+    this.#observer.isRecovering = true;
+    const [first] = this.#planned;
+    if (first?.rescueStep !== undefined)
+      await disks.rescueClaim((step) => step === first.rescueStep && this.#save(first));
     for (const planned of this.#planned) {
       if (this.#observer.violation !== undefined) return;
       const candidates = this.#cluster.servers.filter(
@@ -73,20 +85,30 @@ export class Recoveries {
       );
       const server = candidates[planned.pick % candidates.length] as ServerHost;
       await this.#recover(server, planned, backup);
+      await disks.deletePod();
       if (this.#observer.violation === undefined) await this.#returnOthers(server, planned);
     }
     await disks.adoptLatest();
+    if (completed.some(({ spec }) => spec.schedule)) await disks.runSchedule();
     await disks.replaceStandbyDisk(this.#planned[0]?.pick ?? 0);
   }
 
-  async #recover(server: ServerHost, { kind, snapshot }: Planned, backup: ClusterRestore): Promise<void> {
+  async #recover(
+    server: ServerHost,
+    { delaysDatabase, kind, snapshot }: Planned,
+    backup: ClusterRestore,
+  ): Promise<void> {
     const { nodes, servers } = this.#cluster;
     const observer = this.#observer;
     const keepsNodes = snapshot === undefined || kind !== 'restore';
     const lostNodes = keepsNodes ? [] : nodes;
     observer.note(() => `RECOVERY ${snapshot === undefined ? 'recover' : kind} on ${server.host.name}`);
     observer.recoveries++;
-    this.#cutPower([...servers, ...lostNodes]);
+    const volumes = databaseVolumes(observer.state);
+    const delayed = nodes.filter(
+      ({ host }) => keepsNodes && delaysDatabase && host.name === volumes[0]?.location.nodeName,
+    );
+    this.#cutPower([...servers, ...lostNodes, ...delayed]);
     await this.#waits.until('after the loss of the servers', () =>
       nodes.flatMap(({ host, running }) => (running?.session.connected ? [problem(`${host.name} has a session`)] : [])),
     );
@@ -94,21 +116,29 @@ export class Recoveries {
     this.#histories.set(server, observer.recoveries);
     const recovered =
       snapshot === undefined
-        ? server.recover()
-        : server.restore({
-            snapshot: streamOf(snapshot),
-            // Without their revocations, the nodes register as if they had joined with a new token.
-            amend: (values) =>
-              restoredClusterChanges({ ...backup, keepsNodes }, values).filter(
-                (change) => change.kind !== 'put' || change.key.startsWith('/registry/'),
-              ),
-          });
+        ? server.recover(backup.note)
+        : server.restore(
+            {
+              snapshot: streamOf(snapshot),
+              // Without their revocations, the nodes register as if they had joined with a new token.
+              amend: (values) =>
+                restoredClusterChanges({ ...backup, keepsNodes }, values).filter(
+                  (change) => change.kind !== 'put' || change.key.startsWith('/registry/'),
+                ),
+            },
+            backup.note,
+          );
     recovered.then(
       () => {
         for (const each of [server, ...lostNodes]) each.start();
       },
       (error: unknown) => observer.crashed('the recovery', error),
     );
+    for (const node of delayed) {
+      await this.#waits.runFor(3 * settleMs);
+      this.#checkStandbys(volumes);
+      node.start();
+    }
     await this.#settle('after the recovery', server);
   }
 
@@ -143,6 +173,26 @@ export class Recoveries {
       ),
     );
     await this.#waits.runFor(settleMs);
+  }
+
+  #checkBackups(completed: readonly Backup[]): void {
+    const copiesOf = (backup: Backup) =>
+      consistentCopies(backup)
+        .map(({ snapshot }) => snapshot)
+        .join();
+    for (const backup of this.#observer.state.of(resources.backups).list()) {
+      const before = completed.find(({ metadata }) => metadata.uid === backup.metadata.uid);
+      if (before?.status?.phase === 'Completed' && ![copiesOf(before), ''].includes(copiesOf(backup)))
+        this.#observer.fail(27, `the completed backup ${backup.metadata.name} has other data now`);
+    }
+  }
+
+  #checkStandbys(before: readonly DatabaseVolume[]): void {
+    for (const [index, { standby }] of databaseVolumes(this.#observer.state).entries()) {
+      const latest = before[index]?.standby?.complete;
+      if (latest && standby?.complete && standby.spare === latest.directory && standby.complete.asOfMs < latest.asOfMs)
+        this.#observer.fail(29, `a failover would discard the latest standby copy ${latest.directory}`);
+    }
   }
 
   #checkSessions(): void {

@@ -179,6 +179,32 @@ const recoveryBugs: readonly Mutant[] = [
     "if (record?.state !== 'complete')",
     "if (asOfMs > 0) return undefined;\nif (record?.state !== 'complete')",
   ]),
+  mutant('V4', 'a restored state repeats a deletion that the user had withdrawn', [
+    'control-plane/src/recovery/unfinished-work.ts',
+    'deletions.includesVolume(volume)',
+    'false',
+  ]),
+  mutant('V5', 'a restored state repeats a completed backup', [
+    'control-plane/src/recovery/unfinished-work.ts',
+    '!isBackupFinished(each)',
+    'false',
+  ]),
+  mutant(
+    'V6',
+    'a restored state repeats a restore after an adoption',
+    ['control-plane/src/recovery/unfinished-work.ts', '...abortRestores(state)', '...[]'],
+    ['controllers/src/volume-copy/adoption-controller.ts', 'withoutRestore(volume),', 'volume,'],
+  ),
+  mutant('V7', 'a restored state names the older standby copy', [
+    'control-plane/src/recovery/unfinished-work.ts',
+    'withStandbyInventory(stored, nowMs)',
+    'stored',
+  ]),
+  mutant('V8', 'a schedule removes a backup directly after a recovery', [
+    'control-plane/src/backup/backup-expiry.ts',
+    '!precedesRecovery(work, entry)',
+    'true',
+  ]),
   mutant('F1', 'a standby copy is not stopped when it fills the disk', [
     'node-agent/src/volume/space/volume-space.ts',
     'if (disk.freeBytes < reserveBytes(disk) *',

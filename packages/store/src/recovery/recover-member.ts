@@ -3,7 +3,7 @@ import type { World } from '@berth/world';
 import { PromiseFile } from '../consensus/promise-file.ts';
 import type { Disk } from '../host/disk.ts';
 import type { MemberAddress } from '../store.ts';
-import { startEpoch } from './epoch-start.ts';
+import { type Amendment, startEpoch } from './epoch-start.ts';
 import { soloBase } from './solo-configuration.ts';
 import {
   closeStopped,
@@ -29,6 +29,7 @@ export interface RecoverOptions {
   readonly afterRevision?: number | undefined;
   /** Default: the real disk. */
   readonly disk?: Disk;
+  readonly amend?: Amendment;
 }
 
 /**
@@ -67,11 +68,16 @@ export async function recoverMember(options: RecoverOptions): Promise<MemberInsp
 async function recorded(
   { state }: StoppedMember,
   inspection: MemberInspection,
-  { afterRevision, world }: RecoverOptions,
+  { afterRevision, amend, world }: RecoverOptions,
 ): Promise<LogBase> {
   const key = `${recoveryPrefix}${String(world.clock.wallMs()).padStart(15, '0')}`;
   const value = Buffer.from(JSON.stringify(inspection));
-  await startEpoch(state, world, { changes: [{ kind: 'put', key, value }], cause: 'operator:recover', afterRevision });
+  await startEpoch(state, world, {
+    changes: [{ kind: 'put', key, value }],
+    cause: 'operator:recover',
+    afterRevision,
+    amend,
+  });
   return { ...state.position, index: indexAfter(state.position.index) };
 }
 

@@ -11,7 +11,7 @@ import { importSnapshot } from '../snapshot/snapshot-import.ts';
 import { snapshotFile } from '../snapshot/snapshot-reading.ts';
 import { startOf } from '../state/state-writer.ts';
 import type { KeyRange, KeyValue, MemberAddress, Operation } from '../store.ts';
-import { startEpoch } from './epoch-start.ts';
+import { type Amendment, startEpoch } from './epoch-start.ts';
 import { soloBase } from './solo-configuration.ts';
 import { lastRestoreKey } from './stored-epoch.ts';
 
@@ -25,8 +25,7 @@ export interface RestoreOptions {
   readonly dataDirectory: string;
   /** The server that will run on it. */
   readonly member: Omit<MemberAddress, 'memberId'>;
-  /** Changes to the restored state, made in the transaction that records the restore. */
-  readonly amend?: (valuesIn: Restored['valuesIn']) => readonly Operation[];
+  readonly amend?: Amendment;
 }
 
 export interface Restored {
@@ -60,11 +59,8 @@ export async function restoreSnapshot(options: RestoreOptions): Promise<Restored
   const valuesIn = (range: KeyRange): readonly KeyValue[] =>
     machine.space.present.slice(boundedRange(range), Number.POSITIVE_INFINITY);
   const record = Buffer.from(JSON.stringify({ revision: meta.revision, wallMs: meta.wallMs }));
-  const changes: Operation[] = [
-    { kind: 'put', key: lastRestoreKey, value: record },
-    ...(options.amend?.(valuesIn) ?? []),
-  ];
-  await startEpoch(state, world, { changes, cause: 'operator:restore' });
+  const changes: Operation[] = [{ kind: 'put', key: lastRestoreKey, value: record }];
+  await startEpoch(state, world, { amend: options.amend, changes, cause: 'operator:restore' });
   state.persist();
   await state.close();
   await writeFirstLog(directory.log, base, firstStateDirectory, disk);

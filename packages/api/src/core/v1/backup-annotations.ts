@@ -152,3 +152,8 @@ export function withoutVolumeState(annotations: ObjectMeta['annotations'] = {}):
   const { node, ...placement } = volumePlacementOf({ metadata: { annotations } }) ?? {};
   return node === undefined ? kept : { ...kept, [volumePlacementAnnotation]: JSON.stringify(placement) };
 }
+
+/** On a BackupTarget: when the last epoch began. */
+export const recoveredAtAnnotation = 'berth.dev/recovered-at';
+/** For this long, schedules remove no backup from before that time. */
+export const recoveryRetentionDays = 7;

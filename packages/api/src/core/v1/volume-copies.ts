@@ -90,6 +90,9 @@ export interface VolumeCheck {
   readonly faultSinceMs?: number;
 }
 
+/** A directory of a standby, and the attempt that has completed it. */
+export type FoundCopy = CopyAttempt & { readonly directory: string };
+
 /** A standby has two directories, and a refresh writes only into the one that is not the complete copy. */
 export interface VolumeStandby {
   readonly nodeName: string;
@@ -106,6 +109,8 @@ export interface VolumeStandby {
   readonly targetCheck?: VolumeCheck;
   /** In a failover from a connected node: its agent has to confirm that the volume's containers have ended. */
   readonly release?: { readonly id: string; readonly isConfirmed: boolean };
+  /** In a new epoch: the question to the standby's agent which copies it has. `copies` is its answer. */
+  readonly inventory?: { readonly id: string; readonly copies?: readonly FoundCopy[] };
   readonly lastError?: string;
   /** The longest time for which containers are paused for a refresh. */
   readonly pauseSeconds?: number;
@@ -205,6 +210,15 @@ export function afterRestore(standby: VolumeStandby): VolumeStandby {
     ...withRefreshAttempt(standby, attempt && { ...attempt, predatesRestore: true }),
     ...(complete && { complete: { ...complete, predatesRestore: true } }),
   };
+}
+
+/** The two directories may have changed roles since a recovered state was written. */
+export function withStandbyInventory<T extends Annotated>(volume: T, nowMs: number): T {
+  const { standby, ...copies } = volumeCopiesOf(volume);
+  if (standby === undefined || standby.isFailingOver === true) return volume;
+  const { targetCheck: _, ...idle } = withRefreshAttempt(standby, undefined);
+  const inventory = { id: `inventory-${Math.floor(nowMs).toString(36)}-${volume.metadata.uid}` };
+  return withVolumeCopies(volume, { ...copies, standby: { ...idle, inventory } });
 }
 
 /** Every directory in the record. */

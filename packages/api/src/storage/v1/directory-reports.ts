@@ -17,7 +17,13 @@ import { localVolumeLocation } from './local-volume.ts';
 
 /** What the stored state says about a directory. `volume` is the UID of the PersistentVolume or VolumeSnapshotContent. */
 export type DirectoryRole =
-  | { readonly kind: 'valid'; readonly volume: string; readonly generation: number; readonly isCopy: boolean }
+  | {
+      readonly kind: 'valid';
+      readonly volume: string;
+      readonly generation: number;
+      readonly isCopy: boolean;
+      readonly isOriginal?: true;
+    }
   | { readonly kind: 'former'; readonly volume: string; readonly generation: number; readonly isReplaced: boolean }
   | { readonly kind: 'standby'; readonly volume: string; readonly asOfMs: number }
   | { readonly kind: 'snapshot'; readonly volume: string; readonly taskId: string };
@@ -36,7 +42,32 @@ export const directorySection: Section<DirectoryRole, { readonly findings: reado
 
 export function validRole(volume: PersistentVolume): DirectoryRole & { readonly kind: 'valid' } {
   const { generation, isCopy = false } = volumeHistoryOf(volume);
-  return { kind: 'valid', volume: volume.metadata.uid ?? '', generation, isCopy };
+  return {
+    kind: 'valid',
+    volume: volume.metadata.uid ?? '',
+    generation,
+    isCopy,
+    ...(isOriginal(volume) && { isOriginal: true }),
+  };
+}
+
+/**
+ * Whether the volume names the directory that it was provisioned with. A claim that was unbound in a restored state gets
+ * a volume with the same name and another UID, so the records of that earlier volume count too.
+ */
+function isOriginal(volume: PersistentVolume): boolean {
+  const name = provisionedName(localVolumeLocation(volume)?.directory ?? '');
+  return (
+    name !== undefined &&
+    name === volume.metadata.name &&
+    name === volume.spec?.csi?.volumeHandle &&
+    volumeHistoryOf(volume).generation === 0
+  );
+}
+
+/** The name of the provisioned volume that a directory was made for. */
+export function provisionedName(directory: string): string | undefined {
+  return /^pvc-[\da-f-]{36}/.exec(directory)?.[0];
 }
 
 export function directoryRoles(stored: PersistentVolume): readonly (CopyLocation & { readonly role: DirectoryRole })[] {
@@ -108,8 +139,13 @@ export function withDirectoryFinding<T extends PersistentVolume>(
   nodeName: string,
   finding: Exclude<DirectoryFinding, { readonly state: 'missing' }>,
 ): T {
-  if (finding.volume !== volume.metadata.uid) return volume;
   const location = { nodeName, directory: finding.directory };
+  const isOwn = finding.volume === volume.metadata.uid;
+  const isElsewhere =
+    finding.state === 'abandoned' ||
+    (finding.state === 'used' && !isSameLocation(location, localVolumeLocation(volume)));
+  if (!isOwn && !(isElsewhere && isOriginal(volume) && provisionedName(finding.directory) === volume.metadata.name))
+    return volume;
   if ('asOfMs' in finding) {
     const { standby, ...copies } = volumeCopiesOf(volume);
     if (standby?.nodeName !== nodeName || standby.complete?.asOfMs !== finding.asOfMs) return volume;
@@ -123,10 +159,10 @@ export function withDirectoryFinding<T extends PersistentVolume>(
     const isCurrent = generation === stored && isSameLocation(location, localVolumeLocation(volume));
     return isCurrent && conflict === undefined ? withConflict(volume, { generation }) : volume;
   }
-  if (generation <= settled || former.some((each) => each.generation === generation)) return volume;
+  if ((isOwn && generation <= settled) || former.some((each) => each.generation === generation)) return volume;
   const newer = state === 'used' && { newer: location };
   const namesDirectory = newer && generation === conflict?.generation && conflict.newer === undefined;
-  return generation > (conflict?.generation ?? 0) || namesDirectory
+  return generation > (conflict?.generation ?? -1) || namesDirectory
     ? withConflict(volume, { generation, ...newer })
     : volume;
 }

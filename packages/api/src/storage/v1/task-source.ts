@@ -33,7 +33,12 @@ export type ResticTask<Repository = RepositoryName> =
   /** Restores into a temporary directory, compares the files with the snapshot, and removes them. */
   | ({ readonly kind: 'verify' } & SavedDirectory<Repository>)
   /** Restores beside the volume's directory, which stays as it is. */
-  | ({ readonly kind: 'stage'; readonly directory: string; readonly id: string } & SavedDirectory<Repository>)
+  | ({
+      readonly kind: 'stage';
+      readonly directory: string;
+      readonly id: string;
+      readonly isNew?: boolean;
+    } & SavedDirectory<Repository>)
   /** Gives the staged files the name of the directory. Fails while a pod runs with the claim. */
   | {
       readonly kind: 'commit';

@@ -3,10 +3,12 @@ import { isFields, isText } from '../../core/v1/json-annotation.ts';
 import type { PersistentVolume } from '../../core/v1/persistent-volume.ts';
 import {
   type CopyAttempt,
+  type FoundCopy,
   type GroupRefresh,
   type ObsoleteCopy,
   refreshTarget,
   type VolumeCheck,
+  type VolumeStandby,
   volumeCopiesOf,
   withRefreshAttempt,
   withVolumeCopies,
@@ -61,6 +63,8 @@ export interface CheckTask {
   readonly directory: string;
   /** The directory has to be a complete standby copy from this time. */
   readonly asOfMs?: number;
+  /** Asks instead for `copies`: the `taskId` and `result` of each of these directories that is a complete copy, by name. */
+  readonly inventory?: readonly string[];
 }
 
 /** Stops the claim's pods, also without the container engine. It is done when none of their processes is left. */
@@ -103,7 +107,11 @@ export function volumeTasks(volume: PersistentVolume): readonly AssignedVolumeTa
   };
   if (move !== undefined) copy(move.attempt, move.target, { mode: move.phase === 'Verifying' ? 'final' : 'first' });
   if (standby === undefined) return tasks;
-  const { check, complete, fence, pauseSeconds, release, targetCheck } = standby;
+  const { check, complete, fence, inventory, pauseSeconds, release, targetCheck } = standby;
+  if (inventory && inventory.copies === undefined) {
+    const task = { kind: 'check', directory: standby.spare, inventory: directoriesOf(standby) } as const;
+    tasks.push({ id: inventory.id, nodeName: standby.nodeName, task });
+  }
   if (complete && targetCheck && targetCheck.endedMs === undefined) {
     const { asOfMs, directory } = complete;
     tasks.push({ id: targetCheck.id, nodeName: standby.nodeName, task: { kind: 'check', directory, asOfMs } });
@@ -143,6 +151,9 @@ export function withTaskReports<T extends PersistentVolume>(
     const check: VolumeCheck | undefined = standby?.[field];
     if (standby && check) standby = { ...standby, [field]: withCheckReport(check, reportOf(check.id), nowMs) };
   }
+  const found = reportOf(standby?.inventory?.id);
+  if (standby?.inventory && found && found.state !== 'running')
+    standby = { ...standby, inventory: { ...standby.inventory, copies: foundCopies(standby, found) } };
   if (standby?.release !== undefined && reportOf(standby.release.id)?.state === 'done')
     standby = { ...standby, release: { ...standby.release, isConfirmed: true } };
   if (standby?.fence !== undefined && reportOf(standby.fence.id)?.state === 'done')
@@ -164,6 +175,30 @@ function withReport(attempt: CopyAttempt, report: TaskReport | undefined, nowMs:
     ...(isText(captureId) && { captureId: captureId.slice(0, textLengthMax) }),
     ...(isText(inconsistency) && { inconsistency: inconsistency.slice(0, textLengthMax) }),
   };
+}
+
+function directoriesOf({ complete, spare }: VolumeStandby): readonly string[] {
+  return complete === undefined ? [spare] : [spare, complete.directory];
+}
+
+/** A copy with a later time is ignored, because it could not be formatted. */
+const startMsMax = 2 ** 47;
+
+/** Empty for an agent of 0.2.0. */
+function foundCopies(standby: VolumeStandby, report: TaskReport): readonly FoundCopy[] {
+  const { copies } = report.state === 'done' && isFields(report.result) ? report.result : {};
+  return directoriesOf(standby).flatMap((directory) => {
+    const copy = isFields(copies) && copies[directory];
+    const { result, taskId } = isFields(copy) ? copy : {};
+    const startedMs = isText(taskId) ? copyStartMs(taskId) : Number.NaN;
+    if (!(startedMs < startMsMax)) return [];
+    return { ...withReport({ id: directory, startedMs }, { state: 'done', result }, startedMs), directory };
+  });
+}
+
+/** The ID of a copy task has its start time after the first hyphen. */
+export function copyStartMs(taskId: string): number {
+  return Number.parseInt(taskId.split('-')[1] ?? '', 36);
 }
 
 /** Longer texts in a node's result are cut off, because they are stored in an annotation. */

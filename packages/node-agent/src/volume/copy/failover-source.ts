@@ -8,7 +8,7 @@ import type { PodDirectories } from '../pod-directories.ts';
 import { readRecord } from '../records/directory-records.ts';
 import { standbyFault } from '../records/directory-rules.ts';
 import type { VolumeDisk } from '../volume-disk.ts';
-import { checkedPath, podsMounting } from './copy-records.ts';
+import { checkedPath, finishedCopy, podsMounting } from './copy-records.ts';
 
 /** The time that containers get to stop by themselves. Their data is given up, so they have nothing to save. */
 const killDelayMs = 5_000;
@@ -19,7 +19,7 @@ const faultCodes = ['ENOENT', 'ENOTDIR', 'EIO'];
 export interface FailoverSourceOptions {
   readonly commands: Pick<HostCommands, 'readMountTable'>;
   readonly directories: PodDirectories;
-  readonly disk: Pick<VolumeDisk, 'require'>;
+  readonly disk: Pick<VolumeDisk, 'list' | 'require'>;
   engineResponds(): boolean;
   pods(): readonly Pod[];
   /** The IDs of a pod's containers, as last seen in the engine. */
@@ -39,8 +39,18 @@ export class FailoverSource {
   }
 
   /** `fault` says why pods cannot use the volume here. */
-  async check({ asOfMs, directory }: CheckTask): Promise<{ readonly fault?: string }> {
+  async check({
+    asOfMs,
+    directory,
+    inventory,
+  }: CheckTask): Promise<{ readonly fault?: string; readonly copies?: object }> {
     const { directories, disk, engineResponds } = this.#options;
+    if (inventory !== undefined) {
+      const copies: Record<string, unknown> = {};
+      for (const name of await disk.list())
+        if (inventory.includes(name)) copies[name] = await finishedCopy(directories, name);
+      return { copies };
+    }
     const path = checkedPath(directories, directory);
     if (!engineResponds()) return { fault: 'the container engine is not responding' };
     const fault = await disk.require().then(() => undefined, messageOf);

@@ -55,10 +55,12 @@ export class DirectoryReporter {
       const record = present.has(directory) ? await update(directory, change).catch(() => undefined) : undefined;
       all.push(...findingsOf(directory, record, role));
     }
-    // At the size limit of a report, the intact copies are left out first.
+    // At the size limit of a report, intact copies and orphans that never switched are left out first.
+    const isMinor = (each: DirectoryFinding) =>
+      each.state === 'complete' || (each.state === 'used' && each.generation === 0);
     let bytes = '{"findings":[]}'.length;
     const findings = all
-      .toSorted((a, b) => Number(a.state === 'complete') - Number(b.state === 'complete'))
+      .toSorted((a, b) => Number(isMinor(a)) - Number(isMinor(b)))
       .filter((finding) => {
         bytes += JSON.stringify(finding).length + 1;
         return bytes <= sectionReportBytesMax;

@@ -1,5 +1,6 @@
 import {
   awaitsRestore,
+  copyStartMs,
   type DirectoryFinding,
   type DirectoryRole,
   type PersistentVolume,
@@ -75,7 +76,11 @@ export function movedRecord(record: DirectoryRecord): DataRecord | undefined {
 
 function contradiction(record: DirectoryRecord | undefined, role: ReturnType<typeof validRole>): string | undefined {
   if (record?.state === 'incomplete' && role.isCopy) return 'names an incomplete copy (see "berth status")';
-  const isLater = isData(record) && record.volume === role.volume && record.generation > role.generation;
+  const isLater =
+    isData(record) &&
+    (record.volume === role.volume
+      ? record.generation > role.generation
+      : record.state === 'abandoned' && role.isOriginal);
   return isLater ? 'is older than the record of its directory on this node (see "berth status")' : undefined;
 }
 
@@ -107,10 +112,7 @@ export function recordForRole(record: DirectoryRecord, role: DirectoryRole, nowM
 /** Why the directory is not a complete copy with every change before `asOfMs`. */
 export function standbyFault(record: DirectoryRecord | undefined, asOfMs: number): string | undefined {
   if (record?.state !== 'complete') return `its directory is ${record?.state ?? 'missing'}`;
-  // The ID of a copy task has its start time after the first hyphen.
-  return Number.parseInt(record.taskId.split('-')[1] ?? '', 36) < asOfMs
-    ? 'its directory has an older copy'
-    : undefined;
+  return copyStartMs(record.taskId) < asOfMs ? 'its directory has an older copy' : undefined;
 }
 
 /** What the node reports about one directory. */
@@ -130,6 +132,6 @@ export function findingsOf(
     findings.push({ directory, volume: role.volume, generation: role.generation, state: record.state });
   if (!isData(record) || record.volume === undefined) return findings;
   const { generation, state, volume } = record;
-  const known = role?.volume === volume && role.kind !== 'standby' ? role.generation : 0;
+  const known = role?.volume === volume && role.kind !== 'standby' ? role.generation : -1;
   return generation > known ? [...findings, { directory, volume, generation, state }] : findings;
 }

@@ -4,6 +4,8 @@ import {
   openCore,
   openGatewayCore,
   placeholderSigner,
+  recoverState,
+  restoreState,
   ServerClients,
   startCoreLoops,
 } from '@berth/control-plane';
@@ -16,8 +18,6 @@ import {
   openEmbeddedStore,
   PeerCredentials,
   type RestoreOptions,
-  recoverMember,
-  restoreSnapshot,
   runCore,
 } from '@berth/store';
 import type { RpcNetwork } from '@berth/wire';
@@ -105,18 +105,18 @@ export class ServerHost implements ClusterHost {
   }
 
   /** Runs `berth recover` on the stopped server. */
-  async recover(): Promise<void> {
+  async recover(note: (text: string) => void): Promise<void> {
     const process = this.#newProcess();
-    await recoverMember({ world: process.world, disk: this.disk.openedBy(process), dataDirectory });
+    await recoverState({ note, world: process.world, disk: this.disk.openedBy(process), dataDirectory });
     process.kill();
   }
 
   /** Replaces the store of the stopped server. */
-  async restore(source: Pick<RestoreOptions, 'snapshot' | 'amend'>): Promise<void> {
+  async restore(source: Pick<RestoreOptions, 'snapshot' | 'amend'>, note: (text: string) => void): Promise<void> {
     const process = this.#newProcess();
     const disk = this.disk.openedBy(process);
     await disk.rm(dataDirectory, { recursive: true, force: true });
-    await restoreSnapshot({ ...source, world: process.world, disk, dataDirectory, member: this.addresses });
+    await restoreState({ ...source, note, world: process.world, disk, dataDirectory, member: this.addresses });
     process.kill();
   }
 

@@ -44,6 +44,8 @@ export class Observer implements HostObserver {
   startMs = 0;
   /** The number of recoveries and restores of the cluster that have begun. */
   recoveries = 0;
+  /** The user has begun to prepare them. */
+  isRecovering = false;
   #followedRecoveries = 0;
   violation: Violation | undefined;
 
@@ -68,7 +70,7 @@ export class Observer implements HostObserver {
   }
 
   readonly fail: Fail = (invariant, message) => {
-    if (this.recoveries > 0 && !spansRecoveries(invariant)) return;
+    if (this.isRecovering && !spansRecoveries(invariant)) return;
     this.violation ??= { invariant, message, atMs: Math.round(this.#virtual.nowMs - this.startMs) };
   };
 

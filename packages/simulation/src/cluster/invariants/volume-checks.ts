@@ -82,8 +82,8 @@ export class VolumeChecks implements VolumeObserver {
     this.#observer.fail(30, `${work} has filled the disk of ${node}`);
   }
 
-  expired(what: string): void {
-    this.#observer.fail(19, `the retention has removed ${what}`);
+  expired(what: string, invariant: 19 | 27 = 19): void {
+    this.#observer.fail(invariant, `the retention has removed ${what}`);
   }
 
   fenced(node: string, uid: string): void {

@@ -94,6 +94,7 @@ export function drawDatabase(seed: number, { nodes }: Settings, durationMs: numb
 /** Draws up to three recoveries and restores of the cluster. */
 export function drawRecoveries(seed: number, { nodes }: Settings, durationMs: number): Step[] {
   const random = new SeededRandom(seed, 'recoveries');
+  const accidents = new SeededRandom(seed, 'accidents');
   return Array.from({ length: random.pick([1, 1, 2, 3]) }, () => ({
     atMs: random.between(2_000, protectedMs + durationMs),
     recovery: {
@@ -101,6 +102,8 @@ export function drawRecoveries(seed: number, { nodes }: Settings, durationMs: nu
       pick: random.between(0, 99),
       downMs: random.between(2_000, 8_000),
       reboots: hostNames('node', nodes).filter(() => random.chance(0.3)),
+      ...(accidents.chance(0.3) && { rescueStep: accidents.pick([0, 0, 0, 1, 2, 3, 4, 5]) }),
+      delaysDatabase: accidents.chance(0.5),
     },
   }));
 }

@@ -206,6 +206,10 @@ export interface Recovery {
   readonly downMs: number;
   /** The nodes that reboot meanwhile. */
   readonly reboots: readonly string[];
+  /** Before the first recovery, the user deletes a claim and rescues it. The state is saved after this step of that instead. */
+  readonly rescueStep?: number;
+  /** The database's node loses power with the servers, and returns after the recovery. */
+  readonly delaysDatabase?: boolean;
 }
 
 export type Step =

@@ -1,8 +1,18 @@
-import { localVolumeLocation, resources, volumeHistoryOf, withVolumeHistory } from '@berth/api';
+import {
+  isSameLocation,
+  type Kind,
+  localVolumeLocation,
+  resources,
+  volumeHistoryOf,
+  withVolumeHistory,
+} from '@berth/api';
+import type { Registry } from '@berth/registry';
 import type { Cluster } from '../hosts/cluster.ts';
 import type { Observer } from '../invariants/observer.ts';
+import { databaseName } from '../scenario/scenario.ts';
 import { databaseVolumes } from './database.ts';
 import type { Directory } from './node-disk.ts';
+import { operationRequest } from './operation-requests.ts';
 
 const context = { requester: { user: 'admin', groups: ['system:masters'] }, cause: 'user:admin' };
 /** Enough for an adoption and its first standby copies, or for the report of a lost copy. */
@@ -10,7 +20,7 @@ const settleMs = 15_000;
 /** Longer than an automatic failover takes to begin. */
 const outageMs = 45_000;
 
-/** What happens to the disks after the recoveries of a run. */
+/** What happens to the disks around the recoveries of a run. */
 export class DiskEvents {
   readonly #cluster: Cluster;
   readonly #observer: Observer;
@@ -29,13 +39,71 @@ export class DiskEvents {
       );
   }
 
+  /** The user deletes a claim that is in use, and binds its volume to a new one. `onStep` follows each request. */
+  async rescueClaim(onStep: (step: number) => void): Promise<void> {
+    const [own] = databaseVolumes(this.#observer.state);
+    if (own === undefined) return;
+    const { persistentVolumeClaims: claims, persistentVolumes, statefulSets } = resources;
+    const {
+      apiVersion,
+      kind,
+      metadata: { name, namespace = '' },
+      spec,
+    } = own.claim;
+    const patch = (of: Kind, object: { name: string }, changes: object) => (registry: Registry) =>
+      registry.patch(of, object, 'object', { type: 'merge', value: { spec: changes } }, context);
+    const steps: readonly ((registry: Registry) => Promise<unknown>)[] = [
+      (registry) => registry.delete(claims, { name, namespace }, {}, context),
+      patch(persistentVolumes as Kind, own.volume.metadata, { persistentVolumeReclaimPolicy: 'Retain' }),
+      patch(statefulSets as Kind, databaseName, { replicas: 0 }),
+      patch(persistentVolumes as Kind, own.volume.metadata, { claimRef: { uid: null } }),
+      (registry) =>
+        registry.create(claims, namespace, { apiVersion, kind, metadata: { name, namespace }, spec }, context),
+      patch(statefulSets as Kind, databaseName, { replicas: 1 }),
+    ];
+    for (const [index, step] of steps.entries()) {
+      await this.#request(step, 1_000);
+      onStep(index);
+      await this.#runFor(index === 2 ? settleMs : 2_000);
+    }
+  }
+
+  /** Lets the deletion of a claim proceed. */
+  async deletePod(): Promise<void> {
+    const pod = { ...databaseName, name: `${databaseName.name}-0` };
+    if (databaseVolumes(this.#observer.state).some(({ claim }) => claim.metadata.deletionTimestamp))
+      await this.#request((registry) => registry.delete(resources.pods, pod, {}, context), settleMs);
+  }
+
+  /** The schedule makes up for the times that it has missed. */
+  async runSchedule(): Promise<void> {
+    for (const name of ['missed-1', 'missed-2']) {
+      const request = operationRequest(
+        { kind: 'operate', operation: 'scheduled-backup', name, pick: 0 },
+        this.#cluster,
+        this.#observer.state,
+      );
+      await this.#request(async (registry) => request?.(registry, context), 5_000);
+    }
+  }
+
+  async #request(send: (registry: Registry) => Promise<unknown>, waitMs: number): Promise<void> {
+    const { process, running } = this.#cluster.leader ?? {};
+    if (running !== undefined)
+      process
+        ?.later(0, () => send(running.core.registry))
+        .catch((error: unknown) => this.#observer.note(() => `RECOVERY a request failed: ${error}`));
+    await this.#runFor(waitMs);
+  }
+
   /** Follows the advice of the problem `VolumeOutdated`. */
   async adoptLatest(): Promise<void> {
     const { fail, state } = this.#observer;
     const conflicts = () => databaseVolumes(state).filter(({ volume }) => volumeHistoryOf(volume).conflict);
     const { process, running } = this.#cluster.leader ?? {};
     if (conflicts().length === 0 || running === undefined) return;
-    for (const { location, volume } of conflicts()) {
+    const outdated = conflicts();
+    for (const { location, volume } of outdated) {
       const adopt = (stored: typeof volume) => {
         const history = volumeHistoryOf(stored);
         return withVolumeHistory(stored, { ...history, adoption: history.conflict?.newer ?? location });
@@ -49,6 +117,14 @@ export class DiskEvents {
     await this.#runFor(settleMs);
     for (const { claim } of conflicts())
       fail(28, `the adoption has not ended the conflict of claim ${claim.metadata.name}`);
+    for (const { location, volume } of outdated) {
+      const adopted = volumeHistoryOf(volume).conflict?.newer ?? location;
+      const { former = [] } = volumeHistoryOf(
+        state.of(resources.persistentVolumes).get(volume.metadata.name) ?? volume,
+      );
+      if (former.some((each) => each.isReplaced && isSameLocation(each, adopted)))
+        fail(27, `a restore has replaced the adopted directory ${adopted.directory}`);
+    }
   }
 
   /** The volume's node is off for a while, during which the standby's node gets an empty or an older disk. */

@@ -64,9 +64,9 @@ export class ModelRestic {
     return copies;
   }
 
-  async #stage({ directory, id, snapshot }: Task<'stage'>, signal: AbortSignal): Promise<void> {
-    const { staged, world } = this.#agent.ports.disk;
-    if (staged.get(directory)?.id === id) return;
+  async #stage({ directory, id, isNew, snapshot }: Task<'stage'>, signal: AbortSignal): Promise<void> {
+    const { directories, staged, world } = this.#agent.ports.disk;
+    if (staged.get(directory)?.id === id || (isNew && directories.has(directory))) return;
     staged.delete(directory);
     const request = { title: 'the restore', turn: { namespace: undefined, kind: 'restore' }, signal } as const;
     await writeDirectory(this.#agent, directory, request, (granted) => this.#transfer(granted));
@@ -75,13 +75,13 @@ export class ModelRestic {
 
   async #commit({ claim, directory, id, isNew }: Task<'commit'>): Promise<void> {
     const { disk, process } = this.#agent.ports;
+    if (isNew && disk.directories.has(directory)) return void disk.staged.delete(directory);
     const staged = disk.staged.get(directory);
     if (staged?.id !== id) throw new Error('the restored files are not complete');
     if (this.#usersOf(claim).length > 0) throw new Error('a pod still uses the volume');
     const existing = disk.directories.get(directory);
     if (existing && !isNew) disk.directories.set(`${directory}-displaced-${process.world.random.uuid()}`, existing);
-    if (!existing || !isNew)
-      disk.directories.set(directory, { content: staged.content, record: agentParts.unrecorded });
+    disk.directories.set(directory, { content: staged.content, record: agentParts.unrecorded });
     await copyDelay(process);
     disk.staged.delete(directory);
   }

@@ -5,7 +5,7 @@ import type { VolumeWorld } from './volume-world.ts';
 
 /** Runs the product's retention. The catalog is the list of stored Backups, and their copies stay readable. */
 export async function applyRetention(
-  { observer }: VolumeWorld,
+  { observer, recoveredBackups }: VolumeWorld,
   context: BackupContext,
   writer: ObjectWriter,
   backup: Stored<Backup>,
@@ -33,6 +33,7 @@ export async function applyRetention(
       return JSON.stringify({ version: 1, volumes });
     },
     async remove(uids: readonly string[]) {
+      if (uids.some((uid) => recoveredBackups.includes(uid))) observer.expired('a backup from before the recovery', 27);
       const claims = stored.flatMap(consistentCopies).map(({ claim }) => claim);
       stored = stored.filter(({ metadata }) => !uids.includes(metadata.uid));
       const left = stored.flatMap(copiesOf).filter(({ consistency }) => consistency === 'Consistent');

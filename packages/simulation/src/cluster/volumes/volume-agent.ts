@@ -117,7 +117,7 @@ export class VolumeAgent {
       case 'fence':
         return await this.#fence.arm();
       case 'check':
-        return { fault: faultOf(ports, task) };
+        return task.inventory ? { copies: copiesOn(ports.disk) } : { fault: faultOf(ports, task) };
       case 'release':
         return await this.#source.release(task, context.signal);
       default:
@@ -126,6 +126,10 @@ export class VolumeAgent {
         return await this.restic.run(task, context.signal);
     }
   }
+}
+
+function copiesOn({ directories }: NodeDisk): object {
+  return Object.fromEntries([...directories].map(([name, { record, result }]) => [name, { ...record, result }]));
 }
 
 function faultOf({ containers, disk }: VolumeAgentPorts, { asOfMs, directory }: CheckTask): string | undefined {
@@ -164,7 +168,7 @@ function kernelView({
         [...disk.mounts.keys()].map((uid) => mountTable(uid, `/run/pods/${uid}/volumes`)).join(''),
     },
     directories: { inMemory: '/run' } as SourceOptions['directories'],
-    disk: { require: async () => undefined },
+    disk: { list: async () => [], require: async () => undefined },
     engineResponds: () => containers.isHealthy,
     async processes() {
       listed = disk.writers;

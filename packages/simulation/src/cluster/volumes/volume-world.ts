@@ -25,7 +25,7 @@ export interface VolumeObserver {
   /** Work of the agent has taken the last free space. */
   filled(node: string, work: string): void;
   /** A schedule has removed something that must stay. */
-  expired(what: string): void;
+  expired(what: string, invariant?: 19 | 27): void;
 }
 
 const apiPort = 6443;
@@ -41,6 +41,8 @@ export class VolumeWorld {
   readonly servers: Map<string, { readonly process: SimProcess; readonly core: Core }> = new Map();
   /** The backup target, by the ID of the snapshot. */
   readonly snapshots: Map<string, Content | undefined> = new Map();
+  /** The UIDs of the backups that existed at the first recovery. */
+  recoveredBackups: readonly string[] = [];
 
   constructor(network: Network, observer: VolumeObserver) {
     this.network = network;

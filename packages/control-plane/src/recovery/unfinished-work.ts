@@ -1,0 +1,115 @@
+import {
+  awaitsClone,
+  cloneRecordOf,
+  formatTime,
+  isBackupFinished,
+  isRestoreFinished,
+  isSameLocation,
+  localVolumeLocation,
+  recoveredAtAnnotation,
+  recoveryRetentionDays,
+  resources,
+  restoreSourceOf,
+  snapshotResources,
+  type VolumeSnapshotContent,
+  withCloneRecord,
+  withStandbyInventory,
+} from '@berth/api';
+import { objectKey } from '@berth/registry';
+import { PendingDeletions } from './pending-deletions.ts';
+import type { StateChanges } from './state-changes.ts';
+
+/**
+ * Unfinished work in a recovered or restored state may since have been finished or withdrawn, so a new epoch destroys
+ * or replaces no data on its authority. Returns what the operator has to know. Decision 244 covers the other kinds.
+ */
+export function stopUnfinishedWork(state: StateChanges, nowMs: number): readonly string[] {
+  const deletions = new PendingDeletions(state);
+  return [
+    ...keepVolumes(state, deletions, nowMs),
+    ...keepSnapshots(state, deletions),
+    ...keepBackups(state, nowMs),
+    ...abortRestores(state),
+  ];
+}
+
+function* keepVolumes(state: StateChanges, deletions: PendingDeletions, nowMs: number): Generator<string> {
+  for (const stored of state.list(resources.persistentVolumes)) {
+    let volume = withStandbyInventory(stored, nowMs);
+    const { metadata, spec } = volume;
+    if (spec?.persistentVolumeReclaimPolicy === 'Delete' && !awaitsClone(volume) && deletions.includesVolume(volume)) {
+      volume = { ...volume, spec: { ...spec, persistentVolumeReclaimPolicy: 'Retain' } };
+      const claim = spec.claimRef ? ` of claim ${spec.claimRef.namespace}/${spec.claimRef.name}` : '';
+      const { directory, nodeName } = localVolumeLocation(volume) ?? {};
+      const rest =
+        metadata.deletionTimestamp === undefined
+          ? policyCommand('pv', metadata.name, 'persistentVolumeReclaimPolicy')
+          : removalText(nodeName, directory ?? spec.csi?.volumeHandle);
+      yield retainedText(`volume ${metadata.name}${claim}`, rest);
+    }
+    if (volume !== stored) state.put(resources.persistentVolumes, volume);
+  }
+}
+
+function* keepSnapshots(state: StateChanges, deletions: PendingDeletions): Generator<string> {
+  const contents = { resource: snapshotResources.contents };
+  for (const content of state.list<VolumeSnapshotContent>(contents)) {
+    const { metadata, spec, status } = content;
+    if (spec?.deletionPolicy !== 'Delete') continue;
+    if (!deletions.includes(metadata) && !deletions.includes(spec.volumeSnapshotRef)) continue;
+    const { nodeName, task } = cloneRecordOf(content) ?? {};
+    const retained = { ...content, spec: { ...spec, deletionPolicy: 'Retain' } };
+    state.put(contents, task?.kind === 'remove-snapshot' ? withCloneRecord(retained, undefined) : retained);
+    const rest =
+      metadata.deletionTimestamp === undefined
+        ? policyCommand('volumesnapshotcontent', metadata.name, 'deletionPolicy')
+        : removalText(nodeName, task?.directory ?? status?.snapshotHandle);
+    yield retainedText(`snapshot ${spec.volumeSnapshotRef?.namespace}/${spec.volumeSnapshotRef?.name}`, rest);
+  }
+}
+
+function retainedText(subject: string, rest: string): string {
+  return `${subject} was about to be deleted, and now has the policy Retain. If its data is no longer needed, ${rest}`;
+}
+
+function policyCommand(resource: string, name: string, field: string): string {
+  return `run: kubectl patch ${resource} ${name} --type merge -p '{"spec":{"${field}":"Delete"}}'`;
+}
+
+/** An object that is being deleted disappears before its policy can be changed again. */
+function removalText(nodeName: string | undefined, handle = 'its data'): string {
+  return nodeName === undefined
+    ? `remove ${handle} in its storage system`
+    : `run in the agent's data directory on node ${nodeName}: rm -rf volumes/${handle}`;
+}
+
+function* keepBackups(state: StateChanges, nowMs: number): Generator<string> {
+  for (const backup of state.list(resources.backups).filter((each) => !isBackupFinished(each))) {
+    state.delete(resources.backups, backup);
+    yield `backup ${objectKey(backup.metadata)} was not finished, and does not continue. If it finished later, "berth backup list" shows it`;
+  }
+  for (const target of state.list(resources.backupTargets)) {
+    const { metadata } = target;
+    const annotations = { ...metadata.annotations, [recoveredAtAnnotation]: formatTime(nowMs) };
+    state.put(resources.backupTargets, { ...target, metadata: { ...metadata, annotations } });
+    if (state.list(resources.backupSchedules).some(({ spec }) => spec.target === metadata.name))
+      yield `for ${recoveryRetentionDays} days, schedules remove none of the present backups in target ${metadata.name}. To allow it earlier, run: kubectl annotate backuptarget ${metadata.name} ${recoveredAtAnnotation}-`;
+  }
+}
+
+/** A Restore that only fills new claims replaces nothing. One that has switched a volume must switch the others too. */
+function* abortRestores(state: StateChanges): Generator<string> {
+  const locations = state.list(resources.persistentVolumes).map(localVolumeLocation);
+  for (const restore of state.list(resources.restores)) {
+    const { claims: states = [], phase } = restore.status ?? {};
+    const replaces = restore.spec.claims.some(({ source }) => restoreSourceOf(source)?.replaces);
+    const hasSwitched =
+      phase === 'Committing' && states.some((each) => locations.some((at) => isSameLocation(each, at)));
+    if (isRestoreFinished(restore) || phase === 'Aborting' || !replaces || hasSwitched) continue;
+    const message =
+      'it was cancelled by a recovery of the cluster: if you still need it, run "berth backup restore" again';
+    const claims = states.map((each) => ({ ...each, step: 'Discarding' as const }));
+    state.put(resources.restores, { ...restore, status: { ...restore.status, phase: 'Aborting', message, claims } });
+    yield `restore ${objectKey(restore.metadata)} was not finished, and ${message}`;
+  }
+}

@@ -1,0 +1,164 @@
+import {
+  cloneRecordOf,
+  localVolumeDriver,
+  resources,
+  snapshotResources,
+  volumeCopiesOf,
+  withCloneRecord,
+  withVolumeCopies,
+} from '@berth/api';
+import { storageKey } from '@berth/registry';
+import { type KeyValue, type Operation, prefixRange } from '@berth/store';
+import { VirtualWorld } from '@berth/world';
+import { expect, test } from 'vitest';
+import { mustRemove } from '../../src/gateway/local-volume-reports.ts';
+import { epochChanges } from '../../src/recovery/new-epoch.ts';
+
+/** Objects by `RESOURCE NAME`. The name is also the UID. */
+type State = Record<string, { metadata?: object; spec?: object; status?: object } | undefined>;
+
+const keyOf = (title: string) =>
+  storageKey({ resource: title.split(' ')[0] ?? '' }, { name: title.split(' ')[1] ?? '' });
+
+function begin(state: State, own: readonly Operation[] = []) {
+  const values = Object.entries(state).flatMap(([title, object]) => {
+    const name = title.split(' ')[1];
+    const value = Buffer.from(JSON.stringify({ ...object, metadata: { name, uid: name, ...object?.metadata } }));
+    return object ? ({ key: keyOf(title), value } as unknown as KeyValue) : [];
+  });
+  const notes: string[] = [];
+  const options = { world: new VirtualWorld({ seed: 1 }), amend: () => own, note: (text: string) => notes.push(text) };
+  const changes = epochChanges(options, ({ from, to = '' }) => values.filter(({ key }) => key >= from && key < to));
+  const written = changes.map((each) =>
+    each.kind === 'put' ? JSON.parse(Buffer.from(each.value).toString()) : 'deleted',
+  );
+  return { notes: notes.join('\n'), written };
+}
+
+const deleted = { metadata: { deletionTimestamp: '2026-01-01T00:00:00Z' } };
+const reference = (name: string) => ({ name, uid: name, namespace: 'shop' });
+const ownedBy = (kind: string, ...names: string[]) => ({
+  metadata: { ownerReferences: names.map((name) => ({ kind, ...reference(name) })) },
+});
+const claim = 'persistentvolumeclaims data-db-1';
+const csi = { driver: localVolumeDriver, volumeHandle: 'd', volumeAttributes: { node: 'a' } };
+const volume = (spec: object = {}, rest: object = {}) => ({
+  'persistentvolumes pv': {
+    ...rest,
+    spec: { csi, claimRef: reference('data-db-1'), persistentVolumeReclaimPolicy: 'Delete', ...spec },
+  },
+});
+const set = (policy: string, spec: object, rest: object = {}) => ({
+  [`${resources.statefulSets.resource} db`]: {
+    ...rest,
+    spec: {
+      volumeClaimTemplates: [{ metadata: { name: 'data' } }],
+      persistentVolumeClaimRetentionPolicy: { [policy]: 'Delete' },
+      ...spec,
+    },
+  },
+});
+const owned = (owner: object) => ({ [claim]: ownedBy('Db', 'x'), 'dbs.example.com x': owner });
+
+test.each<[string, State]>([
+  ['its claim is being deleted', { [claim]: deleted }],
+  ['it is released', { [claim]: undefined }],
+  ['its claim was created again', { [claim]: { metadata: { uid: 'other' } } }],
+  ['it belongs to a CSI driver', { [claim]: deleted, ...volume({ csi: { driver: 'other' } }) }],
+  ['the namespace is being deleted', { [claim]: { metadata: { namespace: 'shop' } }, 'namespaces shop': deleted }],
+  ['the owner is being deleted', owned(deleted)],
+  ['the owner of the owner is gone', owned(ownedBy('Db', 'gone'))],
+  ['the owner expires', owned({ spec: { ttlSecondsAfterFinished: 0 } })],
+  [
+    'the definition of the owner is being deleted',
+    { ...owned({}), [`${resources.customResourceDefinitions.resource} dbs.example.com`]: deleted },
+  ],
+  ['the claim will follow its pod', { [claim]: ownedBy('Pod', 'db-1'), 'pods db-1': {} }],
+  ['the StatefulSet was scaled down', set('whenScaled', { replicas: 1 })],
+  ['the ordinals start later', set('whenScaled', { ordinals: { start: 2 } })],
+  ['the StatefulSet is being deleted', set('whenDeleted', {}, deleted)],
+])('a volume is retained if %s', (_title, state) => {
+  const { notes, written } = begin({ ...volume(), [claim]: {}, ...state });
+  expect(written).toMatchObject([{ spec: { persistentVolumeReclaimPolicy: 'Retain' } }]);
+  expect(notes).toMatch(/^volume pv of claim shop\/data-db-1 .* kubectl patch pv pv .*"Delete"/);
+});
+
+test.each<[string, State]>([
+  ['it is bound', {}],
+  ['it is available', volume({ claimRef: undefined })],
+  ['it is retained', volume({ persistentVolumeReclaimPolicy: 'Retain' }, deleted)],
+  ['the claim is ephemeral', { [claim]: ownedBy('Pod', 'data') }],
+  ['one owner stays', { ...owned({}), [claim]: ownedBy('Db', 'gone', 'x') }],
+  ['the owners form a cycle', owned(ownedBy('Db', 'x'))],
+  ['the StatefulSet needs the claim', set('whenScaled', { replicas: 2 })],
+  ['the StatefulSet keeps surplus claims', set('whenDeleted', { replicas: 1 })],
+  ['the StatefulSet is in another namespace', set('whenScaled', {}, { metadata: { namespace: 'bank' } })],
+])('a volume keeps its policy if %s', (_title, state) => {
+  expect(begin({ ...volume(), [claim]: {}, ...state })).toEqual({ notes: '', written: [] });
+});
+
+test('a node is no longer asked to remove a directory', () => {
+  const state = volume({}, { metadata: { ...deleted.metadata, finalizers: ['folder.berth.dev/data'] } });
+  const { notes, written } = begin({ ...state, [claim]: {} });
+  expect([state['persistentvolumes pv'], ...written].map((each) => mustRemove(each, 'a'))).toEqual([true, false]);
+  expect(notes).toContain('on node a: rm -rf volumes/d');
+});
+
+test('a snapshot that is being deleted is retained, and its removal is withdrawn', () => {
+  const spec = { deletionPolicy: 'Delete', volumeSnapshotRef: reference('s') };
+  const after = (snapshot: object, content: object = {}) =>
+    begin({ [`${snapshotResources.snapshots} s`]: snapshot, [`${snapshotResources.contents} c`]: { ...content, spec } })
+      .written;
+  const task = { kind: 'remove-snapshot', directory: '.snapshot-1' } as const;
+  expect([after({}), after(deleted)]).toMatchObject([[], [{ spec: { deletionPolicy: 'Retain' } }]]);
+  expect(after({}, withCloneRecord(deleted as never, { id: '1', nodeName: 'a', task })).map(cloneRecordOf)).toEqual([
+    undefined,
+  ]);
+});
+
+test('the node of a standby is asked for its copies', () => {
+  const standby = withVolumeCopies({ metadata: {} }, { standby: { nodeName: 'b', spare: 's' } });
+  expect(volumeCopiesOf(begin({ ...volume({}, standby), [claim]: {} }).written[0]).standby).toHaveProperty('inventory');
+});
+
+test.each([
+  [undefined, ['deleted']],
+  ['Running', ['deleted']],
+  ['Completed', []],
+])('a Backup in the phase %s is %j', (phase, expected) => {
+  expect(begin({ 'backups.berth.dev b': { status: { phase } } }).written).toEqual(expected);
+});
+
+test.each([
+  [undefined, 'claim', 'new', true],
+  ['Stopping', 'claim', 'd', true],
+  ['Committing', 'claim', 'new', true],
+  ['Committing', 'claim', 'd', false],
+  ['Committing', '', 'new', false],
+  ['Completed', 'claim', 'new', false],
+])(
+  'a Restore in the phase %s that replaces "%s" with directory %s is aborted: %s',
+  (phase, replaces, directory, isAborted) => {
+    const backup = { target: 't', backup: 'b', backupUid: 'b', namespace: 'shop', directory: 'd', snapshot: 's' };
+    const source = JSON.stringify({ ...backup, id: '1', bytes: 1, replaces, signature: '' });
+    const restore = { spec: { claims: [{ source }] }, status: { phase, claims: [{ nodeName: 'a', directory }] } };
+    expect(begin({ ...volume(), [claim]: {}, 'restores.berth.dev r': restore }).written).toMatchObject(
+      isAborted ? [{ status: { phase: 'Aborting', claims: [{ step: 'Discarding' }] } }] : [],
+    );
+  },
+);
+
+test("the caller's changes stay, and no key is written twice", () => {
+  const target = 'backuptargets.berth.dev t';
+  const { notes, written } = begin(
+    { ...volume(), [target]: {}, 'backups.berth.dev b': {}, 'backupschedules.berth.dev s': { spec: { target: 't' } } },
+    [
+      { kind: 'delete', from: keyOf('persistentvolumes pv') },
+      { kind: 'delete', ...prefixRange(keyOf('backups.berth.dev')) },
+      { kind: 'put', key: keyOf(target), value: Buffer.from('{"metadata":{"name":"t"},"spec":{"readOnly":true}}') },
+    ],
+  );
+  const metadata = { name: 't', annotations: { 'berth.dev/recovered-at': expect.any(String) } };
+  expect(written).toEqual(['deleted', 'deleted', { metadata, spec: { readOnly: true } }]);
+  expect(notes).toMatch(/^for 7 days, .* kubectl annotate backuptarget t berth.dev\/recovered-at-$/);
+});
