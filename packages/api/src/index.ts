@@ -963,7 +963,6 @@ export {
   annotationsOf,
   type ComparedObject,
   forCreation,
-  forUpdate,
   hasRestoredStatus,
   isCustomResource,
   isSameIncarnation,
@@ -977,7 +976,7 @@ export {
 } from './restore/restorable-object.ts';
 export { type ObjectSource, type Restoration, writeRestoration } from './restore/restoration.ts';
 export { findObject, patchForRestore, type RestoreClient } from './restore/restore-client.ts';
-export { planRestoration, restoreObstacle, wouldBeRetaken } from './restore/restore-plan.ts';
+export { plainRestoration, planRestoration, restoreObstacle, wouldBeRetaken } from './restore/restore-plan.ts';
 export { requestRestore, restoresPath } from './restore/restore-request.ts';
 export { replacementDirectory, restoreTaskOf, restoreTaskSource } from './restore/restore-tasks.ts';
 export { replicaWarnings, restoreWarnings } from './restore/restore-warnings.ts';

@@ -8,6 +8,7 @@ import {
   isCustomResource,
   kinds,
   mergedOwners,
+  plainRestoration,
   replicaWarnings,
   restoreObstacle,
   seededUid,
@@ -157,4 +158,17 @@ test('a deleted snapshot of a claim is not taken again', () => {
   const imported = core('VolumeSnapshot', { spec: { source: { volumeSnapshotContentName: 'kept' } } });
   expect(restoreObstacle(taken, undefined)).toContain('would be taken again');
   expect(restoreObstacle(taken, taken) ?? restoreObstacle(imported, undefined)).toBeUndefined();
+});
+
+test.each([
+  [{ spec: { replicas: 3 } }, 'Retain'],
+  [{ spec: { replicas: 2 }, status: { replicas: 3 } }, 'Retain'],
+  [{ spec: { replicas: 2, ordinals: { start: 1 } } }, 'Retain'],
+  [{ spec: { replicas: 2 } }, 'Delete'],
+])('a StatefulSet with %j that is restored to two replicas gets whenScaled: %s', (present, whenScaled) => {
+  const set = (fields: object) => core('StatefulSet', { apiVersion: 'apps/v1', ...fields });
+  const past = set({ spec: { replicas: 2, persistentVolumeClaimRetentionPolicy: { whenScaled: 'Delete' } } });
+  const { desired, note } = plainRestoration({ path: '', past, present: set(present) });
+  expect(desired['spec']).toEqual({ replicas: 2, persistentVolumeClaimRetentionPolicy: { whenScaled } });
+  expect(note === undefined).toBe(whenScaled === 'Delete');
 });

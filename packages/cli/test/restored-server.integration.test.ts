@@ -1,4 +1,4 @@
-import { cp, readFile, writeFile } from 'node:fs/promises';
+import { cp, readdir, readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { joinCluster } from '@berth/control-plane';
 import { realWorld } from '@berth/world';
@@ -52,6 +52,16 @@ test('a restored server takes the networks and the domain of the snapshot, and r
     'serviceCidr was set to 10.60.0.0/16 when the cluster was created and cannot be changed to 10.96.0.0/16',
   );
   expect(await settingsOfJoin('n1')).toEqual(settings);
+});
+
+test('a restore moves no store aside while its server runs, or for a truncated file', async () => {
+  const flags = { dataDir: servers.dataDir('s2'), replace: true };
+  await (await servers.start('s2')).ready();
+  await expect(restore(recordingTerminal(), realWorld, snapshot, flags)).rejects.toThrow('stop that server first');
+  await servers.stop('s2');
+  await writeFile(`${snapshot}.cut`, (await readFile(snapshot)).subarray(0, -100));
+  await expect(restore(recordingTerminal(), realWorld, `${snapshot}.cut`, flags)).rejects.toThrow();
+  expect((await readdir(flags.dataDir)).filter((name) => name.startsWith('store'))).toEqual(['store']);
 });
 
 test('a server whose own settings differ from those of its store does not start', async () => {

@@ -1,5 +1,6 @@
 export { runCore } from './consensus/core-runner.ts';
 export { dataDirectoryId } from './consensus/data-directory.ts';
+export { assertStopped } from './consensus/open-log.ts';
 export type { OpenCoreLink } from './embedded/core-link.ts';
 export { type EmbeddedStore, openEmbeddedStore } from './embedded/embedded-store.ts';
 export type { Admission, MemberStatus, Members, NewMember } from './embedded/members.ts';

@@ -1,3 +1,4 @@
+import type { StatefulSet } from '../apps/v1/stateful-set.ts';
 import { deepEqual } from '../schema/deep-equal.ts';
 import type { VolumeSnapshot } from '../snapshot/snapshot-objects.ts';
 import { claimRestoration } from './claim-restoration.ts';
@@ -10,6 +11,7 @@ import {
   kindOf,
   managingOwner,
   specOf,
+  withSpec,
 } from './restorable-object.ts';
 import type { Restoration } from './restoration.ts';
 import type { RestoreClient } from './restore-client.ts';
@@ -38,6 +40,28 @@ export function wouldBeRetaken(object: ComparedObject): boolean {
   return kindOf(object) === 'VolumeSnapshot' && source?.persistentVolumeClaimName !== undefined;
 }
 
+/** Writes the past state, except that a StatefulSet keeps the claims of the replicas that this removes. */
+export function plainRestoration(object: Pick<Restoration, 'path' | 'past' | 'present'>): Restoration {
+  const { past, present } = object;
+  const desired = present === undefined ? forCreation(past) : forUpdate(past, present);
+  if (present === undefined || kindOf(past) !== 'StatefulSet') return { ...object, desired };
+  const {
+    ordinals,
+    persistentVolumeClaimRetentionPolicy: policy,
+    replicas = 1,
+  } = (desired as unknown as StatefulSet).spec;
+  const { spec, status } = present as unknown as StatefulSet;
+  const removesPods =
+    replicas < Math.max(spec.replicas ?? 1, status?.replicas ?? 0) ||
+    (ordinals?.start ?? 0) !== (spec.ordinals?.start ?? 0);
+  if (policy?.whenScaled !== 'Delete' || !removesPods) return { ...object, desired };
+  return {
+    ...object,
+    desired: withSpec(desired, { persistentVolumeClaimRetentionPolicy: { ...policy, whenScaled: 'Retain' } }),
+    note: 'it gets whenScaled: Retain, so that the claims of the removed replicas stay. You can set Delete again when their pods are gone',
+  };
+}
+
 /** Decides what to write, without writing anything. `at` is the moment of `past`. */
 export async function planRestoration(
   client: RestoreClient,
@@ -45,7 +69,7 @@ export async function planRestoration(
   { at, rerunJobs }: { readonly at?: string; readonly rerunJobs?: boolean } = {},
 ): Promise<Restoration> {
   const { past, present } = object;
-  const plain = { ...object, desired: present === undefined ? forCreation(past) : forUpdate(past, present) };
+  const plain = plainRestoration(object);
   if (present !== undefined && hasRestoredStatus(past) && !deepEqual(past['status'], present['status']))
     return {
       ...plain,

@@ -59,6 +59,7 @@ export async function revisionRestoration(
   const { desired, past, path, present } = plain;
   const kind = revisionKinds.get(kindOf(past));
   if (kind === undefined) return plain;
+  const earlierNote = plain.note === undefined ? '' : `${plain.note}; `;
   const resource = `${kind.toLowerCase()}s`;
   const collection = path.replace(/[^/]+\/[^/]+$/, resource);
   const rolesIn = async (from: PastObjects, workload: ComparedObject): Promise<Roles> => {
@@ -84,12 +85,12 @@ export async function revisionRestoration(
     if (stable === current) return unmarked;
     return {
       ...plain,
-      note: `it gets the template of revision ${revisionNumber(stable)}, which served at that time, because you may not create ${resource}`,
+      note: `${earlierNote}it gets the template of revision ${revisionNumber(stable)}, which served at that time, because you may not create ${resource}`,
       desired: withSpec(unmarked.desired, { template: revisionTemplate(stable) }),
       complete: async (written) => void (await writeRetainedConfig(client, source, written, stable)),
     };
   }
-  const note = `revision ${revisionNumber(stable)} served at that time, and is restored with it`;
+  const note = `${earlierNote}revision ${revisionNumber(stable)} served at that time, and is restored with it`;
   return {
     ...plain,
     ...(stable !== current && { note }),

@@ -14,7 +14,7 @@ import {
   restoreState,
   storeFolder,
 } from '@berth/control-plane';
-import { verifySnapshot } from '@berth/store';
+import { assertStopped, verifySnapshot } from '@berth/store';
 import type { World } from '@berth/world';
 import type { OutputFlags } from '../terminal/list-output.ts';
 import { terminalSteps } from '../terminal/steps.ts';
@@ -122,6 +122,7 @@ export async function restoreCluster(
       await steps.run(`check the volumes of namespace ${namespace}`, () => target.checkVolumes(namespace, volumes));
     await mkdir(dataDir, { recursive: true, mode: 0o700 });
     if (existing.length > 0) {
+      await assertStopped(storeFolder(dataDir));
       const aside = await mkdtemp(join(dataDir, 'replaced-'));
       for (const file of existing) await rename(join(dataDir, file), join(aside, file));
       terminal.line(`the previous content of ${dataDir} was moved to ${aside}`);

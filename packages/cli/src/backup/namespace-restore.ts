@@ -8,7 +8,6 @@ import {
   earlierRestoreWarning,
   findObject,
   forCreation,
-  forUpdate,
   hasRestoredStatus,
   isCustomResource,
   jobRestoration,
@@ -16,6 +15,7 @@ import {
   kindOf,
   lacksObjectRestores,
   type ObjectSource,
+  plainRestoration,
   type Restoration,
   type Restore,
   replicaWarnings,
@@ -248,7 +248,7 @@ async function plan(
     const isResumed = present !== undefined && isIncomplete(past, present);
     found.push({ past, present, target });
     if (present === undefined || replace) {
-      const plain = present === undefined ? creation : { past, path, present, desired: forUpdate(past, present) };
+      const plain = plainRestoration({ past, path, present });
       add(result, { ...(await planned(client, plain, source, contents)), target }, source);
     } else if (!isResumed) {
       if (claim !== undefined)

@@ -11,6 +11,7 @@ import {
   storeFolder,
 } from '@berth/control-plane';
 import {
+  assertStopped,
   inspectSnapshot,
   type SnapshotDescription,
   type SnapshotHeader,
@@ -76,7 +77,7 @@ export interface RestoreFlags {
 
 /** Restores the snapshot into the data directory of a new cluster's first server. Existing keys are kept. */
 export async function restore(terminal: Terminal, world: World, file: string, flags: RestoreFlags): Promise<number> {
-  const { members } = await inspectSnapshot(file);
+  const { members } = await verifySnapshot(file);
   const name = flags.name ?? (await nameOf(flags.dataDir)) ?? members[0]?.name ?? 'server-1';
   const addresses = members.find((member) => member.name === name) ?? unknownAddresses;
   const directory = storeFolder(flags.dataDir);
@@ -85,6 +86,7 @@ export async function restore(terminal: Terminal, world: World, file: string, fl
       throw new Error(
         `${directory} already contains a store: stop its server and pass --replace to move the store aside and restore in its place`,
       );
+    await assertStopped(directory);
     const aside = `${directory}.replaced-${new Date(world.clock.wallMs()).toISOString().replaceAll(':', '-')}`;
     await rename(directory, aside);
     terminal.line(`the old store was moved to ${aside}`);

@@ -5,6 +5,7 @@ import {
   backupExcludeAnnotation,
   directoryCreatedAnnotation,
   imageRecordKey,
+  isBackupFinished,
   isFinalPhase,
   localVolumeLocation,
   type PersistentVolume,
@@ -67,7 +68,7 @@ function resetBackups(state: StateChanges, { entry, keepsNodes, note, target }: 
   const own = state.list(resources.backups).find(({ metadata }) => metadata.uid === entry.uid);
   const name = own?.spec.target ?? 'default';
   // Every backup is running in the state that it saves, which needs no warning.
-  if (own !== undefined) state.delete(resources.backups, own);
+  if (own !== undefined && !isBackupFinished(own)) state.delete(resources.backups, own);
   // The original cluster may still run, and a rehearsal must not remove its backups.
   for (const each of state.list(resources.backupTargets)) {
     const url = each.metadata.name === name ? target.access.url : each.spec.url;

@@ -157,3 +157,7 @@ test.each([true, false])('with keepsNodes %s, an image lists only the copies tha
   expect(imageAfter([])).toHaveProperty('copies', onNodes);
   expect(imageAfter([{ spec, namespace: 'team', snapshot: 's' }])).toHaveProperty('copies', { ...onNodes, backup });
 });
+
+test('a finished Backup stays', () => {
+  expect(restored({ backups: [{ spec: {}, status: { phase: 'Completed' } }] }).result('backups')).toBe('kept');
+});

@@ -2,7 +2,7 @@ import { type Entry, type HardState, type LogBase, LogSummarizer, type LogSummar
 import { CodecError } from '../codec/byte-reader.ts';
 import type { StorageFindings } from '../link/storage-report.ts';
 import { ChainIndex, nextChain } from './chain-index.ts';
-import type { DataDirectory } from './data-directory.ts';
+import { DataDirectory } from './data-directory.ts';
 import { LogDatabase, parseRecord } from './log-database.ts';
 import type { StoredBase } from './log-records.ts';
 import type { Promises } from './promise-file.ts';
@@ -55,13 +55,24 @@ export async function openLog(
   }
 }
 
+/** Rejects if a process uses the member's data directory. It may be damaged or missing. */
+export async function assertStopped(dataDirectory: string): Promise<void> {
+  const directory = new DataDirectory(dataDirectory);
+  if ((await directory.disk.readdir(directory.log).catch(() => [])).length === 0) return;
+  try {
+    await (await openDatabase(directory)).close();
+  } catch (error) {
+    if (!(error instanceof LogUnusable)) throw error;
+  }
+}
+
 async function openDatabase({ disk, log }: DataDirectory): Promise<LogDatabase> {
   try {
     return await LogDatabase.open(log, disk);
   } catch (error) {
     const { cause } = error as Error;
     if ((cause as { code?: string } | undefined)?.code === 'LEVEL_LOCKED')
-      throw new Error(`another process uses the data directory of ${log}`, { cause: error });
+      throw new Error(`another process uses the data directory of ${log}: stop that server first`, { cause: error });
     throw new LogUnusable(`LevelDB cannot open the log: ${String(cause ?? error)}`, { cause: error });
   }
 }

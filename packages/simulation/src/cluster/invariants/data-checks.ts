@@ -19,8 +19,8 @@ export class DataChecks {
   readonly #observer: Observer;
   readonly #world: VolumeWorld;
   readonly #written = new Map<Directory, Written>();
-  /** The contents that pods have continued from. */
-  readonly #continued = new Set<Content | undefined>();
+  /** The contents that pods have continued from, by volume. */
+  readonly #continued = new Map<string, Set<Content | undefined>>();
 
   constructor(observer: Observer, world: VolumeWorld) {
     this.#observer = observer;
@@ -31,7 +31,10 @@ export class DataChecks {
     if (!databaseClaims.some((name) => name === mount.claim)) return;
     const { directory } = mount;
     const known = this.#written.get(directory);
-    this.#continued.add(directory.content);
+    this.#continued.set(
+      mount.volume,
+      (this.#continued.get(mount.volume) ?? new Set<Content | undefined>()).add(directory.content),
+    );
     if (known === undefined) {
       for (const other of this.#written.values()) if (other.mount.volumeUid === mount.volumeUid) other.successor = node;
       this.#written.set(directory, { node, mount, outdatedWrites: 0 });
@@ -51,11 +54,15 @@ export class DataChecks {
 
   check(): void {
     if (this.#observer.objects.isTearingDown) return;
-    const present = [...this.#world.disks.values()].flatMap((disk) => [...disk.directories.values(), ...disk.detached]);
     for (const [directory, { mount, node }] of this.#written) {
+      // The claims of a pod have the same contents, so only the volume's own directories count.
+      const present = [...this.#world.disks.values()].flatMap(({ detached, directories }) => [
+        ...[...directories].flatMap(([name, each]) => (name.startsWith(mount.volume) ? each : [])),
+        ...detached,
+      ]);
       if (present.includes(directory)) continue;
       const { content } = directory;
-      if (!this.#continued.has(content) && !present.some((each) => each.content === content))
+      if (!this.#continued.get(mount.volume)?.has(content) && !present.some((each) => each.content === content))
         this.#observer.fail(27, `${node} has destroyed ${mount.name}, the only copy of ${describeContent(content)}`);
       this.#written.delete(directory);
     }
