@@ -88,12 +88,16 @@ function* keepBackups(state: StateChanges, nowMs: number): Generator<string> {
     state.delete(resources.backups, backup);
     yield `backup ${objectKey(backup.metadata)} was not finished, and does not continue. If it finished later, "berth backup list" shows it`;
   }
+  // A backup that made up for a missed time would save the data that the operator is about to restore.
+  const schedules = state.list(resources.backupSchedules);
+  for (const each of schedules)
+    state.put(resources.backupSchedules, { ...each, status: { ...each.status, lastScheduleTime: formatTime(nowMs) } });
   for (const target of state.list(resources.backupTargets)) {
     const { metadata } = target;
     const annotations = { ...metadata.annotations, [recoveredAtAnnotation]: formatTime(nowMs) };
     state.put(resources.backupTargets, { ...target, metadata: { ...metadata, annotations } });
-    if (state.list(resources.backupSchedules).some(({ spec }) => spec.target === metadata.name))
-      yield `for ${recoveryRetentionDays} days, schedules remove none of the present backups in target ${metadata.name}. To allow it earlier, run: kubectl annotate backuptarget ${metadata.name} ${recoveredAtAnnotation}-`;
+    if (schedules.some(({ spec }) => spec.target === metadata.name))
+      yield `schedules skip the times that they have missed, and for ${recoveryRetentionDays} days remove none of the present backups in target ${metadata.name}. To allow removals earlier, run: kubectl annotate backuptarget ${metadata.name} ${recoveredAtAnnotation}-`;
   }
 }
 

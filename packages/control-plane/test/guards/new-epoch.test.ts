@@ -159,6 +159,13 @@ test("the caller's changes stay, and no key is written twice", () => {
     ],
   );
   const metadata = { name: 't', annotations: { 'berth.dev/recovered-at': expect.any(String) } };
-  expect(written).toEqual(['deleted', 'deleted', { metadata, spec: { readOnly: true } }]);
-  expect(notes).toMatch(/^for 7 days, .* kubectl annotate backuptarget t berth.dev\/recovered-at-$/);
+  expect(written).toEqual([
+    'deleted',
+    'deleted',
+    { metadata, spec: { readOnly: true } },
+    expect.objectContaining({
+      status: { lastScheduleTime: written[2].metadata.annotations['berth.dev/recovered-at'] },
+    }),
+  ]);
+  expect(notes).toMatch(/^schedules skip .* for 7 days .* kubectl annotate backuptarget t berth.dev\/recovered-at-$/);
 });

@@ -42,7 +42,8 @@ export class DiskEvents {
   /** The user deletes a claim that is in use, and binds its volume to a new one. `onStep` follows each request. */
   async rescueClaim(onStep: (step: number) => void): Promise<void> {
     const [own] = databaseVolumes(this.#observer.state);
-    if (own === undefined) return;
+    const pod = this.#observer.state.of(resources.pods).get(`${databaseName.namespace}/${databaseName.name}-0`);
+    if (own === undefined || pod?.status?.phase !== 'Running') return;
     const { persistentVolumeClaims: claims, persistentVolumes, statefulSets } = resources;
     const {
       apiVersion,
