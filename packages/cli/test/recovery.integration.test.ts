@@ -95,6 +95,8 @@ test('a server with a new address is found and recovered, and its node follows',
 });
 
 test('a lost server is reported for as long as it runs, before any node meets it', async () => {
+  // The record of a repeated recovery no longer lists the lost server.
+  await recovered('s1');
   await servers.start('s2');
   await expect.poll(() => abandonedServers('s1')).toContain(`server s2 at ${servers.gatewayAddress('s2')} runs`);
   await servers.stop('s2');

@@ -26,7 +26,7 @@ export { clockResetCause, gapAt } from './mvcc/history-breaks.ts';
 export { type RecoverOptions, recoverMember } from './recovery/recover-member.ts';
 export { type Restored, type RestoreOptions, restoreSnapshot } from './recovery/restore-snapshot.ts';
 export { inspectMember, type MemberInspection, readStoppedMember } from './recovery/stopped-member.ts';
-export { readEpoch, recoveryPrefix } from './recovery/stored-epoch.ts';
+export { membersBeforeRecoveries, readEpoch, recoveryPrefix } from './recovery/stored-epoch.ts';
 export { chooseSurvivor, type Survivor, type SurvivorChoice } from './recovery/survivor-choice.ts';
 export { requestLimits } from './request-validation.ts';
 export { defaultRetention, type Retention } from './retention.ts';

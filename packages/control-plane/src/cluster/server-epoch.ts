@@ -1,12 +1,5 @@
 import { clusterSubject, type HealthProblem, healthProblem } from '@berth/api';
-import {
-  type MemberAddress,
-  type MemberInspection,
-  prefixRange,
-  readEpoch,
-  recoveryPrefix,
-  type Store,
-} from '@berth/store';
+import { type MemberAddress, membersBeforeRecoveries, readEpoch, type Store } from '@berth/store';
 import { abandonmentMessage, type agentV1, epochHeader, isAbandoned, parseEpoch } from '@berth/wire';
 import type { Clock } from '@berth/world';
 import { Metadata, status } from '@grpc/grpc-js';
@@ -139,11 +132,7 @@ export class ServerEpoch {
     const { clock, store } = this.#options;
     const epoch = store.status().leadership.kind === 'leader' ? await this.read() : undefined;
     if (epoch === undefined || epoch.revision === 0) return [];
-    const { kvs } = await store.range({ ...prefixRange(recoveryPrefix), consistency: { kind: 'local' } });
-    const record = kvs.find(({ modRevision }) => modRevision === epoch.revision);
-    if (record === undefined || clock.wallMs() - Number(record.key.slice(recoveryPrefix.length)) > searchedMs)
-      return [];
-    const { members } = JSON.parse(Buffer.from(record.value).toString()) as MemberInspection;
+    const members = await membersBeforeRecoveries(store, clock.wallMs() - searchedMs);
     const lost = members.filter(({ gatewayAddress }) => !this.#isMember(gatewayAddress));
     const stated = await Promise.all(
       lost.map(({ gatewayAddress }) => this.#epochAt(gatewayAddress).catch(() => undefined)),

@@ -1,6 +1,6 @@
 import type { agentV1 } from '@berth/wire';
 import { prefixRange } from '../key-range.ts';
-import type { KeyRange, KeyValue, Store } from '../store.ts';
+import type { KeyRange, KeyValue, MemberAddress, Store } from '../store.ts';
 
 /** Holds the ID and the ancestors of the current epoch, which starts at the revision of this key. */
 export const epochKey = '/berth/epoch';
@@ -41,4 +41,17 @@ export async function readEpoch(store: Pick<Store, 'range'>): Promise<agentV1.Ep
     epochRanges.map((range) => store.range({ ...range, consistency: { kind: 'local' } })),
   );
   return found.some(({ revision }) => revision <= 1) ? undefined : epochOf(found.flatMap(({ kvs }) => kvs));
+}
+
+/** The members that the cluster had before each recovery since `sinceMs` and since its last restore. */
+export async function membersBeforeRecoveries(
+  store: Pick<Store, 'range'>,
+  sinceMs: number,
+): Promise<readonly MemberAddress[]> {
+  const read = async (range: KeyRange) => (await store.range({ ...range, consistency: { kind: 'local' } })).kvs;
+  const [restore] = await read({ from: lastRestoreKey });
+  return (await read(prefixRange(recoveryPrefix)))
+    .filter(({ modRevision }) => modRevision > (restore?.modRevision ?? 0))
+    .filter(({ key }) => Number(key.slice(recoveryPrefix.length)) >= sinceMs)
+    .flatMap(({ value }) => (JSON.parse(Buffer.from(value).toString()) as { members: MemberAddress[] }).members);
 }
