@@ -172,3 +172,20 @@ test.each([
   expect(desired['spec']).toEqual({ replicas: 2, persistentVolumeClaimRetentionPolicy: { whenScaled } });
   expect(note === undefined).toBe(whenScaled === 'Delete');
 });
+
+const volume = (policy: string, uid: string) => ({ persistentVolumeReclaimPolicy: policy, claimRef: { uid } });
+
+test.each([
+  ['PersistentVolume', volume('Delete', 'a'), volume('Retain', 'a'), volume('Retain', 'a')],
+  ['PersistentVolume', volume('Delete', 'a'), volume('Delete', 'b'), volume('Retain', 'a')],
+  ['PersistentVolume', volume('Delete', 'a'), volume('Delete', 'a'), undefined],
+  ['PersistentVolume', volume('Retain', 'a'), volume('Delete', 'a'), undefined],
+  ['VolumeSnapshotContent', { deletionPolicy: 'Delete' }, { deletionPolicy: 'Retain' }, { deletionPolicy: 'Retain' }],
+  ['BackupSchedule', { keep: { last: 3 } }, { keep: { last: 1, weekly: 4 } }, { keep: { last: 3, weekly: 4 } }],
+  ['BackupSchedule', { keep: { last: 3 } }, { keep: { last: 3 } }, undefined],
+])('restoring a %s to %j from %j deletes no data', (kind, past, present, amended) => {
+  const objects = { past: core(kind, { spec: past }), present: core(kind, { spec: present }) };
+  const { desired, note } = plainRestoration({ path: '', ...objects });
+  expect(desired['spec']).toEqual(amended ?? past);
+  expect(note === undefined).toBe(amended === undefined);
+});

@@ -1,8 +1,8 @@
-import type { StatefulSet } from '../apps/v1/stateful-set.ts';
 import { deepEqual } from '../schema/deep-equal.ts';
 import type { VolumeSnapshot } from '../snapshot/snapshot-objects.ts';
 import { claimRestoration } from './claim-restoration.ts';
 import { jobRestoration } from './job-restoration.ts';
+import { dataKeepingAmendment } from './kept-data.ts';
 import {
   type ComparedObject,
   forCreation,
@@ -40,26 +40,13 @@ export function wouldBeRetaken(object: ComparedObject): boolean {
   return kindOf(object) === 'VolumeSnapshot' && source?.persistentVolumeClaimName !== undefined;
 }
 
-/** Writes the past state, except that a StatefulSet keeps the claims of the replicas that this removes. */
+/** Writes the past state, except where that would delete data. */
 export function plainRestoration(object: Pick<Restoration, 'path' | 'past' | 'present'>): Restoration {
   const { past, present } = object;
   const desired = present === undefined ? forCreation(past) : forUpdate(past, present);
-  if (present === undefined || kindOf(past) !== 'StatefulSet') return { ...object, desired };
-  const {
-    ordinals,
-    persistentVolumeClaimRetentionPolicy: policy,
-    replicas = 1,
-  } = (desired as unknown as StatefulSet).spec;
-  const { spec, status } = present as unknown as StatefulSet;
-  const removesPods =
-    replicas < Math.max(spec.replicas ?? 1, status?.replicas ?? 0) ||
-    (ordinals?.start ?? 0) !== (spec.ordinals?.start ?? 0);
-  if (policy?.whenScaled !== 'Delete' || !removesPods) return { ...object, desired };
-  return {
-    ...object,
-    desired: withSpec(desired, { persistentVolumeClaimRetentionPolicy: { ...policy, whenScaled: 'Retain' } }),
-    note: 'it gets whenScaled: Retain, so that the claims of the removed replicas stay. You can set Delete again when their pods are gone',
-  };
+  const amendment = present && dataKeepingAmendment(desired, present);
+  if (amendment === undefined) return { ...object, desired };
+  return { ...object, desired: withSpec(desired, amendment.fields), note: amendment.note };
 }
 
 /** Decides what to write, without writing anything. `at` is the moment of `past`. */
