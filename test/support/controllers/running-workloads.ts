@@ -48,7 +48,8 @@ export class RunningWorkloads {
     { annotations = {}, dependsOn = '', spec = {} }: { annotations?: object; dependsOn?: string; spec?: object } = {},
   ): void {
     const labels = { app: name };
-    const metadata = { labels, annotations: { 'berth.dev/depends-on': dependsOn && `${this.#kind}/${dependsOn}` } };
+    const dependency = dependsOn === '' || dependsOn.includes('/') ? dependsOn : `${this.#kind}/${dependsOn}`;
+    const metadata = { labels, annotations: { 'berth.dev/depends-on': dependency } };
     const template = { metadata, spec: { containers: [{ name: 'c', image: 'v1' }] } };
     const strategy = { type: 'RollingUpdate', rollingUpdate: { maxSurge: 1, maxUnavailable: 0 } };
     this.cluster.create(this.resource, {

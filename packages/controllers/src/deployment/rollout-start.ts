@@ -1,4 +1,13 @@
-import { canarySteps, isProven, monitorSeconds, revisionNumber, sleepingAnnotation, verdictOf } from '@berth/api';
+import {
+  canarySteps,
+  isProven,
+  monitorSeconds,
+  resources,
+  revisionNumber,
+  sleepingAnnotation,
+  verdictOf,
+  waitsForWorkloads,
+} from '@berth/api';
 import type { View, Write } from '../controller.ts';
 import { unmetDependencies } from '../order/pod-dependency.ts';
 import { isDeleting } from '../ownership.ts';
@@ -27,10 +36,19 @@ export const dependencyPollMs = 1_000;
  */
 export function waitForDependencies({ current, deployment, old }: DeploymentState, view: View): Wait | undefined {
   const isServing = old.some((set) => specSize(set) > 0 && (set.status?.readyReplicas ?? 0) > 0);
-  if (!isServing || specSize(current) > 0 || verdictOf(current) !== undefined) return undefined;
+  // A pod that is lost or evicted meanwhile is replaced from its own revision.
+  const hasStarted = (set: (typeof old)[number]): boolean =>
+    specSize(set) > 0 &&
+    view
+      .of(resources.pods)
+      .ownedBy(set.metadata.uid)
+      .some((pod) => !waitsForWorkloads(pod));
+  if (!(isServing || old.some(hasStarted)) || specSize(current) > 0 || verdictOf(current) !== undefined)
+    return undefined;
   if (isRollingUpdate(deployment) && rolloutBounds(deployment).maxSurge > 0) return undefined;
   const { name, namespace } = deployment.metadata;
-  const unmet = unmetDependencies(deployment.spec.template, namespace, () => ({ kind: 'Deployment', name }), view);
+  const replaced = () => (isServing ? ({ kind: 'Deployment', name } as const) : undefined);
+  const unmet = unmetDependencies(deployment.spec.template, namespace, replaced, view, () => isProven(current));
   if (unmet.length === 0) return undefined;
   return { reason: 'Dependencies', what: `for its dependencies before it stops old pods: ${unmet.join('; ')}` };
 }

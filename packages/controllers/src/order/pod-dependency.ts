@@ -21,7 +21,7 @@ import { isReady } from '../pod-state.ts';
 import { looksUnhealthy } from '../replica-health.ts';
 import { wakerOf } from '../wakeables.ts';
 import { findWorkload, workloadOf, workloadResources } from './pod-workload.ts';
-import { isUpgrade, replicasToReplace } from './upgrade-order.ts';
+import { hasRevisionStarted, isUpgrade, replicasToReplace } from './upgrade-order.ts';
 
 const { pods } = resources;
 
@@ -46,7 +46,7 @@ export const podDependencyController: Controller = {
     const pod = view.of(pods).get(key);
     if (pod === undefined || isDeleting(pod) || !waitsForWorkloads(pod)) return { writes: [] };
     const replaced = () => (isUpgrade(pod, view) ? workloadOf(pod, view) : undefined);
-    const missing = unmetDependencies(pod, pod.metadata.namespace, replaced, view);
+    const missing = unmetDependencies(pod, pod.metadata.namespace, replaced, view, () => hasRevisionStarted(pod, view));
     if (missing.length > 0) return { writes: waitWrites(pod, missing.join('; ')) };
     const schedulingGates = (pod.spec.schedulingGates ?? []).filter(({ name }) => name !== dependencyGate);
     const object: Stored<Pod> = { ...pod, spec: { ...pod.spec, schedulingGates } };
@@ -57,16 +57,19 @@ export const podDependencyController: Controller = {
 /**
  * One message for each dependency that a pod with this metadata would wait for. `replaced` returns the pod's workload
  * if pods of an earlier revision are still serving. In that case the pod also waits for the rollouts of its
- * dependencies.
+ * dependencies. A revision that has started has passed its Jobs, so a later run that fails or is deleted does not stop it.
  */
 export function unmetDependencies(
   pod: Pick<PodTemplateSpec, 'metadata'>,
   namespace: string | undefined,
   replaced: () => PodDependency | undefined,
   view: View,
+  hasStarted: () => boolean = () => false,
 ): readonly string[] {
   return startDependencies(pod).flatMap((dependency) => {
-    if (dependency.isOptional === true && hasFailed(find(dependency, namespace, view), view)) return [];
+    const isFailing = () => hasFailed(find(dependency, namespace, view), view);
+    if (dependency.isOptional === true ? isFailing() : dependency.kind === 'Job' && isFailing() && hasStarted())
+      return [];
     const reasons = unmetReasonsWithCycle(dependency, namespace, view);
     return reasons.length > 0 ? reasons : pendingRollout(dependency, namespace, replaced, view);
   });
@@ -78,7 +81,7 @@ function podsWaitingForStart(pod: Stored<Pod>, view: View): readonly string[] {
   const own = waiting.length === 0 ? undefined : workloadOf(pod, view);
   if (own === undefined) return [];
   const isConcerned = ({ isOptional, kind, name, until }: StartDependency): boolean =>
-    kind === own.kind && name === own.name && (until === 'started' || isOptional === true);
+    kind === own.kind && name === own.name && (until === 'started' || isOptional === true || kind === 'Job');
   return waiting.filter((other) => startDependencies(other).some(isConcerned)).map(objectKey);
 }
 

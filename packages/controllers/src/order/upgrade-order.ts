@@ -2,12 +2,14 @@ import {
   type DaemonSet,
   type Deployment,
   type Int64,
+  isProven,
   type Pod,
   resources,
   revisionLabelOf,
   revisionNumber,
   type StatefulSet,
   type Stored,
+  waitsForWorkloads,
 } from '@berth/api';
 import type { AnyObject, View } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
@@ -58,4 +60,20 @@ export function isUpgrade(pod: Stored<Pod>, view: View): boolean {
     .of(pods)
     .ownedBy(owner.uid)
     .some((other) => numberOf(other) < numberOf(pod) && isActive(other) && isReady(other));
+}
+
+/** Whether the pod's revision is proven, or has another pod whose dependencies were satisfied. */
+export function hasRevisionStarted(pod: Stored<Pod>, view: View): boolean {
+  const owner = controllerOf(pod);
+  if (owner === undefined) return false;
+  const label = revisionOfPod(pod);
+  const revision =
+    owner.kind === 'ReplicaSet'
+      ? view.of(replicaSets).get(keyOf(pod.metadata.namespace, owner.name))
+      : view
+          .of(controllerRevisions)
+          .ownedBy(owner.uid)
+          .find((each) => revisionLabelOf(each) === label);
+  const siblings = revision === undefined ? [] : view.of(pods).ownedBy(owner.uid);
+  return isProven(revision) || siblings.some((other) => revisionOfPod(other) === label && !waitsForWorkloads(other));
 }

@@ -1,0 +1,61 @@
+import { describe, expect, test } from 'vitest';
+import { Loops } from '../../../test/support/controllers/loops.ts';
+import { type RolledKind, RunningWorkloads, rolledKinds } from '../../../test/support/controllers/running-workloads.ts';
+import { podDependencyController } from '../src/order/pod-dependency.ts';
+
+const monitored = { annotations: { 'berth.dev/auto-rollback': '5s' } };
+
+/** v1 of `web` serves. The Job `migrate` then gets this state, and new pods are gated as admission does. */
+function afterMigration(kind: RolledKind, state: string, options: object = {}) {
+  const running = new RunningWorkloads(kind);
+  const { cluster } = running;
+  running.create('web', { dependsOn: 'job/migrate', ...options });
+  if (state !== 'missing') {
+    const metadata = { name: 'migrate', namespace: 'default' };
+    cluster.create('jobs.batch', { apiVersion: 'batch/v1', kind: 'Job', metadata, spec: {} });
+    const conditions = state === 'failed' ? [{ type: 'Failed', status: 'True' }] : [];
+    cluster.editStatus('jobs.batch', 'default/migrate', { conditions });
+  }
+  const gates = new Loops(cluster, [podDependencyController]);
+  const schedulingGates = [{ name: 'berth.dev/depends-on' }];
+  cluster.onChange((resource, before, after) => {
+    if (resource === 'pods' && before === undefined)
+      cluster.edit('pods', `default/${after?.metadata.name}`, ({ spec }) => ({ spec: { ...spec, schedulingGates } }));
+  });
+  const servingAfterLoss = (count: number): readonly string[] => {
+    for (const { metadata } of running.pods('web').slice(0, count)) cluster.delete('pods', `default/${metadata.name}`);
+    running.wait(0);
+    gates.settle();
+    running.pass(20, () => gates.settle());
+    return running.serving('web');
+  };
+  return { running, servingAfterLoss };
+}
+
+describe.each(rolledKinds)('a %s that depends on a Job', (kind) => {
+  test.each([
+    ['failed', 3],
+    ['missing', 3],
+    ['running', 2],
+  ])('and loses a pod while the Job is %s has %i replicas', (state, count) => {
+    expect(afterMigration(kind, state).servingAfterLoss(1)).toHaveLength(count);
+  });
+
+  test('starts its proven revision without any pod, although the Job has failed', () => {
+    expect(afterMigration(kind, 'failed', monitored).servingAfterLoss(3)).toHaveLength(3);
+  });
+
+  test.each(['failed', 'missing'])('starts no new revision while the Job is %s', (state) => {
+    const { running, servingAfterLoss } = afterMigration(kind, state, monitored);
+    running.release('web', 'v2');
+    expect(new Set(servingAfterLoss(0))).toEqual(new Set(['v1']));
+  });
+});
+
+test('the only pod of a recreated Deployment is replaced after a failed migration', () => {
+  const spec = { replicas: 1, strategy: { type: 'Recreate' } };
+  const { running, servingAfterLoss } = afterMigration('Deployment', 'failed', { spec });
+  running.release('web', 'v2');
+  running.pass(5);
+  expect(servingAfterLoss(1)).toEqual(['v1']);
+});
