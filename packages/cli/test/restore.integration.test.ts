@@ -1,5 +1,7 @@
 import type { Job, PersistentVolumeClaim, Secret, Service, Stored } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
+import { ApiClient } from '../src/client/api-client.ts';
+import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { type RestoreOptions, restore } from '../src/restore/restore.ts';
 import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
 
@@ -85,6 +87,38 @@ test.each([
   const started = async (job: string) => (await pods()).filter(({ metadata }) => metadata.name.startsWith(job)).length;
   await expect.poll(() => started('later')).toBe(1);
   await expect.poll(() => started('reset')).toBe(podCount);
+});
+
+test('a user with edit restores a finished Job in place of a later run, but sets no other status', async () => {
+  const namespace = await newNamespace('rerun');
+  await create('/apis/rbac.authorization.k8s.io/v1/namespaces/rerun/rolebindings', {
+    metadata: { name: 'edit' },
+    roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: 'edit' },
+    subjects: [{ kind: 'ServiceAccount', name: 'default', namespace: 'rerun' }],
+  });
+  const issued = await create<{ status: { token: string } }>(`${namespace}/serviceaccounts/default/token`, {
+    spec: {},
+  });
+  const connection = { ...loadKubeconfig(cluster.kubeconfig), clientCertificate: undefined, clientKey: undefined };
+  using team = new ApiClient({ ...connection, token: issued.status.token });
+  const jobs = '/apis/batch/v1/namespaces/rerun/jobs';
+  const template = (image: string) => ({ spec: { restartPolicy: 'Never', containers: [{ name: 'c', image }] } });
+  await create(jobs, { metadata: { name: 'migrate' }, spec: { completions: 0, template: template('c:1') } });
+  await expect.poll(() => read(`${jobs}/migrate`)).toHaveProperty('status.completionTime');
+  const [{ status }, at] = [await read<Job>(`${jobs}/migrate`), await revision()];
+  await remove(`${jobs}/migrate`);
+  await create(jobs, { metadata: { name: 'migrate' }, spec: { template: template('c:2') } });
+
+  const terminal = recordingTerminal();
+  expect(await restore(team, terminal, ['job/migrate'], { yes: true, at, namespace: 'rerun' })).toBe(0);
+  expect(Object.values(terminal.take()).join()).toContain('its present run is deleted');
+  expect(await read(`${jobs}/migrate`)).toMatchObject({ spec: { suspend: false, template: template('c:1') }, status });
+
+  for (const other of [{ succeeded: 1 }, { ...status, active: 1 }]) {
+    const body = { metadata: { name: 'other' }, spec: { template: template('c:1') }, status: other };
+    const query = { restore: true, dryRun: 'All' };
+    expect((await team.json<Job>({ method: 'POST', path: jobs, query, body })).status).toEqual({});
+  }
 });
 
 test('objects that no controller would recreate are restored, and the others are listed', async () => {

@@ -1,27 +1,36 @@
 import type { Job } from '../batch/v1/job.ts';
+import { checkJobStatus } from '../batch/v1/job-status-rules.ts';
+import { FieldErrorList } from '../errors/field-error-list.ts';
 import type { ChangeRecord } from '../history/change-record.ts';
 import { ApiFailure } from '../json-client.ts';
-import { type ComparedObject, isSameIncarnation, specOf, withSpec } from './restorable-object.ts';
+import { deepEqual } from '../schema/deep-equal.ts';
+import { type ComparedObject, forCreation, isSameIncarnation, specOf, withSpec } from './restorable-object.ts';
 import type { Restoration } from './restoration.ts';
 import { findObject, patchForRestore, type RestoreClient } from './restore-client.ts';
 
 /**
- * A Job that finished before it was deleted is restored as finished, without running. It is created suspended and then
- * gets its old status, so it does not run even if the command is interrupted in between.
+ * A Job that finished before it was deleted is restored as finished, without running. It is created suspended, because
+ * a server of 0.2.0 takes its status only in a second write.
  */
 export async function jobRestoration(client: RestoreClient, plain: Restoration): Promise<Restoration> {
   const { desired, past, path, present } = plain;
+  if (present !== undefined && isOtherRun(past, present)) {
+    const created = await jobRestoration(client, { path, past, present: undefined, desired: forCreation(past) });
+    return { ...created, replaced: present, note: `its present run is deleted, and ${created.note}` };
+  }
   if (present !== undefined && (isSameIncarnation(past, present) || jobResultOf(present) !== undefined)) return plain;
   const last = jobResultOf(past) === undefined ? await lastState(client, path, past) : past;
   const result = jobResultOf(last);
   if (result === undefined || (present !== undefined && specOf(present)['suspend'] !== true)) return plain;
   return {
     ...plain,
-    desired: withSpec(desired, { suspend: true }),
+    desired: { ...withSpec(desired, { suspend: true }), status: last['status'] },
     note: `the Job is restored as ${result} and does not run again`,
-    async complete({ metadata: { uid } }) {
+    async complete(written) {
+      const { uid } = written.metadata;
       try {
-        await patchForRestore(client, `${path}/status`, { metadata: { uid }, status: last['status'] });
+        if (jobResultOf(written) === undefined)
+          await patchForRestore(client, `${path}/status`, { metadata: { uid }, status: last['status'] });
       } catch (error) {
         if (!(error instanceof ApiFailure) || error.code >= 500) throw error;
         return `the Job stays suspended, because it could not be marked as ${result}: ${error.message}`;
@@ -30,6 +39,21 @@ export async function jobRestoration(client: RestoreClient, plain: Restoration):
       return undefined;
     },
   };
+}
+
+/** An update can change neither the template nor the result of a Job. A suspended one is from an interrupted restore. */
+function isOtherRun(past: ComparedObject, present: ComparedObject): boolean {
+  if (jobResultOf(past) === undefined || isSameIncarnation(past, present)) return false;
+  const podOf = (job: ComparedObject) => (job as unknown as Job).spec.template.spec;
+  const result = jobResultOf(present) ?? (specOf(present)['suspend'] === true ? jobResultOf(past) : undefined);
+  return result !== jobResultOf(past) || !deepEqual(podOf(past), podOf(present));
+}
+
+/** Whether a restore may create this Job with its status. Whoever creates a Job decides its result anyway. */
+export function hasRestorableResult(job: Job): boolean {
+  const errors = new FieldErrorList();
+  checkJobStatus(job, job, errors);
+  return jobResultOf(job as unknown as ComparedObject) !== undefined && errors.errors.length === 0;
 }
 
 export function jobResultOf(job: ComparedObject): string | undefined {

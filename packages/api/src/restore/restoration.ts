@@ -25,6 +25,8 @@ export interface Restoration {
   readonly past: ComparedObject;
   /** Undefined when the object has to be created. */
   readonly present: ComparedObject | undefined;
+  /** An object of the same name that is deleted first. */
+  readonly replaced?: ComparedObject;
   /** The object to write. */
   readonly desired: ComparedObject;
   /** A note shown before the confirmation, such as that a claim's data is gone. */
@@ -44,7 +46,11 @@ export async function writeRestoration(
   source: ObjectSource | undefined,
   restoreSeed?: string,
 ): Promise<{ readonly written: ComparedObject; readonly outcome: string }> {
-  const { desired, past, path } = restoration;
+  const { desired, past, path, replaced } = restoration;
+  if (replaced !== undefined) {
+    const body = { preconditions: { uid: replaced.metadata['uid'] }, propagationPolicy: 'Background' };
+    await client.json({ method: 'DELETE', path, body });
+  }
   const query = {
     ...restoreQuery,
     ...(source && { restore: true, restoreSeed, ...(hasRestoredStatus(past) && source) }),

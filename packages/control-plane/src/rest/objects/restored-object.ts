@@ -5,9 +5,12 @@ import {
   awaitedOwners,
   badRequest,
   decodeObject,
+  hasRestorableResult,
   isCustomResource,
+  type Job,
   type ObjectMeta,
   type OwnerReference,
+  resources,
   seededUid,
 } from '@berth/api';
 import { isStorableName, queryFlag, queryText, type WriteContext } from '@berth/registry';
@@ -32,7 +35,8 @@ export async function restoredObject(
   if (queryFlag(query, 'restore') !== true) return { value: sent };
   if (path.subresource !== undefined)
     throw badRequest(`restore: is for whole objects, got the subresource ${path.subresource}`);
-  const { metadata: given } = decodeObject(kind, sent).object as ApiObject;
+  const decoded = decodeObject(kind, sent).object as ApiObject;
+  const { metadata: given } = decoded;
   const name = path.name ?? given.name ?? '';
   if (name === '' || !isStorableName(name))
     throw badRequest(`metadata.name: a restore needs the name of the object, got ${JSON.stringify(name)}`);
@@ -41,9 +45,11 @@ export async function restoredObject(
   const uid = seed ? seededUid(identity, path.namespace, seed, (text) => hash('sha256', text)) : undefined;
   const source = isCustomResource(kind) && kind.isCustom === true ? await sourceOf(call, name) : undefined;
   const metadata = { ...given, ownerReferences: await remainingOwners(call, given) };
+  const isNewJob = path.name === undefined && kind.resource === resources.jobs.resource;
+  const keepsStatus = source !== undefined || (isNewJob && hasRestorableResult(decoded as Job));
   return {
     value: { ...(structuredClone(source) ?? (sent as object)), metadata },
-    restore: { uid, ...(source && { statusGeneration: source.metadata.generation ?? 1 }) },
+    restore: { uid, ...(keepsStatus && { statusGeneration: source?.metadata.generation ?? 1 }) },
   };
 }
 
