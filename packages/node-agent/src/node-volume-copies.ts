@@ -87,7 +87,7 @@ export async function openVolumeCopies(options: VolumeCopiesOptions): Promise<Vo
       if (task.kind === 'clone' || task.kind === 'remove-snapshot') return clones.run(task, context.signal);
       if (task.kind === 'copy') return receiver.copy(task, context);
       if (task.kind === 'remove') return receiver.remove(task, context);
-      if (task.kind === 'check') return source.check(task);
+      if (task.kind === 'check') return source.check(task, context.signal);
       if (task.kind === 'release') return source.release(task, context.signal);
       return task.kind === 'fence' ? fence.arm() : unreachable(task);
     },

@@ -54,9 +54,9 @@ export async function failOver(context: VolumeContext, name: string, flags: Fail
   const claim = { name, namespace: flags.namespace ?? client.namespace };
   const stored = await client.json<PersistentVolumeClaim>({ path: claimPath(claim) });
   const copyMs = standbyTimeMs(stored);
-  if (copyMs === undefined) throw new Error(`${titleOf(claim)} has no complete standby copy to fail over to`);
   for (const { message, type } of stored.status?.conditions ?? [])
     if (type === standbyCondition || type === standbyGroupCondition) terminal.line(`${titleOf(claim)}: ${message}`);
+  if (copyMs === undefined) throw new Error(`${titleOf(claim)} has no complete standby copy to fail over to`);
   const loss = isStandbyOlderThanRestore(stored)
     ? 'The standby copy is older than the last restore: a failover brings back the data that the restore has replaced'
     : `The standby copy lacks the changes of the last ${formatDuration(world.clock.wallMs() - copyMs)}`;

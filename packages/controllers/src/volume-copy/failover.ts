@@ -107,16 +107,16 @@ function storedDecision(group: StandbyGroup, view: View, now: Now): FailoverDeci
   const { nodeName, volumes } = group;
   const [lock] = volumes.flatMap(({ volume }) => historyLock(volume) ?? []);
   if (lock !== undefined) return reject(`the volume ${lock}`);
+  const target = targetOf(group);
+  if (isReady(target, view) && group.members.some(({ standby }) => standby.inventory))
+    return wait(`waiting for node ${target} to list its copies`);
   const missing = missingCopy(group);
   if (missing !== undefined) {
     const together = `, and the claims ${volumes.map(claimNameOf).join(', ')} can only fail over together. To continue without a claim, delete it, which gives up its data`;
     return reject(volumes.length > 1 ? missing + together : missing);
   }
   if (predatesRestore(group) && !isFailoverRequested(group)) return reject('the standby copy is older than a restore');
-  const target = targetOf(group);
   if (!isReady(target, view)) return reject(`node ${target}, which has the standby copy, is not ready`);
-  if (group.members.some(({ standby }) => standby.inventory))
-    return wait(`waiting for node ${target} to list its copies`);
   const obstacle = failoverObstacle(target, volumes, view);
   if (obstacle !== undefined) return reject(`the pods could not start on the standby copy: ${obstacle}`);
   if (volumes.some(({ copies }) => copies.move?.phase === 'Committing')) return wait('waiting for a move to finish');

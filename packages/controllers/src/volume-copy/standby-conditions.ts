@@ -25,7 +25,8 @@ export function standbyState(own: ClaimedVolume, group: StandbyGroup, view: View
   const choice = standbyNode(group, view);
   const member = group.members.find(({ claim }) => claim === own.claim);
   if (member === undefined) return 'obstacle' in choice ? unavailable(choice.obstacle) : undefined;
-  const { complete, lastError, nodeName, replacement } = member.standby;
+  const { complete, inventory, lastError, nodeName, replacement } = member.standby;
+  if (inventory) return unavailable(`node ${nodeName} has not listed its copies since the recovery of the cluster`);
   const problem = refreshObstacle([member, ...refreshedMembers(group)], view) ?? lastError;
   const isMisplaced = 'obstacle' in choice && isReady(group.nodeName, view);
   const isOutdated = predatesRestore(group);

@@ -121,7 +121,7 @@ function plansFor(
 
 function groupWrites(group: StandbyGroup, view: View, now: Now): readonly Write[] {
   return firstOf(
-    () => inventoryWrites(group),
+    () => inventoryWrites(group, now),
     () => resultWrites(group, now),
     () => placementWrites(group, view, now),
     () => standbyWrites(group.members, (member) => withSettings(member, group, view, now)),

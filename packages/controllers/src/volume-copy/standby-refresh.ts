@@ -109,7 +109,7 @@ function promotion(
 ): readonly Write[] {
   const { attempt, directory, nodeName } = refreshTarget(standby);
   if (attempt?.refresh === undefined || !hasSucceeded(attempt)) return [];
-  const { attempt: _attempt, lastError: _error, replacement, ...rest } = standby;
+  const { attempt: _attempt, inventory: _inventory, lastError: _error, replacement, ...rest } = standby;
   const complete = {
     directory,
     asOfMs: attempt.startedMs,
@@ -121,28 +121,32 @@ function promotion(
   };
   const reused = replacement || standby.complete?.isLost ? undefined : standby.complete?.directory;
   const spare = reused ?? newDirectory(volume, 'standby', now);
-  const unused = standbyLocations(rest).filter((each) => ![directory, spare].includes(each.directory));
+  const unused = standbyLocations(standby).filter((each) => ![directory, spare].includes(each.directory));
   const obsolete = [...(copies.obsolete ?? []), ...unused];
   return [copiesWrite(volume, { standby: { ...rest, nodeName, complete, spare }, obsolete })];
 }
 
 /**
  * In a new epoch, the node's records decide which directory is the complete copy: that of the latest refresh which
- * `resultWrites` would have accepted. The first write decides for the whole group.
+ * `resultWrites` would have accepted. A later copy becomes an orphan. The first write decides for the whole group.
  */
-export function inventoryWrites(group: StandbyGroup): readonly Write[] {
+export function inventoryWrites(group: StandbyGroup, now: Now): readonly Write[] {
   const asked = group.members.filter(({ standby }) => standby.inventory !== undefined);
   if (asked.some(({ standby }) => standby.inventory?.copies === undefined)) return [];
   const members = refreshedMembers(group);
   const decided = members.find((member) => !asked.includes(member))?.standby.complete;
   const chosen = decided ?? latestRefresh(members, group);
   return standbyWrites(asked, (member) => {
-    const { inventory: _, ...standby } = withRefreshAttempt(member.standby, undefined);
-    const { directory } = usableCopies(member).find(({ startedMs }) => startedMs === chosen?.asOfMs) ?? {};
-    if (chosen === undefined || directory === undefined) return standby;
-    const { directory: former = `${directory}-spare`, durationMs = 0, predatesRestore } = standby.complete ?? {};
-    const complete = { ...chosen, directory, durationMs, ...(predatesRestore && { predatesRestore }) };
-    return { ...standby, complete, spare: directory === former ? standby.spare : former };
+    const { complete: stored, inventory: _, ...standby } = withRefreshAttempt(member.standby, undefined);
+    const copies = usableCopies(member);
+    const { directory } = copies.find(({ startedMs }) => startedMs === chosen?.asOfMs) ?? {};
+    const { durationMs = 0, predatesRestore } = stored ?? {};
+    const complete =
+      chosen && directory ? { ...chosen, directory, durationMs, ...(predatesRestore && { predatesRestore }) } : stored;
+    const orphans = copies.flatMap((each) => (each.startedMs > (complete?.asOfMs ?? 0) ? each.directory : []));
+    const other = directory === standby.spare ? stored?.directory : standby.spare;
+    const spare = other === undefined || orphans.includes(other) ? newDirectory(member.volume, 'standby', now) : other;
+    return { ...standby, spare, ...(complete && !orphans.includes(complete.directory) && { complete }) };
   });
 }
 
@@ -207,9 +211,7 @@ export function refreshWrites(group: StandbyGroup, view: View, now: Now): readon
     id: uniqueSuffix(members[0].volume, now),
     directories: members.map(({ location }) => location.directory),
   };
-  return standbyWrites(group.members, ({ standby: { inventory: _, ...standby }, volume }) =>
-    members.some((each) => each.volume === volume)
-      ? withRefreshAttempt(standby, { ...newAttempt(volume, 'standby', now), refresh })
-      : standby,
+  return standbyWrites(members, ({ standby, volume }) =>
+    withRefreshAttempt(standby, { ...newAttempt(volume, 'standby', now), refresh }),
   );
 }

@@ -154,7 +154,7 @@ export class LocalVolumes implements Disposable {
     const other = disk.volumes?.find((volume) => volume.folder === directory && volume.uid !== uid && !volume.removing);
     if (other !== undefined) return log.info({ path, volume: other.name }, 'a directory is kept for another volume');
     await disk.require();
-    const isRemoved = await removeVolumeData(this.#removal, directory, 'deleted', uid);
+    const isRemoved = await removeVolumeData(this.#removal, directory, 'deleted', { volume: uid });
     await removeVolumeData(this.#removal, `.restore-${directory}`, 'discarded');
     await removeStagedFiles(this.#removal, name);
     if (!isRemoved) return log.warn({ path }, 'a directory is kept, because pods of another volume have used it');

@@ -47,7 +47,16 @@ test.each<[DirectoryRecord | undefined, string]>([
 
 test('the deletion of a volume keeps what pods have written through another', () => {
   const records = [unrecorded, mountedRecord(volumeAt(5)), mountedRecord(volumeAt(0, { uid: 'other' }))];
-  expect(records.map((record) => mayRemove(record, 'deleted', 'u'))).toEqual([true, true, false]);
+  expect(records.map((record) => mayRemove(record, 'deleted', { volume: 'u' }))).toEqual([true, true, false]);
+});
+
+test.each([
+  [complete, 99, false],
+  [complete, 100, true],
+  [incomplete, 0, true],
+  [undefined, 0, true],
+])('%j may be destroyed by a state that knows the copies up to %i: %s', (record, knownMs, expected) => {
+  expect([mayOverwrite(record, knownMs), mayRemove(record, 'discarded', { knownMs })]).toEqual([expected, expected]);
 });
 
 test('a move does not turn a copy into data', () => {

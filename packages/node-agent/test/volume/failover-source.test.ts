@@ -1,4 +1,4 @@
-import { mkdirSync, rmSync, writeFileSync } from 'node:fs';
+import { mkdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { temporaryDirectory } from '@berth/testing';
 import { realWorld } from '@berth/world';
@@ -76,6 +76,19 @@ test.each([
     expect([...events, nowMs]).toEqual(['evict a', 'evict b', 'kill 0 at 5000', 'kill 1 at 5000', endMs]);
   },
 );
+
+test('an inventory waits for a disk that is not mounted yet', async () => {
+  await using scratch = await temporaryDirectory('failover');
+  const [volumes, away] = [join(scratch.path, 'volumes'), join(scratch.path, 'away')];
+  for (const name of ['.copies', 'whole']) mkdirSync(join(volumes, name), { recursive: true });
+  writeFileSync(join(volumes, '.copies', 'whole'), 'complete standby-1 true {}');
+  const source = openSource(scratch.path, { timers: { sleep: async () => renameSync(away, volumes) } });
+  await source.check({ kind: 'check', directory: 'whole' });
+  renameSync(volumes, away);
+  expect(await source.check({ kind: 'check', directory: 'whole', inventory: ['whole'] })).toHaveProperty(
+    'copies.whole',
+  );
+});
 
 test('an inventory has only the complete copies that exist', async () => {
   await using scratch = await temporaryDirectory('failover');

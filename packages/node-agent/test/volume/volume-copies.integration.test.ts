@@ -322,6 +322,15 @@ describe('copying a volume with rsync', () => {
     expect(existsSync(nodes.copy)).toBe(false);
   });
 
+  test('a copy that the stored state does not know is neither overwritten nor removed', async () => {
+    const nodes = new TwoNodes();
+    const context = { id: 'removal', signal: new AbortController().signal, progress() {} };
+    await nodes.run({ mode: 'standby' });
+    await expect(nodes.run({ mode: 'standby', knownMs: -1 })).rejects.toThrow('newer than the stored state');
+    await nodes.receiver().remove({ kind: 'remove', directory: 'copy', wasValid: false, knownMs: -1 }, context);
+    expect(existsSync(nodes.copy)).toBe(true);
+  });
+
   test('a missing source directory fails the task and does not empty the copy', async () => {
     const nodes = new TwoNodes();
     writeFileSync(join(nodes.data, 'file'), '');

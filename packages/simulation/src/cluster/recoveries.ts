@@ -9,6 +9,7 @@ import type { Problem } from './invariants/violation.ts';
 import type { Recovery } from './scenario/scenario.ts';
 import { consistentCopies, type DatabaseVolume, databaseVolumes } from './volumes/database.ts';
 import { DiskEvents } from './volumes/disk-events.ts';
+import { PrimaryLoss } from './volumes/primary-loss.ts';
 import { signature } from './volumes/server-tasks.ts';
 
 type ClusterRestore = Parameters<typeof restoredClusterChanges>[0];
@@ -95,13 +96,18 @@ export class Recoveries {
 
   async #recover(
     server: ServerHost,
-    { delaysDatabase, kind, snapshot }: Planned,
+    { delaysDatabase, failover, kind, snapshot }: Planned,
     backup: ClusterRestore,
   ): Promise<void> {
     const { nodes, servers } = this.#cluster;
     const observer = this.#observer;
     const keepsNodes = snapshot === undefined || kind !== 'restore';
     const lostNodes = keepsNodes ? [] : nodes;
+    const loss =
+      keepsNodes && delaysDatabase && failover
+        ? new PrimaryLoss(this.#cluster, observer, this.#waits.runFor)
+        : undefined;
+    if (failover === 'during-a-refresh') await loss?.interruptRefresh();
     observer.note(() => `RECOVERY ${snapshot === undefined ? 'recover' : kind} on ${server.host.name}`);
     observer.recoveries++;
     const volumes = databaseVolumes(observer.state);
@@ -135,8 +141,10 @@ export class Recoveries {
       (error: unknown) => observer.crashed('the recovery', error),
     );
     for (const node of delayed) {
+      using _copies = loss?.watchCopies();
       await this.#waits.runFor(3 * settleMs);
       this.#checkStandbys(volumes);
+      await loss?.failOver();
       node.start();
     }
     await this.#settle('after the recovery', server);

@@ -205,6 +205,11 @@ const recoveryBugs: readonly Mutant[] = [
     '!precedesRecovery(work, entry)',
     'true',
   ]),
+  mutant('V9', 'a failover in a restored state removes a newer copy that it cannot use', [
+    'controllers/src/volume-copy/standby-refresh.ts',
+    'orphans.includes(other)',
+    'false',
+  ]),
   mutant('F1', 'a standby copy is not stopped when it fills the disk', [
     'node-agent/src/volume/space/volume-space.ts',
     'if (disk.freeBytes < reserveBytes(disk) *',

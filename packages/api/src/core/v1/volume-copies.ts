@@ -120,7 +120,12 @@ export interface VolumeStandby {
   readonly isFailingOver?: boolean;
 }
 
-export interface ObsoleteCopy extends CopyLocation {
+export interface KnownCopies {
+  /** The stored state knows no copy that began later, so the node neither removes nor overwrites a complete one. */
+  readonly knownMs?: number | undefined;
+}
+
+export interface ObsoleteCopy extends CopyLocation, KnownCopies {
   /** Pods have used the directory. Otherwise the node keeps a directory that pods have used. */
   readonly wasValid?: boolean;
 }
@@ -181,10 +186,16 @@ export function hasSucceeded({ endedMs, error }: CopyAttempt): boolean {
   return endedMs !== undefined && error === undefined;
 }
 
-export function standbyLocations({ complete, nodeName, replacement, spare }: VolumeStandby): readonly CopyLocation[] {
+/** Until the node has listed its copies, both of its directories may have later ones. */
+export function knownCopies({ complete, inventory }: VolumeStandby): KnownCopies {
+  return inventory === undefined ? {} : { knownMs: complete?.asOfMs ?? 0 };
+}
+
+export function standbyLocations(standby: VolumeStandby): readonly ObsoleteCopy[] {
+  const { complete, nodeName, replacement, spare } = standby;
   return [
-    { nodeName, directory: spare },
-    ...(complete ? [{ nodeName, directory: complete.directory }] : []),
+    { nodeName, directory: spare, ...knownCopies(standby) },
+    ...(complete ? [{ nodeName, directory: complete.directory, ...knownCopies(standby) }] : []),
     ...(replacement ? [{ nodeName: replacement.nodeName, directory: replacement.directory }] : []),
   ];
 }
@@ -212,13 +223,14 @@ export function afterRestore(standby: VolumeStandby): VolumeStandby {
   };
 }
 
-/** The two directories may have changed roles since a recovered state was written. */
+/** The two directories may have changed roles since a recovered state was written, and a replacement may be complete. */
 export function withStandbyInventory<T extends Annotated>(volume: T, nowMs: number): T {
-  const { standby, ...copies } = volumeCopiesOf(volume);
-  if (standby === undefined || standby.isFailingOver === true) return volume;
-  const { targetCheck: _, ...idle } = withRefreshAttempt(standby, undefined);
+  const { move, obsolete = [], standby } = volumeCopiesOf(volume);
+  if (standby === undefined) return volume;
+  const { replacement, targetCheck: _, ...idle } = withRefreshAttempt(standby, undefined);
   const inventory = { id: `inventory-${Math.floor(nowMs).toString(36)}-${volume.metadata.uid}` };
-  return withVolumeCopies(volume, { ...copies, standby: { ...idle, inventory } });
+  const left = replacement ? [{ ...replacement, knownMs: 0 }] : [];
+  return withVolumeCopies(volume, { move, standby: { ...idle, inventory }, obsolete: [...obsolete, ...left] });
 }
 
 /** Every directory in the record. */

@@ -5,6 +5,8 @@ import {
   type CopyAttempt,
   type FoundCopy,
   type GroupRefresh,
+  type KnownCopies,
+  knownCopies,
   type ObsoleteCopy,
   refreshTarget,
   type VolumeCheck,
@@ -22,7 +24,7 @@ import { localVolumeLocation } from './local-volume.ts';
 export const volumeTasksSection: Section<VolumeTask, Readonly<Record<string, TaskReport>>> = { name: 'volume-tasks' };
 
 /** Brings `directory` up to date with the volume, which the node reads through a server. */
-export interface CopyTask {
+export interface CopyTask extends KnownCopies {
   readonly kind: 'copy';
   /** The name of the PersistentVolume. */
   readonly volume: string;
@@ -42,7 +44,7 @@ export interface CopyTask {
   readonly refresh?: GroupRefresh;
 }
 
-export interface RemovalTask {
+export interface RemovalTask extends KnownCopies {
   readonly kind: 'remove';
   readonly directory: string;
   readonly wasValid: boolean;
@@ -89,7 +91,7 @@ export function volumeTasks(volume: PersistentVolume): readonly AssignedVolumeTa
   const tasks: AssignedVolumeTask[] = obsolete.map((copy) => ({
     id: removalId(copy),
     nodeName: copy.nodeName,
-    task: { kind: 'remove', directory: copy.directory, wasValid: copy.wasValid === true },
+    task: { kind: 'remove', directory: copy.directory, wasValid: copy.wasValid === true, knownMs: copy.knownMs },
   }));
   const copy = (attempt: CopyAttempt | undefined, to: CopyLocation, how: Pick<CopyTask, 'mode' | 'pauseSeconds'>) => {
     if (attempt === undefined || attempt.endedMs !== undefined) return;
@@ -117,7 +119,8 @@ export function volumeTasks(volume: PersistentVolume): readonly AssignedVolumeTa
     tasks.push({ id: targetCheck.id, nodeName: standby.nodeName, task: { kind: 'check', directory, asOfMs } });
   }
   const target = refreshTarget(standby);
-  copy(target.attempt, target, { mode: 'standby', ...(pauseSeconds && { pauseSeconds }) });
+  const known = standby.replacement === undefined && knownCopies(standby);
+  copy(target.attempt, target, { mode: 'standby', ...known, ...(pauseSeconds && { pauseSeconds }) });
   const valid = localVolumeLocation(volume);
   if (valid === undefined) return tasks;
   const { directory, nodeName } = valid;

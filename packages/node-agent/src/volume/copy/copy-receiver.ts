@@ -195,12 +195,12 @@ export class CopyReceiver {
     }
   }
 
-  async #prepare({ directory, sizeBytes }: CopyTask): Promise<void> {
+  async #prepare({ directory, knownMs, sizeBytes }: CopyTask): Promise<void> {
     const { directories, disk, quota } = this.#options;
     const path = directories.persistentVolume(directory);
     await disk.require();
     await disk.mark();
-    await beginOverwrite(directories, directory);
+    await beginOverwrite(directories, directory, knownMs);
     await makeDirectory(directories.own(path), 0o700);
     await quota.limit(path, sizeBytes);
   }
@@ -221,15 +221,15 @@ export class CopyReceiver {
     }
   }
 
-  async #remove({ directory, wasValid }: RemovalTask): Promise<void> {
+  async #remove({ directory, knownMs, wasValid }: RemovalTask): Promise<void> {
     const { access, commands, directories, disk, log } = this.#options;
     const path = checkedPath(directories, directory);
     await disk.require();
     const [uid] = wasValid ? await podsMounting(commands, directories, directory) : [];
     if (uid !== undefined) throw new Error(`it is still mounted for the pod with the UID ${uid}`);
     const ports: RemovalPorts = { directories, removeTree: (tree) => access.run('remove', tree) };
-    if (!(await removeVolumeData(ports, directory, wasValid ? 'moved' : 'discarded')))
-      return log.warn({ path }, 'a copy is kept, because pods have used it');
+    if (!(await removeVolumeData(ports, directory, wasValid ? 'moved' : 'discarded', { knownMs })))
+      return log.warn({ path }, 'a copy is kept, because pods have used it or it is newer than the stored state');
     await disk.forgetClaim(directory);
     log.info({ path }, 'the copy of a volume was removed');
   }

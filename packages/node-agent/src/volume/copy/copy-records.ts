@@ -18,12 +18,13 @@ export function checkedPath(directories: PodDirectories, directory: string): str
   return directories.persistentVolume(directory);
 }
 
-/** Call before a copy changes the directory. Rejects if the directory has a volume's data. */
-export function beginOverwrite(directories: PodDirectories, directory: string): Promise<void> {
+/** Call before a copy changes the directory. Rejects if the directory has a volume's data or an unknown copy. */
+export function beginOverwrite(directories: PodDirectories, directory: string, knownMs?: number): Promise<void> {
   return withRecord(directories, directory, async (record) => {
     const path = directories.persistentVolume(directory);
-    if (!mayOverwrite(record))
-      throw new Error(`${path} is not overwritten, because pods have used it: adopt or delete it`);
+    const cause = record?.state === 'complete' ? 'it is newer than the stored state' : 'pods have used it';
+    if (!mayOverwrite(record, knownMs))
+      throw new Error(`${path} is not overwritten, because ${cause}: adopt or delete it`);
     await writeRecordFile(recordPath(directories, '.copies', directory), 'incomplete\n');
   });
 }

@@ -19,7 +19,7 @@ const faultCodes = ['ENOENT', 'ENOTDIR', 'EIO'];
 export interface FailoverSourceOptions {
   readonly commands: Pick<HostCommands, 'readMountTable'>;
   readonly directories: PodDirectories;
-  readonly disk: Pick<VolumeDisk, 'list' | 'require'>;
+  readonly disk: Pick<VolumeDisk, 'require'>;
   engineResponds(): boolean;
   pods(): readonly Pod[];
   /** The IDs of a pod's containers, as last seen in the engine. */
@@ -39,18 +39,12 @@ export class FailoverSource {
   }
 
   /** `fault` says why pods cannot use the volume here. */
-  async check({
-    asOfMs,
-    directory,
-    inventory,
-  }: CheckTask): Promise<{ readonly fault?: string; readonly copies?: object }> {
+  async check(
+    { asOfMs, directory, inventory }: CheckTask,
+    signal?: AbortSignal,
+  ): Promise<{ readonly fault?: string; readonly copies?: object }> {
     const { directories, disk, engineResponds } = this.#options;
-    if (inventory !== undefined) {
-      const copies: Record<string, unknown> = {};
-      for (const name of await disk.list())
-        if (inventory.includes(name)) copies[name] = await finishedCopy(directories, name);
-      return { copies };
-    }
+    if (inventory !== undefined) return { copies: await this.#copies(inventory, signal) };
     const path = checkedPath(directories, directory);
     if (!engineResponds()) return { fault: 'the container engine is not responding' };
     const fault = await disk.require().then(() => undefined, messageOf);
@@ -65,6 +59,22 @@ export class FailoverSource {
       const { code = '' } = error as NodeJS.ErrnoException;
       if (!faultCodes.includes(code)) throw error;
       return { fault: `the directory ${path} cannot be read: ${code}` };
+    }
+  }
+
+  /** Waits for the disk until the task is withdrawn: any answer allows the removal of the copies that it omits. */
+  async #copies(names: readonly string[], signal: AbortSignal | undefined): Promise<object> {
+    const { directories, disk, timers } = this.#options;
+    for (;;) {
+      try {
+        await disk.require();
+        const copies: Record<string, unknown> = {};
+        for (const name of await listNames(directories.own(directories.persistent)))
+          if (names.includes(name)) copies[name] = await finishedCopy(directories, name);
+        return copies;
+      } catch {
+        await timers.sleep(pollMs, signal);
+      }
     }
   }
 

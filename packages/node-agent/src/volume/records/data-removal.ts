@@ -2,7 +2,7 @@ import { checkDnsSubdomain, isSnapshotDirectory } from '@berth/api';
 import { listNames, removeFile, renameEntry } from '../files/agent-files.ts';
 import type { PodDirectories } from '../pod-directories.ts';
 import { readRecord, recordPath, withRecord } from './directory-records.ts';
-import { isData, mayRemove, type RemovalReason } from './directory-rules.ts';
+import { isData, mayRemove, type RemovalReason, type RemovalScope } from './directory-rules.ts';
 
 export interface RemovalPorts {
   readonly directories: PodDirectories;
@@ -21,7 +21,7 @@ export async function removeVolumeData(
   ports: RemovalPorts,
   name: string,
   reason: RemovalReason,
-  volume?: string,
+  scope?: RemovalScope,
 ): Promise<boolean> {
   const { directories } = ports;
   const own = (each: string): string => directories.own(directories.persistentVolume(each));
@@ -34,7 +34,7 @@ export async function removeVolumeData(
   const ending = own(`.ending-${name}`);
   await ports.removeTree(ending);
   const isAllowed = await withRecord(directories, name, async (record) => {
-    if (!mayRemove(record, reason, volume)) return false;
+    if (!mayRemove(record, reason, scope)) return false;
     // Renamed first, so that a partly removed directory is never taken for a whole one.
     if (record !== undefined) await renameEntry(own(name), ending);
     for (const kind of ['.copies', '.records', '.claims'] as const)

@@ -46,13 +46,24 @@ export function isData(record: DirectoryRecord | undefined): record is DataRecor
   return record?.state === 'used' || record?.state === 'abandoned';
 }
 
-export function mayOverwrite(record: DirectoryRecord | undefined): boolean {
-  return !isData(record);
+/** What the stored state says about a directory that it wants removed. */
+export interface RemovalScope {
+  /** The UID of a deleted volume. A restored state can repeat its deletion after another has adopted the data. */
+  readonly volume?: string | undefined;
+  readonly knownMs?: number | undefined;
 }
 
-/** `volume` is the UID of a deleted volume. A restored state can repeat its deletion after another has adopted the data. */
-export function mayRemove(record: DirectoryRecord | undefined, reason: RemovalReason, volume?: string): boolean {
-  if (!isData(record)) return reason !== 'replaced';
+/** A complete copy from after `knownMs` may be the only one with the latest writes. */
+export function mayOverwrite(record: DirectoryRecord | undefined, knownMs: number = Number.POSITIVE_INFINITY): boolean {
+  return !isData(record) && !(record?.state === 'complete' && copyStartMs(record.taskId) > knownMs);
+}
+
+export function mayRemove(
+  record: DirectoryRecord | undefined,
+  reason: RemovalReason,
+  { knownMs, volume }: RemovalScope = {},
+): boolean {
+  if (!isData(record)) return reason !== 'replaced' && mayOverwrite(record, knownMs);
   if (volume !== undefined && (record.mountedAs ?? volume) !== volume) return false;
   const isReplaced = record.replacedMs !== undefined;
   return { deleted: true, moved: record.hasUnmovedWrites !== true, replaced: isReplaced, discarded: false }[reason];

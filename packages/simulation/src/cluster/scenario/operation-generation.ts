@@ -95,6 +95,7 @@ export function drawDatabase(seed: number, { nodes }: Settings, durationMs: numb
 export function drawRecoveries(seed: number, { nodes }: Settings, durationMs: number): Step[] {
   const random = new SeededRandom(seed, 'recoveries');
   const accidents = new SeededRandom(seed, 'accidents');
+  const failovers = new SeededRandom(seed, 'failovers');
   return Array.from({ length: random.pick([1, 1, 2, 3]) }, () => ({
     atMs: random.between(2_000, protectedMs + durationMs),
     recovery: {
@@ -104,6 +105,7 @@ export function drawRecoveries(seed: number, { nodes }: Settings, durationMs: nu
       reboots: hostNames('node', nodes).filter(() => random.chance(0.3)),
       ...(accidents.chance(0.3) && { rescueStep: accidents.pick([0, 0, 0, 1, 2, 3, 4, 5]) }),
       delaysDatabase: accidents.chance(0.5),
+      ...(failovers.chance(0.6) && { failover: failovers.pick(['at-any-time', 'during-a-refresh'] as const) }),
     },
   }));
 }

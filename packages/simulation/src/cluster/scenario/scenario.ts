@@ -210,6 +210,8 @@ export interface Recovery {
   readonly rescueStep?: number;
   /** The database's node loses power with the servers, and returns after the recovery. */
   readonly delaysDatabase?: boolean;
+  /** With `delaysDatabase`: the user fails over before that node returns. The value says when it was lost. */
+  readonly failover?: 'at-any-time' | 'during-a-refresh';
 }
 
 export type Step =

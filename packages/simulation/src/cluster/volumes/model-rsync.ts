@@ -25,7 +25,7 @@ export async function receiveCopy(
     return await world.callAgent(server, source.nodeName, async () => ({ server, source }));
   });
   signal.throwIfAborted();
-  if (!agentParts.mayOverwrite(directories.get(task.directory)?.record))
+  if (!agentParts.mayOverwrite(directories.get(task.directory)?.record, task.knownMs))
     throw new Error(`${task.directory} is not overwritten, because pods have used it`);
   directories.set(task.directory, { content: undefined, record: { state: 'incomplete' } });
   const { content, result } = await world.call(process, server, () =>
@@ -69,9 +69,9 @@ async function send(
 
 export async function removeCopy(
   { disk, process }: VolumeAgentPorts,
-  { directory, wasValid }: RemovalTask,
+  { directory, knownMs, wasValid }: RemovalTask,
   { signal }: agentParts.TaskContext,
 ): Promise<void> {
   while (wasValid && disk.podsMounting(directory).length > 0) await process.world.timers.sleep(unmountPollMs, signal);
-  disk.remove(directory, wasValid ? 'moved' : 'discarded');
+  disk.remove(directory, wasValid ? 'moved' : 'discarded', knownMs);
 }

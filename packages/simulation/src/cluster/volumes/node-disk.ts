@@ -99,8 +99,8 @@ export class NodeDisk {
     for (const [name, directory] of directories) this.directories.set(name, directory);
   }
 
-  remove(name: string, reason: agentParts.RemovalReason): void {
-    if (agentParts.mayRemove(this.directories.get(name)?.record, reason)) this.directories.delete(name);
+  remove(name: string, reason: agentParts.RemovalReason, knownMs?: number): void {
+    if (agentParts.mayRemove(this.directories.get(name)?.record, reason, { knownMs })) this.directories.delete(name);
   }
 
   podsMounting(...names: readonly string[]): readonly string[] {

@@ -42,7 +42,7 @@ export function moveCancellation({ pick }: VolumeOperation): Request {
   return annotate(pick, moveToAnnotation, undefined);
 }
 
-function annotate(pick: number, key: string, value: string | undefined): Request {
+export function annotate(pick: number, key: string, value: string | undefined): Request {
   const claim = { namespace, name: databaseClaims[pick % databaseClaims.length] ?? '' };
   const patch = { type: 'merge', value: { metadata: { annotations: { [key]: value ?? null } } } } as const;
   return (registry, context) => registry.patch(resources.persistentVolumeClaims, claim, 'object', patch, context);

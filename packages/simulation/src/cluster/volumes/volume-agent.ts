@@ -168,7 +168,7 @@ function kernelView({
         [...disk.mounts.keys()].map((uid) => mountTable(uid, `/run/pods/${uid}/volumes`)).join(''),
     },
     directories: { inMemory: '/run' } as SourceOptions['directories'],
-    disk: { list: async () => [], require: async () => undefined },
+    disk: { require: async () => undefined },
     engineResponds: () => containers.isHealthy,
     async processes() {
       listed = disk.writers;
