@@ -316,6 +316,7 @@ export {
   isDnsAlias,
   ownNamesAnnotation,
   ownNamesOf,
+  prefersReadyPods,
 } from './core/v1/dns-aliases.ts';
 export type { EndpointAddress, EndpointPort, EndpointSubset, Endpoints } from './core/v1/endpoints.ts';
 export { endpoints } from './core/v1/endpoints.ts';
@@ -1004,7 +1005,16 @@ export {
   retainingRevisions,
   revisionNeeds,
 } from './rollout/retained-config.ts';
-export { portIndexLabel, portIndexOf, recordedPorts, targetPortsAnnotation } from './rollout/revision-ports.ts';
+export {
+  earlierTargets,
+  earlierTargetsAnnotation,
+  earlierTargetsMax,
+  portIndexLabel,
+  portIndexOf,
+  recordedPorts,
+  targetPort,
+  targetPortsAnnotation,
+} from './rollout/revision-ports.ts';
 export {
   type CanaryStatus,
   canaryStepText,

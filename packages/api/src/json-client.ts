@@ -33,6 +33,7 @@ export interface JsonRequest {
   readonly accept?: string;
   readonly contentType?: string;
   readonly body?: unknown;
+  readonly ignoresWarnings?: true;
 }
 
 /** A connection to the API, as the `berth` command and the dashboard provide it. */

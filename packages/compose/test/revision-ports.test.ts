@@ -7,11 +7,11 @@ import {
   type Pod,
   type Service,
   type Stored,
+  targetPort,
   withLastApplied,
 } from '@berth/api';
 import { expect, test } from 'vitest';
 import { convert } from '../../../test/support/compose/converted.ts';
-import { targetPort } from '../../controllers/src/endpoints/service-pods.ts';
 import { objectErrors } from '../src/convert/object-check.ts';
 import { type WorkloadObjects, withRevisionPorts } from '../src/convert/revision-ports.ts';
 import { type Workload, withTemplate } from '../src/convert/workloads.ts';

@@ -5,6 +5,7 @@ import {
   type ConfigMap,
   canaryStateOf,
   dnsZoneOf,
+  earlierTargetsAnnotation,
   type Feature,
   features,
   isFinalPhase,
@@ -21,13 +22,14 @@ import {
   type Stored,
   snapshotResources,
   supports,
+  targetPort,
   targetPortsAnnotation,
   valuesAtFields,
   wakesOnRequest,
 } from '@berth/api';
 import { needsNewAgent } from '@berth/proxy';
 import type { View } from './controller.ts';
-import { podsBehind, targetPort } from './endpoints/service-pods.ts';
+import { podsBehind } from './endpoints/service-pods.ts';
 import { controllerOf } from './ownership.ts';
 import { compileRoutes } from './routes/table/route-compiler.ts';
 
@@ -171,7 +173,8 @@ function runningCanaries(view: Objects): readonly string[] {
 
 function servicesAtEarlierPorts(view: Objects): readonly string[] {
   const differs = (service: Stored<Service>): boolean =>
-    service.metadata.annotations?.[targetPortsAnnotation] !== undefined &&
+    (service.metadata.annotations?.[targetPortsAnnotation] ??
+      service.metadata.annotations?.[earlierTargetsAnnotation]) !== undefined &&
     podsBehind(service, view).some((pod) =>
       service.spec.ports?.some((port) => targetPort(pod, port, service) !== targetPort(pod, port)),
     );

@@ -12,7 +12,6 @@ export { withCurrentConfiguration } from './config-rollout.ts';
 export type * from './controller.ts';
 export { everyKind } from './controller.ts';
 export { CountedMap } from './counted-map.ts';
-export { targetPort } from './endpoints/service-pods.ts';
 export { isFromTemplate, lostFeatures, podSpecPaths, podUses, usedBy } from './feature-uses.ts';
 export { blocksOwnerDeletion, isOwnerGone } from './garbage-collector/assumptions.ts';
 export {
@@ -39,6 +38,7 @@ export type { CertificateRequest } from './routes/certificates/certificate-reque
 export { suggestsInternal } from './routes/entrances/entrances.ts';
 export { connectRouteCompiler } from './routes/inputs/compiler-ports.ts';
 export { parsedKeyPair } from './routes/inputs/key-pair.ts';
+export { ProxyAccess } from './routes/inputs/proxy-access.ts';
 export {
   controllerName,
   dnsZone,

@@ -17,6 +17,7 @@ import { pinnedImages } from './admission/pinned-images.ts';
 import { podPriority, podServiceAccount, priorityClasses } from './admission/pod-defaults.ts';
 import { podDependencyGate } from './admission/pod-dependency-gate.ts';
 import { podSecurity, podSecurityLabels } from './admission/pod-security.ts';
+import { portRetention } from './admission/port-retention.ts';
 import { resourceQuotas } from './admission/resource-quotas.ts';
 import { runtimeClasses } from './admission/runtime-classes.ts';
 import { serviceEndpoints } from './admission/service-endpoints.ts';
@@ -181,6 +182,7 @@ function builtInSteps(options: RegistryOptions): readonly AdmissionStep[] {
     nodePodCidrs(options, options.world),
     serviceAddresses(options),
     serviceEndpoints,
+    portRetention,
     configRetention(options.world),
     podSecurityLabels,
     podSecurity,

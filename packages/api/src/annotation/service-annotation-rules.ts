@@ -1,5 +1,5 @@
 import { foreignAddressAnnotations, foreignPoolAnnotations } from '../network/address-hints.ts';
-import { type AnnotationRule, anyText } from './annotation-rule.ts';
+import { type AnnotationRule, anyText, state } from './annotation-rule.ts';
 
 const balancers = ['Service', 'Gateway'];
 
@@ -31,6 +31,14 @@ export const serviceRules: readonly AnnotationRule[] = [
       'Its author lacked the [grant for ports 80 and 443](../operations/multi-tenancy.md#ports-80-and-443), and cannot remove this annotation.',
     ),
     setBy: 'controller',
+  },
+  {
+    ...state(
+      'berth.dev/earlier-target-ports',
+      ['Service'],
+      'The [ports that earlier revisions keep](networking.md#changed-target-ports).',
+    ),
+    kept: 'unless-named',
   },
   rule(
     'berth.dev/target-ports',

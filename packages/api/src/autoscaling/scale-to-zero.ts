@@ -58,7 +58,10 @@ export function wakingAutoscaler<Autoscaler extends HorizontalPodAutoscaler>(
 }
 
 /** Whether the Service selects all pods that the workload will have. */
-export function selectsWorkload({ spec }: Service, workload: WakeableWorkload): boolean {
+export function selectsWorkload(
+  { spec }: Service,
+  workload: { readonly spec: Pick<WakeableWorkload['spec'], 'template'> },
+): boolean {
   const wanted = Object.entries(spec.selector ?? {});
   const labels = workload.spec.template.metadata?.labels ?? {};
   return spec.type !== 'ExternalName' && wanted.length > 0 && wanted.every(([key, value]) => labels[key] === value);

@@ -1,15 +1,32 @@
+import type { PodTemplateSpec } from '../core/v1/pod-template.ts';
+import type { Service } from '../core/v1/service.ts';
+import type { ServicePort } from '../core/v1/service-spec.ts';
 import type { ObjectMeta } from '../meta/v1/object-meta.ts';
+import { parseLabelQuery } from '../selector/label-query.ts';
+import { matchesLabels } from '../selector/label-requirement.ts';
 
 /** On a pod: its index in the lists of `targetPortsAnnotation`. Without the label, the index is 0. */
 export const portIndexLabel = 'berth.dev/port-index';
 /** By the name of a port: the container ports that it leads to in different revisions, as in `{"http":[80,8080]}`. */
 export const targetPortsAnnotation = 'berth.dev/target-ports';
+/** On a Service: a list of `EarlierTarget`, the newest first. */
+export const earlierTargetsAnnotation = 'berth.dev/earlier-target-ports';
+/** A Service forgets older entries. */
+export const earlierTargetsMax = 64;
+
+/** A `targetPort` that the Service port with this name had for the pods of a workload. */
+export interface EarlierTarget {
+  readonly name: string;
+  readonly targetPort: number | string;
+  readonly selector: string;
+}
 
 type Metadata = Pick<ObjectMeta, 'annotations' | 'labels'>;
 type PortLists = ReadonlyMap<string, readonly number[]>;
 
 /** The lists are read for every pod and port of a Service. */
 const parsed = new WeakMap<Metadata, PortLists>();
+const parsedTargets = new WeakMap<Metadata, readonly EarlierTarget[]>();
 
 export function portIndexOf(pod: Metadata | undefined): number {
   const text = pod?.labels?.[portIndexLabel] ?? '';
@@ -33,4 +50,46 @@ function parseLists(text: string): PortLists {
   } catch {
     return new Map();
   }
+}
+
+/** Empty if the annotation is not valid. */
+export function earlierTargets(service: Metadata): readonly EarlierTarget[] {
+  const text = service.annotations?.[earlierTargetsAnnotation];
+  if (text === undefined) return [];
+  const targets = parsedTargets.get(service) ?? parseTargets(text);
+  parsedTargets.set(service, targets);
+  return targets;
+}
+
+function parseTargets(text: string): readonly EarlierTarget[] {
+  try {
+    return (JSON.parse(text) as EarlierTarget[])
+      .slice(0, earlierTargetsMax)
+      .filter(({ selector, targetPort }) => targetPort && typeof selector === 'string' && parseLabelQuery(selector));
+  } catch {
+    return [];
+  }
+}
+
+/** Resolves the target port for a pod's revision. Undefined if the pod has no container port with that name. */
+export function targetPort(pod: PodTemplateSpec, port: ServicePort, service?: Service): number | undefined {
+  const { name = '', protocol = 'TCP', targetPort: target = port.port } = port;
+  const owner = service?.metadata ?? {};
+  const declared = (wanted: number | string): number | undefined =>
+    [
+      ...(pod.spec?.containers ?? []),
+      ...(pod.spec?.initContainers?.filter((each) => each.restartPolicy === 'Always') ?? []),
+    ]
+      .flatMap(({ ports = [] }) => ports)
+      .find((each) => (each.name === wanted || each.containerPort === wanted) && (each.protocol ?? 'TCP') === protocol)
+      ?.containerPort;
+  const earlier = earlierTargets(owner).find(
+    (each) =>
+      each.name === name &&
+      declared(each.targetPort) !== undefined &&
+      matchesLabels(parseLabelQuery(each.selector), pod.metadata?.labels),
+  );
+  const kept = earlier && (declared(target) ?? declared(earlier.targetPort));
+  if (typeof target === 'string') return kept ?? declared(target);
+  return recordedPorts(owner, name, target)[portIndexOf(pod.metadata)] ?? kept ?? target;
 }

@@ -1,7 +1,7 @@
 import { once } from 'node:events';
 import { type AddressInfo, createServer, type Server, type Socket } from 'node:net';
 import { text } from 'node:stream/consumers';
-import { type Pod, portIndexOf, recordedPorts, type Service } from '@berth/api';
+import { type Pod, targetPort as portOfPod, type Service } from '@berth/api';
 import { discover, pathOf, resolveResource } from '@berth/client';
 import { SpdyConnection } from '@berth/wire';
 import { createWebSocketStream } from 'ws';
@@ -89,15 +89,12 @@ async function targetPort(
   if (name === undefined) return port;
   const resource = resolveResource(await discover(client), type);
   if (resource.plural !== 'services') return port;
-  const { metadata, spec } = await client.json<Service>({ path: pathOf(resource, namespace, name) });
-  const found = spec?.ports?.find((each) => each.port === port);
+  const service = await client.json<Service>({ path: pathOf(resource, namespace, name) });
+  const found = service.spec?.ports?.find((each) => each.port === port);
   if (found === undefined) throw new Error(`service ${name} has no port ${port}`);
-  const { targetPort: inPod = port } = found;
-  const { metadata: podMetadata, spec: podSpec } = await client.json<Pod>({ path: podPath(namespace, pod) });
-  if (typeof inPod === 'number') return recordedPorts(metadata, found.name, inPod)[portIndexOf(podMetadata)] ?? inPod;
-  const named = podSpec.containers.flatMap(({ ports = [] }) => ports).find((each) => each.name === inPod);
-  if (named === undefined) throw new Error(`pod ${pod} has no port named ${inPod}`);
-  return named.containerPort;
+  const inPod = portOfPod(await client.json<Pod>({ path: podPath(namespace, pod) }), found, service);
+  if (inPod === undefined) throw new Error(`pod ${pod} has no port named ${found.targetPort}`);
+  return inPod;
 }
 
 async function listen(server: Server, port: number, host: string): Promise<void> {

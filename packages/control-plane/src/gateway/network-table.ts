@@ -12,6 +12,7 @@ import {
   isPrivateRange,
   type Node,
   parseIpv4,
+  prefersReadyPods,
   publicAddressOf,
   regionLabel,
   type Service,
@@ -118,6 +119,7 @@ export function serviceEntry(
     ...(spec.healthCheckNodePort ? { healthCheckNodePort: spec.healthCheckNodePort } : {}),
     ...(competesForAddresses && createdAtMs > 0 ? { createdAtMs } : {}),
     ...(aliases === '' ? {} : { aliases }),
+    ...(spec.publishNotReadyAddresses && prefersReadyPods(metadata) ? { prefersReady: true } : {}),
   };
 }
 

@@ -12,6 +12,7 @@ import {
   type ProxyEndpoints,
   type ProxyFrontend,
   type ProxySectionEntry,
+  prefersReadyPods,
   proxyNodeLabel,
   proxyNodes,
   proxySection,
@@ -256,10 +257,12 @@ function usableEndpoints(
     const splits = endpointSplits(slice);
     return endpoints.map((endpoint) => ({ ...endpoint, number, split: splits.get(endpoint.targetRef?.name ?? '') }));
   });
-  const ready = all
-    .filter(({ conditions, split }) => conditions?.ready !== false || isStandby({ ...conditions, ...split }))
-    // With `publishNotReadyAddresses`, every pod counts as ready.
-    .filter(({ conditions }) => !wakes || (conditions?.serving !== false && conditions?.terminating !== true));
+  const published = all.filter(
+    ({ conditions, split }) => conditions?.ready !== false || isStandby({ ...conditions, ...split }),
+  );
+  // With `publishNotReadyAddresses`, every pod counts as ready.
+  const up = published.filter(({ conditions }) => conditions?.serving !== false && conditions?.terminating !== true);
+  const ready = wakes || (up.length > 0 && prefersReadyPods(service?.metadata ?? {})) ? up : published;
   const chosen =
     ready.length > 0 || wakes ? ready : all.filter(({ conditions }) => conditions?.serving && conditions.terminating);
   const convert = (endpoint: (typeof all)[number]): ProxyEndpoint[] => {

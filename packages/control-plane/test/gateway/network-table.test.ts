@@ -31,6 +31,12 @@ function table(state: Partial<NetworkState>) {
 }
 
 describe('services', () => {
+  test('only the Service of a stack prefers its ready pods', () => {
+    const plain = service('a', { clusterIP: 'None', publishNotReadyAddresses: true });
+    const ofStack = { ...plain, metadata: { ...plain.metadata, name: 'b', labels: { 'berth.dev/stack': 'shop' } } };
+    expect(table({ services: [plain, ofStack] }).services.map((each) => each.prefersReady)).toEqual([undefined, true]);
+  });
+
   test('each port has the endpoints of the slice port of its name', () => {
     const web = service('web', {
       clusterIP: '10.96.0.10',

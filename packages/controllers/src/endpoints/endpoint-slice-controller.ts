@@ -8,6 +8,7 @@ import {
   type Service,
   type Stored,
   splitAnnotations,
+  targetPort,
   zoneLabel,
 } from '@berth/api';
 import type { AnyObject, Controller, ObjectKey, Plan, View } from '../controller.ts';
@@ -21,7 +22,7 @@ import {
   canaryWatches,
   withoutIdleCanaries,
 } from './canary-endpoints.ts';
-import { hasSelector, podsBehind, servicesOfPod, servicesOnNode, servingTest, targetPort } from './service-pods.ts';
+import { hasSelector, podsBehind, servicesOfPod, servicesOnNode, servingTest } from './service-pods.ts';
 import {
   headlessLabel,
   managedByLabel,

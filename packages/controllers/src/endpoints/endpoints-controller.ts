@@ -8,12 +8,13 @@ import {
   type Service,
   type Stored,
   sameValue,
+  targetPort,
 } from '@berth/api';
 import type { Controller, Plan, Write } from '../controller.ts';
 import { compareText, objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import { type CanaryEndpoints, canaryEndpoints, canaryWatches, withoutIdleCanaries } from './canary-endpoints.ts';
-import { hasSelector, podsBehind, servicesOfPod, servingTest, targetPort } from './service-pods.ts';
+import { hasSelector, podsBehind, servicesOfPod, servingTest } from './service-pods.ts';
 import { headlessLabel } from './slice-labels.ts';
 
 const endpointsManagedBy = 'endpoints.kubernetes.io/managed-by';

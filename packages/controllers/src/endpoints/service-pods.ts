@@ -1,13 +1,9 @@
 import {
-  type ContainerPort,
   checkEndpointAddress,
   isIpAddress,
   type Pod,
-  portIndexOf,
-  recordedPorts,
   resources,
   type Service,
-  type ServicePort,
   type Stored,
   selecting,
 } from '@berth/api';
@@ -73,19 +69,4 @@ export function servicesOnNode(node: AnyObject, view: View): readonly ObjectKey[
     .by('node', node.metadata.name)
     .flatMap((pod) => servicesOfPod(pod, view));
   return [...new Set(keys)];
-}
-
-/** Resolves the target port for a pod's revision. Undefined if the pod has no container port with that name. */
-export function targetPort(pod: Stored<Pod>, port: ServicePort, service?: Service): number | undefined {
-  const target = port.targetPort ?? port.port;
-  if (typeof target === 'number')
-    return (service && recordedPorts(service.metadata, port.name, target)[portIndexOf(pod.metadata)]) ?? target;
-  const protocol = port.protocol ?? 'TCP';
-  return containerPorts(pod).find(({ name, protocol: other = 'TCP' }) => name === target && other === protocol)
-    ?.containerPort;
-}
-
-function containerPorts({ spec }: Stored<Pod>): readonly ContainerPort[] {
-  const sidecars = (spec.initContainers ?? []).filter(({ restartPolicy }) => restartPolicy === 'Always');
-  return [...spec.containers, ...sidecars].flatMap(({ ports }) => ports ?? []);
 }

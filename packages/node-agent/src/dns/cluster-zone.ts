@@ -73,9 +73,9 @@ export class ClusterZone {
     );
   }
 
-  /** Undefined when there is no such name; an entry without records when only names below it exist. */
-  find(name: string): ZoneEntry | undefined {
-    const entry = this.#lookUp(name) ?? this.#lookUp(name.replaceAll(innerUnderscore, '-'));
+  /** Undefined when there is no such name; an entry without records when only names below it exist. `client` is an address. */
+  find(name: string, client = ''): ZoneEntry | undefined {
+    const entry = this.#lookUp(name, client) ?? this.#lookUp(name.replaceAll(innerUnderscore, '-'), client);
     if (entry !== undefined) return { ...entry, addresses: [...entry.addresses] };
     const address = addressName.exec(name.slice(0, -this.domain.length))?.[1];
     if (address !== undefined) return { addresses: [address.replaceAll('-', '.')], services: [], alias: undefined };
@@ -109,14 +109,14 @@ export class ClusterZone {
    * Pods find `ALIAS.NAMESPACE.svc.DOMAIN` through their search list. Services that share a name answer together. The names above an alias are not created:
    * an empty answer for `example.com` in the namespace would make some resolvers stop searching.
    */
-  #lookUp(name: string): OpenEntry | undefined {
+  #lookUp(name: string, client: string): OpenEntry | undefined {
     const plain = (...ips: string[]): OpenEntry => ({ addresses: new Set(ips), services: [], alias: undefined });
     if (name === nodeName && this.#nodeIp !== undefined) return plain(this.#nodeIp);
     let entry: OpenEntry | undefined;
     for (let above = name; entry === undefined && above.includes('.'); above = parentOf(above))
-      for (const service of this.#index.get(`service ${above}`)) entry = this.#namesOf(service).entries.get(name);
+      for (const service of this.#index.get(`service ${above}`)) entry = this.#namesOf(service).find(name, client);
     for (const names of this.#index.get(`alias ${name}`).map((service) => this.#namesOf(service))) {
-      const own = names.entries.get(names.name) ?? plain();
+      const own = names.find(names.name, client) ?? plain();
       entry = entry === undefined ? own : { ...entry, addresses: entry.addresses.union(own.addresses) };
     }
     if (entry !== undefined) return entry;
@@ -138,6 +138,9 @@ class ServiceNames {
   readonly entries = new Map<string, OpenEntry>();
   /** Names by address. */
   readonly reverse = new Map<string, string>();
+  /** The records for clients that are not among the Service's pods, if they differ. */
+  #ready: ServiceNames | undefined;
+  #members: ReadonlySet<string> | undefined;
 
   constructor(service: agentV1.ServiceEntry, domain: string, reach: Reach) {
     const name = `${service.name}.${service.namespace}.svc.${domain}`.toLowerCase();
@@ -149,11 +152,27 @@ class ServiceNames {
     }
     if (service.clusterIp === '') {
       this.#addHeadless(name, service, reach);
+      if (service.prefersReady) this.#preferReady(service, domain, reach);
       return;
     }
     entry.addresses.add(service.clusterIp);
     this.reverse.set(service.clusterIp, name);
     for (const port of service.ports) this.#addPort(name, port, [{ port: port.port, target: name }]);
+  }
+
+  find(name: string, client: string): OpenEntry | undefined {
+    return (this.#members?.has(client) ? undefined : this.#ready?.entries.get(name)) ?? this.entries.get(name);
+  }
+
+  #preferReady(service: agentV1.ServiceEntry, domain: string, reach: Reach): void {
+    this.entries.set(`tasks.${this.name}`, this.#entry(this.name));
+    const isReady = ({ ip, serving, terminating }: agentV1.Endpoint): boolean =>
+      serving && !terminating && !reach.unreadyPods.has(ip);
+    const all = service.ports.flatMap(({ endpoints }) => endpoints);
+    if (all.every(isReady) || !all.some((each) => each.ready && isReady(each))) return;
+    const ports = service.ports.map((port) => ({ ...port, endpoints: port.endpoints.filter(isReady) }));
+    this.#ready = new ServiceNames({ ...service, ports, prefersReady: false }, domain, reach);
+    this.#members = new Set(all.map(({ ip }) => ip));
   }
 
   /** A headless service resolves to its chosen endpoints, and every endpoint gets its own subdomain. */

@@ -25,13 +25,14 @@ export function dnsAnswer(
   zone: ClusterZone,
   question: Question,
   shuffle: <T>(items: readonly T[]) => readonly T[],
+  client = '',
 ): DnsAnswer {
   const asked = withTrailingDot(question.name.toLowerCase());
   if (question.type === 'PTR') return reverseAnswer(zone, question, asked);
   if (!zone.owns(asked)) return { kind: 'ask-others' };
   const { name } = question;
   if (asked === `dns-version.${zone.domain}`) return versionAnswer(zone, question);
-  const entry = zone.find(asked);
+  const entry = zone.find(asked, client);
   if (entry === undefined) return noRecords(zone, dnsRcode.noSuchName);
   if (entry.alias !== undefined) return aliasAnswer(zone, question, entry.alias, shuffle);
   const answers = recordsOf(entry, question.type, name, shuffle);

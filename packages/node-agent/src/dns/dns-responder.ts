@@ -40,7 +40,7 @@ export class DnsResponder {
     if (query.edns?.error !== undefined) return this.#reply(query, { rcode: responseCodes[query.edns.error] }, overTcp);
     if (query.questions?.length !== 1) return this.#reply(query, { rcode: dnsRcode.notImplemented }, overTcp);
     const { zone, forwarder } = this.#options;
-    const answer = dnsAnswer(zone(), question, (items) => this.#shuffled(items));
+    const answer = dnsAnswer(zone(), question, (items) => this.#shuffled(items), client);
     switch (answer.kind) {
       case 'own':
         return this.#reply(query, answer, overTcp);

@@ -81,24 +81,43 @@ function isIssuedByCluster({ kind, metadata, type }: StoredObject): boolean {
   return type === 'kubernetes.io/service-account-token' || defaults.includes(`${kind}/${metadata.name}`);
 }
 
+/** Searching the bytes first spares the parsing of objects that cannot matter. */
+async function listWith<T extends ApiObject>(
+  reader: StateReader,
+  namespace: string,
+  kind: Kind,
+  texts: readonly string[],
+): Promise<readonly T[]> {
+  const { kvs } = texts.length === 0 ? { kvs: [] } : await reader.range(storageRange(kind, namespace));
+  return kvs
+    .filter(({ value }) =>
+      texts.some((text) => Buffer.from(value.buffer, value.byteOffset, value.length).includes(text)),
+    )
+    .map((kv) => decodeStored(kv) as ApiObject as T);
+}
+
+type Workload = Deployment | StatefulSet | DaemonSet;
+
+/** The workloads with canary steps or automatic rollback. */
+export async function protectedWorkloads(reader: StateReader, namespace: string): Promise<readonly Workload[]> {
+  const found: Workload[] = [];
+  for (const kind of [deployments, statefulSets, daemonSets])
+    found.push(...(await listWith<Workload>(reader, namespace, kind, [autoRollbackAnnotation, canaryAnnotation])));
+  return found.filter((each) => hasAutoRollback(each) && each.metadata.deletionTimestamp === undefined);
+}
+
 async function protectedRevisions(reader: StateReader, namespace: string): Promise<readonly WorkloadRevision[]> {
-  /** Searching the bytes first spares the parsing of objects that cannot matter. */
-  const list = async <T extends ApiObject>(kind: Kind, texts: readonly string[]): Promise<readonly T[]> => {
-    const { kvs } = texts.length === 0 ? { kvs: [] } : await reader.range(storageRange(kind, namespace));
-    return kvs
-      .filter(({ value }) =>
-        texts.some((text) => Buffer.from(value.buffer, value.byteOffset, value.length).includes(text)),
-      )
-      .map((kv) => decodeStored(kv) as ApiObject as T);
-  };
   const found: WorkloadRevision[] = [];
-  for (const kind of [deployments, statefulSets, daemonSets]) {
-    const workloads = (
-      await list<Deployment | StatefulSet | DaemonSet>(kind, [autoRollbackAnnotation, canaryAnnotation])
-    ).filter((each) => hasAutoRollback(each) && each.metadata.deletionTimestamp === undefined);
+  const all = await protectedWorkloads(reader, namespace);
+  for (const [isDeployment, workloads] of Map.groupBy(all, ({ kind }) => kind === deployments.kind)) {
     const uids = workloads.map(({ metadata }) => metadata.uid ?? '');
-    const revisions = await list<WorkloadRevision>(kind === deployments ? replicaSets : controllerRevisions, uids);
-    const members = await list<Pod>(pods, kind === deployments ? [] : uids);
+    const revisions = await listWith<WorkloadRevision>(
+      reader,
+      namespace,
+      isDeployment ? replicaSets : controllerRevisions,
+      uids,
+    );
+    const members = await listWith<Pod>(reader, namespace, pods, isDeployment ? [] : uids);
     for (const workload of workloads) {
       const { candidate, stable } = servingRevisions(workload, revisions, members);
       found.push(...[stable ?? [], candidate ?? []].flat());

@@ -1,5 +1,4 @@
-import { type Container, deepEqual, type Pod, type Probe, resources, type Stored } from '@berth/api';
-import { targetPort } from '@berth/controllers';
+import { type Container, deepEqual, type Probe, resources, targetPort } from '@berth/api';
 import { containersOf } from '../model/pod-config.ts';
 import { type ClusterState, hasRun, type Workload } from './cluster-state.ts';
 import { listed, type Problem } from './comparison.ts';
@@ -37,7 +36,7 @@ function usedPorts(state: ClusterState, workload: Workload): readonly number[] {
   const awaited = services
     .filter((service) => state.sleepingBehind(service).includes(workload))
     .flatMap((service) =>
-      (service.spec.ports ?? []).flatMap((port) => targetPort(workload.template as Stored<Pod>, port, service) ?? []),
+      (service.spec.ports ?? []).flatMap((port) => targetPort(workload.template, port, service) ?? []),
     );
   const probed = containersOf(workload.template)
     .flatMap(probePorts)

@@ -12,9 +12,9 @@ import {
   type Service,
   type ServicePort,
   type Stored,
+  targetPort,
   verdictTexts,
 } from '@berth/api';
-import { targetPort } from '@berth/controllers';
 import type { ClusterState, Workload } from './cluster-state.ts';
 
 /** The ready endpoints of one workload behind a Service, or those that it has once it is woken. Policies treat its replicas alike. */
@@ -91,7 +91,7 @@ export class ServiceAccess {
       }
     }
     for (const workload of this.#state.sleepingBehind(service)) {
-      const target = isHeadless(service) ? port : targetPort(workload.template as Stored<Pod>, declared, service);
+      const target = isHeadless(service) ? port : targetPort(workload.template, declared, service);
       if (target !== undefined)
         found.set(`${workload.id} ${target}`, { end: this.endOf(workload), workload, port: target, protocol });
     }

@@ -21,6 +21,7 @@ import { type RoutePair, routeResources, ServedRoutes } from '../comparison/serv
 import { compareServices, isOfProxy } from '../comparison/service-changes.ts';
 import { compareSharedSecrets } from '../comparison/shared-secrets.ts';
 import { compareWakes } from '../comparison/sleeping-workloads.ts';
+import { compareStableRevisions } from '../comparison/stable-revisions.ts';
 import { compareTemplates } from '../comparison/template-changes.ts';
 import { compareWithheldGateways } from '../comparison/withheld-gateways.ts';
 import { compareZones } from '../comparison/zone-changes.ts';
@@ -109,6 +110,7 @@ export async function comparedReport(run: FinishedRun): Promise<ComparedReport> 
     compareRoutes(comparison, routes);
     const judged = compareWithheldGateways(comparison, routes, run.original);
     compareServices(comparison, connections, routes, judged);
+    compareStableRevisions(comparison, routes);
     if (hasFaults(request)) await compareWakes(comparison, fork);
   }
   if (

@@ -30,3 +30,8 @@ export const ownNamesAnnotation = 'berth.dev/own-names';
 export function ownNamesOf({ annotations }: ObjectMeta): readonly string[] {
   return annotations?.[ownNamesAnnotation]?.split(',').filter(isDnsAlias) ?? [];
 }
+
+/** A stack publishes the unready pods of a service for their peers. Other clients get them only if none is ready. */
+export function prefersReadyPods({ labels }: ObjectMeta): boolean {
+  return labels?.['berth.dev/stack'] !== undefined;
+}

@@ -6,9 +6,9 @@ import {
   type ServicePortReference,
   type Stored,
   sleepStateOf,
+  targetPort,
 } from '@berth/api';
 import type { View } from '../../controller.ts';
-import { targetPort } from '../../endpoints/service-pods.ts';
 import { serviceNameLabel } from '../../endpoints/slice-labels.ts';
 import { type StoredWakeable, wakeablesBehind } from '../../wakeables.ts';
 import type { ProxyAccess } from '../inputs/proxy-access.ts';

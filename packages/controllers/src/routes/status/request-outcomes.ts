@@ -47,6 +47,7 @@ export interface RequestOutcome {
   readonly certificateProblem?: string | undefined;
   readonly targets: readonly RouteTarget[];
   readonly protections: readonly RouteProtection[];
+  readonly filters?: ProxyRoute['filters'];
 }
 
 /** Stands for the paths below a prefix that have no rule of their own. */
@@ -131,7 +132,7 @@ export class RequestOutcomes {
   #through(frontend: ProxyFrontend, route: ProxyRoute): RequestOutcome {
     const { action, source } = route;
     const targets = action.type === 'forward' ? action.targets.filter(({ weight }) => weight > 0) : [];
-    const outcome = { source, targets, protections: protectionsOf(frontend, route) };
+    const outcome = { source, targets, filters: route.filters, protections: protectionsOf(frontend, route) };
     const isInvalid =
       action.type === 'forward' &&
       (targets.length === 0 || targets.some(({ external, service }) => (external ?? service) === undefined));

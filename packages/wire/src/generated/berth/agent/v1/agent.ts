@@ -646,7 +646,14 @@ export interface ServiceEntry {
     | number
     | undefined;
   /** More DNS names within the namespace, separated by commas. Agents that do not know this field do not answer them. */
-  aliases?: string | undefined;
+  aliases?:
+    | string
+    | undefined;
+  /**
+   * While an endpoint is ready, DNS gives the unready ones only to the Service's own pods, and under `tasks.NAME`. Agents
+   * that do not know this field give them to every client.
+   */
+  prefersReady?: boolean | undefined;
 }
 
 export interface ServicePort {
@@ -4971,6 +4978,7 @@ function createBaseServiceEntry(): ServiceEntry {
     healthCheckNodePort: undefined,
     createdAtMs: undefined,
     aliases: undefined,
+    prefersReady: undefined,
   };
 }
 
@@ -5017,6 +5025,9 @@ export const ServiceEntry: MessageFns<ServiceEntry> = {
     }
     if (message.aliases !== undefined) {
       writer.uint32(114).string(message.aliases);
+    }
+    if (message.prefersReady !== undefined) {
+      writer.uint32(120).bool(message.prefersReady);
     }
     return writer;
   },
@@ -5144,6 +5155,14 @@ export const ServiceEntry: MessageFns<ServiceEntry> = {
             }
 
             message.aliases = reader.string();
+            continue;
+          }
+          case 15: {
+            if (tag !== 120) {
+              break;
+            }
+
+            message.prefersReady = reader.bool();
             continue;
           }
         }

@@ -1,0 +1,59 @@
+import {
+  deepEqual,
+  earlierTargets,
+  earlierTargetsAnnotation,
+  earlierTargetsMax,
+  labelSelectorTerms,
+  printLabelRequirements,
+  resources,
+  type Service,
+  selectsWorkload,
+  targetPort,
+  targetPortsAnnotation,
+} from '@berth/api';
+import type { AdmissionStep } from './admission-step.ts';
+import { protectedWorkloads } from './config-retention.ts';
+
+/** Records the target ports that an update replaces, for the workloads with automatic rollback behind the Service. */
+export const portRetention: AdmissionStep = {
+  name: 'port-retention',
+  appliesTo: (kind, operation) => kind === resources.services && operation === 'update',
+  async complete(draft, { before, context, name: { namespace = '' }, reader }) {
+    const [old, service] = [before, draft] as unknown as readonly [Service, Service];
+    const ports = service.spec?.ports ?? [];
+    // A stack records its ports itself, also those that its pods do not declare.
+    if (deepEqual(old.spec.ports ?? [], ports) || draft.metadata.annotations?.[targetPortsAnnotation]) return;
+    const workloads = (await protectedWorkloads(reader, namespace)).filter((each) =>
+      [old, service].some((form) => form.spec && selectsWorkload(form, each)),
+    );
+    const targets = ports.map(({ name = '', port, protocol, targetPort: wanted }) => {
+      const alike = old.spec.ports?.filter((each) => each.protocol === protocol) ?? [];
+      const was = alike.find((each) => each.port === port) ?? alike.find((each) => (each.name ?? '') === name);
+      if (was === undefined) return [];
+      return [
+        ...workloads.map(({ spec }) => ({
+          targetPort: was.targetPort,
+          selector: printLabelRequirements(labelSelectorTerms(spec.selector)),
+        })),
+        ...earlierTargets(old.metadata).filter((each) => each.name === (was.name ?? '')),
+      ].flatMap((each) => (each.targetPort === wanted ? [] : { ...each, name }));
+    });
+    const kept = targets.flatMap((own) =>
+      own.slice(0, earlierTargetsMax / targets.filter(({ length }) => length).length),
+    );
+    const { [earlierTargetsAnnotation]: recorded, ...annotations } = draft.metadata.annotations ?? {};
+    if (kept.length === 0 && recorded === undefined) return;
+    draft.metadata = {
+      ...draft.metadata,
+      annotations: { ...annotations, [earlierTargetsAnnotation]: JSON.stringify(kept) },
+    };
+    for (const { metadata, spec } of workloads)
+      for (const port of ports) {
+        const number = targetPort(spec.template, port, service);
+        if (number !== targetPort(spec.template, port))
+          context.warn?.(
+            `the pods of ${metadata.name} keep the target port ${number} until they declare the port ${port.targetPort}`,
+          );
+      }
+  },
+};
