@@ -140,7 +140,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       code: {
         'api/src/rollout/retained-config.ts': {},
         'controllers/src/retained-config.ts': { only: ['reconcile', 'neededBy'] },
-        'registry/src/admission/config-retention.ts': { except: ['list'] },
+        'registry/src/admission/config-retention.ts': { except: ['listWith'] },
       },
       tests: ['control-plane/test/guards/retained-config.test.ts'],
     },

@@ -21,7 +21,7 @@ const timeoutSeconds = 30;
 const pollMs = 3_000;
 
 /** Time passes while the command sleeps. */
-function commandWorld(world: VirtualWorld): World {
+export function commandWorld(world: VirtualWorld): World {
   const sleep = (delayMs: number): Promise<void> => world.runFor(delayMs === 500 ? pollMs : delayMs);
   return { clock: world.clock, random: world.random, timers: { ...world.timers, sleep } };
 }

@@ -119,14 +119,20 @@ function follow(cluster: ReleaseCluster, service: Stored<Service> | undefined, w
 export function entrances(cluster: ReleaseCluster, setup: Setup): readonly (readonly Reached[] | undefined)[] {
   const { name, port } = backendOfHost(cluster) ?? {};
   const byHost = follow(cluster, cluster.get(resources.services, name), port?.number ?? port?.name);
-  if (setup.tool !== 'stack' || setup.sleeps) return [byHost];
+  // No program that starts understands the prefix or has a path of its own.
+  const diverted = cluster.list(resources.ingresses).flatMap(({ metadata, spec }) => {
+    const middlewares = metadata.annotations?.['traefik.ingress.kubernetes.io/router.middlewares'];
+    return middlewares?.includes('prefix') || spec?.rules?.[0]?.http?.paths[0]?.path !== '/' ? [undefined] : [];
+  });
+  if (setup.tool !== 'stack' || setup.sleeps) return [byHost, ...diverted];
   const published = cluster.list(resources.services).find(({ spec }) => spec.type === 'LoadBalancer');
-  return [byHost, follow(cluster, published, publishedPort)];
+  return [byHost, follow(cluster, published, publishedPort), ...diverted];
 }
 
 /** Why some requests fail. */
 export function outageOf(cluster: ReleaseCluster, reached: readonly Reached[] | undefined): Outage | undefined {
-  if (reached === undefined) return { isGap: false, text: 'the route leads to no port of a Service' };
+  if (reached === undefined)
+    return { isGap: false, text: 'the route leads to no port of a Service, or to a path that is not served' };
   if (reached.length === 0) return { isGap: true, text: 'no ready pod gets the requests' };
   for (const { pod, port } of reached) {
     const { image = '' } = pod.spec.containers[0] ?? {};

@@ -20,6 +20,16 @@ const gitOps = { tool: 'gitOps' } as const;
 
 const cases: readonly (readonly [string, Partial<Setup>, ...Step[]])[] = [
   ['a stack changes its port', { tool: 'stack' }, { ...release, with: 'port' }],
+  ['a release that renames its port is aborted', blueGreen, { ...release, with: 'portName' }, abort, { do: 'undo' }],
+  [
+    'two releases with new target ports fail',
+    gitOps,
+    { ...crash, with: 'portNumber' },
+    { ...crash, with: 'portNumber' },
+    { do: 'deletePod', index: 0 },
+  ],
+  ['a failing service gets a served path', { tool: 'stack' }, { ...crash, with: 'path' }],
+  ['a failing release comes with a prefix', { tool: 'stack' }, { ...crash, with: 'prefix' }],
   ['a stack replaces a service', { tool: 'stack', hasBackend: true }, { ...release, with: 'backend' }],
   ['a rolled-back Deployment is restored', {}, badConfig, restore],
   ['a rolled-back StatefulSet is restored', { kind: 'StatefulSet', replicas: 2 }, crash, restore],

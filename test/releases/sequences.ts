@@ -16,6 +16,9 @@ export interface Setup {
   readonly hasBackend: boolean;
 }
 
+/** `portName` and `portNumber` also change the `targetPort` of a manifest. `path` and `prefix` change the routes of a stack. */
+const releaseParts = ['port', 'backend', 'config', 'portName', 'portNumber', 'path', 'prefix'] as const;
+
 export const mistakes = ['targetPort', 'portName', 'configKey', 'host'] as const;
 
 /** After a step with `isHurried`, the next one begins while the rollout is still starting. */
@@ -23,7 +26,7 @@ export type Step =
   | {
       readonly do: 'release';
       readonly crashes?: boolean;
-      readonly with?: 'port' | 'backend' | 'config';
+      readonly with?: (typeof releaseParts)[number];
       readonly isHurried?: boolean;
     }
   | { readonly do: 'configure'; readonly crashes?: boolean }
@@ -104,7 +107,7 @@ const setups: fc.Arbitrary<Setup> = fc
   .map(supported);
 
 const releases: fc.Arbitrary<Step> = fc
-  .tuple(sometimes, fc.constantFrom(undefined, 'port', 'backend', 'config'), fc.integer({ min: 0, max: 5 }))
+  .tuple(sometimes, fc.constantFrom(undefined, ...releaseParts), fc.integer({ min: 0, max: 5 }))
   .map(([crashes, part, pace]) => ({
     do: 'release',
     ...(crashes && { crashes }),

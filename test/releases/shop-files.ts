@@ -9,6 +9,10 @@ export interface Commit {
   /** The tag says what the program does: `web:3-8080` listens on port 8080, and `web:3-8080-crash` exits. */
   readonly image: string;
   readonly port: number;
+  /** The default is `http`. Without a name, the Service has the number. */
+  readonly portName?: string;
+  /** Only in a commit that crashes: another service gets a path of the host, or a middleware adds a prefix. */
+  readonly routing?: 'path' | 'prefix' | undefined;
   /** The site calls the last one. */
   readonly backends: readonly string[];
   /** The program exits if it reads a value that ends in `crash`. */
@@ -29,6 +33,13 @@ const canaries: Partial<Record<Setup['strategy'], string>> = {
   blueGreen: '0%:manual, 100%:5s',
   manualCanary: `${canaryShare}%:manual`,
   timedCanary: `${canaryShare}%:${timedStepSeconds}s`,
+};
+
+const api = { image: 'api:1-80-crash', 'x-berth-host': { host, path: '/api', https: false } };
+const prefixLabels = {
+  'traefik.http.routers.web.rule': `Host(\`${host}\`)`,
+  'traefik.http.routers.web.middlewares': 'prefix',
+  'traefik.http.middlewares.prefix.addprefix.prefix': '/app',
 };
 
 export function firstCommit({ hasBackend, replicas }: Setup): Commit {
@@ -68,12 +79,13 @@ export function composeFile(setup: Setup, commit: Commit): object {
     secrets: ['token'],
     deploy: { ...size, update_config: update },
     ...((commit.without === undefined || sleeps) && { 'x-berth-host': { host, https: false } }),
+    ...(commit.routing === 'prefix' && { 'x-berth-host': undefined, labels: prefixLabels }),
     'x-berth-canary': canaries[strategy],
     ...(sleeps && { 'x-berth-autoscale': { min: 0, max: 2, requests: 50, idle: '5s' } }),
   };
   const backends = commit.backends.map((name) => [name, { image: 'cache:1-6379', expose: [6379] }]);
   return {
-    services: { web, ...Object.fromEntries(backends) },
+    services: { web, ...(commit.routing === 'path' && { api }), ...Object.fromEntries(backends) },
     configs: { settings: { content: commit.config } },
     secrets: { token: { file: 'token' } },
   };
@@ -94,7 +106,10 @@ export function manifests(setup: Setup, commit: Commit): readonly ManifestObject
       service(name, { port: 6379 }),
     ]),
     workload(setup, commit, { settings, token }),
-    service('web', { port: 81, ...(without !== 'targetPort' && { targetPort: 'http' }) }),
+    service('web', {
+      port: 81,
+      ...(without !== 'targetPort' && { targetPort: (commit.portName ?? 'http') || commit.port }),
+    }),
     object('networking.k8s.io/v1', 'Ingress', 'web', { spec: { ingressClassName: 'berth', rules } }),
     ...(setup.sleeps ? [autoscaler] : []),
   ];
@@ -119,7 +134,7 @@ function workload(setup: Setup, commit: Commit, names: Readonly<Record<'settings
   };
   const container = {
     image: commit.image,
-    ports: [{ containerPort: commit.port, ...(commit.without !== 'portName' && { name: 'http' }) }],
+    ports: [{ containerPort: commit.port, ...(commit.without !== 'portName' && { name: commit.portName || 'http' }) }],
     env: [
       ...Object.entries(variables(commit)).map(([name, value]) => ({ name, value })),
       { name: 'MODE', valueFrom: { configMapKeyRef: { name: names.settings, key: 'MODE' } } },

@@ -130,11 +130,16 @@ export class ShopUser {
 
   #released(step: Step & { readonly do: 'release' }, release: number): Commit {
     const { commit } = this;
-    const port = step.with === 'port' ? 8080 + release : commit.port;
+    const port = step.with === 'port' || step.with === 'portNumber' ? 8080 + release : commit.port;
+    // Without automatic rollback, a new `targetPort` applies to all pods, as in Kubernetes.
+    const keepsPorts = this.#setup.strategy !== 'plain';
     // A tool that prunes at once would delete the service that the stable revision calls.
     const kept = this.#setup.tool === 'gitOps' ? commit.backends : [];
     return {
       ...{ ...commit, release, port, image: `web:${release}-${port}${step.crashes ? '-crash' : ''}` },
+      routing: step.crashes && (step.with === 'path' || step.with === 'prefix') ? step.with : undefined,
+      ...(keepsPorts && step.with === 'portName' && { portName: `web${release}` }),
+      ...(keepsPorts && step.with === 'portNumber' && { portName: '' }),
       ...(step.with === 'config' && { config: `c${release}` }),
       ...(step.with === 'backend' && this.#setup.hasBackend && { backends: [...kept, `cache${release}`] }),
     };

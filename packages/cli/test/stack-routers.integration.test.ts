@@ -1,6 +1,8 @@
 import type { Ingress } from '@berth/api';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, beforeEach, expect, test } from 'vitest';
+import { ApiClient } from '../src/client/api-client.ts';
+import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { deploy } from '../src/stack/deploy.ts';
 import { readStack } from '../src/stack/stack-project.ts';
 import { removeStack } from '../src/stack/stack-removal.ts';
@@ -40,8 +42,14 @@ services:
     terminal,
     { hasLocalNodes: true },
   );
+  using client = new ApiClient(loadKubeconfig(cluster.kubeconfig), { warn: (text) => terminal.error(text) });
   if (project !== undefined)
-    await deploy(contextOf(stack), project, { dryRun: false, push: false, wait: false, timeoutSeconds: 60 });
+    await deploy({ ...contextOf(stack), client }, project, {
+      dryRun: false,
+      push: false,
+      wait: false,
+      timeoutSeconds: 60,
+    });
   const { err, out } = terminal.take();
   return { err, changes: out.flatMap((line) => /^(?:ingress|routemiddleware)\S*\/(\S+ \w+)/.exec(line)?.[1] ?? []) };
 }
@@ -65,6 +73,11 @@ test('a restricted path is protected at every step of a deploy and a removal', a
     out.findLastIndex((line) => /^(?:service|deployment)/.test(line)),
   );
   expect(out.at(-1)).toBe('namespace/shop deleted');
+});
+
+test('a deploy warns only of the middlewares that it does not create', async () => {
+  expect((await deployed('warned', 'one')).err.join()).not.toContain('middleware one');
+  expect((await deployed('warned', 'one', 'other')).err.join()).toContain('middleware other');
 });
 
 test('the API rejects a misspelled option of a RouteMiddleware', async () => {

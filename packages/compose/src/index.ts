@@ -24,7 +24,7 @@ export { type ImageInspections, type InspectionRequest, inspectImages } from './
 export { accountPullSecrets, type RegistryAuth, registryAuth, registryOfServer } from './deploy/registry-auth.ts';
 export { type RolledOutWorkload, rollbackOf, type ServiceState, serviceState } from './deploy/service-state.ts';
 export { convertSingleFile, type SingleFile } from './deploy/single-file.ts';
-export { finishDeploy } from './deploy/stack-completion.ts';
+export { finishDeploy, hasAppliedTemplate } from './deploy/stack-completion.ts';
 export { isPolicy, isRouting, managedKinds, mayWritePolicies } from './deploy/stack-kinds.ts';
 export { checkStackName } from './deploy/stack-name.ts';
 export {

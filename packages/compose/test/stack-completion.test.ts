@@ -131,6 +131,7 @@ test.each([
 test.each([
   ['a new service', service('later'), []],
   ['another template', service('web', 'ready', v2), []],
+  ['another size', service('web', 'ready', {}, { replicas: 2 }), ['-deployments/cache']],
   [
     'an object that no deploy has applied',
     { ...object('Secret', 'a'), metadata: { name: 'a', uid: 'a' } },
@@ -234,4 +235,65 @@ test.each([
   const left = [object('Ingress', 'web', { spec: { tls: [{ secretName: 'unused' }] } }), unused];
   const file = [object('Ingress', 'web')];
   expect(await finished({ before: left, file, left, deferred: file }, outcome)).toMatchObject({ writes });
+});
+
+test.each([
+  ['failed', 'failed', ['-deployments/web']],
+  ['failed', 'ready', []],
+  ['unknown', 'starting', []],
+  ['succeeded', 'ready', ['-daemonsets/web']],
+] as const)(
+  'a change of mode with start-first that has %s, with a workload that is %s',
+  async (outcome, state, writes) => {
+    const before = [object('DaemonSet', 'web', { spec: { template: { spec: { containers: [] } } } }), pod('web')];
+    const file = [service('web', state, {}, { strategy: { rollingUpdate: { maxUnavailable: 0 } } })];
+    expect(await finished({ before, file, left: before }, outcome)).toMatchObject({ writes });
+  },
+);
+
+test('a failure deletes only a workload that this deploy has started beside another', async () => {
+  const global = object('DaemonSet', 'web', { spec: { template: { spec: { containers: [] } } } });
+  const file = [service('web', 'failed', {}, { strategy: { rollingUpdate: { maxUnavailable: 0 } } })];
+  for (const before of [[global, ...file], [cache]])
+    expect(await finished({ before, file, left: before }, 'failed')).toMatchObject({ writes: [] });
+});
+
+function route(name: string, paths: readonly string[], middlewares?: string): ApiObject {
+  const annotations = middlewares && { 'traefik.ingress.kubernetes.io/router.middlewares': middlewares };
+  const rules = [{ http: { paths: paths.map((path) => ({ path, backend: { service: { name } } })) } }];
+  return object('Ingress', name, { metadata: { ...object('Ingress', name).metadata, annotations }, spec: { rules } });
+}
+const published = (name: string) => [object('Service', name), route(name, [`/${name}`])];
+const [web2, api2] = [service('web', 'ready', v2), service('api', 'ready', v2)];
+
+test.each([
+  ['its earlier backends are updated', [web2, api2, working], true],
+  ['one is unchanged', [web2, api, working], false],
+  ['one is rolled back', [rolledBack, api2, working], false],
+  ['its own backend has failed', [web2, api2, broken], false],
+])('after a failure, a held route is written if %s', async (_case, workloads, isWritten) => {
+  const [shared, deferred] = [['web', 'api'].flatMap(published), [route('new', ['/new', '/web/a', '/api/a'])]];
+  const before = [web, api, pod('web'), pod('api'), ...shared];
+  const update = { before, file: [...workloads, ...shared, ...deferred], left: [route('new', ['/new'])], deferred };
+  const { warnings, writes } = await finished(update, 'failed');
+  expect(writes).toEqual(isWritten ? ['+ingresses/new'] : []);
+  expect(warnings.includes('keep their earlier backend')).toBe(!isWritten);
+  expect(warnings).toMatch(/Warning: \S+\/new: changed by this deploy.*earlier file$/);
+  expect(warnings).not.toContain('still open');
+  expect((await finished({ ...update, left: [] }, 'succeeded')).warnings).toBe('');
+});
+
+test.each([
+  ['the same form', route('web', ['/b']), false],
+  ['another path', route('web', ['/c']), true],
+  ['a middleware', route('web', ['/b'], 'auth'), true],
+  [
+    'the form of another route',
+    { ...route('api', ['/a']), metadata: { ...route('api', ['/a']).metadata, name: 'web', uid: 'Ingress/web' } },
+    true,
+  ],
+])('a later deploy has written a route with %s', async (_case, later, isOvertaken) => {
+  const file = [route('web', ['/b']), route('api', ['/a'])];
+  const { warnings } = await finished({ before: [], file, left: [later] }, 'failed');
+  expect(warnings).toMatch(isOvertaken ? /another deploy/ : /^$/);
 });

@@ -131,3 +131,10 @@ test.each([
   const expected = isFirst ? [...always, ...old] : always;
   expect([displaced(), displaced({ containers: [] }), displaced(spec)]).toEqual([expected, expected, always]);
 });
+
+test('with start-first, a change of mode displaces neither the workload nor its autoscaler', () => {
+  const spec = { template: pod, updateStrategy: { rollingUpdate: { maxUnavailable: 0 } } };
+  const part = (kind: string) => ({ ...object(kind, 'web', { [serviceLabel]: 'web' }), spec });
+  const plan = { services: [{ workload: part('DaemonSet') }], live: new Map() } as unknown as StackPlan;
+  expect(displacedObjects(['Deployment', 'HorizontalPodAutoscaler'].map(part) as never[], plan)).toEqual([]);
+});

@@ -165,7 +165,7 @@ export class ApiClient implements Disposable {
 
   async #open(apiRequest: ApiRequest): Promise<IncomingMessage> {
     const response = await this.#send(apiRequest);
-    for (const message of warningsIn(response.headers['warning'])) {
+    for (const message of apiRequest.ignoresWarnings ? [] : warningsIn(response.headers['warning'])) {
       if (!this.#warned.has(message)) this.#warn(message);
       this.#warned.add(message);
     }

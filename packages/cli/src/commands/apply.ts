@@ -51,8 +51,8 @@ export async function apply(
   const set = await applySetOf(client, options, input.manifests);
   const applied: AppliedObject[] = [];
   const applyManifest = async ({ object }: Manifest, target: Target): Promise<string> => {
-    const { after, outcome } = await applyObject(set === undefined ? object : asMember(set, object), target);
-    applied.push({ target, object: after });
+    const { after, before, outcome } = await applyObject(set === undefined ? object : asMember(set, object), target);
+    applied.push({ target, object: after, before });
     terminal.line(`${targetName(target)} ${outcome}${suffixOf(options)}`);
     return outcome;
   };

@@ -3,23 +3,25 @@ import {
   type Deployment,
   deepEqual,
   type HorizontalPodAutoscaler,
+  lastApplied,
   type Pod,
   type ReplicaSet,
   startDependencies,
   wakingAutoscaler,
 } from '@berth/api';
-import { type LiveObject, noneIfForbidden, pathOf, type Target } from '@berth/client';
+import { type LiveObject, noneIfForbidden, pathOf, type Target, targetName } from '@berth/client';
 import { type LiveService, liveServiceOf, type RolledOutWorkload } from '@berth/compose';
 import type { ApiClient } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';
 import { dependencyOf } from './deployed-services.ts';
-import { type FollowedService, followRollouts, type RolloutContext } from './rollout.ts';
+import { type FollowedService, followRollouts, type RolloutContext, rejectReplaced } from './rollout.ts';
 import { exitCodes, reportOutcome } from './rollout-report.ts';
 
 /** An object as the server returned it from the apply. */
 export interface AppliedObject {
   readonly target: Target;
   readonly object: LiveObject;
+  readonly before?: LiveObject | undefined;
 }
 
 interface AppliedWorkload extends FollowedService {
@@ -34,8 +36,7 @@ const workloadKinds: ReadonlySet<string> = new Set([
 ]);
 /** A changed ConfigMap or Secret starts the rollout of a workload that follows it a moment after the apply. */
 const followConfigMs = 5_000;
-/** These restart the applied template, and do not replace it. */
-const restartAnnotations = ['berth.dev/config-hash', 'kubectl.kubernetes.io/restartedAt'];
+const routingKind = /^(?:Service|Ingress|Gateway|\w+Route|(?:Route)?Middleware|NetworkPolicy)$/;
 
 /** Waits for the workloads among the applied objects, as `berth stack deploy` does, and returns the exit code. */
 export async function awaitWorkloads(
@@ -76,7 +77,30 @@ export async function awaitWorkloads(
     status: 'berth status',
     failure: 'a workload is not ready',
   });
+  if (result.outcome !== 'ready' && chosen.some(({ before }) => before !== undefined)) reportRouting(context, applied);
   return exitCodes[result.outcome];
+}
+
+/** A rollback restores only pod templates, so the stable revision stays behind the new Services and routes. */
+function reportRouting({ terminal }: RolloutContext, applied: readonly AppliedObject[]): void {
+  const formOf = (object: LiveObject) => [
+    object['spec'],
+    (lastApplied(object) as LiveObject | undefined)?.metadata.annotations,
+  ];
+  const routing = applied.filter(
+    ({ before, object, target: { resource } }) =>
+      routingKind.test(resource.kind) &&
+      (before ? !deepEqual(formOf(before), formOf(object)) : resource.kind !== 'Service'),
+  );
+  const names = (some: readonly AppliedObject[]): string => some.map(({ target }) => targetName(target)).join(' ');
+  for (const [namespace, own] of Map.groupBy(routing, ({ target }) => target.namespace)) {
+    const { changed, created } = Object.groupBy(own, ({ before }) => (before ? 'changed' : 'created'));
+    const revision = BigInt(own[0]?.object.metadata.resourceVersion ?? 1) - 1n;
+    const place = namespace === undefined ? '' : ` -n ${namespace}`;
+    terminal.error('Warning: these changes stay, and also apply to the earlier revisions; to undo them, run:');
+    if (changed) terminal.error(`  berth restore ${names(changed)} --at ${revision}${place}`);
+    if (created) terminal.error(`  berth delete ${names(created)}${place}`);
+  }
 }
 
 /** Throws if the applied revision is gone, because the outcome of another revision says nothing about it. */
@@ -104,8 +128,7 @@ async function readWorkloads(
       (await finishedJob(client, each));
     if (present === undefined) throw new Error(`${name} was deleted before its rollout had finished`);
     if (!siblings.includes(present)) deletedJobs.set(name, present);
-    if (kind !== 'Job' && !deepEqual(revisionOf(present), revisionOf(applied)))
-      throw new Error(`${name}: a later change has replaced the pod template that was applied`);
+    rejectReplaced(name, applied, present);
     const apps = `/apis/apps/v1/namespaces/${target.namespace}`;
     const replicaSets =
       kind === 'Deployment' ? ownedBy([present], await visible<ReplicaSet>(`${apps}/replicasets`)) : [];
@@ -141,12 +164,6 @@ async function finishedJob(
   } finally {
     stream.destroy();
   }
-}
-
-function revisionOf({ spec: { template } }: RolledOutWorkload): unknown {
-  const annotations = Object.entries(template.metadata?.annotations ?? {});
-  const own = Object.fromEntries(annotations.filter(([key]) => !restartAnnotations.includes(key)));
-  return [template.metadata?.labels, own, template.spec];
 }
 
 function ownedBy<T extends Pod | ReplicaSet>(

@@ -71,7 +71,7 @@ export async function deploy(given: StackContext, read: ReadStack, options: Depl
   if (plan === undefined) return exitCodes.failed;
   const deferred = await writeStack(context, plan, options);
   const result = options.wait
-    ? await rollOut(given, plan.services, { timeoutMs: options.timeoutSeconds * 1_000 })
+    ? await rollOut(given, plan.services, { isRelease: true, timeoutMs: options.timeoutSeconds * 1_000 })
     : undefined;
   await finishDeploy(context, plan, deferred, result && rolloutOutcomes[result.outcome]);
   return result === undefined ? exitCodes.ready : await reportRollout(context, result, options);

@@ -1,5 +1,6 @@
-import { monitorSeconds, waitsForPromotion, waitsForWorkloads } from '@berth/api';
+import { deepEqual, monitorSeconds, waitsForPromotion, waitsForWorkloads } from '@berth/api';
 import {
+  hasAppliedTemplate,
   inStartOrder,
   type LiveService,
   liveServices,
@@ -49,21 +50,42 @@ const pollIntervalMs = 500;
 const jobSteadyMs = 5_000;
 /** How long after the monitoring period the controller may take to start rolling back a failed service. */
 const rollbackGraceMs = 30_000;
+/** These restart the applied template, and do not replace it. */
+const restartAnnotations = ['berth.dev/config-hash', 'kubectl.kubernetes.io/restartedAt'];
 
 const settled: ReadonlySet<Step> = new Set<Step>(['ready', 'failed', 'rolled back', 'blocked', 'manual']);
 const givenUp: ReadonlySet<Step> = new Set<Step>(['failed', 'rolling back', 'rolled back', 'blocked']);
 
-/** Follows the services of a stack. */
+/** Follows the services of a stack. With `isRelease`, it throws if their templates are replaced. */
 export function rollOut(
   context: StackContext,
   services: readonly FollowedService[],
-  { timeoutMs }: { readonly timeoutMs: number },
+  { isRelease, timeoutMs }: { readonly isRelease?: boolean; readonly timeoutMs: number },
 ): Promise<RolloutResult> {
+  let first: ReadonlyMap<string, LiveService> | undefined;
   const read = async (): Promise<LiveLookup> => {
-    const live = await liveServices(context);
+    const live = await liveServices(context, services);
+    first ??= live;
+    for (const { name, workload } of isRelease ? services : []) {
+      const [applied, present] = [first, live].map((each) => each.get(workload.metadata.name ?? '')?.workload);
+      if (present)
+        rejectReplaced(name, hasAppliedTemplate(present, workload) ? (applied ?? present) : undefined, present);
+    }
     return ({ workload }) => live.get(workload.metadata.name ?? '');
   };
   return followRollouts(context, services, { timeoutMs, read });
+}
+
+/** The outcome of another revision says nothing about the applied one, which is undefined if it is known to be gone. */
+export function rejectReplaced(name: string, applied: RolledOutWorkload | undefined, present: RolledOutWorkload): void {
+  if (applied === undefined || (applied.kind !== 'Job' && !deepEqual(revisionOf(present), revisionOf(applied))))
+    throw new Error(`${name}: a later change has replaced the pod template that was applied`);
+}
+
+function revisionOf({ spec: { template } }: RolledOutWorkload): unknown {
+  const annotations = Object.entries(template.metadata?.annotations ?? {});
+  const own = Object.fromEntries(annotations.filter(([key]) => !restartAnnotations.includes(key)));
+  return [template.metadata?.labels, own, template.spec];
 }
 
 /**

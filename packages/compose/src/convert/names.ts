@@ -124,7 +124,7 @@ function nameService(
   const isStable = deploy?.oneOf('endpoint_mode', ['vip', 'dnsrr']) === 'vip';
   if (isStable && ports.length === 0) deploy?.error('endpoint_mode', 'vip requires ports: list them in `expose`');
   const metadata = { ...metadataOf(conversion, name), labels: labelsOf(conversion, service.name) };
-  // A replica may need to resolve its own name before it is ready, e.g. in its health check.
+  // Replicas may need to find each other before they are ready. DNS gives other clients the ready ones, if there are any.
   const address = isStable ? {} : { clusterIP: 'None', publishNotReadyAddresses: true };
   return {
     apiVersion: 'v1',

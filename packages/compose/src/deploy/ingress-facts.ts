@@ -48,7 +48,13 @@ async function classOf(
   if (kept !== undefined) return kept;
   const body = { ...example, metadata: { ...example.metadata, name: undefined, generateName: 'trial-' } };
   const path = pathOf(resourceOf(ingresses), context.namespace);
-  const { spec } = await context.client.json<Ingress>({ method: 'POST', path, query: { dryRun: 'All' }, body });
+  const { spec } = await context.client.json<Ingress>({
+    method: 'POST',
+    path,
+    query: { dryRun: 'All' },
+    body,
+    ignoresWarnings: true,
+  });
   return spec?.ingressClassName;
 }
 

@@ -3,12 +3,21 @@ import { podOf, pruneWaitSeconds, type RolloutOutcome, valuesAt } from '@berth/c
 import { serviceLabel } from '../convert/object-parts.ts';
 import { contentKey, isContent } from './content-versions.ts';
 import type { DeployContext } from './deploy-context.ts';
+import { type HeldRoute, heldRoutes, interimObjects, referencesOf } from './held-routes.ts';
 import { serviceState } from './service-state.ts';
-import { isPolicy, stackMembers } from './stack-kinds.ts';
-import { nameOf, removeObject, type StackObject, targetOfObject } from './stack-objects.ts';
+import { isPolicy, isRouting, stackMembers } from './stack-kinds.ts';
+import { manifestOf, nameOf, removeObject, type StackObject, targetOfObject } from './stack-objects.ts';
 import { objectsIn, type StackPlan } from './stack-plan.ts';
 import { planRemoval, pruneStack, surplusObjects } from './stack-pruning.ts';
-import { displacedObjects, earlierCopies, movedNames, serviceOf } from './stack-transition.ts';
+import {
+  displacedObjects,
+  earlierCopies,
+  movedNames,
+  previous,
+  serviceOf,
+  startsBeside,
+  widened,
+} from './stack-transition.ts';
 import { type LiveService, liveServices } from './stack-view.ts';
 import { write } from './stack-writes.ts';
 
@@ -26,7 +35,8 @@ export async function finishDeploy(
 ): Promise<void> {
   const members = await stackMembers(context);
   const surplus = surplusObjects(context, plan, members);
-  if (isOvertaken(plan, members))
+  const held = heldRoutes(context, plan);
+  if (isOvertaken(plan, interimObjects(plan, held), members))
     return context.terminal.error('Warning: another deploy has changed the stack meanwhile; nothing was pruned');
   const decided = await planRemoval(context, surplus, outcome ?? 'unknown', outcome === 'succeeded' ? deferred : []);
   const displaced = displacedObjects(surplusObjects(context, plan, plan.members), plan);
@@ -51,9 +61,27 @@ export async function finishDeploy(
     const names = objects.map((each) => nameOf(each, context)).join(', ');
     if (names !== '') context.terminal.error(`Warning: ${names}: ${text}`);
   };
+  const live = await liveServices(context, plan.services);
+  for (const { workload } of outcome === 'failed' ? plan.services : []) {
+    if (!isNew(workload, plan) || isRolledOut(live.get(workload.metadata.name ?? ''))) continue;
+    if (!surplus.some((each) => startsBeside(workload, each))) continue;
+    await removeObject(context, targetOfObject(manifestOf(workload), context.namespace));
+    context.terminal.line(`${nameOf(workload, context)} deleted: the update has failed`);
+  }
+  const waiting = await releaseRoutes(context, plan, held, live);
+  warn(
+    waiting,
+    'requests keep their earlier backend and rewriting, also at removed hosts and paths, until you deploy again and the rollout succeeds',
+  );
+  const written = (await stackMembers(context)).filter(isRouting);
+  if (hasStarted)
+    warn(
+      written.filter((each) => !deepEqual(appliedRouting(each), routingOf(previous(each, plan)))),
+      'changed by this deploy, and not restored; to go back, deploy the earlier file',
+    );
   const postponed = decided.filter(({ action }) => action === 'postpone').map(({ object }) => object);
   warn(
-    [...deferred, ...postponed].filter((each) => isEntrance(each) || isPolicy(each)),
+    [...deferred.filter((each) => !held.has(each)), ...postponed].filter((each) => isEntrance(each) || isPolicy(each)),
     'the hosts, paths, ports and connections that the file no longer has are still open; they close when you deploy again and the rollout succeeds',
   );
   if (outcome !== undefined)
@@ -61,6 +89,40 @@ export async function finishDeploy(
       stopped.filter((each) => !restored.includes(each)),
       'deleted before the rollout, which has not succeeded; to go back, deploy the earlier file',
     );
+}
+
+/** Writes the held routes whose earlier revisions are gone although another service is not ready. Returns the others. */
+async function releaseRoutes(
+  context: DeployContext,
+  plan: StackPlan,
+  held: ReadonlyMap<ApiObject, HeldRoute>,
+  live: ReadonlyMap<string, LiveService>,
+): Promise<readonly ApiObject[]> {
+  const isReplaced = (name = ''): boolean =>
+    isRolledOut(live.get(name)) && isUpdated(live.get(name) as LiveService, plan);
+  const waiting: ApiObject[] = [];
+  for (const [object, { services }] of held)
+    if (services.every(isReplaced) && isRolledOut(live.get(serviceOf(object) ?? '')))
+      await write(context, widened(object, plan));
+    else waiting.push(object);
+  return waiting;
+}
+
+/** What an Ingress or a middleware does, in a form that can be compared. */
+function routingOf(object: ApiObject | undefined): unknown {
+  return object && JSON.parse(JSON.stringify([valuesAt(object, 'spec'), referencesOf(object)]));
+}
+
+function appliedRouting(stored: ApiObject): unknown {
+  return routingOf(lastApplied(stored) as ApiObject | undefined);
+}
+
+function isNew(object: ApiObject, { members }: StackPlan): boolean {
+  return !members.some((each) => contentKey(each) === contentKey(object));
+}
+
+function isUpdated({ workload: { metadata, spec } }: LiveService, { live }: StackPlan): boolean {
+  return !deepEqual(spec.template, live.get(metadata.name ?? '')?.workload.spec.template);
 }
 
 function isEntrance({ kind }: ApiObject): boolean {
@@ -87,22 +149,19 @@ async function restoreDisplaced(
   const successors = plan.services
     .filter((service) => displacedObjects(stopped, { ...plan, services: [service] }).length > 0)
     .map(({ workload }) => workload);
-  const isNew = (object: ApiObject): boolean => !plan.members.some((each) => contentKey(each) === contentKey(object));
   // A Job must not run twice, and a rejected template must not be released.
   const hasServed = ({ metadata }: StackObject): boolean => {
     const before = plan.live.get(metadata.name);
     return before !== undefined && isRolledOut(before) && !serviceState(before.workload, before.pods).isCompleted;
   };
-  if (!successors.every(isNew) || !stopped.every(hasServed)) return [];
+  if (!successors.every((each) => isNew(each, plan)) || !stopped.every(hasServed)) return [];
   const live = await liveServices(context);
-  const remaining = [...live.values()].filter(({ workload }) => !isNew(workload));
-  const isUpdated = ({ workload: { metadata, spec } }: LiveService): boolean =>
-    !deepEqual(spec.template, plan.live.get(metadata.name ?? '')?.workload.spec.template);
+  const remaining = [...live.values()].filter(({ workload }) => !isNew(workload, plan));
   const isBehind = ({ allPods, pods, workload }: LiveService): boolean =>
     serviceState(workload, pods).isRolledBack || allPods.length > pods.length;
-  const isNeeded = remaining.some(isBehind) && !remaining.filter(isUpdated).some(isRolledOut);
+  const isNeeded = remaining.some(isBehind) && !remaining.filter((each) => isUpdated(each, plan)).some(isRolledOut);
   if (!isNeeded && successors.every(({ metadata }) => isRolledOut(live.get(metadata.name ?? '')))) return [];
-  const added = members.filter((each) => isNew(each) && successors.map(serviceOf).includes(serviceOf(each)));
+  const added = members.filter((each) => isNew(each, plan) && successors.map(serviceOf).includes(serviceOf(each)));
   // The pods stop first and start last, so that they never share a volume, or run without their restrictions.
   for (const stage of [added.filter(podOf), added.filter(isEntrance)])
     await Promise.all(stage.map((each) => removeObject(context, targetOfObject(each, context.namespace))));
@@ -113,23 +172,31 @@ async function restoreDisplaced(
   return stopped;
 }
 
-/** Whether a later deploy has added an object or applied another pod template. */
-function isOvertaken(plan: StackPlan, members: readonly ApiObject[]): boolean {
+/** Whether a later deploy has added an object or applied another pod template or route. */
+function isOvertaken(plan: StackPlan, written: readonly ApiObject[], members: readonly ApiObject[]): boolean {
   const wanted = new Map(objectsIn(plan).map((object) => [contentKey(object), object]));
-  const earlier = new Set([...plan.members, ...earlierCopies(plan)].map(contentKey));
-  const templateOf = (object: ApiObject) => valuesAt(lastApplied(object), 'spec.template');
+  const earlier = new Set([...plan.members, ...earlierCopies(plan, written)].map(contentKey));
   return members.some((member) => {
     const own = wanted.get(contentKey(member));
     if (own === undefined) return !earlier.has(contentKey(member)) && lastApplied(member) !== undefined;
-    return !deepEqual(templateOf(member), templateOf(withLastApplied(own, undefined)));
+    if (!isRouting(member)) return !hasAppliedTemplate(member, own);
+    const interim = written.filter((each) => contentKey(each) === contentKey(own)).map((each) => widened(each, plan));
+    const stored = appliedRouting(member);
+    return ![own, previous(own, plan), ...interim].some((each) => deepEqual(routingOf(each), stored));
   });
+}
+
+/** Whether the last apply of a stored object had the pod template of `own`. */
+export function hasAppliedTemplate(stored: ApiObject, own: ApiObject): boolean {
+  const templateOf = (object: ApiObject) => valuesAt(lastApplied(object), 'spec.template');
+  return deepEqual(templateOf(stored), templateOf(withLastApplied(own, undefined)));
 }
 
 async function awaitOutcome(context: DeployContext, { services }: StackPlan): Promise<RolloutOutcome> {
   context.terminal.line(`waiting up to ${pruneWaitSeconds} s for the rollout, to remove what the file no longer has`);
   for (let waitedMs = 0; waitedMs < pruneWaitSeconds * 1_000; waitedMs += pollIntervalMs) {
     await context.world.timers.sleep(pollIntervalMs);
-    const all = await liveServices(context);
+    const all = await liveServices(context, services);
     const live = services.flatMap(({ workload }) => all.get(workload.metadata.name ?? '') ?? []);
     const states = live.map(({ autoscaler, pods, workload }) => serviceState(workload, pods, autoscaler));
     if (states.some(({ isRolledBack, phase }) => isRolledBack || phase === 'failed')) return 'failed';

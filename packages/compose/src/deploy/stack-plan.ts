@@ -44,7 +44,7 @@ export async function planStack(
   options: PlanOptions,
 ): Promise<StackPlan | undefined> {
   const { nodes, program, pullTimeoutMs } = options;
-  const live = await liveServices(context);
+  const live = await liveServices(context, read.services);
   const references = builtReferences(context, read, live, options.built);
   const names = read.services.flatMap(({ images }) => images.map(({ name }) => name));
   // A built image needs credentials only if it is in a registry, where its digest names it.

@@ -10,7 +10,7 @@ import {
   type Service,
   targetPortsAnnotation,
 } from '@berth/api';
-import { podOf } from '@berth/client';
+import { podOf, valuesAt } from '@berth/client';
 import { serviceLabel } from '../convert/object-parts.ts';
 import { isAutoscaler } from './autoscaled-replicas.ts';
 import { isContent } from './content-versions.ts';
@@ -18,14 +18,14 @@ import { isPolicy } from './stack-kinds.ts';
 import type { StackPlan } from './stack-plan.ts';
 
 /** The object as the previous deploy wrote it. */
-function previous<T extends ApiObject>({ kind, metadata }: T, { members }: StackPlan): T | undefined {
+export function previous<T extends ApiObject>({ kind, metadata }: T, { members }: StackPlan): T | undefined {
   const live = members.find((each) => each.kind === kind && each.metadata.name === metadata.name);
   return live && (lastApplied(live) as T | undefined);
 }
 
 /** Further objects that keep what an update would close. The file does not have them, so they are pruned. */
-export function earlierCopies(plan: StackPlan): readonly ApiObject[] {
-  const routes = plan.shared.flatMap((object) => {
+export function earlierCopies(plan: StackPlan, written: readonly ApiObject[] = plan.shared): readonly ApiObject[] {
+  const routes = written.flatMap((object) => {
     const lost = lostRoutes(object, plan);
     if (lost === undefined || hasSameRestrictions(lost, object)) return [];
     return [{ ...lost, metadata: { ...lost.metadata, name: `${lost.metadata.name}.${podTemplateHash(lost.spec)}` } }];
@@ -133,7 +133,9 @@ export function displacedObjects<T extends ApiObject>(
   surplus: readonly T[],
   { live, services }: StackPlan,
 ): readonly T[] {
-  const names = services.map(({ workload }) => workload.metadata.name);
+  const names = services
+    .filter(({ workload }) => !surplus.some((object) => startsBeside(workload, object)))
+    .map(({ workload }) => workload.metadata.name);
   const taken = services.flatMap(({ workload }) => {
     const before = live.get(workload.metadata.name ?? '')?.workload;
     return exclusiveNeeds(workload).filter((need) => !(before && exclusiveNeeds(before))?.includes(need));
@@ -145,6 +147,18 @@ export function displacedObjects<T extends ApiObject>(
     names.includes(serviceOf(object))
       ? isAutoscaler(object) || podOf(object) !== undefined
       : stopped.includes(serviceOf(object)) && !isContent(object),
+  );
+}
+
+/** Whether a service with `start-first` changes its mode, and both of its workloads can run at once. */
+export function startsBeside(workload: ApiObject, earlier: ApiObject): boolean {
+  const has = (path: string, value: unknown): boolean => valuesAt(workload, `spec.${path}`).includes(value);
+  return (
+    earlier.metadata.name === workload.metadata.name &&
+    String([earlier.kind, workload.kind].sort()) === 'DaemonSet,Deployment' &&
+    ['strategy', 'updateStrategy'].some((field) => has(`${field}.rollingUpdate.maxUnavailable`, 0)) &&
+    !has('template.spec.topologySpreadConstraints.whenUnsatisfiable', 'DoNotSchedule') &&
+    !exclusiveNeeds(workload).some((need) => exclusiveNeeds(earlier).includes(need))
   );
 }
 

@@ -31,8 +31,10 @@ export interface LiveService<T extends RolledOutWorkload = Workload> {
 const hashLabel = 'pod-template-hash';
 const revisionLabel = 'controller-revision-hash';
 
+/** While its mode changes, a service has two workloads. It is then that of the kind in `wanted`. */
 export async function liveServices(
   context: Pick<DeployContext, 'client' | 'namespace' | 'stack'>,
+  wanted: readonly { readonly workload: RolledOutWorkload }[] = [],
 ): Promise<ReadonlyMap<string, LiveService>> {
   const [deployments, daemonSets, jobs, replicaSets, revisions, pods, autoscalers] = await Promise.all([
     listOf<Deployment>(context, resources.deployments),
@@ -52,7 +54,15 @@ export async function liveServices(
   const services = new Map<string, LiveService>();
   for (const workload of workloads) {
     const { name = '' } = workload.metadata;
-    const own = pods.filter(({ metadata }) => metadata.labels?.[serviceLabel] === name);
+    const isWanted = wanted.some(
+      ({ workload: { kind, metadata } }) => kind === workload.kind && metadata.name === name,
+    );
+    if (services.has(name) && !isWanted) continue;
+    const owner = workload.kind === 'Deployment' ? 'ReplicaSet' : workload.kind;
+    const own = pods.filter(
+      ({ metadata }) =>
+        metadata.labels?.[serviceLabel] === name && (metadata.ownerReferences?.[0]?.kind ?? owner) === owner,
+    );
     const autoscaler = autoscalers.find(({ spec }) => spec.scaleTargetRef.name === name);
     services.set(name, { ...liveServiceOf(workload, own, { replicaSets, revisions }), autoscaler });
   }

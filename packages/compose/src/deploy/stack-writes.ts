@@ -17,8 +17,9 @@ import { type Workload, withPodAnnotations } from '../convert/workloads.ts';
 import { autoscalerOf, isAutoscaler, replicasRelease } from './autoscaled-replicas.ts';
 import { contentKey, contentsOf, isVersion, plainKey } from './content-versions.ts';
 import type { DeployContext } from './deploy-context.ts';
+import { type HeldRoute, heldRoutes, interimObjects } from './held-routes.ts';
 import { serviceState } from './service-state.ts';
-import { managedKinds } from './stack-kinds.ts';
+import { isRouting, managedKinds } from './stack-kinds.ts';
 import {
   applyObject,
   created,
@@ -50,8 +51,9 @@ export async function writeStack(
   const kept = displaced.find(({ action, object }) => action !== 'prune' && podOf(object) !== undefined);
   if (kept !== undefined)
     throw new Error(`${surplusText(kept)}, but another service needs its name, volume or host port; delete it first`);
-  for (const copy of earlierCopies(plan)) await write(context, copy);
-  const deferred = await applyShared(context, plan, options);
+  const routes = heldRoutes(context, plan);
+  for (const copy of earlierCopies(plan, interimObjects(plan, routes))) await write(context, copy);
+  const deferred = await applyShared(context, plan, routes, options);
   await pruneStack(
     context,
     displaced.filter(({ action }) => action === 'prune'),
@@ -66,8 +68,15 @@ async function checkPlan(context: DeployContext, plan: StackPlan): Promise<Reado
   const templateOf = (object: LiveObject | undefined) =>
     (object?.['spec'] as { readonly template?: PodTemplateSpec } | undefined)?.template;
   const unchanged = new Set<string>();
+  // The server would warn that the new middlewares of a route do not exist.
+  const quiet: DeployContext = {
+    ...context,
+    client: { json: (request) => context.client.json({ ...request, ignoresWarnings: true }) },
+  };
   for (const object of objectsIn(plan)) {
-    const { after, before } = await applyObject(context, manifestOf(object), { dryRun: true });
+    const { after, before } = await applyObject(isRouting(object) ? quiet : context, manifestOf(object), {
+      dryRun: true,
+    });
     if (templateOf(before) !== undefined && deepEqual(templateOf(before), templateOf(after)))
       unchanged.add(after.metadata.name);
   }
@@ -127,6 +136,7 @@ export async function write(context: DeployContext, object: ApiObject): Promise<
 async function applyShared(
   context: DeployContext,
   plan: StackPlan,
+  routes: ReadonlyMap<ApiObject, HeldRoute>,
   { wait }: WaitOptions,
 ): Promise<readonly ApiObject[]> {
   const versions = plan.shared.filter(isVersion);
@@ -142,8 +152,9 @@ async function applyShared(
     held.includes(contentKey(object)) && !isVersion(object) ? 'later' : 'now',
   );
   for (const object of now.filter((each) => !isAutoscaler(each))) {
-    const interim = widened(object, plan);
-    await write(context, interim);
+    const form = routes.has(object) ? routes.get(object)?.interim : object;
+    const interim = form && widened(form, plan);
+    if (interim !== undefined) await write(context, interim);
     if (interim !== object) later.push(object);
   }
   return later;
