@@ -12,7 +12,7 @@ import {
 import { isTransient } from '../client/api-client.ts';
 import { type ProgressRow, progressDisplay } from '../terminal/progress-display.ts';
 import type { StackContext } from './stack-context.ts';
-import { logTail } from './stack-logs.ts';
+import { jobLogTail, logTail } from './stack-logs.ts';
 
 export interface RolloutResult {
   readonly outcome: 'ready' | 'failed' | 'rolledBack' | 'timedOut' | 'manualStep';
@@ -191,6 +191,8 @@ async function nextStep(
   // A rollback deletes the failed pods, so their output is read as soon as there is any.
   if (hasFailed || (monitor !== undefined && state.failingContainer !== undefined && before?.note !== state.note))
     each.logLines = await logTail({ ...context, namespace: each.namespace }, state);
+  if (hasFailed && workload.kind === 'Job' && state.failingContainer === undefined)
+    each.logLines = await jobLogTail({ ...context, namespace: each.namespace }, workload.metadata.uid).catch(() => []);
   return hasFailed ? 'failed' : 'starting';
 }
 

@@ -3,7 +3,7 @@ import { pathOf } from '@berth/client';
 import { liveServices, objectName, resourceOf, type ServiceState, serviceLabel, stackLabel } from '@berth/compose';
 import { type ApiClient, ApiFailure, isTransient } from '../client/api-client.ts';
 import { lines } from '../client/lines.ts';
-import { currentRuns, endedRuns, runKey } from '../client/log-history.ts';
+import { currentRuns, endedRuns, type LogPlace, runKey } from '../client/log-history.ts';
 import { podPath } from '../client/pod-choice.ts';
 import type { Style } from '../terminal/plain-text.ts';
 import type { StackContext } from './stack-context.ts';
@@ -40,6 +40,16 @@ export async function logTail(
     .catch(() => '');
   const probeFailure = await lastProbeFailure(client, namespace, failingContainer.pod).catch(() => undefined);
   return [...text.split('\n').filter((line) => line !== ''), ...(probeFailure === undefined ? [] : [probeFailure])];
+}
+
+/** A Job deletes its running pods when it fails, so only the nodes have their last lines. */
+export async function jobLogTail(place: LogPlace, uid: string | undefined): Promise<readonly string[]> {
+  const runs = await endedRuns(place, { labelSelector: `batch.kubernetes.io/controller-uid=${uid}` });
+  const last = runs.findLast(({ isDefault }) => isDefault) ?? runs.at(-1);
+  if (last === undefined) return [];
+  const query = { container: last.container, run: last.id, tailLines: lastLines };
+  const text = await place.client.text({ path: podPath(place.namespace, last.pod, 'log'), accept: '*/*', query });
+  return text.split('\n').filter((line) => line !== '');
 }
 
 /** The message of a pod's most recent probe failure. */

@@ -64,7 +64,14 @@ export function serviceState(
   if (count.isReady && sleep && sleep.kind === 'sleeping')
     return { ...common, phase: 'ready', note: sleepingNote(workload, common) };
   if (count.isReady) return { ...common, phase: 'ready', note: isDone ? 'done' : count.note };
-  if (problem === undefined) return { ...common, phase: 'progressing', note: count.note, ...unreadyOf(activePods) };
+  const rejection = workload.status?.conditions?.find(({ type }) => type === 'ReplicaFailure')?.message;
+  if (problem === undefined)
+    return {
+      ...common,
+      phase: 'progressing',
+      note: rejection ? `${count.note}: ${rejection}` : count.note,
+      ...unreadyOf(activePods),
+    };
   const { isPermanent, note, ...failingContainer } = problem;
   return {
     ...common,
