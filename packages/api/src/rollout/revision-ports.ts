@@ -1,3 +1,4 @@
+import type { Container } from '../core/v1/container.ts';
 import type { PodTemplateSpec } from '../core/v1/pod-template.ts';
 import type { Service } from '../core/v1/service.ts';
 import type { ServicePort } from '../core/v1/service-spec.ts';
@@ -27,6 +28,7 @@ type PortLists = ReadonlyMap<string, readonly number[]>;
 /** The lists are read for every pod and port of a Service. */
 const parsed = new WeakMap<Metadata, PortLists>();
 const parsedTargets = new WeakMap<Metadata, readonly EarlierTarget[]>();
+const parsedSelectors = new WeakMap<EarlierTarget, ReturnType<typeof parseLabelQuery>>();
 
 export function portIndexOf(pod: Metadata | undefined): number {
   const text = pod?.labels?.[portIndexLabel] ?? '';
@@ -63,9 +65,11 @@ export function earlierTargets(service: Metadata): readonly EarlierTarget[] {
 
 function parseTargets(text: string): readonly EarlierTarget[] {
   try {
-    return (JSON.parse(text) as EarlierTarget[])
+    const targets = (JSON.parse(text) as EarlierTarget[])
       .slice(0, earlierTargetsMax)
-      .filter(({ selector, targetPort }) => targetPort && typeof selector === 'string' && parseLabelQuery(selector));
+      .filter(({ selector, targetPort }) => targetPort && typeof selector === 'string');
+    for (const each of targets) parsedSelectors.set(each, parseLabelQuery(each.selector));
+    return targets;
   } catch {
     return [];
   }
@@ -75,11 +79,12 @@ function parseTargets(text: string): readonly EarlierTarget[] {
 export function targetPort(pod: PodTemplateSpec, port: ServicePort, service?: Service): number | undefined {
   const { name = '', protocol = 'TCP', targetPort: target = port.port } = port;
   const owner = service?.metadata ?? {};
+  const containers = [
+    ...(pod.spec?.containers ?? []),
+    ...(pod.spec?.initContainers?.filter((each) => each.restartPolicy === 'Always') ?? []),
+  ];
   const declared = (wanted: number | string): number | undefined =>
-    [
-      ...(pod.spec?.containers ?? []),
-      ...(pod.spec?.initContainers?.filter((each) => each.restartPolicy === 'Always') ?? []),
-    ]
+    containers
       .flatMap(({ ports = [] }) => ports)
       .find((each) => (each.name === wanted || each.containerPort === wanted) && (each.protocol ?? 'TCP') === protocol)
       ?.containerPort;
@@ -87,9 +92,16 @@ export function targetPort(pod: PodTemplateSpec, port: ServicePort, service?: Se
     (each) =>
       each.name === name &&
       declared(each.targetPort) !== undefined &&
-      matchesLabels(parseLabelQuery(each.selector), pod.metadata?.labels),
+      matchesLabels(parsedSelectors.get(each) ?? [], pod.metadata?.labels),
   );
   const kept = earlier && (declared(target) ?? declared(earlier.targetPort));
   if (typeof target === 'string') return kept ?? declared(target);
-  return recordedPorts(owner, name, target)[portIndexOf(pod.metadata)] ?? kept ?? target;
+  const inferred = kept === undefined || containers.some((each) => mayListenOn(each, target)) ? target : kept;
+  return recordedPorts(owner, name, target)[portIndexOf(pod.metadata)] ?? inferred;
+}
+
+/** A container without declared ports may be a proxy that authenticates, which the earlier port would bypass. */
+function mayListenOn({ livenessProbe, ports = [], readinessProbe, startupProbe }: Container, port: number): boolean {
+  const probes = [livenessProbe, readinessProbe, startupProbe];
+  return ports.length === 0 || probes.some((each) => (each?.httpGet ?? each?.tcpSocket ?? each?.grpc)?.port === port);
 }
