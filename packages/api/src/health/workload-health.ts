@@ -5,9 +5,11 @@ import { sleepStateOf, type WakeableWorkload, wakingAutoscaler } from '../autosc
 import type { Job } from '../batch/v1/job.ts';
 import { logsCommand } from '../core/ended-runs.ts';
 import { restoreRevisionsAnnotation } from '../core/v1/backup-annotations.ts';
+import { waitsForWorkloads } from '../core/v1/pod-dependencies.ts';
 import type { ApiObject } from '../kind/api-object.ts';
 import * as resources from '../resources.ts';
 import { servingPods } from '../rollout/serving-revisions.ts';
+import { parseTime } from '../text/time.ts';
 import {
   type HealthProblem,
   healthProblem,
@@ -16,6 +18,9 @@ import {
   type ProblemSubject,
 } from './health-problem.ts';
 import { isPodHealthy, lastPodWarnings, siblingProblems } from './pod-health.ts';
+
+/** A pod that waits longer for its dependencies is not merely starting. */
+const dependencyWaitMs = 300_000;
 
 export interface WorkloadReplicas extends ProblemSubject {
   readonly ready: number;
@@ -70,7 +75,14 @@ export function inspectWorkloads(list: ListObjects, nowMs: number, outage?: Heal
       ...(sleeping && { sleeping }),
     });
     const own = conditionProblems(subject, workload);
-    const [cause] = [...(podProblems.get(keyOf(subject)) ?? []), ...own.filter(({ code }) => code !== 'RolledBack')];
+    const [cause] = [
+      ...(podProblems.get(keyOf(subject)) ?? []),
+      ...own.filter(({ code }) => code !== 'RolledBack'),
+      ...pods
+        .filter(waitsForWorkloads)
+        .map(({ metadata }) => ({ since: metadata.creationTimestamp }))
+        .filter(({ since = '' }) => nowMs - (parseTime(since) ?? nowMs) > dependencyWaitMs),
+    ];
     if (desired > 0 && ready === 0 && cause !== undefined)
       problems.push(healthProblem('WorkloadUnavailable', subject, `0 of ${desired} replicas are ready`, cause.since));
     else if (sleep?.kind === 'failed') problems.push(healthProblem('WakeFailed', subject, sleep.message, sleep.since));
