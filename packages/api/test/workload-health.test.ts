@@ -14,7 +14,7 @@ test.each([
   const pod = {
     metadata: { ...metadata, name: 'web-0', uid: 'web-0', ownerReferences },
     spec: { containers: [], schedulingGates: [{ name }] },
-    status: { phase: 'Pending' },
+    status: { phase: 'Pending', conditions: [{ type: 'PodScheduled', status: 'False', reason: 'SchedulingGated' }] },
   };
   const objects: Readonly<Record<string, readonly object[]>> = { StatefulSet: [{ metadata, spec: {} }], Pod: [pod] };
   const list = ({ kind }: { readonly kind: string }) => objects[kind] ?? [];
