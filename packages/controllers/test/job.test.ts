@@ -324,3 +324,13 @@ test('the pods of a deleted Job lose the finalizer even if a new Job immediately
   expect(world.cluster.get('pods', old)).toBeUndefined();
   expect(world.pods().map(({ metadata }) => metadata.finalizers)).toEqual([['batch.kubernetes.io/job-tracking']]);
 });
+
+test('the pods of a deleted Job lose their finalizer, although a new Job has its name before it is reconciled', () => {
+  const { cluster, loops, pods } = job({});
+  const [pod] = pods();
+  const { apiVersion, kind, metadata, spec } = cluster.at(resource, key);
+  cluster.delete(resource, key, { propagation: 'Background' });
+  cluster.create(resource, { apiVersion, kind, metadata: { name: metadata.name, namespace: 'default' }, spec });
+  loops.settle();
+  expect(cluster.at('pods', keyOf(pod)).metadata.finalizers).toBeUndefined();
+});

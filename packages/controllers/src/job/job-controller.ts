@@ -53,7 +53,7 @@ const ownName = 'kubernetes.io/job-controller';
 export const jobController: Controller = {
   name: 'job',
   watches: [
-    { resource: jobs.resource, keys: (object) => [objectKey(object)] },
+    { resource: jobs.resource, keys: keysOfJob },
     { resource: pods.resource, keys: jobsOfPod },
   ],
   reconcile(view, key, now): Plan {
@@ -91,39 +91,32 @@ export const jobController: Controller = {
 /** The prefix of the key of a pod that has the tracking finalizer but no longer belongs to a Job. */
 const podKeyPrefix = 'pod ';
 
-/**
- * Pods that no Job will count, whose finalizer would otherwise stay forever. `key` is that of a deleted Job or of a pod
- * without a Job.
- */
+/** The pod of this key, if no Job will count it. Its finalizer would otherwise stay forever. */
 function abandoned(key: ReconcileKey, view: View): readonly Stored<Pod>[] {
-  if (key.startsWith(podKeyPrefix)) {
-    const pod = view.of(pods).get(key.slice(podKeyPrefix.length));
-    return pod !== undefined && isTracked(pod) && (controllerOf(pod) === undefined || isOfEarlierJob(pod, view))
-      ? [pod]
-      : [];
-  }
-  const [namespace, name] = key.split('/');
-  return view
-    .of(pods)
-    .list(namespace)
-    .filter((pod) => {
-      const controller = controllerOf(pod);
-      return controller?.kind === 'Job' && controller.name === name && isTracked(pod);
-    });
+  const pod = key.startsWith(podKeyPrefix) ? view.of(pods).get(key.slice(podKeyPrefix.length)) : undefined;
+  return pod !== undefined && isTracked(pod) && (controllerOf(pod) === undefined || isOfDeletedJob(pod, view))
+    ? [pod]
+    : [];
 }
 
-/** The pod's Job was deleted, and a new Job has the same name. */
-function isOfEarlierJob(pod: AnyObject, view: View): boolean {
+/** A new Job may have the same name, now or by the time the key is reconciled. */
+function isOfDeletedJob(pod: AnyObject, view: View): boolean {
   const controller = controllerOf(pod);
   if (controller?.kind !== 'Job') return false;
-  const job = view.of(jobs).get(keyOf(pod.metadata.namespace, controller.name));
-  return job !== undefined && job.metadata.uid !== controller.uid;
+  return view.of(jobs).get(keyOf(pod.metadata.namespace, controller.name))?.metadata.uid !== controller.uid;
+}
+
+/** The Job, and its pods if it has been deleted. */
+function keysOfJob(job: AnyObject, view: View): readonly ReconcileKey[] {
+  const { uid } = job.metadata;
+  const left = view.of(jobs).get(objectKey(job))?.metadata.uid === uid ? [] : view.of(pods).ownedBy(uid);
+  return [objectKey(job), ...left.map((pod) => `${podKeyPrefix}${objectKey(pod)}`)];
 }
 
 /** The Job that controls a pod, or all Jobs that could adopt it. */
 function jobsOfPod(pod: AnyObject, view: View): readonly ReconcileKey[] {
   const { labels, namespace } = pod.metadata;
-  if (isOfEarlierJob(pod, view)) return [`${podKeyPrefix}${objectKey(pod)}`];
+  if (isOfDeletedJob(pod, view)) return [`${podKeyPrefix}${objectKey(pod)}`];
   const controller = controllerOf(pod);
   if (controller !== undefined) return controller.kind === 'Job' ? [keyOf(namespace, controller.name)] : [];
   const adopters = view
