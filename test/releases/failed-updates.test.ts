@@ -74,7 +74,8 @@ test.each<[string, string, (image: string) => object, string, string]>([
   ['a renamed service', '', (image) => service('app', image, '/'), '/ web', '/ app'],
   ['a new rewriting', '', (image) => web(image, 'add'), '/ web', '/ web add'],
   ['a rewriting and a protection', '', (image) => web(image, 'add,lan'), '/ web lan', '/ web add,lan'],
-  ['a removed rewriting', 'add,few', (image) => web(image, 'lan'), '/ web lan,add', '/ web lan'],
+  ['a removed rewriting', 'add,few', (image) => web(image, 'lan'), '/ web lan,add,few', '/ web lan'],
+  ['a removed rewriting and protection', 'lan,add', (image) => web(image), '/ web lan,add', '/ web'],
 ])(
   '%s changes only the protection of served requests until the update succeeds',
   async (_case, first, file, held, last) => {

@@ -181,9 +181,9 @@ function heldIngress(ingress: Ingress, routing: Routing): HeldRoute | undefined 
   };
 }
 
-/** The earlier middlewares, with the wanted protections in place of their own. */
+/** The earlier middlewares behind the wanted protections. An earlier rewriting may lead to a path that needs its own. */
 function merged(before: ApiObject, wanted: readonly string[], { protects }: Routing): readonly string[] {
-  const kept = referencesOf(before).filter((name) => !protects(name) || wanted.includes(name));
+  const kept = referencesOf(before);
   return [...wanted.filter((name) => protects(name) && !kept.includes(name)), ...kept];
 }
 
