@@ -211,6 +211,8 @@ export {
 export type { RouteMiddleware } from './berth/v1/route-middleware.ts';
 export {
   type BackupContents,
+  hasBackupName,
+  qualifiedBackupName,
   type StoredBackup,
   storedBackupNote,
   storedBackups,
@@ -978,7 +980,7 @@ export {
 export { type ObjectSource, type Restoration, writeRestoration } from './restore/restoration.ts';
 export { findObject, patchForRestore, type RestoreClient } from './restore/restore-client.ts';
 export { plainRestoration, planRestoration, restoreObstacle, wouldBeRetaken } from './restore/restore-plan.ts';
-export { requestRestore, restoresPath } from './restore/restore-request.ts';
+export { mayCreate, requestRestore, restoresPath } from './restore/restore-request.ts';
 export { replacementDirectory, restoreTaskOf, restoreTaskSource } from './restore/restore-tasks.ts';
 export { replicaWarnings, restoreWarnings } from './restore/restore-warnings.ts';
 export { awaitedOwners, mergedOwners, seededUid, withOwnerUids } from './restore/restored-owners.ts';

@@ -185,6 +185,51 @@ test('a team sees that its copy in a backup of the cluster is not consistent, an
   expect(await seenBy('default')).toEqual([undefined, false]);
 });
 
+/** Creates the namespace `blog` for a service account of the namespace `home`, and returns its client. */
+async function blogFor(home: string): Promise<ApiClient> {
+  await post('/api/v1/namespaces', { metadata: { name: 'blog' } });
+  await post(`/api/v1/namespaces/${home}/serviceaccounts`, { metadata: { name: 'author' } });
+  await post('/apis/rbac.authorization.k8s.io/v1/namespaces/blog/rolebindings', {
+    metadata: { name: home },
+    roleRef: { apiGroup: 'rbac.authorization.k8s.io', kind: 'ClusterRole', name: 'edit' },
+    subjects: [{ kind: 'ServiceAccount', name: 'author', namespace: home }],
+  });
+  const path = `/api/v1/namespaces/${home}/serviceaccounts/author/token`;
+  const { token } = (await post<{ status: { token: string } }>(path, { spec: {} })).status;
+  const access = loadKubeconfig(pathIn('s1/admin.kubeconfig'));
+  return new ApiClient({ ...access, clientCertificate: undefined, clientKey: undefined, token });
+}
+
+const blog = '/api/v1/namespaces/blog';
+const blogFlags = { target: 'default', namespace: 'blog', wait: true, yes: true };
+
+test('a team with a quota chooses between its backup and one of the cluster with the same name', async () => {
+  using team = await blogFor('shop');
+  await post(`${blog}/resourcequotas`, { metadata: { name: 'blog' }, spec: { hard: { pods: '1' } } });
+  await post(`${blog}/configmaps`, { metadata: { name: 'page' }, data: { from: 'namespace' } });
+  await create(admin, terminal, realWorld, 'first', blogFlags);
+  await patchForRestore(admin, `${blog}/configmaps/page`, { data: { from: 'cluster' } });
+  await create(admin, terminal, realWorld, 'first', { target: 'default', wait: true });
+  const restore = (name: string) => restoreNamespace(team, terminal, realWorld, name, { ...blogFlags, replace: true });
+  await expect(restore('first')).rejects.toThrow(/specify first@namespace .* or first@cluster/);
+  for (const from of ['namespace', 'cluster']) {
+    expect(await restore(`first@${from}`)).toBe(0);
+    expect(output()).toContain('Not restored: resourcequota/blog: only an administrator');
+    expect(await admin.json({ path: `${blog}/configmaps/page` })).toMatchObject({ data: { from } });
+  }
+});
+
+test("a backup is restored into another team's namespace of the same name only with --into", async () => {
+  await admin.json({ method: 'DELETE', path: blog });
+  await expect.poll(() => admin.json({ path: blog }).catch(({ code }) => code)).toBe(404);
+  using _team = await blogFor('busy');
+  const restore = (more: object) =>
+    restoreNamespace(admin, terminal, realWorld, 'first@namespace', { ...blogFlags, ...more });
+  await expect(restore({})).rejects.toThrow('ServiceAccount busy/author has a role only in the present one');
+  await expect(admin.json({ path: `${blog}/configmaps/page` })).rejects.toThrow('not found');
+  expect(await restore({ into: 'blog' })).toBe(0);
+});
+
 test('a restore of one claim names the other claim of its former pod, and works after the removal of their node', async () => {
   const root = '/api/v1/namespaces/db';
   await post('/api/v1/namespaces', { metadata: { name: 'db' } });

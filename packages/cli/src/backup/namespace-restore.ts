@@ -38,6 +38,7 @@ import { objectPath, type TargetRestoration, titleOf } from '../restore/restorat
 import { confirmed } from '../terminal/confirmation.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { storedPath } from './backups.ts';
+import { checkSameTeam, isForeignLimit } from './namespace-owner.ts';
 import { awaitCommit, awaitData, awaitRestore } from './restore-progress.ts';
 import { type ContentFlags, savedContent } from './saved-content.ts';
 
@@ -78,7 +79,9 @@ export async function restoreNamespace(
   let contents = await read();
   checkData(contents, flags);
   const known = await discover(client);
-  const isNew = (await findObject(client, `/api/v1/namespaces/${encodeURIComponent(into)}`)) === undefined;
+  const existing = await findObject(client, `/api/v1/namespaces/${encodeURIComponent(into)}`);
+  const isNew = existing === undefined;
+  if (!isNew && flags.into === undefined) await checkSameTeam(client, contents, existing);
   let planned = await plan(client, known, contents, into, flags);
   const withheld = claim === undefined ? contents.withheld : [];
   for (const line of [...planned.lines, ...withheld.map((reason) => `Not restored: ${reason}`)]) terminal.line(line);
@@ -236,6 +239,10 @@ async function plan(
     const title = titleOf(target);
     const path = objectPath(target);
     const present = await findObject(client, path);
+    if ((present === undefined || replace) && (await isForeignLimit(client, past, into))) {
+      result.lines.push(`Not restored: ${title}: only an administrator may write it`);
+      continue;
+    }
     const isClaim = kindOf(past) === 'PersistentVolumeClaim';
     const source =
       isClaim && Object.hasOwn(contents.sources, claim ?? target.name)

@@ -3,10 +3,12 @@ import {
   type BackupTarget,
   badRequest,
   checkDnsSubdomain,
+  hasBackupName,
   isBackupFinished,
   isNodeReady,
   localVolumeLocation,
   parseTime,
+  qualifiedBackupName,
   resources,
   type StoredBackup,
   storedBackups,
@@ -160,8 +162,14 @@ function described({ isAdministrator, namespace = '' }: Call, entry: CatalogEntr
 }
 
 async function findEntry(call: Call): Promise<CatalogEntry> {
-  const named = (await visibleEntries(call)).filter(({ name }) => name === call.name);
-  const entry = named.findLast(isOfCluster) ?? (call.namespace === undefined ? undefined : named.at(-1));
+  const named = (await visibleEntries(call)).filter((each) => hasBackupName(each, call.name));
+  const ofCluster = named.findLast(isOfCluster);
+  const own = call.namespace === undefined ? undefined : named.findLast((each) => !isOfCluster(each));
+  if (own !== undefined && ofCluster !== undefined) {
+    const choices = [own, ofCluster].map((each) => `${qualifiedBackupName(each)} (${each.time})`);
+    throw new ApiError('Conflict', `two backups are named ${call.name}: specify ${choices.join(' or ')}`);
+  }
+  const entry = own ?? ofCluster;
   if (entry !== undefined) return entry;
   const what = call.namespace === undefined ? 'the cluster' : `the namespace ${call.namespace}`;
   throw new ApiError(

@@ -74,8 +74,16 @@ function checkRoom(work: BackupWork, entries: readonly CatalogEntry[]): void {
   const { metadata, spec } = work.backup;
   const others = entries.filter(({ uid }) => uid !== metadata.uid);
   const own = others.filter((entry) => entry.namespace === metadata.namespace && !isOfCluster(entry));
-  if ([...own, ...others.filter(isOfCluster)].some(({ name }) => name === metadata.name))
-    throw new Error(`the target already has a backup named ${metadata.name}: use another name`);
+  // A team cannot see that a schedule of the cluster has the same name and times as its own.
+  const mayShareName = spec.scope !== 'Cluster' && scheduleOf(work) !== undefined;
+  const rival = [...own, ...(mayShareName ? [] : others.filter(isOfCluster))].find(
+    ({ name }) => name === metadata.name,
+  );
+  if (rival !== undefined) {
+    const isEarlier = !isOfCluster(rival) && rival.namespaceUid !== seriesOf(work).namespaceUid;
+    const origin = isEarlier ? ', from an earlier namespace with this name' : '';
+    throw new Error(`the target already has a backup named ${metadata.name}${origin}: use another name`);
+  }
   const { namespaceBackupsMax } = findTarget(work.context.dependencies.cache, spec.target).spec;
   const margin = namespaceBackupsMax > 0 && scheduleOf(work) !== undefined ? rotationMargin : 0;
   const { length } = countedBackups(work, others);

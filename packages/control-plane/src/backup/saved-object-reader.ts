@@ -3,6 +3,7 @@ import {
   type ApiObject,
   badRequest,
   checkDnsSubdomain,
+  hasBackupName,
   hasRestoredStatus,
   resources,
   storedBackups,
@@ -94,7 +95,7 @@ async function savedResources(
   { backup, namespace, snapshot }: SavedObjectRequest,
 ): Promise<SavedResources> {
   const { context, target } = view;
-  const entry = (await visibleEntries(view)).find((each) => each.name === backup && each.snapshot === snapshot);
+  const entry = (await visibleEntries(view)).find((each) => hasBackupName(each, backup) && each.snapshot === snapshot);
   if (entry === undefined)
     throw new ApiError(
       'NotFound',

@@ -63,3 +63,12 @@ export interface BackupContents {
 export type VerificationEvent =
   | { readonly kind: 'progress' | 'passed' | 'failed'; readonly text: string }
   | { readonly kind: 'finished' };
+
+/** Tells a backup of a namespace from one of the cluster with the same name. */
+export function qualifiedBackupName({ name, scope }: Pick<StoredBackup, 'name' | 'scope'>): string {
+  return `${name}@${scope.toLowerCase()}`;
+}
+
+export function hasBackupName(backup: Pick<StoredBackup, 'name' | 'scope'>, name: string | undefined): boolean {
+  return name === backup.name || name === qualifiedBackupName(backup);
+}

@@ -1,9 +1,11 @@
 import {
   type BackupContents,
   type CopyCaveats,
+  hasBackupName,
   type Namespace,
   type PersistentVolumeClaim,
   type Pod,
+  qualifiedBackupName,
   restoreWarnings,
   type StoredBackup,
 } from '@berth/api';
@@ -54,7 +56,10 @@ export function RestoreDialog({ onClose, start, targets }: RestoreDialogProps): 
     apiRequest<{ readonly items: readonly StoredBackup[] }>(storedBackupsPath(namespace, target), { signal }),
   );
   const backups = listed.kind === 'done' ? listed.value.items.toSorted((a, b) => b.time.localeCompare(a.time)) : [];
-  const backup = (backups.find(({ name }) => name === chosen.backup) ?? backups[0])?.name;
+  const nameOf = (one: StoredBackup): string =>
+    backups.some((other) => other !== one && other.name === one.name) ? qualifiedBackupName(one) : one.name;
+  const selected = backups.find((each) => hasBackupName(each, chosen.backup)) ?? backups[0];
+  const backup = selected && nameOf(selected);
   const part = namespace === undefined || backup === undefined ? undefined : { namespace, target, backup };
   const contents = useTask(part && JSON.stringify(part), (signal) => readBackup(part as BackupPart, {}, signal));
   const claims = contents.kind === 'done' ? Object.keys({ ...contents.value.sources, ...contents.value.failed }) : [];
@@ -85,8 +90,10 @@ export function RestoreDialog({ onClose, start, targets }: RestoreDialogProps): 
           <Choice
             label="Backup"
             value={backup}
-            options={[...new Set(backups.map(({ name }) => name))]}
-            textOf={(name) => `${name} (${agoText(backups.find((each) => each.name === name)?.time ?? '', nowMs)})`}
+            options={[...new Set(backups.map(nameOf))]}
+            textOf={(name) =>
+              `${name} (${agoText(backups.find((each) => hasBackupName(each, name))?.time ?? '', nowMs)})`
+            }
             onChoose={(name) => setChosen({ ...chosen, backup: name })}
           />
         )}

@@ -3,6 +3,7 @@ import {
   type BackupTarget,
   clusterBackupNamespace,
   isBackupFinished,
+  qualifiedBackupName,
   type StoredBackup,
 } from '@berth/api';
 import { counted } from '@berth/scenario';
@@ -106,7 +107,13 @@ export function TargetPart({ backups, name, onRestore, target }: TargetPartProps
                       type="button"
                       className="quiet"
                       aria-label={`Restore from ${backup}`}
-                      onClick={() => restore({ namespace: isOfCluster ? namespace : own, target: name, backup })}
+                      onClick={() =>
+                        restore({
+                          namespace: isOfCluster ? namespace : own,
+                          target: name,
+                          backup: qualifiedBackupName(stored),
+                        })
+                      }
                     >
                       Restore
                     </button>
