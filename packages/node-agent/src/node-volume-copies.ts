@@ -157,6 +157,8 @@ function createFence({ log, session, work }: VolumeCopiesOptions): VolumeFence {
   let watchdog: ChildProcess | undefined;
   let startedAt = Number.NEGATIVE_INFINITY;
   return new VolumeFence({
+    commands: work.host.commands,
+    directories: work.host.directories,
     directory,
     hasContact: () => session.healthyAddress !== undefined,
     uptimeSeconds: uptime,

@@ -4,9 +4,11 @@ import { mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import type { Pod } from '@berth/api';
 import { type TemporaryDirectory, temporaryDirectory, until } from '@berth/testing';
-import { afterEach, beforeEach, expect, test } from 'vitest';
+import { afterEach, beforeEach, expect, test, vi } from 'vitest';
+import { hostRecordFiles } from '../../src/host/record-files.ts';
 import type { Log } from '../../src/logging/log.ts';
 import { VolumeFence, watchdogScript } from '../../src/volume/copy/volume-fence.ts';
+import type { PodDirectories } from '../../src/volume/pod-directories.ts';
 
 const task = { kind: 'fence', directory: 'data', claim: 'shop/data', seconds: 15 } as const;
 
@@ -26,13 +28,17 @@ class FencedNode {
   readonly evicted = new Set<string>();
   hasContact = true;
   uptime = 1_000;
+  pods = [podUsing('db', 'data'), podUsing('other', 'logs')];
+  readMountTable = async (): Promise<string> => '';
 
   async startAgent(): Promise<VolumeFence> {
     const fence = new VolumeFence({
       directory: this.directory,
       hasContact: () => this.hasContact,
       uptimeSeconds: () => this.uptime,
-      pods: () => [podUsing('db', 'data'), podUsing('other', 'logs')],
+      commands: this,
+      directories: { inMemory: '/run' } as PodDirectories,
+      pods: () => this.pods,
       containersOf: (uid) => [`id-of-container-${uid}`],
       evict: (uid) => void this.evicted.add(uid),
       ensureWatchdog() {},
@@ -63,6 +69,32 @@ test("only the claim's pods are evicted, when there was no contact for the time 
   await node.run(fence, 1);
   expect([...node.evicted]).toEqual(['db']);
   expect(readFileSync(join(node.directory, 'data.lease'), 'utf8')).toBe('1080 id-of-container-db\n');
+});
+
+test('the lease names the containers of a deleted pod that still mounts the volume, also after a restart', async () => {
+  const node = new FencedNode();
+  const lease = () => readFileSync(join(node.directory, 'data.lease'), 'utf8');
+  node.readMountTable = async () => '0 0 0:0 /data /run/pods/db/volumes/v\n0 0 0:0 /logs /run/pods/other/volumes/v\n';
+  const fence = await node.startAgent();
+  node.pods = [];
+  await node.run(fence, 1);
+  expect(lease()).toBe('1020 id-of-container-db\n');
+  await node.run(await node.startAgent(), 1);
+  expect(lease()).toBe('1020 id-of-container-db\n');
+});
+
+test('a lease that is withdrawn during its renewal is not written as expired', async () => {
+  const node = new FencedNode();
+  const fence = await node.startAgent();
+  await node.run(fence, 1);
+  const write = vi.spyOn(hostRecordFiles, 'write');
+  using _restore = { [Symbol.dispose]: () => write.mockRestore() };
+  node.readMountTable = async () => {
+    fence.assign([]);
+    return '';
+  };
+  await node.run(fence, 1);
+  expect(write).not.toHaveBeenCalled();
 });
 
 test('neither a restart of the agent nor a brief contact extends the lease', async () => {

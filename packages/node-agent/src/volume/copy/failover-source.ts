@@ -1,14 +1,13 @@
-import { type CheckTask, type Pod, podClaims, type ReleaseTask } from '@berth/api';
+import type { CheckTask, ReleaseTask } from '@berth/api';
 import { messageOf, type Timers } from '@berth/world';
 import type { ContainerProcess } from '../../host/container-processes.ts';
-import type { HostCommands } from '../../host/host-commands.ts';
 import { listNames } from '../files/agent-files.ts';
 import { OpenPath } from '../files/open-path.ts';
-import type { PodDirectories } from '../pod-directories.ts';
 import { readRecord } from '../records/directory-records.ts';
 import { standbyFault } from '../records/directory-rules.ts';
 import type { VolumeDisk } from '../volume-disk.ts';
-import { checkedPath, finishedCopy, podsMounting } from './copy-records.ts';
+import { checkedPath, finishedCopy } from './copy-records.ts';
+import { possibleWriters, type WriterPorts } from './volume-writers.ts';
 
 /** The time that containers get to stop by themselves. Their data is given up, so they have nothing to save. */
 const killDelayMs = 5_000;
@@ -16,12 +15,9 @@ const pollMs = 500;
 /** Other errors, such as a lack of file descriptors, say nothing about the volume. */
 const faultCodes = ['ENOENT', 'ENOTDIR', 'EIO'];
 
-export interface FailoverSourceOptions {
-  readonly commands: Pick<HostCommands, 'readMountTable'>;
-  readonly directories: PodDirectories;
+export interface FailoverSourceOptions extends WriterPorts {
   readonly disk: Pick<VolumeDisk, 'require'>;
   engineResponds(): boolean;
-  pods(): readonly Pod[];
   /** The IDs of a pod's containers, as last seen in the engine. */
   containersOf(uid: string): readonly string[];
   evict(uid: string, message: string): void;
@@ -83,13 +79,10 @@ export class FailoverSource {
    * because containers can outlive the engine.
    */
   async release({ claim, directory }: ReleaseTask, signal: AbortSignal): Promise<void> {
-    const { commands, containersOf, directories, evict, kill, pods, processes, timers } = this.#options;
+    const { containersOf, evict, kill, processes, timers } = this.#options;
     const containerIds = new Set<string>();
     const isReleased = async (waitedMs: number): Promise<boolean> => {
-      const assigned = pods()
-        .filter((pod) => podClaims(pod).some(({ name }) => `${pod.metadata.namespace}/${name}` === claim))
-        .map(({ metadata }) => metadata.uid ?? '');
-      for (const uid of new Set([...assigned, ...(await podsMounting(commands, directories, directory))])) {
+      for (const uid of await possibleWriters(this.#options, { claim, directory })) {
         evict(uid, `Claim ${claim} fails over to its standby copy.`);
         for (const id of containersOf(uid)) containerIds.add(id);
       }

@@ -1,8 +1,9 @@
 import { join } from 'node:path';
-import { type FenceTask, isFinalPhase, type Pod, podClaims } from '@berth/api';
+import { type FenceTask, isFinalPhase } from '@berth/api';
 import { messageOf } from '@berth/world';
 import { hostRecordFiles, type RecordFiles } from '../../host/record-files.ts';
 import type { Log } from '../../logging/log.ts';
+import { podsOfClaim, possibleWriters, type WriterPorts } from './volume-writers.ts';
 
 /** `tick` must be called at this interval. */
 export const fenceTickMs = 1_000;
@@ -40,7 +41,7 @@ while set -- "$directory"/*${suffix} && [ -e "$1" ] && [ -n "$needed" ]; do
 done
 `;
 
-export interface VolumeFenceOptions {
+export interface VolumeFenceOptions extends WriterPorts {
   /** On tmpfs, because uptimes start again with the machine. */
   readonly directory: string;
   /** Default: the files of this machine. */
@@ -49,7 +50,6 @@ export interface VolumeFenceOptions {
   hasContact(): boolean;
   /** As in `/proc/uptime`. */
   uptimeSeconds(): number;
-  pods(): readonly Pod[];
   containersOf(uid: string): readonly string[];
   evict(uid: string, message: string): void;
   /** Starts `watchdogScript` in a process that outlives the agent, unless this agent's is still running. */
@@ -135,25 +135,20 @@ export class VolumeFence {
       if (!this.#expired.has(directory)) this.#contactTicks = 0;
       this.#expired.add(directory);
       const message = `The node had no contact to the servers for ${seconds} s, and claim ${claim} may fail over to its standby copy.`;
-      for (const { metadata, status } of this.#podsOf(task))
+      for (const { metadata, status } of podsOfClaim(this.#options, claim))
         if (!isFinalPhase(status?.phase)) evict(metadata.uid ?? '', message);
     }
-  }
-
-  #podsOf({ claim }: FenceTask): readonly Pod[] {
-    return this.#options
-      .pods()
-      .filter((pod) => podClaims(pod).some(({ name }) => `${pod.metadata.namespace}/${name}` === claim));
   }
 
   async #save(): Promise<void> {
     const { containersOf, directory, ensureWatchdog } = this.#options;
     await this.#files.makeDirectory(directory);
     for (const task of this.#tasks) {
-      const killAt = Math.floor(this.#expiries.get(task.directory) ?? 0) + killDelaySeconds;
-      const line = [killAt, ...this.#podsOf(task).flatMap(({ metadata }) => containersOf(metadata.uid ?? ''))].join(
-        ' ',
-      );
+      const uids = await possibleWriters(this.#options, task);
+      const expiry = this.#expiries.get(task.directory);
+      // The task may have been withdrawn meanwhile.
+      if (expiry === undefined) continue;
+      const line = [Math.floor(expiry) + killDelaySeconds, ...uids.flatMap(containersOf)].join(' ');
       await this.#files.write(join(directory, task.directory + suffix), `${line}\n`);
     }
     if (this.#tasks.length > 0) ensureWatchdog();

@@ -65,7 +65,7 @@ export class VolumeAgent {
       },
     };
     this.#fence = new agentParts.VolumeFence({
-      ...{ ...control, files, log },
+      ...{ ...control, ...kernelView(ports), files, log },
       directory: recordDirectories.leases,
       hasContact: () => session.healthyAddress !== undefined,
       uptimeSeconds: () => disk.uptimeSeconds,
