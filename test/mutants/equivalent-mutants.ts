@@ -4,6 +4,10 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'chosenNodes: first === undefined -> false': 'Narrows the type: without a first zone there is no second.',
     'awaitedCopy: { usedBy } -> true': 'The message depends only on whether there is a use.',
   },
+  'control-plane/src/recovery/new-epoch.ts': {
+    "epochChanges: each.kind === 'delete' -> true": 'Narrows the type: a put has no range.',
+    'epochChanges: kv.key >= from -> >': 'The first key of a range is also found in `byKey`.',
+  },
   'api/src/rbac/rule-cover.ts': {
     'covers: verbs.every -> some': 'A single permission has one verb.',
     'covers: resourceNames.every -> some': 'A single permission has at most one name, and none is handled before.',

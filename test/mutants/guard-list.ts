@@ -68,6 +68,20 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: ['control-plane/test/guards/cluster-restore.test.ts'],
     },
     {
+      name: 'new epochs',
+      code: {
+        'control-plane/src/recovery/new-epoch.ts': {},
+        'control-plane/src/recovery/pending-deletions.ts': {},
+        'control-plane/src/recovery/unfinished-work.ts': {},
+      },
+      tests: ['control-plane/test/guards/new-epoch.test.ts'],
+    },
+    {
+      name: 'data of restored objects',
+      code: { 'api/src/restore/kept-data.ts': {} },
+      tests: ['api/test/restore-rules.test.ts'],
+    },
+    {
       name: 'snapshots',
       code: {
         'controllers/src/snapshot/content-controller.ts': { except: ['watches'] },

@@ -180,6 +180,8 @@ test.each([
   ['PersistentVolume', volume('Delete', 'a'), volume('Delete', 'b'), volume('Retain', 'a')],
   ['PersistentVolume', volume('Delete', 'a'), volume('Delete', 'a'), undefined],
   ['PersistentVolume', volume('Retain', 'a'), volume('Delete', 'a'), undefined],
+  ['PersistentVolume', volume('Retain', 'a'), volume('Retain', 'b'), undefined],
+  ['StatefulSet', { replicas: 1 }, { replicas: 2 }, undefined],
   ['VolumeSnapshotContent', { deletionPolicy: 'Delete' }, { deletionPolicy: 'Retain' }, { deletionPolicy: 'Retain' }],
   ['BackupSchedule', { keep: { last: 3 } }, { keep: { last: 1, weekly: 4 } }, { keep: { last: 3, weekly: 4 } }],
   ['BackupSchedule', { keep: { last: 3 } }, { keep: { last: 3 } }, undefined],

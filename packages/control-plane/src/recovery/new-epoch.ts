@@ -32,7 +32,7 @@ export function epochChanges(
   valuesIn: Restored['valuesIn'],
 ): readonly Operation[] {
   const own = amend?.(valuesIn) ?? [];
-  const ranges = own.filter((each) => each.kind === 'delete').filter(({ to }) => to !== undefined);
+  const ranges = own.filter((each) => each.kind === 'delete');
   const byKey = new Map(own.map((each) => [keyOf(each), each]));
   const amended = (range: KeyRange): readonly KeyValue[] =>
     valuesIn(range).flatMap((kv) => {

@@ -15,7 +15,7 @@ import { mustRemove } from '../../src/gateway/local-volume-reports.ts';
 import { epochChanges } from '../../src/recovery/new-epoch.ts';
 
 /** Objects by `RESOURCE NAME`. The name is also the UID. */
-type State = Record<string, { metadata?: object; spec?: object; status?: object } | undefined>;
+type State = Record<string, { metadata?: object; spec?: object; status?: object; raw?: string } | undefined>;
 
 const keyOf = (title: string) =>
   storageKey({ resource: title.split(' ')[0] ?? '' }, { name: title.split(' ')[1] ?? '' });
@@ -23,7 +23,9 @@ const keyOf = (title: string) =>
 function begin(state: State, own: readonly Operation[] = []) {
   const values = Object.entries(state).flatMap(([title, object]) => {
     const name = title.split(' ')[1];
-    const value = Buffer.from(JSON.stringify({ ...object, metadata: { name, uid: name, ...object?.metadata } }));
+    const value = Buffer.from(
+      object?.raw ?? JSON.stringify({ ...object, metadata: { name, uid: name, ...object?.metadata } }),
+    );
     return object ? ({ key: keyOf(title), value } as unknown as KeyValue) : [];
   });
   const notes: string[] = [];
@@ -52,11 +54,16 @@ const set = (policy: string, spec: object, rest: object = {}) => ({
   [`${resources.statefulSets.resource} db`]: {
     ...rest,
     spec: {
-      volumeClaimTemplates: [{ metadata: { name: 'data' } }],
+      volumeClaimTemplates: [{ metadata: { name: 'wal' } }, { metadata: { name: 'data' } }],
       persistentVolumeClaimRetentionPolicy: { [policy]: 'Delete' },
       ...spec,
     },
   },
+});
+const cloning = withCloneRecord(deleted as never, {
+  id: '1',
+  nodeName: 'a',
+  task: { kind: 'clone', directory: 'd' } as never,
 });
 const owned = (owner: object) => ({ [claim]: ownedBy('Db', 'x'), 'dbs.example.com x': owner });
 
@@ -77,6 +84,9 @@ test.each<[string, State]>([
   ['the StatefulSet was scaled down', set('whenScaled', { replicas: 1 })],
   ['the ordinals start later', set('whenScaled', { ordinals: { start: 2 } })],
   ['the StatefulSet is being deleted', set('whenDeleted', {}, deleted)],
+  ['the owner is an encrypted Secret', { [claim]: ownedBy('Secret', 'x'), 'secrets x': { raw: 'ciphertext' } }],
+  ['a deleted owner that is no pod has a prefix of the name', { [claim]: ownedBy('Db', 'data') }],
+  ['a pod with an unrelated name owns the claim', { [claim]: ownedBy('Pod', 'web') }],
 ])('a volume is retained if %s', (_title, state) => {
   const { notes, written } = begin({ ...volume(), [claim]: {}, ...state });
   expect(written).toMatchObject([{ spec: { persistentVolumeReclaimPolicy: 'Retain' } }]);
@@ -93,8 +103,31 @@ test.each<[string, State]>([
   ['the StatefulSet needs the claim', set('whenScaled', { replicas: 2 })],
   ['the StatefulSet keeps surplus claims', set('whenDeleted', { replicas: 1 })],
   ['the StatefulSet is in another namespace', set('whenScaled', {}, { metadata: { namespace: 'bank' } })],
+  ['the owners form a longer cycle', { ...owned(ownedBy('Db', 'y')), 'dbs.example.com y': ownedBy('Db', 'x') }],
+  ['a deleted namespace has the name of a resource', { 'namespaces persistentvolumeclaims': deleted }],
+  [
+    'a value with the name of the volume is not JSON',
+    { 'others pv': { raw: '?' }, ...volume({ claimRef: { name: 'pv' } }) },
+  ],
+  ['it is available beside a StatefulSet', { ...volume({ claimRef: undefined }), ...set('whenScaled', {}) }],
+  ['the StatefulSet has other claims', set('whenScaled', { volumeClaimTemplates: [{ metadata: { name: 'wal' } }] })],
+  ['the claim has the first ordinal', set('whenScaled', { ordinals: { start: 1 } })],
+  ['a deleted StatefulSet keeps its claims', set('whenScaled', { replicas: 2 }, deleted)],
+  ['it is an unfinished clone', volume({}, cloning)],
 ])('a volume keeps its policy if %s', (_title, state) => {
   expect(begin({ ...volume(), [claim]: {}, ...state })).toEqual({ notes: '', written: [] });
+});
+
+test("a StatefulSet's claim is not ephemeral if its template has the name of the pod", () => {
+  const state = {
+    ...volume({ claimRef: reference('db-1-db-1') }),
+    'persistentvolumeclaims db-1-db-1': ownedBy('Pod', 'db-1'),
+  };
+  expect(begin(state).written).toMatchObject([{ spec: { persistentVolumeReclaimPolicy: 'Retain' } }]);
+});
+
+test('a deleted volume without a claim is retained', () => {
+  expect(begin(volume({ claimRef: undefined }, deleted)).notes).toMatch(/^volume pv was about to be deleted/);
 });
 
 test('a node is no longer asked to remove a directory', () => {
@@ -116,6 +149,35 @@ test('a snapshot that is being deleted is retained, and its removal is withdrawn
   ]);
 });
 
+test('only a snapshot with the policy Delete is changed, and the note says how to remove it', () => {
+  const after = (deletionPolicy: string, content: object) =>
+    begin({
+      [`${snapshotResources.contents} c`]: { ...content, spec: { deletionPolicy, volumeSnapshotRef: reference('s') } },
+    });
+  expect(after('Retain', {})).toEqual({ notes: '', written: [] });
+  expect(after('Delete', {}).notes).toMatch(/^snapshot shop\/s .* kubectl patch volumesnapshotcontent c /);
+  const { notes, written } = after('Delete', cloning);
+  expect(notes).toContain('on node a: rm -rf volumes/d');
+  expect(written.map(cloneRecordOf)).toMatchObject([{ task: { kind: 'clone' } }]);
+});
+
+test('only a target with a schedule gets a note', () => {
+  const { notes } = begin({
+    'backuptargets.berth.dev used': {},
+    'backuptargets.berth.dev idle': {},
+    'backupschedules.berth.dev a': { spec: { target: 'used' } },
+    'backupschedules.berth.dev b': { spec: { target: 'other' } },
+  });
+  expect(notes.match(/in target \w+/g)).toEqual(['in target used']);
+});
+
+test('a range that the caller deletes includes its start, and not its end', () => {
+  const title = (name: string) => `backups.berth.dev ${name}`;
+  const state = Object.fromEntries(['a', 'b', 'c', 'd'].map((name) => [title(name), {}]));
+  const { notes } = begin(state, [{ kind: 'delete', from: keyOf(title('b')), to: keyOf(title('d')) }]);
+  expect(notes.match(/\w(?= was not finished)/g)).toEqual(['a', 'd']);
+});
+
 test('the node of a standby is asked for its copies', () => {
   const standby = withVolumeCopies({ metadata: {} }, { standby: { nodeName: 'b', spare: 's' } });
   expect(volumeCopiesOf(begin({ ...volume({}, standby), [claim]: {} }).written[0]).standby).toHaveProperty('inventory');
@@ -135,15 +197,24 @@ test.each([
   ['Committing', 'claim', 'new', true],
   ['Committing', 'claim', 'd', false],
   ['Committing', '', 'new', false],
+  ['Aborting', 'claim', 'new', false],
   ['Completed', 'claim', 'new', false],
 ])(
   'a Restore in the phase %s that replaces "%s" with directory %s is aborted: %s',
   (phase, replaces, directory, isAborted) => {
     const backup = { target: 't', backup: 'b', backupUid: 'b', namespace: 'shop', directory: 'd', snapshot: 's' };
     const source = JSON.stringify({ ...backup, id: '1', bytes: 1, replaces, signature: '' });
-    const restore = { spec: { claims: [{ source }] }, status: { phase, claims: [{ nodeName: 'a', directory }] } };
-    expect(begin({ ...volume(), [claim]: {}, 'restores.berth.dev r': restore }).written).toMatchObject(
-      isAborted ? [{ status: { phase: 'Aborting', claims: [{ step: 'Discarding' }] } }] : [],
+    const claims = [directory, 'second'].map((each) => ({ nodeName: 'a', directory: each }));
+    const restore = { spec: { claims: [{ source }, { source: '' }] }, status: { phase, claims } };
+    const { notes, written } = begin({
+      ...volume(),
+      'persistentvolumes other': {},
+      [claim]: {},
+      'restores.berth.dev r': restore,
+    });
+    expect(notes.includes('run "berth backup restore" again')).toBe(isAborted);
+    expect(written).toMatchObject(
+      isAborted ? [{ status: { phase: 'Aborting', claims: [{ step: 'Discarding' }, { step: 'Discarding' }] } }] : [],
     );
   },
 );
