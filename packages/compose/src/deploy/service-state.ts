@@ -45,7 +45,7 @@ export function serviceState(
     hostPortConflict(workload, activePods) ?? activePods.map(podProblem).find((each) => each !== undefined);
   const isStarted = activePods.some(({ status }) => status?.phase === 'Running' || status?.phase === 'Succeeded');
   const rollbackReason = rollbackOf(workload);
-  const count = rollbackReason === undefined ? countOf(workload) : countAfterRollback(workload, activePods);
+  const count = rollbackReason === undefined ? countOf(workload, activePods) : countAfterRollback(workload, activePods);
   const isDone = count.isReady && hasSucceeded(activePods);
   const common = {
     isStarted,
@@ -119,13 +119,18 @@ function countAfterRollback(workload: RolledOutWorkload, pods: readonly Pod[]): 
       : workload.kind === 'DaemonSet'
         ? (workload.status?.desiredNumberScheduled ?? 0)
         : 0;
-  const ready = pods.filter(({ status }) =>
-    status?.conditions?.some((each) => each.type === 'Ready' && each.status === 'True'),
-  ).length;
+  const ready = readyCount(pods);
   return { isReady: ready >= wanted, isCompleted: false, note: `${ready}/${wanted} ready, rolled back` };
 }
 
-function countOf(workload: RolledOutWorkload): Count {
+function readyCount(pods: readonly Pod[]): number {
+  return pods.filter(({ status }) =>
+    status?.conditions?.some((each) => each.type === 'Ready' && each.status === 'True'),
+  ).length;
+}
+
+/** `pods` are those of the newest revision. The available replicas in a status include old ones. */
+function countOf(workload: RolledOutWorkload, pods: readonly Pod[]): Count {
   const generation = workload.metadata.generation ?? 0;
   if (workload.kind === 'Job') return countOfJob(workload);
   const waiting = workload.status?.conditions?.find(({ type }) => type === 'Waiting');
@@ -135,15 +140,18 @@ function countOf(workload: RolledOutWorkload): Count {
     (workload.status?.observedGeneration ?? 0) >= generation
   )
     return { isReady: true, isCompleted: false, note: `waits ${waiting?.message}` };
+  // All new pods may be ready, so a count would not explain these waits.
+  const isHeld = ['NoEndpoint', 'UnansweredRequests'].includes(waiting?.reason ?? '');
   if (workload.kind === 'DaemonSet') {
     const { status } = workload;
     const { desiredNumberScheduled: wanted = 0, numberAvailable = 0, updatedNumberScheduled = 0 } = status ?? {};
     const isSeen = (status?.observedGeneration ?? 0) >= generation;
+    if (isSeen && isHeld) return { isReady: false, isCompleted: false, note: `waits ${waiting?.message}` };
     const isReady = isSeen && updatedNumberScheduled >= wanted && numberAvailable >= wanted;
     return {
       isReady,
       isCompleted: false,
-      note: `${Math.min(numberAvailable, updatedNumberScheduled)}/${wanted} ready`,
+      note: `${Math.min(numberAvailable, updatedNumberScheduled, isReady ? wanted : readyCount(pods))}/${wanted} ready`,
     };
   }
   const { spec, status } = workload;
@@ -156,12 +164,12 @@ function countOf(workload: RolledOutWorkload): Count {
   const late = status?.conditions?.find(
     ({ reason, type }) => type === 'Progressing' && reason === 'ProgressDeadlineExceeded',
   );
-  const ready = isSeen ? Math.min(availableReplicas, updatedReplicas) : 0;
+  const ready = isSeen ? Math.min(availableReplicas, updatedReplicas, isReady ? wanted : readyCount(pods)) : 0;
   const isInStep = isSeen && status?.conditions?.some(({ reason }) => reason === 'CanaryWaiting') === true;
   return {
     isReady,
     isCompleted: false,
-    note: isInStep ? `waits ${waiting?.message}` : `${ready}/${wanted} ready`,
+    note: isInStep || (isSeen && isHeld) ? `waits ${waiting?.message}` : `${ready}/${wanted} ready`,
     ...(isSeen && late !== undefined && { failure: `${ready}/${wanted} ready, progress deadline exceeded` }),
   };
 }
