@@ -93,10 +93,6 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
   'controllers/src/config-rollout.ts': {
     'servedInstead: stable -> true': 'Narrows the type: a rejection needs a stable revision.',
   },
-  'controllers/src/deployment/auto-rollback.ts': {
-    'markWrites: completed === undefined -> false': 'Narrows the type: a missing ReplicaSet has no replicas.',
-    'markWrites: ...cleared -> removed': 'The next plan clears the marks.',
-  },
   'controllers/src/rollout/rollout-verdict.ts': {
     'evaluateRollout: problem !== undefined -> true': 'Narrows the type: a revision without problems is not worse.',
     'evaluateRollout: hasTraffic -> true': 'Changes only the polling interval.',

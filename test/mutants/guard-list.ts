@@ -286,7 +286,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       name: 'serving revisions',
       code: {
         'api/src/rollout/serving-revisions.ts': {},
-        'api/src/rollout/workload-revision.ts': { only: ['isAborted', 'isProven'] },
+        'api/src/rollout/workload-revision.ts': { only: ['isAborted', 'isLastProven', 'isProven'] },
       },
       tests: ['api/test/serving-revisions.test.ts', 'controllers/test/guards/canary.test.ts'],
     },
@@ -299,6 +299,8 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       },
       tests: [
         'controllers/test/guards/verdicts.test.ts',
+        'controllers/test/guards/returning-revisions.test.ts',
+        'controllers/test/guards/unanswered-requests.test.ts',
         'controllers/test/auto-rollback.test.ts',
         'controllers/test/rollout-verdict.test.ts',
         'controllers/test/traffic-rollback.test.ts',
@@ -311,7 +313,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
         'controllers/src/endpoints/canary-endpoints.ts': { except: ['canaryWatches'] },
         'api/src/rollout/canary-state.ts': { only: ['canaryWeight'] },
       },
-      tests: ['controllers/test/guards/canary.test.ts'],
+      tests: ['controllers/test/guards/canary.test.ts', 'controllers/test/guards/unanswered-requests.test.ts'],
     },
   ],
   'assign a host': [

@@ -1038,6 +1038,7 @@ export {
   withheldPods,
 } from './rollout/serving-revisions.ts';
 export {
+  answersNone,
   compareLatency,
   errorRequestsMin,
   noRequests,
@@ -1054,7 +1055,9 @@ export {
   configSourcesAnnotation,
   followsConfig,
   isAborted,
+  isLastProven,
   isProven,
+  proofBeside,
   revisionAnnotation,
   revisionLabelOf,
   revisionNumber,

@@ -9,6 +9,7 @@ import {
 } from '../src/index.ts';
 
 const proven = { 'berth.dev/proven': 'true' };
+const superseded = { 'berth.dev/proven': 'superseded' };
 const failed = { 'berth.dev/undone': 'Crash: revision 7 failed: why; rolling back to revision 6' };
 const aborted = { 'berth.dev/undone': 'Aborted: a user aborted revision 7' };
 const canary = (phase: string, weight = 0) => ({
@@ -69,6 +70,10 @@ function roles(spec: string, revisions: readonly WorkloadRevision[], annotations
 test.each<[string, string, Given, object, object?]>([
   ['the first revision is stable', 'v1', { v1: {} }, { stable: 'v1', candidate: null, barred: [] }],
   ['a proven revision is stable', 'v1', { v1: proven, v2: proven }, { stable: 'v1', retained: ['v1'] }],
+  ['a superseded one is a candidate', 'v1', { v2: proven, v1: superseded }, { stable: 'v2', candidate: 'v1' }],
+  ['its number does not make it stable', 'v3', { v2: proven, v1: superseded }, { stable: 'v2' }],
+  ['it is stable if nothing else is left', 'v3', { v1: superseded, v2: {} }, { stable: 'v1' }],
+  ['its abort holds', 'v1+b', { v2: proven, v1: { ...superseded, ...aborted } }, { rejected: 'v1' }],
   ['a revision with pods is retained', 'v2', { v1: { size: 1 }, v2: proven }, { retained: ['v1', 'v2'] }],
   [
     'the newest proven revision is stable',

@@ -154,11 +154,7 @@ export interface PodUsage {
 }
 
 /** The requests of all ingress proxies to a pod, in about the last 30 seconds. */
-export interface PodTraffic {
-  readonly requests: number;
-  readonly errors: number;
-  /** Summed over the requests. */
-  readonly responseMs: number;
+export interface PodTraffic extends RequestCounts {
   /** The same requests, by the node of the proxy. */
   readonly byProxy?: readonly (RequestCounts & { readonly proxyNode: string })[];
 }

@@ -10,6 +10,10 @@ export interface StatRow {
   readonly openRequests: number;
   /** All requests or streams so far. */
   readonly sessions?: number;
+  /** Only for HTTP. `retried` of the `sent` requests went on to another server, which `econ` does not count. */
+  readonly attempts?: { readonly sent: number; readonly retried: number };
+  /** The server gets no requests, because the connections of its check fail. */
+  readonly isDown?: boolean;
   /** Responses by status class, 1xx to 5xx. A server's failed connections and timeouts count as 5xx. */
   readonly responses: readonly number[];
   /** HTTP requests for which no connection could be made. */
@@ -44,6 +48,8 @@ export function parseStats(csv: string): Resumable<StatRow[]> {
       weight: count('uweight'),
       openRequests: count('scur'),
       sessions: count('stot'),
+      ...(text('mode') === 'http' && { attempts: { sent: count('stot'), retried: count('wredis') } }),
+      isDown: text('status').startsWith('DOWN'),
       responses: [1, 2, 3, 4, 5].map((digit) => count(`hrsp_${digit}xx`) + (digit === 5 ? Math.max(0, failures) : 0)),
       failedConnections: text('mode') === 'http' ? count('econ') : 0,
       answers: [1, 2, 3, 4, 5].reduce((sum, digit) => sum + count(`hrsp_${digit}xx`), 0),

@@ -1,10 +1,10 @@
-import type { ProxyEndpoint, RouteSource } from '@berth/api';
+import type { ProxyEndpoint, RouteSource, RouteTraffic } from '@berth/api';
 import type { HoldSubject } from './hold-script.ts';
 import type { ProxyPlan } from './proxy-plan.ts';
 import type { StatRow } from './server-stats.ts';
 
 /** The responses of one route and pod between two readings. */
-export interface TrafficDelta {
+export interface TrafficDelta extends Pick<RouteTraffic, 'sent' | 'retried'> {
   readonly source: RouteSource;
   /** The namespace and name of the Service. Empty if the route has none. */
   readonly serviceNamespace: string;
@@ -26,7 +26,7 @@ const none: readonly number[] = [0, 0, 0, 0, 0];
 
 /** Turns the counters of one worker process into differences. */
 export class TrafficCounter {
-  readonly #counted = new Map<string, readonly number[]>();
+  readonly #counted = new Map<string, StatRow>();
   /** The responses that were attributed so far, by backend. */
   readonly #attributed = new Map<string, readonly number[]>();
   /** A removed endpoint still finishes its requests. */
@@ -54,17 +54,19 @@ export class TrafficCounter {
   read({ backends, holding }: ProxyPlan, rows: readonly StatRow[]): TrafficDelta[] {
     const present = new Set<string>();
     // HAProxy lists the servers of a backend before its totals.
-    const deltas = rows.flatMap(({ backend, server, responses: totals, responseMs }): TrafficDelta[] => {
+    const deltas = rows.flatMap((row): TrafficDelta[] => {
+      const { backend, server, responses: totals, responseMs } = row;
       const planned = backends.get(backend);
       if (planned?.source === undefined) return [];
       const id = `${backend}/${server}`;
       const attributed = this.#attributed.get(backend) ?? none;
-      const before = server === undefined ? attributed : (this.#counted.get(id) ?? none);
+      const earlier = this.#counted.get(id);
+      const before = server === undefined ? attributed : (earlier?.responses ?? none);
       const responses = totals.map((total, index) => Math.max(0, total - (before[index] ?? 0)));
       const endpoint = planned.servers.get(server ?? '') ?? this.#endpoints.get(id);
       present.add(id);
       if (endpoint !== undefined) this.#endpoints.set(id, endpoint);
-      this.#counted.set(id, totals);
+      this.#counted.set(id, row);
       this.#attributed.set(
         backend,
         attributed.map((count, index) => count + (responses[index] ?? 0)),
@@ -80,6 +82,7 @@ export class TrafficCounter {
           ...names,
           pod,
           ...canary,
+          ...(endpoint && attemptsSince(earlier, row)),
           ...(server === undefined && holding.has(backend) && { isRefused: true }),
           revision,
           responses,
@@ -91,4 +94,15 @@ export class TrafficCounter {
       for (const id of map.keys()) if (!present.has(id)) map.delete(id);
     return deltas;
   }
+}
+
+/** A server that is down would have been sent requests, so each reading counts as one attempt. */
+function attemptsSince(earlier: StatRow | undefined, { attempts, isDown }: StatRow): StatRow['attempts'] {
+  const { retried = 0, sent = 0 } = earlier?.attempts ?? {};
+  return (
+    attempts && {
+      sent: Math.max(isDown ? 1 : 0, attempts.sent - sent),
+      retried: Math.max(0, attempts.retried - retried),
+    }
+  );
 }

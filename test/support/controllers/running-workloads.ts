@@ -29,6 +29,8 @@ export class RunningWorkloads {
     garbageCollector,
   ]);
   readonly resource: string;
+  /** The images whose new pods crash. */
+  crashing: readonly string[] = ['crashing'];
   /** The probe latencies that a pod's agent reports. */
   probes: (pod: Loose) => ProbeTimes | undefined = () => undefined;
   /** The requests that the ingress proxies report for a pod. */
@@ -132,7 +134,7 @@ export class RunningWorkloads {
       const nodeName = targetNode({ spec: { containers: [], ...pod.spec } }) || this.nodeOf(pod);
       cluster.edit('pods', key, ({ spec }) => ({ spec: { ...spec, nodeName } }));
       const startTime = formatTime(cluster.now.wallMs);
-      const status = ['crashing', 'unready'].includes(imageOf(pod)) ? 'False' : 'True';
+      const status = [...this.crashing, 'unready'].includes(imageOf(pod)) ? 'False' : 'True';
       cluster.editStatus('pods', key, {
         phase: 'Running',
         startTime,
@@ -140,7 +142,7 @@ export class RunningWorkloads {
         containerStatuses: [
           {
             name: 'c',
-            restartCount: imageOf(pod) === 'crashing' ? 2 : 0,
+            restartCount: this.crashing.includes(imageOf(pod)) ? 2 : 0,
             state: { running: { startedAt: startTime } },
           },
         ],

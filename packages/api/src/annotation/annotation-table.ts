@@ -178,7 +178,7 @@ const workloadRules: readonly AnnotationRule[] = [
   kept('berth.dev/stable-config-seen', workloads, 'After a rollback: `config-seen` for the stable revision.'),
   kept('berth.dev/stable-config-hash', workloads, 'After a rollback: restarts the stable revision.'),
   kept('berth.dev/image-digests', revisions, 'The digests to which the images of the revision are pinned.'),
-  kept('berth.dev/proven', revisions, 'The revision has run successfully, and is a target for rollbacks.'),
+  kept('berth.dev/proven', revisions, 'The revision has completed. Rollbacks return to it unless `superseded`.'),
   kept('berth.dev/undone', revisions, 'The revision was rolled back, and why.'),
   state('deployment.kubernetes.io/revision', ['Deployment', 'ReplicaSet'], 'The number of the revision.'),
   state('berth.dev/copy-of', ['ConfigMap', 'Secret', 'ServiceAccount'], 'The deleted object of which this is a copy.'),

@@ -1,3 +1,4 @@
+import type { AttemptCounts } from '../rollout/step-traffic.ts';
 import type { EndpointSplit } from '../rollout/traffic-split.ts';
 import type { Section } from '../section/section.ts';
 import type { ProxyStatus } from './proxy-status.ts';
@@ -34,7 +35,7 @@ export interface ServiceDemand {
 }
 
 /** The requests to the pods of one revision in one zone since the previous reading. Several reports repeat it. */
-export interface RevisionReading {
+export interface RevisionReading extends AttemptCounts {
   /** Identifies the reading among those of its node. */
   readonly id: number;
   readonly namespace: string;
@@ -46,7 +47,7 @@ export interface RevisionReading {
 }
 
 /** The requests of one route to one pod through one proxy, in about the last 30 seconds. */
-export interface RouteTraffic {
+export interface RouteTraffic extends AttemptCounts {
   /** The Ingress or route. */
   readonly kind: string;
   readonly namespace: string;

@@ -197,7 +197,7 @@ function restoredRevision(
   const isStable = past === roles.stable;
   const annotations = {
     ...annotationsOf(past),
-    [provenAnnotation]: isStable && isMonitored ? 'true' : undefined,
+    [provenAnnotation]: isStable && isMonitored ? 'true' : isProven(past) ? 'superseded' : undefined,
     [rolledBackAnnotation]: verdictOf(isAborted(present) && !isStable ? present : past),
     [canaryStateAnnotation]: canary && JSON.stringify({ ...atStepStart(canary), weight }),
     [canaryPromotedAnnotation]: undefined,

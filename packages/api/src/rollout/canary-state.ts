@@ -8,7 +8,7 @@ export const canaryStateAnnotation = 'berth.dev/canary-state';
 export const canaryPromotedAnnotation = 'berth.dev/canary-promoted';
 /** On the ReplicaSet or ControllerRevision of a revision that was rolled back: `SIGNAL: why`. */
 export const rolledBackAnnotation = 'berth.dev/undone';
-/** On a revision that was rolled out completely. */
+/** On a revision that was rolled out completely: `true`, or `superseded` once another one has completed. */
 export const provenAnnotation = 'berth.dev/proven';
 
 export interface CanaryState {
@@ -39,7 +39,13 @@ export function canaryStateOf(replicaSet: Revision): CanaryState | undefined {
     const { beganMs, countedUntilMs, percent, pods, step, timer = { elapsedMs: 0 }, traffic, weight = 0 } = state;
     const counts = traffic
       .flatMap(({ fresh, old }) => [fresh, old])
-      .flatMap(({ requests, errors, responseMs }) => [requests, errors, responseMs]);
+      .flatMap(({ requests, errors, responseMs, sent = 0, retried = 0 }) => [
+        requests,
+        errors,
+        responseMs,
+        sent,
+        retried,
+      ]);
     const times = [beganMs, countedUntilMs, timer.elapsedMs, timer.sinceMs ?? 0];
     return (
       ['steps', 'done', 'stopped'].includes(state.phase) &&

@@ -8,7 +8,7 @@ import { formatDuration } from '../text/age.ts';
 import { type CanaryState, canaryPromotedAnnotation, canaryStateOf, canaryWeight } from './canary-state.ts';
 import { type ServingRevisions, servingRevisions } from './serving-revisions.ts';
 import { type RequestCounts, sumOfPaths, trafficShortage } from './step-traffic.ts';
-import { isProven } from './workload-revision.ts';
+import { isLastProven } from './workload-revision.ts';
 
 /** The reasons of the condition `Waiting` while a step runs for its time, and while it waits for a promotion. */
 export const canaryWaitReasons = { timed: 'CanaryStep', manual: 'Promotion' } as const;
@@ -57,7 +57,7 @@ export function rolloutStatusOf(deployment: Deployment, replicaSets: readonly Re
   const revision = revisionOf(replicaSet ?? deployment);
   const isPending = (status?.observedGeneration ?? 0) < (metadata.generation ?? 0) || replicaSet === undefined;
   const phase = isPending ? 'pending' : verdict === undefined ? phaseOf(deployment, replicaSet) : 'rolledBack';
-  const isOpen = phase !== 'pending' && phase !== 'complete' && !isProven(replicaSet);
+  const isOpen = phase !== 'pending' && phase !== 'complete' && !isLastProven(replicaSet);
   return {
     phase,
     revision,

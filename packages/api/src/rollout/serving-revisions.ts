@@ -8,6 +8,7 @@ import {
   configSeenAnnotation,
   followsConfig,
   isAborted,
+  isLastProven,
   isProven,
   type RevisionedWorkload,
   revisionLabelOf,
@@ -82,7 +83,7 @@ export function rolesOfRevisions<Revision extends WorkloadRevision>(
   const wanted = rejected && good && restartTemplate(workload, good);
   const restarted = wanted && owned.find((each) => holds(each, wanted));
   const next = rejected === undefined ? current : restarted;
-  const stable = isMonitored && isProven(next) ? next : (good ?? current);
+  const stable = isMonitored && isLastProven(next) ? next : (good ?? current);
   const hasRestartFailed = verdictOf(restarted) !== undefined;
   const candidate = next === stable || hasRestartFailed ? undefined : next;
   const misconfigured = inOrder.filter((each) => isMonitored && hasRejectedConfig(each, workload, stable));
@@ -114,10 +115,11 @@ function holds(revision: WorkloadRevision, template: PodTemplateSpec, ignored?: 
   return sameTemplate(revisionTemplate(revision), template, ignored);
 }
 
-/** An abort says nothing against a template that has served with another configuration, or after a restart. */
+/** An abort says nothing against a template that is stable with another configuration, or after a restart. */
 function wasReleased(aborted: WorkloadRevision, owned: readonly WorkloadRevision[]): boolean {
   const ignored = [configHashAnnotation, 'kubectl.kubernetes.io/restartedAt'];
-  const hasServed = (each: WorkloadRevision) => isProven(each) || each.metadata.name === canaryStateOf(aborted)?.stable;
+  const hasServed = (each: WorkloadRevision) =>
+    isLastProven(each) || each.metadata.name === canaryStateOf(aborted)?.stable;
   return owned.some((each) => hasServed(each) && holds(each, revisionTemplate(aborted), ignored));
 }
 
@@ -141,7 +143,9 @@ function lastGood<Revision extends WorkloadRevision>(
   if (named !== undefined && (canary?.phase !== 'stopped' || availability(named, pods) > 0)) return named;
   // A rollback gives its target the highest number of these.
   const target = verdictOf(current) === undefined ? undefined : others.at(-1);
-  return others.findLast((each) => each === named || isProven(each)) ?? running ?? target;
+  return (
+    others.findLast((each) => each === named || isLastProven(each)) ?? running ?? others.findLast(isProven) ?? target
+  );
 }
 
 /** The available replicas of a ReplicaSet. ControllerRevisions with a ready pod rank equally, so the oldest wins. */

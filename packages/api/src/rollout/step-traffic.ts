@@ -1,4 +1,13 @@
-export interface RequestCounts {
+/** Agents before 0.3.0 do not count these. */
+export interface AttemptCounts {
+  /** The attempts to send a request to a pod, including those that are open, abandoned or retried. */
+  readonly sent?: number | undefined;
+  /** The attempts that failed, and were repeated at another pod. */
+  readonly retried?: number | undefined;
+}
+
+export interface RequestCounts extends AttemptCounts {
+  /** Those that have a response or have failed. */
   readonly requests: number;
   readonly errors: number;
   /** Summed over the requests. */
@@ -21,8 +30,10 @@ const latencyRequestsMin = 100;
 export const errorRequestsMin = 10;
 
 export function sumOfRequests(counts: readonly RequestCounts[]): RequestCounts {
-  const sum = (field: keyof RequestCounts) => counts.reduce((total, each) => total + each[field], 0);
-  return { requests: sum('requests'), errors: sum('errors'), responseMs: sum('responseMs') };
+  const sum = (field: keyof RequestCounts) =>
+    counts.reduce((total, each) => total + (each[field] ?? (field === 'sent' ? each.requests : 0)), 0);
+  const attempts = counts.some(({ sent }) => sent !== undefined) && { sent: sum('sent'), retried: sum('retried') };
+  return { requests: sum('requests'), errors: sum('errors'), responseMs: sum('responseMs'), ...attempts };
 }
 
 export function sumOfPaths(paths: readonly PathTraffic[], path = ''): PathTraffic {
@@ -49,9 +60,16 @@ export function compareLatency(paths: readonly PathTraffic[]): LatencyComparison
   return { requests: fresh.requests, freshMs: fresh.responseMs / fresh.requests, oldMs: oldMs / fresh.requests };
 }
 
+/** Whether the new revision was sent requests and has answered none without an error, unlike the old one. */
+export function answersNone({ fresh, old }: PathTraffic): boolean {
+  const isSilent = ({ errors, requests, sent = 0 }: RequestCounts) => sent > 0 && errors === requests;
+  return isSilent(fresh) && !isSilent(old);
+}
+
 /** Says what the requests of a step cannot show. Undefined if they suffice for both comparisons. */
 export function trafficShortage(paths: readonly PathTraffic[]): string | undefined {
   const { fresh, old } = sumOfPaths(paths);
+  if (answersNone(sumOfPaths(paths))) return 'the new revision was sent requests, but none has succeeded';
   if (fresh.requests < errorRequestsMin) return 'too little traffic to judge errors or latency, so pod health decides';
   if (old.requests < errorRequestsMin) return 'too little traffic at the stable revision to compare errors or latency';
   return compareLatency(paths) === undefined ? 'too little traffic between the same zones to judge latency' : undefined;

@@ -77,6 +77,19 @@ export function isProven(revision: Annotated | undefined): boolean {
   return isMarked && (canaryStateOf(revision)?.phase ?? 'done') === 'done';
 }
 
+/** Whether no other revision has completed since. Release 0.2.0 supersedes no mark, so this can hold for several. */
+export function isLastProven(revision: Annotated | undefined): boolean {
+  return isProven(revision) && revision?.metadata.annotations?.[provenAnnotation] !== 'superseded';
+}
+
+/** The mark that a revision should have once `last` is recorded as the last one to complete. */
+export function proofBeside(revision: Annotated, last: Annotated | undefined): Readonly<Record<string, string>> {
+  const mark = revision.metadata.annotations?.[provenAnnotation];
+  return mark === undefined
+    ? {}
+    : { [provenAnnotation]: last === undefined || last === revision ? mark : 'superseded' };
+}
+
 /** Why the revision was rejected, as `SIGNAL: why`. */
 export function verdictOf(revision: Annotated | undefined): string | undefined {
   return revision?.metadata.annotations?.[rolledBackAnnotation];

@@ -43,10 +43,10 @@ export class RevisionTrafficLog {
     for (const [proxyNode, { report }] of this.#reports.all(proxySection)) {
       const readings = Array.isArray(report.revisions) ? report.revisions.filter(isValid) : [];
       this.#known.set(proxyNode, new Set(readings.map(({ id }) => id)));
-      for (const { id, namespace, revision, zone, requests, errors, responseMs } of readings) {
+      for (const { id, namespace, revision, zone, requests, errors, responseMs, sent, retried } of readings) {
         if (before.get(proxyNode)?.has(id) !== false) continue;
         const rows = this.#byRevision.get(`${namespace}/${revision}`) ?? [];
-        rows.push({ seenMs, proxyNode, zone, requests, errors, responseMs });
+        rows.push({ seenMs, proxyNode, zone, requests, errors, responseMs, sent, retried });
         this.#byRevision.set(`${namespace}/${revision}`, rows);
       }
     }
@@ -57,7 +57,9 @@ function isValid(row: RevisionReading | null): row is RevisionReading {
   return (
     row !== null &&
     [row.namespace, row.revision, row.zone].every((text) => typeof text === 'string' && text.length <= 253) &&
-    [row.id, row.requests, row.errors, row.responseMs].every((count) => Number.isSafeInteger(count) && count >= 0) &&
+    [row.id, row.requests, row.errors, row.responseMs, row.sent ?? 0, row.retried ?? 0].every(
+      (count) => Number.isSafeInteger(count) && count >= 0,
+    ) &&
     row.errors <= row.requests
   );
 }

@@ -82,6 +82,7 @@ function isValid(row: RouteTraffic | null): row is RouteTraffic {
     textFields.every((field) => typeof row?.[field] === 'string') &&
     countFields.every((field) => Number.isFinite(row?.[field]) && Number(row?.[field]) >= 0) &&
     row !== null &&
+    [row.sent ?? 0, row.retried ?? 0].every((count) => Number.isSafeInteger(count) && count >= 0) &&
     row.windowMs > 0 &&
     row.errors <= row.requests
   );

@@ -1,12 +1,14 @@
 import {
   hasAutoRollback,
-  isProven,
+  isLastProven,
+  proofBeside,
   provenAnnotation,
   type ReplicaSet,
   resources,
   revisionNumber,
   rolledBackAnnotation,
   type Stored,
+  sameValue,
 } from '@berth/api';
 import type { Write } from '../controller.ts';
 import { templateHashLabel } from '../deployment-revision.ts';
@@ -79,15 +81,20 @@ export function rollbackWrites(state: ClaimedDeploymentState, failure: Failure):
   return [{ ...annotated(current, { ...current.metadata.annotations, [rolledBackAnnotation]: event.message }), event }];
 }
 
-/** Marks the revision that is `completed` as proven, and clears the verdicts that no longer hold. */
+/** Marks the revision that is `completed` as proven, then supersedes the others, and clears the verdicts that no longer hold. */
 export function markWrites(state: ClaimedDeploymentState, completed: Stored<ReplicaSet> | undefined): readonly Write[] {
-  const cleared = allSets(state).flatMap((set) => {
-    const { [rolledBackAnnotation]: rollback, ...annotations } = set.metadata.annotations ?? {};
-    return rollback === undefined || state.serving.barred.includes(set) ? [] : [annotated(set, annotations)];
-  });
-  if (!hasAutoRollback(state.deployment) || completed === undefined || isProven(completed)) return cleared;
+  const { barred, stable } = state.serving;
   // Without replicas, nothing has shown that the revision works.
-  return specSize(completed) === 0 ? cleared : [...cleared, provenWrite(completed)];
+  const working = specSize(completed) > 0 ? completed : undefined;
+  if (hasAutoRollback(state.deployment) && working !== undefined && !isLastProven(working))
+    return [provenWrite(working)];
+  const last = working ?? [stable].find(isLastProven);
+  return allSets(state).flatMap((set) => {
+    const { annotations = {} } = set.metadata;
+    const { [rolledBackAnnotation]: _verdict, ...cleared } = annotations;
+    const next = { ...(barred.includes(set) ? annotations : cleared), ...proofBeside(set, last) };
+    return sameValue(annotations, next) ? [] : [annotated(set, next)];
+  });
 }
 
 export function provenWrite(set: Stored<ReplicaSet>): Write {

@@ -7,8 +7,10 @@ import {
   resources,
   stepElapsedMs,
   sumOfPaths,
+  targetPort,
 } from '@berth/api';
 import type { Now, View } from '../controller.ts';
+import { servicesOfPod } from '../endpoints/service-pods.ts';
 import { compareText, keyOf } from '../object-key.ts';
 import type { RolloutSample } from '../rollout/rollout-verdict.ts';
 import { mergedPaths, onPath } from '../rollout/traffic-comparison.ts';
@@ -34,6 +36,29 @@ export function canaryEvidence(state: DeploymentState, view: View, now: Now): Pa
     });
   const stepTraffic = canary.phase === 'steps' ? counted(state, canary, view, now).traffic : [];
   return { comparesZones: true, reports, stepTraffic };
+}
+
+/**
+ * Says why a Service that reaches the stable revision cannot give the canary a share. A Service for only the stable
+ * revision is taken as intended if another one selects both.
+ */
+export function missingEndpoint({ current, old }: DeploymentState, view: View): string | undefined {
+  const stableName = canaryStateOf(current)?.stable;
+  const [fresh, stable] = [current, old.find(({ metadata }) => metadata.name === stableName)].map(
+    (set) => set && view.of(resources.pods).ownedBy(set.metadata.uid)[0],
+  );
+  if (fresh === undefined || stable === undefined) return undefined;
+  const keys = servicesOfPod(stable, view);
+  const shared = servicesOfPod(fresh, view).filter((key) => keys.includes(key));
+  if (keys.length > 0 && shared.length === 0) return `the Service ${keys[0]} does not select the new pods`;
+  for (const key of shared) {
+    const service = view.of(resources.services).get(key);
+    const lost = service?.spec.ports?.find(
+      (port) => targetPort(stable, port, service) !== undefined && targetPort(fresh, port, service) === undefined,
+    );
+    if (lost !== undefined) return `the Service ${key} leads to the port ${lost.targetPort}, which the new pods lack`;
+  }
+  return undefined;
 }
 
 /** Adds the requests since the last count. */

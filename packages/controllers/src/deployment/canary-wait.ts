@@ -6,11 +6,12 @@ import {
   type PodDependency,
   readableDependencies,
   resources,
+  stepElapsedMs,
   trafficShortage,
   waitsForWorkloads,
 } from '@berth/api';
 import { findCondition } from '../conditions.ts';
-import type { View } from '../controller.ts';
+import type { Now, View } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import type { Wait } from '../rollout/wait-condition.ts';
 import { currentStep, outdatedMachines, stepsOf } from './canary.ts';
@@ -20,7 +21,7 @@ import { type DeploymentState, guaranteedAvailable, specSize } from './deploymen
 const namedMachinesMax = 3;
 
 /** A wait that is part of the steps, during which the progress deadline does not run. */
-export function canaryWait(state: DeploymentState, view: View): Wait | undefined {
+export function canaryWait(state: DeploymentState, view: View, now: Now): Wait | undefined {
   const { current, deployment } = state;
   const canary = canaryStateOf(current);
   const step = currentStep(state, canary);
@@ -41,6 +42,8 @@ export function canaryWait(state: DeploymentState, view: View): Wait | undefined
     const what = `for \`berth rollout promote deployment/${name} -n ${namespace}\`${note}`;
     return { reason: canaryWaitReasons.manual, what };
   }
+  // A suspect revision stays in its step for longer.
+  if (stepElapsedMs(canary, now.wallMs) >= step.durationMs) return undefined;
   const end = formatTime(canary.timer.sinceMs + step.durationMs - canary.timer.elapsedMs);
   return { reason: canaryWaitReasons.timed, what: `for the step to end at ${end}${note}` };
 }

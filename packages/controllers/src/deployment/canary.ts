@@ -6,6 +6,7 @@ import {
   canaryPromotedAnnotation,
   canaryStateOf,
   canarySteps,
+  isLastProven,
   isPromoted,
   isProven,
   noRequests,
@@ -16,7 +17,7 @@ import {
 } from '@berth/api';
 import type { Now, View } from '../controller.ts';
 import { isDeleting } from '../ownership.ts';
-import { counted, isCountDue } from './canary-evidence.ts';
+import { counted, isCountDue, missingEndpoint } from './canary-evidence.ts';
 import { type DeploymentState, guaranteedAvailable, specReplicasOf, specSize, total } from './deployment-state.ts';
 import type { DomainBounds } from './domain-step.ts';
 import type { Sizing } from './rolling-update.ts';
@@ -86,7 +87,7 @@ function firstState({ current, deployment, old }: DeploymentState, { wallMs }: N
   if (isProven(current) || specSize(current) > 0) return undefined;
   const [stable] = old
     .filter((set) => !isDeleting(set) && specSize(set) > 0 && (isProven(set) || readyPods(set) > 0))
-    .toSorted((a, b) => Number(isProven(b)) - Number(isProven(a)) || readyPods(b) - readyPods(a));
+    .toSorted((a, b) => Number(isLastProven(b)) - Number(isLastProven(a)) || readyPods(b) - readyPods(a));
   if (stable === undefined) return undefined;
   const share = { step: 1, percent: 0, pods: 0, weight: 0 };
   return {
@@ -104,8 +105,7 @@ function started(state: DeploymentState, canary: CanaryState, step: CanaryStep, 
   const { percent } = step;
   const pods = podsFor(percent, state);
   if (guaranteedAvailable(state.current) < pods) return canary;
-  if (percent > 0 && (view.earlierServers?.('canaries') === 'unknown' || outdatedMachines(view).length > 0))
-    return canary;
+  if (percent > 0 && (view.earlierServers?.('canaries') === 'unknown' || isShareIgnored(state, view))) return canary;
   // At 100%, the stable revision gets no requests, so its earlier ones remain the baseline.
   const baseline = percent === 100 ? canary.traffic.map((path) => ({ ...path, fresh: noRequests })) : [];
   return { ...canary, percent, pods, timer: { elapsedMs: 0 }, traffic: baseline, countedUntilMs: now.wallMs };
@@ -116,7 +116,7 @@ function weighted(state: DeploymentState, canary: CanaryState, view: View, now: 
   const { percent, timer } = canary;
   const ready = readyPods(state.current);
   const pods = Math.min(podsFor(percent, state), Math.max(canary.pods, ready));
-  const isIgnored = outdatedMachines(view).length > 0;
+  const isIgnored = isShareIgnored(state, view);
   // A new leader must not raise the share before it knows the other servers.
   const weightMax = view.earlierServers?.('canaries') === 'unknown' ? Math.min(percent, canary.weight ?? 0) : percent;
   const weight = isIgnored ? 0 : Math.min(weightMax, Math.floor((100 * percent * ready) / Math.max(1, pods)) / 100);
@@ -131,6 +131,10 @@ function weighted(state: DeploymentState, canary: CanaryState, view: View, now: 
 function finished(state: DeploymentState, canary: CanaryState): CanaryState {
   const isEnough = readyPods(state.current) >= specReplicasOf(state.deployment) || total(state.old, specSize) === 0;
   return { ...canary, phase: 'done', timer: undefined, weight: canary.weight === 100 && isEnough ? 100 : undefined };
+}
+
+function isShareIgnored(state: DeploymentState, view: View): boolean {
+  return outdatedMachines(view).length > 0 || missingEndpoint(state, view) !== undefined;
 }
 
 /** The servers and nodes that would divide the traffic by the number of pods. */

@@ -3,6 +3,7 @@ import {
   type DeploymentStatus,
   type HealthReport,
   hasAutoRollback,
+  isProven,
   labelSelectorTerms,
   matchesLabels,
   monitorSeconds,
@@ -181,7 +182,8 @@ function rollout(state: ClaimedDeploymentState, view: View, now: Now, settings: 
   if (renumbering.length > 0) return { writes: [...state.claims, ...renumbering] };
   if (verdict.kind === 'failed') return { writes: [...state.claims, ...rollbackWrites(state, verdict)] };
   const isRolling = isRollingUpdate(deployment);
-  const isSuspect = verdict.kind === 'suspect';
+  const suspicion = verdict.kind === 'suspect' ? verdict.wait : undefined;
+  const isSuspect = suspicion !== undefined;
   const steps = target.rollback === undefined ? nextSteps(state, { isSuspect }, view, now) : {};
   const stepped = stepWrites(target.state, steps);
   if (stepped.length > 0) return { writes: [...state.claims, ...stepped] };
@@ -196,17 +198,20 @@ function rollout(state: ClaimedDeploymentState, view: View, now: Now, settings: 
 
   let conditions = withPauseCondition(state, deployment.status?.conditions ?? [], now);
   if (created || current !== undefined) conditions = withCurrentSetCondition(state, conditions, now);
-  const status = deploymentStatus(target.state, conditions, now);
+  const counts = deploymentStatus(target.state, conditions, now);
+  // Clients take a rollout for complete when all replicas are updated, so one of a suspect revision does not count.
+  const uncounted = Number(isSuspect && isComplete(target.state, counts));
+  const status = { ...counts, updatedReplicas: Math.max(0, updatedReplicas(target.state) - uncounted) };
   const isDone = isComplete(target.state, status);
-  const isInStep = canaryWait(state, view) !== undefined || waitsForOtherCanary(state, view);
+  const isInStep = canaryWait(state, view, now) !== undefined || waitsForOtherCanary(state, view);
   const progress =
     target.rollback === undefined
       ? withoutRollbackCondition(withProgressCondition(state, status, { isInStep }, now))
       : withRollbackConditions(target.state, status.conditions ?? [], target.rollback, now);
-  const waits = withWaitingCondition(target.state, progress, { isComplete: isDone, isSuspect }, view, now);
+  const waits = withWaitingCondition(target.state, progress, { isComplete: isDone, suspicion }, view, now);
   const finished: DeploymentStatus = {
     ...status,
-    updatedReplicas: updatedReplicas(state),
+    updatedReplicas: Math.max(0, updatedReplicas(state) - uncounted),
     conditions: waits,
   };
   const sized = updateWrites(state, sizesOf(state, target, sizing ?? kept));
@@ -253,6 +258,7 @@ function verdictOn({ serving }: ClaimedDeploymentState, { state }: RolloutTarget
       comparesZones,
       ...canaryEvidence(state, view, now),
       limits: replicaLimits(deployment),
+      isReturning: isProven(current),
       isOverdue: isOverdue(state, now),
     },
     view,
@@ -267,7 +273,7 @@ function currentRevision(state: DeploymentState): bigint {
 }
 
 function withCurrentSetCondition(
-  state: DeploymentState,
+  state: ClaimedDeploymentState,
   conditions: readonly DeploymentCondition[],
   now: Now,
 ): readonly DeploymentCondition[] {
@@ -277,7 +283,11 @@ function withCurrentSetCondition(
     const message = `Created new replica set "${deployment.metadata.name}-${currentHash(state)}"`;
     return setProgress(conditions, progressCondition('True', 'NewReplicaSetCreated', message, now));
   }
-  if (conditions.some(({ type }) => type === 'Progressing')) return conditions;
+  // The return to an earlier ReplicaSet needs a deadline too.
+  const isOpen =
+    hasAutoRollback(deployment) && state.serving.candidate === current && !isComplete(state, deployment.status ?? {});
+  if (conditions.some(({ reason, type }) => type === 'Progressing' && !(isOpen && reason === 'NewReplicaSetAvailable')))
+    return conditions;
   const message = `Found new replica set "${current.metadata.name}"`;
   return setProgress(conditions, progressCondition('True', 'FoundNewReplicaSet', message, now));
 }

@@ -1,5 +1,6 @@
 import {
   canarySteps,
+  isLastProven,
   isProven,
   monitorSeconds,
   resources,
@@ -55,7 +56,12 @@ export function waitForDependencies({ current, deployment, old }: DeploymentStat
 
 /** When automatic rollback is switched on together with a new template, the revision that serves is marked before it is scaled down: it is the one to return to. */
 export function rollbackTargetWrites({ current, deployment, old }: DeploymentState): readonly Write[] {
-  if (current !== undefined || monitorSeconds(deployment.metadata) === undefined || old.some(isProven)) return [];
+  if (
+    specSize(current) > 0 ||
+    monitorSeconds(deployment.metadata) === undefined ||
+    [current, ...old].some(isLastProven)
+  )
+    return [];
   const [only, another] = old.filter((set) => specSize(set) > 0);
   const isAvailable = only !== undefined && another === undefined && guaranteedAvailable(only) >= specSize(only);
   return isAvailable ? [provenWrite(only)] : [];
@@ -65,7 +71,9 @@ export function rollbackTargetWrites({ current, deployment, old }: DeploymentSta
 export function hasUntriedRevision({ current, deployment, old, serving }: ClaimedDeploymentState): boolean {
   if (old.length === 0 || deployment.spec.paused === true) return false;
   if (current === undefined || serving.restart !== undefined) return true;
-  return monitorSeconds(deployment.metadata) !== undefined && !isProven(current) && verdictOf(current) === undefined;
+  return (
+    monitorSeconds(deployment.metadata) !== undefined && !isLastProven(current) && verdictOf(current) === undefined
+  );
 }
 
 /** False if a user has stopped it. The mark outlasts a release that also removes the autoscaler. */
@@ -87,6 +95,8 @@ export function stableStartWrites(state: ClaimedDeploymentState, view: View): re
   const { deployment } = state;
   const isWoken = specReplicasOf(deployment) > 0 && total(allSets(state), specSize) === 0;
   if (!isWoken || !isRollingUpdate(deployment) || !hasUntriedRevision(state)) return [];
+  // The user may be undoing the stable revision.
+  if (isProven(state.serving.candidate)) return [];
   const keepsServing = rolloutBounds(deployment).maxUnavailable < specReplicasOf(deployment);
   if (!keepsServing && canarySteps(deployment.metadata).length === 0) return [];
   const earlier = state.old.filter((set) => !isDeleting(set) && verdictOf(set) === undefined);

@@ -3,6 +3,7 @@ import {
   canaryWaitReasons,
   type Deployment,
   type DeploymentCondition,
+  isLastProven,
   monitorSeconds,
   type Pod,
   resources,
@@ -26,10 +27,10 @@ import {
   waitForAdmission,
   waitForLostNode,
   waitForMinReady,
-  waitForProbes,
   waitForReadiness,
   waiting,
 } from '../rollout/wait-condition.ts';
+import { missingEndpoint } from './canary-evidence.ts';
 import { canaryWait, withPosition } from './canary-wait.ts';
 import { deadlineInMs } from './deployment-progress.ts';
 import { type DeploymentState, possibleSize, specReplicasOf, specSize, total } from './deployment-state.ts';
@@ -61,11 +62,13 @@ export function reasonsWithoutEvent({ metadata }: Deployment): ReadonlySet<strin
 export function withWaitingCondition(
   state: DeploymentState,
   conditions: Conditions,
-  { isComplete, isSuspect = false }: { readonly isComplete: boolean; readonly isSuspect?: boolean },
+  { isComplete, suspicion }: { readonly isComplete: boolean; readonly suspicion?: Wait | undefined },
   view: View,
   now: Now,
 ): Conditions {
-  const wait = isComplete ? undefined : isSuspect ? waitForProbes : waitOf(state, view, now);
+  const usual = isComplete ? undefined : waitOf(state, view, now);
+  // At a manual step the user decides, and commands that wait must return.
+  const wait = usual?.reason === canaryWaitReasons.manual ? usual : (suspicion ?? usual);
   if (wait === undefined) return withoutCondition(conditions, waiting);
   const next = waitCondition(withPosition(state, wait), outlook(state, conditions, now), conditions, now);
   return [...withoutCondition(conditions, waiting), { ...next, lastUpdateTime: next.lastTransitionTime }];
@@ -75,7 +78,7 @@ function waitOf(state: DeploymentState, view: View, now: Now): Wait | undefined 
   const { current, deployment, old } = state;
   if (deployment.spec.paused === true)
     return { reason: 'Paused', what: 'for `kubectl rollout resume`: the Deployment is paused' };
-  const held = waitForDependencies(state, view) ?? canaryWait(state, view);
+  const held = waitForDependencies(state, view) ?? canaryWait(state, view, now);
   if (held !== undefined) return held;
   const failure = findCondition(current?.status?.conditions, 'ReplicaFailure');
   if (failure?.status === 'True') return waitForAdmission(failure.message);
@@ -89,7 +92,12 @@ function waitOf(state: DeploymentState, view: View, now: Now): Wait | undefined 
     return lost ?? waitForReadiness(starting, replicaLimits(deployment), view, now);
   }
   if (availableReplicas < replicas) return waitForMinReady(replicas - availableReplicas);
-  if (canaryStateOf(current)?.phase === 'steps') return { reason: 'CopiesStarting', what: 'for the pods of the step' };
+  if (canaryStateOf(current)?.phase === 'steps') {
+    const missing = missingEndpoint(state, view);
+    return missing === undefined
+      ? { reason: 'CopiesStarting', what: 'for the pods of the step' }
+      : { reason: 'NoEndpoint', what: `for a corrected Service or template: ${missing}` };
+  }
   if (specSize(current) < wanted || total(old, possibleSize) > 0) return waitForOldPods(state, view);
   return replicas === wanted
     ? undefined
@@ -125,5 +133,9 @@ function outlook(state: DeploymentState, conditions: Conditions, now: Now): stri
   if (findCondition(conditions, 'Progressing')?.reason === 'CanaryWaiting') return '';
   const inMs = spec.paused === true ? undefined : deadlineInMs(state, conditions, now);
   if (inMs === undefined) return outlooks.endless;
-  return deadlineOutlook(inMs, { canRollBack: monitorSeconds(metadata) !== undefined }, now);
+  return deadlineOutlook(
+    inMs,
+    { canRollBack: monitorSeconds(metadata) !== undefined && !isLastProven(state.current) },
+    now,
+  );
 }

@@ -3,11 +3,13 @@ import type { Now, View } from '../controller.ts';
 import { type ReplicaLimits, type ReplicaProblem, replicaHealth, type Signal } from '../replica-health.ts';
 import { slownessOf } from './probe-latency.ts';
 import { compareTraffic, type TrafficSample } from './traffic-comparison.ts';
+import { type Wait, waitForProbes, waitForResponses } from './wait-condition.ts';
 
 /** The result of comparing the new replicas of a rollout with the old ones. */
 export type Verdict =
-  /** `suspect`: the new replicas seem slow. No serving old replica is deleted until that is resolved. */
-  | { readonly kind: 'open' | 'suspect'; readonly recheckInMs: number | undefined }
+  | { readonly kind: 'open'; readonly recheckInMs: number | undefined }
+  /** The new replicas seem slow or unreachable. No serving old replica is deleted until that is resolved. */
+  | { readonly kind: 'suspect'; readonly wait: Wait; readonly recheckInMs: number | undefined }
   | ({ readonly kind: 'failed' } & Failure);
 
 export interface Failure {
@@ -18,8 +20,8 @@ export interface Failure {
 /** A rollout in progress. */
 export interface RolloutSample extends TrafficSample {
   readonly limits: ReplicaLimits;
-  /** The rollout made no progress before its deadline. */
-  readonly isOverdue: boolean;
+  /** The revision has completed before. The user may be undoing a broken one, so only failures count, not slowness. */
+  readonly isReturning?: boolean;
   /** The critical reports about the workload that appeared during a canary. */
   readonly reports?: readonly HealthReport[];
 }
@@ -66,15 +68,16 @@ export function evaluateRollout(rollout: RolloutSample, view: View, now: Now): V
     return { kind: 'failed', signal: problem.signal, why: `${counts}; ${problem.detail}` };
   }
   const replicas = { ...rollout, fresh: fresh.evaluated, old: old.evaluated };
-  const { failure, hasTraffic } = compareTraffic(replicas, rollout.limits.monitorMs, view, now);
-  if (failure !== undefined) return { kind: 'failed', ...failure };
+  const { failure, hasTraffic, isUnanswered } = compareTraffic(replicas, rollout.limits.monitorMs, view, now);
+  if (failure !== undefined && !(rollout.isReturning && failure.signal === 'RequestLatency'))
+    return { kind: 'failed', ...failure };
   const pollMs = hasTraffic ? suspectPollMs : quietPollMs;
   const recheckInMs = Math.min(pollMs, fresh.recheckInMs ?? pollMs);
+  if (rollout.isReturning) return { kind: 'open', recheckInMs };
   const slowness = slownessOf(replicas, rollout.limits.monitorMs, view, now);
-  if (slowness === undefined) return { kind: 'open', recheckInMs };
-  return slowness.isSure
-    ? { kind: 'failed', signal: 'ProbeLatency', why: slowness.why }
-    : { kind: 'suspect', recheckInMs: suspectPollMs };
+  if (slowness?.isSure) return { kind: 'failed', signal: 'ProbeLatency', why: slowness.why };
+  if (slowness === undefined && !isUnanswered) return { kind: 'open', recheckInMs };
+  return { kind: 'suspect', wait: isUnanswered ? waitForResponses : waitForProbes, recheckInMs: suspectPollMs };
 }
 
 function summarize(pods: readonly Stored<Pod>[], limits: ReplicaLimits, view: View, now: Now): ReplicaSummary {

@@ -17,7 +17,6 @@ import {
   waitForAdmission,
   waitForLostNode,
   waitForMinReady,
-  waitForProbes,
   waitForReadiness,
   waiting,
 } from './wait-condition.ts';
@@ -59,7 +58,7 @@ export interface SetProgress {
 export function progressOf(rollout: SetRollout, view: View, now: Now): SetProgress {
   const { isComplete, pods, rolloutState, set } = rollout;
   const { state } = rolloutState;
-  const wait = isComplete ? undefined : waitOf(rollout, view, now);
+  const wait = isComplete && state.kind !== 'suspect' ? undefined : waitOf(rollout, view, now);
   const conditions = withWaitingCondition(
     withRollbackConditions(set.status?.conditions ?? [], rollout, now),
     wait,
@@ -128,7 +127,7 @@ function waitOf(
   now: Now,
 ): TimedWait {
   if (rejection !== undefined) return waitForAdmission(rejection);
-  if (rolloutState.state.kind === 'suspect') return waitForProbes;
+  if (rolloutState.state.kind === 'suspect') return rolloutState.state.wait;
   const lost = waitForLostNode(pods);
   if (lost !== undefined) return lost;
   const active = pods.filter(isActive);

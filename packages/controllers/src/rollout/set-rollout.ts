@@ -2,9 +2,12 @@ import {
   type ControllerRevision,
   type DaemonSet,
   hasAutoRollback,
+  isLastProven,
+  isProven,
   type Pod,
   type PodTemplateSpec,
   parseTime,
+  proofBeside,
   provenAnnotation,
   resources,
   revisionLabelOf,
@@ -23,7 +26,8 @@ import { controllerOf } from '../ownership.ts';
 import { type ReplicaLimits, replicaLimits } from '../replica-health.ts';
 import { type RevisionHistory, revisionHistory, revisionLabel, revisionOfPod } from '../revision-history.ts';
 import { type Rollback, rollbackEvent, rollbackOf } from './rollback-annotations.ts';
-import { evaluateRollout } from './rollout-verdict.ts';
+import { evaluateRollout, type Verdict } from './rollout-verdict.ts';
+import { waitForProbes } from './wait-condition.ts';
 
 const { controllerRevisions } = resources;
 
@@ -32,10 +36,10 @@ export type RevisionedSet = Stored<StatefulSet> | Stored<DaemonSet>;
 type Revision = Stored<ControllerRevision>;
 
 export type MonitorState =
-  /** No automatic rollback: it is disabled, the revision is proven, or there is no revision to return to. */
+  /** No automatic rollback: it is disabled, the revision is stable, or there is no revision to return to. */
   | { readonly kind: 'unmonitored' }
   /** `suspect`: no serving old replica may be deleted for now. */
-  | { readonly kind: 'open' | 'suspect'; readonly deadlineInMs: number; readonly recheckInMs: number | undefined }
+  | (Exclude<Verdict, { kind: 'failed' }> & { readonly deadlineInMs: number })
   /** A write that must come before anything else: the failure mark, a renumbering, or the revision of a restart. */
   | { readonly kind: 'failed'; readonly write: Write }
   /** `recheckInMs` is set while the stable revision restarts. */
@@ -85,14 +89,24 @@ export function rolloutStateOf(
   const progressedMs = candidate === undefined ? now.wallMs : Math.max(...[candidate, ...fresh].map(createdMs));
   const deadlineInMs = progressedMs + limits.deadlineMs - now.wallMs;
   const comparesZones = upgradeDomainLabel(set.metadata) !== undefined;
-  const verdict = evaluateRollout({ fresh, old, limits, comparesZones, isOverdue: deadlineInMs <= 0 }, view, now);
+  const isReturning = isProven(candidate);
+  // An undo replaces the pods without pauses, and has one monitoring period at its end.
+  const isHurried =
+    isReturning && (old.length > 0 || ('replicas' in set.spec && fresh.length < (set.spec.replicas ?? 1)));
+  const verdict = evaluateRollout(
+    { fresh, old, limits, isReturning, comparesZones, isOverdue: deadlineInMs <= 0 },
+    view,
+    now,
+  );
   if (verdict.kind !== 'failed')
     return {
       ...requested,
+      ...(isHurried && { limits: { ...limits, minReadySeconds: set.spec.minReadySeconds ?? 0 } }),
       state: rollback ? { ...verdict, ...rollback, kind: 'rollback' } : { ...verdict, deadlineInMs },
     };
   // The ControllerRevision was deleted. It has to be created again first.
-  if (candidate === undefined) return { ...requested, state: { kind: 'suspect', deadlineInMs, recheckInMs: 1_000 } };
+  if (candidate === undefined)
+    return { ...requested, state: { kind: 'suspect', wait: waitForProbes, deadlineInMs, recheckInMs: 1_000 } };
   if (renumbering !== undefined) return { ...requested, state: { kind: 'failed', write: renumbering } };
   const selector = `${revisionLabel}=${revisionLabelOf(candidate)}`;
   const event = rollbackEvent(set, verdict, { failed: candidate.revision, good: good.revision }, selector);
@@ -132,7 +146,7 @@ export function readySecondsOf(
  */
 export function revisionWrites(
   set: RevisionedSet,
-  { history, label, serving: { barred, stable } }: RolloutState,
+  { history, label, serving: { barred, stable }, state }: RolloutState,
   { isComplete }: { readonly isComplete: boolean },
 ): readonly Write[] {
   const { known, writes } = history;
@@ -140,10 +154,10 @@ export function revisionWrites(
   if (writes.some(({ kind }) => kind === 'update')) return writes;
   const marks = known.flatMap((revision) => {
     const { annotations = {} } = revision.metadata;
-    const { [provenAnnotation]: proven, [rolledBackAnnotation]: rollback, ...others } = annotations;
-    const isGood = proven !== undefined || (revisionLabelOf(revision) === label ? isComplete : revision === stable);
+    const { [provenAnnotation]: _proof, [rolledBackAnnotation]: rollback, ...others } = annotations;
+    const isGood = revisionLabelOf(revision) === label ? isComplete && state.kind !== 'suspect' : revision === stable;
     const own = {
-      ...(isGood ? { [provenAnnotation]: 'true' } : {}),
+      ...(isGood ? { [provenAnnotation]: 'true' } : proofBeside(revision, [stable].find(isLastProven))),
       ...(barred.includes(revision) && rollback !== undefined ? { [rolledBackAnnotation]: rollback } : {}),
     };
     const next = hasAutoRollback(set) ? { ...others, ...own } : others;

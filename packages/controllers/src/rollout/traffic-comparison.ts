@@ -1,4 +1,5 @@
 import {
+  answersNone,
   compareLatency,
   errorRequestsMin,
   noRequests,
@@ -22,16 +23,22 @@ const errorMargin = 0.05;
 const significanceMin = 4;
 /** If the old replicas had too few requests to be a baseline, nearly all requests to the new ones must fail. */
 const errorMarginWithoutBaseline = 0.9;
+/** A smaller share of the recent requests may simply be in progress. */
+const unansweredShareMin = 0.25;
 
 export interface TrafficComparison {
   /** Whether any replica received requests through the ingress proxy recently. */
   readonly hasTraffic: boolean;
+  /** The new replicas leave requests unanswered, which may also be long polls. */
+  readonly isUnanswered: boolean;
   readonly failure?: { readonly signal: Signal; readonly why: string };
 }
 
 export interface TrafficSample {
   readonly fresh: readonly Stored<Pod>[];
   readonly old: readonly Stored<Pod>[];
+  /** The rollout made no progress before its deadline. */
+  readonly isOverdue: boolean;
   /** The new replicas are not spread like the old ones, so their distance to the proxies differs. */
   readonly comparesZones?: boolean | undefined;
   /** All requests of the current canary step. */
@@ -46,12 +53,32 @@ export function compareTraffic(sample: TrafficSample, monitorMs: number, view: V
   const { stepTraffic = [] } = sample;
   const recent = sumOfPaths(recentPaths(sample, view));
   const warm = sample.fresh.filter((pod) => availableInMs(pod, monitorMs / 1000, now) === 0);
+  const step = sumOfPaths(stepTraffic);
+  const silent = [step, recent].find(answersNone);
+  // The last 30 seconds of a pod on a lost node can have only retries too.
+  const isSure = sample.isOverdue || (silent === step && (step.fresh.retried ?? 0) >= errorRequestsMin);
   const failure =
     errorFailure(recent) ??
-    errorFailure(sumOfPaths(stepTraffic)) ??
+    errorFailure(step) ??
+    (silent && isSure && sample.fresh.length > 0 ? silenceFailure(silent) : undefined) ??
     latencyFailure(recentPaths({ ...sample, fresh: warm }, view)) ??
     latencyFailure(stepTraffic);
-  return { hasTraffic: recent.fresh.requests + recent.old.requests > 0, ...(failure && { failure }) };
+  const [fresh, old] = [unansweredAsErrors(recent.fresh), unansweredAsErrors(recent.old)];
+  const isUnanswered =
+    silent !== undefined || (fresh.errors >= unansweredShareMin * fresh.requests && hasMoreErrors(fresh, old));
+  return { hasTraffic: fresh.requests + old.requests > 0, isUnanswered, ...(failure && { failure }) };
+}
+
+function unansweredAsErrors({ errors, requests, responseMs, sent = 0 }: PodTraffic): PodTraffic {
+  return { requests: Math.max(requests, sent), errors: errors + Math.max(0, sent - requests), responseMs };
+}
+
+function silenceFailure({ fresh, old }: PathTraffic): TrafficComparison['failure'] {
+  const answered = old.requests - old.errors;
+  if (answered === 0 || !hasMoreErrors(unansweredAsErrors(fresh), unansweredAsErrors(old))) return undefined;
+  const advice = fresh.retried ? '; check that the new ones listen on the target port of their Service' : '';
+  const why = `new replicas answered none of ${fresh.sent} requests, and old ones answered ${answered}${advice}`;
+  return { signal: 'RequestErrors', why };
 }
 
 function errorFailure({ fresh, old }: PathTraffic): TrafficComparison['failure'] {

@@ -41,6 +41,11 @@ export const waitForProbes: Wait = {
   what: 'for more probes: new replicas respond much more slowly than old ones, and are rolled back if this continues',
 };
 
+export const waitForResponses: Wait = {
+  reason: 'UnansweredRequests',
+  what: 'for responses: requests of the ingress to new replicas are refused, fail or stay unanswered',
+};
+
 export function waitForMinReady(count: number): Wait {
   return { reason: 'CopiesProving', what: `for ${replicaCount(count, 'new')} to stay ready for long enough` };
 }

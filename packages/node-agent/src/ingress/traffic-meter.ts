@@ -1,6 +1,7 @@
 import {
   judgesBackend,
   noRequests,
+  type RequestCounts,
   type RevisionReading,
   type RouteTraffic,
   sectionReportBytesMax,
@@ -72,7 +73,13 @@ export class TrafficMeter {
     this.#lastId = Math.max(this.#lastId + 1, Math.floor(this.#clock.wallMs()));
     this.#readings = [
       ...this.#readings.filter((reading) => reading.fromMs >= nowMs - windowMs),
-      { id: this.#lastId, fromMs, deltas: deltas.filter(({ responses }) => responses.some((count) => count > 0)) },
+      {
+        id: this.#lastId,
+        fromMs,
+        deltas: deltas.filter(
+          ({ responses, retried = 0, sent = 0 }) => sent + retried > 0 || responses.some((count) => count > 0),
+        ),
+      },
     ];
     for (const delta of deltas) this.#count(delta, nowMs);
     for (const [key, { labels, seenMs }] of this.#series) {
@@ -95,23 +102,16 @@ export class TrafficMeter {
     const readings = this.#readings.filter(({ fromMs }) => fromMs >= nowMs - windowMs);
     const spanMs = Math.round(Math.max(1000, (this.#lastReadingMs ?? 0) - (readings[0]?.fromMs ?? 0)));
     const rows = new Map<string, RouteTraffic>();
-    for (const { source, responses, responseMs, canaryZone: _, ...target } of readings.flatMap(
-      ({ deltas }) => deltas,
-    )) {
+    for (const delta of readings.flatMap(({ deltas }) => deltas)) {
+      const { isRefused, pod, revision, service, serviceNamespace, source } = delta;
+      const target = { serviceNamespace, service, pod, revision, ...(isRefused && { isRefused }) };
       const names = { ...target, kind: source.kind, namespace: source.namespace, route: source.name };
       const key = JSON.stringify(names);
-      const { requests = 0, errors = 0, responseMs: earlierMs = 0 } = rows.get(key) ?? {};
-      rows.set(key, {
-        ...names,
-        requests: responses.reduce((sum, count) => sum + count, requests),
-        errors: errors + (responses[4] ?? 0),
-        responseMs: earlierMs + responseMs,
-        windowMs: spanMs,
-      });
+      rows.set(key, { ...names, ...withDelta(rows.get(key), delta), windowMs: spanMs });
     }
     let bytes = 0;
     return [...rows.values()]
-      .sort((a, b) => b.requests - a.requests)
+      .sort((a, b) => Math.max(b.requests, b.sent ?? 0) - Math.max(a.requests, a.sent ?? 0))
       .filter((row) => {
         bytes += JSON.stringify(row).length;
         return bytes < reportBytesMax;
@@ -122,12 +122,11 @@ export class TrafficMeter {
   revisions(): RevisionReading[] {
     const rows = this.#readings.toReversed().flatMap(({ id, deltas }) => {
       const sums = new Map<string, RevisionReading>();
-      for (const { canaryZone: zone, responseMs, responses, revision, serviceNamespace: namespace, source } of deltas) {
+      for (const delta of deltas) {
+        const { canaryZone: zone, revision, serviceNamespace: namespace, source } = delta;
         if (zone === undefined || !judgesBackend(source, namespace)) continue;
         const key = `${namespace}/${revision}/${zone}`;
-        const requests = responses.reduce((sum, count) => sum + count, 0);
-        const added = { requests, errors: responses[4] ?? 0, responseMs: Math.round(responseMs) };
-        sums.set(key, { id, namespace, revision, zone, ...sumOfRequests([sums.get(key) ?? noRequests, added]) });
+        sums.set(key, { id, namespace, revision, zone, ...withDelta(sums.get(key), delta) });
       }
       return [...sums.values()];
     });
@@ -147,4 +146,13 @@ export class TrafficMeter {
     }
     if (responseMs > 0) this.#metrics.ingressResponseSeconds.inc(labels, responseMs / 1000);
   }
+}
+
+function withDelta(
+  counts: RequestCounts | undefined,
+  { responseMs, responses, retried, sent }: TrafficDelta,
+): RequestCounts {
+  const requests = responses.reduce((sum, count) => sum + count, 0);
+  const added = { requests, errors: responses[4] ?? 0, responseMs: Math.round(responseMs), sent, retried };
+  return sumOfRequests([counts ?? noRequests, added]);
 }

@@ -1,7 +1,8 @@
 // Requires: haproxy
 
-import { Agent, createServer, type RequestOptions } from 'node:http';
-import type { ProxyRoute } from '@berth/api';
+import { once } from 'node:events';
+import { Agent, createServer, type RequestOptions, request } from 'node:http';
+import { type ProxyRoute, sumOfRequests } from '@berth/api';
 import { expect, test } from 'vitest';
 import {
   type Entries,
@@ -134,3 +135,51 @@ test.each([route('web'), sticky, hashed])(
     expect([await lab.haproxy.worker(), lab.warnings]).toEqual([worker, []]);
   },
 );
+
+test('refused, open and abandoned requests count as sent, and streams and WebSockets as answered', async () => {
+  await using lab = await ProxyLab.open();
+  const refusing = createServer();
+  const server = createServer(({ url }, response) => url === '/stream' && response.write('first'));
+  server.on('upgrade', (_request, socket) =>
+    socket
+      .on('error', () => {})
+      .write(
+        'HTTP/1.1 101 Switching\r\nConnection: upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Accept: ICX+Yqv66kxgM0FcWaLWlFLwTAI=\r\n\r\n',
+      ),
+  );
+  const ports = [await lab.listen(refusing), await lab.listen(server)];
+  refusing.close();
+  const web = endpoints('web', ports);
+  const grouped = web.endpoints.map((each) => ({ ...each, group: 'web' }));
+  await lab.serve({ ...site('shop.test', route('web')), web: { ...web, endpoints: grouped } });
+  const send = (path: string, headers = {}) =>
+    request({ host: '127.0.0.1', port: lab.httpPort, path, agent: false, headers: { host: 'shop.test', ...headers } })
+      .on('error', () => {})
+      .end();
+  const abandoned = send('/');
+  await once(server, 'request');
+  abandoned.destroy();
+  send('/');
+  await once(server, 'request');
+  await once(send('/stream'), 'response');
+  const upgrade = { connection: 'upgrade', upgrade: 'websocket', 'sec-websocket-key': `${'A'.repeat(22)}==` };
+  const [, socket] = await once(send('/', upgrade), 'upgrade');
+  await lab.proxy.measure();
+  socket.destroy();
+  for (const rows of [lab.report?.traffic ?? [], lab.report?.revisions ?? []]) {
+    const [refused, reached] = ports.map((port) => sumOfRequests(rows.filter((row) => row.revision === `r${port}`)));
+    expect(reached).toMatchObject({ sent: 4, retried: 0, requests: 2, errors: 0 });
+    expect(refused).toMatchObject({ sent: refused?.retried, requests: 0, errors: 0 });
+    expect(refused?.retried).toBeGreaterThan(1);
+  }
+});
+
+test('an abandoned request becomes an error at the timeout of its route', async () => {
+  await using lab = await ProxyLab.open();
+  const client = new AbortController();
+  const web = await lab.service('web', () => client.abort());
+  await lab.serve({ ...site('shop.test', route('web', { timeoutMs: 500 })), ...web });
+  await expect(lab.get('shop.test', '/', { signal: client.signal })).rejects.toThrow('aborted');
+  const counted = () => lab.proxy.measure().then(() => lab.report?.traffic);
+  await expect.poll(counted).toMatchObject([{ sent: 1, requests: 1, errors: 1 }]);
+});

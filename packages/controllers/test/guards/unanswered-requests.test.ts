@@ -1,0 +1,94 @@
+import { noRequests, type RequestCounts } from '@berth/api';
+import { expect, test } from 'vitest';
+import { condition } from '../../../../test/support/controllers/fixtures.ts';
+import { imageOf, RunningWorkloads, rolledKinds } from '../../../../test/support/controllers/running-workloads.ts';
+
+const monitored = { 'berth.dev/auto-rollback': '5s' };
+const counts = (sent: number | undefined, requests: number, more = {}) => ({ ...noRequests, sent, requests, ...more });
+const healthy = counts(100, 100);
+
+function outcome(running: RunningWorkloads, seconds: number): string {
+  running.pass(seconds);
+  const { reason = 'complete' } =
+    condition(running.at('web'), 'RolledBack') ?? condition(running.at('web'), 'Waiting') ?? {};
+  return `${[...new Set(running.serving('web'))]} ${reason}`;
+}
+
+function canary(steps = '50%:20s'): RunningWorkloads {
+  const running = new RunningWorkloads('Deployment');
+  running.create('web', {
+    annotations: { ...monitored, 'berth.dev/canary': steps },
+    spec: { progressDeadlineSeconds: 60 },
+  });
+  return running;
+}
+
+const [held, failed, complete] = ['v1,v2 UnansweredRequests', 'v1 RequestErrors', 'v2 complete'];
+
+test.each<[string, RequestCounts, RequestCounts, string, string, string?]>([
+  ['hangs', healthy, counts(50, 0), held, failed],
+  ['refuses connections', healthy, counts(50, 0, { retried: 50 }), failed, failed],
+  ['has one open request', healthy, counts(1, 0), held, held],
+  ['has only two timeouts', healthy, counts(2, 2, { errors: 2 }), held, held],
+  ['has open requests beside an idle revision', noRequests, counts(50, 0), held, held],
+  ['hangs at a manual step', healthy, counts(50, 0), 'v1,v2 Promotion', 'v1,v2 Promotion', '0%:manual'],
+  ['has long polls like the stable revision', counts(50, 0), counts(50, 0), complete, complete],
+  ['was unreachable for a while', healthy, counts(100, 50, { retried: 50 }), complete, complete],
+  ['gets no sticky client', healthy, counts(0, 0), complete, complete],
+  ['has agents of 0.2.0', counts(undefined, 100), counts(undefined, 1, { errors: 1 }), complete, complete],
+])('a canary that %s, before and after the deadline', (_title, old, fresh, before, after, steps = undefined) => {
+  const running = canary(steps);
+  const stable = `default/${running.cluster.all('replicasets.apps')[0]?.metadata.name}`;
+  const reading = { seenMs: running.cluster.now.wallMs + 15_000, proxyNode: 'n1', zone: '' };
+  Object.assign(running.cluster, {
+    revisionTraffic: (key: string) => [{ ...reading, ...(key === stable ? old : fresh) }],
+  });
+  running.release('web', 'v2');
+  expect([outcome(running, 60), outcome(running, 60)]).toEqual([before, after]);
+});
+
+test.each(rolledKinds)('a %s waits while its new pods leave more requests unanswered than the old ones', (kind) => {
+  const running = new RunningWorkloads(kind);
+  running.create('web', { annotations: monitored });
+  running.traffic = (pod) => (imageOf(pod) === 'v2' ? counts(100, 50) : healthy);
+  running.release('web', 'v2');
+  expect(outcome(running, 40)).toBe(held);
+  running.traffic = () => counts(100, 50);
+  expect(outcome(running, 40)).toBe(complete);
+});
+
+test.each(['Deployment', 'StatefulSet'] as const)(
+  'a %s without old pods is monitored until its requests time out',
+  (kind) => {
+    const running = new RunningWorkloads(kind);
+    running.create('web', { annotations: monitored, spec: { replicas: 1, strategy: { type: 'Recreate' } } });
+    let fresh = counts(50, 0);
+    running.traffic = (pod) => (imageOf(pod) === 'v2' ? fresh : healthy);
+    running.release('web', 'v2');
+    expect(outcome(running, 60)).toBe('v2 UnansweredRequests');
+    fresh = counts(50, 10, { errors: 10 });
+    expect(outcome(running, 20)).toBe(failed);
+  },
+);
+
+test.each([
+  [{ app: 'web' }, 'leads to the port http, which the new pods lack'],
+  [undefined, 'does not select the new pods'],
+])('a canary without an endpoint has no share and passes no step: %j', (selector, why) => {
+  const running = canary('100%:5s');
+  running.release('web', 'v1', { ports: [{ name: 'http', containerPort: 80 }] });
+  running.pass(30);
+  const spec = {
+    selector: selector ?? running.pods('web')[0]?.metadata.labels,
+    ports: [{ port: 80, targetPort: 'http' }],
+  };
+  running.cluster.create('services', { metadata: { namespace: 'default', name: 'web' }, spec });
+  running.release('web', 'v2', { ports: [{ name: 'web', containerPort: 80 }] });
+  expect(outcome(running, 90)).toBe('v1,v2 NoEndpoint');
+  expect(condition(running.at('web'), 'Waiting')?.message).toContain(`${why}, in step 1 of 1 with 0% of the traffic`);
+  expect(condition(running.at('web'), 'Progressing')?.reason).toBe('ProgressDeadlineExceeded');
+  running.cluster.edit('services', 'default/web', () => ({
+    spec: { selector: { app: 'web' }, ports: [{ port: 80 }] },
+  }));
+  expect(outcome(running, 30)).toBe(complete);
+});
