@@ -34,6 +34,8 @@ const cases: readonly (readonly [string, Partial<Setup>, ...Step[]])[] = [
   ['a rolled-back Deployment is restored', {}, badConfig, restore],
   ['a rolled-back StatefulSet is restored', { kind: 'StatefulSet', replicas: 2 }, crash, restore],
   ['a rolled-back DaemonSet is restored', { kind: 'DaemonSet' }, crash, restore],
+  ['an earlier release fails now', { tool: 'stack', strategy: 'recreate' }, release, { do: 'failedUndo' }],
+  ['a canary answers no request', { strategy: 'timedCanary' }, { ...release, hangs: true }, { do: 'wait' }],
   ['a stuck rollout is restored', { strategy: 'plain' }, crash, restore],
   ['a waiting canary is restored', blueGreen, release, restore],
   ['the owner of a claim is pruned', {}, { do: 'pruneDatabase' }],

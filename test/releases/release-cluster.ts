@@ -1,4 +1,4 @@
-import { type ApiObject, type Kind, type Pod, resources, type Stored } from '@berth/api';
+import { type ApiObject, type Kind, noRequests, type Pod, resources, type Stored } from '@berth/api';
 import { type Core, openCore, placeholderSigner, startCoreLoops, UsageDirectory } from '@berth/control-plane';
 import { allControllers, defaultTimings } from '@berth/controllers';
 import { memoryStore, prefixRange, revision } from '@berth/store';
@@ -40,6 +40,9 @@ export class ReleaseCluster implements AsyncDisposable {
   readonly world: VirtualWorld;
   readonly core: Core;
   readonly client: RegistryClient = new RegistryClient(this);
+  /** An image whose new pods crash, although it has worked before. */
+  outdatedImage: string | undefined;
+  readonly hangingImages: Set<string | undefined> = new Set();
   readonly #state: ForkState;
   readonly #parts = new AsyncDisposableStack();
   #requested: string | undefined;
@@ -126,7 +129,7 @@ export class ReleaseCluster implements AsyncDisposable {
   /** A crashing container restarts twice, which fails a rollout, and then only when it can succeed. */
   #run(pod: Stored<Pod>, { nodes }: NodeModel): PodTimes {
     const crashes = (): boolean =>
-      pod.spec.containers.some(({ image }) => image?.endsWith('crash')) ||
+      pod.spec.containers.some(({ image }) => image?.endsWith('crash') || image === this.outdatedImage) ||
       podConfig(pod, { cache: this.core.cache, withheld: this.#state.withheld }).settings.some(({ text }) =>
         text.endsWith('crash'),
       );
@@ -144,7 +147,11 @@ export class ReleaseCluster implements AsyncDisposable {
     const all = () => {
       const source = { kind: resources.ingresses.kind, namespace, name: 'web' };
       const services = this.#requested === undefined ? [] : [{ namespace, service: this.#requested, source, held: 1 }];
-      return new Map([['node-1', { report: { demand: { services } }, receivedMs: this.world.nowMs }]]);
+      const reading = { ...noRequests, id: Math.floor(this.world.nowMs / 5_000), namespace, zone: '', sent: 10 };
+      const revisions = this.list(resources.replicaSets)
+        .filter(({ spec }) => this.hangingImages.has(spec.template?.spec?.containers[0]?.image))
+        .map(({ metadata }) => ({ ...reading, revision: metadata.name }));
+      return new Map([['node-1', { report: { demand: { services }, revisions }, receivedMs: this.world.nowMs }]]);
     };
     return {
       all: all as DemandReports['all'],

@@ -26,6 +26,8 @@ export type Step =
   | {
       readonly do: 'release';
       readonly crashes?: boolean;
+      /** The program passes its probes, but answers no request until it is promoted. Only with a timed canary. */
+      readonly hangs?: boolean;
       readonly with?: (typeof releaseParts)[number];
       readonly isHurried?: boolean;
     }
@@ -46,6 +48,7 @@ const plainWeights = {
   promote: 3,
   abort: 4,
   undo: 3,
+  failedUndo: 2,
   revert: 1,
   retry: 2,
   rotateSecret: 3,
@@ -84,6 +87,7 @@ function isPossible(setup: Setup, step: Step): boolean {
   const { kind, sleeps, strategy, tool } = setup;
   const conditions: Partial<Record<Step['do'], boolean>> = {
     ...{ promote: hasSteps(setup), abort: kind === 'Deployment' && strategy !== 'plain' },
+    failedUndo: strategy !== 'plain',
     ...{ sleep: sleeps, wake: sleeps, scale: kind !== 'DaemonSet' && !sleeps },
     ...{ stopAndStart: kind !== 'DaemonSet' && !sleeps, wait: strategy === 'timedCanary' },
     ...{ retry: tool === 'gitOps', replace: tool !== 'stack', pruneDatabase: tool === 'applySet' },
@@ -112,6 +116,7 @@ const releases: fc.Arbitrary<Step> = fc
     do: 'release',
     ...(crashes && { crashes }),
     ...(part && { with: part }),
+    ...(pace === 4 && { hangs: true }),
     ...(pace === 5 && { isHurried: true }),
   }));
 const configurations: fc.Arbitrary<Step> = fc.record({ do: fc.constant('configure'), crashes: fc.boolean() });

@@ -66,6 +66,8 @@ export class ShopUser {
     this.planFlags = undefined;
     switch (step.do) {
       case 'release':
+        if (step.hangs && this.#setup.strategy === 'timedCanary')
+          this.#cluster.hangingImages.add(this.#released(step, next).image);
         return await this.#deploy(this.#released(step, next), { wait: step.isHurried !== true });
       case 'configure':
         return await this.#deploy({ ...commit, ...generated, config: `c${next}${step.crashes ? '-crash' : ''}` });
@@ -95,6 +97,8 @@ export class ShopUser {
         return await this.#decide(step.do);
       case 'undo':
         return await this.#undo();
+      case 'failedUndo':
+        return await this.#failedUndo();
       case 'wait':
         return await this.#cluster.world.runFor(timedStepSeconds * 1_000);
       case 'sleep':
@@ -156,7 +160,8 @@ export class ShopUser {
 
   async #deploy(commit: Commit, options: { readonly wait?: boolean } = {}): Promise<void> {
     const { invariants } = this;
-    const stepMs = this.#setup.strategy === 'timedCanary' ? timedStepSeconds * 1_000 : Number.POSITIVE_INFINITY;
+    const isTimed = this.#setup.strategy === 'timedCanary' && !this.#cluster.hangingImages.has(commit.image);
+    const stepMs = isTimed ? timedStepSeconds * 1_000 : Number.POSITIVE_INFINITY;
     if (hasSteps(this.#setup) && commit.release > 1 && commit.release === this.#counter)
       invariants.unapproved.set(commit.release, this.#cluster.world.nowMs + stepMs);
     this.commit = commit;
@@ -197,6 +202,8 @@ export class ShopUser {
         throw new Violation('openSteps', `the abort is refused: ${message}`);
       return this.tool.terminal.error(message);
     }
+    if (action === 'promote')
+      this.#cluster.hangingImages.delete(seen.replicaSet?.spec.template?.spec?.containers[0]?.image);
     if (action === 'promote') unapproved.delete(release);
     // Without steps, the traffic returns as the pods are replaced.
     else if (!established.has(release))
@@ -219,6 +226,25 @@ export class ShopUser {
     const body = [{ op: 'replace', path: '/spec/template', value: template }];
     const contentType = 'application/json-patch+json';
     await this.#cluster.client.json({ method: 'PATCH', path: this.#path, contentType, body });
+  }
+
+  /** The serving release has migrated its data, so the previous one crashes. The user then applies the files again. */
+  async #failedUndo(): Promise<void> {
+    const cluster = this.#cluster;
+    const { spec } = history(cluster)[1]?.template ?? {};
+    const image = spec?.containers[0]?.image;
+    const images = () => String([...new Set(sitePods(cluster).map((pod) => pod.spec.containers[0]?.image))]);
+    const { commit, invariants } = this;
+    const haveServed = [releaseOf(spec), commit.release].every((release) => invariants.established.has(release));
+    if (!haveServed || this.crashes || !invariants.hasClients || images() !== commit.image || image === commit.image)
+      return;
+    cluster.outdatedImage = image;
+    await this.#undo();
+    await cluster.world.runFor(settleMs);
+    if (images() !== commit.image) throw new Violation('served', `the failing ${image} is not rolled back`);
+    cluster.outdatedImage = undefined;
+    await this.#deploy(commit);
+    this.planFlags = undefined;
   }
 
   #setClients(hasClients: boolean): void {
