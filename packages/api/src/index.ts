@@ -984,7 +984,7 @@ export { mayCreate, requestRestore, restoresPath } from './restore/restore-reque
 export { replacementDirectory, restoreTaskOf, restoreTaskSource } from './restore/restore-tasks.ts';
 export { replicaWarnings, restoreWarnings } from './restore/restore-warnings.ts';
 export { awaitedOwners, mergedOwners, seededUid, withOwnerUids } from './restore/restored-owners.ts';
-export { revisionRestoration } from './restore/revision-restoration.ts';
+export { revisionRestoration, stableRevisionIn } from './restore/revision-restoration.ts';
 export { completed, mapResumably, type Resumable } from './resumable-work.ts';
 export {
   atStepStart,

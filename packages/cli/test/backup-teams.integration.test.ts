@@ -12,6 +12,7 @@ import {
   type PersistentVolume,
   type PersistentVolumeClaim,
   patchForRestore,
+  type ReplicaSet,
   type Restore,
   restoresPath,
 } from '@berth/api';
@@ -228,6 +229,35 @@ test("a backup is restored into another team's namespace of the same name only w
   await expect(restore({})).rejects.toThrow('ServiceAccount busy/author has a role only in the present one');
   await expect(admin.json({ path: `${blog}/configmaps/page` })).rejects.toThrow('not found');
   expect(await restore({ into: 'blog' })).toBe(0);
+});
+
+test('the stable revision in a copy names the images of the copy, or keeps its workload out of it', async () => {
+  const apps = (namespace: string, rest: string) => `/apis/apps/v1/namespaces/${namespace}/${rest}`;
+  const sets = async (namespace: string) =>
+    (await admin.json<{ items: ReplicaSet[] }>({ path: apps(namespace, 'replicasets') })).items;
+  await post('/api/v1/namespaces', { metadata: { name: 'site' } });
+  for (const [name, address] of Object.entries({ web: 'db', worker: 'db.site.svc' })) {
+    const template = (tag: string, args: string[]) => ({
+      metadata: { labels: { app: name } },
+      spec: { containers: [{ name: 'c', image: `berth.local/site/${name}:${tag}`, args }] },
+    });
+    await post(apps('site', 'deployments'), {
+      metadata: { name, annotations: { 'berth.dev/auto-rollback': '5s' } },
+      spec: { replicas: 0, selector: { matchLabels: { app: name } }, template: template('1', [address]) },
+    });
+    const own = async () => (await sets('site')).filter(({ metadata }) => metadata.labels?.['app'] === name);
+    await expect.poll(own).toHaveLength(1);
+    const proof = { metadata: { annotations: { 'berth.dev/proven': 'true' } } };
+    await patchForRestore(admin, apps('site', `replicasets/${(await own())[0]?.metadata.name}`), proof);
+    await patchForRestore(admin, apps('site', `deployments/${name}`), { spec: { template: template('2', []) } });
+    await expect.poll(own).toHaveLength(2);
+  }
+  const flags = { ...blogFlags, namespace: 'site' };
+  await create(admin, terminal, realWorld, 'released', flags);
+  expect(await restoreNamespace(admin, terminal, realWorld, 'released', { ...flags, into: 'stage' })).toBe(0);
+  expect(output()).toMatch(/Left out: deployment.apps\/worker .* its stable revision refers/);
+  const images = (await sets('stage')).map(({ spec }) => spec.template?.spec?.containers[0]?.image);
+  expect(images.sort()).toEqual(['berth.local/stage/web:1', 'berth.local/stage/web:2']);
 });
 
 test('a restore of one claim names the other claim of its former pod, and works after the removal of their node', async () => {

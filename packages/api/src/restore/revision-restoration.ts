@@ -47,6 +47,13 @@ const revisionKinds: ReadonlyMap<string, string> = new Map([
   ['DaemonSet', 'ControllerRevision'],
 ]);
 
+/** Undefined for an object that has no revisions. */
+export function stableRevisionIn(objects: readonly ComparedObject[], past: ComparedObject): ComparedObject | undefined {
+  const kind = revisionKinds.get(kindOf(past));
+  if (kind === undefined) return undefined;
+  return servingRevisions(past as Workload, objects.filter((each) => kindOf(each) === kind) as Revision[]).stable;
+}
+
 /**
  * Adds the revisions of a workload whose spec does not say what served, or what was aborted. The workload is written with
  * a mark that makes its controller wait for them.

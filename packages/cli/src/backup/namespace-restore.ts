@@ -231,7 +231,8 @@ async function plan(
   flags: NamespaceRestoreFlags,
 ): Promise<Plan> {
   const { claim, replace = false } = flags;
-  const { lines, objects } = savedContent(known, contents, into, flags);
+  const { copied, lines, objects } = savedContent(known, contents, into, flags);
+  const saved = { failed: contents.failed, objects: copied };
   const result: Plan = { restorations: [], replaced: new Map(), filled: [], uids: new Map(), lines: [] };
   const found: Pick<TargetRestoration, 'past' | 'present' | 'target'>[] = [];
   let kept = 0;
@@ -256,7 +257,7 @@ async function plan(
     found.push({ past, present, target });
     if (present === undefined || replace) {
       const plain = plainRestoration({ past, path, present });
-      add(result, { ...(await planned(client, plain, source, contents)), target }, source);
+      add(result, { ...(await planned(client, plain, source, saved)), target }, source);
     } else if (!isResumed) {
       if (claim !== undefined)
         throw new Error(
@@ -266,7 +267,7 @@ async function plan(
       else result.lines.push(`${title} exists and keeps its present data`);
     }
     if (!isResumed) continue;
-    result.restorations.push({ ...(await planned(client, creation, source, contents)), target, created: present });
+    result.restorations.push({ ...(await planned(client, creation, source, saved)), target, created: present });
     result.lines.push(`${title} ${resumptionNote}`);
   }
   if (kept > 0) result.lines.push(`${kept} other objects exist and stay as they are`);
@@ -290,7 +291,7 @@ async function planned(
   client: ApiClient,
   plain: Restoration,
   source: string | undefined,
-  { failed, objects }: BackupContents,
+  { failed, objects }: Pick<BackupContents, 'failed'> & { readonly objects: readonly ComparedObject[] },
 ): Promise<Restoration> {
   const { desired, past, present } = plain;
   if (kindOf(past) === 'Job') return jobResultOf(past) === undefined ? plain : await jobRestoration(client, plain);

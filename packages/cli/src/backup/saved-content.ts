@@ -6,6 +6,7 @@ import {
   kindOf,
   ownersOf,
   sourceReference,
+  stableRevisionIn,
   withMetadata,
 } from '@berth/api';
 import { type ResourceInfo, targetOf } from '@berth/client';
@@ -18,22 +19,30 @@ export interface ContentFlags {
   readonly includeSourceReferences?: boolean;
 }
 
+interface SavedContent {
+  readonly objects: readonly PastObject[];
+  /** Also has the revisions and their configuration, which are written with their workloads. */
+  readonly copied: readonly ComparedObject[];
+  readonly lines: readonly string[];
+}
+
 /** The objects of a backup as they are written to the namespace `into`, and a line for each that the user must know of. */
 export function savedContent(
   known: readonly ResourceInfo[],
   { deniedStatus = {}, namespace, objects, withheld }: BackupContents,
   into: string,
   { as, claim, includeSourceReferences }: ContentFlags,
-): { readonly objects: readonly PastObject[]; readonly lines: readonly string[] } {
+): SavedContent {
   const source = namespace.metadata.name ?? '';
   const saved = (objects as readonly unknown[] as readonly ComparedObject[]).filter(
     (object) => claim === undefined || (kindOf(object) === 'PersistentVolumeClaim' && object.metadata.name === claim),
   );
   if (claim !== undefined && saved.length === 0)
     throw new Error(`the claim cannot be read from the backup: ${withheld.join('; ')}`);
+  const copied = source === into ? saved : saved.map((object) => copiedObject(object, source, into));
   const all = contentOf(
-    saved.map((object): PastObject => {
-      const past = renamed(source === into ? object : copiedObject(object, source, into), as ?? object.metadata.name);
+    copied.map((object): PastObject => {
+      const past = renamed(object, as ?? object.metadata.name);
       return { past, target: targetOf(known, past as Parameters<typeof targetOf>[1], { asked: into, usual: into }) };
     }),
   ).objects;
@@ -42,7 +51,7 @@ export function savedContent(
     const title = titleOf(target);
     if (configuresSource(past, source))
       lines.push(`Warning: ${title} has the address of a Service in ${source}, so pods of the copy may connect to it`);
-    const field = sourceReference(past, source);
+    const field = sourceReference(past, source) ?? stableReference(past, copied, source);
     if (field === undefined) return true;
     const reason = `${title} could act on the namespace ${source}, to which its ${field} refers`;
     lines.push(
@@ -62,7 +71,13 @@ export function savedContent(
     const object = denial === undefined ? past : { ...past, status: undefined };
     return { target, past: withMetadata(object, { ownerReferences: ownersOf(past).filter(mayOwn) }) };
   });
-  return { objects: permitted, lines };
+  return { objects: permitted, copied, lines };
+}
+
+/** The revision that served runs in the copy, also if the workload has another template. */
+function stableReference(past: ComparedObject, all: readonly ComparedObject[], source: string): string | undefined {
+  const stable = stableRevisionIn(all, past);
+  return stable && sourceReference(stable, source) && 'stable revision';
 }
 
 /** With its labels, owners and managers, a claim under another name would be taken for the original. */
