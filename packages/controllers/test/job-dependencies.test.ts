@@ -59,3 +59,18 @@ test('the only pod of a recreated Deployment is replaced after a failed migratio
   running.pass(5);
   expect(servingAfterLoss(1)).toEqual(['v1']);
 });
+
+test.each([
+  ['failed', ['v1']],
+  ['running', []],
+  ['missing', []],
+])('a stopped Deployment that starts while the Job of its new template is %s runs %j', (state, expected) => {
+  const spec = { replicas: 1, strategy: { type: 'Recreate' } };
+  const { running, servingAfterLoss } = afterMigration('Deployment', state, { ...monitored, spec });
+  running.release('web', 'v2');
+  for (const replicas of [0, 1]) {
+    running.cluster.edit('deployments.apps', 'default/web', (before) => ({ spec: { ...before.spec, replicas } }));
+    running.pass(5);
+  }
+  expect(servingAfterLoss(0)).toEqual(expected);
+});

@@ -9,8 +9,8 @@ import {
   verdictOf,
   waitsForWorkloads,
 } from '@berth/api';
-import type { View, Write } from '../controller.ts';
-import { unmetDependencies } from '../order/pod-dependency.ts';
+import type { AnyObject, View, Write } from '../controller.ts';
+import { awaitsFailedJob, unmetDependencies } from '../order/pod-dependency.ts';
 import { isDeleting } from '../ownership.ts';
 import type { Wait } from '../rollout/wait-condition.ts';
 import { wakerOf } from '../wakeables.ts';
@@ -38,20 +38,18 @@ export const dependencyPollMs = 1_000;
 export function waitForDependencies({ current, deployment, old }: DeploymentState, view: View): Wait | undefined {
   const isServing = old.some((set) => specSize(set) > 0 && (set.status?.readyReplicas ?? 0) > 0);
   // A pod that is lost or evicted meanwhile is replaced from its own revision.
-  const hasStarted = (set: (typeof old)[number]): boolean =>
-    specSize(set) > 0 &&
-    view
-      .of(resources.pods)
-      .ownedBy(set.metadata.uid)
-      .some((pod) => !waitsForWorkloads(pod));
-  if (!(isServing || old.some(hasStarted)) || specSize(current) > 0 || verdictOf(current) !== undefined)
-    return undefined;
+  const hasStarted = old.some((set) => specSize(set) > 0 && (isProven(set) || hasUngatedPod(set, view)));
+  if (!(isServing || hasStarted) || specSize(current) > 0 || verdictOf(current) !== undefined) return undefined;
   if (isRollingUpdate(deployment) && rolloutBounds(deployment).maxSurge > 0) return undefined;
   const { name, namespace } = deployment.metadata;
   const replaced = () => (isServing ? ({ kind: 'Deployment', name } as const) : undefined);
   const unmet = unmetDependencies(deployment.spec.template, namespace, replaced, view, () => isProven(current));
   if (unmet.length === 0) return undefined;
   return { reason: 'Dependencies', what: `for its dependencies before it stops old pods: ${unmet.join('; ')}` };
+}
+
+function hasUngatedPod({ metadata }: AnyObject, view: View): boolean {
+  return !view.of(resources.pods).ownedBy(metadata.uid).every(waitsForWorkloads);
 }
 
 /** When automatic rollback is switched on together with a new template, the revision that serves is marked before it is scaled down: it is the one to return to. */
@@ -93,6 +91,9 @@ export function awaitsWake(state: ClaimedDeploymentState, view: View): boolean {
  */
 export function stableStartWrites(state: ClaimedDeploymentState, view: View): readonly Write[] {
   const { deployment } = state;
+  const start = ({ metadata }: AnyObject) =>
+    updateWrites(state, { current: 0, old: new Map([[metadata.name, specReplicasOf(deployment)]]) });
+  if (state.serving.stable !== undefined && isDownForFailedJob(state, view)) return start(state.serving.stable);
   const isWoken = specReplicasOf(deployment) > 0 && total(allSets(state), specSize) === 0;
   if (!isWoken || !isRollingUpdate(deployment) || !hasUntriedRevision(state)) return [];
   // The user may be undoing the stable revision.
@@ -104,5 +105,20 @@ export function stableStartWrites(state: ClaimedDeploymentState, view: View): re
   const stable =
     earlier.find((set) => set === state.serving.stable) ?? earlier.find((set) => revisionNumber(set) === latest);
   if (stable === undefined || !sleepsAtZero(state, view)) return [];
-  return updateWrites(state, { current: 0, old: new Map([[stable.metadata.name, specReplicasOf(deployment)]]) });
+  return start(stable);
+}
+
+/** Whether nothing runs after a wake, start or restore, although the proven revision would have outlasted the failed Job. */
+function isDownForFailedJob(state: ClaimedDeploymentState, view: View): boolean {
+  const { deployment, old, serving } = state;
+  const wanted = specReplicasOf(deployment);
+  if (wanted === 0 || total(old, specSize) > 0 || !isProven(serving.stable)) return false;
+  if (!hasUntriedRevision(state) || serving.rejected !== undefined || serving.stable === state.current) return false;
+  const { maxSurge, maxUnavailable } = rolloutBounds(deployment);
+  // Such a rollout would stop the stable revision again at once.
+  if (isRollingUpdate(deployment) && maxSurge > 0 && maxUnavailable >= wanted) return false;
+  return (
+    awaitsFailedJob(deployment.spec.template, deployment.metadata.namespace, view) &&
+    !allSets(state).some((set) => set !== serving.stable && hasUngatedPod(set, view))
+  );
 }

@@ -75,6 +75,14 @@ export function unmetDependencies(
   });
 }
 
+/** Whether the first pod of this template would wait for a Job that exists and keeps failing. */
+export function awaitsFailedJob(template: PodTemplateSpec, namespace: string | undefined, view: View): boolean {
+  return startDependencies(template).some((dependency) => {
+    const job = dependency.kind === 'Job' && !dependency.isOptional ? find(dependency, namespace, view) : undefined;
+    return job !== undefined && hasFailed(job, view) && unmetReasonsWithCycle(dependency, namespace, view).length > 0;
+  });
+}
+
 /** The status of a workload does not show that a pod has started or keeps failing, so pod changes are watched too. */
 function podsWaitingForStart(pod: Stored<Pod>, view: View): readonly string[] {
   const waiting = view.of(pods).by('dependent', pod.metadata.namespace ?? '');
