@@ -16,6 +16,9 @@ const sleep = { do: 'sleep' } as const;
 const restore = { do: 'restore', what: 'workload' } as const;
 const blueGreen = { strategy: 'blueGreen' } as const;
 const followed = { config: 'followed' } as const;
+const migrating = { hasMigration: true } as const;
+const badMigration = { do: 'release', failsMigration: true } as const;
+const stopFirst = { ...migrating, tool: 'stack', strategy: 'recreate' } as const;
 const gitOps = { tool: 'gitOps' } as const;
 
 const cases: readonly (readonly [string, Partial<Setup>, ...Step[]])[] = [
@@ -67,6 +70,29 @@ const cases: readonly (readonly [string, Partial<Setup>, ...Step[]])[] = [
   ['a stack tries a failed release again', { tool: 'stack', strategy: 'recreate' }, crash, { do: 'apply' }],
   ['a tool removes the target port', gitOps, { do: 'removeField', field: 'targetPort' }],
   ['a release wakes a restored workload', { ...blueGreen, sleeps: true }, sleep, restore, release],
+  ['the migration of a sleeping stack fails', { ...migrating, tool: 'stack', sleeps: true }, sleep, badMigration],
+  [
+    'a pod is lost after a failed migration',
+    { ...migrating, tool: 'stack' },
+    badMigration,
+    { do: 'deletePod', index: 0 },
+  ],
+  [
+    'a release is undone after the earlier migration was pruned',
+    migrating,
+    release,
+    { do: 'undo' },
+    { do: 'stopAndStart' },
+  ],
+  [
+    'a namespace is restored after a failed migration',
+    { ...migrating, tool: 'stack' },
+    badMigration,
+    { ...restore, what: 'namespace' },
+  ],
+  ['a service without surge starts after a failed migration', stopFirst, badMigration, { do: 'stopAndStart' }],
+  ['a service without surge is restored after a failed migration', stopFirst, badMigration, restore],
+  ['a service without surge wakes for a failing migration', { ...stopFirst, sleeps: true }, sleep, badMigration],
 ];
 
 for (const [title, setup, ...steps] of cases)

@@ -14,6 +14,8 @@ export interface Setup {
   readonly hasBudget: boolean;
   /** A second service, without which the site responds with errors. */
   readonly hasBackend: boolean;
+  /** Each release has a Job, for which the site's pods wait. */
+  readonly hasMigration?: boolean;
 }
 
 /** `portName` and `portNumber` also change the `targetPort` of a manifest. `path` and `prefix` change the routes of a stack. */
@@ -28,6 +30,7 @@ export type Step =
       readonly crashes?: boolean;
       /** The program passes its probes, but answers no request until it is promoted. Only with a timed canary. */
       readonly hangs?: boolean;
+      readonly failsMigration?: boolean;
       readonly with?: (typeof releaseParts)[number];
       readonly isHurried?: boolean;
     }
@@ -132,6 +135,22 @@ const steps = fc.oneof(
 const rarely = (oneIn: number, arbitrary: fc.Arbitrary<Step>): fc.Arbitrary<readonly Step[]> =>
   fc.tuple(fc.integer({ min: 1, max: oneIn }), arbitrary).map(([choice, step]) => (choice === oneIn ? [step] : []));
 
+/** For one sequence in four: whether a release at each position has a migration that fails. */
+const migrations = fc
+  .tuple(fc.nat(3), fc.array(fc.boolean(), { minLength: 11, maxLength: 11 }))
+  .map(([choice, failures]) => (choice === 3 ? failures : undefined));
+
+/**
+ * Two known outages are not generated. Without automatic rollback, a revision that has no pod waits for its Job again.
+ * After a failed migration, a StatefulSet or DaemonSet does not bring back the stable pods that it loses.
+ */
+function withMigrations(setup: Setup, plain: readonly Step[], failures: readonly boolean[] | undefined): Sequence {
+  if (failures === undefined || setup.strategy === 'plain') return { setup, steps: plain };
+  const failing = (step: Step, index: number): Step =>
+    step.do === 'release' && setup.kind === 'Deployment' && failures[index] ? { ...step, failsMigration: true } : step;
+  return { setup: { ...setup, hasMigration: true }, steps: plain.map(failing) };
+}
+
 /** A sequence begins with a change, because the faults of interest need two revisions. */
 export const sequences: fc.Arbitrary<Sequence> = fc
   .tuple(
@@ -140,8 +159,12 @@ export const sequences: fc.Arbitrary<Sequence> = fc
     rarely(3, fc.constant({ do: 'abort' })),
     fc.array(steps, { maxLength: 9, size: 'max' }),
     rarely(20, fc.record({ do: fc.constant('removeField'), field: fc.constantFrom(...mistakes) })),
+    migrations,
   )
-  .map(([setup, first, second, rest, last]) => ({
-    setup,
-    steps: [first, ...second, ...rest, ...last].filter((step) => isPossible(setup, step)),
-  }));
+  .map(([setup, first, second, rest, last, failures]) =>
+    withMigrations(
+      setup,
+      [first, ...second, ...rest, ...last].filter((step) => isPossible(setup, step)),
+      failures,
+    ),
+  );

@@ -18,6 +18,8 @@ export interface Commit {
   /** The program exits if it reads a value that ends in `crash`. */
   readonly config: string;
   readonly secret: string;
+  /** The tag of the Job's image. Jobs are immutable, so in a manifest it is also part of the name. */
+  readonly migration?: string;
   readonly replicas: number;
   /** An object that owns a claim, as the custom resource of a database does. */
   readonly hasDatabase: boolean;
@@ -42,7 +44,7 @@ const prefixLabels = {
   'traefik.http.middlewares.prefix.addprefix.prefix': '/app',
 };
 
-export function firstCommit({ hasBackend, replicas }: Setup): Commit {
+export function firstCommit({ hasBackend, hasMigration, replicas }: Setup): Commit {
   const backends = hasBackend ? ['cache1'] : [];
   return {
     release: 1,
@@ -51,6 +53,7 @@ export function firstCommit({ hasBackend, replicas }: Setup): Commit {
     backends,
     config: 'c1',
     secret: 's1',
+    ...(hasMigration && { migration: '1' }),
     replicas,
     hasDatabase: false,
   };
@@ -71,10 +74,12 @@ export function composeFile(setup: Setup, commit: Commit): object {
     ...(strategy !== 'plain' && { failure_action: 'rollback' }),
   };
   const size = kind === 'DaemonSet' ? { mode: 'global' } : sleeps ? {} : { replicas: commit.replicas };
+  const migrate = commit.migration && { image: `migrate:${commit.migration}`, restart: 'no' };
   const web = {
     image: commit.image,
     environment: variables(commit),
     ...(sleeps ? { expose: [commit.port] } : { ports: [`${publishedPort}:${commit.port}`] }),
+    ...(migrate && { depends_on: { migrate: { condition: 'service_completed_successfully' } } }),
     configs: ['settings'],
     secrets: ['token'],
     deploy: { ...size, update_config: update },
@@ -85,7 +90,12 @@ export function composeFile(setup: Setup, commit: Commit): object {
   };
   const backends = commit.backends.map((name) => [name, { image: 'cache:1-6379', expose: [6379] }]);
   return {
-    services: { web, ...(commit.routing === 'path' && { api }), ...Object.fromEntries(backends) },
+    services: {
+      web,
+      ...(migrate && { migrate }),
+      ...(commit.routing === 'path' && { api }),
+      ...Object.fromEntries(backends),
+    },
     configs: { settings: { content: commit.config } },
     secrets: { token: { file: 'token' } },
   };
@@ -105,6 +115,7 @@ export function manifests(setup: Setup, commit: Commit): readonly ManifestObject
       object('apps/v1', 'Deployment', name, { spec: podsOf(name, { image: 'cache:1-6379' }) }),
       service(name, { port: 6379 }),
     ]),
+    ...(commit.migration === undefined ? [] : [migrationJob(commit.migration)]),
     workload(setup, commit, { settings, token }),
     service('web', {
       port: 81,
@@ -119,9 +130,15 @@ function service(name: string, port: object): ManifestObject {
   return object('v1', 'Service', name, { spec: { selector: { app: name }, ports: [port] } });
 }
 
-function podsOf(name: string, container: object): object {
+function migrationJob(tag: string): ManifestObject {
+  const spec = { restartPolicy: 'Never', containers: [{ name: 'migrate', image: `migrate:${tag}` }] };
+  return object('batch/v1', 'Job', `migrate-${tag}`, { spec: { backoffLimit: 0, template: { spec } } });
+}
+
+function podsOf(name: string, container: object, migration?: string): object {
   const labels = { app: name };
-  const template = { metadata: { labels }, spec: { containers: [{ name, ...container }] } };
+  const order = migration && { annotations: { 'berth.dev/depends-on': `job/migrate-${migration}` } };
+  const template = { metadata: { labels, ...order }, spec: { containers: [{ name, ...container }] } };
   return { selector: { matchLabels: labels }, template };
 }
 
@@ -142,7 +159,7 @@ function workload(setup: Setup, commit: Commit, names: Readonly<Record<'settings
     envFrom: [{ secretRef: { name: names.token } }],
   };
   const spec = {
-    ...podsOf('web', container),
+    ...podsOf('web', container, commit.migration),
     revisionHistoryLimit: setup.historyLimit,
     ...(kind !== 'DaemonSet' && !setup.sleeps && { replicas: commit.replicas }),
     ...(strategy === 'recreate' && { strategy: { type: 'Recreate' } }),

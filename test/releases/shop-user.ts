@@ -13,6 +13,7 @@ import { type Commit, firstCommit, manifests, object, timedStepSeconds } from '.
 /** Long enough for a rollout of three replicas, or for a rollback. */
 export const settleMs = 35_000;
 const web = { namespace, name: 'web' };
+const isBroken = ({ config, image, migration }: Commit): boolean => `${config} ${image} ${migration}`.includes('crash');
 
 /** Performs steps, and tells the invariants what each one has decided. Calls of `allow` are the downtime that a user chooses. */
 export class ShopUser {
@@ -38,9 +39,9 @@ export class ShopUser {
     this.#path = pathOfObject(object('apps/v1', setup.kind, 'web', {}));
   }
 
-  /** Whether the program of the present commit exits. */
+  /** Whether a program of the present commit fails. */
   get crashes(): boolean {
-    return this.commit.image.endsWith('crash') || this.commit.config.endsWith('crash');
+    return isBroken(this.commit);
   }
 
   async install({ hasDatabase }: Pick<Commit, 'hasDatabase'>): Promise<void> {
@@ -144,6 +145,7 @@ export class ShopUser {
       routing: step.crashes && (step.with === 'path' || step.with === 'prefix') ? step.with : undefined,
       ...(keepsPorts && step.with === 'portName' && { portName: `web${release}` }),
       ...(keepsPorts && step.with === 'portNumber' && { portName: '' }),
+      ...(this.#setup.hasMigration && { migration: `${release}${step.failsMigration ? '-crash' : ''}` }),
       ...(step.with === 'config' && { config: `c${release}` }),
       ...(step.with === 'backend' && this.#setup.hasBackend && { backends: [...kept, `cache${release}`] }),
     };
@@ -151,8 +153,8 @@ export class ShopUser {
 
   #lastSuccess(): Commit {
     const { aborted, established } = this.invariants;
-    const isGood = ({ config, image, release }: Commit): boolean =>
-      established.has(release) && !aborted.has(release) && !`${config} ${image}`.includes('crash');
+    const isGood = (commit: Commit): boolean =>
+      established.has(commit.release) && !aborted.has(commit.release) && !isBroken(commit);
     const good = this.#commits.findLast(isGood) ?? this.commit;
     const added = this.commit.backends.filter((name) => this.#setup.tool === 'gitOps' && !good.backends.includes(name));
     return { ...good, backends: [...added, ...good.backends], hasDatabase: this.commit.hasDatabase };
@@ -169,7 +171,9 @@ export class ShopUser {
     this.hasDrifted = false;
     this.#changeTemplate();
     if (sitePods(this.#cluster).length === 0) this.#stopPods();
-    const assume = commit.image.endsWith('crash') ? [`${commit.image}=never`] : [];
+    const assume = [commit.image, `migrate:${commit.migration}`]
+      .filter((image) => image.endsWith('crash'))
+      .map((image) => `${image}=never`);
     // No program runs in a plan, so it cannot know which configuration is bad.
     if (!commit.config.endsWith('crash')) this.planFlags = () => ({ ...this.tool.filesOf(commit), assume });
     await this.tool.deploy(commit, options);
@@ -270,7 +274,7 @@ export class ShopUser {
     const { client, world } = this.#cluster;
     const pods = sitePods(this.#cluster);
     const pod = pods[index % pods.length];
-    if (pod === undefined) return;
+    if (pod === undefined || (action === 'drain' && pod.spec.nodeName === undefined)) return;
     if (action === 'deletePod' || !this.#setup.hasBudget) this.#stopPods();
     if (action === 'deletePod') await client.json({ method: 'DELETE', path: pathOfObject({ ...pod }) });
     else if (action === 'evict') await evict(client, pod);
