@@ -66,6 +66,8 @@ function startFence({ virtual }: ModelServers, process: SimProcess, hasContact: 
   const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
   const pod: Pod = { apiVersion: 'v1', kind: 'Pod', metadata: { namespace: 'd' }, spec: { containers: [], volumes } };
   const fence = new agentParts.VolumeFence({
+    commands: { readMountTable: async () => '' },
+    directories: { inMemory: '/run' } as never,
     ...{ directory: '/leases', hasContact, log, ensureWatchdog: nothing, pods: () => [pod], containersOf: () => [] },
     files: {
       ...{ makeDirectory: nothing, list: async () => [], read: nothing, createEmpty: nothing, remove: nothing },
