@@ -311,7 +311,8 @@ function failure(code: number, body: string): ApiFailure {
   } catch {
     // The body is not a Status, so show it as it is.
   }
-  return new ApiFailure(code, 'Unknown', `HTTP ${code}: ${body.slice(0, 500)}`);
+  // A load balancer responds like this, and so does a server of 0.2.0 that is shutting down.
+  return new ApiFailure(code, code === 503 ? 'ServiceUnavailable' : 'Unknown', `HTTP ${code}: ${body.slice(0, 500)}`);
 }
 
 /** Formats an API error as kubectl does. */

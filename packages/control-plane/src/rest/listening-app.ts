@@ -1,6 +1,6 @@
 import { constants } from 'node:crypto';
 import type { Http2SecureServer, Http2Server, Http2ServerRequest, ServerHttp2Session } from 'node:http2';
-import { nodeImages } from '@berth/api';
+import { nodeImages, serviceUnavailable } from '@berth/api';
 import { packagesPath } from '@berth/upgrade';
 import { aeadCipherSuites } from '@berth/wire';
 import type { Timers } from '@berth/world';
@@ -27,7 +27,16 @@ export function listeningApp(options: ApiServerOptions, limits: ServerLimits): F
     requestTimeout: 0,
     maxHeaderSize: headerBytesMax,
   });
+  let isClosing = false;
+  app.addHook('preClose', (done) => {
+    isClosing = true;
+    done();
+  });
   app.addHook('onRequest', (request, reply, done) => {
+    if (isClosing) {
+      void reply.code(503).header('retry-after', 1).send(serviceUnavailable('the server is shutting down', 1).status);
+      return;
+    }
     // An empty Content-Type means none, but Fastify would respond with 415.
     if (request.headers['content-type'] === '') delete request.headers['content-type'];
     limitBodyTime(request, reply, options.world.timers);
@@ -83,6 +92,8 @@ function createApp(options: ApiServerOptions, limits: ServerLimits): FastifyInst
     logController: new LogController({ disableRequestLogging: true }),
     bodyLimit: limits.bodyBytes,
     forceCloseConnections: true,
+    // Fastify's own response is not a Status and has no Retry-After, so clients would not try again.
+    return503OnClosing: false,
     // Node's limit would also abort uploads through a proxy; see `limitBodyTime`.
     requestTimeout: 0,
     exposeHeadRoutes: false,
