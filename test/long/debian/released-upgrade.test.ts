@@ -1,22 +1,162 @@
-// Requires: dpkg-deb, git
+// Requires: root, docker, dockerd, busybox, kubectl, ip, nft, iptables, conntrack, haproxy, rsync, curl, openssl, dpkg-deb, git
 
+import { mkdtempSync, readFileSync, rmSync } from 'node:fs';
+import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { temporaryDirectory } from '@berth/testing';
-import { expect, test } from 'vitest';
+import { type VolumeCopies, volumeCopiesOf } from '@berth/api';
+import { afterAll, expect, test } from 'vitest';
+import { devDirectory } from '../../../packages/cli/src/dev/cluster-state.ts';
 import { describePackage } from '../../../packages/upgrade/src/package-file.ts';
-import { startPackageServer } from '../../packaging/package-server.ts';
-import { run } from '../../system/support/command.ts';
+import { suiteWithCluster } from '../../system/support/cluster-suite.ts';
+import { attempt, root, run } from '../../system/support/command.ts';
+import { containerRuns } from '../../system/support/docker.ts';
+import { runOnHost } from '../../system/support/host-shell.ts';
+import { spreadOver } from '../../system/support/manifests.ts';
+import { copyTestImages, image } from '../../system/support/test-image.ts';
+import { untilUpgradeEnds, upgradeStatus } from '../../system/support/upgrade.ts';
+import { WritingDatabase } from '../volumes/writing-database.ts';
 import { currentPackage, releasedPackage } from './packages.ts';
 
-test('the released command upgrades its server to the current package and back', async () => {
-  await using directory = await temporaryDirectory('released-upgrade');
-  const [released, current] = [await releasedPackage('bcc77c2'), await currentPackage(directory.path)];
-  const installed = join(directory.path, 'installed');
-  await run('dpkg-deb', ['--extract', released, installed]);
-  await using server = await startPackageServer(join(installed, 'usr/bin/berth'), join(directory.path, 'server'));
-  for (const file of [current, released]) {
-    await server.berth('upgrade', 'apply', file, '--force');
-    const servers = (await server.berth('version')).replace(/^Client: .*/, '');
-    expect(servers).toContain((await describePackage(file)).build.version);
-  }
+// The package of the last release creates three servers and three nodes, and its command upgrades them.
+
+const nodes = ['node-1', 'node-2', 'node-3'];
+const [stable, canary, refused] = ['200', '202', '401'];
+const home = mkdtempSync(join(tmpdir(), 'berth-released-upgrade-'));
+const program = join(home, 'installed/usr/bin/berth');
+const packages = { released: '', current: '' };
+afterAll(() => {
+  rmSync(home, { recursive: true, force: true });
+  database.removeAcknowledgements();
+});
+
+const cluster = suiteWithCluster(async (each) => {
+  packages.released = await releasedPackage('bcc77c2');
+  packages.current = await currentPackage(home);
+  await run('dpkg-deb', ['--extract', packages.released, join(home, 'installed')]);
+  await berth('dev', 'up', '--isolated', '--dcs', '3', '--nodes', '1', '--port', '0');
+  await copyTestImages(nodes.map((name) => each.engineSocket(name)));
+});
+const { environment: env, kubectl } = cluster;
+const database = new WritingDatabase(cluster);
+const berth = (...args: string[]): Promise<string> => run(program, args, { env, timeoutMs: 900_000 });
+const rolloutStatus = () => attempt(program, ['rollout', 'status', 'deployment/web', '--timeout', '100s'], { env });
+const standby = async (): Promise<VolumeCopies['standby']> =>
+  volumeCopiesOf(JSON.parse(await kubectl.run('get', '--raw', database.volumePath))).standby;
+
+/** Releases a revision whose page has this status code. */
+async function release(status: string): Promise<void> {
+  const script = [
+    'mkdir -p /tmp/www/cgi-bin; cd /tmp/www; touch healthz',
+    `printf '#!/bin/sh\\nprintf "HTTP/1.0 ${status} X\\\\r\\\\n\\\\r\\\\n"\\n' > cgi-bin/page; chmod +x cgi-bin/page`,
+    "trap 'sleep 1; exit 0' TERM; httpd -f -p 8080 & wait",
+  ];
+  const readinessProbe = { httpGet: { path: '/healthz', port: 8080 }, timeoutSeconds: 5 };
+  const labels = { app: 'web' };
+  const spec = {
+    containers: [{ name: 'web', image, command: ['sh', '-c', script.join('\n')], readinessProbe }],
+    topologySpreadConstraints: [spreadOver('kubernetes.io/hostname', 'web')],
+  };
+  await kubectl.apply({
+    apiVersion: 'apps/v1',
+    kind: 'Deployment',
+    metadata: { name: 'web', annotations: { 'berth.dev/canary': '20%:manual', 'berth.dev/auto-rollback': '5s' } },
+    spec: { replicas: 3, selector: { matchLabels: labels }, template: { metadata: { labels }, spec } },
+  });
+}
+
+/** The status codes of 20 requests to the ingress of each node, each on a new connection. */
+async function statuses(client: 'user' | 'stranger'): Promise<readonly string[]> {
+  const addresses = cluster.plan.hosts.filter(({ name }) => nodes.includes(name)).map(({ address }) => address);
+  const urls = Array(20).fill(`'http://{${addresses.join(',')}}/cgi-bin/page'`);
+  const options = `-H 'host: web.test' -H 'connection: close' ${client === 'user' ? '--user user:test' : ''}`;
+  const commands = `curl -s --noproxy '*' --max-time 10 --rate 20/s -w '<%{http_code}>' ${options} ${urls.join(' ')} || true`;
+  const output = await runOnHost(cluster.plan, 'node-2', { commands, env: { PATH: process.env['PATH'] } });
+  return output.match(/(?<=<)\d{3}(?=>)/g) ?? ['no output'];
+}
+
+const distinct = (codes: readonly string[]): readonly string[] => [...new Set(codes)].sort();
+
+/** Runs `work` while both clients send requests, and returns the status codes that each has received. */
+async function underTraffic(work: () => Promise<void>): Promise<Record<'user' | 'stranger', readonly string[]>> {
+  let isWorking = true;
+  const request = async (client: 'user' | 'stranger'): Promise<readonly string[]> => {
+    const codes: string[] = [];
+    while (isWorking) codes.push(...(await statuses(client)));
+    const counts = distinct(codes).map((code) => `${codes.filter((each) => each === code).length} × ${code}`);
+    process.stdout.write(`responses to the ${client}: ${counts.join(', ')}\n`);
+    return distinct(codes);
+  };
+  const working = work().finally(() => {
+    isWorking = false;
+  });
+  const [user, stranger] = await Promise.all([request('user'), request('stranger'), working]);
+  return { user, stranger };
+}
+
+async function runningContainers(): Promise<readonly string[]> {
+  const lists = await Promise.all(nodes.map((name) => cluster.engineOf(name).runningOf({ namespace: 'default' })));
+  return containerRuns(lists.flat());
+}
+
+/** The number of rows in the complete standby copy. */
+async function rowsOnStandby(): Promise<number> {
+  const { complete, nodeName = '' } = (await standby()) ?? {};
+  const file = join(devDirectory(cluster.directory).dataOf(nodeName), 'volumes', complete?.directory ?? '', 'rows');
+  return readFileSync(file, 'utf8').split('\n').length - 1;
+}
+
+/** While it waits, the command of 0.2.0 gives up if it reaches a server of 0.2.0 that is shutting down. */
+async function upgrade(): Promise<void> {
+  await berth('upgrade', 'apply', packages.current, '--detach');
+  await untilUpgradeEnds(cluster);
+}
+
+async function downgrade(): Promise<void> {
+  await run(join(root, 'berth'), ['upgrade', 'apply', packages.released], { env, timeoutMs: 900_000 });
+}
+
+test('the released cluster gets a waiting canary, a standby copy and a protected route', async () => {
+  await Promise.all([database.create(), release(stable)]);
+  const copies = ['berth.dev/standby-interval=20s', 'berth.dev/failover-after=2m'];
+  await kubectl.run('annotate', 'pvc', database.claim, ...copies);
+  await kubectl.run('expose', 'deployment', 'web', '--port=80', '--target-port=8080');
+  const hash = await run('openssl', ['passwd', '-5', 'test']);
+  await kubectl.run('create', 'secret', 'generic', 'users', `--from-literal=auth=user:${hash}`);
+  const protection = ['auth-type=basic', 'auth-secret=users'].map(
+    (setting) => `--annotation=nginx.ingress.kubernetes.io/${setting}`,
+  );
+  await kubectl.run('create', 'ingress', 'web', '--class=berth', '--rule=web.test/*=web:80', ...protection);
+  expect(await rolloutStatus()).toMatchObject({ code: 0 });
+  await release(canary);
+  expect(await rolloutStatus()).toMatchObject({ code: 5 });
+  await expect.poll(() => statuses('user').then(distinct)).toEqual([stable, canary]);
+  await expect.poll(standby, { interval: 1_000 }).toMatchObject({ fence: { isConfirmed: true } });
+});
+
+test.each(['current', 'released'] as const)(
+  'the change to the %s package keeps the canary, the standby copy, the protection and all containers',
+  async (name) => {
+    const [containers, before] = await Promise.all([runningContainers(), standby()]);
+    const responses = await underTraffic(async () => {
+      await (name === 'current' ? upgrade() : downgrade());
+      await database.untilWriting();
+      await expect.poll(rowsOnStandby, { interval: 1_000 }).toBeGreaterThan(database.acknowledged().length);
+    });
+
+    const { version } = (await describePackage(packages[name])).build;
+    expect((await upgradeStatus(cluster)).machines.map((machine) => machine.version)).toEqual(Array(6).fill(version));
+    expect.soft(responses).toEqual({ user: [stable, canary], stranger: [refused] });
+    expect.soft(await runningContainers()).toEqual(containers);
+    expect.soft(await standby()).toMatchObject({ nodeName: before?.nodeName, fence: { isConfirmed: true } });
+    expect.soft(await rolloutStatus()).toMatchObject({ code: 5 });
+    expect(distinct(await statuses('user'))).toEqual([stable, canary]);
+  },
+);
+
+test('afterwards the released servers finish the canary, and the volume has every row', async () => {
+  await berth('rollout', 'promote', 'deployment/web');
+  await expect.poll(rolloutStatus).toMatchObject({ code: 0 });
+  await expect.poll(() => statuses('user').then(distinct)).toEqual([canary]);
+  const rows = database.acknowledged();
+  expect((await database.stored()).slice(0, rows.length)).toEqual(rows);
 });

@@ -48,7 +48,7 @@ export class WritingDatabase {
   }
 
   removeAcknowledgements(): void {
-    rmSync(this.#acknowledged, { recursive: true, force: true });
+    rmSync(this.#acknowledged, { recursive: true, force: true, maxRetries: 3 });
   }
 
   async create(): Promise<void> {
