@@ -34,7 +34,10 @@ export function listeningApp(options: ApiServerOptions, limits: ServerLimits): F
   });
   app.addHook('onRequest', (request, reply, done) => {
     if (isClosing) {
-      void reply.code(503).header('retry-after', 1).send(serviceUnavailable('the server is shutting down', 1).status);
+      // The hooks of a response need the state of an admitted request.
+      const { raw } = reply.hijack();
+      raw.writeHead(503, { 'content-type': 'application/json', 'retry-after': 1 });
+      raw.end(JSON.stringify(serviceUnavailable('the server is shutting down', 1).status));
       return;
     }
     // An empty Content-Type means none, but Fastify would respond with 415.
