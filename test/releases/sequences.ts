@@ -140,14 +140,11 @@ const migrations = fc
   .tuple(fc.nat(3), fc.array(fc.boolean(), { minLength: 11, maxLength: 11 }))
   .map(([choice, failures]) => (choice === 3 ? failures : undefined));
 
-/**
- * Two known outages are not generated. Without automatic rollback, a revision that has no pod waits for its Job again.
- * After a failed migration, a StatefulSet or DaemonSet does not bring back the stable pods that it loses.
- */
+/** A known outage is not generated: without automatic rollback, a revision that has no pod waits for its Job again. */
 function withMigrations(setup: Setup, plain: readonly Step[], failures: readonly boolean[] | undefined): Sequence {
   if (failures === undefined || setup.strategy === 'plain') return { setup, steps: plain };
   const failing = (step: Step, index: number): Step =>
-    step.do === 'release' && setup.kind === 'Deployment' && failures[index] ? { ...step, failsMigration: true } : step;
+    step.do === 'release' && failures[index] ? { ...step, failsMigration: true } : step;
   return { setup: { ...setup, hasMigration: true }, steps: plain.map(failing) };
 }
 

@@ -74,3 +74,19 @@ test.each([
   }
   expect(servingAfterLoss(0)).toEqual(expected);
 });
+
+describe.each(['StatefulSet', 'DaemonSet'] as const)('the rollout of a %s', (kind) => {
+  test.each([
+    ['running', 0, monitored],
+    ['failed', 1, {}],
+    ['failed', 3, monitored],
+  ])('waits while the Job is %s, replaces %i lost pods, and begins when it completes', (state, lost, options) => {
+    const { running, servingAfterLoss } = afterMigration(kind, state, options);
+    running.release('web', 'v2');
+    running.wait(3_600);
+    expect(servingAfterLoss(lost)).toEqual(['v1', 'v1', 'v1']);
+    running.cluster.editStatus('jobs.batch', 'default/migrate', { conditions: [{ type: 'Complete', status: 'True' }] });
+    servingAfterLoss(0);
+    expect(servingAfterLoss(0)).toEqual(['v2', 'v2', 'v2']);
+  });
+});

@@ -19,6 +19,7 @@ import { availableInMs, isFinished, isReady, replacementDelayMs } from '../pod-s
 import { awaitsRevisions, revisionLabel, revisionOfPod } from '../revision-history.ts';
 import { progressOf } from '../rollout/set-progress.ts';
 import {
+  isUpToDate,
   type RolloutState,
   readySecondsOf,
   revisionWatch,
@@ -83,7 +84,7 @@ function planOf(set: Stored<DaemonSet>, view: View, now: Now, rejection?: string
   const daemonSet = { ...set, spec: { ...set.spec, template: rolloutState.template } };
   const nodeStates = podsByNode(daemonSet, owned, view, rolloutState, now);
   const due = nodeStates.filter(({ shouldRun }) => shouldRun).map((nodeState) => nodeState.pods);
-  const isComplete = due.every(
+  const isComplete = rolloutState.state.kind !== 'held' && due.every(
     (present) => present.length === 1 && present.every(({ isAvailable, isUpdated }) => isAvailable && isUpdated),
   );
   const notUpdated =
@@ -174,7 +175,7 @@ function podsByNode(
       hasLeftoverPod: left.has(node.metadata.name),
       pods: (byNode.get(node.metadata.name) ?? []).map((pod) => ({
         pod,
-        isUpdated: revisionOfPod(pod) === rolloutState.label,
+        isUpdated: isUpToDate(rolloutState, pod),
         isAvailable: availableInMs(pod, readySecondsOf(daemonSet, rolloutState, pod), now) === 0,
       })),
     }));

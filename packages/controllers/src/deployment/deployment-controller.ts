@@ -20,7 +20,7 @@ import { controllerOf, isDeleting } from '../ownership.ts';
 import { looksUnhealthy, replicaLimits } from '../replica-health.ts';
 import { awaitsRevisions } from '../revision-history.ts';
 import { evaluateRollout, notEvaluated, type Verdict } from '../rollout/rollout-verdict.ts';
-import { waitEvents } from '../rollout/wait-condition.ts';
+import { dependencyPollMs, waitEvents } from '../rollout/wait-condition.ts';
 import type { NodeLossSettings } from '../settings.ts';
 import {
   markWrites,
@@ -60,7 +60,6 @@ import type { Sizing } from './rolling-update.ts';
 import { isRollingUpdate } from './rollout-bounds.ts';
 import {
   awaitsWake,
-  dependencyPollMs,
   rollbackTargetWrites,
   stableStartWrites,
   waitForDependencies,

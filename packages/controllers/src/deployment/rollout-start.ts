@@ -12,7 +12,7 @@ import {
 import type { AnyObject, View, Write } from '../controller.ts';
 import { awaitsFailedJob, unmetDependencies } from '../order/pod-dependency.ts';
 import { isDeleting } from '../ownership.ts';
-import type { Wait } from '../rollout/wait-condition.ts';
+import { type Wait, waitBeforeRollout } from '../rollout/wait-condition.ts';
 import { wakerOf } from '../wakeables.ts';
 import { provenWrite } from './auto-rollback.ts';
 import { highestRevision } from './deployment-annotations.ts';
@@ -28,9 +28,6 @@ import {
 import { updateWrites } from './replica-set-writes.ts';
 import { isRollingUpdate, rolloutBounds } from './rollout-bounds.ts';
 
-/** Nothing wakes a Deployment when a workload that it depends on changes. */
-export const dependencyPollMs = 1_000;
-
 /**
  * A rollout without surge stops old pods first. It does not begin while its new pods would only wait for their dependencies, so the old ones keep serving
  * during a migration, and after one that failed.
@@ -44,8 +41,7 @@ export function waitForDependencies({ current, deployment, old }: DeploymentStat
   const { name, namespace } = deployment.metadata;
   const replaced = () => (isServing ? ({ kind: 'Deployment', name } as const) : undefined);
   const unmet = unmetDependencies(deployment.spec.template, namespace, replaced, view, () => isProven(current));
-  if (unmet.length === 0) return undefined;
-  return { reason: 'Dependencies', what: `for its dependencies before it stops old pods: ${unmet.join('; ')}` };
+  return unmet.length === 0 ? undefined : waitBeforeRollout(unmet);
 }
 
 function hasUngatedPod({ metadata }: AnyObject, view: View): boolean {

@@ -65,8 +65,10 @@ export function unmetDependencies(
   replaced: () => PodDependency | undefined,
   view: View,
   hasStarted: () => boolean = () => false,
+  onlyKind?: PodDependency['kind'],
 ): readonly string[] {
   return startDependencies(pod).flatMap((dependency) => {
+    if (onlyKind !== undefined && dependency.kind !== onlyKind) return [];
     const isFailing = () => hasFailed(find(dependency, namespace, view), view);
     if (dependency.isOptional === true ? isFailing() : dependency.kind === 'Job' && isFailing() && hasStarted())
       return [];

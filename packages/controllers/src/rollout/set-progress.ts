@@ -72,6 +72,7 @@ export function progressOf(rollout: SetRollout, view: View, now: Now): SetProgre
     'deadlineInMs' in state ? state.deadlineInMs : 0,
     'recheckInMs' in state ? (state.recheckInMs ?? 0) : 0,
     wait?.lastsMs ?? 0,
+    rolloutState.pollMs ?? 0,
   ].filter((ms) => ms > 0);
   const isRolledOut = pods.length >= rollout.wanted && pods.every((pod) => revisionOfPod(pod) === rolloutState.label);
   return {
@@ -127,7 +128,7 @@ function waitOf(
   now: Now,
 ): TimedWait {
   if (rejection !== undefined) return waitForAdmission(rejection);
-  if (rolloutState.state.kind === 'suspect') return rolloutState.state.wait;
+  if (rolloutState.state.kind === 'suspect' || rolloutState.state.kind === 'held') return rolloutState.state.wait;
   const lost = waitForLostNode(pods);
   if (lost !== undefined) return lost;
   const active = pods.filter(isActive);

@@ -19,15 +19,17 @@ import {
   sameValue,
   servingRevisions,
   upgradeDomainLabel,
+  waitsForWorkloads,
 } from '@berth/api';
 import type { AnyObject, Controller, Now, View, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
+import { awaitsFailedJob, unmetDependencies } from '../order/pod-dependency.ts';
 import { controllerOf } from '../ownership.ts';
 import { type ReplicaLimits, replicaLimits } from '../replica-health.ts';
 import { type RevisionHistory, revisionHistory, revisionLabel, revisionOfPod } from '../revision-history.ts';
 import { type Rollback, rollbackEvent, rollbackOf } from './rollback-annotations.ts';
 import { evaluateRollout, type Verdict } from './rollout-verdict.ts';
-import { waitForProbes } from './wait-condition.ts';
+import { dependencyPollMs, type Wait, waitBeforeRollout, waitForProbes } from './wait-condition.ts';
 
 const { controllerRevisions } = resources;
 
@@ -38,6 +40,8 @@ type Revision = Stored<ControllerRevision>;
 export type MonitorState =
   /** No automatic rollback: it is disabled, the revision is stable, or there is no revision to return to. */
   | { readonly kind: 'unmonitored' }
+  /** The rollout has not begun, because its pods would only wait for a Job. */
+  | { readonly kind: 'held'; readonly wait: Wait }
   /** `suspect`: no serving old replica may be deleted for now. */
   | (Exclude<Verdict, { kind: 'failed' }> & { readonly deadlineInMs: number })
   /** A write that must come before anything else: the failure mark, a renumbering, or the revision of a restart. */
@@ -45,7 +49,7 @@ export type MonitorState =
   /** `recheckInMs` is set while the stable revision restarts. */
   | ({ readonly kind: 'rollback'; readonly recheckInMs?: number | undefined } & Rollback);
 
-/** The revision that the pods of a set should run: that of its template or, after a rollback, the last good one. */
+/** The revision that the pods of a set should run: that of its template or, if that is held or rolled back, the last good one. */
 export interface RolloutState {
   readonly history: RevisionHistory;
   readonly state: MonitorState;
@@ -53,6 +57,8 @@ export interface RolloutState {
   readonly template: PodTemplateSpec;
   readonly limits: ReplicaLimits;
   readonly serving: ServingRevisions<Revision>;
+  /** Set while a change of a Job can change this state. */
+  readonly pollMs?: number;
 }
 
 /** `kept` is the label of a revision to keep even if no pod uses it. */
@@ -62,6 +68,38 @@ export function rolloutStateOf(
   view: View,
   now: Now,
   kept = '',
+): RolloutState {
+  const rollout = monitoredStateOf(set, pods, view, now, kept);
+  const { history, label, serving, state, template } = rollout;
+  if (state.kind === 'failed' || state.kind === 'rollback' || ('replicas' in set.spec && set.spec.replicas === 0))
+    return rollout;
+  const { namespace } = set.metadata;
+  const isReturning = () => isProven(history.present);
+  const unmet = unmetDependencies(template, namespace, () => undefined, view, isReturning, 'Job');
+  if (unmet.length === 0) return rollout;
+  const started = new Set(pods.filter((pod) => !waitsForWorkloads(pod)).map(revisionOfPod));
+  const served = [serving.stable, ...history.known].find(
+    (each) => each && (started.has(revisionLabelOf(each)) || (each === serving.stable && isProven(each))),
+  );
+  if (served === undefined || revisionLabelOf(served) === label || started.has(label)) return rollout;
+  const polled = { ...rollout, pollMs: dependencyPollMs };
+  // The user may have stopped the set for the migration, so only a failure starts the earlier revision again.
+  if (started.size === 0 && !awaitsFailedJob(template, namespace, view)) return polled;
+  const held = { kind: 'held', wait: waitBeforeRollout(unmet) } as const;
+  return { ...polled, label: revisionLabelOf(served), template: revisionTemplate(served), state: held };
+}
+
+/** Whether the pod needs no replacement. A held rollout replaces only gated pods. */
+export function isUpToDate({ label, state }: RolloutState, pod: Stored<Pod>): boolean {
+  return revisionOfPod(pod) === label || (state.kind === 'held' && !waitsForWorkloads(pod));
+}
+
+function monitoredStateOf(
+  set: RevisionedSet,
+  pods: readonly Stored<Pod>[],
+  view: View,
+  now: Now,
+  kept: string,
 ): RolloutState {
   const owned = view.of(controllerRevisions).ownedBy(set.metadata.uid);
   const serving = servingRevisions(set, owned, pods);
@@ -155,7 +193,8 @@ export function revisionWrites(
   const marks = known.flatMap((revision) => {
     const { annotations = {} } = revision.metadata;
     const { [provenAnnotation]: _proof, [rolledBackAnnotation]: rollback, ...others } = annotations;
-    const isGood = revisionLabelOf(revision) === label ? isComplete && state.kind !== 'suspect' : revision === stable;
+    const isTarget = revisionLabelOf(revision) === label && state.kind !== 'held';
+    const isGood = isTarget ? isComplete && state.kind !== 'suspect' : revision === stable;
     const own = {
       ...(isGood ? { [provenAnnotation]: 'true' } : proofBeside(revision, [stable].find(isLastProven))),
       ...(barred.includes(revision) && rollback !== undefined ? { [rolledBackAnnotation]: rollback } : {}),

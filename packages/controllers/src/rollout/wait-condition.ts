@@ -46,6 +46,13 @@ export const waitForResponses: Wait = {
   what: 'for responses: requests of the ingress to new replicas are refused, fail or stay unanswered',
 };
 
+/** Nothing wakes a rollout when a workload that it depends on changes. */
+export const dependencyPollMs = 1_000;
+
+export function waitBeforeRollout(unmet: readonly string[]): Wait {
+  return { reason: 'Dependencies', what: `for its dependencies before it stops old pods: ${unmet.join('; ')}` };
+}
+
 export function waitForMinReady(count: number): Wait {
   return { reason: 'CopiesProving', what: `for ${replicaCount(count, 'new')} to stay ready for long enough` };
 }

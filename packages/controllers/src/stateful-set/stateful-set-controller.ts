@@ -16,6 +16,7 @@ import { availableInMs, isFinished, isReady, replacementDelayMs } from '../pod-s
 import { awaitsRevisions, revisionOfPod } from '../revision-history.ts';
 import { progressOf } from '../rollout/set-progress.ts';
 import {
+  isUpToDate,
   type RolloutState,
   readySecondsOf,
   revisionWatch,
@@ -84,8 +85,9 @@ function planOf(statefulSet: Stored<StatefulSet>, view: View, now: Now, rejectio
   if (rolloutState.state.kind === 'failed') return { writes: [rolloutState.state.write] };
   const replicas = replicasOf(statefulSet, owned, rolloutState, now);
   const unfinished = replicas.filter(({ pod }) => !isFinished(pod));
+  const isHeld = rolloutState.state.kind === 'held';
   const isComplete =
-    unfinished.length === wanted && unfinished.every(({ isAvailable, isUpdated }) => isAvailable && isUpdated);
+    !isHeld && unfinished.length === wanted && unfinished.every(({ isAvailable, isUpdated }) => isAvailable && isUpdated);
   const firstUpdated = updateStrategy?.type === 'OnDelete' ? Number.POSITIVE_INFINITY : partitionOf(statefulSet);
   const notUpdated = unfinished.filter(
     ({ isUpdated, ordinal, pod }) => !isUpdated && ordinal < firstUpdated && !isDeleting(pod),
@@ -98,7 +100,7 @@ function planOf(statefulSet: Stored<StatefulSet>, view: View, now: Now, rejectio
   const status = { ...statusOf(statefulSet, unfinished, rolloutState, { isComplete }), ...progress.status };
   const statusAndEvents = [...statusWrites(statefulSets, statefulSet, status), ...progress.events];
   if (rejection !== undefined) return { writes: statusAndEvents };
-  const stepped = domainStepWrites(statefulSet, { first: firstUpdated, replicas }, rolloutState, view);
+  const stepped = isHeld ? undefined : domainStepWrites(statefulSet, { first: firstUpdated, replicas }, rolloutState, view);
   if (stepped !== undefined) return { writes: [...claims, ...stepped, ...statusAndEvents] };
   return {
     writes: [
@@ -141,7 +143,7 @@ function replicasOf(
       const isServing =
         !isFinished(pod) && availableInMs(pod, readySecondsOf(statefulSet, rolloutState, pod), now) === 0;
       const isAvailable = isServing && !isDeleting(pod);
-      const isUpdated = revisionOfPod(pod) === rolloutState.label;
+      const isUpdated = isUpToDate(rolloutState, pod);
       return [{ ordinal, pod, isServing, isAvailable, isUpdated, delayMs: replacementDelayMs(pod, now) }];
     })
     .toSorted((left, right) => left.ordinal - right.ordinal);
@@ -185,7 +187,7 @@ function nextSteps(
   const byOrdinal = new Map(replicas.map((replica) => [replica.ordinal, replica]));
   const steps: Write[] = [];
   let waitsForNode = false;
-  const step = recordedStep(rolloutState);
+  const step = rolloutState.state.kind === 'held' ? undefined : recordedStep(rolloutState);
   const [confined, later] = [new Set(step?.ordinals), new Set(step?.later)];
   const templateAt = (ordinal: number) => inDomain(rolloutState.template, confined.has(ordinal) ? step : undefined);
   const misplaced = replicas.filter(
