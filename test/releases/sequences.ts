@@ -140,9 +140,8 @@ const migrations = fc
   .tuple(fc.nat(3), fc.array(fc.boolean(), { minLength: 11, maxLength: 11 }))
   .map(([choice, failures]) => (choice === 3 ? failures : undefined));
 
-/** A known outage is not generated: without automatic rollback, a revision that has no pod waits for its Job again. */
 function withMigrations(setup: Setup, plain: readonly Step[], failures: readonly boolean[] | undefined): Sequence {
-  if (failures === undefined || setup.strategy === 'plain') return { setup, steps: plain };
+  if (failures === undefined) return { setup, steps: plain };
   const failing = (step: Step, index: number): Step =>
     step.do === 'release' && failures[index] ? { ...step, failsMigration: true } : step;
   return { setup: { ...setup, hasMigration: true }, steps: plain.map(failing) };

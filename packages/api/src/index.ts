@@ -1031,6 +1031,7 @@ export {
 } from './rollout/rollout-status.ts';
 export {
   hasAutoRollback,
+  recordsProof,
   rolesOfRevisions,
   type ServingRevisions,
   servingPods,

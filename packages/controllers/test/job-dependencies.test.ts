@@ -79,6 +79,7 @@ describe.each(['StatefulSet', 'DaemonSet'] as const)('the rollout of a %s', (kin
   test.each([
     ['running', 0, monitored],
     ['failed', 1, {}],
+    ['failed', 3, {}],
     ['failed', 3, monitored],
   ])('waits while the Job is %s, replaces %i lost pods, and begins when it completes', (state, lost, options) => {
     const { running, servingAfterLoss } = afterMigration(kind, state, options);

@@ -1,4 +1,5 @@
 import { monitorSeconds } from '../annotation/auto-rollback.ts';
+import { startDependencies } from '../core/v1/dependency-conditions.ts';
 import type { ReplicaSet } from '../apps/v1/replica-set.ts';
 import type { Pod } from '../core/v1/pod.ts';
 import type { PodTemplateSpec } from '../core/v1/pod-template.ts';
@@ -83,7 +84,7 @@ export function rolesOfRevisions<Revision extends WorkloadRevision>(
   const wanted = rejected && good && restartTemplate(workload, good);
   const restarted = wanted && owned.find((each) => holds(each, wanted));
   const next = rejected === undefined ? current : restarted;
-  const stable = isMonitored && isLastProven(next) ? next : (good ?? current);
+  const stable = isMonitored && isLastProven(next) ? next : (good ?? lastCompleted(workload, current, inOrder, pods));
   const hasRestartFailed = verdictOf(restarted) !== undefined;
   const candidate = next === stable || hasRestartFailed ? undefined : next;
   const misconfigured = inOrder.filter((each) => isMonitored && hasRejectedConfig(each, workload, stable));
@@ -109,6 +110,23 @@ export function rolesOfRevisions<Revision extends WorkloadRevision>(
 /** With `OnDelete`, only the user replaces pods. */
 export function hasAutoRollback({ metadata, spec }: RevisionedWorkload): boolean {
   return monitorSeconds(metadata) !== undefined && spec.updateStrategy?.type !== 'OnDelete';
+}
+
+/** Whether completed revisions are marked as proven: a rollback returns to them, and they outlast a failed Job. */
+export function recordsProof(workload: RevisionedWorkload): boolean {
+  return hasAutoRollback(workload) || startDependencies(workload.spec.template).some(({ kind }) => kind === 'Job');
+}
+
+/** The stable revision if no earlier one is available. Without automatic rollback, a ready pod makes `current` stable. */
+function lastCompleted<Revision extends WorkloadRevision>(
+  workload: RevisionedWorkload,
+  current: Revision | undefined,
+  inOrder: readonly Revision[],
+  pods: readonly Pod[],
+): Revision | undefined {
+  if (hasAutoRollback(workload) || !recordsProof(workload) || (current && availability(current, pods) > 0))
+    return current;
+  return inOrder.findLast((each) => isLastProven(each) && each.metadata.deletionTimestamp === undefined) ?? current;
 }
 
 function holds(revision: WorkloadRevision, template: PodTemplateSpec, ignored?: readonly string[]): boolean {

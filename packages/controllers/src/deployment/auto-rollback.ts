@@ -1,9 +1,9 @@
 import {
-  hasAutoRollback,
   isLastProven,
   proofBeside,
   provenAnnotation,
   type ReplicaSet,
+  recordsProof,
   resources,
   revisionNumber,
   rolledBackAnnotation,
@@ -86,7 +86,7 @@ export function markWrites(state: ClaimedDeploymentState, completed: Stored<Repl
   const { barred, stable } = state.serving;
   // Without replicas, nothing has shown that the revision works.
   const working = specSize(completed) > 0 ? completed : undefined;
-  if (hasAutoRollback(state.deployment) && working !== undefined && !isLastProven(working))
+  if (recordsProof(state.deployment) && working !== undefined && !isLastProven(working))
     return [provenWrite(working)];
   const last = working ?? [stable].find(isLastProven);
   return allSets(state).flatMap((set) => {

@@ -109,7 +109,7 @@ function isDownForFailedJob(state: ClaimedDeploymentState, view: View): boolean 
   const { deployment, old, serving } = state;
   const wanted = specReplicasOf(deployment);
   if (wanted === 0 || total(old, specSize) > 0 || !isProven(serving.stable)) return false;
-  if (!hasUntriedRevision(state) || serving.rejected !== undefined || serving.stable === state.current) return false;
+  if (verdictOf(state.current) !== undefined || serving.stable === state.current) return false;
   const { maxSurge, maxUnavailable } = rolloutBounds(deployment);
   // Such a rollout would stop the stable revision again at once.
   if (isRollingUpdate(deployment) && maxSurge > 0 && maxUnavailable >= wanted) return false;

@@ -9,6 +9,7 @@ import {
   parseTime,
   proofBeside,
   provenAnnotation,
+  recordsProof,
   resources,
   revisionLabelOf,
   revisionTemplate,
@@ -104,7 +105,7 @@ function monitoredStateOf(
   const owned = view.of(controllerRevisions).ownedBy(set.metadata.uid);
   const serving = servingRevisions(set, owned, pods);
   const { candidate, restart, stable: good } = serving;
-  const retained = hasAutoRollback(set) ? serving.retained.map(revisionLabelOf) : [];
+  const retained = recordsProof(set) ? serving.retained.map(revisionLabelOf) : [];
   const live = new Set([...pods.map(revisionOfPod), kept, ...retained]);
   const history = revisionHistory(set, view, live);
   const limits = replicaLimits(set);
@@ -199,7 +200,7 @@ export function revisionWrites(
       ...(isGood ? { [provenAnnotation]: 'true' } : proofBeside(revision, [stable].find(isLastProven))),
       ...(barred.includes(revision) && rollback !== undefined ? { [rolledBackAnnotation]: rollback } : {}),
     };
-    const next = hasAutoRollback(set) ? { ...others, ...own } : others;
+    const next = recordsProof(set) ? { ...others, ...own } : others;
     return sameValue(annotations, next) ? [] : [annotated(revision, next)];
   });
   return [...marks, ...writes];
