@@ -1,6 +1,6 @@
 import { readdir, readFile, stat, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
-import { until } from '@berth/testing';
+import { eventually, until } from '@berth/testing';
 import fc from 'fast-check';
 import { Level } from 'level';
 import { expect, test } from 'vitest';
@@ -64,15 +64,19 @@ test('a manifest lists the existing tables', async () => {
   const level = new Level(path, { writeBufferSize: 64 * 1024 });
   await level.open();
   for (let i = 0; i < 2000; i++) await level.put(`k${(i * 7919) % 1000}`, `${i} `.repeat(100));
-  await level.close();
-  const names = await readdir(path);
-  const manifest = names.find((name) => name.startsWith('MANIFEST')) ?? '';
-  const { tables, firstJournal } = readManifest(await readFile(join(path, manifest)));
-  const numbered = (ending: string): number[] =>
-    names.filter((name) => name.endsWith(ending)).map((name) => Number.parseInt(name, 10));
-  expect([...tables].sort()).toEqual(numbered('.ldb').sort());
-  expect(tables.size).toBeGreaterThan(1);
-  expect(numbered('.log')).toContain(firstJournal);
+  // Closing during a compaction leaves an unlisted table, which the next opening removes.
+  await eventually(async () => {
+    await level.open();
+    await level.close();
+    const names = await readdir(path);
+    const manifest = names.find((name) => name.startsWith('MANIFEST')) ?? '';
+    const { tables, firstJournal } = readManifest(await readFile(join(path, manifest)));
+    const numbered = (ending: string): number[] =>
+      names.filter((name) => name.endsWith(ending)).map((name) => Number.parseInt(name, 10));
+    expect([...tables].sort()).toEqual(numbered('.ldb').sort());
+    expect(tables.size).toBeGreaterThan(1);
+    expect(numbered('.log')).toContain(firstJournal);
+  });
 });
 
 test('a state that was sent as files and altered anywhere is rejected, and leaves nothing behind', async () => {
