@@ -93,10 +93,30 @@ const cases: readonly (readonly [string, Partial<Setup>, ...Step[]])[] = [
   ['a service without surge starts after a failed migration', stopFirst, badMigration, { do: 'stopAndStart' }],
   ['a service without surge is restored after a failed migration', stopFirst, badMigration, restore],
   ['a service without surge wakes for a failing migration', { ...stopFirst, sleeps: true }, sleep, badMigration],
-  ['an unmonitored service is restored after a failed migration', { ...stopFirst, strategy: 'plain' }, badMigration, restore],
-  ['an unmonitored service wakes for a failing migration', { ...stopFirst, strategy: 'plain', sleeps: true }, sleep, badMigration],
-  ['a DaemonSet is restored after a failed migration', { ...migrating, kind: 'DaemonSet', replicas: 2 }, badMigration, restore],
-  ['a StatefulSet starts after a failed migration', { ...migrating, kind: 'StatefulSet', replicas: 2 }, badMigration, { do: 'stopAndStart' }],
+  [
+    'an unmonitored service is restored after a failed migration',
+    { ...stopFirst, strategy: 'plain' },
+    badMigration,
+    restore,
+  ],
+  [
+    'an unmonitored service wakes for a failing migration',
+    { ...stopFirst, strategy: 'plain', sleeps: true },
+    sleep,
+    badMigration,
+  ],
+  [
+    'a DaemonSet is restored after a failed migration',
+    { ...migrating, kind: 'DaemonSet', replicas: 2 },
+    badMigration,
+    restore,
+  ],
+  [
+    'a StatefulSet starts after a failed migration',
+    { ...migrating, kind: 'StatefulSet', replicas: 2 },
+    badMigration,
+    { do: 'stopAndStart' },
+  ],
 ];
 
 for (const [title, setup, ...steps] of cases)

@@ -1,6 +1,6 @@
 import { monitorSeconds } from '../annotation/auto-rollback.ts';
-import { startDependencies } from '../core/v1/dependency-conditions.ts';
 import type { ReplicaSet } from '../apps/v1/replica-set.ts';
+import { startDependencies } from '../core/v1/dependency-conditions.ts';
 import type { Pod } from '../core/v1/pod.ts';
 import type { PodTemplateSpec } from '../core/v1/pod-template.ts';
 import { canaryStateOf, canaryWeight } from './canary-state.ts';

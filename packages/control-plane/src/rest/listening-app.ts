@@ -36,7 +36,7 @@ export function listeningApp(options: ApiServerOptions, limits: ServerLimits): F
     if (isClosing) {
       // The hooks of a response need the state of an admitted request.
       const { raw } = reply.hijack();
-      raw.writeHead(503, { 'content-type': 'application/json', 'retry-after': 1 });
+      raw.writeHead(503, { 'content-type': 'application/json', 'retry-after': '1' });
       raw.end(JSON.stringify(serviceUnavailable('the server is shutting down', 1).status));
       return;
     }

@@ -84,9 +84,11 @@ function planOf(set: Stored<DaemonSet>, view: View, now: Now, rejection?: string
   const daemonSet = { ...set, spec: { ...set.spec, template: rolloutState.template } };
   const nodeStates = podsByNode(daemonSet, owned, view, rolloutState, now);
   const due = nodeStates.filter(({ shouldRun }) => shouldRun).map((nodeState) => nodeState.pods);
-  const isComplete = rolloutState.state.kind !== 'held' && due.every(
-    (present) => present.length === 1 && present.every(({ isAvailable, isUpdated }) => isAvailable && isUpdated),
-  );
+  const isComplete =
+    rolloutState.state.kind !== 'held' &&
+    due.every(
+      (present) => present.length === 1 && present.every(({ isAvailable, isUpdated }) => isAvailable && isUpdated),
+    );
   const notUpdated =
     set.spec.updateStrategy?.type === 'OnDelete' ? due.flat().filter(({ isUpdated }) => !isUpdated).length : 0;
   const progress = progressOf(

@@ -86,8 +86,7 @@ export function markWrites(state: ClaimedDeploymentState, completed: Stored<Repl
   const { barred, stable } = state.serving;
   // Without replicas, nothing has shown that the revision works.
   const working = specSize(completed) > 0 ? completed : undefined;
-  if (recordsProof(state.deployment) && working !== undefined && !isLastProven(working))
-    return [provenWrite(working)];
+  if (recordsProof(state.deployment) && working !== undefined && !isLastProven(working)) return [provenWrite(working)];
   const last = working ?? [stable].find(isLastProven);
   return allSets(state).flatMap((set) => {
     const { annotations = {} } = set.metadata;

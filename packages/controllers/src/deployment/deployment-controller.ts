@@ -58,12 +58,7 @@ import { creationWrite, currentHash, nextRevision, updateWrites } from './replic
 import { cleanupWrites } from './revision-history.ts';
 import type { Sizing } from './rolling-update.ts';
 import { isRollingUpdate } from './rollout-bounds.ts';
-import {
-  awaitsWake,
-  rollbackTargetWrites,
-  stableStartWrites,
-  waitForDependencies,
-} from './rollout-start.ts';
+import { awaitsWake, rollbackTargetWrites, stableStartWrites, waitForDependencies } from './rollout-start.ts';
 import {
   endingWrites,
   nextSteps,

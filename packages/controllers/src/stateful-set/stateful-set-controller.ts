@@ -87,7 +87,9 @@ function planOf(statefulSet: Stored<StatefulSet>, view: View, now: Now, rejectio
   const unfinished = replicas.filter(({ pod }) => !isFinished(pod));
   const isHeld = rolloutState.state.kind === 'held';
   const isComplete =
-    !isHeld && unfinished.length === wanted && unfinished.every(({ isAvailable, isUpdated }) => isAvailable && isUpdated);
+    !isHeld &&
+    unfinished.length === wanted &&
+    unfinished.every(({ isAvailable, isUpdated }) => isAvailable && isUpdated);
   const firstUpdated = updateStrategy?.type === 'OnDelete' ? Number.POSITIVE_INFINITY : partitionOf(statefulSet);
   const notUpdated = unfinished.filter(
     ({ isUpdated, ordinal, pod }) => !isUpdated && ordinal < firstUpdated && !isDeleting(pod),
@@ -100,7 +102,9 @@ function planOf(statefulSet: Stored<StatefulSet>, view: View, now: Now, rejectio
   const status = { ...statusOf(statefulSet, unfinished, rolloutState, { isComplete }), ...progress.status };
   const statusAndEvents = [...statusWrites(statefulSets, statefulSet, status), ...progress.events];
   if (rejection !== undefined) return { writes: statusAndEvents };
-  const stepped = isHeld ? undefined : domainStepWrites(statefulSet, { first: firstUpdated, replicas }, rolloutState, view);
+  const stepped = isHeld
+    ? undefined
+    : domainStepWrites(statefulSet, { first: firstUpdated, replicas }, rolloutState, view);
   if (stepped !== undefined) return { writes: [...claims, ...stepped, ...statusAndEvents] };
   return {
     writes: [
