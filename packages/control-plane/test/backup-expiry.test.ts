@@ -291,3 +291,12 @@ test.each([
   expect(left()).toEqual(isReplaced ? [] : [0]);
   expect(backup.mock.calls.map(([, { tags }]) => tags.includes('final=true'))).toEqual(isReplaced ? [true] : []);
 });
+
+test('the backups that a recovery protects displace no later ones at the limit', async () => {
+  const saved = ['0', '1', '2000', '2001', '2002'].map((started) => ({ tags: { started } }));
+  const { annotations, expire, left, work } = prepared(saved, {}, { keep: { last: 9 } }, 2);
+  annotations['berth.dev/recovered-at'] = '1970-01-01T00:00:01Z';
+  Object.assign(work.context.dependencies, { world: { clock: { wallMs: () => 3_000 } } });
+  await expire();
+  expect(left()).toEqual([0, 1, 3, 4]);
+});

@@ -1,12 +1,4 @@
-import {
-  type BackupStatus,
-  backupExcludeAnnotation,
-  isBackupFinished,
-  parseTime,
-  recoveredAtAnnotation,
-  recoveryRetentionDays,
-  resources,
-} from '@berth/api';
+import { type BackupStatus, backupExcludeAnnotation, isBackupFinished, resources } from '@berth/api';
 import {
   expiredBackups,
   lastGoodBackups,
@@ -23,6 +15,7 @@ import {
   type BackupWork,
   countedBackups,
   openCatalog,
+  precedesRecovery,
   scheduleOf,
   seriesOf,
 } from './backup-storage.ts';
@@ -64,7 +57,7 @@ export async function expireBackups(
   const candidates = rotationOrder(own, keep)
     .filter((entry) => !expired.includes(entry))
     .filter((entry) => occasion === 'overdue' || (added !== undefined && (added.isComplete || !entry.isComplete)));
-  const excess = own.length - expired.length - lengthMax(work, all, occasion);
+  const excess = countedBackups(work, own).length - expired.length - lengthMax(work, all, occasion);
   // A catch-up that cannot make room removes nothing early.
   const found = await removable(work, own, candidates, excess);
   const rotated = occasion === 'overdue' && found.length < excess ? [] : found;
@@ -110,13 +103,6 @@ async function removable(
     found.push(...next.filter(({ uid }) => !lastGood.has(uid)));
   }
   return found;
-}
-
-/** A recovered state has an earlier retention, lacks later claims, and may back up the data that the operator wants to replace. */
-function precedesRecovery({ context: { dependencies }, target }: BackupWork, { timeMs }: CatalogEntry): boolean {
-  const { annotations } = findTarget(dependencies.cache, target.name).metadata;
-  const recoveredMs = parseTime(annotations?.[recoveredAtAnnotation] ?? '') ?? Number.NEGATIVE_INFINITY;
-  return timeMs <= recoveredMs && dependencies.world.clock.wallMs() < recoveredMs + recoveryRetentionDays * 86_400_000;
 }
 
 async function lastGoodUids(

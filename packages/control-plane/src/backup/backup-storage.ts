@@ -10,6 +10,8 @@ import {
   lastBackupInconsistencyAnnotation,
   lastBackupTimeAnnotation,
   parseTime,
+  recoveredAtAnnotation,
+  recoveryRetentionDays,
   resources,
   type Stored,
 } from '@berth/api';
@@ -62,12 +64,19 @@ export function scheduleOf({ backup: { metadata, spec }, context, target }: Back
   return found?.spec.scope === spec.scope && found.spec.target === target.name ? found : undefined;
 }
 
+/** A recovered state has an earlier retention, lacks later claims, and may back up the data that the operator wants to replace. */
+export function precedesRecovery({ context: { dependencies }, target }: BackupWork, { timeMs }: CatalogEntry): boolean {
+  const { annotations } = findTarget(dependencies.cache, target.name).metadata;
+  const recoveredMs = parseTime(annotations?.[recoveredAtAnnotation] ?? '') ?? Number.NEGATIVE_INFINITY;
+  return timeMs <= recoveredMs && dependencies.world.clock.wallMs() < recoveredMs + recoveryRetentionDays * 86_400_000;
+}
+
 /** The backups that count against the limit. A team cannot delete those of an earlier namespace with its name. */
 export function countedBackups(work: BackupWork, entries: readonly CatalogEntry[]): readonly CatalogEntry[] {
   const { namespace, namespaceUid } = seriesOf(work);
-  return entries.filter(
-    (each) => each.namespace === namespace && each.namespaceUid === namespaceUid && !isOfCluster(each),
-  );
+  return entries
+    .filter((each) => !precedesRecovery(work, each))
+    .filter((each) => each.namespace === namespace && each.namespaceUid === namespaceUid && !isOfCluster(each));
 }
 
 function checkRoom(work: BackupWork, entries: readonly CatalogEntry[]): void {
