@@ -91,3 +91,27 @@ describe.each(['StatefulSet', 'DaemonSet'] as const)('the rollout of a %s', (kin
     expect(servingAfterLoss(0)).toEqual(['v2', 'v2', 'v2']);
   });
 });
+
+test('a recreated Deployment returns to an earlier revision although the Job has failed', () => {
+  const spec = { replicas: 1, strategy: { type: 'Recreate' } };
+  const { running, servingAfterLoss } = afterMigration('Deployment', 'running', { spec });
+  for (const [type, image] of Object.entries({ Complete: 'v2', Failed: 'v1' })) {
+    running.cluster.editStatus('jobs.batch', 'default/migrate', { conditions: [{ type, status: 'True' }] });
+    running.release('web', image);
+    expect(servingAfterLoss(0)).toEqual([image]);
+  }
+});
+
+test.each([
+  [5, 0],
+  [6, 3],
+])('after %i restarts of its Job, a revision without pods starts %i', (restartCount, count) => {
+  const { running, servingAfterLoss } = afterMigration('Deployment', 'running');
+  const { cluster } = running;
+  const { uid } = cluster.at('jobs.batch', 'default/migrate').metadata;
+  const ownerReferences = [{ apiVersion: 'batch/v1', kind: 'Job', name: 'migrate', uid, controller: true }];
+  const metadata = { name: 'migrate', namespace: 'default', ownerReferences };
+  cluster.create('pods', { apiVersion: 'v1', kind: 'Pod', metadata, spec: { nodeName: 'n1', containers: [] } });
+  cluster.editStatus('pods', 'default/migrate', { containerStatuses: [{ name: 'c', restartCount }] });
+  expect(servingAfterLoss(3)).toHaveLength(count);
+});

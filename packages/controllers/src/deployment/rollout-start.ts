@@ -109,7 +109,8 @@ function isDownForFailedJob(state: ClaimedDeploymentState, view: View): boolean 
   const { deployment, old, serving } = state;
   const wanted = specReplicasOf(deployment);
   if (wanted === 0 || total(old, specSize) > 0 || !isProven(serving.stable)) return false;
-  if (verdictOf(state.current) !== undefined || serving.stable === state.current) return false;
+  // A revision that was proven earlier does not wait for the failed Job.
+  if (verdictOf(state.current) !== undefined || isProven(state.current)) return false;
   const { maxSurge, maxUnavailable } = rolloutBounds(deployment);
   // Such a rollout would stop the stable revision again at once.
   if (isRollingUpdate(deployment) && maxSurge > 0 && maxUnavailable >= wanted) return false;

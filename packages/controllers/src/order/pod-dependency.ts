@@ -29,6 +29,8 @@ const { pods } = resources;
 export const dependenciesReady = 'berth.dev/DependenciesReady';
 
 const cycleMarker = 'dependency cycle';
+/** The default `backoffLimit`. It stands in for a Job that retries without limit. */
+const jobRestartsMax = 6;
 
 /** Removes the scheduling gate of a pod as soon as the workloads that it depends on are available. */
 export const podDependencyController: Controller = {
@@ -69,9 +71,9 @@ export function unmetDependencies(
 ): readonly string[] {
   return startDependencies(pod).flatMap((dependency) => {
     if (onlyKind !== undefined && dependency.kind !== onlyKind) return [];
-    const isFailing = () => hasFailed(find(dependency, namespace, view), view);
-    if (dependency.isOptional === true ? isFailing() : dependency.kind === 'Job' && isFailing() && hasStarted())
-      return [];
+    const found = find(dependency, namespace, view);
+    if (dependency.isOptional === true && hasFailed(found, view)) return [];
+    if (dependency.kind === 'Job' && (found === undefined || hasJobFailed(found, view)) && hasStarted()) return [];
     const reasons = unmetReasonsWithCycle(dependency, namespace, view);
     return reasons.length > 0 ? reasons : pendingRollout(dependency, namespace, replaced, view);
   });
@@ -81,7 +83,7 @@ export function unmetDependencies(
 export function awaitsFailedJob(template: PodTemplateSpec, namespace: string | undefined, view: View): boolean {
   return startDependencies(template).some((dependency) => {
     const job = dependency.kind === 'Job' && !dependency.isOptional ? find(dependency, namespace, view) : undefined;
-    return job !== undefined && hasFailed(job, view) && unmetReasonsWithCycle(dependency, namespace, view).length > 0;
+    return job !== undefined && hasJobFailed(job, view) && unmetReasons(dependency, namespace, view).length > 0;
   });
 }
 
@@ -93,6 +95,13 @@ function podsWaitingForStart(pod: Stored<Pod>, view: View): readonly string[] {
   const isConcerned = ({ isOptional, kind, name, until }: StartDependency): boolean =>
     kind === own.kind && name === own.name && (until === 'started' || isOptional === true || kind === 'Job');
   return waiting.filter((other) => startDependencies(other).some(isConcerned)).map(objectKey);
+}
+
+/** A Job may still succeed after a failed pull or a few restarts, and earlier pods must not start beside it. */
+function hasJobFailed(job: Workload, view: View): boolean {
+  const keepsFailing = (pod: Stored<Pod>): boolean =>
+    !isReady(pod) && (pod.status?.containerStatuses ?? []).some(({ restartCount }) => restartCount >= jobRestartsMax);
+  return findCondition(job.status?.conditions, 'Failed')?.status === 'True' || podsOf(job, view).some(keepsFailing);
 }
 
 function hasFailed(workload: Workload | undefined, view: View): boolean {

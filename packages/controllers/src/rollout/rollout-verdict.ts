@@ -69,8 +69,9 @@ export function evaluateRollout(rollout: RolloutSample, view: View, now: Now): V
   }
   const replicas = { ...rollout, fresh: fresh.evaluated, old: old.evaluated };
   const { failure, hasTraffic, isUnanswered } = compareTraffic(replicas, rollout.limits.monitorMs, view, now);
-  if (failure !== undefined && !(rollout.isReturning && failure.signal === 'RequestLatency'))
-    return { kind: 'failed', ...failure };
+  // The release that the user undoes may have caused the errors, and without its pods nothing shows otherwise.
+  const isExcused = rollout.isReturning && (failure?.signal === 'RequestLatency' || oldCount === 0);
+  if (failure !== undefined && !isExcused) return { kind: 'failed', ...failure };
   const pollMs = hasTraffic ? suspectPollMs : quietPollMs;
   const recheckInMs = Math.min(pollMs, fresh.recheckInMs ?? pollMs);
   if (rollout.isReturning) return { kind: 'open', recheckInMs };

@@ -54,7 +54,7 @@ export function compareTraffic(sample: TrafficSample, monitorMs: number, view: V
   const recent = sumOfPaths(recentPaths(sample, view));
   const warm = sample.fresh.filter((pod) => availableInMs(pod, monitorMs / 1000, now) === 0);
   const step = sumOfPaths(stepTraffic);
-  const silent = [step, recent].find(answersNone);
+  const silent = [step, recent].find((each) => answersNone(each) && (each.fresh.sent ?? 0) >= errorsMin);
   // The last 30 seconds of a pod on a lost node can have only retries too.
   const isSure = sample.isOverdue || (silent === step && (step.fresh.retried ?? 0) >= errorRequestsMin);
   const failure =

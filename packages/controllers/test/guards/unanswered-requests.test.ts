@@ -28,8 +28,8 @@ const [held, failed, complete] = ['v1,v2 UnansweredRequests', 'v1 RequestErrors'
 test.each<[string, RequestCounts, RequestCounts, string, string, string?]>([
   ['hangs', healthy, counts(50, 0), held, failed],
   ['refuses connections', healthy, counts(50, 0, { retried: 50 }), failed, failed],
-  ['has one open request', healthy, counts(1, 0), held, held],
-  ['has only two timeouts', healthy, counts(2, 2, { errors: 2 }), held, held],
+  ['has five open requests', healthy, counts(5, 0), held, failed],
+  ['has too few requests to judge', healthy, counts(4, 2, { errors: 2 }), complete, complete],
   ['has open requests beside an idle revision', noRequests, counts(50, 0), held, held],
   ['hangs at a manual step', healthy, counts(50, 0), 'v1,v2 Promotion', 'v1,v2 Promotion', '0%:manual'],
   ['has long polls like the stable revision', counts(50, 0), counts(50, 0), complete, complete],
@@ -91,4 +91,14 @@ test.each([
     spec: { selector: { app: 'web' }, ports: [{ port: 80 }] },
   }));
   expect(outcome(running, 30)).toBe(complete);
+});
+
+test('failed requests do not reverse an undo whose old pods are gone', () => {
+  const running = new RunningWorkloads('Deployment');
+  running.create('web', { annotations: monitored, spec: { replicas: 1, strategy: { type: 'Recreate' } } });
+  running.release('web', 'v2');
+  expect(outcome(running, 30)).toBe(complete);
+  running.traffic = () => counts(50, 50, { errors: 50 });
+  running.release('web', 'v1');
+  expect(outcome(running, 30)).toBe('v1 complete');
 });
