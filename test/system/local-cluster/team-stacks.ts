@@ -48,7 +48,7 @@ export function teamStacks(cluster: Cluster): void {
     await cluster.kubectl.run('create', 'rolebinding', 'dev', '-n', 'team', '--clusterrole=edit', '--user=dev');
     await writeFile(join(directory, 'kubeconfig'), await cluster.berth('user', 'add', 'dev'));
     commands =
-      /^## Commands\n[^#]*?```sh\n([^`]+)\n```/m
+      /^## Commands\n[\s\S]*?```sh\n([^`]+)\n```/m
         .exec(await readFile(join(root, 'docs/reference/stacks.md'), 'utf8'))?.[1]
         ?.split('\n') ?? [];
   });
