@@ -49,7 +49,7 @@ function isOtherRun(past: ComparedObject, present: ComparedObject): boolean {
   return result !== jobResultOf(past) || !deepEqual(podOf(past), podOf(present));
 }
 
-/** Whether a restore may create this Job with its status. Whoever creates a Job decides its result anyway. */
+/** Whether a restore may create this Job with its status. The creator of a Job decides its result anyway. */
 export function hasRestorableResult(job: Job): boolean {
   const errors = new FieldErrorList();
   checkJobStatus(job, job, errors);

@@ -1,6 +1,7 @@
 import {
   type ContainerStatus,
   type HorizontalPodAutoscaler,
+  isPodReady,
   type Job,
   type Pod,
   type StatefulSet,
@@ -124,9 +125,7 @@ function countAfterRollback(workload: RolledOutWorkload, pods: readonly Pod[]): 
 }
 
 function readyCount(pods: readonly Pod[]): number {
-  return pods.filter(({ status }) =>
-    status?.conditions?.some((each) => each.type === 'Ready' && each.status === 'True'),
-  ).length;
+  return pods.filter(isPodReady).length;
 }
 
 /** `pods` are those of the newest revision. The available replicas in a status include old ones. */

@@ -26,17 +26,15 @@ export function compareStableRevisions(comparison: Comparison, routes: RoutePair
     const stable = before.workloads.get(id);
     if (stable === undefined || !hasRun(stable) || changes.deployed.has(id) || !hasAutoRollback(object as Deployment))
       continue;
-    for (const service of changes.concerns(namespace) ? after.of(resources.services).list(namespace) : [])
+    for (const service of changes.concerns(namespace) ? after.of(resources.services).list(namespace) : []) {
+      if (deepEqual(before.of(resources.services).get(objectKey(service.metadata))?.spec, service.spec)) continue;
       for (const port of service.spec.ports ?? []) {
         const kept = reachedPort(template, service, port);
-        const isChanged = !deepEqual(
-          before.of(resources.services).get(objectKey(service.metadata))?.spec,
-          service.spec,
-        );
-        if (!isChanged || kept === undefined || kept === targetPort(template, port)) continue;
+        if (kept === undefined || kept === targetPort(template, port)) continue;
         const message = `${id} does not declare the targetPort ${port.targetPort} of ${idOf('Service', service.metadata)}, so it keeps port ${kept}`;
         comparison.add('routesServed', { id: `kept:${id}:${kept}`, subject: id, message, severity: 'warning' });
       }
+    }
     if (deepEqual(specOf(object).template, specOf(stable.object).template)) continue;
     const [loss] = [...serviceLosses(comparison, stable.template), ...routeLosses(comparison, routes, stable.template)];
     if (loss !== undefined)
