@@ -966,6 +966,7 @@ export {
   annotationsOf,
   type ComparedObject,
   forCreation,
+  forUpdate,
   hasRestoredStatus,
   isCustomResource,
   isSameIncarnation,
