@@ -24,15 +24,19 @@ const integrationTests = [
 
 /** The slowest files that run whole servers, real or simulated. Only `npm run test:system` runs them. */
 const slowTests = [
+  'packages/cli/test/{apply-prune,apply-wait,command-line,completion,completion-bash}.integration.test.ts',
+  'packages/cli/test/{history-commands,list-flags,machine-commands,public-address}.integration.test.ts',
+  'packages/cli/test/{several-issuers,stack,stack-updates}.integration.test.ts',
   'packages/cli/test/{deploy-from-ci,examples,first-run,migrate-files,operations}.integration.test.ts',
   'packages/cli/test/{point-in-time-reads,recovery,restore-guards,rollout,service,status}.integration.test.ts',
+  'packages/control-plane/test/gateway/node-conditions.integration.test.ts',
   'packages/control-plane/test/http/{incomplete-bodies,large-bodies}.integration.test.ts',
   'packages/control-plane/test/released/released-data.test.ts',
-  'packages/control-plane/test/server/{ca-rotation,members,revocation,server-process,team-access}.test.ts',
-  'packages/control-plane/test/tenancy/{marker-leaks,shared-limits}.test.ts',
+  'packages/control-plane/test/server/{ca-rotation,cluster,members,revocation,server,server-process,team-access}.test.ts',
+  'packages/control-plane/test/tenancy/{can-reach,marker-leaks,shared-limits}.test.ts',
   'packages/control-plane/test/usage-history/usage-history.integration.test.ts',
   'packages/simulation/test/cluster/{fixed-searches,regressions,search}.test.ts',
-  'packages/store/test/embedded/{kill,membership,stalls}.test.ts',
+  'packages/store/test/embedded/{kill,membership,replication,stalls}.test.ts',
   'test/rest-api/openapi-document.test.ts',
   'test/scale/small-size.test.ts',
 ];
