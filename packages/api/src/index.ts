@@ -484,7 +484,13 @@ export type * from './core/v1/volume-projected.ts';
 export { customObjectSchema } from './custom/custom-object-schema.ts';
 export type * from './discovery/v1/endpoint-slice.ts';
 export { endpointSlice } from './discovery/v1/endpoint-slice.ts';
-export { drillCordonAnnotation, featureMarkers } from './earlier-releases/node-annotations.ts';
+export {
+  captureVersionAnnotation,
+  drillCordonAnnotation,
+  featureMarkers,
+  overlayVersionAnnotation,
+  weightsVersionAnnotation,
+} from './earlier-releases/node-annotations.ts';
 export { earlierRestoreWarning, lacksObjectRestores } from './earlier-releases/object-restores.ts';
 export { ApiError, isClientError } from './errors/api-error.ts';
 export { type FieldError, type FieldErrorKind, fieldErrorText, invalid } from './errors/field-error.ts';
@@ -679,6 +685,7 @@ export {
   isProblemCondition,
 } from './ingress/route-status.ts';
 export type * from './ingress/route-table.ts';
+export { acmeSettingRules, checkAcmeSettings, checkSettings, type ValueRule } from './ingress/setting-rules.ts';
 export {
   emptyMiddleware,
   middlewareObjectName,
@@ -965,6 +972,7 @@ export { configuresSource, copiedObject, sourceReference } from './restore/names
 export {
   annotationsOf,
   type ComparedObject,
+  desiredState,
   forCreation,
   forUpdate,
   hasRestoredStatus,

@@ -63,6 +63,7 @@ export {
   writeStack,
 } from './deploy/stack-writes.ts';
 export { type Problem, Problems, problemText } from './document/problems.ts';
+export { removals, surplusObjects, unusedContents } from './earlier-releases/pruning-exports.ts';
 export { type KeySupport, keyRows } from './keys/key-support.ts';
 export { configKeys, networkKeys, projectKeys, secretKeys, volumeKeys } from './keys/project-keys.ts';
 export { serviceKeys } from './keys/service-keys.ts';

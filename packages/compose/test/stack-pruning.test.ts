@@ -7,6 +7,7 @@ import { stackMembers } from '../src/deploy/stack-kinds.ts';
 import type { StackPlan } from '../src/deploy/stack-plan.ts';
 import { releaseExternal, stackSurplus } from '../src/deploy/stack-pruning.ts';
 import { displacedObjects } from '../src/deploy/stack-transition.ts';
+import { removals } from '../src/index.ts';
 
 function object(kind: string, name: string, labels: object = {}) {
   return {
@@ -45,10 +46,10 @@ async function deployed(live: readonly ReturnType<typeof object>[], file: object
     ...file,
   } as unknown as StackPlan;
   await releaseExternal(context, stack);
-  return {
-    released,
-    removed: (await stackSurplus(context, stack)).flatMap(({ action, uid }) => (action === 'prune' ? uid : [])),
-  };
+  const removed = (await stackSurplus(context, stack)).flatMap(({ action, uid }) => (action === 'prune' ? uid : []));
+  const earlier = (await removals(context, stack)).map(({ metadata }) => metadata.uid);
+  expect(earlier.toSorted(), 'the export of 0.2.0').toEqual(removed.toSorted());
+  return { released, removed };
 }
 
 const foreign = { [stackLabel]: 'other' };

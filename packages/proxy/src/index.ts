@@ -12,6 +12,7 @@ export {
 export { pemOf } from './config-text.ts';
 export { ConnectionFailures, externalFailure, tlsFailure } from './connection-failures.ts';
 export { needsNewAgent, sectionEntry } from './earlier-releases/earlier-agents.ts';
+export { filtersOf } from './earlier-releases/earlier-servers.ts';
 export { changedBackends } from './endpoint-changes.ts';
 export { type ProxyEntries, routeFaults, ruleFault } from './entry-faults.ts';
 export { reportedFaults } from './fault-report.ts';

@@ -294,3 +294,10 @@ async function hasOnlyVanishedFiles({ errors, exitCode }: Finished, parent: stri
   }
   return true;
 }
+
+/** An export of 0.2.0. Unlike `formatBytes`, it gives every amount from 1 KiB one decimal. */
+export function byteSize(bytes: number): string {
+  const units = ['B', 'KiB', 'MiB', 'GiB', 'TiB'];
+  const power = Math.min(units.length - 1, Math.floor(Math.log2(Math.max(bytes, 1)) / 10));
+  return `${(bytes / 1024 ** power).toFixed(power === 0 ? 0 : 1)} ${units[power]}`;
+}

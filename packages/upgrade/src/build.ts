@@ -86,3 +86,8 @@ export function sourceCommit(): string | undefined {
     return undefined;
   }
 }
+
+/** An export of 0.2.0: whether servers of the build apply Entrances. New code uses `supports`. */
+export function appliesEntrances(build: Build | undefined): boolean {
+  return build !== undefined && build.clusterVersionMax >= 3;
+}

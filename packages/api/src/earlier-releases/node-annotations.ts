@@ -1,6 +1,10 @@
+export const captureVersionAnnotation = 'berth.dev/capture-version';
+export const overlayVersionAnnotation = 'berth.dev/overlay-version';
+export const weightsVersionAnnotation = 'berth.dev/weights-version';
+
 /** Servers of e44af5d and 0.2.0 read these annotations of a Node instead of its agent's version. */
 export function featureMarkers(version: string): Record<string, string> {
-  return { 'berth.dev/capture-version': '1', 'berth.dev/overlay-version': '1', 'berth.dev/weights-version': version };
+  return { [captureVersionAnnotation]: '1', [overlayVersionAnnotation]: '1', [weightsVersionAnnotation]: version };
 }
 
 /** A server of e44af5d marks the cordon of a drill with the drill's UID, and uncordons the node by this annotation. */

@@ -1,20 +1,19 @@
 import {
   acmeObjectNames,
+  acmeSettingRules,
   addressPoolsKey,
   type ConfigMap,
   checkDnsZone,
   checkPoolChanges,
+  checkSettings,
   type FieldErrorList,
   networkSettingsKey,
   networkSettingValues,
-  pemBlocks,
+  type ValueRule,
 } from '@berth/api';
 import type { AdmissionStep } from '@berth/registry';
 import { drillCeilingKey, parseCeiling, ScenarioError } from '@berth/scenario';
 import { clusterDnsKey, dnsSettings } from '../gateway/dns-settings.ts';
-
-/** Returns an error of the form "must be …". The value of an absent key is undefined. */
-type ValueRule = (value: string | undefined) => string | undefined;
 
 interface SettingsConfigMap {
   readonly key: string;
@@ -31,12 +30,6 @@ interface SettingsConfigMap {
 function oneOf(values: readonly string[], absent = ''): ValueRule {
   return (value = absent) => (values.includes(value) ? undefined : `must be one of ${values.join(', ')}`);
 }
-
-function emptyOr(expected: string, isValid: (value: string) => boolean): ValueRule {
-  return (value) => (!value || isValid(value) ? undefined : `must be ${expected}`);
-}
-
-const boolean = emptyOr('true or false', (value) => value === 'true' || value === 'false');
 
 /** The ConfigMaps with the cluster's settings. Admission and the manual read this table. */
 export const settingsConfigMaps: readonly SettingsConfigMap[] = [
@@ -55,13 +48,7 @@ export const settingsConfigMaps: readonly SettingsConfigMap[] = [
   {
     key: `kube-system/${acmeObjectNames.settings}`,
     mayDelete: true,
-    schema: {
-      acceptTerms: boolean,
-      ca: emptyOr('PEM certificates', (value) => pemBlocks(value).some(({ label }) => label === 'CERTIFICATE')),
-      directory: emptyOr('an https URL', (value) => URL.parse(value)?.protocol === 'https:'),
-      email: emptyOr('one email address', (value) => /^[^\s@,]+@[^\s@,]+$/.test(value)),
-      prevalidated: boolean,
-    },
+    schema: acmeSettingRules,
   },
   { key: addressPoolsKey, mayDelete: true, schema: checkPoolChanges, misspelled: /\/berth-ad+res+-?pools?$/ },
   { key: drillCeilingKey, mayDelete: true, schema: ({ data }) => parseCeiling(data) },
@@ -86,7 +73,7 @@ export function settingsAdmission(clusterDomain: string): AdmissionStep {
       if (operation === 'delete')
         return errors.forbidden('metadata.name', 'these settings cannot be deleted; edit them');
       if (configMap.immutable && !row.mayDelete) errors.forbidden('immutable', 'these settings must stay editable');
-      if (typeof row.schema !== 'function') return checkKeys(row.schema, configMap, errors);
+      if (typeof row.schema !== 'function') return checkSettings(row.schema, configMap, errors);
       try {
         row.schema(configMap, before as ConfigMap | undefined, errors, clusterDomain);
       } catch (error) {
@@ -96,13 +83,4 @@ export function settingsAdmission(clusterDomain: string): AdmissionStep {
       }
     },
   };
-}
-
-function checkKeys(rules: Readonly<Record<string, ValueRule>>, { data = {} }: ConfigMap, errors: FieldErrorList): void {
-  for (const name of Object.keys(data).filter((each) => !Object.hasOwn(rules, each)))
-    errors.invalid('data', name, `is not a setting; expected one of ${Object.keys(rules).join(', ')}`);
-  for (const [name, rule] of Object.entries(rules)) {
-    const error = rule(data[name]);
-    if (error !== undefined) errors.invalid(`data[${name}]`, data[name]?.slice(0, 60) ?? '', error);
-  }
 }

@@ -1,5 +1,13 @@
 // Reads the entries of servers up to 0.2.0, which the agents of those releases also left on disk.
-import type { CorsPolicy, ExternalAuth, HeaderChanges, PathRewrite, ProxyRoute, ProxySectionEntry } from '@berth/api';
+import type {
+  CorsPolicy,
+  ExternalAuth,
+  HeaderChanges,
+  PathRewrite,
+  ProxyRoute,
+  ProxySectionEntry,
+  RouteFilter,
+} from '@berth/api';
 
 /** These steps apply after `filters`, in the order of the fields. Agents before 0.2.0 know no others. */
 export interface EarlierRoute extends ProxyRoute {
@@ -28,8 +36,16 @@ export function currentEntry(sent: SentEntry): ProxySectionEntry {
 /** The entry is not validated yet. An unknown shape must not throw here, or it would stop all other routes. */
 function convert(sent: SentEntry): ProxySectionEntry {
   const entry = sent.current ?? sent;
-  if (entry.kind !== 'route') return entry;
-  const { allowSources, denySources, bodyBytesMax, cors, auth, ...changes }: EarlierRoute = entry;
+  return entry.kind === 'route' ? withFilters(entry) : entry;
+}
+
+/** The filters of a route, followed by those that its other fields stand for. */
+export function filtersOf(route: EarlierRoute): readonly RouteFilter[] {
+  return withFilters(route).filters;
+}
+
+function withFilters(entry: EarlierRoute): ProxyRoute & { readonly filters: readonly RouteFilter[] } {
+  const { allowSources, denySources, bodyBytesMax, cors, auth, ...changes } = entry;
   const { responseHeaders, requestHeaders, rewrite, ...route } = changes;
   const filters = [route.filters ?? []].flat();
   if (responseHeaders !== undefined) filters.push({ ...responseHeaders, type: 'responseHeaders' });
