@@ -79,9 +79,10 @@ function inOrder(value: unknown): unknown {
 export function revisionsOf(
   workload: AnyObject & Parameters<typeof servingRevisions>[0],
   view: Pick<View, 'of'>,
+  pods: readonly Pod[] = [],
 ): ServingRevisions<WorkloadRevision> {
   const revisions = workload.kind === 'Deployment' ? view.of(resources.replicaSets) : view.of(controllerRevisions);
-  return servingRevisions<WorkloadRevision>(workload, revisions.ownedBy(workload.metadata.uid));
+  return servingRevisions<WorkloadRevision>(workload, revisions.ownedBy(workload.metadata.uid), pods);
 }
 
 /** Until a restore has written the revisions of a workload, nothing says which of them serves. */

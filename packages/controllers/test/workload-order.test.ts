@@ -1,3 +1,4 @@
+import { type PodTemplateSpec, withConfigHash } from '@berth/api';
 import { beforeEach, describe, expect, test } from 'vitest';
 import { condition, namespace } from '../../../test/support/controllers/fixtures.ts';
 import { Loops } from '../../../test/support/controllers/loops.ts';
@@ -109,6 +110,30 @@ describe.each(rolledKinds)('of the kind %s, web depends on api, and api on db', 
     running.release('db', 'v2');
     pass();
     expect(running.serving('api')).toEqual(['v2', 'v2', 'v2']);
+  });
+
+  test.each([
+    ['restarts after the rollback of', 'crashing', 'v1', true],
+    ['is not upgraded after the rollback of', 'crashing', 'v2', false],
+    ['does not restart during the rollout of', 'unready', 'v1', false],
+  ])('with a changed Secret, a dependent %s its dependency', (_title, cacheImage, image, isReplaced) => {
+    running.create('cache', { annotations: { 'berth.dev/auto-rollback': String(cacheImage === 'crashing') } });
+    running.create('surging', { dependsOn: 'cache' });
+    running.create('recreated', { dependsOn: 'cache', spec: { strategy: { type: 'Recreate' } } });
+    running.pass(60);
+    const pass = withGates();
+    running.release('cache', cacheImage);
+    pass();
+    for (const name of ['surging', 'recreated']) {
+      const before = running.pods(name).map(({ metadata }) => metadata.uid);
+      running.release(name, image);
+      running.cluster.edit(running.resource, `default/${name}`, ({ spec }) => ({
+        spec: { ...spec, template: withConfigHash(spec.template as PodTemplateSpec, 'rotated') },
+      }));
+      pass();
+      const fresh = running.pods(name).filter(({ metadata, spec }) => spec.nodeName && !before.includes(metadata.uid));
+      expect(fresh).toHaveLength(isReplaced ? 3 : 0);
+    }
   });
 
   if (kind === 'StatefulSet')

@@ -21,7 +21,7 @@ import { isReady } from '../pod-state.ts';
 import { looksUnhealthy } from '../replica-health.ts';
 import { wakerOf } from '../wakeables.ts';
 import { findWorkload, workloadOf, workloadResources } from './pod-workload.ts';
-import { hasRevisionStarted, isUpgrade, replicasToReplace } from './upgrade-order.ts';
+import { hasRevisionStarted, isUpgrade, onlyRestarts, replicasToReplace } from './upgrade-order.ts';
 
 const { pods } = resources;
 
@@ -175,6 +175,9 @@ function pendingRollout(
   const found = find(dependency, namespace, view);
   const own = found === undefined || replicasToReplace(found) <= 0 ? undefined : replaced();
   if (own === undefined) return [];
+  // A rolled-back dependency never finishes, and the dependent's template already runs beside its stable revision.
+  const isRolledBack = findCondition(found?.status?.conditions, 'RolledBack')?.status === 'True';
+  if (isRolledBack && onlyRestarts(find(own, namespace, view), view)) return [];
   const needed = new Map([[dependencyName(dependency), dependency]]);
   for (const at of needed.values())
     for (const next of readableDependencies(find(at, namespace, view)?.spec?.template ?? {}))

@@ -1,4 +1,5 @@
 import {
+  configHashAnnotation,
   type DaemonSet,
   type Deployment,
   type Int64,
@@ -7,15 +8,17 @@ import {
   resources,
   revisionLabelOf,
   revisionNumber,
+  revisionTemplate,
   type StatefulSet,
   type Stored,
+  sameTemplate,
   waitsForWorkloads,
 } from '@berth/api';
 import type { AnyObject, View } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import { controllerOf } from '../ownership.ts';
 import { isActive, isReady } from '../pod-state.ts';
-import { revisionOfPod } from '../revision-history.ts';
+import { revisionOfPod, revisionsOf } from '../revision-history.ts';
 
 const { controllerRevisions, pods, replicaSets } = resources;
 
@@ -60,6 +63,17 @@ export function isUpgrade(pod: Stored<Pod>, view: View): boolean {
     .of(pods)
     .ownedBy(owner.uid)
     .some((other) => numberOf(other) < numberOf(pod) && isActive(other) && isReady(other));
+}
+
+/** Whether the workload's rollout changes nothing but the data of its ConfigMaps and Secrets. */
+export function onlyRestarts(found: AnyObject | undefined, view: View): boolean {
+  if (found === undefined) return false;
+  const workload = found as Stored<Deployment | StatefulSet | DaemonSet>;
+  const { barred, restart, retained } = revisionsOf(workload, view, view.of(pods).ownedBy(workload.metadata.uid));
+  const wanted = restart ?? workload.spec.template;
+  return retained.every(
+    (each) => barred.includes(each) || sameTemplate(revisionTemplate(each), wanted, [configHashAnnotation]),
+  );
 }
 
 /** Whether the pod's revision is proven, or has another pod whose dependencies were satisfied. */
