@@ -1,4 +1,5 @@
 import {
+  hasAutoRollback,
   isLastProven,
   proofBeside,
   provenAnnotation,
@@ -9,6 +10,7 @@ import {
   rolledBackAnnotation,
   type Stored,
   sameValue,
+  verdictOf,
 } from '@berth/api';
 import type { Write } from '../controller.ts';
 import { templateHashLabel } from '../deployment-revision.ts';
@@ -58,11 +60,18 @@ export function sizesOf(own: DeploymentState, { state, rollback }: RolloutTarget
 export function renumberingWrites(state: ClaimedDeploymentState): readonly Write[] {
   const { current, deployment, old } = state;
   const good = state.serving.stable;
-  if (current === undefined || good === undefined) return [];
+  if (good === undefined) return [];
   const highest = highestRevision(old);
   if (revisionNumber(good) < highest) return [annotated(good, withRevision(good.metadata.annotations, highest + 1n))];
-  if (revisionNumber(current) > highest) return [];
+  if (current === undefined || revisionNumber(current) > highest) return [];
   return [annotated(current, currentAnnotations(current.metadata.annotations, deployment.metadata, highest + 1n))];
+}
+
+/** Whether a new template is about to get the number after that of a rejected revision. */
+export function followsRejection(state: ClaimedDeploymentState): boolean {
+  if (!hasAutoRollback(state.deployment) || state.serving.stable === state.current) return false;
+  const highest = highestRevision(allSets(state));
+  return state.old.some((set) => revisionNumber(set) === highest && verdictOf(set) !== undefined);
 }
 
 /** Marks the candidate as rolled back. The next reconciliation starts to restore the last good revision. */

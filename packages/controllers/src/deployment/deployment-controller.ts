@@ -23,6 +23,7 @@ import { evaluateRollout, notEvaluated, type Verdict } from '../rollout/rollout-
 import { dependencyPollMs, waitEvents } from '../rollout/wait-condition.ts';
 import type { NodeLossSettings } from '../settings.ts';
 import {
+  followsRejection,
   markWrites,
   type RolloutTarget,
   renumberingWrites,
@@ -172,7 +173,8 @@ function rollout(state: ClaimedDeploymentState, view: View, now: Now, settings: 
   const { deployment, current } = state;
   const target = rolloutTargetOf(state);
   const verdict = verdictOn(state, target, view, now);
-  const renumbering = verdict.kind === 'failed' || target.rollback !== undefined ? renumberingWrites(state) : [];
+  const hasRejection = verdict.kind === 'failed' || target.rollback !== undefined || followsRejection(state);
+  const renumbering = hasRejection ? renumberingWrites(state) : [];
   if (renumbering.length > 0) return { writes: [...state.claims, ...renumbering] };
   if (verdict.kind === 'failed') return { writes: [...state.claims, ...rollbackWrites(state, verdict)] };
   const isRolling = isRollingUpdate(deployment);

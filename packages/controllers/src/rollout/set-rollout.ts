@@ -20,6 +20,7 @@ import {
   sameValue,
   servingRevisions,
   upgradeDomainLabel,
+  verdictOf,
   waitsForWorkloads,
 } from '@berth/api';
 import type { AnyObject, Controller, Now, View, Write } from '../controller.ts';
@@ -113,8 +114,10 @@ function monitoredStateOf(
   if (!hasAutoRollback(set) || good === undefined || good === serving.current || good === history.present)
     return { ...own, state: { kind: 'unmonitored' } };
   const rollback = rollbackOf(serving.verdict);
-  const renumbering = history.present && renumberingWrite(history.known, history.present, good);
-  const [first = rollback && renumbering] =
+  const renumbering = renumberingWrite(history.known, history.present, good);
+  // A template that follows a rejected one gets its number after the good revision has been renumbered.
+  const isDue = rollback ? history.present !== undefined : verdictOf(history.known.at(-1)) !== undefined;
+  const [first = isDue ? renumbering : undefined] =
     restart && !candidate
       ? revisionHistory({ ...set, spec: { ...set.spec, template: restart } }, view, live).writes
       : [];
@@ -160,10 +163,14 @@ function monitoredStateOf(
  * `kubectl rollout undo` selects the second highest revision. That must be the last good one, and the highest must be
  * the current one.
  */
-function renumberingWrite(known: readonly Revision[], present: Revision, good: Revision): Write | undefined {
+function renumberingWrite(
+  known: readonly Revision[],
+  present: Revision | undefined,
+  good: Revision,
+): Write | undefined {
   const revision = Math.max(...known.map((each) => Number(each.revision))) + 1;
   const next = known.findLast((each) => each !== present) === good ? present : good;
-  if (next === present && known.at(-1) === present) return undefined;
+  if (next === undefined || (next === present && known.at(-1) === present)) return undefined;
   const object: Revision = { ...next, revision };
   return { kind: 'update', resource: controllerRevisions.resource, object };
 }

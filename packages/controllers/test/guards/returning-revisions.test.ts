@@ -1,4 +1,4 @@
-import { provenAnnotation, resources, rolloutStatusOf } from '@berth/api';
+import { provenAnnotation, resources, revisionNumber, rolloutStatusOf } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { condition } from '../../../../test/support/controllers/fixtures.ts';
 import {
@@ -36,6 +36,21 @@ describe.each(rolledKinds)('a %s', (kind) => {
     running.crashing = ['v2'];
     expect(release('v2')).toEqual(['v1,v1,v1', 'Crash']);
   });
+
+  test.each(['v3', 'v1'])(
+    'whose failed release is corrected with %s has the one that served as its previous revision',
+    (image) => {
+      const { release, running } = released(kind);
+      release('crashing');
+      expect(release(image)).toEqual([`${image},${image},${image}`, undefined]);
+      const [latest, previous] = running.cluster
+        .all((kind === 'Deployment' ? resources.replicaSets : resources.controllerRevisions).resource)
+        .toSorted((left, right) => Number(revisionNumber(right) - revisionNumber(left)))
+        .map((each) => /"image":"(\w+)"/.exec(JSON.stringify(each))?.[1]);
+      expect([latest, previous]).toEqual([image, 'v2']);
+      expect(running.loops.resyncWrites()).toEqual([]);
+    },
+  );
 
   test('with the marks of 0.2.0 keeps its pods and its stable revision', () => {
     const { release, running } = released(kind);
