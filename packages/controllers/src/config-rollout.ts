@@ -93,7 +93,11 @@ function followed(workload: Workload, view: View): Workload {
   if (stable === undefined) return rolledOut;
   const before = stableSeen ?? seenBy(stable);
   const stableNow = configurationHash(stable, view, { withCopies: true }) ?? before;
-  const isRestarted = (before ?? stableNow) !== stableNow;
+  // A tool may apply an aborted template again while the stable one restarts. That restart still has to finish.
+  const isInterrupted =
+    hashOf(spec.template) === stableNow &&
+    ![serving.stable, serving.rejected].some((each) => each && hashOf(revisionTemplate(each)) === stableNow);
+  const isRestarted = isInterrupted || (before ?? stableNow) !== stableNow;
   // The change may correct a configuration that came with the failed template, or that only this template reads.
   const mayCorrect = !isRestarted || (serving.isConfigRejected && stableHash === undefined);
   if (hasChanged && mayCorrect && !isAborted(serving.rejected)) return rolledOut;
@@ -113,6 +117,10 @@ function servedInstead(
   if (template === undefined || sameTemplate(template, workload.spec.template, [configHashAnnotation]))
     return undefined;
   return { ...workload, spec: { template } };
+}
+
+function hashOf({ metadata }: PodTemplateSpec): string | undefined {
+  return metadata?.annotations?.[configHashAnnotation];
 }
 
 function sourcesOf(workload: Workload): string {

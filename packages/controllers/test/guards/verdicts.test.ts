@@ -78,6 +78,24 @@ describe.each(['Deployment', 'StatefulSet', 'DaemonSet'] as const)('a %s', (kind
     expect([web.outcome(), web.roles().rejected !== undefined]).toEqual(expected);
   });
 
+  test('a restart finishes although a tool applies the aborted template again', () => {
+    const web = following(kind);
+    web.release('v2');
+    web.reject('Aborted');
+    web.release('v1');
+    web.configure('shared', 'changed');
+    web.release('v2');
+    expect(web.outcome()).toBe('v1 restarted');
+  });
+
+  test('a configuration that was aborted with its template restarts nothing', () => {
+    const web = following(kind);
+    web.release('v2');
+    web.configure('shared', 'bad');
+    web.reject('Aborted');
+    expect(web.outcome()).toBe('v1');
+  });
+
   test('the correction of a failed restart does not release the rejected template', () => {
     const web = following(kind);
     web.release('v2');
