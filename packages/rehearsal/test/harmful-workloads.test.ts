@@ -207,3 +207,26 @@ test.each<readonly [string, readonly object[], RegExp]>([
 ])('a plan reports %s', async (_title, steps, expected) => {
   expect(linesOf(await exportedRun(state, { steps }))).toContainEqual(expect.stringMatching(expected));
 });
+
+test.each([
+  [
+    9,
+    '12',
+    'web:1',
+    [expect.stringMatching(/^failure recovered:deployment\/shop\/web .*lacks 4 of 9 pods: .*exceeded quota/)],
+  ],
+  // Only the surge exceeds this quota.
+  [9, '17', 'web:2', []],
+])(
+  'a team whose pods cannot be placed in the fork plans %i replicas with a quota of %s',
+  async (replicas, pods, image, lines) => {
+    const nodes = ['placeholder', ...[1, 2, 3, 4, 5, 6].map((number) => `node-${number}`)];
+    const steps = [
+      quota({ pods }),
+      ...nodes.map((name) => apply(object('Node', name, taint))),
+      ...change(shop.web, { 'spec/replicas': replicas, 'main/image': image }),
+    ];
+    const run = await exportedRun(state, { steps }, { nodes: [] });
+    expect(linesOf(run).filter((line) => line.includes('deployment/shop/web'))).toEqual(lines);
+  },
+);

@@ -214,14 +214,12 @@ async function runOnce(fork: Fork, request: PlanRequest, forks: PlanForks): Prom
       ? { report: measured, state: new ClusterState(fork) }
       : await forks.control();
   const caused = control === undefined ? measured : withoutExistingProblems(measured, control.report);
-  const unplaced = new Set(
-    isPlaced ? [] : caused.workloads.filter(({ pending }) => pending.length > 0).map(({ id }) => id),
-  );
+  const unplaced = isPlaced ? [] : caused.workloads.filter(({ pending }) => pending.length > 0);
   const { limitsReached, ...report } = await comparedReport({
     ...{ fork, request, original, writes: driver.objects.writes, before: control?.state ?? original },
     report: withFindings(
       caused,
-      (request.isDrill === true ? measured : caused).findings.filter(({ subject }) => !unplaced.has(subject)),
+      (request.isDrill === true ? measured : caused).findings.flatMap((each) => withoutPlacement(each, unplaced)),
     ),
     baseline: () => forks.baseline(),
     lose: (zone, moment) => forks.lose(zone, moment),
@@ -233,6 +231,17 @@ async function runOnce(fork: Fork, request: PlanRequest, forks: PlanForks): Prom
   });
   const strict = request.strict ? [...facts.notSimulated, ...limitsReached].map(strictFinding) : [];
   return { ...report, ...withFindings(report, [...own, ...strict, ...findings]), ...facts };
+}
+
+/** Where placement is not judged, a workload with pending pods fails only for the replicas that admission rejects. */
+function withoutPlacement(finding: Finding, unplaced: PlanRun['workloads']): readonly Finding[] {
+  const workload = unplaced.find(({ id }) => id === finding.subject);
+  if (workload === undefined) return [finding];
+  const { causes, desired, id, pending, readyAtEnd } = workload;
+  const lasting = pending.reduce((left, { count }) => left - count, desired - readyAtEnd);
+  const rejection = causes.find((cause) => cause.includes(' is forbidden: '));
+  if (finding.check !== 'recovered' || rejection === undefined || lasting <= 0) return [];
+  return [{ ...finding, lasting, message: `${id} lacks ${lasting} of ${desired} pods: ${rejection}` }];
 }
 
 function hasZoneFaults({ steps }: Scenario): boolean {
