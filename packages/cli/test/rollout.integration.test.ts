@@ -61,6 +61,10 @@ test('a Compose service waits at manual steps, and the commands promote and abor
     code: 1,
     stderr: expect.stringContaining('is at revision 2'),
   });
+  expect(await cluster.berth('rollout', 'abort', 'deployment/front', '-n', 'blog')).toMatchObject({
+    code: 1,
+    stderr: expect.stringMatching(/no new revision yet \(it waits for .*deployment\/web.*apply the previous template/),
+  });
   const first = await readRollout(client, web);
   expect((await rollout('promote')).stdout).toBe('deployment/web: revision 2 promoted past step 1\n');
   const { code, stdout } = await hurried(rollout('status'));

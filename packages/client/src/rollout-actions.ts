@@ -78,10 +78,14 @@ function changeSince(seen: RolloutStatus, now: RolloutStatus, action: RolloutAct
 }
 
 function refusalOf(
-  { canAbort, canary, message, phase, revision }: RolloutStatus,
+  { canAbort, canary, isHeld, message, phase, revision }: RolloutStatus,
   action: RolloutAction,
 ): string | undefined {
   if (phase === 'rolledBack') return `the rollout is already rolled back (${message})`;
+  if (isHeld) {
+    const remedy = action === 'abort' ? '; to cancel it, apply the previous template' : '';
+    return `the rollout has no new revision yet${message === undefined ? '' : ` (it waits ${message})`}${remedy}`;
+  }
   const undo = '`kubectl rollout undo` returns to the previous one';
   if (phase === 'complete') return `revision ${revision} is already rolled out${action === 'abort' ? `; ${undo}` : ''}`;
   if (action === 'abort') return canAbort ? undefined : `revision ${revision} has no automatic rollback; ${undo}`;

@@ -25,6 +25,8 @@ export interface RolloutStatus {
   /** Undefined if the rollout is complete, or has skipped the steps. */
   readonly canary: CanaryStatus | undefined;
   readonly canAbort: boolean;
+  /** Set while the template has no ReplicaSet. `revision` is then an earlier one. */
+  readonly isHeld?: true;
 }
 
 export interface CanaryStatus {
@@ -66,6 +68,7 @@ export function rolloutStatusOf(deployment: Deployment, replicaSets: readonly Re
     domain: isOpen ? domainStepOf(replicaSet) : undefined,
     canary: isOpen ? canaryStatusOf(deployment, serving) : undefined,
     canAbort: isOpen && verdict === undefined && candidate !== undefined && monitorSeconds(metadata) !== undefined,
+    ...(!isPending && current === undefined && { isHeld: true }),
   };
 }
 
