@@ -47,3 +47,22 @@ test('rebalance prints the plan, or that there is nothing to do', async () => {
   expect(await rebalance(cluster.client, terminal, {})).toBe(0);
   expect(terminal.take().out).toEqual(['no pods need to move']);
 });
+
+test.each([
+  ['grouped', {}, { schedulingGroup: { podGroupName: 'g' } }, 'PodGroup default/g, which does not exist'],
+  [
+    'alone',
+    { 'berth.dev/gang': 'g', 'berth.dev/gang-size': '2' },
+    {},
+    'the other pods of gang "default/g": it needs 2 at once',
+  ],
+])('explain says what the pod %s waits for, although it fits', async (name, annotations, group, cause) => {
+  const spec = { ...group, containers: [{ name: 'main', image: 'web' }], tolerations: [{ operator: 'Exists' }] };
+  const body = { metadata: { name, annotations }, spec };
+  await cluster.client.json({ method: 'POST', path: '/api/v1/namespaces/default/pods', body });
+  const terminal = recordingTerminal();
+  await explain(cluster.client, terminal, 'pod', name, {});
+  const { out } = terminal.take();
+  expect(out).toContain(`the pod is waiting for ${cause}`);
+  expect(out.join()).not.toContain('first in the queue');
+});

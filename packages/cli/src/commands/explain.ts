@@ -21,6 +21,7 @@ interface PodExplanation {
   readonly suggestions: readonly { readonly text: string }[];
   /** Servers of earlier releases send none of the following. */
   readonly share?: Share;
+  readonly wait?: string;
   readonly queue?: {
     readonly higherPriority: number;
     readonly older: number;
@@ -57,6 +58,7 @@ export async function explain(
   );
   const reasons = Object.entries(explanation.reasons).sort(([, left], [, right]) => right - left);
   for (const [reason, count] of reasons) terminal.line(`  ${count} x ${reason}`);
+  if (explanation.wait !== undefined) terminal.line(`the pod is ${explanation.wait}`);
   terminal.line();
   const rows = explanation.nodes.map(({ node, refusals, score, parts }) =>
     refusals.length === 0

@@ -30,10 +30,10 @@ export function placementRoutes(
     if (answered === undefined) throw notFound({ group: '', resource: 'pods' }, params.name);
     const { revision, answer } = answered;
     const suggestions = await visibleSuggestions(server, new Visibility(server, requester, 'get'), answer.suggestions);
-    const { avoided, share } = answer;
+    const { avoided, share, wait } = answer;
     const queue =
       answer.queue && (await visibleQueue(new Visibility(server, requester, 'list'), params.namespace, answer.queue));
-    return { ...params, revision, ...summarize({ ...answer, suggestions }, nodesMax), share, queue, avoided };
+    return { ...params, revision, ...summarize({ ...answer, suggestions }, nodesMax), share, queue, avoided, wait };
   });
 
   app.get<{ Params: { namespace: string; name: string } }>(

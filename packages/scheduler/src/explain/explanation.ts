@@ -40,4 +40,6 @@ export interface Explanation {
   /** Of the pod's namespace. */
   readonly share: NamespaceShare;
   readonly queue: QueuePlace | undefined;
+  /** Why the pod is not placed even where it fits: its PodGroup or other pods of its gang are missing. */
+  readonly wait?: string;
 }

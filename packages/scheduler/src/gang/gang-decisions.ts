@@ -36,11 +36,9 @@ export class GangDecisions {
     const { queue, gangs, cluster } = this.#parts;
     const waiting = this.#waiting(gang);
     gangs.parked.add(gang);
-    if (this.#present(gang) < gang.size) {
+    const message = this.waitOf(gang);
+    if (message !== undefined) {
       cluster.pods.state[first] = podState.parked;
-      const message = Number.isFinite(gang.size)
-        ? `waiting for the other pods of gang "${gang.key}": it needs ${gang.size} at once`
-        : `waiting for ${gang.key}, which does not exist`;
       sink.rejected(first, this.#rejection(first, message));
       return;
     }
@@ -64,6 +62,14 @@ export class GangDecisions {
       cluster.pods.state[pod] = podState.parked;
       sink.rejected(pod, rejection);
     }
+  }
+
+  /** Why no node is tried for the gang's pods. Undefined if it is complete. */
+  waitOf(gang: Gang): string | undefined {
+    if (this.#present(gang) >= gang.size) return undefined;
+    return Number.isFinite(gang.size)
+      ? `waiting for the other pods of gang "${gang.key}": it needs ${gang.size} at once`
+      : `waiting for ${gang.key}, which does not exist`;
   }
 
   /** Requeues rejected gangs after a change that could make them fit. */

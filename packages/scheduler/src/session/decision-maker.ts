@@ -49,6 +49,11 @@ export class DecisionMaker {
     this.#gangDecisions = new GangDecisions({ ...parts, classOf: (pod) => this.classOf(pod) });
   }
 
+  gangWaitOf(pod: PodId): string | undefined {
+    const gang = this.#parts.gangs.of(pod);
+    return gang && this.#gangDecisions.waitOf(gang);
+  }
+
   get hasWork(): boolean {
     const { queue, unschedulablePods, classes, gangs } = this.#parts;
     if (queue.length > 0) return true;

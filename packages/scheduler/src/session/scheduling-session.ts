@@ -181,7 +181,9 @@ class SchedulingSession implements Session {
       withProbe: <T>(subject: Subject, use: (podClass: PodClass) => T): T =>
         this.#classes.withProbe(this.#profileOf(subject.spec), subject, use),
     };
-    return explainPod(parts, pod, this.#decisions.classOf(pod), this.#decisions.pinOf(pod));
+    const explanation = explainPod(parts, pod, this.#decisions.classOf(pod), this.#decisions.pinOf(pod));
+    const wait = explanation.queue && this.#decisions.gangWaitOf(pod);
+    return wait === undefined ? explanation : { ...explanation, wait, queue: undefined };
   }
 
   headroom(pod: Pod | SchedulingView, replicasMax: number): Headroom {
