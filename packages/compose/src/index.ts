@@ -21,6 +21,7 @@ export {
 } from './deploy/content-versions.ts';
 export type { DeployContext, DeployingProgram, Login, ReadStack } from './deploy/deploy-context.ts';
 export { type ImageInspections, type InspectionRequest, inspectImages } from './deploy/image-inspection.ts';
+export { removals, surplusObjects, unusedContents } from './deploy/pruning-exports.ts';
 export { accountPullSecrets, type RegistryAuth, registryAuth, registryOfServer } from './deploy/registry-auth.ts';
 export { type RolledOutWorkload, rollbackOf, type ServiceState, serviceState } from './deploy/service-state.ts';
 export { convertSingleFile, type SingleFile } from './deploy/single-file.ts';
@@ -63,7 +64,6 @@ export {
   writeStack,
 } from './deploy/stack-writes.ts';
 export { type Problem, Problems, problemText } from './document/problems.ts';
-export { removals, surplusObjects, unusedContents } from './earlier-releases/pruning-exports.ts';
 export { type KeySupport, keyRows } from './keys/key-support.ts';
 export { configKeys, networkKeys, projectKeys, secretKeys, volumeKeys } from './keys/project-keys.ts';
 export { serviceKeys } from './keys/service-keys.ts';

@@ -1,11 +1,11 @@
 // Exports of 0.2.0. New code uses `stackSurplus`.
 import type { ApiObject } from '@berth/api';
 import type { Stack } from '../convert/stack.ts';
-import { isContent, isVersion } from '../deploy/content-versions.ts';
-import type { DeployContext } from '../deploy/deploy-context.ts';
-import { stackMembers } from '../deploy/stack-kinds.ts';
-import type { StackObject } from '../deploy/stack-objects.ts';
-import { planRemoval, surplusObjects as surplusMembers } from '../deploy/stack-pruning.ts';
+import { isContent, isVersion } from './content-versions.ts';
+import type { DeployContext } from './deploy-context.ts';
+import { stackMembers } from './stack-kinds.ts';
+import type { StackObject } from './stack-objects.ts';
+import { planRemoval, surplusObjects as surplusMembers } from './stack-pruning.ts';
 
 /** The objects of the stack that the file no longer has, except volumes. */
 export async function surplusObjects(context: DeployContext, stack: Stack): Promise<readonly StackObject[]> {
