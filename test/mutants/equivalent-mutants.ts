@@ -91,6 +91,7 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'rolesOfRevisions: current -> removed': 'The current revision is stable, the candidate, or barred.',
   },
   'controllers/src/config-rollout.ts': {
+    'followed: each -> true': 'Narrows the type: a rejection has a stable and a rejected revision.',
     'servedInstead: stable -> true': 'Narrows the type: a rejection needs a stable revision.',
   },
   'controllers/src/rollout/rollout-verdict.ts': {

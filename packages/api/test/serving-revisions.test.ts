@@ -2,6 +2,7 @@ import { expect, test } from 'vitest';
 import {
   type Pod,
   type ReplicaSet,
+  recordsProof,
   servingPods,
   servingRevisions,
   type WorkloadRevision,
@@ -270,4 +271,30 @@ test('a proven restart releases an abort', () => {
     'kubectl.kubernetes.io/restartedAt',
   );
   expect(roles('v3', JSON.parse(restarted)).barred).toEqual([]);
+});
+
+function dependent(dependencies: string, annotations: Readonly<Record<string, string>> = {}) {
+  const metadata = { annotations: { 'berth.dev/depends-on': dependencies } };
+  return { metadata: { uid: 'web', annotations }, spec: { template: { ...template('v3'), metadata } } };
+}
+const migrating = dependent('deployment/db, job/migrate');
+const monitored = dependent('deployment/db', { 'berth.dev/auto-rollback': 'true' });
+
+test('revisions are proven only with automatic rollback or a dependency on a Job', () => {
+  expect([monitored, migrating, dependent('deployment/db')].map(recordsProof)).toEqual([true, true, false]);
+});
+
+const deleting = { metadata: { deletionTimestamp: '2026-01-01T00:00:00Z' } };
+test.each<[string, typeof migrating, Given, string]>([
+  ['the proven one outlasts a Job', migrating, { v1: proven, v2: {}, v3: {} }, 'v1'],
+  ['it does so before the new one exists', migrating, { v1: proven }, 'v1'],
+  ['an available pod makes the new one stable', migrating, { v1: proven, v3: { size: 1 } }, 'v3'],
+  ['a deleted one is not stable', migrating, { v1: { ...proven, ...deleting }, v3: {} }, 'v3'],
+  ['a rejected one is not stable', monitored, { v1: { ...proven, ...failed }, v3: {} }, 'v3'],
+  ['a proof counts only with a Job', dependent('deployment/db'), { v1: proven, v3: {} }, 'v3'],
+])('while no earlier revision runs, %s', (_title, workload, given, stable) => {
+  const revisions = sets(given).map((set) =>
+    set.metadata.name === 'v3' ? { ...set, spec: { ...set.spec, ...workload.spec } } : set,
+  );
+  expect(servingRevisions(workload, revisions).stable?.metadata.name).toBe(stable);
 });

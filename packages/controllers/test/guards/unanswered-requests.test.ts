@@ -102,3 +102,14 @@ test('failed requests do not reverse an undo whose old pods are gone', () => {
   running.release('web', 'v1');
   expect(outcome(running, 30)).toBe('v1 complete');
 });
+
+test('failed requests reverse an undo whose old pods answer well', () => {
+  const running = new RunningWorkloads('Deployment');
+  running.create('web', { annotations: monitored });
+  running.release('web', 'v2');
+  expect(outcome(running, 30)).toBe(complete);
+  running.traffic = (pod) => (imageOf(pod) === 'v1' ? counts(50, 50, { errors: 50 }) : healthy);
+  running.release('web', 'v1');
+  running.pass(30);
+  expect(running.serving('web')).toEqual(['v2', 'v2', 'v2']);
+});

@@ -190,3 +190,17 @@ test('a report fails a rollout, and a minority of failing pods does so after the
     'the report orders is critical: none',
   ]);
 });
+
+test('no rollout is announced for an aborted template, or for a restart that is complete', () => {
+  const web = following('Deployment');
+  const announced = () => web.cluster.events.filter(({ reason }) => reason === 'ConfigurationChanged').length;
+  web.release('v2', ['shared', 'new']);
+  web.reject('Aborted');
+  web.configure('new', 'changed');
+  expect(announced()).toBe(0);
+  web.release('v1');
+  web.configure('shared', 'changed');
+  expect([web.outcome(), announced()]).toEqual(['v1 restarted', 1]);
+  web.release('v2', ['shared', 'new']);
+  expect([web.outcome(), announced()]).toEqual(['v1 restarted', 1]);
+});
