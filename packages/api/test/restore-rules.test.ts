@@ -1,6 +1,7 @@
 import { hash } from 'node:crypto';
 import { expect, test } from 'vitest';
 import {
+  ApiFailure,
   awaitedOwners,
   type ComparedObject,
   configuresSource,
@@ -9,6 +10,7 @@ import {
   kinds,
   mergedOwners,
   plainRestoration,
+  type RestoreClient,
   replicaWarnings,
   restoreObstacle,
   seededUid,
@@ -165,13 +167,41 @@ test.each([
   [{ spec: { replicas: 2 }, status: { replicas: 3 } }, 'Retain'],
   [{ spec: { replicas: 2, ordinals: { start: 1 } } }, 'Retain'],
   [{ spec: { replicas: 2 } }, 'Delete'],
-])('a StatefulSet with %j that is restored to two replicas gets whenScaled: %s', (present, whenScaled) => {
+])('a StatefulSet with %j that is restored to two replicas gets whenScaled: %s', async (present, whenScaled) => {
   const set = (fields: object) => core('StatefulSet', { apiVersion: 'apps/v1', ...fields });
   const past = set({ spec: { replicas: 2, persistentVolumeClaimRetentionPolicy: { whenScaled: 'Delete' } } });
-  const { desired, note } = plainRestoration({ path: '', past, present: set(present) });
+  const { desired, note } = await plainRestoration(clientWith([]), { path: '', past, present: set(present) });
   expect(desired['spec']).toEqual({ replicas: 2, persistentVolumeClaimRetentionPolicy: { whenScaled } });
   expect(note === undefined).toBe(whenScaled === 'Delete');
 });
+
+function clientWith(pods: readonly string[] | Error): RestoreClient {
+  const json = async () =>
+    pods instanceof Error ? Promise.reject(pods) : { items: pods.map((name) => ({ metadata: { name } })) };
+  return { json } as unknown as RestoreClient;
+}
+
+function recreatedSet(pods: readonly string[] | Error) {
+  const spec = { replicas: 2, ordinals: { start: 1 }, persistentVolumeClaimRetentionPolicy: { whenScaled: 'Delete' } };
+  const past = core('StatefulSet', { apiVersion: 'apps/v1', spec });
+  return plainRestoration(clientWith(pods), { path: '', past, present: undefined });
+}
+
+test.each([
+  [['shop-1', 'shop-2', 'shop-db-3', 'shop'], 'Delete'],
+  [['shop-1', 'shop-3'], 'Retain'],
+  [['shop-0'], 'Retain'],
+  [new ApiFailure(403, 'Forbidden', ''), 'Retain'],
+])('a deleted StatefulSet that finds the pods %j gets whenScaled: %s', async (pods, whenScaled) => {
+  expect(await recreatedSet(pods)).toHaveProperty('desired.spec.persistentVolumeClaimRetentionPolicy', { whenScaled });
+});
+
+test.each([new ApiFailure(500, 'InternalError', ''), Object.assign(new Error(), { code: 403 })])(
+  'a deleted StatefulSet is not restored if the list of pods fails',
+  async (error) => {
+    await expect(recreatedSet(error)).rejects.toBe(error);
+  },
+);
 
 const volume = (policy: string, uid: string) => ({ persistentVolumeReclaimPolicy: policy, claimRef: { uid } });
 
@@ -181,13 +211,21 @@ test.each([
   ['PersistentVolume', volume('Delete', 'a'), volume('Delete', 'a'), undefined],
   ['PersistentVolume', volume('Retain', 'a'), volume('Delete', 'a'), undefined],
   ['PersistentVolume', volume('Retain', 'a'), volume('Retain', 'b'), undefined],
+  ['PersistentVolume', volume('Delete', 'a'), undefined, volume('Retain', 'a')],
+  ['VolumeSnapshotContent', { deletionPolicy: 'Delete' }, undefined, { deletionPolicy: 'Retain' }],
   ['StatefulSet', { replicas: 1 }, { replicas: 2 }, undefined],
   ['VolumeSnapshotContent', { deletionPolicy: 'Delete' }, { deletionPolicy: 'Retain' }, { deletionPolicy: 'Retain' }],
   ['BackupSchedule', { keep: { last: 3 } }, { keep: { last: 1, weekly: 4 } }, { keep: { last: 3, weekly: 4 } }],
   ['BackupSchedule', { keep: { last: 3 } }, { keep: { last: 3 } }, undefined],
-])('restoring a %s to %j from %j deletes no data', (kind, past, present, amended) => {
-  const objects = { past: core(kind, { spec: past }), present: core(kind, { spec: present }) };
-  const { desired, note } = plainRestoration({ path: '', ...objects });
+])('restoring a %s to %j from %j deletes no data', async (kind, past, present, amended) => {
+  const objects = { past: core(kind, { spec: past }), present: present && core(kind, { spec: present }) };
+  const { desired, note } = await plainRestoration(clientWith([]), { path: '', ...objects });
   expect(desired['spec']).toEqual(amended ?? past);
   expect(note === undefined).toBe(amended === undefined);
+});
+
+test('a deleted schedule is restored with a warning about its retention', async () => {
+  const past = core('BackupSchedule', { spec: { keep: { last: 1 } } });
+  const { note } = await plainRestoration(clientWith([]), { path: '', past, present: undefined });
+  expect(note).toContain('removes its backups beyond the retention {"last":1}');
 });

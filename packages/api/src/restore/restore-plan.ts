@@ -41,10 +41,13 @@ export function wouldBeRetaken(object: ComparedObject): boolean {
 }
 
 /** Writes the past state, except where that would delete data. */
-export function plainRestoration(object: Pick<Restoration, 'path' | 'past' | 'present'>): Restoration {
+export async function plainRestoration(
+  client: RestoreClient,
+  object: Pick<Restoration, 'path' | 'past' | 'present'>,
+): Promise<Restoration> {
   const { past, present } = object;
   const desired = present === undefined ? forCreation(past) : forUpdate(past, present);
-  const amendment = present && dataKeepingAmendment(desired, present);
+  const amendment = await dataKeepingAmendment(client, desired, present);
   if (amendment === undefined) return { ...object, desired };
   return { ...object, desired: withSpec(desired, amendment.fields), note: amendment.note };
 }
@@ -56,7 +59,7 @@ export async function planRestoration(
   { at, rerunJobs }: { readonly at?: string; readonly rerunJobs?: boolean } = {},
 ): Promise<Restoration> {
   const { past, present } = object;
-  const plain = plainRestoration(object);
+  const plain = await plainRestoration(client, object);
   if (present !== undefined && hasRestoredStatus(past) && !deepEqual(past['status'], present['status']))
     return {
       ...plain,

@@ -256,7 +256,7 @@ async function plan(
     const isResumed = present !== undefined && isIncomplete(past, present);
     found.push({ past, present, target });
     if (present === undefined || replace) {
-      const plain = plainRestoration({ past, path, present });
+      const plain = await plainRestoration(client, { past, path, present });
       add(result, { ...(await planned(client, plain, source, saved)), target }, source);
     } else if (!isResumed) {
       if (claim !== undefined)
