@@ -298,6 +298,21 @@ test('a new namespace with an old name sees no backup of its predecessor', async
   ).toEqual(['all']);
 });
 
+test('a deleted claim that a pod still uses is backed up, and can be restored', async () => {
+  const namespace = 'rescue';
+  await post('/api/v1/namespaces', { metadata: { name: namespace } });
+  await nodes.claimWithData(admin, namespace, 'data', 'only copy');
+  const volumes = [{ name: 'v', persistentVolumeClaim: { claimName: 'data' } }];
+  const spec = { nodeName: 'old-node', containers: [{ name: 'db', image: 'db' }], volumes };
+  await post(`/api/v1/namespaces/${namespace}/pods`, { metadata: { name: 'db' }, spec });
+  await admin.json({ method: 'DELETE', path: claimPath('data', namespace) });
+  expect(await create(admin, terminal, realWorld, 'rescue', { ...cluster, namespace })).toBe(0);
+  await restore(admin, 'rescue', { namespace, claim: 'data', as: 'copy', wait: false });
+  await nodes.bind(admin, 'old-node', namespace, 'copy');
+  await until(async () => !('berth.dev/restore-from' in (await annotationsOf(claimPath('copy', namespace)))), 100);
+  expect(await rowsIn(await nodes.directoryOf(admin, namespace, 'copy'))).toBe('only copy');
+});
+
 test('the whole cluster is restored under another name, and its claims are filled on a new node', async () => {
   await servers.stop('s1');
   await nodes.stopAgent('old-node');

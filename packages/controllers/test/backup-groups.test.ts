@@ -8,11 +8,11 @@ const volumes = ['data-db-0', 'wal-db-0'].map((name) => ({ name, persistentVolum
 const template = { spec: { containers: [], volumes } };
 
 /** The claims that are captured together, in a namespace with one object. */
-function groupsWith(resource: string, object: object): readonly string[] {
+function groupsWith(resource: string, object: object, claimMetadata: object = {}): readonly string[] {
   const cluster = new FakeCluster();
   for (const name of claims) {
     const claim = cluster.create('persistentvolumeclaims', {
-      metadata: { name, namespace: 'shop' },
+      metadata: { name, namespace: 'shop', ...claimMetadata },
       spec: { volumeName: name },
     });
     const csi = { driver: 'folder.berth.dev', volumeHandle: name, volumeAttributes: { node: 'n1' } };
@@ -43,4 +43,13 @@ test('the claims of each ordinal are captured together while its pod is absent',
   const volumeClaimTemplates = ['data', 'wal'].map((name) => ({ metadata: { name } }));
   const spec = { template: { spec: { containers: [] } }, volumeClaimTemplates };
   expect(groupsWith(resources.statefulSets.resource, { spec })).toEqual(['data-db-0 wal-db-0', 'data-db-1 wal-db-1']);
+});
+
+test('deleted claims are captured only while a pod keeps using them', () => {
+  const deleted = { deletionTimestamp: '2026-01-01T00:00:00Z', finalizers: ['kubernetes.io/pvc-protection'] };
+  const spec = { ...template.spec, nodeName: 'n1' };
+  const metadata = { name: 'db', namespace: 'shop', ...deleted };
+  expect(groupsWith('pods', { spec }, deleted)).toEqual(['data-db-0 wal-db-0']);
+  for (const pod of [template, { spec, metadata }, { spec, status: { phase: 'Failed' } }])
+    expect(groupsWith('pods', pod, deleted)).toEqual([]);
 });

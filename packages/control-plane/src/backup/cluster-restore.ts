@@ -24,6 +24,7 @@ import { signedSource } from './backup-contents.ts';
 import { missingImageText } from './backup-images.ts';
 import { restoredImage } from './image-restore.ts';
 import type { OpenedTarget } from './opened-target.ts';
+import { withoutDeletion } from './saved-objects.ts';
 
 export interface ClusterRestore {
   /** As the user has named it now. */
@@ -122,7 +123,12 @@ function unbindClaims(state: StateChanges, restore: ClusterRestore, targetName: 
       note(`volume ${volume.metadata.name} had no claim, so it is not in the backup`);
       continue;
     }
-    if (claim.metadata.deletionTimestamp !== undefined || isEphemeral(claim)) {
+    const isDeleted = claim.metadata.deletionTimestamp !== undefined;
+    if (isDeleted && !isEphemeral(claim))
+      note(
+        `claim ${namespace}/${name} was being deleted, ${saved ? 'but is restored with its data' : 'and its data is not in this backup'}`,
+      );
+    if ((isDeleted && saved === undefined) || isEphemeral(claim)) {
       state.delete(resources.persistentVolumeClaims, claim);
       continue;
     }
@@ -143,7 +149,7 @@ function unbindClaims(state: StateChanges, restore: ClusterRestore, targetName: 
     const { volumeName: _volumeName, ...spec } = claim.spec ?? {};
     state.put(resources.persistentVolumeClaims, {
       ...claim,
-      metadata: { ...claim.metadata, annotations },
+      metadata: { ...withoutDeletion(claim).metadata, annotations },
       spec,
       status: { phase: 'Pending' },
     });

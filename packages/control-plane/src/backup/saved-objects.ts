@@ -1,6 +1,6 @@
 import { cp, mkdir, writeFile } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
-import { type Backup, type BackupVolume, resources } from '@berth/api';
+import { type ApiObject, type Backup, type BackupVolume, resources } from '@berth/api';
 import { expectedVolumes } from '@berth/controllers';
 import { contentDirectory, contentFiles, type Manifest, type SavedObjects } from './backup-catalog.ts';
 import type { BackupContext, BackupDependencies } from './backup-context.ts';
@@ -29,15 +29,26 @@ export async function saveObjects(context: BackupContext, { metadata, spec }: Ba
     const { name, uid } = namespace.metadata;
     if (spec.scope !== 'Cluster' && name !== metadata.namespace) continue;
     namespaces[name] = uid;
-    volumes.push(...expectedVolumes(dependencies.cache, name));
+    const expected = expectedVolumes(dependencies.cache, name);
+    const uids = new Set(expected.map(({ claimUid }) => claimUid));
+    const objects = objectsIn(dependencies, name).map((each) =>
+      uids.has(each.metadata.uid ?? '') ? withoutDeletion(each) : each,
+    );
+    volumes.push(...expected);
     images.push(...usedImages(context, name, uid));
     await writeJson(
       join(directory, contentFiles.objects(name)),
-      await withStatusSignature(dependencies, { namespace, objects: objectsIn(dependencies, name) }),
+      await withStatusSignature(dependencies, { namespace, objects }),
     );
   }
   const kept = cleanup.move();
   return { directory, namespaces, volumes, images, [Symbol.asyncDispose]: () => kept.disposeAsync() };
+}
+
+/** A claim whose data is in a backup is restored, also if it was being deleted. */
+export function withoutDeletion<T extends ApiObject>(claim: T): T {
+  const { deletionGracePeriodSeconds: _seconds, deletionTimestamp: _time, ...metadata } = claim.metadata;
+  return { ...claim, metadata };
 }
 
 /** The keys are copied after the state, so that they include every key that it needs. */

@@ -161,3 +161,12 @@ test.each([true, false])('with keepsNodes %s, an image lists only the copies tha
 test('a finished Backup stays', () => {
   expect(restored({ backups: [{ spec: {}, status: { phase: 'Completed' } }] }).result('backups')).toBe('kept');
 });
+
+test('a claim that was being deleted is restored if its data is in the backup, and is named in either case', () => {
+  const { notes, result } = restored(bound(deleted), { saved: 'x' });
+  expect(result('persistentVolumeClaims')).toEqual(unbound);
+  expect(result('persistentVolumeClaims')).not.toHaveProperty('metadata.deletionTimestamp');
+  expect(notes).toEqual([expect.stringContaining('is restored with its data')]);
+  expect(restored(bound(deleted)).notes).toEqual([expect.stringContaining('not in this backup')]);
+  expect(restored(bound({ ...deleted, ...ownedBy('Pod') })).notes).toEqual([]);
+});

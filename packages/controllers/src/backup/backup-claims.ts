@@ -3,11 +3,13 @@ import {
   type BackupVolume,
   backupExcludeAnnotation,
   directoryCreatedAnnotation,
+  isFinalPhase,
   type LocalVolumeLocation,
   localVolumeLocation,
   type PersistentVolume,
   type PersistentVolumeClaim,
   type PodSpec,
+  podClaims,
   type RestoreSource,
   resources,
   restoreFromAnnotation,
@@ -31,16 +33,31 @@ function localClaim(view: Objects, claim: Stored<PersistentVolumeClaim>): LocalC
   return location && volume.spec?.claimRef?.uid === claim.metadata.uid ? { ...location, claim, volume } : undefined;
 }
 
-function isCovered({
-  metadata: { annotations, deletionTimestamp, ownerReferences = [] },
-}: PersistentVolumeClaim): boolean {
+function isCovered({ metadata: { annotations, ownerReferences = [] } }: PersistentVolumeClaim): boolean {
   const isEphemeral = ownerReferences.some(({ controller, kind }) => kind === 'Pod' && controller === true);
-  return !isEphemeral && deletionTimestamp === undefined && annotations?.[backupExcludeAnnotation] !== 'true';
+  return !isEphemeral && annotations?.[backupExcludeAnnotation] !== 'true';
+}
+
+/** A claim that was deleted by mistake stays in use for as long as its pod runs. */
+function isLeaving(
+  view: Objects,
+  { metadata: { deletionTimestamp, name, namespace } }: PersistentVolumeClaim,
+): boolean {
+  if (deletionTimestamp === undefined) return false;
+  return !view
+    .of(resources.pods)
+    .list(namespace)
+    .filter(
+      ({ metadata, spec, status }) => spec.nodeName && !metadata.deletionTimestamp && !isFinalPhase(status?.phase),
+    )
+    .some((pod) => podClaims(pod).some((each) => each.name === name));
 }
 
 /** The data in another backup that a claim waits for, unless backups leave the claim out. */
 export function awaitedSource(claim: PersistentVolumeClaim): RestoreSource | undefined {
-  return isCovered(claim) ? restoreSourceOf(claim.metadata.annotations?.[restoreFromAnnotation]) : undefined;
+  return isCovered(claim) && claim.metadata.deletionTimestamp === undefined
+    ? restoreSourceOf(claim.metadata.annotations?.[restoreFromAnnotation])
+    : undefined;
 }
 
 /** The claims without whose data a backup of the namespace is not complete. */
@@ -71,7 +88,7 @@ export function claimsToBackUp(view: Objects, namespace: string): readonly Local
   return view
     .of(resources.persistentVolumeClaims)
     .list(namespace)
-    .filter(isCovered)
+    .filter((claim) => isCovered(claim) && !isLeaving(view, claim))
     .flatMap((claim) => localClaim(view, claim) ?? [])
     .filter(({ volume }) => volume.metadata.annotations?.[directoryCreatedAnnotation] !== undefined);
 }
