@@ -45,7 +45,10 @@ function* keepVolumes(state: StateChanges, deletions: PendingDeletions, nowMs: n
         metadata.deletionTimestamp === undefined
           ? policyCommand('pv', metadata.name, 'persistentVolumeReclaimPolicy')
           : removalText(nodeName, directory ?? spec.csi?.volumeHandle);
-      yield retainedText(`volume ${metadata.name}${claim}`, rest);
+      const reuse = metadata.deletionTimestamp
+        ? ''
+        : ' To use it when its claim is gone, remove its spec.claimRef.uid, and create the claim again.';
+      yield retainedText(`volume ${metadata.name}${claim}`, rest, reuse);
     }
     if (volume !== stored) state.put(resources.persistentVolumes, volume);
   }
@@ -68,8 +71,8 @@ function* keepSnapshots(state: StateChanges, deletions: PendingDeletions): Gener
   }
 }
 
-function retainedText(subject: string, rest: string): string {
-  return `${subject} was about to be deleted, and now has the policy Retain. If its data is no longer needed, ${rest}`;
+function retainedText(subject: string, rest: string, reuse: string = ''): string {
+  return `${subject} was about to be deleted, and now has the policy Retain.${reuse} If its data is no longer needed, ${rest}`;
 }
 
 function policyCommand(resource: string, name: string, field: string): string {
@@ -111,7 +114,7 @@ function* abortRestores(state: StateChanges): Generator<string> {
       phase === 'Committing' && states.some((each) => locations.some((at) => isSameLocation(each, at)));
     if (isRestoreFinished(restore) || phase === 'Aborting' || !replaces || hasSwitched) continue;
     const message =
-      'it was cancelled by a recovery of the cluster: if you still need it, run "berth backup restore" again';
+      'a recovery of the cluster cancelled the restore: if you still need it, run "berth backup restore" again';
     const claims = states.map((each) => ({ ...each, step: 'Discarding' as const }));
     state.put(resources.restores, { ...restore, status: { ...restore.status, phase: 'Aborting', message, claims } });
     yield `restore ${objectKey(restore.metadata)} was not finished, and ${message}`;

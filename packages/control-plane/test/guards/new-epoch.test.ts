@@ -128,6 +128,8 @@ test("a StatefulSet's claim is not ephemeral if its template has the name of the
 
 test('a deleted volume without a claim is retained', () => {
   expect(begin(volume({ claimRef: undefined }, deleted)).notes).toMatch(/^volume pv was about to be deleted/);
+  expect(begin(volume({}, deleted)).notes).not.toContain('spec.claimRef.uid');
+  expect(begin(volume({})).notes).toContain('remove its spec.claimRef.uid');
 });
 
 test('a node is no longer asked to remove a directory', () => {
