@@ -7,9 +7,12 @@ import {
   volumeLock,
   withDirectoryFinding,
   withImage,
+  withStandbyInventory,
+  withVolumeCopies,
   withVolumeHistory,
 } from '@berth/api';
 import { beforeEach, describe, expect, test } from 'vitest';
+import { waitForNode } from '../src/volume/claim-wait.ts';
 import { CopyingCluster, nodeNames } from './copying-cluster.ts';
 
 let cluster: CopyingCluster;
@@ -81,6 +84,8 @@ describe('a lost standby copy', () => {
       expected,
       undefined,
     ]);
+    report('a1', { state: 'used', directory: 'other', generation: 1 }, 'wal');
+    expect(volumeLock(cluster.volume('wal'))).toContain('latest data');
   });
 });
 
@@ -177,7 +182,7 @@ describe('a record from a switch that the stored volume does not know', () => {
     cluster.switchOff('a1');
     cluster.run(60);
     expect([podNode(), cluster.nodeOf(), history().conflict?.newer]).toEqual([undefined, 'a1', newer]);
-    expect(volumeLock(cluster.volume())).toContain('does not have its latest data');
+    expect(volumeLock(cluster.volume())).toContain('may not have its latest data');
     cluster.annotate({ 'move-to': undefined });
     cluster.setReachable('a1', true);
     cluster.nodes.get('b1')?.disk.set(newer.directory, 500);
@@ -198,8 +203,45 @@ describe('a record from a switch that the stored volume does not know', () => {
     });
     for (const generation of generations) report('c1', { state: 'used', generation });
     expect([new Set(generations).size, history().conflict]).toEqual([10, undefined]);
-    report('c1', { state: 'used', generation: history().generation - 1 });
-    expect(history().conflict?.newer?.nodeName).toBe('c1');
+    report('a2', { state: 'used', generation: history().generation - 1 });
+    expect(history().conflict?.newer?.nodeName).toBe('a2');
+  });
+
+  const claim = () => cluster.of(resources.persistentVolumeClaims).get('default/data') ?? expect.unreachable();
+  const advice = () => waitForNode(claim(), cluster.volume(), cluster)?.outlook;
+
+  test.each([
+    ['a1', -1, undefined],
+    ['a1', 0, undefined],
+    ['a1', 1, expect.stringMatching(/adopt other .* continues with the latest data/)],
+    ['c1', -1, expect.stringMatching(/--node b1 .* keeps the present data, .*adopt other .* before the recovery/)],
+  ])('after a failover from a1, on %s and %i ms later', (nodeName, laterMs, expected) => {
+    cluster.switchOff('a1');
+    cluster.run(60);
+    report(nodeName, { state: 'used', directory: 'other', generation: history().generation + laterMs });
+    cluster.run(5);
+    expect([advice(), podNode()]).toEqual([expected, expected ? undefined : 'b1']);
+  });
+
+  test('is a conflict after a failover that a recovered state has repeated', () => {
+    cluster.switchOff('a1');
+    cluster.edit('persistentvolumes', 'pv-data', (volume) => {
+      const { standby } = volumeCopiesOf(volume);
+      return withStandbyInventory(
+        withVolumeCopies(volume, { standby: standby && { ...standby, isFailingOver: true } }),
+        0,
+      );
+    });
+    cluster.run(60);
+    report('a1', { state: 'used', directory: 'other', generation: 1 });
+    expect([cluster.nodeOf(), history().conflict?.generation]).toEqual(['b1', 1]);
+  });
+
+  test('says what a requested adoption waits for', () => {
+    report('c1', { state: 'used', generation: 1 });
+    const adoption = { nodeName: 'c1', directory: 'other' };
+    cluster.edit('persistentvolumes', 'pv-data', (volume) => withVolumeHistory(volume, { ...history(), adoption }));
+    expect(advice()).toContain('berth node remove a1');
   });
 });
 

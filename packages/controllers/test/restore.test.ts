@@ -106,7 +106,7 @@ describe('a Restore', () => {
       cluster.run();
     }
     expect([contents(), cluster.status()?.phase, cluster.locked()]).toEqual([...unchanged, 'Failed', []]);
-    expect(cluster.status()?.message).toContain('does not have its latest data');
+    expect(cluster.status()?.message).toContain('may not have its latest data');
   });
 
   test('waits for a move, and restores into the new directory', () => {

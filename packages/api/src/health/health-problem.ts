@@ -265,7 +265,7 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
     'Ask an administrator to check the node, and to look for the data with "berth volume list". If the data is lost, fail over to a standby copy, run "berth backup restore --replace", or delete the claim.',
   ),
   VolumeOutdated: critical(
-    'A node reports that the directory of a local volume does not have its latest data.',
+    'A node reports that the directory of a local volume may not have its latest data.',
     'Ask an administrator to choose a directory with "berth volume adopt --replace", which keeps the other one.',
   ),
   VolumeRestoreFailed: warning(

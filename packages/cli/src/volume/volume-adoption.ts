@@ -13,6 +13,7 @@ import {
   type PersistentVolumeClaim,
   supports,
   type VolumeDirectory,
+  volumeCopiesOf,
   volumeHistoryOf,
   volumeLock,
   withVolumeHistory,
@@ -100,7 +101,10 @@ async function switchVolume(
   const path = `/api/v1/persistentvolumes/${name}`;
   const body = withVolumeHistory(volume, { ...volumeHistoryOf(volume), adoption });
   let current = await client.json<PersistentVolume>({ method: 'PUT', path, body });
-  terminal.line(`stopping the pods of volume ${name} on ${before.nodeName}`);
+  terminal.line(
+    `stopping the pods of volume ${name} on ${before.nodeName}; if that node is lost, run "berth node remove ${before.nodeName}"`,
+  );
+  const { complete, nodeName = '' } = volumeCopiesOf(current).standby ?? {};
   for (let waitedMs = 0; volumeHistoryOf(current).adoption !== undefined; waitedMs += pollMs) {
     if (waitedMs >= switchTimeoutMs)
       throw new Error(
@@ -112,7 +116,9 @@ async function switchVolume(
   if (!isSameLocation(adoption, localVolumeLocation(current)))
     throw new Error(`volume ${name} was not switched: the node was removed, or another directory was adopted`);
   terminal.line(`${directory} on ${adoption.nodeName} is now volume ${name}`);
-  if (!isSameLocation(adoption, before)) terminal.line(`the data in ${before.directory} on ${before.nodeName} is kept`);
+  if (!isSameLocation(adoption, before)) terminal.line(`any data in ${before.directory} on ${before.nodeName} is kept`);
+  if (complete && !complete.isLost && complete.directory !== directory)
+    terminal.line(`the standby copy ${complete.directory} on ${nodeName} is kept as an orphan`);
   return 0;
 }
 

@@ -52,7 +52,10 @@ function adoptionWrites(own: ClaimedVolume, view: View, now: Now): readonly Writ
   const node = view.of(nodes).get(adoption.nodeName);
   if (node === undefined) return [copiesWrite(withVolumeHistory(volume, history), {})];
   // The copies have other data than the adopted directory. Nodes keep those that pods have used.
-  const obsolete = copyLocations(copies).filter((each) => !isSameLocation(each, adoption));
+  // The complete standby copy becomes an orphan, because the volume's directory may be lost.
+  const obsolete = copyLocations(copies).filter(
+    (each) => !isSameLocation(each, adoption) && each.directory !== copies.standby?.complete?.directory,
+  );
   const message = `switched from ${location.directory} on node ${location.nodeName} to ${adoption.directory} on node ${adoption.nodeName}`;
   return [
     copiesWrite(

@@ -171,7 +171,7 @@ const formerMax = 8;
 interface VolumeSwitch {
   readonly directory: string;
   /** After a `replacement`, the previous directory expires. */
-  readonly cause: 'adoption' | 'copy' | 'replacement';
+  readonly cause: 'adoption' | 'copy' | 'failover' | 'replacement';
 }
 
 /** The volume with another valid copy. Every switch begins a generation, by which nodes recognize an outdated state. */
@@ -179,7 +179,8 @@ export function relocated(before: Volume, node: Stored<Node>, { cause, directory
   const { conflict, former: earlier = [], generation: last, settled = 0 } = volumeHistoryOf(before);
   const generation = Math.max(Math.floor(now.wallMs), last + 1, (conflict?.generation ?? 0) + 1);
   const left = localVolumeLocation(before);
-  const all = [...earlier, ...(left ? [{ ...left, generation, isReplaced: cause === 'replacement' }] : [])];
+  const marks = { isReplaced: cause === 'replacement', ...(cause === 'failover' && { isFailedOver: true }) };
+  const all = [...earlier, ...(left ? [{ ...left, generation, ...marks }] : [])];
   const former = all
     .filter((each) => !isSameLocation(each, { nodeName: node.metadata.name, directory }))
     .slice(-formerMax);

@@ -224,9 +224,11 @@ function endWrites({ claim, copies, location, volume }: ClaimedVolume, view: Vie
   const unused = standbyLocations(standby).filter(({ directory }) => directory !== complete.directory);
   const obsolete = [...(copies.obsolete ?? []), ...unused];
   const event = { about: claim, type: 'Warning', reason: 'VolumeFailedOver', message } as const;
+  // The data on the old node still counts if the copy is lost, or if a recovered state repeats the failover.
+  const cause = complete.isLost || standby.inventory ? 'copy' : 'failover';
   return [
     copiesWrite(
-      relocated(volume, node, { directory: complete.directory, cause: 'copy' }, now),
+      relocated(volume, node, { directory: complete.directory, cause }, now),
       { standby: undefined, obsolete },
       event,
     ),

@@ -62,16 +62,24 @@ export function waitForNode(claim: Claim, volume: Stored<PersistentVolume>, view
 }
 
 function waitForAdoption({ metadata }: Claim, present: CopyLocation, volume: PersistentVolume): Wait | undefined {
-  const { conflict } = volumeHistoryOf(volume);
+  const { adoption, conflict, generation } = volumeHistoryOf(volume);
   if (conflict === undefined) return undefined;
   const command = ({ directory, nodeName }: CopyLocation): string =>
     `\`berth volume adopt ${directory} --node ${nodeName} --claim ${metadata.name} -n ${metadata.namespace} --replace\``;
+  const { newer } = conflict;
+  // The volume has switched again since that generation, so both directories can have writes.
+  const hasDiverged = conflict.generation < generation;
+  const choice = !newer
+    ? `start all nodes, and look for that data with \`berth volume list\`; if it is lost, ${command(present)} continues without it`
+    : hasDiverged
+      ? `${command(present)} keeps the present data, and ${command(newer)} returns to the data from before the recovery`
+      : `${command(newer)} continues with the latest data`;
   return {
     reason: 'DirectoryOutdated',
-    what: `for an administrator, because the directory ${present.directory} on node ${present.nodeName} does not have the volume's latest data`,
-    outlook: conflict.newer
-      ? `${command(conflict.newer)} continues with the latest data`
-      : `start all nodes, and look for that data with \`berth volume list\`; if it is lost, ${command(present)} continues without it`,
+    what: `for an administrator, because the directory ${present.directory} on node ${present.nodeName} ${hasDiverged ? 'may lack data from before a recovery' : "does not have the volume's latest data"}`,
+    outlook: adoption
+      ? `the requested adoption waits for the pods to stop: if their node is permanently lost, run \`berth node remove ${present.nodeName}\``
+      : choice,
   };
 }
 

@@ -55,3 +55,8 @@ test('the copies are discarded, except the adopted one', () => {
   const { copies } = planned({ adoption }, undefined, { copies: { standby } });
   expect(copies).toEqual({ obsolete: [{ nodeName: 'b', directory: 'spare' }] });
 });
+
+test('the complete standby copy stays as an orphan, because it may be the only one with the latest data', () => {
+  const standby = { nodeName: 'b', spare: 'copy', complete: { directory: 'latest', asOfMs: 0 } };
+  expect(planned({ adoption }, undefined, { copies: { standby } }).copies).toEqual({});
+});

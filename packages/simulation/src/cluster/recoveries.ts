@@ -148,6 +148,7 @@ export class Recoveries {
       node.start();
     }
     await this.#settle('after the recovery', server);
+    loss?.checkReturn();
   }
 
   async #returnOthers(server: ServerHost, { downMs, reboots }: Planned): Promise<void> {

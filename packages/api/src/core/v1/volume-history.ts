@@ -27,8 +27,14 @@ export interface VolumeHistory {
   readonly settled?: number;
   /** The last switch was to a copy that Berth had made, and not to a directory that a user chose. */
   readonly isCopy?: boolean;
-  /** The latest directories that the volume has left, and when. `isReplaced`: a user asked to replace the data. */
-  readonly former?: readonly (CopyLocation & { readonly generation: number; readonly isReplaced?: boolean })[];
+  /** The latest directories that the volume has left, and when. */
+  readonly former?: readonly (CopyLocation & {
+    readonly generation: number;
+    /** A user asked to replace the data. */
+    readonly isReplaced?: boolean;
+    /** A failover gave up the writes on this node, in whichever directory they were. */
+    readonly isFailedOver?: boolean;
+  })[];
   readonly conflict?: VolumeConflict;
   /** An administrator's request to switch to this directory. */
   readonly adoption?: CopyLocation;
@@ -49,7 +55,7 @@ export function withVolumeHistory<T extends Annotated>(volume: T, history: Volum
 export function historyLock(volume: Annotated): string | undefined {
   const { adoption, conflict } = volumeHistoryOf(volume);
   if (adoption !== undefined) return `is switching to the directory ${adoption.directory} on node ${adoption.nodeName}`;
-  return conflict && 'names a directory that does not have its latest data (see "berth status")';
+  return conflict && 'names a directory that may not have its latest data (see "berth status")';
 }
 
 export function isSameLocation(a: CopyLocation, b: CopyLocation | undefined): boolean {

@@ -79,8 +79,9 @@ export function directoryRoles(stored: PersistentVolume): readonly (CopyLocation
   // Replaced data starts to expire only when its replacement is in place.
   const isSettled = annotations?.[restoringAnnotation] === undefined && conflict === undefined;
   return [
-    ...former.map(({ generation, isReplaced = false, ...location }) => ({
-      ...location,
+    ...former.map(({ directory, generation, isReplaced = false, nodeName }) => ({
+      nodeName,
+      directory,
       role: { kind: 'former', volume, generation, isReplaced: isReplaced && isSettled } as const,
     })),
     ...(complete
@@ -159,7 +160,10 @@ export function withDirectoryFinding<T extends PersistentVolume>(
     const isCurrent = generation === stored && isSameLocation(location, localVolumeLocation(volume));
     return isCurrent && conflict === undefined ? withConflict(volume, { generation }) : volume;
   }
-  if ((isOwn && generation <= settled) || former.some((each) => each.generation === generation)) return volume;
+  const isExplained = former.some((each) =>
+    each.isFailedOver && each.nodeName === nodeName ? generation <= each.generation : generation === each.generation,
+  );
+  if ((isOwn && generation <= settled) || isExplained) return volume;
   const newer = state === 'used' && { newer: location };
   const namesDirectory = newer && generation === conflict?.generation && conflict.newer === undefined;
   return generation > (conflict?.generation ?? -1) || namesDirectory

@@ -6,11 +6,12 @@ import {
   volumeHistoryOf,
   withVolumeHistory,
 } from '@berth/api';
+import { expectedVolumes } from '@berth/controllers';
 import type { Registry } from '@berth/registry';
 import type { Cluster } from '../hosts/cluster.ts';
 import type { Observer } from '../invariants/observer.ts';
 import { databaseName } from '../scenario/scenario.ts';
-import { databaseVolumes } from './database.ts';
+import { type DatabaseVolume, databaseVolumes } from './database.ts';
 import type { Directory } from './node-disk.ts';
 import { operationRequest } from './operation-requests.ts';
 
@@ -64,6 +65,9 @@ export class DiskEvents {
     ];
     for (const [index, step] of steps.entries()) {
       await this.#request(step, 1_000);
+      const cache = this.#cluster.leader?.running?.core.cache;
+      if (index === 0 && cache && !expectedVolumes(cache, namespace).some(({ claim }) => claim === name))
+        this.#observer.fail(27, `a backup would omit claim ${name}, which is still in use`);
       onStep(index);
       await this.#runFor(index === 2 ? settleMs : 2_000);
     }
@@ -104,6 +108,11 @@ export class DiskEvents {
     const { process, running } = this.#cluster.leader ?? {};
     if (conflicts().length === 0 || running === undefined) return;
     const outdated = conflicts();
+    const hasCopy = ({ standby }: DatabaseVolume) =>
+      this.#cluster.environment.volumes?.disks
+        .get(standby?.nodeName ?? '')
+        ?.directories.has(standby?.complete?.directory ?? '');
+    const copied = outdated.filter(hasCopy);
     for (const { location, volume } of outdated) {
       const adopt = (stored: typeof volume) => {
         const history = volumeHistoryOf(stored);
@@ -116,6 +125,8 @@ export class DiskEvents {
         .catch((error: unknown) => this.#observer.crashed('the adoption', error));
     }
     await this.#runFor(settleMs);
+    for (const { claim } of copied.filter((each) => !hasCopy(each)))
+      fail(27, `the adoption has removed the standby copy of claim ${claim.metadata.name}`);
     for (const { claim } of conflicts())
       fail(28, `the adoption has not ended the conflict of claim ${claim.metadata.name}`);
     for (const { location, volume } of outdated) {

@@ -1,4 +1,4 @@
-import { copyStartMs, failoverFromAnnotation } from '@berth/api';
+import { copyStartMs, failoverFromAnnotation, volumeHistoryOf } from '@berth/api';
 import type { Cluster } from '../hosts/cluster.ts';
 import type { Observer } from '../invariants/observer.ts';
 import { type DatabaseVolume, databaseVolumes } from './database.ts';
@@ -15,6 +15,7 @@ export class PrimaryLoss {
   readonly #observer: Observer;
   readonly #runFor: (durationMs: number) => Promise<void>;
   readonly #volumes: readonly DatabaseVolume[];
+  #failedOver: readonly string[] = [];
 
   constructor(cluster: Cluster, observer: Observer, runFor: (durationMs: number) => Promise<void>) {
     this.#cluster = cluster;
@@ -47,10 +48,27 @@ export class PrimaryLoss {
     const request = annotate(0, failoverFromAnnotation, this.#volumes[0]?.location.nodeName);
     const { process, running } = this.#cluster.leader ?? {};
     if (running === undefined) return;
+    const onLostNode = () =>
+      databaseVolumes(this.#observer.state).flatMap(({ location, volume }) =>
+        location.nodeName === this.#volumes[0]?.location.nodeName ? volume.metadata.uid : [],
+      );
+    const before = onLostNode();
     process
       ?.later(0, () => request(running.core.registry, context))
       .catch((error: unknown) => this.#observer.note(() => `RECOVERY the failover failed: ${error}`));
     await this.#runFor(waitMs);
+    this.#failedOver = before.filter((uid) => !onLostNode().includes(uid));
+  }
+
+  checkReturn(): void {
+    for (const { claim, volume } of databaseVolumes(this.#observer.state)) {
+      const { nodeName } = volumeHistoryOf(volume).conflict?.newer ?? {};
+      if (this.#failedOver.includes(volume.metadata.uid) && nodeName === this.#volumes[0]?.location.nodeName)
+        this.#observer.fail(
+          28,
+          `the return of ${nodeName} has stopped claim ${claim.metadata.name} after its failover`,
+        );
+    }
   }
 
   #newestCopies() {
