@@ -213,7 +213,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
     {
       name: 'adoption',
       code: { 'controllers/src/volume-copy/adoption-controller.ts': { except: ['watches'] } },
-      tests: ['controllers/test/guards/adoption.test.ts'],
+      tests: ['controllers/test/guards/adoption.test.ts', 'controllers/test/recovered-operations.test.ts'],
     },
     {
       name: 'restore placement',
@@ -231,6 +231,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       },
       tests: [
         'controllers/test/guards/failover.test.ts',
+        'controllers/test/recovered-standby.test.ts',
         'controllers/test/volume-copy-guards.test.ts',
         'controllers/test/directory-findings.test.ts',
         'controllers/test/standby-groups.test.ts',

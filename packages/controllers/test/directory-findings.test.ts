@@ -262,3 +262,32 @@ test('malformed findings are dropped', () => {
   const findings = [null, good, { ...good, directory: 'a b' }, { ...good, generation: '1' }];
   expect([directoryFindingsOf({ findings }), directoryFindingsOf({ findings: 1 })]).toEqual([[good], []]);
 });
+
+const provisioned = `pvc-${'0'.repeat(36)}`;
+const csi = { driver: 'folder.berth.dev', volumeHandle: provisioned, volumeAttributes: { node: 'a1' } };
+const original = {
+  apiVersion: 'v1',
+  kind: 'PersistentVolume',
+  metadata: { name: provisioned, uid: 'new' },
+  spec: { csi },
+};
+
+test.each([
+  ['abandoned', 'a1', provisioned, 0, true],
+  ['used', 'b1', provisioned, 0, true],
+  ['used', 'a1', provisioned, 0, false],
+  ['incomplete', 'a1', provisioned, 0, false],
+  ['used', 'b1', 'other', 0, false],
+  ['used', 'b1', provisioned, 1, false],
+] as const)('the record of an earlier volume: %s on %s in %s, at generation %i', (...row) => {
+  const [state, nodeName, directory, generation, isConflict] = row;
+  const finding = { state, directory, volume: 'earlier', generation: 0 };
+  const after = withDirectoryFinding(withVolumeHistory(original, { generation }), nodeName, finding);
+  expect(volumeLock(after) !== undefined).toBe(isConflict);
+});
+
+test('the lost standby copy of an earlier volume does not count', () => {
+  const volume = withVolumeCopies(original, volumeCopiesOf(cluster.volume()));
+  const finding = { state: 'lost', directory: provisioned, volume: 'earlier', asOfMs: copy()?.asOfMs ?? 0 } as const;
+  expect(withDirectoryFinding(volume, 'b1', finding)).toBe(volume);
+});

@@ -98,3 +98,16 @@ test('a copy on the next node of the standby is kept if it was completed', () =>
   const { replacement, tasks } = recovered({ replacement: { nodeName: 'c1', directory: 'next' } });
   expect([replacement, tasks('remove')]).toMatchObject([undefined, [{ directory: 'next', knownMs: 0 }]]);
 });
+
+test('a failover waits for the last list of a group, but not for a node that is off', () => {
+  const { cluster, stored } = recovered();
+  const { inventory: _, ...standby } = stored('wal');
+  cluster.edit('persistentvolumes', 'pv-wal', (volume) => withVolumeCopies(volume, { standby }));
+  cluster.switchOff('a1');
+  cluster.annotate({ 'failover-from': 'a1' });
+  cluster.run(3);
+  expect(cluster.condition('Moving')).toContain('to list its copies');
+  cluster.switchOff('b1');
+  cluster.run(3);
+  expect(cluster.condition('Moving')).toMatch(/^Rejected/);
+});
