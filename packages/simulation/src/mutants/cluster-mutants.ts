@@ -78,7 +78,7 @@ const operationBugs: readonly Mutant[] = [
   mutant('O9', 'a backup captures the claims of a pending pod separately', [
     'controllers/src/backup/backup-claims.ts',
     'nodeName === node &&',
-    'nodeName === pod.spec.nodeName &&',
+    'nodeName === assigned &&',
   ]),
   mutant('O10', 'a standby copy from before a restore counts as current', [
     'controllers/src/restore/restore-steps.ts',
