@@ -217,6 +217,11 @@ test.each([
   ['VolumeSnapshotContent', { deletionPolicy: 'Delete' }, { deletionPolicy: 'Retain' }, { deletionPolicy: 'Retain' }],
   ['BackupSchedule', { keep: { last: 3 } }, { keep: { last: 1, weekly: 4 } }, { keep: { last: 3, weekly: 4 } }],
   ['BackupSchedule', { keep: { last: 3 } }, { keep: { last: 3 } }, undefined],
+  ['BackupSchedule', { keep: { last: 1 } }, undefined, { keep: { last: 1 }, suspend: true }],
+  ['BackupSchedule', { keep: { last: 1 } }, { keep: { last: 2 }, suspend: true }, { keep: { last: 2 }, suspend: true }],
+  ['BackupSchedule', { keep: { last: 1 }, suspend: true }, undefined, undefined],
+  ['BackupTarget', { namespaceBackupsMax: 5 }, { namespaceBackupsMax: 9 }, { namespaceBackupsMax: 9 }],
+  ['BackupTarget', { namespaceBackupsMax: 5 }, undefined, undefined],
 ])('restoring a %s to %j from %j deletes no data', async (kind, past, present, amended) => {
   const objects = { past: core(kind, { spec: past }), present: present && core(kind, { spec: present }) };
   const { desired, note } = await plainRestoration(clientWith([]), { path: '', ...objects });
@@ -224,8 +229,20 @@ test.each([
   expect(note === undefined).toBe(amended === undefined);
 });
 
-test('a deleted schedule is restored with a warning about its retention', async () => {
+test.each([
+  [404, undefined],
+  [403, true],
+])('a deleted schedule is suspended unless its namespace is new (%i)', async (code, suspend) => {
   const past = core('BackupSchedule', { spec: { keep: { last: 1 } } });
-  const { note } = await plainRestoration(clientWith([]), { path: '', past, present: undefined });
-  expect(note).toContain('removes its backups beyond the retention {"last":1}');
+  const client = clientWith(new ApiFailure(code, '', ''));
+  const { desired } = await plainRestoration(client, { path: '', past, present: undefined });
+  expect(desired['spec']).toEqual({ keep: { last: 1 }, suspend });
+});
+
+test.each([
+  ['StatefulSet', expect.stringContaining('may scale statefulset/db down')],
+  ['Deployment', undefined],
+])('only the autoscaler of a StatefulSet is restored with a warning (%s)', async (kind, note) => {
+  const past = core('HorizontalPodAutoscaler', { spec: { scaleTargetRef: { kind, name: 'db' } } });
+  expect((await plainRestoration(clientWith([]), { path: '', past, present: undefined })).note).toEqual(note);
 });

@@ -1,3 +1,4 @@
+import { type ComparedObject, plainRestoration, type RestoreClient } from '@berth/api';
 import { expect, test } from 'vitest';
 import { namesOf } from '../../../test/support/controllers/fixtures.ts';
 import { SimulatedNodes, webSelector, webTemplate } from './simulated-nodes.ts';
@@ -78,3 +79,33 @@ test('owners and labels as the previous release wrote them restart no pod', () =
     { ...owner, controller: true, blockOwnerDeletion: true },
   ]);
 });
+
+const shapes = [{ replicas: 1 }, { replicas: 3 }, { replicas: 2, ordinals: { start: 1 } }].flatMap((shape) =>
+  ['Delete', 'Retain'].map((whenScaled) => ({
+    ordinals: { start: 0 },
+    ...shape,
+    persistentVolumeClaimRetentionPolicy: { whenScaled },
+  })),
+);
+
+test.each([undefined, 'Orphan', 'Background'] as const)(
+  'no restore of a StatefulSet deletes a claim, whatever has changed since (deletion: %s)',
+  async (propagation) => {
+    for (const [saved, later] of shapes.flatMap((first) => shapes.map((second) => [first, second] as const))) {
+      const { cluster, edit, nodes } = start({});
+      const read = () => cluster.get(sets, key) as unknown as ComparedObject;
+      const uids = () => cluster.all(claims).map(({ metadata }) => metadata.uid);
+      edit(saved);
+      const past = read();
+      edit(later, 10);
+      if (propagation) cluster.delete(sets, key, { propagation });
+      nodes.pass(5);
+      const before = uids();
+      const client = { json: async () => ({ items: cluster.all('pods') }) } as unknown as RestoreClient;
+      const { desired } = await plainRestoration(client, { path: '', past, present: read() });
+      if (propagation) nodes.create('statefulSets', desired['spec'] as object);
+      else edit(desired['spec'] as object, 10);
+      expect(uids(), JSON.stringify({ saved, later })).toEqual(expect.arrayContaining(before));
+    }
+  },
+);

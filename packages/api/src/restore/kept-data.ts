@@ -22,7 +22,11 @@ export async function dataKeepingAmendment(
     case 'VolumeSnapshotContent':
       return keptPolicy('deletionPolicy', desired, present);
     case 'BackupSchedule':
-      return keptBackups(desired, present);
+      return await keptBackups(client, desired, present);
+    case 'BackupTarget':
+      return keptLimit(desired, present);
+    case 'HorizontalPodAutoscaler':
+      return scalingWarning(desired);
     default:
       return undefined;
   }
@@ -79,18 +83,45 @@ function keptPolicy(
   return { fields: { [field]: 'Retain' }, note: `it gets ${field}: Retain, so that its data stays` };
 }
 
-function keptBackups(desired: ComparedObject, present: ComparedObject | undefined): Amendment | undefined {
+async function keptBackups(
+  client: JsonClient,
+  desired: ComparedObject,
+  present: ComparedObject | undefined,
+): Promise<Amendment | undefined> {
   const keepOf = (schedule: ComparedObject) => (specOf(schedule)['keep'] ?? {}) as Readonly<Record<string, number>>;
-  // The last retention of a deleted schedule is not known.
-  if (present === undefined)
+  // The last retention of a deleted schedule is not known. A repeated restore must not resume it either.
+  const isSuspended = present ? specOf(present)['suspend'] === true : await mayHaveBackups(client, desired);
+  const higher = Object.entries(keepOf(present ?? desired)).filter(
+    ([period, count]) => count > (keepOf(desired)[period] ?? 0),
+  );
+  const keep = { ...keepOf(desired), ...Object.fromEntries(higher) };
+  if (isSuspended && specOf(desired)['suspend'] !== true)
     return {
-      fields: {},
-      note: `its next run removes its backups beyond the retention ${JSON.stringify(keepOf(desired))}. To keep more, change it before then`,
+      fields: { keep, suspend: true },
+      note: `it is suspended and makes NO backups, because a run would remove those beyond the retention ${JSON.stringify(keep)}. Check spec.keep, and then run: kubectl patch backupschedule ${desired.metadata.name} -n ${desired.metadata['namespace']} --type merge -p '{"spec":{"suspend":false}}'`,
     };
-  const higher = Object.entries(keepOf(present)).filter(([period, count]) => count > (keepOf(desired)[period] ?? 0));
-  if (higher.length === 0) return undefined;
-  return {
-    fields: { keep: { ...keepOf(desired), ...Object.fromEntries(higher) } },
-    note: 'it keeps its longer retention, so that its backups stay',
-  };
+  return higher.length === 0
+    ? undefined
+    : { fields: { keep }, note: 'it keeps its longer retention, so that its backups stay' };
+}
+
+/** A schedule in a new namespace never removes the backups of an earlier one with that name. */
+async function mayHaveBackups(client: JsonClient, { metadata }: ComparedObject): Promise<boolean> {
+  return await client.json({ path: `/api/v1/namespaces/${metadata['namespace']}` }).then(
+    () => true,
+    (error: unknown) => !(error instanceof ApiFailure && error.code === 404),
+  );
+}
+
+function keptLimit(desired: ComparedObject, present: ComparedObject = desired): Amendment | undefined {
+  const { namespaceBackupsMax } = specOf(present);
+  return Number(namespaceBackupsMax) > Number(specOf(desired)['namespaceBackupsMax'])
+    ? { fields: { namespaceBackupsMax }, note: 'it keeps its higher namespaceBackupsMax, so that its backups stay' }
+    : undefined;
+}
+
+function scalingWarning(desired: ComparedObject): Amendment | undefined {
+  const { kind, name } = specOf(desired)['scaleTargetRef'] as { readonly kind: string; readonly name: string };
+  const note = `it may scale statefulset/${name} down, which deletes claims if that has whenScaled: Delete`;
+  return kind === 'StatefulSet' ? { fields: {}, note } : undefined;
 }

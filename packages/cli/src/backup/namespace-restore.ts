@@ -117,7 +117,7 @@ export async function restoreNamespace(
     terminal.line(`namespace/${into} created`);
     // The sources are signed for the UID that the namespace has now.
     contents = await read();
-    planned = await plan(client, known, contents, into, flags);
+    planned = await plan(client, known, contents, into, { ...flags, isNew });
   }
   if (images.length > 0) await client.json({ method: 'POST', path, query: { target, into, replace, images: true } });
   return (await execute(client, terminal, world, planned, { ...flags, into, source: source() })) ? 0 : 1;
@@ -228,7 +228,7 @@ async function plan(
   known: readonly ResourceInfo[],
   contents: BackupContents,
   into: string,
-  flags: NamespaceRestoreFlags,
+  flags: NamespaceRestoreFlags & { readonly isNew?: boolean },
 ): Promise<Plan> {
   const { claim, replace = false } = flags;
   const { copied, lines, objects } = savedContent(known, contents, into, flags);
@@ -256,7 +256,8 @@ async function plan(
     const isResumed = present !== undefined && isIncomplete(past, present);
     found.push({ past, present, target });
     if (present === undefined || replace) {
-      const plain = await plainRestoration(client, { past, path, present });
+      // A namespace that this command has created has no data to keep.
+      const plain = flags.isNew && !present ? creation : await plainRestoration(client, { past, path, present });
       add(result, { ...(await planned(client, plain, source, saved)), target }, source);
     } else if (!isResumed) {
       if (claim !== undefined)

@@ -5,6 +5,7 @@ import {
   type ComparedObject,
   deepEqual,
   isSameIncarnation,
+  kindOf,
   lacksObjectRestores,
   mergedOwners,
   type ObjectSource,
@@ -62,7 +63,11 @@ export function withOrphans(
   const byUid = new Map(restorations.map((each) => [each.past.metadata['uid'], each]));
   const isCreated = ({ uid }: { readonly uid: string }): boolean =>
     byUid.has(uid) && byUid.get(uid)?.present === undefined;
-  const orphans = found.flatMap(({ past, present, target }) =>
+  // A finished Job can expire as soon as it is restored, and would delete its claims.
+  const adoptable = found.filter(
+    ({ past }) => kindOf(past) !== 'PersistentVolumeClaim' || ownersOf(past).every(({ kind }) => kind !== 'Job'),
+  );
+  const orphans = adoptable.flatMap(({ past, present, target }) =>
     present && isSameIncarnation(past, present) && !byUid.has(past.metadata['uid']) && ownersOf(past).some(isCreated)
       ? [{ past, present, target, path: objectPath(target), desired: present, created: present }]
       : [],
