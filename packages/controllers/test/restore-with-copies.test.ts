@@ -225,3 +225,45 @@ test('a restore on an unreachable node names the removal as the remedy', () => {
   cluster.pass(5);
   expect(cluster.status).toMatchObject({ phase: 'Failed', message: expect.stringContaining('berth node remove a1') });
 });
+
+describe('the last copy of the latest data', () => {
+  test.each([
+    ['disk', {}],
+    ['disk', { 'standby-interval': undefined }],
+    ['disk', { 'standby-zone': 'c' }],
+    [undefined, {}],
+  ] as const)('outlasts a restore only if it is the standby copy (fault: %s, then %o)', (fault, change) => {
+    const cluster = new RestoredDatabase({ 'standby-interval': '1h' });
+    const { directory = '' } = volumeCopiesOf(cluster.volume()).standby?.complete ?? {};
+    const content = () => cluster.nodes.get('b1')?.disk.get(directory);
+    const before = content();
+    if (fault) {
+      const conditions = ['Ready', 'VolumesUnavailable'].map((type) => ({ type, status: 'True' }));
+      cluster.editStatus('nodes', 'a1', { conditions });
+    }
+    cluster.afterCommit = () => {
+      cluster.setFault('a1', undefined);
+      for (const name of cluster.claims) cluster.annotate(change, name);
+    };
+    cluster.restore();
+    cluster.pass(20);
+    cluster.advance(3_600_000);
+    cluster.pass(10);
+    expect([cluster.status?.phase, content() === before]).toEqual(['Completed', fault !== undefined]);
+  });
+
+  test.each(['node removal', 'restore', 'failover'])('outlasts a %s if it is the target of a move', (event) => {
+    const cluster = new RestoredDatabase(event === 'failover' ? automatic : {});
+    const move = () => volumeCopiesOf(cluster.volume()).move;
+    cluster.annotate({ 'move-to': 'c1' });
+    for (let second = 0; second < 20 && move()?.attempt.endedMs === undefined; second += 1) cluster.pass(1);
+    const { directory } = move()?.target ?? {};
+    if (event === 'failover') cluster.switchOff('a1');
+    else cluster.removeNode('a1');
+    if (event === 'restore') cluster.restore();
+    cluster.pass(45);
+    cluster.annotate({ 'move-to': undefined });
+    cluster.pass(5);
+    expect(cluster.orphans()).toContain(`c1/${directory}`);
+  });
+});

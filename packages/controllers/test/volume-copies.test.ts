@@ -218,8 +218,16 @@ describe('under random interruptions', () => {
       fc.property(fc.noShrink(choices), (events) => {
         const cluster = started({ ...standby, 'move-to': 'b1' }, claims);
         for (const name of claims) cluster.annotate(standby, name);
+        const lastCopies = new Set<string>();
+        const targets = (names: readonly string[]) =>
+          names
+            .flatMap((name) => volumeCopiesOf(cluster.volume(name)).move?.target ?? [])
+            .map(({ directory, nodeName }) => `${nodeName}/${directory}`);
         for (const choice of events) {
+          const withoutSource = targets(claims.filter((name) => !cluster.nodeSession(cluster.nodeOf(name))?.connected));
           interrupt(cluster, choice);
+          // The target of a move stays if the move ends while its source is unreachable.
+          for (const path of withoutSource) if (!targets(claims).includes(path)) lastCopies.add(path);
           cluster.check();
         }
         cluster.failing = undefined;
@@ -231,7 +239,7 @@ describe('under random interruptions', () => {
         cluster.annotate({ 'move-to': 'c1' });
         cluster.run(14);
         expect(podNode(cluster)).toBe('c1');
-        expect(cluster.orphans()).toHaveLength(
+        expect(cluster.orphans().filter((path) => !lastCopies.has(path))).toHaveLength(
           cluster.events.filter(({ reason }) => reason === 'VolumeFailedOver').length,
         );
       }),

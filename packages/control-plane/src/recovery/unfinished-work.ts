@@ -12,8 +12,10 @@ import {
   restoreSourceOf,
   snapshotResources,
   type VolumeSnapshotContent,
+  volumeCopiesOf,
   withCloneRecord,
   withStandbyInventory,
+  withVolumeCopies,
 } from '@berth/api';
 import { objectKey } from '@berth/registry';
 import { PendingDeletions } from './pending-deletions.ts';
@@ -36,6 +38,9 @@ export function stopUnfinishedWork(state: StateChanges, nowMs: number): readonly
 function* keepVolumes(state: StateChanges, deletions: PendingDeletions, nowMs: number): Generator<string> {
   for (const stored of state.list(resources.persistentVolumes)) {
     let volume = withStandbyInventory(stored, nowMs);
+    const { move, ...copies } = volumeCopiesOf(volume);
+    if (move?.phase === 'Verifying' || move?.phase === 'Committing')
+      volume = withVolumeCopies(volume, { ...copies, move: { ...move, keepsSource: true } });
     const { metadata, spec } = volume;
     if (spec?.persistentVolumeReclaimPolicy === 'Delete' && !awaitsClone(volume) && deletions.includesVolume(volume)) {
       volume = { ...volume, spec: { ...spec, persistentVolumeReclaimPolicy: 'Retain' } };

@@ -242,3 +242,13 @@ test("the caller's changes stay, and no key is written twice", () => {
   ]);
   expect(notes).toMatch(/^schedules skip .* for 7 days .* kubectl annotate backuptarget t berth.dev\/recovered-at-$/);
 });
+
+test.each([
+  ['Copying', []],
+  ['Verifying', [true]],
+  ['Committing', [true]],
+])('a move keeps its source if it would rely on an earlier verification (%s)', (phase, marks) => {
+  const move = { phase, target: { nodeName: 'b', directory: 'moved' }, attempt: {} };
+  const { written } = begin({ [claim]: {}, ...volume({}, withVolumeCopies({ metadata: {} }, { move } as never)) });
+  expect(written.map((each) => volumeCopiesOf(each).move?.keepsSource)).toEqual(marks);
+});

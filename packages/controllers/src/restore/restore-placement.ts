@@ -12,6 +12,7 @@ import {
 } from '../volume-copy/claimed-volume.ts';
 import { chooseNode, type NodeChoice } from '../volume-copy/copy-placement.ts';
 import { failoverDecision } from '../volume-copy/failover.ts';
+import { removableCopies } from '../volume-copy/last-copies.ts';
 import { afterMove } from '../volume-copy/move-steps.ts';
 import { standbyGroupOf } from '../volume-copy/standby-group.ts';
 import { isRestored, type Member, podsOf } from './restore-member.ts';
@@ -142,7 +143,8 @@ export function relocation(
   const isSameNode = nodeName === location.nodeName;
   const changes = {
     standby: standby && afterMove(standby),
-    ...(move && !isSameNode && { move: undefined, obsolete: [...obsolete, move.target] }),
+    ...(move &&
+      !isSameNode && { move: undefined, obsolete: [...obsolete, ...removableCopies(volume, [move.target], view)] }),
   };
   const cause = isSameNode && source.replaces === claim.metadata.uid ? 'replacement' : 'copy';
   return [copiesWrite(relocated(volume, node, { directory, cause }, now), changes)];

@@ -27,6 +27,7 @@ import { remainingDelayMs } from '../stored-time.ts';
 import { isUnreachable } from '../volume/claim-wait.ts';
 import { companionsOf, copiesWrite } from '../volume-copy/claimed-volume.ts';
 import { isFailingOver } from '../volume-copy/failover.ts';
+import { withKeptStandby } from '../volume-copy/last-copies.ts';
 import { podDeletion } from '../volume-copy/pod-stopping.ts';
 import {
   hasOwnLock,
@@ -155,7 +156,7 @@ function prepare(run: Run): readonly Write[] {
   if (!pending.every(({ state, volume }) => state.step === 'Staged' && volumeLock(volume) === undefined))
     return report(run, {});
   const unlocked = pending.filter((member) => lockOf(member) === undefined);
-  if (unlocked.length > 0) return unlocked.flatMap(lock);
+  if (unlocked.length > 0) return unlocked.flatMap((member) => lock(member, view));
   if (restore.status?.phase === 'Staging') return report(run, { phase: 'Stopping', podUids });
   return stopPods(run) ?? report(run, { phase: 'Committing' });
 }
@@ -192,7 +193,7 @@ function errorOf({ placement, state: { error, nodeName } }: TrackedMember, view:
 function commit(run: Run): Plan {
   const { members, now, pending, view } = run;
   if (pending.every(({ state }) => state.step === 'Committed')) return { writes: finish(run) };
-  const locks = pending.filter((member) => !hasOwnLock(member)).flatMap(lock);
+  const locks = pending.filter((member) => !hasOwnLock(member)).flatMap((member) => lock(member, view));
   if (locks.length > 0) return { writes: locks };
   const isStaged = pending.every(
     ({ state, volume }) => state.step !== 'Staging' && state.step !== 'Failed' && volumeLock(volume) === undefined,
@@ -286,8 +287,8 @@ function endRequests({ members }: Run, error: string | undefined): readonly Writ
     .flatMap((member) => endRequest(member, error));
 }
 
-function lock(member: Member): readonly Write[] {
-  return annotateVolume(member, { [restoringAnnotation]: member.text });
+function lock({ text, volume }: Member, view: View): readonly Write[] {
+  return annotateVolume({ volume: withKeptStandby(volume, view) }, { [restoringAnnotation]: text });
 }
 
 /** These pods may have mounted a volume without having started. Their successors wait for the volume, and stay. */

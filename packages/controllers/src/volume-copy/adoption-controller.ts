@@ -20,6 +20,7 @@ import {
   usersOf,
   type Volume,
 } from './claimed-volume.ts';
+import { removableCopies } from './last-copies.ts';
 import { podDeletion } from './pod-stopping.ts';
 
 const { nodes, persistentVolumeClaims, persistentVolumes } = resources;
@@ -52,9 +53,8 @@ function adoptionWrites(own: ClaimedVolume, view: View, now: Now): readonly Writ
   const node = view.of(nodes).get(adoption.nodeName);
   if (node === undefined) return [copiesWrite(withVolumeHistory(volume, history), {})];
   // The copies have other data than the adopted directory. Nodes keep those that pods have used.
-  // The complete standby copy becomes an orphan, because the volume's directory may be lost.
-  const obsolete = copyLocations(copies).filter(
-    (each) => !isSameLocation(each, adoption) && each.directory !== copies.standby?.complete?.directory,
+  const obsolete = removableCopies(volume, copyLocations(copies), view).filter(
+    (each) => !isSameLocation(each, adoption),
   );
   const message = `switched from ${location.directory} on node ${location.nodeName} to ${adoption.directory} on node ${adoption.nodeName}`;
   return [

@@ -1,6 +1,7 @@
 import { copyLocations, resources, volumeCopiesAnnotation, volumeCopiesOf } from '@berth/api';
 import type { Controller, Plan } from '../controller.ts';
-import { claimedVolume, claimKeyOf, copiesWrite, servesVolumes, type Volume } from './claimed-volume.ts';
+import { claimedVolume, claimKeyOf, copiesWrite, type Volume } from './claimed-volume.ts';
+import { removableCopies } from './last-copies.ts';
 
 const { nodes, persistentVolumeClaims, persistentVolumes } = resources;
 
@@ -32,13 +33,9 @@ export const copyCleanupController: Controller = {
     const { move, obsolete = [], standby } = copies;
     const isClaimed = claimedVolume(view.of(persistentVolumeClaims).get(claimKeyOf(volume)), view)?.volume === volume;
     if (!isClaimed && (move ?? standby) !== undefined) {
-      // Data that is retained may exist only in the standby copy now. It stays as an orphaned directory.
-      const isLastCopy =
-        volume.spec?.persistentVolumeReclaimPolicy !== 'Delete' &&
-        !servesVolumes(volume.spec?.csi?.volumeAttributes?.['node'] ?? '', view);
-      const discarded = copyLocations(copies).filter(
-        ({ directory }) => !isLastCopy || directory !== standby?.complete?.directory,
-      );
+      const all = copyLocations(copies);
+      const discarded =
+        volume.spec?.persistentVolumeReclaimPolicy === 'Delete' ? all : removableCopies(volume, all, view);
       return { writes: [copiesWrite(volume, { move: undefined, standby: undefined, obsolete: discarded })] };
     }
     const removable = obsolete.filter(({ nodeName }) => view.of(nodes).get(nodeName) !== undefined);

@@ -21,6 +21,7 @@ import {
   usersOf,
 } from './claimed-volume.ts';
 import { failoverObstacle } from './copy-placement.ts';
+import { removableCopies } from './last-copies.ts';
 import { podDeletion } from './pod-stopping.ts';
 import {
   automaticSeconds,
@@ -171,7 +172,7 @@ export function failoverStart({ nodeName, volumes }: StandbyGroup, view: View, n
     return copiesWrite(volume, {
       move: undefined,
       standby: { ...idle, isFailingOver: true, ...(needsRelease && { release }) },
-      obsolete: [...obsolete, ...(move === undefined ? [] : [move.target])],
+      obsolete: [...obsolete, ...removableCopies(volume, move ? [move.target] : [], view)],
     });
   });
 }

@@ -31,6 +31,7 @@ import {
   type Volume,
 } from './claimed-volume.ts';
 import { chooseNode, type NodeChoice } from './copy-placement.ts';
+import { removableCopies } from './last-copies.ts';
 import { commitWrites, type MoveStep, type MovingVolume, moveStep, moveWrite, waiting, write } from './move-steps.ts';
 
 const { nodes, persistentVolumeClaims, persistentVolumes, podDisruptionBudgets, pods } = resources;
@@ -69,7 +70,7 @@ export const volumeMoveController: Controller = {
       .filter(({ volume }) => requesterOf(volume)[0] === key);
     if (moving.some(({ move }) => move.phase === 'Committing')) return { writes: finishCommit(moving, view, now) };
     if (claim !== undefined && hasRequest(claim) && !isDeleting(claim)) return requestedPlan(claim, moving, view, now);
-    const writes = moving.map(cancellation);
+    const writes = cancellations(moving, view);
     const condition = findCondition(claim?.status?.conditions, movingCondition);
     if (claim === undefined || awaitsFailover(claim) || condition === undefined) return { writes };
     if (condition.status === 'True')
@@ -114,8 +115,10 @@ function asMoving(member: ClaimedVolume | undefined): readonly MovingVolume[] {
   return member?.copies.move === undefined ? [] : [{ ...member, move: member.copies.move }];
 }
 
-function cancellation({ copies, move, volume }: MovingVolume): Write {
-  return copiesWrite(volume, { move: undefined, obsolete: [...(copies.obsolete ?? []), move.target] });
+function cancellations(moving: readonly MovingVolume[], view: View): readonly Write[] {
+  return moving.map(({ copies: { obsolete = [] }, move, volume }) =>
+    copiesWrite(volume, { move: undefined, obsolete: [...obsolete, ...removableCopies(volume, [move.target], view)] }),
+  );
 }
 
 /** All volumes are marked before the first is switched, so that an interruption cannot separate them. */
@@ -124,7 +127,7 @@ function finishCommit(moving: readonly MovingVolume[], view: View, now: Now): re
   if (unmarked.length > 0) return unmarked.map((member) => moveWrite(member, { phase: 'Committing' }));
   const writes = commitWrites(moving, view, now);
   // The target was removed from the cluster.
-  return writes.length === 0 ? moving.map(cancellation) : writes;
+  return writes.length === 0 ? cancellations(moving, view) : writes;
 }
 
 function requestedPlan(claim: Claim, moving: readonly MovingVolume[], view: View, now: Now): Plan {
@@ -135,7 +138,7 @@ function requestedPlan(claim: Claim, moving: readonly MovingVolume[], view: View
         : ({ about: claim, type: 'Warning', reason: 'VolumeMoveFailed', message } as const);
     const condition = resultConditionWrites(claim, reason, message, now);
     const removal = requestRemoval(claim, [moveToAnnotation, moveFromAnnotation], event);
-    return { writes: [...moving.map(cancellation), ...condition, removal] };
+    return { writes: [...cancellations(moving, view), ...condition, removal] };
   };
   const own = claimedVolume(claim, view);
   if (own === undefined) return end('Rejected', 'only a claim that is bound to a local volume can be moved');
@@ -168,13 +171,13 @@ function nextStep(
     return waiting('a failover is in progress');
   const other = companions.find(({ copies }) => (copies.move?.claim ?? name) !== name)?.copies.move?.claim;
   // Giving way keeps two requests for the same volumes from waiting for each other.
-  if (other !== undefined && other < name && moving.length > 0) return write(moving.map(cancellation));
+  if (other !== undefined && other < name && moving.length > 0) return write(cancellations(moving, view));
   if (other !== undefined) return waiting(`the move that claim ${other} has requested includes this volume`);
   const current = moving[0]?.move.target.nodeName;
   const choice = to === undefined ? targetOf(own, companions, current, view) : { nodeName: to };
   if ('obstacle' in choice) return waiting(`no node can take the volume: ${choice.obstacle}`);
   const misdirected = moving.filter(({ move }) => move.target.nodeName !== choice.nodeName);
-  if (misdirected.length > 0) return write(misdirected.map(cancellation));
+  if (misdirected.length > 0) return write(cancellations(misdirected, view));
   const idle = companions.filter(({ copies }) => copies.move === undefined);
   if (idle.length === 0) return moveStep(moving, choice.nodeName, view, now);
   return write(

@@ -125,7 +125,7 @@ export function commitWrites(members: readonly MovingVolume[], view: View, now: 
       {
         move: undefined,
         standby: copies.standby && afterMove(copies.standby),
-        obsolete: [...(copies.obsolete ?? []), { ...location, wasValid: true }],
+        obsolete: [...(copies.obsolete ?? []), ...(move.keepsSource ? [] : [{ ...location, wasValid: true }])],
       },
       { about: claim, type: 'Normal', reason: 'VolumeMoved', message },
     );

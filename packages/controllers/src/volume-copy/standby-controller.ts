@@ -157,7 +157,7 @@ function requestWrites(claim: Claim, own: ClaimedVolume | undefined, view: View,
 /** While the volume's node or disk is away, the standby may be the only copy that is left. */
 function removalWrites(own: ClaimedVolume, view: View): readonly Write[] {
   const { standby } = own.copies;
-  return standby !== undefined && servesVolumes(own.location.nodeName, view) ? [discarding(own, standby)] : [];
+  return standby !== undefined && servesVolumes(own.location.nodeName, view) ? [discarding(own, standby, view)] : [];
 }
 
 function withoutStandby(claim: Claim, own: ClaimedVolume | undefined, now: Now): readonly Write[] {

@@ -2,6 +2,7 @@ import { resources, standbyLocations, type VolumeStandby, zoneOfNode } from '@be
 import type { Now, View, Write } from '../controller.ts';
 import { type ClaimedVolume, copiesWrite, isConnected, isReady, newDirectory } from './claimed-volume.ts';
 import { chooseNode, type NodeChoice, supportsCaptures } from './copy-placement.ts';
+import { removableCopies } from './last-copies.ts';
 import type { StandbyGroup } from './standby-group.ts';
 
 const { nodes } = resources;
@@ -46,10 +47,10 @@ export function placementWrites(group: StandbyGroup, view: View, now: Now): read
       return wanted === undefined ? [] : copiesWrite(volume, { standby: { nodeName: wanted, spare: directory } });
     const { attempt: _, replacement, ...standby } = copies.standby;
     if (view.of(nodes).get(standby.nodeName) === undefined && !isConnected(standby.nodeName, view))
-      return discarding(member, copies.standby);
+      return discarding(member, copies.standby, view);
     const nodeName = wanted ?? standby.nodeName;
     if (nodeName === (replacement ?? standby).nodeName || !isReady(group.nodeName, view)) return [];
-    if (standby.complete === undefined) return discarding(member, copies.standby);
+    if (standby.complete === undefined) return discarding(member, copies.standby, view);
     if (replacement === undefined)
       return copiesWrite(volume, { standby: { ...standby, replacement: { nodeName, directory } } });
     const abandoned = { nodeName: replacement.nodeName, directory: replacement.directory };
@@ -57,9 +58,9 @@ export function placementWrites(group: StandbyGroup, view: View, now: Now): read
   });
 }
 
-export function discarding({ copies, volume }: ClaimedVolume, standby: VolumeStandby): Write {
+export function discarding({ copies, volume }: ClaimedVolume, standby: VolumeStandby, view: View): Write {
   return copiesWrite(volume, {
     standby: undefined,
-    obsolete: [...(copies.obsolete ?? []), ...standbyLocations(standby)],
+    obsolete: [...(copies.obsolete ?? []), ...removableCopies(volume, standbyLocations(standby), view)],
   });
 }

@@ -119,9 +119,10 @@ function promotion(
     ...(inconsistency && { inconsistency }),
     ...(attempt.predatesRestore === true && { predatesRestore: true }),
   };
-  const reused = replacement || standby.complete?.isLost ? undefined : standby.complete?.directory;
+  const kept = standby.complete?.isKept ? standby.complete.directory : undefined;
+  const reused = replacement || kept || standby.complete?.isLost ? undefined : standby.complete?.directory;
   const spare = reused ?? newDirectory(volume, 'standby', now);
-  const unused = standbyLocations(standby).filter((each) => ![directory, spare].includes(each.directory));
+  const unused = standbyLocations(standby).filter((each) => ![directory, spare, kept].includes(each.directory));
   const obsolete = [...(copies.obsolete ?? []), ...unused];
   return [copiesWrite(volume, { standby: { ...rest, nodeName, complete, spare }, obsolete })];
 }
@@ -140,9 +141,9 @@ export function inventoryWrites(group: StandbyGroup, now: Now): readonly Write[]
     const { complete: stored, inventory: _, ...standby } = withRefreshAttempt(member.standby, undefined);
     const copies = usableCopies(member);
     const { directory } = copies.find(({ startedMs }) => startedMs === chosen?.asOfMs) ?? {};
-    const { durationMs = 0, predatesRestore } = stored ?? {};
-    const complete =
-      chosen && directory ? { ...chosen, directory, durationMs, ...(predatesRestore && { predatesRestore }) } : stored;
+    const { durationMs = 0, isKept, predatesRestore } = stored ?? {};
+    const marks = { ...(predatesRestore && { predatesRestore }), ...(isKept && { isKept }) };
+    const complete = chosen && directory ? { ...chosen, directory, durationMs, ...marks } : stored;
     const orphans = copies.flatMap((each) => (each.startedMs > (complete?.asOfMs ?? 0) ? each.directory : []));
     const other = directory === standby.spare ? stored?.directory : standby.spare;
     const spare = other === undefined || orphans.includes(other) ? newDirectory(member.volume, 'standby', now) : other;

@@ -99,3 +99,8 @@ test('the old directory is used again, unless it is lost or on another node', ()
   expect(directories({ complete: { isLost: true } })).toEqual([false, ['left', 'old']]);
   expect(directories({ standby: { replacement } })).toEqual([false, ['left', 'new', 'old']]);
 });
+
+test('a copy that a restore keeps is neither used again nor removed', () => {
+  const copies = refreshed({ data: { complete: { isKept: true } }, wal: null });
+  expect(JSON.stringify(copies)).not.toMatch(/"old"|isKept/);
+});

@@ -75,3 +75,9 @@ test('a moved volume keeps its standby copy, but not the fence of its old node',
   step();
   expect(cluster.copies('v0').standby).toEqual(standby);
 });
+
+test('a move that was verified in an earlier epoch leaves its old directory as an orphan', () => {
+  const { move } = verified.copies as { move: object };
+  const { cluster, step } = moving([{ ...verified, copies: { move: { ...move, keepsSource: true } } }]);
+  expect([step(), cluster.copies('v0')]).toEqual(['switched', {}]);
+});

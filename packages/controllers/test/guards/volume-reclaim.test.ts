@@ -7,6 +7,7 @@ import { deleted, GivenCluster, type GivenVolume } from './given-cluster.ts';
 
 function reconciled(given: GivenVolume, controller = volumeController) {
   const cluster = new GivenCluster();
+  cluster.connect('a');
   cluster.addVolume('data', { ...given, metadata: { finalizers: [volumeFinalizer], ...given.metadata } });
   const plan = controller.reconcile(cluster, 'data', cluster.now);
   cluster.apply(plan);
@@ -98,6 +99,7 @@ describe('the copies of a volume', () => {
 
   test.each<[GivenVolume, readonly string[]]>([
     [{ spec: retain, nodeName: 'lost' }, ['spare']],
+    [{ spec: retain, nodeName: 'b' }, ['spare']],
     [{ spec: retain }, ['spare', 'copy']],
     [{ nodeName: 'lost' }, ['spare', 'copy']],
   ])('are discarded with its claim, except the last copy of retained data: %j', (given, directories) => {

@@ -60,6 +60,8 @@ export interface VolumeMove {
   readonly failures: number;
   /** The error of the previous attempt. */
   readonly lastError?: string;
+  /** The target was verified in an earlier epoch, and may be gone. The old directory becomes an orphan. */
+  readonly keepsSource?: boolean;
 }
 
 export interface StandbyCopy {
@@ -73,6 +75,8 @@ export interface StandbyCopy {
   readonly inconsistency?: string;
   /** Its node reports that it does not have this copy. */
   readonly isLost?: boolean;
+  /** A restore found the volume's own data missing, so this copy ends as an orphan. */
+  readonly isKept?: boolean;
   /** The copy has the data that a restore has replaced since. */
   readonly predatesRestore?: boolean;
 }

@@ -1,0 +1,47 @@
+import {
+  type CopyLocation,
+  hasSucceeded,
+  historyLock,
+  isSameLocation,
+  localVolumeLocation,
+  resources,
+  volumeCopiesOf,
+  volumeFaultOn,
+  withVolumeCopies,
+} from '@berth/api';
+import type { View } from '../controller.ts';
+import { isConnected, isReady, type Volume } from './claimed-volume.ts';
+
+/** Whether the volume's directory is known to exist. In a recovered state, a lost node is still ready. */
+function hasDirectory(volume: Volume, view: View): boolean {
+  const { directory = '', nodeName = '' } = localVolumeLocation(volume) ?? {};
+  const node = view.of(resources.nodes).get(nodeName);
+  if (node === undefined || !isReady(nodeName, view) || !isConnected(nodeName, view)) return false;
+  return volumeFaultOn(node, directory) === undefined;
+}
+
+/** The unused copies that nodes may remove. One that may be the last with the latest data stays as an orphan. */
+export function removableCopies(volume: Volume, unused: readonly CopyLocation[], view: View): readonly CopyLocation[] {
+  const { move, standby } = volumeCopiesOf(volume);
+  const { complete, nodeName = '' } = standby ?? {};
+  const mayBeLost = !hasDirectory(volume, view);
+  const kept = [
+    ...(complete && (mayBeLost || complete.isKept || historyLock(volume))
+      ? [{ nodeName, directory: complete.directory }]
+      : []),
+    ...(move && mayBeLost && (move.passes > 0 || move.phase !== 'Copying' || hasSucceeded(move.attempt))
+      ? [move.target]
+      : []),
+  ];
+  return unused.filter((copy) => !kept.some((each) => isSameLocation(each, copy)));
+}
+
+/** A restore keeps the data that it replaces. If the volume's directory is lost, that data is in the standby copy. */
+export function withKeptStandby(volume: Volume, view: View): Volume {
+  const { standby, ...copies } = volumeCopiesOf(volume);
+  if (standby?.complete === undefined || hasDirectory(volume, view)) return volume;
+  return withVolumeCopies(volume, {
+    ...copies,
+    standby: { ...standby, complete: { ...standby.complete, isKept: true } },
+  });
+}
