@@ -53,6 +53,7 @@ export async function startServer(options: ServerOptions, environment: ServerEnv
   const backups = openBackups(
     context,
     state,
+    nodes,
     environment.runOnNode ?? nodeTasks(nodes.openStream, context.world.timers),
   );
   starting.use(startNodeTasks(state, nodes, backups));

@@ -15,6 +15,8 @@ interface Saved {
   readonly onRead?: () => void;
 }
 
+const node = { metadata: { name: 'n1', uid: 'own' } };
+
 /** The work for the last of these backups, whose schedule has `--keep-last 1`. */
 function prepared(
   saved: readonly Saved[],
@@ -43,6 +45,7 @@ function prepared(
   const objects: Record<string, readonly { readonly metadata: { readonly name: string } }[]> = {
     [resources.backups.resource]: backups,
     [resources.backupSchedules.resource]: schedules,
+    nodes: [node],
     persistentvolumeclaims: claim === null ? [] : [{ metadata: { name: 'data', ...claim } }],
   };
   const of = ({ resource }: Kind) => ({
@@ -299,4 +302,42 @@ test('the backups that a recovery protects displace no later ones at the limit',
   Object.assign(work.context.dependencies, { world: { clock: { wallMs: () => 3_000 } } });
   await expire();
   expect(left()).toEqual([0, 1, 3, 4]);
+});
+
+/** A server whose epoch starts at revision 5, and an earlier backup with these tags. */
+function inEpoch(tags: object, connected: boolean) {
+  const scene = prepared([{ tags }, { tags: { final: 'false' } }]);
+  const nodes = { epoch: { read: async () => ({ revision: 5 }) }, directory: { get: () => ({ connected }) } };
+  Object.assign(scene.work.context.dependencies, { nodes, world: { clock: { wallMs: () => 9 } } });
+  const backup = vi.fn();
+  Object.assign(scene.catalog, { backup });
+  const store = async () => {
+    await using directory = await temporaryDirectory('epochs');
+    await storeBackup(scene.work, { directory: directory.path, volumes: [], images: [] } as never);
+    return backup.mock.lastCall?.[1].tags;
+  };
+  return { ...scene, store };
+}
+
+test('a server whose node has left for a later epoch neither writes nor removes backups', async () => {
+  const { expire, left, store, work } = inEpoch({ epoch: '6.other.own' }, false);
+  for (const step of [() => openWithRoom(work), store, expire]) await expect(step()).rejects.toThrow('has node n1');
+  expect(left()).toEqual([0, 1]);
+});
+
+test.each([
+  ['a rehearsal with other nodes', '6.other', false, 'epoch=5'],
+  ['a rehearsal with a copy of a connected node', '6.own', true, 'epoch=5.own'],
+  ['the same epoch', '5.own', false, 'epoch=5'],
+])('a backup of %s stops nothing', async (_what, epoch, connected, tag) => {
+  const { expire, left, store } = inEpoch({ epoch }, connected);
+  await expire();
+  expect(left()).toEqual([1]);
+  expect(await store()).toContain(tag);
+});
+
+test('the same schedule in another epoch does not take the name of a backup', async () => {
+  const open = (tags: object) => openWithRoom(inEpoch({ backup: '1', ...tags }, true).work);
+  await expect(open({})).resolves.toBeUndefined();
+  for (const tags of [{ epoch: '5' }, { schedule: '' }]) await expect(open(tags)).rejects.toThrow('already has');
 });

@@ -102,7 +102,10 @@ export async function restoreCluster(
   const steps = terminalSteps(terminal, world.clock);
   await withTarget(world, flags, async (target, temporary) => {
     const entries = (await target.entries()).filter(isOfCluster);
-    const entry = entries.findLast((each) => backup === 'latest' || each.name === backup);
+    // Abandoned servers may have run the same schedule.
+    const entry = entries
+      .toSorted((a, b) => (a.epoch?.revision ?? 0) - (b.epoch?.revision ?? 0))
+      .findLast((each) => each.name === (backup === 'latest' ? entries.at(-1)?.name : backup));
     if (entry === undefined)
       throw new Error(
         `${flags.from} has no ${backup === 'latest' ? 'backup of the cluster' : `backup of the cluster named ${backup}`}: "berth backup list --from" shows the backups`,

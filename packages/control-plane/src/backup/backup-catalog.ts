@@ -29,6 +29,8 @@ export interface CatalogEntry extends StoredBackup {
   readonly superseded: readonly string[];
   /** The backup's last step wrote it, so it is never replaced. */
   readonly isFinal: boolean;
+  /** The start of the epoch that wrote it, and some nodes that were connected. Absent before the first recovery. */
+  readonly epoch?: { readonly revision: number; readonly nodeUids: readonly string[] };
   /** The snapshots of its images, as in `SavedImage`. Backups share them. */
   readonly images?: readonly string[];
   /** Absent if every copy is consistent. */
@@ -113,6 +115,7 @@ export function tagsOf(entry: Omit<CatalogEntry, 'snapshot' | 'superseded' | 'ta
     `inconsistent=${entry.inconsistentVolumes ?? 0}`,
     ...[...(entry.inconsistentByNamespace ?? [])].map(([name, count]) => `${inconsistentPrefix}${name}=${count}`),
     `bytes=${entry.bytes}`,
+    ...(entry.epoch ? [`epoch=${[entry.epoch.revision, ...entry.epoch.nodeUids].join('.')}`] : []),
     ...(entry.images ?? []).map((snapshot) => `${imagePrefix}${snapshot}=`),
   ];
 }
@@ -131,11 +134,13 @@ export function entriesOf(snapshots: readonly Snapshot[], target: string): reado
     const timeMs = Number(tags['started']);
     if (name === undefined || uid === undefined || !Number.isFinite(timeMs)) return [];
     const sizes = { volumes: Number(tags['volumes']), bytes: Number(tags['bytes']) };
+    const [revision, ...nodeUids] = tags['epoch']?.split('.') ?? [];
     const identity = { name, uid, namespace, namespaceUid: tags['namespace-uid'] ?? '', snapshot: id, target };
     return [
       {
         ...identity,
         ...sizes,
+        ...(revision && { epoch: { revision: Number(revision), nodeUids } }),
         ...(inconsistentVolumes > 0 && { inconsistentVolumes, inconsistentByNamespace: countsByNamespace(tags) }),
         images: Object.keys(tags).flatMap((key) => (key.startsWith(imagePrefix) ? key.slice(imagePrefix.length) : [])),
         superseded: ordered.map((each) => each.id),

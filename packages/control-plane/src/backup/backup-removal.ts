@@ -3,6 +3,7 @@ import type { ObjectCache } from '@berth/registry';
 import type { Snapshot } from '@berth/restic';
 import { type CatalogEntry, readManifest } from './backup-catalog.ts';
 import type { BackupContext, ObjectWriter } from './backup-context.ts';
+import { requireLiveEpoch } from './backup-epochs.ts';
 import type { OpenedTarget } from './opened-target.ts';
 
 /** Copies without a backup are left by interruptions. Younger ones may belong to a backup that is still running. */
@@ -48,6 +49,7 @@ export async function removeBackups(
     for (const { namespace } of [...volumes, ...images]) namespaces.add(namespace);
   }
   const remaining = await context.exclusively(target.catalog.access.url, async () => {
+    await requireLiveEpoch(context, await target.entries());
     await target.catalog.remove(removed.flatMap(({ snapshot, superseded }) => [...superseded, snapshot]));
     return new Set((await target.entries()).map(({ uid }) => uid));
   });

@@ -28,6 +28,7 @@ import { clientPresence } from '../streams/client-presence.ts';
 import { type CatalogEntry, isOfCluster, type Manifest, readManifest } from './backup-catalog.ts';
 import { backupContents } from './backup-contents.ts';
 import type { BackupContext } from './backup-context.ts';
+import { isOfEpoch, ownEpoch } from './backup-epochs.ts';
 import { backupsInUse, removeBackups } from './backup-removal.ts';
 import { verifyBackup } from './backup-verification.ts';
 import { imagesToRestore, restoreImages } from './image-restore.ts';
@@ -148,6 +149,7 @@ export async function visibleEntries({
 
 function described({ isAdministrator, namespace = '' }: Call, entry: CatalogEntry): StoredBackup {
   const {
+    epoch: _epoch,
     isFinal: _isFinal,
     namespaceUid: _namespaceUid,
     superseded: _superseded,
@@ -162,7 +164,10 @@ function described({ isAdministrator, namespace = '' }: Call, entry: CatalogEntr
 }
 
 async function findEntry(call: Call): Promise<CatalogEntry> {
-  const named = (await visibleEntries(call)).filter((each) => hasBackupName(each, call.name));
+  const epoch = await ownEpoch(call.context);
+  const named = (await visibleEntries(call))
+    .filter((each) => hasBackupName(each, call.name))
+    .toSorted((a, b) => Number(isOfEpoch(a, epoch)) - Number(isOfEpoch(b, epoch)));
   const ofCluster = named.findLast(isOfCluster);
   const own = call.namespace === undefined ? undefined : named.findLast((each) => !isOfCluster(each));
   if (own !== undefined && ofCluster !== undefined) {

@@ -19,6 +19,7 @@ import { nextBatch, rotationMargin, type TargetResult, unfilledReason } from '@b
 import { messageOf } from '@berth/world';
 import { type CatalogEntry, contentFiles, isOfCluster, type Manifest, readManifest, tagsOf } from './backup-catalog.ts';
 import type { BackupContext, ObjectWriter } from './backup-context.ts';
+import { entryEpoch, isOfEpoch, ownEpoch, requireLiveEpoch } from './backup-epochs.ts';
 import { imagesText, lacksImages, missingImages, storeImages } from './backup-images.ts';
 import { manifestOf, resultsIn } from './manifest-volumes.ts';
 import { findTarget, type OpenedTarget } from './opened-target.ts';
@@ -51,7 +52,7 @@ export async function openCatalog(work: BackupWork): Promise<void> {
         spec: { ...now.spec, repositoryId },
       }));
     await target.catalog.check();
-    checkRoom(work, await target.entries());
+    await checkRoom(work, await target.entries());
     await target.reserve?.fill();
   });
 }
@@ -79,14 +80,17 @@ export function countedBackups(work: BackupWork, entries: readonly CatalogEntry[
     .filter((each) => each.namespace === namespace && each.namespaceUid === namespaceUid && !isOfCluster(each));
 }
 
-function checkRoom(work: BackupWork, entries: readonly CatalogEntry[]): void {
+async function checkRoom(work: BackupWork, entries: readonly CatalogEntry[]): Promise<void> {
+  await requireLiveEpoch(work.context, entries);
+  const epoch = await ownEpoch(work.context);
   const { metadata, spec } = work.backup;
   const others = entries.filter(({ uid }) => uid !== metadata.uid);
   const own = others.filter((entry) => entry.namespace === metadata.namespace && !isOfCluster(entry));
   // A team cannot see that a schedule of the cluster has the same name and times as its own.
   const mayShareName = spec.scope !== 'Cluster' && scheduleOf(work) !== undefined;
   const rival = [...own, ...(mayShareName ? [] : others.filter(isOfCluster))].find(
-    ({ name }) => name === metadata.name,
+    // The servers of another epoch may run the same schedule.
+    (entry) => entry.name === metadata.name && (entry.schedule !== spec.schedule || isOfEpoch(entry, epoch)),
   );
   if (rival !== undefined) {
     const isEarlier = !isOfCluster(rival) && rival.namespaceUid !== seriesOf(work).namespaceUid;
@@ -241,13 +245,14 @@ async function writeEntry(
   const isComplete = manifest.failed.length === 0 && !lacksImages(manifest);
   const images = (manifest.images ?? []).map(({ snapshot }) => snapshot);
   const isFinal = backup.status?.step === 'Storing';
-  const tags = tagsOf({ ...seriesOf(work), name, uid, timeMs, isComplete, isFinal, volumes, ...counts, bytes, images });
+  const origin = { ...seriesOf(work), ...(await entryEpoch(context)) };
+  const tags = tagsOf({ ...origin, name, uid, timeMs, isComplete, isFinal, volumes, ...counts, bytes, images });
   await writeJson(join(directory, contentFiles.manifest), manifest);
   return await context.exclusively(target.catalog.access.url, async () => {
     const entries = await target.entries();
     const earlier = entries.find((entry) => entry.uid === uid);
     if (earlier?.isFinal) return await readManifest(target.catalog, earlier);
-    checkRoom(work, entries);
+    await checkRoom(work, entries);
     await target.catalog.backup(directory, { tags });
     // Snapshots that stay are not listed, and are removed with the backup.
     if (earlier !== undefined)

@@ -6,6 +6,7 @@ import type { RunOnNode } from '../backup/node-tasks.ts';
 import { ResticTarget } from '../backup/restic-target.ts';
 import { TargetTaskRunner } from '../backup/target-task-runner.ts';
 import type { ServerContext } from './server-context.ts';
+import type { ServerNodes } from './server-nodes.ts';
 import type { ServerState } from './server-state.ts';
 
 /** Runs on the leader. */
@@ -18,6 +19,7 @@ export function startTargetTasks(context: BackupContext, fence: Fence): AsyncDis
 export function openBackups(
   { dataDirectory, log, metrics, world }: ServerContext,
   { cache, group, newest, outbound, registry }: ServerState,
+  nodes: ServerNodes,
   runOnNode: RunOnNode,
 ): BackupContext {
   new Gauge({
@@ -39,6 +41,7 @@ export function openBackups(
     registry,
     catchUp: newest,
     runOnNode,
+    nodes,
     outbound,
     saveState: group && ((file) => saveSnapshot(group.snapshot('linearizable'), file)),
     dataDir: dataDirectory.dataDir,
