@@ -1,8 +1,10 @@
 import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { resources } from '@berth/api';
+import { hasDeferred, resources } from '@berth/api';
+import { actOnRollout, readRollout } from '@berth/client';
 import { expect, onTestFinished, test } from 'vitest';
+import { inspectWorkloads } from '../../packages/api/src/health/workload-health.ts';
 import { restore } from '../../packages/cli/src/restore/restore.ts';
 import { deploy } from '../../packages/cli/src/stack/deploy.ts';
 import { readStack } from '../../packages/cli/src/stack/stack-project.ts';
@@ -123,13 +125,14 @@ test.each([
   ['replicated', 'global'],
   ['global', 'replicated'],
 ])('with start-first, a %s service serves until the %s one is ready', async (from, to) => {
-  const { cluster, deployed } = await open();
+  const { cluster, deployed, log } = await open();
   const file = (image: string, mode: string) => ({ web: { image, deploy: { mode, update_config } } });
   const pods = () =>
     cluster.list(resources.pods).map(({ metadata, spec }) => `${spec.containers[0]?.image} ${metadata.uid}`);
   await deployed(file('v1', from));
   const first = pods();
   expect(await deployed(file('crash', to))).not.toBe(0);
+  expect(log.filter((line) => line.includes('failed requests cause no rollback'))).toHaveLength(1);
   expect(pods()).toEqual(expect.arrayContaining(first));
   expect([await deployed(file('v1', from)), pods()]).toEqual([0, first]);
   expect(await deployed(file('v2', to))).toBe(0);
@@ -148,4 +151,36 @@ test('a failed apply prints the command that restores its Services and routes', 
   await restore(cluster.client, tool.terminal, names.split(' '), { at, yes: true });
   await cluster.world.runFor(1_000);
   expect(specs()).toEqual(before);
+});
+
+test('a route that is still held after a promotion is a problem until the next deploy', async () => {
+  const { cluster, deployed } = await open();
+  const problems = () => inspectWorkloads((kind) => cluster.list(kind), 0).problems.map(({ message }) => message);
+  const site = { 'x-berth-host': 'shop.test', expose: [80], 'x-berth-canary': '0%:manual', deploy: { update_config } };
+  const file = { web: { ...site, image: 'v2' }, ...service('api', 'v1', '/api') };
+  await deployed({ web: { ...site, image: 'v1' } });
+  expect([await deployed(file), problems()]).toEqual([5, []]);
+  const target = { namespace, name: 'web' };
+  await actOnRollout(cluster.client, target, 'promote', await readRollout(cluster.client, target));
+  await cluster.world.runFor(60_000);
+  expect(problems()).toEqual([expect.stringContaining('run "berth stack deploy" again')]);
+  expect([await deployed(file), problems()]).toEqual([0, []]);
+});
+
+test.each([
+  [[80], true],
+  [[], true],
+  [[80, 90], false],
+  [[80, 91], false],
+])('an update from the routed ports 80 and 90 to %j expects unanswered requests: %s', async (ports, isExpected) => {
+  const { cluster, deployed } = await open();
+  const file = (image: string, own: number[]) => {
+    const hosts = own.map((port, at) => ({ host: `h${at}.test`, port }));
+    return { web: { image, deploy: { update_config }, ...(own.length > 0 && { 'x-berth-host': hosts }) } };
+  };
+  const isMarked = () => cluster.list(resources.deployments).some((each) => hasDeferred(each, 'ports'));
+  const seen: boolean[] = [];
+  await deployed(file('v1', [80, 90]));
+  expect(await deployed(file('v2', ports), () => seen.push(isMarked()))).toBe(0);
+  expect([seen[0], isMarked()]).toEqual([isExpected, false]);
 });

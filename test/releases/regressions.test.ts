@@ -22,6 +22,15 @@ const stopFirst = { ...migrating, tool: 'stack', strategy: 'recreate' } as const
 const gitOps = { tool: 'gitOps' } as const;
 
 const cases: readonly (readonly [string, Partial<Setup>, ...Step[]])[] = [
+  ['an earlier release fails its migration', { ...migrating, tool: 'stack' }, release, { do: 'failedUndo' }],
+  ['an earlier release without surge fails its migration', stopFirst, release, { do: 'failedUndo' }],
+  ['a port loses the name that its Service uses', {}, { do: 'removeField', field: 'portName' }],
+  [
+    'a Secret changes after a rollback whose Job was pruned',
+    { ...migrating, ...followed, ...gitOps, strategy: 'recreate' },
+    crash,
+    { do: 'rotateSecret' },
+  ],
   ['a stack changes its port', { tool: 'stack' }, { ...release, with: 'port' }],
   ['a release that renames its port is aborted', blueGreen, { ...release, with: 'portName' }, abort, { do: 'undo' }],
   [

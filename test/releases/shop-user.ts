@@ -1,4 +1,4 @@
-import { resources, unreachable } from '@berth/api';
+import { resources, unreachable, waitsForWorkloads } from '@berth/api';
 import { actOnRollout, evict, type ManifestObject, maintenancesPath, readRollout } from '@berth/client';
 import type { PlanFlags } from '../../packages/cli/src/plan/plan-request.ts';
 import { restore } from '../../packages/cli/src/restore/restore.ts';
@@ -75,7 +75,7 @@ export class ShopUser {
       case 'rotateSecret':
         return await this.#deploy({ ...commit, ...generated, secret: `s${next}` });
       case 'removeField':
-        invariants.allow('lasting');
+        if (step.field !== 'portName' || !this.#keepsOldPods) invariants.allow('lasting');
         return await this.#deploy({ ...commit, without: step.field });
       case 'pruneDatabase':
         return await this.#deploy({ ...commit, hasDatabase: false });
@@ -121,6 +121,12 @@ export class ShopUser {
   /** A rollback does not restore followed configuration, so while that is bad, no stopped pod is replaced. */
   #stopPods(downtime: 'gap' | 'untilRestored' = 'gap'): void {
     this.invariants.allow(this.#hasBadConfig ? 'lasting' : downtime);
+  }
+
+  /** Whether a revision that its Service cannot reach is compared with running pods. */
+  get #keepsOldPods(): boolean {
+    const { kind, sleeps, strategy, tool } = this.#setup;
+    return kind === 'Deployment' && strategy === 'rolling' && tool !== 'stack' && !sleeps;
   }
 
   get #hasBadConfig(): boolean {
@@ -237,13 +243,21 @@ export class ShopUser {
     const cluster = this.#cluster;
     const { spec } = history(cluster)[1]?.template ?? {};
     const image = spec?.containers[0]?.image;
-    const images = () => String([...new Set(sitePods(cluster).map((pod) => pod.spec.containers[0]?.image))]);
+    const started = () => sitePods(cluster).filter((pod) => !waitsForWorkloads(pod));
+    const images = () => String([...new Set(started().map((pod) => pod.spec.containers[0]?.image))]);
     const { commit, invariants } = this;
     const haveServed = [releaseOf(spec), commit.release].every((release) => invariants.established.has(release));
     if (!haveServed || this.crashes || !invariants.hasClients || images() !== commit.image || image === commit.image)
       return;
-    cluster.outdatedImage = image;
-    await this.#undo();
+    const files = this.#commits.findLast((each) => each.release === releaseOf(spec));
+    // A stack runs the earlier migration again, which then fails before the program can.
+    if (this.#setup.tool === 'stack' && files?.migration !== undefined) {
+      cluster.outdatedImage = `migrate:${files.migration}`;
+      await this.#deploy(files);
+    } else {
+      cluster.outdatedImage = image;
+      await this.#undo();
+    }
     await cluster.world.runFor(settleMs);
     if (images() !== commit.image) throw new Violation('served', `the failing ${image} is not rolled back`);
     cluster.outdatedImage = undefined;

@@ -297,3 +297,10 @@ test.each([
   const { warnings } = await finished({ before: [], file, left: [later] }, 'failed');
   expect(warnings).toMatch(isOvertaken ? /another deploy/ : /^$/);
 });
+
+test('a failed deploy names a changed middleware, but not a new one', async () => {
+  const limit = (name: string, amount: number) =>
+    object('RouteMiddleware', name, { spec: { inFlightReq: { amount } } });
+  const update = { before: [web, pod('web'), limit('old', 1)], file: [rolledBack, limit('old', 2), limit('new', 2)] };
+  expect((await finished(update, 'failed')).warnings).toMatch(/^Warning: \S+\/old: changed by this deploy/);
+});

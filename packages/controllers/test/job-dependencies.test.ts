@@ -115,3 +115,64 @@ test.each([
   cluster.editStatus('pods', 'default/migrate', { containerStatuses: [{ name: 'c', restartCount }] });
   expect(servingAfterLoss(3)).toHaveLength(count);
 });
+
+describe.each<[RolledKind, object]>([
+  ...rolledKinds.flatMap((kind): [RolledKind, object][] => [
+    [kind, monitored],
+    [kind, {}],
+  ]),
+  ['Deployment', { spec: { strategy: { type: 'Recreate' } } }],
+])('a %s with %j that returns to an earlier revision while its Job runs', (kind, options) => {
+  function returning() {
+    const { running, servingAfterLoss } = afterMigration(kind, 'running', options);
+    const serving = (type: string, image?: string): string => {
+      if (type === 'Deleted') running.cluster.delete('jobs.batch', 'default/migrate');
+      else running.cluster.editStatus('jobs.batch', 'default/migrate', { conditions: [{ type, status: 'True' }] });
+      if (image !== undefined) running.release('web', image);
+      servingAfterLoss(0);
+      return String(servingAfterLoss(0));
+    };
+    serving('Complete', 'v2');
+    serving('Running', 'v1');
+    return { serving, servingAfterLoss };
+  }
+
+  test('keeps the stable one when the Job fails and is deleted', () => {
+    const { serving } = returning();
+    expect([serving('Failed'), serving('Deleted')]).toEqual(['v2,v2,v2', 'v2,v2,v2']);
+  });
+
+  test('completes after the Job, and then outlasts its failure', () => {
+    const { serving, servingAfterLoss } = returning();
+    expect(serving('Complete')).toBe('v1,v1,v1');
+    serving('Failed');
+    expect(String(servingAfterLoss(3))).toBe('v1,v1,v1');
+  });
+
+  test('can be cancelled, and then repeated despite the failure', () => {
+    const { serving } = returning();
+    expect([serving('Failed', 'v2'), serving('Failed', 'v1')]).toEqual(['v2,v2,v2', 'v1,v1,v1']);
+  });
+});
+
+test.each<[RolledKind, object]>([
+  ...rolledKinds.map((kind): [RolledKind, object] => [kind, {}]),
+  ['Deployment', { strategy: { type: 'Recreate' } }],
+])('a rolled-back %s with %j serves while its Job runs, and restarts although it fails', (kind, spec) => {
+  const annotations = { ...monitored.annotations, 'berth.dev/follow-config': 'true' };
+  const { running, servingAfterLoss } = afterMigration(kind, 'running', { annotations, spec });
+  const { cluster } = running;
+  cluster.editStatus('jobs.batch', 'default/migrate', { conditions: [{ type: 'Complete', status: 'True' }] });
+  running.release('web', 'crashing');
+  servingAfterLoss(0);
+  cluster.editStatus('jobs.batch', 'default/migrate', { conditions: [] });
+  cluster.edit(running.resource, 'default/web', ({ metadata }) => ({
+    metadata: { ...metadata, annotations: { ...metadata.annotations, 'berth.dev/stable-config-hash': 'b' } },
+  }));
+  expect(servingAfterLoss(0)).toEqual(['v1', 'v1', 'v1']);
+  cluster.editStatus('jobs.batch', 'default/migrate', { conditions: [{ type: 'Failed', status: 'True' }] });
+  servingAfterLoss(0);
+  expect(servingAfterLoss(0)).toEqual(['v1', 'v1', 'v1']);
+  const hashes = running.pods('web').map(({ metadata }) => metadata.annotations?.['berth.dev/config-hash']);
+  expect(hashes).toEqual(['b', 'b', 'b']);
+});

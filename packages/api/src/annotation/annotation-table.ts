@@ -179,6 +179,8 @@ const workloadRules: readonly AnnotationRule[] = [
   kept('berth.dev/stable-config-hash', workloads, 'After a rollback: restarts the stable revision.'),
   kept('berth.dev/image-digests', revisions, 'The digests to which the images of the revision are pinned.'),
   kept('berth.dev/proven', revisions, 'The revision has completed. Rollbacks return to it unless `superseded`.'),
+  kept('berth.dev/awaits-job', revisions, 'The returning revision needs its Job to succeed.'),
+  state('berth.dev/deferred', workloads, 'The `routes` or `ports` that a stack deploy must still change.'),
   kept('berth.dev/undone', revisions, 'The revision was rolled back, and why.'),
   state('deployment.kubernetes.io/revision', ['Deployment', 'ReplicaSet'], 'The number of the revision.'),
   state('berth.dev/copy-of', ['ConfigMap', 'Secret', 'ServiceAccount'], 'The deleted object of which this is a copy.'),

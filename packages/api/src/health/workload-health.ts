@@ -9,6 +9,7 @@ import { waitsForWorkloads } from '../core/v1/pod-dependencies.ts';
 import type { ApiObject } from '../kind/api-object.ts';
 import * as resources from '../resources.ts';
 import { servingPods } from '../rollout/serving-revisions.ts';
+import { hasDeferred } from '../rollout/workload-revision.ts';
 import { parseTime } from '../text/time.ts';
 import {
   type HealthProblem,
@@ -90,7 +91,21 @@ export function inspectWorkloads(list: ListObjects, nowMs: number, outage?: Heal
       problems.push(healthProblem('WakeFailed', subject, 'it sleeps, and the servers cannot write', outage.since));
     problems.push(...own);
   }
+  problems.push(...deferredRoutes(list));
   return { workloads, problems: [...problems, ...failedJobs(list, ownerOf), ...[...podProblems.values()].flat()] };
+}
+
+/** The earlier routes are correct while a service of the stack rolls out, and after a rollback. */
+function deferredRoutes(list: ListObjects): readonly HealthProblem[] {
+  const all = workloadsOf(list);
+  const busy = new Set(
+    all.filter(([, each]) => conditionOf(each, 'Waiting', 'True')).map(([, each]) => each.metadata.namespace),
+  );
+  const message = 'the route changes of its last deploy are not applied; run "berth stack deploy" again';
+  return all
+    .filter(([, each]) => hasDeferred(each, 'routes') && !busy.has(each.metadata.namespace))
+    .filter(([, each]) => conditionOf(each, 'RolledBack', 'True') === undefined)
+    .map(([kind, each]) => healthProblem('RouteDegraded', subjectOf(kind, each), message));
 }
 
 function workloadsOf(list: ListObjects): readonly (readonly [string, Workload])[] {

@@ -164,12 +164,13 @@ function countOf(workload: RolledOutWorkload, pods: readonly Pod[]): Count {
     ({ reason, type }) => type === 'Progressing' && reason === 'ProgressDeadlineExceeded',
   );
   const ready = isSeen ? Math.min(availableReplicas, updatedReplicas, isReady ? wanted : readyCount(pods)) : 0;
+  const cause = isHeld ? `: waits ${waiting?.message}` : '';
   const isInStep = isSeen && status?.conditions?.some(({ reason }) => reason === 'CanaryWaiting') === true;
   return {
     isReady,
     isCompleted: false,
     note: isInStep || (isSeen && isHeld) ? `waits ${waiting?.message}` : `${ready}/${wanted} ready`,
-    ...(isSeen && late !== undefined && { failure: `${ready}/${wanted} ready, progress deadline exceeded` }),
+    ...(isSeen && late !== undefined && { failure: `${ready}/${wanted} ready, progress deadline exceeded${cause}` }),
   };
 }
 

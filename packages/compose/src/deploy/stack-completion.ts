@@ -1,9 +1,9 @@
-import { type ApiObject, deepEqual, lastApplied, waitsForPromotion, withLastApplied } from '@berth/api';
+import { type ApiObject, deepEqual, hasDeferred, lastApplied, waitsForPromotion, withLastApplied } from '@berth/api';
 import { podOf, pruneWaitSeconds, type RolloutOutcome, valuesAt } from '@berth/client';
 import { serviceLabel } from '../convert/object-parts.ts';
 import { contentKey, isContent } from './content-versions.ts';
 import type { DeployContext } from './deploy-context.ts';
-import { type HeldRoute, heldRoutes, interimObjects, referencesOf } from './held-routes.ts';
+import { deferredChanges, type HeldRoute, heldRoutes, interimObjects, referencesOf } from './held-routes.ts';
 import { serviceState } from './service-state.ts';
 import { isPolicy, isRouting, stackMembers } from './stack-kinds.ts';
 import { manifestOf, nameOf, removeObject, type StackObject, targetOfObject } from './stack-objects.ts';
@@ -19,7 +19,7 @@ import {
   widened,
 } from './stack-transition.ts';
 import { type LiveService, liveServices } from './stack-view.ts';
-import { write } from './stack-writes.ts';
+import { recordDeferred, write } from './stack-writes.ts';
 
 const pollIntervalMs = 500;
 
@@ -56,7 +56,7 @@ export async function finishDeploy(
   for (const object of { succeeded: deferred, failed: moved, unknown: [] }[outcome ?? 'unknown'])
     await write(context, object);
   await pruneStack(context, decided);
-  if (outcome === 'succeeded') return;
+  if (outcome === 'succeeded') return await recordDeferred(context, await stackMembers(context), () => '');
   const warn = (objects: readonly ApiObject[], text: string): void => {
     const names = objects.map((each) => nameOf(each, context)).join(', ');
     if (names !== '') context.terminal.error(`Warning: ${names}: ${text}`);
@@ -73,7 +73,12 @@ export async function finishDeploy(
     waiting,
     'requests keep their earlier backend and rewriting, also at removed hosts and paths, until you deploy again and the rollout succeeds',
   );
-  const written = (await stackMembers(context)).filter(isRouting);
+  const stored = await stackMembers(context);
+  const stillHeld = waiting.flatMap((each) => held.get(each) ?? []);
+  const marked = stored.filter((each) => hasDeferred(each, 'routes'));
+  await recordDeferred(context, marked, (name) => deferredChanges(name, plan, stillHeld));
+  // A new middleware acts only through a route or chain that has changed too.
+  const written = stored.filter(isRouting).filter((each) => isEntrance(each) || !isNew(each, plan));
   if (hasStarted)
     warn(
       written.filter((each) => !deepEqual(appliedRouting(each), routingOf(previous(each, plan)))),

@@ -2,7 +2,9 @@ import {
   type ApiObject,
   autoRollbackAnnotation,
   deepEqual,
+  deferredAnnotation,
   formatMicroTime,
+  hasAutoRollback,
   kindOfName,
   lastApplied,
   type PodTemplateSpec,
@@ -17,7 +19,7 @@ import { type Workload, withPodAnnotations } from '../convert/workloads.ts';
 import { autoscalerOf, isAutoscaler, replicasRelease } from './autoscaled-replicas.ts';
 import { contentKey, contentsOf, isVersion, plainKey } from './content-versions.ts';
 import type { DeployContext } from './deploy-context.ts';
-import { type HeldRoute, heldRoutes, interimObjects } from './held-routes.ts';
+import { deferredChanges, type HeldRoute, heldRoutes, interimObjects } from './held-routes.ts';
 import { serviceState } from './service-state.ts';
 import { isRouting, managedKinds } from './stack-kinds.ts';
 import {
@@ -32,7 +34,7 @@ import {
 } from './stack-objects.ts';
 import { objectsIn, type StackPlan } from './stack-plan.ts';
 import { planRemoval, pruneStack, surplusObjects } from './stack-pruning.ts';
-import { displacedObjects, earlierCopies, widened } from './stack-transition.ts';
+import { displacedObjects, earlierCopies, startsBeside, widened } from './stack-transition.ts';
 
 interface WaitOptions {
   /** Whether the caller waits for the rollout before it calls `finishDeploy`. */
@@ -51,9 +53,13 @@ export async function writeStack(
   const kept = displaced.find(({ action, object }) => action !== 'prune' && podOf(object) !== undefined);
   if (kept !== undefined)
     throw new Error(`${surplusText(kept)}, but another service needs its name, volume or host port; delete it first`);
+  for (const { name, workload } of plan.services)
+    if (hasAutoRollback(workload) && plan.members.some((each) => startsBeside(workload, each)))
+      context.terminal.error(`Warning: ${name}: deploy.mode changes, so failed requests cause no rollback`);
   const routes = heldRoutes(context, plan);
   for (const copy of earlierCopies(plan, interimObjects(plan, routes))) await write(context, copy);
   const deferred = await applyShared(context, plan, routes, options);
+  await recordDeferred(context, plan.members, (name) => deferredChanges(name, plan, [...routes.values()]));
   await pruneStack(
     context,
     displaced.filter(({ action }) => action === 'prune'),
@@ -61,6 +67,21 @@ export async function writeStack(
   await applyWorkloads(context, plan, { ...options, unchanged });
   for (const autoscaler of plan.shared.filter(isAutoscaler)) await write(context, autoscaler);
   return deferred;
+}
+
+/** Tells the controllers and `berth status` what still awaits the rollout, since the command may end before it. */
+export async function recordDeferred(
+  context: DeployContext,
+  stored: readonly ApiObject[],
+  changesOf: (service: string) => string,
+): Promise<void> {
+  for (const workload of stored.filter(({ kind }) => kind === 'Deployment' || kind === 'DaemonSet')) {
+    const { annotations, name = '' } = workload.metadata;
+    const changes = changesOf(name);
+    if (changes === (annotations?.[deferredAnnotation] ?? '')) continue;
+    const metadata = { annotations: { [deferredAnnotation]: changes || null } };
+    await patchWorkload(context, workload as Workload, '', { metadata });
+  }
 }
 
 /** Validates every object with a dry run. Returns the names of the workloads whose pod template is unchanged. */

@@ -7,11 +7,11 @@ import {
   resources,
   stepElapsedMs,
   sumOfPaths,
-  targetPort,
 } from '@berth/api';
 import type { Now, View } from '../controller.ts';
 import { servicesOfPod } from '../endpoints/service-pods.ts';
 import { compareText, keyOf } from '../object-key.ts';
+import { lostPort } from '../rollout/lost-ports.ts';
 import type { RolloutSample } from '../rollout/rollout-verdict.ts';
 import { mergedPaths, onPath } from '../rollout/traffic-comparison.ts';
 import type { DeploymentState } from './deployment-state.ts';
@@ -51,14 +51,7 @@ export function missingEndpoint({ current, old }: DeploymentState, view: View): 
   const keys = servicesOfPod(stable, view);
   const shared = servicesOfPod(fresh, view).filter((key) => keys.includes(key));
   if (keys.length > 0 && shared.length === 0) return `the Service ${keys[0]} does not select the new pods`;
-  for (const key of shared) {
-    const service = view.of(resources.services).get(key);
-    const lost = service?.spec.ports?.find(
-      (port) => targetPort(stable, port, service) !== undefined && targetPort(fresh, port, service) === undefined,
-    );
-    if (lost !== undefined) return `the Service ${key} leads to the port ${lost.targetPort}, which the new pods lack`;
-  }
-  return undefined;
+  return lostPort(fresh, [stable], view, { isCanary: true });
 }
 
 /** Adds the requests since the last count. */

@@ -1,6 +1,7 @@
 import {
   canaryPromotedAnnotation,
   canaryStateAnnotation,
+  deferredAnnotation,
   domainStepAnnotation,
   imageDigestsAnnotation,
   type ObjectMeta,
@@ -16,6 +17,7 @@ import {
   stableSeenAnnotation,
 } from '@berth/api';
 import { type Annotations, revisionIn } from '../deployment-revision.ts';
+import { awaitsJobAnnotation } from '../order/upgrade-order.ts';
 
 const revisionHistoryAnnotation = 'deployment.kubernetes.io/revision-history';
 const desiredReplicasAnnotation = 'deployment.kubernetes.io/desired-replicas';
@@ -33,8 +35,10 @@ const notCopied: ReadonlySet<string> = new Set([
   stableHashAnnotation,
   stableSeenAnnotation,
   restoreIncompleteAnnotation,
+  deferredAnnotation,
   // These describe a single revision, and `kubectl rollout undo` copies them from its ReplicaSet.
   provenAnnotation,
+  awaitsJobAnnotation,
   rolledBackAnnotation,
   imageDigestsAnnotation,
   canaryStateAnnotation,

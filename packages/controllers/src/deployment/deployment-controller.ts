@@ -3,6 +3,7 @@ import {
   type DeploymentStatus,
   type HealthReport,
   hasAutoRollback,
+  hasDeferred,
   isProven,
   labelSelectorTerms,
   matchesLabels,
@@ -16,6 +17,7 @@ import {
 } from '@berth/api';
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write, WriteRejection } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
+import { jobWaitWrites } from '../order/pod-dependency.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
 import { looksUnhealthy, replicaLimits } from '../replica-health.ts';
 import { awaitsRevisions } from '../revision-history.ts';
@@ -59,7 +61,13 @@ import { creationWrite, currentHash, nextRevision, updateWrites } from './replic
 import { cleanupWrites } from './revision-history.ts';
 import type { Sizing } from './rolling-update.ts';
 import { isRollingUpdate } from './rollout-bounds.ts';
-import { awaitsWake, rollbackTargetWrites, stableStartWrites, waitForDependencies } from './rollout-start.ts';
+import {
+  awaitsWake,
+  isRestartHeld,
+  rollbackTargetWrites,
+  stableStartWrites,
+  waitForDependencies,
+} from './rollout-start.ts';
 import {
   endingWrites,
   nextSteps,
@@ -92,6 +100,8 @@ export function deploymentController(settings: NodeLossSettings): Controller {
       if (deployment === undefined || awaitsRevisions(deployment)) return { writes: [] };
       const state = readDeploymentState(view, deployment);
       if (isDeleting(deployment)) return withoutRollout(state, { sized: [], cleaned: [] }, view, now);
+      const jobWaits = jobWaitWrites(allSets(state), state.serving, view);
+      if (jobWaits.length > 0) return { writes: [...state.claims, ...jobWaits] };
       if (awaitsWake(state, view)) return { writes: state.claims, requeueAfterMs: stepPollMs };
       const target = rolloutTargetOf(state);
       const ending = endingWrites(state, target, view, now);
@@ -186,7 +196,8 @@ function rollout(state: ClaimedDeploymentState, view: View, now: Now, settings: 
   const step: RolloutStep = isRolling
     ? { sizing: steppedSizes(target.state, steps, { isSuspect }, view) }
     : recreationStep(target.state, view, now, settings);
-  const { sizing } = step;
+  const isHeld = isRestartHeld(state, view);
+  const sizing = isHeld ? undefined : step.sizing;
   // While a `Recreate` rollout waits for old pods to terminate, the current ReplicaSet is neither resized nor created.
   const kept: Sizing = { current: specSize(target.state.current), old: new Map() };
   const created = current === undefined && sizing !== undefined && (isRolling || sizing.old.size === 0);
@@ -211,7 +222,7 @@ function rollout(state: ClaimedDeploymentState, view: View, now: Now, settings: 
     conditions: waits,
   };
   const sized = updateWrites(state, sizesOf(state, target, sizing ?? kept));
-  const isPolled = isInStep || steps.canary?.phase === 'steps' || steps.domain !== undefined;
+  const isPolled = isHeld || isInStep || steps.canary?.phase === 'steps' || steps.domain !== undefined;
   const recheckInMs = soonest(
     deadlineInMs(state, progress, now),
     verdict.recheckInMs,
@@ -254,6 +265,8 @@ function verdictOn({ serving }: ClaimedDeploymentState, { state }: RolloutTarget
       comparesZones,
       ...canaryEvidence(state, view, now),
       limits: replicaLimits(deployment),
+      closesPorts: hasDeferred(deployment, 'ports'),
+      conditions: deployment.status?.conditions,
       isReturning: isProven(current),
       isOverdue: isOverdue(state, now),
     },

@@ -11,6 +11,7 @@ import {
 } from '@berth/api';
 import type { AnyObject, View, Write } from '../controller.ts';
 import { awaitsFailedJob, unmetDependencies } from '../order/pod-dependency.ts';
+import { hasPassedJobs } from '../order/upgrade-order.ts';
 import { isDeleting } from '../ownership.ts';
 import { type Wait, waitBeforeRollout } from '../rollout/wait-condition.ts';
 import { wakerOf } from '../wakeables.ts';
@@ -32,16 +33,34 @@ import { isRollingUpdate, rolloutBounds } from './rollout-bounds.ts';
  * A rollout without surge stops old pods first. It does not begin while its new pods would only wait for their dependencies, so the old ones keep serving
  * during a migration, and after one that failed.
  */
-export function waitForDependencies({ current, deployment, old }: DeploymentState, view: View): Wait | undefined {
+export function waitForDependencies(
+  { current, deployment, old }: DeploymentState,
+  view: View,
+  { isRestart = false }: { readonly isRestart?: boolean } = {},
+): Wait | undefined {
   const isServing = old.some((set) => specSize(set) > 0 && (set.status?.readyReplicas ?? 0) > 0);
   // A pod that is lost or evicted meanwhile is replaced from its own revision.
-  const hasStarted = old.some((set) => specSize(set) > 0 && (isProven(set) || hasUngatedPod(set, view)));
+  const hasStarted = old.some((set) => specSize(set) > 0 && (hasPassedJobs(set) || hasUngatedPod(set, view)));
   if (!(isServing || hasStarted) || specSize(current) > 0 || verdictOf(current) !== undefined) return undefined;
   if (isRollingUpdate(deployment) && rolloutBounds(deployment).maxSurge > 0) return undefined;
   const { name, namespace } = deployment.metadata;
   const replaced = () => (isServing ? ({ kind: 'Deployment', name } as const) : undefined);
-  const unmet = unmetDependencies(deployment.spec.template, namespace, replaced, view, () => isProven(current));
+  const unmet = unmetDependencies(
+    deployment.spec.template,
+    namespace,
+    replaced,
+    view,
+    () => isRestart || hasPassedJobs(current),
+  );
   return unmet.length === 0 ? undefined : waitBeforeRollout(unmet);
+}
+
+/** The same wait for the restart of the stable revision after a rollback. The rollback itself never waits. */
+export function isRestartHeld(state: ClaimedDeploymentState, view: View): boolean {
+  const { candidate, restart: template, stable } = state.serving;
+  if (template === undefined || allSets(state).some((set) => set !== stable && specSize(set) > 0)) return false;
+  const deployment = { ...state.deployment, spec: { ...state.deployment.spec, template } };
+  return waitForDependencies({ ...state, deployment, current: candidate }, view, { isRestart: true }) !== undefined;
 }
 
 function hasUngatedPod({ metadata }: AnyObject, view: View): boolean {
@@ -109,8 +128,7 @@ function isDownForFailedJob(state: ClaimedDeploymentState, view: View): boolean 
   const { deployment, old, serving } = state;
   const wanted = specReplicasOf(deployment);
   if (wanted === 0 || total(old, specSize) > 0 || !isProven(serving.stable)) return false;
-  // A revision that was proven earlier does not wait for the failed Job.
-  if (verdictOf(state.current) !== undefined || isProven(state.current)) return false;
+  if (verdictOf(state.current) !== undefined || hasPassedJobs(state.current)) return false;
   const { maxSurge, maxUnavailable } = rolloutBounds(deployment);
   // Such a rollout would stop the stable revision again at once.
   if (isRollingUpdate(deployment) && maxSurge > 0 && maxUnavailable >= wanted) return false;

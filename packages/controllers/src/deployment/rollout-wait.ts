@@ -25,6 +25,7 @@ import {
   type Wait,
   waitCondition,
   waitForAdmission,
+  waitForEndpoint,
   waitForLostNode,
   waitForMinReady,
   waitForReadiness,
@@ -70,7 +71,7 @@ export function withWaitingCondition(
   // At a manual step the user decides, and commands that wait must return.
   const wait = usual?.reason === canaryWaitReasons.manual ? usual : (suspicion ?? usual);
   if (wait === undefined) return withoutCondition(conditions, waiting);
-  const next = waitCondition(withPosition(state, wait), outlook(state, conditions, now), conditions, now);
+  const next = waitCondition(withPosition(state, wait), outlook(state, wait, conditions, now), conditions, now);
   return [...withoutCondition(conditions, waiting), { ...next, lastUpdateTime: next.lastTransitionTime }];
 }
 
@@ -96,7 +97,7 @@ function waitOf(state: DeploymentState, view: View, now: Now): Wait | undefined 
     const missing = missingEndpoint(state, view);
     return missing === undefined
       ? { reason: 'CopiesStarting', what: 'for the pods of the step' }
-      : { reason: 'NoEndpoint', what: `for a corrected Service or template: ${missing}` };
+      : waitForEndpoint(missing);
   }
   if (specSize(current) < wanted || total(old, possibleSize) > 0) return waitForOldPods(state, view);
   return replicas === wanted
@@ -126,7 +127,7 @@ export function isWaiting({ status }: Deployment): boolean {
  * Describes the deadline, counted from the last progress. A completed rollout has no deadline for replicas that fail
  * later.
  */
-function outlook(state: DeploymentState, conditions: Conditions, now: Now): string {
+function outlook(state: DeploymentState, wait: Wait, conditions: Conditions, now: Now): string {
   const { metadata, spec } = state.deployment;
   if (findCondition(conditions, rolledBack) !== undefined) return outlooks.rollback;
   if (findCondition(conditions, 'Progressing')?.reason === 'ProgressDeadlineExceeded') return outlooks.overdue;
@@ -134,6 +135,7 @@ function outlook(state: DeploymentState, conditions: Conditions, now: Now): stri
   const inMs = spec.paused === true ? undefined : deadlineInMs(state, conditions, now);
   if (inMs === undefined) return outlooks.endless;
   return deadlineOutlook(
+    wait,
     inMs,
     { canRollBack: monitorSeconds(metadata) !== undefined && !isLastProven(state.current) },
     now,

@@ -2,26 +2,37 @@ import {
   type ApiObject,
   dependencyGate,
   dependencyName,
+  isLastProven,
+  isProven,
   type Pod,
   type PodCondition,
   type PodDependency,
   type PodTemplateSpec,
   readableDependencies,
   resources,
+  revisionTemplate,
+  type ServingRevisions,
   type StartDependency,
   type Stored,
   startDependencies,
+  type WorkloadRevision,
   waitsForWorkloads,
 } from '@berth/api';
 import { findCondition, withCondition } from '../conditions.ts';
-import type { AnyObject, Controller, Plan, View } from '../controller.ts';
+import type { AnyObject, Controller, Plan, View, Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import { isReady } from '../pod-state.ts';
 import { looksUnhealthy } from '../replica-health.ts';
 import { wakerOf } from '../wakeables.ts';
 import { findWorkload, workloadOf, workloadResources } from './pod-workload.ts';
-import { hasRevisionStarted, isUpgrade, onlyRestarts, replicasToReplace } from './upgrade-order.ts';
+import {
+  awaitsJobAnnotation,
+  hasRevisionStarted,
+  isUpgrade,
+  onlyRestarts,
+  replicasToReplace,
+} from './upgrade-order.ts';
 
 const { pods } = resources;
 
@@ -81,9 +92,36 @@ export function unmetDependencies(
 
 /** Whether the first pod of this template would wait for a Job that exists and keeps failing. */
 export function awaitsFailedJob(template: PodTemplateSpec, namespace: string | undefined, view: View): boolean {
-  return startDependencies(template).some((dependency) => {
+  return awaitedJobs(template, namespace, view).some((job) => hasJobFailed(job, view));
+}
+
+function awaitedJobs(template: PodTemplateSpec, namespace: string | undefined, view: View): readonly Workload[] {
+  return startDependencies(template).flatMap((dependency) => {
     const job = dependency.kind === 'Job' && !dependency.isOptional ? find(dependency, namespace, view) : undefined;
-    return job !== undefined && hasJobFailed(job, view) && unmetReasons(dependency, namespace, view).length > 0;
+    return job !== undefined && unmetReasons(dependency, namespace, view).length > 0 ? [job] : [];
+  });
+}
+
+/** Records that a returning revision waits for a running Job, so that neither its failure nor its deletion ends the wait. */
+export function jobWaitWrites(
+  revisions: readonly (AnyObject & WorkloadRevision)[],
+  { current, retained, stable }: ServingRevisions<WorkloadRevision>,
+  view: View,
+): readonly Write[] {
+  return revisions.flatMap((revision): readonly Write[] => {
+    const { metadata } = revision;
+    const wasWaiting = metadata.annotations?.[awaitsJobAnnotation] !== undefined;
+    const isReturning = revision === current && revision !== stable && isProven(revision);
+    const jobs = isReturning ? awaitedJobs(revisionTemplate(revision), metadata.namespace, view) : [];
+    // The gated pods of a replaced revision must not start either.
+    const isWaiting =
+      !isLastProven(revision) &&
+      (wasWaiting ? retained.includes(revision) : jobs.some((job) => !hasJobFailed(job, view)));
+    if (isWaiting === wasWaiting) return [];
+    const { [awaitsJobAnnotation]: _mark, ...others } = metadata.annotations ?? {};
+    const annotations = isWaiting ? { ...others, [awaitsJobAnnotation]: 'true' } : others;
+    const { resource } = 'revision' in revision ? resources.controllerRevisions : resources.replicaSets;
+    return [{ kind: 'update', resource, object: { ...revision, metadata: { ...metadata, annotations } } }];
   });
 }
 

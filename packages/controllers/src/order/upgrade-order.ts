@@ -19,6 +19,7 @@ import { keyOf } from '../object-key.ts';
 import { controllerOf } from '../ownership.ts';
 import { isActive, isReady } from '../pod-state.ts';
 import { revisionOfPod, revisionsOf } from '../revision-history.ts';
+import { findWorkload, workloadOf } from './pod-workload.ts';
 
 const { controllerRevisions, pods, replicaSets } = resources;
 
@@ -76,7 +77,15 @@ export function onlyRestarts(found: AnyObject | undefined, view: View): boolean 
   );
 }
 
-/** Whether the pod's revision is proven, or has another pod whose dependencies were satisfied. */
+/** On an earlier revision that is current again and has waited for a run of its Job. */
+export const awaitsJobAnnotation = 'berth.dev/awaits-job';
+
+/** Whether the revision has completed a rollout, and was not released again with a new run of a Job. */
+export function hasPassedJobs(revision: AnyObject | undefined): boolean {
+  return isProven(revision) && revision?.metadata.annotations?.[awaitsJobAnnotation] === undefined;
+}
+
+/** Whether the pod's revision has passed its Jobs, has started a pod, or restarts the target of a rollback. */
 export function hasRevisionStarted(pod: Stored<Pod>, view: View): boolean {
   const owner = controllerOf(pod);
   if (owner === undefined) return false;
@@ -88,6 +97,12 @@ export function hasRevisionStarted(pod: Stored<Pod>, view: View): boolean {
           .of(controllerRevisions)
           .ownedBy(owner.uid)
           .find((each) => revisionLabelOf(each) === label);
-  const siblings = revision === undefined ? [] : view.of(pods).ownedBy(owner.uid);
-  return isProven(revision) || siblings.some((other) => revisionOfPod(other) === label && !waitsForWorkloads(other));
+  if (revision === undefined) return false;
+  const siblings = view.of(pods).ownedBy(owner.uid);
+  const isStarted = (other: Stored<Pod>): boolean => revisionOfPod(other) === label && !waitsForWorkloads(other);
+  if (hasPassedJobs(revision) || siblings.some(isStarted)) return true;
+  const own = workloadOf(pod, view);
+  const workload = own && findWorkload(own, pod.metadata.namespace, view);
+  const serving = workload && revisionsOf(workload as Stored<Deployment | StatefulSet | DaemonSet>, view, siblings);
+  return serving?.restart !== undefined && serving.candidate === revision;
 }

@@ -1,9 +1,10 @@
 import { type HealthReport, type Pod, parseTime, type Stored } from '@berth/api';
 import type { Now, View } from '../controller.ts';
 import { type ReplicaLimits, type ReplicaProblem, replicaHealth, type Signal } from '../replica-health.ts';
+import { lostPort } from './lost-ports.ts';
 import { slownessOf } from './probe-latency.ts';
 import { compareTraffic, type TrafficSample } from './traffic-comparison.ts';
-import { type Wait, waitForProbes, waitForResponses } from './wait-condition.ts';
+import { type Wait, waitForEndpoint, waitForProbes, waitForResponses } from './wait-condition.ts';
 
 /** The result of comparing the new replicas of a rollout with the old ones. */
 export type Verdict =
@@ -77,6 +78,9 @@ export function evaluateRollout(rollout: RolloutSample, view: View, now: Now): V
   if (rollout.isReturning) return { kind: 'open', recheckInMs };
   const slowness = slownessOf(replicas, rollout.limits.monitorMs, view, now);
   if (slowness?.isSure) return { kind: 'failed', signal: 'ProbeLatency', why: slowness.why };
+  const [pod] = replicas.fresh;
+  const lost = pod && lostPort(pod, replicas.old, view, { isCanary: false });
+  if (lost !== undefined) return { kind: 'suspect', wait: waitForEndpoint(lost), recheckInMs: suspectPollMs };
   if (slowness === undefined && !isUnanswered) return { kind: 'open', recheckInMs };
   return { kind: 'suspect', wait: isUnanswered ? waitForResponses : waitForProbes, recheckInMs: suspectPollMs };
 }

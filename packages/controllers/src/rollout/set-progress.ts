@@ -114,7 +114,7 @@ function withWaitingCondition(
   if (wait.reason === 'PodsRefused' && findCondition(conditions, waiting)?.reason === wait.reason) return conditions;
   const outlook =
     'deadlineInMs' in state
-      ? deadlineOutlook(state.deadlineInMs, { canRollBack: true }, now)
+      ? deadlineOutlook(wait, state.deadlineInMs, { canRollBack: true }, now)
       : outlooks[state.kind === 'rollback' ? 'rollback' : 'endless'];
   return [...others, waitCondition(wait, outlook, conditions, now)];
 }

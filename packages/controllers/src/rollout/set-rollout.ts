@@ -2,6 +2,7 @@ import {
   type ControllerRevision,
   type DaemonSet,
   hasAutoRollback,
+  hasDeferred,
   isLastProven,
   isProven,
   type Pod,
@@ -25,7 +26,8 @@ import {
 } from '@berth/api';
 import type { AnyObject, Controller, Now, View, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
-import { awaitsFailedJob, unmetDependencies } from '../order/pod-dependency.ts';
+import { awaitsFailedJob, jobWaitWrites, unmetDependencies } from '../order/pod-dependency.ts';
+import { hasPassedJobs } from '../order/upgrade-order.ts';
 import { controllerOf } from '../ownership.ts';
 import { type ReplicaLimits, replicaLimits } from '../replica-health.ts';
 import { type RevisionHistory, revisionHistory, revisionLabel, revisionOfPod } from '../revision-history.ts';
@@ -46,7 +48,7 @@ export type MonitorState =
   | { readonly kind: 'held'; readonly wait: Wait }
   /** `suspect`: no serving old replica may be deleted for now. */
   | (Exclude<Verdict, { kind: 'failed' }> & { readonly deadlineInMs: number })
-  /** A write that must come before anything else: the failure mark, a renumbering, or the revision of a restart. */
+  /** A write that must come before anything else: a mark, a renumbering, or the revision of a restart. */
   | { readonly kind: 'failed'; readonly write: Write }
   /** `recheckInMs` is set while the stable revision restarts. */
   | ({ readonly kind: 'rollback'; readonly recheckInMs?: number | undefined } & Rollback);
@@ -73,11 +75,12 @@ export function rolloutStateOf(
 ): RolloutState {
   const rollout = monitoredStateOf(set, pods, view, now, kept);
   const { history, label, serving, state, template } = rollout;
-  if (state.kind === 'failed' || state.kind === 'rollback' || ('replicas' in set.spec && set.spec.replicas === 0))
-    return rollout;
+  const [write] = jobWaitWrites(history.known, serving, view);
+  if (write !== undefined) return { ...rollout, state: { kind: 'failed', write } };
+  if (state.kind === 'failed' || ('replicas' in set.spec && set.spec.replicas === 0)) return rollout;
   const { namespace } = set.metadata;
-  const isReturning = () => isProven(history.present);
-  const unmet = unmetDependencies(template, namespace, () => undefined, view, isReturning, 'Job');
+  const hasPassed = () => state.kind === 'rollback' || hasPassedJobs(history.present);
+  const unmet = unmetDependencies(template, namespace, () => undefined, view, hasPassed, 'Job');
   if (unmet.length === 0) return rollout;
   const started = new Set(pods.filter((pod) => !waitsForWorkloads(pod)).map(revisionOfPod));
   const served = [serving.stable, ...history.known].find(
@@ -87,7 +90,9 @@ export function rolloutStateOf(
   const polled = { ...rollout, pollMs: dependencyPollMs };
   // The user may have stopped the set for the migration, so only a failure starts the earlier revision again.
   if (started.size === 0 && !awaitsFailedJob(template, namespace, view)) return polled;
-  const held = { kind: 'held', wait: waitBeforeRollout(unmet) } as const;
+  // After a rollback, only the restart of the stable revision waits.
+  if (state.kind === 'rollback' && served !== serving.stable) return rollout;
+  const held = state.kind === 'rollback' ? state : ({ kind: 'held', wait: waitBeforeRollout(unmet) } as const);
   return { ...polled, label: revisionLabelOf(served), template: revisionTemplate(served), state: held };
 }
 
@@ -136,7 +141,16 @@ function monitoredStateOf(
   const isHurried =
     isReturning && (old.length > 0 || ('replicas' in set.spec && fresh.length < (set.spec.replicas ?? 1)));
   const verdict = evaluateRollout(
-    { fresh, old, limits, isReturning, comparesZones, isOverdue: deadlineInMs <= 0 },
+    {
+      fresh,
+      old,
+      limits,
+      isReturning,
+      comparesZones,
+      conditions: set.status?.conditions,
+      closesPorts: hasDeferred(set, 'ports'),
+      isOverdue: deadlineInMs <= 0,
+    },
     view,
     now,
   );

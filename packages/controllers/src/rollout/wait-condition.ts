@@ -29,9 +29,17 @@ export const outlooks = {
   endless: '; there is no deadline',
 } as const;
 
-export function deadlineOutlook(inMs: number, { canRollBack }: { readonly canRollBack: boolean }, now: Now): string {
+export function deadlineOutlook(
+  wait: Wait,
+  inMs: number,
+  { canRollBack }: { readonly canRollBack: boolean },
+  now: Now,
+): string {
   if (inMs <= 0) return outlooks.overdue;
-  const then = canRollBack ? 'is rolled back if the new replicas are the cause' : 'counts as failed';
+  const then =
+    canRollBack && wait.reason !== 'NoEndpoint'
+      ? 'is rolled back if the new replicas are the cause'
+      : 'counts as failed';
   return `; if there is no progress by ${formatTime(now.wallMs + inMs)}, the rollout ${then}`;
 }
 
@@ -45,6 +53,10 @@ export const waitForResponses: Wait = {
   reason: 'UnansweredRequests',
   what: 'for responses: requests of the ingress to new replicas are refused, fail or stay unanswered',
 };
+
+export function waitForEndpoint(why: string): Wait {
+  return { reason: 'NoEndpoint', what: `for a corrected Service or template: ${why}` };
+}
 
 /** Nothing wakes a rollout when a workload that it depends on changes. */
 export const dependencyPollMs = 1_000;

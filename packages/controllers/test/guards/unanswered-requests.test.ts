@@ -1,7 +1,12 @@
 import { noRequests, type RequestCounts } from '@berth/api';
 import { expect, test } from 'vitest';
 import { condition } from '../../../../test/support/controllers/fixtures.ts';
-import { imageOf, RunningWorkloads, rolledKinds } from '../../../../test/support/controllers/running-workloads.ts';
+import {
+  imageOf,
+  type RolledKind,
+  RunningWorkloads,
+  rolledKinds,
+} from '../../../../test/support/controllers/running-workloads.ts';
 
 const monitored = { 'berth.dev/auto-rollback': '5s' };
 const counts = (sent: number | undefined, requests: number, more = {}) => ({ ...noRequests, sent, requests, ...more });
@@ -113,3 +118,70 @@ test('failed requests reverse an undo whose old pods answer well', () => {
   running.pass(30);
   expect(running.serving('web')).toEqual(['v2', 'v2', 'v2']);
 });
+
+type Ports = Readonly<Record<string, number>>;
+
+/** Each port of `before` has a Service, and so has each name in `added`. */
+function changedPorts(kind: RolledKind, annotations: object, before: Ports, after: Ports, added: string[] = []) {
+  const running = new RunningWorkloads(kind);
+  const declared = (ports: Ports) => ({
+    ports: Object.entries(ports).map(([name, containerPort]) => ({ name, containerPort })),
+  });
+  running.create('web', { annotations: { ...monitored, ...annotations } });
+  running.release('web', 'v1', declared(before));
+  running.pass(40);
+  for (const name of [...Object.keys(before), ...added]) {
+    const spec = { selector: { app: 'web' }, ports: [{ port: 80, targetPort: name }] };
+    running.cluster.create('services', { metadata: { namespace: 'default', name }, spec });
+  }
+  running.release('web', 'v2', declared(after));
+  return running;
+}
+
+const [unreachable, http, both] = ['v1,v2 NoEndpoint', { http: 80 }, { http: 80, metrics: 90 }];
+
+test.each(rolledKinds)('a %s that renames a port keeps old pods until its Service follows', (kind) => {
+  const running = changedPorts(kind, {}, http, { web: 80 });
+  expect(outcome(running, 40)).toBe(unreachable);
+  expect(condition(running.at('web'), 'Waiting')?.message).toMatch(/default\/http leads to .* counts as failed$/);
+  running.cluster.edit('services', 'default/http', ({ spec }) => ({ spec: { ...spec, ports: [{ port: 80 }] } }));
+  expect(outcome(running, 40)).toBe(complete);
+});
+
+test.each<[string, Ports, Ports, string[], string, string]>([
+  ['renames one of two ports', both, { web: 80, metrics: 90 }, [], unreachable, unreachable],
+  ['renames and moves its port', http, { web: 81 }, [], unreachable, unreachable],
+  ['renames a port and its Service', http, { web: 80 }, ['web'], complete, complete],
+  ['removes one of two ports', both, http, [], complete, complete],
+  ['removes its only port', http, {}, [], complete, unreachable],
+  ['removes a port and adds another', both, { http: 80, debug: 91 }, [], complete, unreachable],
+])('a release that %s, without and with canary steps', (_title, before, after, added, ...expected) => {
+  const runs = [{}, { 'berth.dev/canary': '50%:5s' }].map((steps) =>
+    changedPorts('Deployment', steps, before, after, added),
+  );
+  expect(runs.map((running) => outcome(running, 40))).toEqual(expected);
+});
+
+test.each(rolledKinds)('a %s need not answer while a route leads to a port that it removes', (kind) => {
+  const running = new RunningWorkloads(kind);
+  running.create('web', { annotations: { ...monitored, 'berth.dev/deferred': 'ports' } });
+  running.traffic = (pod) => (imageOf(pod) === 'v2' ? counts(50, 0, { retried: 50 }) : healthy);
+  running.release('web', 'v2');
+  expect(outcome(running, 40)).toBe(complete);
+});
+
+test.each(rolledKinds.flatMap((kind) => ['v2', 'v3'].map((image) => [kind, image] as const)))(
+  'a %s that has answered no request waits through a pause, until it answers or is corrected: %s',
+  (kind, image) => {
+    const running = new RunningWorkloads(kind);
+    running.create('web', { annotations: monitored });
+    running.traffic = (pod) => (imageOf(pod) === 'v2' ? counts(50, 0) : healthy);
+    running.release('web', 'v2');
+    running.pass(10);
+    running.traffic = () => undefined;
+    expect(outcome(running, 40)).toBe(held);
+    if (image === 'v2') running.traffic = () => counts(1, 1);
+    running.release('web', image);
+    expect(outcome(running, 40)).toBe(`${image} complete`);
+  },
+);
