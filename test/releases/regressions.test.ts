@@ -31,6 +31,7 @@ const cases: readonly (readonly [string, Partial<Setup>, ...Step[]])[] = [
     crash,
     { do: 'rotateSecret' },
   ],
+  ['the clients of a hanging release pause', {}, { ...release, hangs: true }],
   ['a stack changes its port', { tool: 'stack' }, { ...release, with: 'port' }],
   ['a release that renames its port is aborted', blueGreen, { ...release, with: 'portName' }, abort, { do: 'undo' }],
   [

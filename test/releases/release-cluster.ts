@@ -43,6 +43,8 @@ export class ReleaseCluster implements AsyncDisposable {
   /** An image whose new pods crash, although it has worked before. */
   outdatedImage: string | undefined;
   readonly hangingImages: Set<string | undefined> = new Set();
+  /** The pods of this image were sent ten requests recently, and have answered this many. */
+  recentTraffic: { readonly image: string; readonly requests: number } | undefined;
   readonly #state: ForkState;
   readonly #parts = new AsyncDisposableStack();
   #requested: string | undefined;
@@ -119,7 +121,7 @@ export class ReleaseCluster implements AsyncDisposable {
       ofNewPod: (pod: Stored<Pod>) => this.#run(pod, nodes),
     });
     const nodes: NodeModel = this.#parts.use(new NodeModel(core, this.#parts.use(servers), times, withheld));
-    const usage = this.#parts.use(new UsageDirectory(world, this.#reports()));
+    const usage = this.#parts.use(this.#usage());
     const settings = { ...defaultTimings, ...header.settings, rootCaPem: header.caBundle, kubernetesServiceIp: '' };
     const controllers = allControllers(settings).filter(({ name }) => !unrelatedControllers.test(name));
     const ports = { sessions: nodes.sessions, usage, controllers, apiServers: () => [], earlierServers: () => [] };
@@ -143,6 +145,15 @@ export class ReleaseCluster implements AsyncDisposable {
     return { ...podTimes, readyMs: Number.POSITIVE_INFINITY };
   }
 
+  /** The traffic of a pod counts only if its node reports its containers. */
+  #usage(): UsageDirectory {
+    const get = () => {
+      const pods = new Map(this.list(resources.pods).map(({ metadata }) => [metadata.uid, [{ name: 'web' }]]));
+      return { takenAtMs: this.world.clock.wallMs(), pods, series: new Map() };
+    };
+    return Object.assign(new UsageDirectory(this.world, this.#reports()), { get });
+  }
+
   #reports(): DemandReports {
     const all = () => {
       const source = { kind: resources.ingresses.kind, namespace, name: 'web' };
@@ -151,7 +162,13 @@ export class ReleaseCluster implements AsyncDisposable {
       const revisions = this.list(resources.replicaSets)
         .filter(({ spec }) => this.hangingImages.has(spec.template?.spec?.containers[0]?.image))
         .map(({ metadata }) => ({ ...reading, revision: metadata.name }));
-      return new Map([['node-1', { report: { demand: { services }, revisions }, receivedMs: this.world.nowMs }]]);
+      const { image, requests } = this.recentTraffic ?? {};
+      const row = { ...reading, ...source, route: 'web', serviceNamespace: namespace, service: 'web', revision: '' };
+      const traffic = this.list(resources.pods)
+        .filter(({ spec }) => spec.containers[0]?.image === image)
+        .map(({ metadata }) => ({ ...row, pod: metadata.name, requests, windowMs: 30_000 }));
+      const report = { demand: { services }, revisions, traffic };
+      return new Map([['node-1', { report, receivedMs: this.world.nowMs }]]);
     };
     return {
       all: all as DemandReports['all'],

@@ -28,7 +28,7 @@ export type Step =
   | {
       readonly do: 'release';
       readonly crashes?: boolean;
-      /** The program passes its probes, but answers no request until it is promoted. Only with a timed canary. */
+      /** The program passes its probes, but answers no request at first. Only with a timed canary or a rolling update. */
       readonly hangs?: boolean;
       readonly failsMigration?: boolean;
       readonly with?: (typeof releaseParts)[number];

@@ -67,6 +67,7 @@ export class ShopUser {
     this.planFlags = undefined;
     switch (step.do) {
       case 'release':
+        if (step.hangs && this.#keepsOldPods) return await this.#hangThroughPause(this.#released(step, next));
         if (step.hangs && this.#setup.strategy === 'timedCanary')
           this.#cluster.hangingImages.add(this.#released(step, next).image);
         return await this.#deploy(this.#released(step, next), { wait: step.isHurried !== true });
@@ -183,6 +184,20 @@ export class ShopUser {
     // No program runs in a plan, so it cannot know which configuration is bad.
     if (!commit.config.endsWith('crash')) this.planFlags = () => ({ ...this.tool.filesOf(commit), assume });
     await this.tool.deploy(commit, options);
+  }
+
+  /** The new pods answer no request, the clients pause, and then the pods recover. */
+  async #hangThroughPause(commit: Commit): Promise<void> {
+    const [cluster, { image }] = [this.#cluster, commit];
+    const isServed = this.invariants.presentOutage === undefined;
+    cluster.recentTraffic = { image, requests: 0 };
+    await this.#deploy(commit, { wait: false });
+    await cluster.world.runFor(settleMs);
+    cluster.recentTraffic = undefined;
+    await cluster.world.runFor(settleMs);
+    if (isServed && sitePods(cluster).every(({ spec }) => releaseOf(spec) === commit.release))
+      throw new Violation('served', `${image} has all pods, but has answered no request`);
+    cluster.recentTraffic = { image, requests: 10 };
   }
 
   async #create(body: ManifestObject): Promise<void> {

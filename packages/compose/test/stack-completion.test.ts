@@ -304,3 +304,9 @@ test('a failed deploy names a changed middleware, but not a new one', async () =
   const update = { before: [web, pod('web'), limit('old', 1)], file: [rolledBack, limit('old', 2), limit('new', 2)] };
   expect((await finished(update, 'failed')).warnings).toMatch(/^Warning: \S+\/old: changed by this deploy/);
 });
+
+test('after a failure, a service whose routes are no longer held loses its record of them', async () => {
+  const annotations = { ...web2.metadata.annotations, 'berth.dev/deferred': 'routes' };
+  const left = [{ ...web2, metadata: { ...web2.metadata, annotations } }];
+  expect((await finished({ before: [web], file: [web2], left }, 'failed')).writes).toEqual(['+deployments/web']);
+});

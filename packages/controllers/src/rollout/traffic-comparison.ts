@@ -67,7 +67,7 @@ export function compareTraffic(sample: TrafficSample, monitorMs: number, view: V
   const failure =
     errorFailure(recent) ??
     errorFailure(step) ??
-    (silent && isSure && sample.fresh.length > 0 ? silenceFailure(silent) : undefined) ??
+    (silent && isSure && sample.fresh.length > 0 ? silenceFailure(silent, sample) : undefined) ??
     latencyFailure(recentPaths({ ...sample, fresh: warm }, view)) ??
     latencyFailure(stepTraffic);
   const [fresh, old] = [unansweredAsErrors(recent.fresh), unansweredAsErrors(recent.old)];
@@ -90,11 +90,15 @@ function unansweredAsErrors({ errors, requests, responseMs, sent = 0 }: PodTraff
   return { requests: Math.max(requests, sent), errors: errors + Math.max(0, sent - requests), responseMs };
 }
 
-function silenceFailure({ fresh, old }: PathTraffic): TrafficComparison['failure'] {
+function silenceFailure({ fresh, old }: PathTraffic, sample: TrafficSample): TrafficComparison['failure'] {
   const answered = old.requests - old.errors;
-  if (answered === 0 || !hasMoreErrors(unansweredAsErrors(fresh), unansweredAsErrors(old))) return undefined;
+  // Without old pods, further waiting would only prolong an outage.
+  const isDown = sample.old.length === 0 && wasUnanswered(sample);
+  if ((answered === 0 && !isDown) || !hasMoreErrors(unansweredAsErrors(fresh), unansweredAsErrors(old)))
+    return undefined;
   const advice = fresh.retried ? '; check that the new ones listen on the target port of their Service' : '';
-  const why = `new replicas answered none of ${fresh.sent} requests, and old ones answered ${answered}${advice}`;
+  const beside = isDown ? '' : `, and old ones answered ${answered}`;
+  const why = `new replicas answered none of ${fresh.sent} requests${beside}${advice}`;
   return { signal: 'RequestErrors', why };
 }
 

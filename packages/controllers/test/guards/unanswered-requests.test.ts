@@ -185,3 +185,12 @@ test.each(rolledKinds.flatMap((kind) => ['v2', 'v3'].map((image) => [kind, image
     expect(outcome(running, 40)).toBe(`${image} complete`);
   },
 );
+
+test('a recreated Deployment that answers nothing is rolled back at its deadline', () => {
+  const running = new RunningWorkloads('Deployment');
+  const spec = { replicas: 1, progressDeadlineSeconds: 60, strategy: { type: 'Recreate' } };
+  running.create('web', { annotations: monitored, spec });
+  running.traffic = (pod) => (imageOf(pod) === 'v2' ? counts(50, 0) : healthy);
+  running.release('web', 'v2');
+  expect([outcome(running, 50), outcome(running, 40)]).toEqual(['v2 UnansweredRequests', failed]);
+});
