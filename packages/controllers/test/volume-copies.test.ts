@@ -228,6 +228,8 @@ describe('under random interruptions', () => {
           interrupt(cluster, choice);
           // The target of a move stays if the move ends while its source is unreachable.
           for (const path of withoutSource) if (!targets(claims).includes(path)) lastCopies.add(path);
+          const obsolete = claims.flatMap((name) => volumeCopiesOf(cluster.volume(name)).obsolete ?? []);
+          expect(obsolete.filter((each) => withoutSource.includes(`${each.nodeName}/${each.directory}`))).toEqual([]);
           cluster.check();
         }
         cluster.failing = undefined;

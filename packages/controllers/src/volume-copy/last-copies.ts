@@ -1,6 +1,5 @@
 import {
   type CopyLocation,
-  hasSucceeded,
   historyLock,
   isSameLocation,
   localVolumeLocation,
@@ -29,9 +28,7 @@ export function removableCopies(volume: Volume, unused: readonly CopyLocation[],
     ...(complete && (mayBeLost || complete.isKept || historyLock(volume))
       ? [{ nodeName, directory: complete.directory }]
       : []),
-    ...(move && mayBeLost && (move.passes > 0 || move.phase !== 'Copying' || hasSucceeded(move.attempt))
-      ? [move.target]
-      : []),
+    ...(move && mayBeLost ? [move.target] : []),
   ];
   return unused.filter((copy) => !kept.some((each) => isSameLocation(each, copy)));
 }

@@ -111,6 +111,7 @@ test('claims share the only usable node, and cannot be placed without one', () =
 
 function relocated(data: GivenMember, nodeName: string) {
   const { cluster, members } = restoring({ data });
+  cluster.connect('a');
   cluster.apply({ writes: members.flatMap((each) => relocation(each, { nodeName, directory }, cluster, cluster.now)) });
   const volume = cluster.volume() ?? expect.unreachable();
   const expires = volumeHistoryOf(volume).former?.[0]?.isReplaced;
@@ -132,4 +133,5 @@ test('a switch to another node ends a move, and keeps the standby copy', () => {
     standby,
     obsolete: [left, { nodeName: 'b', directory: 'moved' }],
   });
+  expect(relocated({ ...lost, copies }, 'c').copies).toEqual({ standby, obsolete: [left] });
 });
