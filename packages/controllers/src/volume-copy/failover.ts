@@ -21,7 +21,6 @@ import {
   usersOf,
 } from './claimed-volume.ts';
 import { failoverObstacle } from './copy-placement.ts';
-import { removableCopies } from './last-copies.ts';
 import { podDeletion } from './pod-stopping.ts';
 import {
   automaticSeconds,
@@ -160,7 +159,7 @@ function connectedDecision(group: StandbyGroup, view: View, now: Now): FailoverD
 export function failoverStart({ nodeName, volumes }: StandbyGroup, view: View, now: Now): readonly Write[] {
   const first = volumes.find(isFailingOver)?.copies.standby;
   const needsRelease = first === undefined ? isConnected(nodeName, view) : first.release !== undefined;
-  return volumes.flatMap(({ copies: { move, obsolete = [], standby }, volume }) => {
+  return volumes.flatMap(({ copies: { standby }, volume }) => {
     if (
       standby?.complete === undefined ||
       standby.isFailingOver === true ||
@@ -170,9 +169,9 @@ export function failoverStart({ nodeName, volumes }: StandbyGroup, view: View, n
     const { check: _check, release: _release, targetCheck: _target, ...idle } = withRefreshAttempt(standby, undefined);
     const release = { id: `release-${uniqueSuffix(volume, now)}`, isConfirmed: false };
     return copiesWrite(volume, {
+      // Its target stays as an orphan, because it may be newer than the standby copy.
       move: undefined,
       standby: { ...idle, isFailingOver: true, ...(needsRelease && { release }) },
-      obsolete: [...obsolete, ...removableCopies(volume, move ? [move.target] : [], view)],
     });
   });
 }

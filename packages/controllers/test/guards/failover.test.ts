@@ -98,6 +98,14 @@ describe('a failover that has begun', () => {
     const { cluster, step } = failing({ data: released(false), walCopies: { obsolete } });
     expect(step()).toEqual(['a', 'a']);
     expect(cluster.copies('wal')).toMatchObject({ obsolete, standby: { ...locked, release: { isConfirmed: false } } });
+    expect(step()).toEqual(['b', 'b']);
+    expect(cluster.copies('wal').obsolete).toEqual([...obsolete, { nodeName: 'b', directory: 'spare' }]);
+  });
+
+  test('ends a move and keeps its target, even if the status of the node shows no fault yet', () => {
+    const { cluster, step } = failing({ data: locked, walCopies: moveIn('Copying'), isReady: true, isConnected: true });
+    step();
+    expect(Object.keys(cluster.copies('wal'))).toEqual(['standby']);
   });
 
   test.each<[string, Given, readonly string[]]>([
