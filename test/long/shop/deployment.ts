@@ -81,6 +81,7 @@ export class Shop implements Disposable {
     await this.#cluster.kubectl.run('delete', 'namespace', 'shop');
     await this.#cluster.kubectl.run('apply', '-f', join(shopDirectory, 'cluster-admin.yaml'));
     await this.#cluster.berth('backup', 'restore', backup, '-n', 'shop', '--yes');
+    await this.kubectl.run('patch', 'backupschedule', 'nightly', '--type', 'merge', '-p', '{"spec":{"suspend":false}}');
     await this.#untilMembers(
       'the database has a running primary and two other members',
       (members) => members.length === 3 && members.some(({ role, state }) => role === 'Leader' && state === 'running'),
