@@ -163,6 +163,9 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'endWrites: copies.standby === undefined -> false':
       'Narrows the type: a volume that fails over has a standby copy.',
   },
+  'controllers/src/volume-copy/last-copies.ts': {
+    'hasDirectory: node === undefined -> false': 'Narrows the type: a removed node is not ready.',
+  },
   'controllers/src/volume-copy/standby-refresh.ts': {
     'resultWrites: id === undefined -> false': 'A copy without a refresh is not promoted.',
     'consistencyOf: changed.inconsistency -> true': 'An undefined field is not stored.',

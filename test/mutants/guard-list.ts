@@ -51,6 +51,16 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       ],
     },
     {
+      name: 'backups of other epochs',
+      code: { 'control-plane/src/backup/backup-epochs.ts': {} },
+      tests: ['control-plane/test/backup-expiry.test.ts'],
+    },
+    {
+      name: 'last copies',
+      code: { 'controllers/src/volume-copy/last-copies.ts': {} },
+      tests: ['controllers/test/guards/last-copies.test.ts'],
+    },
+    {
       name: 'restores',
       code: {
         'controllers/src/restore/restore-member.ts': {},

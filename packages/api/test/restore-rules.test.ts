@@ -230,11 +230,12 @@ test.each([
 });
 
 test.each([
-  [404, undefined],
-  [403, true],
-])('a deleted schedule is suspended unless its namespace is new (%i)', async (code, suspend) => {
+  [new ApiFailure(404, '', ''), undefined],
+  [new ApiFailure(403, '', ''), true],
+  [Object.assign(new Error(), { code: 404 }), true],
+])('a deleted schedule is suspended unless its namespace is new (%#)', async (error, suspend) => {
   const past = core('BackupSchedule', { spec: { keep: { last: 1 } } });
-  const client = clientWith(new ApiFailure(code, '', ''));
+  const client = clientWith(error);
   const { desired } = await plainRestoration(client, { path: '', past, present: undefined });
   expect(desired['spec']).toEqual({ keep: { last: 1 }, suspend });
 });

@@ -304,10 +304,10 @@ test('the backups that a recovery protects displace no later ones at the limit',
   expect(left()).toEqual([0, 1, 3, 4]);
 });
 
-/** A server whose epoch starts at revision 5, and an earlier backup with these tags. */
-function inEpoch(tags: object, connected: boolean) {
+/** A server whose epoch starts at `revision`, and an earlier backup with these tags. */
+function inEpoch(tags: object, connected: boolean, revision = 5) {
   const scene = prepared([{ tags }, { tags: { final: 'false' } }]);
-  const nodes = { epoch: { read: async () => ({ revision: 5 }) }, directory: { get: () => ({ connected }) } };
+  const nodes = { epoch: { read: async () => ({ revision }) }, directory: { get: () => ({ connected }) } };
   Object.assign(scene.work.context.dependencies, { nodes, world: { clock: { wallMs: () => 9 } } });
   const backup = vi.fn();
   Object.assign(scene.catalog, { backup });
@@ -340,4 +340,8 @@ test('the same schedule in another epoch does not take the name of a backup', as
   const open = (tags: object) => openWithRoom(inEpoch({ backup: '1', ...tags }, true).work);
   await expect(open({})).resolves.toBeUndefined();
   for (const tags of [{ epoch: '5' }, { schedule: '' }]) await expect(open(tags)).rejects.toThrow('already has');
+});
+
+test('a backup records no epoch before the first recovery', async () => {
+  expect((await inEpoch({}, true, 0).store()).join()).not.toContain('epoch=');
 });

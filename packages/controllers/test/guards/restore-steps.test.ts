@@ -280,3 +280,16 @@ describe('an aborting restore', () => {
     ],
   ]);
 });
+
+describe('a restore of a volume with an adopted directory', () => {
+  const adopted = { 'folder.berth.dev/history': JSON.stringify({ generation: 1, isCopy: false }) };
+  const wal = at('Committed');
+  rules('Committing', [
+    [
+      'fails if the adoption has ended it for one claim',
+      { data: { ...wal, annotations: { ...adopted, [restoredAnnotation]: 'own' } }, wal },
+      { phase: 'Failed', message: 'claim data keeps its adopted directory; the data of claim wal is restored' },
+    ],
+    ['completes if the adoption was earlier', { data: { ...wal, annotations: adopted }, wal }, { phase: 'Completed' }],
+  ]);
+});
