@@ -1,5 +1,6 @@
 import { type Entry, type HardState, type LogBase, LogSummarizer, type LogSummary, term } from '@berth/raft';
 import { CodecError } from '../codec/byte-reader.ts';
+import { throwIfDiskFailure } from '../leveldb/disk-failure.ts';
 import type { StorageFindings } from '../link/storage-report.ts';
 import { ChainIndex, nextChain } from './chain-index.ts';
 import { DataDirectory } from './data-directory.ts';
@@ -51,6 +52,7 @@ export async function openLog(
   } catch (error) {
     await database.close();
     if (error instanceof LogUnusable) throw error;
+    throwIfDiskFailure(error);
     throw new LogUnusable('the log cannot be read', { cause: error });
   }
 }
@@ -73,6 +75,7 @@ async function openDatabase({ disk, log }: DataDirectory): Promise<LogDatabase> 
     const { cause } = error as Error;
     if ((cause as { code?: string } | undefined)?.code === 'LEVEL_LOCKED')
       throw new Error(`another process uses the data directory of ${log}: stop that server first`, { cause: error });
+    throwIfDiskFailure(error);
     throw new LogUnusable(`LevelDB cannot open the log: ${String(cause ?? error)}`, { cause: error });
   }
 }

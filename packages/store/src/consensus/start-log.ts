@@ -46,7 +46,10 @@ export async function startLog(request: StartLogRequest): Promise<StartedLog> {
     findings.lost(error.cause === undefined ? error.message : `${error.message}: ${String(error.cause)}`);
     return await startWithoutLog(request);
   }
-  const state = await request.openState(opened.storedBase.stateFolder);
+  const state = await request.openState(opened.storedBase.stateFolder).catch(async (error: unknown) => {
+    await opened.database.close();
+    throw error;
+  });
   if (state.kind === 'whole' && state.salvaged !== undefined)
     findings.note(
       `the state was damaged (${state.salvaged}); the current values were salvaged, but this server's history is lost`,

@@ -1,6 +1,7 @@
 import { messageOf } from '@berth/world';
 import { CodecError } from '../codec/byte-reader.ts';
 import { type Disk, realDisk } from '../host/disk.ts';
+import { throwIfDiskFailure } from '../leveldb/disk-failure.ts';
 import { salvageState } from './salvage-state.ts';
 import { StateDatabase } from './state-database.ts';
 import { StateMachine } from './state-machine.ts';
@@ -51,6 +52,7 @@ export async function openMachine(
   try {
     await salvageState(path);
   } catch (error) {
+    throwIfDiskFailure(error);
     throw new StateDamage(`${damage}; salvaging it failed: ${String(error)}`, { cause: error });
   }
   return await openVerified(disk, path, damage);
@@ -68,6 +70,7 @@ async function openVerified(disk: Disk, path: string, salvaged: string | undefin
     return { database, loaded: await loadMachine(database), salvaged };
   } catch (error) {
     await database.close();
+    throwIfDiskFailure(error);
     throw damageOf(error);
   }
 }
@@ -94,6 +97,7 @@ async function open(disk: Disk, path: string): Promise<StateDatabase> {
   } catch (error) {
     const { cause } = error as { cause?: { code?: string } };
     if (cause?.code === 'LEVEL_LOCKED') throw new StateInUse(path, { cause: error });
+    throwIfDiskFailure(error);
     throw damageOf(cause ?? error);
   }
 }

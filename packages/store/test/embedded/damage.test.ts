@@ -1,4 +1,4 @@
-import { cp, open, readdir, rm, stat, truncate } from 'node:fs/promises';
+import { cp, mkdir, open, readdir, rm, stat, truncate } from 'node:fs/promises';
 import { join } from 'node:path';
 import { randomCases } from '@berth/testing';
 import { realWorld } from '@berth/world';
@@ -58,6 +58,26 @@ describe('a member that was stopped or killed', { timeout: limitMs }, () => {
       }),
       { numRuns: runs },
     );
+  });
+
+  test.each(['log', 'state'])('killed, loses nothing if its %s cannot be written at a start', async (prefix) => {
+    const directory = await copyOf('killed');
+    const before = await readdir(directory);
+    const database = join(directory, before.find((name) => name.startsWith(prefix)) ?? '');
+    // LevelDB writes one of these files when it opens.
+    const obstacles = Array.from({ length: 50 }, (_, n) => join(database, `${String(n).padStart(6, '0')}.dbtmp`));
+    for (const path of obstacles) await mkdir(path);
+    await expect(openStopped(realWorld, directory)).rejects.toThrow(/cannot use its files .*Is a directory/);
+    expect(await readdir(directory)).toEqual(before);
+    for (const path of obstacles) await rm(path, { recursive: true });
+    expect(await verdictOf(directory, false)).toBe('ok');
+  });
+
+  test('stopped, is quarantined if the manifest of its log is missing', async () => {
+    const directory = await copyOf('stopped');
+    const log = join(directory, 'log');
+    for (const name of await readdir(log)) if (name.startsWith('MANIFEST')) await rm(join(log, name));
+    expect(await verdictOf(directory, true)).toBe('quarantined');
   });
 
   test('stopped, never returns wrong data after any file was truncated', async () => {
