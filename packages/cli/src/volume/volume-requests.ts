@@ -56,7 +56,10 @@ export async function failOver(context: VolumeContext, name: string, flags: Fail
   const copyMs = standbyTimeMs(stored);
   for (const { message, type } of stored.status?.conditions ?? [])
     if (type === standbyCondition || type === standbyGroupCondition) terminal.line(`${titleOf(claim)}: ${message}`);
-  if (copyMs === undefined) throw new Error(`${titleOf(claim)} has no complete standby copy to fail over to`);
+  if (copyMs === undefined)
+    throw new Error(
+      `${titleOf(claim)} has no complete standby copy to fail over to. After a recovery, try again when the standby's node has listed its copies`,
+    );
   const loss = isStandbyOlderThanRestore(stored)
     ? 'The standby copy is older than the last restore: a failover brings back the data that the restore has replaced'
     : `The standby copy lacks the changes of the last ${formatDuration(world.clock.wallMs() - copyMs)}`;

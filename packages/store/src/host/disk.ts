@@ -2,6 +2,7 @@ import { mkdir, open, readdir, readFile, rename, rm, stat, statfs, writeFile } f
 import { getHeapStatistics } from 'node:v8';
 import { Level as Database } from 'level';
 import { syncDirectory } from '../codec/sync-directory.ts';
+import { throwIfDiskFailure } from '../leveldb/disk-failure.ts';
 import { checkLevelFiles } from '../leveldb/level-files.ts';
 import { PinnedLevelFiles } from '../leveldb/pinned-level-files.ts';
 
@@ -72,7 +73,11 @@ export const realDisk: Disk = {
       cacheSize,
       ...options,
     });
-    await level.open();
+    await level.open().catch((error: unknown) => {
+      // Its message does not name the cause.
+      throwIfDiskFailure(error);
+      throw error;
+    });
     return level as Level;
   },
   checkLevelFiles,

@@ -4,6 +4,7 @@ import { randomCases } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import fc from 'fast-check';
 import { afterAll, beforeAll, describe, expect, test } from 'vitest';
+import { realDisk } from '../../src/host/disk.ts';
 import { prefixRange, type Revision, revision, type StoreError } from '../../src/index.ts';
 import { closeStopped, openStopped, replay } from '../../src/recovery/stopped-member.ts';
 import { EmbeddedCluster } from '../embedded-cluster.ts';
@@ -68,6 +69,7 @@ describe('a member that was stopped or killed', { timeout: limitMs }, () => {
     const obstacles = Array.from({ length: 50 }, (_, n) => join(database, `${String(n).padStart(6, '0')}.dbtmp`));
     for (const path of obstacles) await mkdir(path);
     await expect(openStopped(realWorld, directory)).rejects.toThrow(/cannot use its files .*Is a directory/);
+    await expect(realDisk.openLevel(database)).rejects.toThrow('Is a directory');
     expect(await readdir(directory)).toEqual(before);
     for (const path of obstacles) await rm(path, { recursive: true });
     expect(await verdictOf(directory, false)).toBe('ok');
