@@ -15,7 +15,10 @@ function problemsAt(time: string, spec: object, lastSuccessfulTime?: string): re
 test('a schedule is overdue once two of its times have passed without a complete backup', () => {
   expect(problemsAt('2026-03-03T03:05:00Z', {})).toEqual([]);
   expect(problemsAt('2026-03-03T04:00:00Z', {})).toEqual(['BackupOverdue: no backup has completed yet']);
-  expect(problemsAt('2026-03-03T04:00:00Z', { suspend: true })).toEqual([]);
+  expect(problemsAt('2026-03-03T04:00:00Z', { suspend: true })).toEqual([
+    'BackupOverdue: no backup has completed yet, and spec.suspend is true',
+  ]);
+  expect(problemsAt('2026-03-05T03:00:00Z', { suspend: true }, '2026-03-02T03:00:00Z')).toEqual([]);
   expect(problemsAt('2026-03-03T04:00:00Z', {}, '2026-03-02T03:00:00Z')).toEqual([]);
   expect(problemsAt('2026-03-05T03:00:00Z', {}, '2026-03-02T03:00:00Z')).toEqual([
     'BackupOverdue: the last complete backup is 3d old',

@@ -75,8 +75,10 @@ function failedBackups(backups: readonly Backup[]): readonly HealthProblem[] {
 }
 
 function overdue(schedule: BackupSchedule, nowMs: number): readonly HealthProblem[] {
-  if (schedule.spec.suspend === true) return [];
   const last = schedule.status?.lastSuccessfulTime;
+  const isSuspended = schedule.spec.suspend === true;
+  // A restore creates a schedule suspended, which its user may have overlooked.
+  if (isSuspended && last !== undefined) return [];
   const firstMs = nextBackupTime(schedule, parseTime(last ?? schedule.metadata.creationTimestamp ?? '') ?? nowMs);
   if (firstMs === undefined) {
     const message = `spec.schedule ${JSON.stringify(schedule.spec.schedule)} matches no date`;
@@ -87,7 +89,9 @@ function overdue(schedule: BackupSchedule, nowMs: number): readonly HealthProble
   const isInconsistent = schedule.status?.conditions?.some(({ reason }) => reason === 'Inconsistent') === true;
   const [none, quality] = isInconsistent ? ['no consistent backup', 'consistent'] : ['no backup', 'complete'];
   const message =
-    last === undefined ? `${none} has completed yet` : `the last ${quality} backup is ${formatAge(last, nowMs)} old`;
+    last === undefined
+      ? `${none} has completed yet${isSuspended ? ', and spec.suspend is true' : ''}`
+      : `the last ${quality} backup is ${formatAge(last, nowMs)} old`;
   return [healthProblem('BackupOverdue', subjectOf('BackupSchedule', schedule), message, formatTime(secondMs))];
 }
 
