@@ -1,7 +1,7 @@
 import { mkdtempDisposableSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
-import { hasDeferred, resources } from '@berth/api';
+import { resources } from '@berth/api';
 import { actOnRollout, readRollout } from '@berth/client';
 import { expect, onTestFinished, test } from 'vitest';
 import { inspectWorkloads } from '../../packages/api/src/health/workload-health.ts';
@@ -167,20 +167,20 @@ test('a route that is still held after a promotion is a problem until the next d
   expect([await deployed(file), problems()]).toEqual([0, []]);
 });
 
-test.each([
-  [[80], true],
-  [[], true],
-  [[80, 90], false],
-  [[80, 91], false],
-])('an update from the routed ports 80 and 90 to %j expects unanswered requests: %s', async (ports, isExpected) => {
+test('an update that removes a routed port must answer requests, and succeeds once it does', async () => {
   const { cluster, deployed } = await open();
-  const file = (image: string, own: number[]) => {
-    const hosts = own.map((port, at) => ({ host: `h${at}.test`, port }));
-    return { web: { image, deploy: { update_config }, ...(own.length > 0 && { 'x-berth-host': hosts }) } };
+  const file = (image: string, ports: number[]) => {
+    const hosts = ports.map((port) => ({ host: `h${port}.test`, port }));
+    return { web: { image, deploy: { update_config }, 'x-berth-host': hosts } };
   };
-  const isMarked = () => cluster.list(resources.deployments).some((each) => hasDeferred(each, 'ports'));
-  const seen: boolean[] = [];
+  const images = () => cluster.list(resources.pods).map(({ spec }) => spec.containers[0]?.image);
   await deployed(file('v1', [80, 90]));
-  expect(await deployed(file('v2', ports), () => seen.push(isMarked()))).toBe(0);
-  expect([seen[0], isMarked()]).toEqual([isExpected, false]);
+  cluster.recentTraffic = { image: 'v2', requests: 0 };
+  expect(await deployed(file('v2', [80]))).not.toBe(0);
+  expect(images()).toContain('v1');
+  // The remedy of the manual: the earlier program loses the route first.
+  expect(await deployed(file('v1', [80]))).toBe(0);
+  expect(JSON.stringify(cluster.list(resources.ingresses).map(({ spec }) => spec))).not.toContain('h90.test');
+  cluster.recentTraffic = { image: 'v2', requests: 10 };
+  expect(await deployed(file('v2', [80]))).toBe(0);
 });

@@ -32,6 +32,7 @@ const cases: readonly (readonly [string, Partial<Setup>, ...Step[]])[] = [
     { do: 'rotateSecret' },
   ],
   ['the clients of a hanging release pause', {}, { ...release, hangs: true }],
+  ['a hanging release removes a routed port', { tool: 'stack' }, { ...release, hangs: true }],
   ['a stack changes its port', { tool: 'stack' }, { ...release, with: 'port' }],
   ['a release that renames its port is aborted', blueGreen, { ...release, with: 'portName' }, abort, { do: 'undo' }],
   [

@@ -20,7 +20,10 @@ export async function runSequence({ setup, steps }: Sequence): Promise<void> {
   const ending: readonly Step[] =
     steps.some((step) => step.do === 'sleep') || (last && isHurried(last)) ? [{ do: 'wake' }] : [];
   try {
-    await user.install({ hasDatabase: steps.some((step) => step.do === 'pruneDatabase') });
+    await user.install({
+      hasDatabase: steps.some((step) => step.do === 'pruneDatabase'),
+      hasAdminHost: setup.strategy === 'rolling' && steps[0]?.do === 'release' && steps[0].hangs === true,
+    });
     await cluster.world.runFor(15_000);
     await user.invariants.checkSettled();
     log.length = 0;

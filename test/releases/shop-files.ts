@@ -13,6 +13,8 @@ export interface Commit {
   readonly portName?: string;
   /** Only in a commit that crashes: another service gets a path of the host, or a middleware adds a prefix. */
   readonly routing?: 'path' | 'prefix' | undefined;
+  /** A stack routes a second host to another port. */
+  readonly hasAdminHost?: boolean;
   /** The site calls the last one. */
   readonly backends: readonly string[];
   /** The program exits if it reads a value that ends in `crash`. */
@@ -75,6 +77,13 @@ export function composeFile(setup: Setup, commit: Commit): object {
   };
   const size = kind === 'DaemonSet' ? { mode: 'global' } : sleeps ? {} : { replicas: commit.replicas };
   const migrate = commit.migration && { image: `migrate:${commit.migration}`, restart: 'no' };
+  const site = { host, https: false };
+  const hosts = commit.hasAdminHost
+    ? [
+        { ...site, port: commit.port },
+        { ...site, host: `admin.${host}`, port: 90 },
+      ]
+    : site;
   const web = {
     image: commit.image,
     environment: variables(commit),
@@ -83,7 +92,7 @@ export function composeFile(setup: Setup, commit: Commit): object {
     configs: ['settings'],
     secrets: ['token'],
     deploy: { ...size, update_config: update },
-    ...((commit.without === undefined || sleeps) && { 'x-berth-host': { host, https: false } }),
+    ...((commit.without === undefined || sleeps) && { 'x-berth-host': hosts }),
     ...(commit.routing === 'prefix' && { 'x-berth-host': undefined, labels: prefixLabels }),
     'x-berth-canary': canaries[strategy],
     ...(sleeps && { 'x-berth-autoscale': { min: 0, max: 2, requests: 50, idle: '5s' } }),

@@ -44,8 +44,8 @@ export class ShopUser {
     return isBroken(this.commit);
   }
 
-  async install({ hasDatabase }: Pick<Commit, 'hasDatabase'>): Promise<void> {
-    await this.#deploy({ ...this.commit, hasDatabase }, { wait: false });
+  async install({ hasAdminHost = false, hasDatabase }: Pick<Commit, 'hasAdminHost' | 'hasDatabase'>): Promise<void> {
+    await this.#deploy({ ...this.commit, hasAdminHost, hasDatabase }, { wait: false });
     this.#setClients(true);
     const spec = { minAvailable: 1, selector: workloadOf(this.#cluster, this.#setup)?.spec.selector };
     if (this.#setup.hasBudget) await this.#create(object('policy/v1', 'PodDisruptionBudget', 'web', { spec }));
@@ -76,7 +76,8 @@ export class ShopUser {
       case 'rotateSecret':
         return await this.#deploy({ ...commit, ...generated, secret: `s${next}` });
       case 'removeField':
-        if (step.field !== 'portName' || !this.#keepsOldPods) invariants.allow('lasting');
+        if (step.field !== 'portName' || this.#setup.tool === 'stack' || !this.#keepsOldPods)
+          invariants.allow('lasting');
         return await this.#deploy({ ...commit, without: step.field });
       case 'pruneDatabase':
         return await this.#deploy({ ...commit, hasDatabase: false });
@@ -126,8 +127,8 @@ export class ShopUser {
 
   /** Whether a revision that its Service cannot reach is compared with running pods. */
   get #keepsOldPods(): boolean {
-    const { kind, sleeps, strategy, tool } = this.#setup;
-    return kind === 'Deployment' && strategy === 'rolling' && tool !== 'stack' && !sleeps;
+    const { kind, sleeps, strategy } = this.#setup;
+    return kind === 'Deployment' && strategy === 'rolling' && !sleeps;
   }
 
   get #hasBadConfig(): boolean {
@@ -149,6 +150,7 @@ export class ShopUser {
     const kept = this.#setup.tool === 'gitOps' ? commit.backends : [];
     return {
       ...{ ...commit, release, port, image: `web:${release}-${port}${step.crashes ? '-crash' : ''}` },
+      hasAdminHost: false,
       routing: step.crashes && (step.with === 'path' || step.with === 'prefix') ? step.with : undefined,
       ...(keepsPorts && step.with === 'portName' && { portName: `web${release}` }),
       ...(keepsPorts && step.with === 'portNumber' && { portName: '' }),
@@ -186,7 +188,7 @@ export class ShopUser {
     await this.tool.deploy(commit, options);
   }
 
-  /** The new pods answer no request, the clients pause, and then the pods recover. */
+  /** The new pods answer no request, the clients and the rollout pause, and the pods are replaced before they recover. */
   async #hangThroughPause(commit: Commit): Promise<void> {
     const [cluster, { image }] = [this.#cluster, commit];
     const isServed = this.invariants.presentOutage === undefined;
@@ -194,6 +196,14 @@ export class ShopUser {
     await this.#deploy(commit, { wait: false });
     await cluster.world.runFor(settleMs);
     cluster.recentTraffic = undefined;
+    await cluster.world.runFor(settleMs);
+    for (const paused of [true, false]) {
+      const contentType = 'application/merge-patch+json';
+      await cluster.client.json({ method: 'PATCH', path: this.#path, contentType, body: { spec: { paused } } });
+      await cluster.world.runFor(5_000);
+    }
+    for (const pod of sitePods(cluster).filter(({ spec }) => isServed && releaseOf(spec) === commit.release))
+      await cluster.client.json({ method: 'DELETE', path: pathOfObject({ ...pod }) });
     await cluster.world.runFor(settleMs);
     if (isServed && sitePods(cluster).every(({ spec }) => releaseOf(spec) === commit.release))
       throw new Violation('served', `${image} has all pods, but has answered no request`);

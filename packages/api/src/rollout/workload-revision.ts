@@ -30,8 +30,8 @@ type Annotated = { readonly metadata: ObjectMeta };
 /** On a workload of a stack: the changes that a deploy makes only after it has seen the rollout succeed. */
 export const deferredAnnotation = 'berth.dev/deferred';
 
-/** `routes`: its requests get another backend or rewriting. `ports`: one of its ports loses its last route. */
-export function hasDeferred({ metadata }: Annotated, change: 'ports' | 'routes'): boolean {
+/** `routes`: its requests get another backend or rewriting. */
+export function hasDeferred({ metadata }: Annotated, change: 'routes'): boolean {
   return metadata.annotations?.[deferredAnnotation]?.split(',').includes(change) === true;
 }
 

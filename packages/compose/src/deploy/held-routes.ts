@@ -86,17 +86,9 @@ export function interimObjects({ shared }: StackPlan, held: ReadonlyMap<ApiObjec
   return shared.flatMap((object) => (held.has(object) ? (held.get(object)?.interim ?? []) : object));
 }
 
-/** The value of `deferredAnnotation` for a service. A port that another one replaces is not closed. */
-export function deferredChanges(name: string, plan: StackPlan, held: readonly HeldRoute[]): string {
-  const portsIn = (objects: readonly ApiObject[]): readonly unknown[] =>
-    objects
-      .flatMap((each) => (each.kind === 'Ingress' ? routesOf(each as Ingress, plan) : []))
-      .filter(({ service }) => service === name)
-      .map(({ entry: { backend } }) => backend.service?.port?.number ?? backend.service?.port?.name);
-  const [before, after] = [portsIn(plan.members), portsIn(plan.shared)];
-  const closesPorts = before.some((port) => !after.includes(port)) && after.every((port) => before.includes(port));
-  const holdsRoutes = held.some(({ services }) => services.includes(name));
-  return [...(closesPorts ? ['ports'] : []), ...(holdsRoutes ? ['routes'] : [])].join();
+/** The value of `deferredAnnotation` for a service. */
+export function deferredChanges(name: string, held: readonly HeldRoute[]): string {
+  return held.some(({ services }) => services.includes(name)) ? 'routes' : '';
 }
 
 /** The middlewares of an Ingress or a chain. */

@@ -76,7 +76,7 @@ export async function finishDeploy(
   const stored = await stackMembers(context);
   const stillHeld = waiting.flatMap((each) => held.get(each) ?? []);
   const marked = stored.filter((each) => hasDeferred(each, 'routes'));
-  await recordDeferred(context, marked, (name) => deferredChanges(name, plan, stillHeld));
+  await recordDeferred(context, marked, (name) => deferredChanges(name, stillHeld));
   // A new middleware acts only through a route or chain that has changed too.
   const written = stored.filter(isRouting).filter((each) => isEntrance(each) || !isNew(each, plan));
   if (hasStarted)

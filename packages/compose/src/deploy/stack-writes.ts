@@ -59,7 +59,7 @@ export async function writeStack(
   const routes = heldRoutes(context, plan);
   for (const copy of earlierCopies(plan, interimObjects(plan, routes))) await write(context, copy);
   const deferred = await applyShared(context, plan, routes, options);
-  await recordDeferred(context, plan.members, (name) => deferredChanges(name, plan, [...routes.values()]));
+  await recordDeferred(context, plan.members, (name) => deferredChanges(name, [...routes.values()]));
   await pruneStack(
     context,
     displaced.filter(({ action }) => action === 'prune'),
@@ -69,7 +69,7 @@ export async function writeStack(
   return deferred;
 }
 
-/** Tells the controllers and `berth status` what still awaits the rollout, since the command may end before it. */
+/** Tells `berth status` what still awaits the rollout, since the command may end before it. */
 export async function recordDeferred(
   context: DeployContext,
   stored: readonly ApiObject[],

@@ -18,6 +18,7 @@ import {
 } from '@berth/api';
 import { type Annotations, revisionIn } from '../deployment-revision.ts';
 import { awaitsJobAnnotation } from '../order/upgrade-order.ts';
+import { unansweredAnnotation } from '../rollout/unanswered-mark.ts';
 
 const revisionHistoryAnnotation = 'deployment.kubernetes.io/revision-history';
 const desiredReplicasAnnotation = 'deployment.kubernetes.io/desired-replicas';
@@ -39,6 +40,7 @@ const notCopied: ReadonlySet<string> = new Set([
   // These describe a single revision, and `kubectl rollout undo` copies them from its ReplicaSet.
   provenAnnotation,
   awaitsJobAnnotation,
+  unansweredAnnotation,
   rolledBackAnnotation,
   imageDigestsAnnotation,
   canaryStateAnnotation,

@@ -3,7 +3,6 @@ import {
   type DeploymentStatus,
   type HealthReport,
   hasAutoRollback,
-  hasDeferred,
   isProven,
   labelSelectorTerms,
   matchesLabels,
@@ -22,6 +21,7 @@ import { controllerOf, isDeleting } from '../ownership.ts';
 import { looksUnhealthy, replicaLimits } from '../replica-health.ts';
 import { awaitsRevisions } from '../revision-history.ts';
 import { evaluateRollout, notEvaluated, type Verdict } from '../rollout/rollout-verdict.ts';
+import { awaitsResponse, unansweredWrites } from '../rollout/unanswered-mark.ts';
 import { dependencyPollMs, waitEvents } from '../rollout/wait-condition.ts';
 import type { NodeLossSettings } from '../settings.ts';
 import {
@@ -144,7 +144,11 @@ function withoutRollout(
   now: Now,
 ): Plan {
   const { status: before, spec } = state.deployment;
-  const computed = deploymentStatus(state, withPauseCondition(state, before?.conditions ?? [], now), now);
+  const counts = deploymentStatus(state, withPauseCondition(state, before?.conditions ?? [], now), now);
+  const computed =
+    awaitsResponse(state.current) && isComplete(state, counts)
+      ? { ...counts, updatedReplicas: Math.max(0, updatedReplicas(state) - 1) }
+      : counts;
   const { conditions = [] } = computed;
   const isPaused = spec.paused === true;
   const waits = isPaused
@@ -187,6 +191,10 @@ function rollout(state: ClaimedDeploymentState, view: View, now: Now, settings: 
   const renumbering = hasRejection ? renumberingWrites(state) : [];
   if (renumbering.length > 0) return { writes: [...state.claims, ...renumbering] };
   if (verdict.kind === 'failed') return { writes: [...state.claims, ...rollbackWrites(state, verdict)] };
+  // A canary step has the sum of its requests instead.
+  const monitored = hasAutoRollback(deployment) && !state.serving.hasOpenSteps ? state.serving.candidate : undefined;
+  const marks = unansweredWrites(allSets(state), monitored, verdict.isUnanswered);
+  if (marks.length > 0) return { writes: [...state.claims, ...marks] };
   const isRolling = isRollingUpdate(deployment);
   const suspicion = verdict.kind === 'suspect' ? verdict.wait : undefined;
   const isSuspect = suspicion !== undefined;
@@ -256,6 +264,8 @@ function verdictOn({ serving }: ClaimedDeploymentState, { state }: RolloutTarget
   const current = serving.candidate;
   if (!hasAutoRollback(deployment) || current === undefined || isComplete(state, deployment.status ?? {}))
     return notEvaluated;
+  // Without surge, an old pod must stop before a new one can answer.
+  if (awaitsResponse(current) && specSize(current) === 0) return notEvaluated;
   const podsOf = ({ metadata }: AnyObject) => view.of(resources.pods).ownedBy(metadata.uid);
   const replicas = { fresh: podsOf(current), old: state.old.flatMap(podsOf) };
   const comparesZones = upgradeDomainLabel(deployment.metadata) !== undefined;
@@ -265,8 +275,7 @@ function verdictOn({ serving }: ClaimedDeploymentState, { state }: RolloutTarget
       comparesZones,
       ...canaryEvidence(state, view, now),
       limits: replicaLimits(deployment),
-      closesPorts: hasDeferred(deployment, 'ports'),
-      conditions: deployment.status?.conditions,
+      wasUnanswered: awaitsResponse(current),
       isReturning: isProven(current),
       isOverdue: isOverdue(state, now),
     },

@@ -1,4 +1,4 @@
-import type { ReplicaSet, Stored } from '@berth/api';
+import { hasAutoRollback, type ReplicaSet, type Stored } from '@berth/api';
 import { compareAge } from '../object-key.ts';
 import { desiredReplicas, maxReplicas } from './deployment-annotations.ts';
 import { allSets, type DeploymentState, specReplicasOf, specSize, total } from './deployment-state.ts';
@@ -23,7 +23,10 @@ export function proportionalSizes(state: DeploymentState, stable: Stored<Replica
   const only = onlyActiveSet(state, stable);
   if (only !== undefined) return sized(state, kept, new Map([[only.metadata.name, wanted]]));
   if (isSaturated(state) || !isRollingUpdate(state.deployment)) {
-    return { ...kept, old: new Map(activeSets(state.old).map(({ metadata }) => [metadata.name, 0])) };
+    // Nothing evaluates the new revision here, so it must not displace the target of a rollback.
+    const spared = hasAutoRollback(state.deployment) && isRollingUpdate(state.deployment) ? stable : undefined;
+    const sizes = activeSets(state.old).map((set) => [set.metadata.name, set === spared ? specSize(set) : 0] as const);
+    return { ...kept, old: new Map(sizes) };
   }
   return sized(state, kept, shares(state));
 }

@@ -8,9 +8,14 @@ import { type Wait, waitForEndpoint, waitForProbes, waitForResponses } from './w
 
 /** The result of comparing the new replicas of a rollout with the old ones. */
 export type Verdict =
-  | { readonly kind: 'open'; readonly recheckInMs: number | undefined }
+  | { readonly kind: 'open'; readonly recheckInMs: number | undefined; readonly isUnanswered?: boolean }
   /** The new replicas seem slow or unreachable. No serving old replica is deleted until that is resolved. */
-  | { readonly kind: 'suspect'; readonly wait: Wait; readonly recheckInMs: number | undefined }
+  | {
+      readonly kind: 'suspect';
+      readonly wait: Wait;
+      readonly recheckInMs: number | undefined;
+      readonly isUnanswered?: boolean;
+    }
   | ({ readonly kind: 'failed' } & Failure);
 
 export interface Failure {
@@ -75,14 +80,15 @@ export function evaluateRollout(rollout: RolloutSample, view: View, now: Now): V
   if (failure !== undefined && !isExcused) return { kind: 'failed', ...failure };
   const pollMs = hasTraffic ? suspectPollMs : quietPollMs;
   const recheckInMs = Math.min(pollMs, fresh.recheckInMs ?? pollMs);
-  if (rollout.isReturning) return { kind: 'open', recheckInMs };
+  if (rollout.isReturning) return { kind: 'open', recheckInMs, isUnanswered: false };
   const slowness = slownessOf(replicas, rollout.limits.monitorMs, view, now);
   if (slowness?.isSure) return { kind: 'failed', signal: 'ProbeLatency', why: slowness.why };
   const [pod] = replicas.fresh;
   const lost = pod && lostPort(pod, replicas.old, view, { isCanary: false });
-  if (lost !== undefined) return { kind: 'suspect', wait: waitForEndpoint(lost), recheckInMs: suspectPollMs };
-  if (slowness === undefined && !isUnanswered) return { kind: 'open', recheckInMs };
-  return { kind: 'suspect', wait: isUnanswered ? waitForResponses : waitForProbes, recheckInMs: suspectPollMs };
+  const suspect = { kind: 'suspect', recheckInMs: suspectPollMs, isUnanswered } as const;
+  if (lost !== undefined) return { ...suspect, wait: waitForEndpoint(lost) };
+  if (slowness === undefined && !isUnanswered) return { kind: 'open', recheckInMs, isUnanswered };
+  return { ...suspect, wait: isUnanswered ? waitForResponses : waitForProbes };
 }
 
 function summarize(pods: readonly Stored<Pod>[], limits: ReplicaLimits, view: View, now: Now): ReplicaSummary {

@@ -2,7 +2,6 @@ import {
   type ControllerRevision,
   type DaemonSet,
   hasAutoRollback,
-  hasDeferred,
   isLastProven,
   isProven,
   type Pod,
@@ -32,7 +31,8 @@ import { controllerOf } from '../ownership.ts';
 import { type ReplicaLimits, replicaLimits } from '../replica-health.ts';
 import { type RevisionHistory, revisionHistory, revisionLabel, revisionOfPod } from '../revision-history.ts';
 import { type Rollback, rollbackEvent, rollbackOf } from './rollback-annotations.ts';
-import { evaluateRollout, type Verdict } from './rollout-verdict.ts';
+import { evaluateRollout, notEvaluated, type Verdict } from './rollout-verdict.ts';
+import { awaitsResponse, unansweredWrites } from './unanswered-mark.ts';
 import { dependencyPollMs, type Wait, waitBeforeRollout, waitForProbes } from './wait-condition.ts';
 
 const { controllerRevisions } = resources;
@@ -75,7 +75,11 @@ export function rolloutStateOf(
 ): RolloutState {
   const rollout = monitoredStateOf(set, pods, view, now, kept);
   const { history, label, serving, state, template } = rollout;
-  const [write] = jobWaitWrites(history.known, serving, view);
+  const monitored = state.kind === 'unmonitored' ? undefined : serving.candidate;
+  const [write] = [
+    ...jobWaitWrites(history.known, serving, view),
+    ...unansweredWrites(history.known, monitored, 'isUnanswered' in state ? state.isUnanswered : undefined),
+  ];
   if (write !== undefined) return { ...rollout, state: { kind: 'failed', write } };
   if (state.kind === 'failed' || ('replicas' in set.spec && set.spec.replicas === 0)) return rollout;
   const { namespace } = set.metadata;
@@ -140,20 +144,11 @@ function monitoredStateOf(
   // An undo replaces the pods without pauses, and has one monitoring period at its end.
   const isHurried =
     isReturning && (old.length > 0 || ('replicas' in set.spec && fresh.length < (set.spec.replicas ?? 1)));
-  const verdict = evaluateRollout(
-    {
-      fresh,
-      old,
-      limits,
-      isReturning,
-      comparesZones,
-      conditions: set.status?.conditions,
-      closesPorts: hasDeferred(set, 'ports'),
-      isOverdue: deadlineInMs <= 0,
-    },
-    view,
-    now,
-  );
+  const wasUnanswered = awaitsResponse(candidate);
+  const sample = { fresh, old, limits, isReturning, comparesZones, wasUnanswered, isOverdue: deadlineInMs <= 0 };
+  // An old pod must be replaced before a new one can answer.
+  const needsPod = wasUnanswered && fresh.length === 0 && old.length > 0;
+  const verdict = needsPod ? notEvaluated : evaluateRollout(sample, view, now);
   if (verdict.kind !== 'failed')
     return {
       ...requested,

@@ -5,7 +5,6 @@ import {
   noRequests,
   type PathTraffic,
   type Pod,
-  parseTime,
   resources,
   type Stored,
   sumOfPaths,
@@ -15,7 +14,6 @@ import type { Now, PodTraffic, RevisionTraffic, View } from '../controller.ts';
 import { availableInMs } from '../pod-state.ts';
 import type { Signal } from '../replica-health.ts';
 import { isSlower } from './probe-latency.ts';
-import { type WorkloadCondition, waitForResponses } from './wait-condition.ts';
 
 /** Fewer errors may be a coincidence. */
 const errorsMin = 5;
@@ -43,10 +41,8 @@ export interface TrafficSample {
   readonly isOverdue: boolean;
   /** The new replicas are not spread like the old ones, so their distance to the proxies differs. */
   readonly comparesZones?: boolean | undefined;
-  /** Routes still lead to a port that the release removes, so unanswered requests are expected. */
-  readonly closesPorts?: boolean;
-  /** The conditions of the workload, which say what the rollout has waited for so far. */
-  readonly conditions?: readonly WorkloadCondition[] | undefined;
+  /** The revision has left requests unanswered, so only a successful response ends its wait. */
+  readonly wasUnanswered?: boolean;
   /** All requests of the current canary step. */
   readonly stepTraffic?: readonly PathTraffic[] | undefined;
 }
@@ -60,8 +56,7 @@ export function compareTraffic(sample: TrafficSample, monitorMs: number, view: V
   const recent = sumOfPaths(recentPaths(sample, view));
   const warm = sample.fresh.filter((pod) => availableInMs(pod, monitorMs / 1000, now) === 0);
   const step = sumOfPaths(stepTraffic);
-  const judged = sample.closesPorts ? [] : [step, recent];
-  const silent = judged.find((each) => answersNone(each) && (each.fresh.sent ?? 0) >= errorsMin);
+  const silent = [step, recent].find((each) => answersNone(each) && (each.fresh.sent ?? 0) >= errorsMin);
   // The last 30 seconds of a pod on a lost node can have only retries too.
   const isSure = sample.isOverdue || (silent === step && (step.fresh.retried ?? 0) >= errorRequestsMin);
   const failure =
@@ -73,17 +68,9 @@ export function compareTraffic(sample: TrafficSample, monitorMs: number, view: V
   const [fresh, old] = [unansweredAsErrors(recent.fresh), unansweredAsErrors(recent.old)];
   const isUnanswered =
     silent !== undefined ||
-    (wasUnanswered(sample) && recent.fresh.errors === recent.fresh.requests) ||
-    (!sample.closesPorts && fresh.errors >= unansweredShareMin * fresh.requests && hasMoreErrors(fresh, old));
+    (sample.wasUnanswered === true && recent.fresh.errors === recent.fresh.requests) ||
+    (fresh.errors >= unansweredShareMin * fresh.requests && hasMoreErrors(fresh, old));
   return { hasTraffic: fresh.requests + old.requests > 0, isUnanswered, ...(failure && { failure }) };
-}
-
-/** A pause in the traffic must not end the wait for these pods. A canary has the sum of its step instead. */
-function wasUnanswered({ closesPorts, conditions, fresh, stepTraffic }: TrafficSample): boolean {
-  const wait = conditions?.find(({ reason }) => reason === waitForResponses.reason);
-  if (wait === undefined || closesPorts || stepTraffic !== undefined) return false;
-  const sinceMs = parseTime(wait.lastTransitionTime ?? '') ?? 0;
-  return fresh.some(({ metadata }) => (parseTime(metadata.creationTimestamp) ?? 0) <= sinceMs);
 }
 
 function unansweredAsErrors({ errors, requests, responseMs, sent = 0 }: PodTraffic): PodTraffic {
@@ -93,7 +80,7 @@ function unansweredAsErrors({ errors, requests, responseMs, sent = 0 }: PodTraff
 function silenceFailure({ fresh, old }: PathTraffic, sample: TrafficSample): TrafficComparison['failure'] {
   const answered = old.requests - old.errors;
   // Without old pods, further waiting would only prolong an outage.
-  const isDown = sample.old.length === 0 && wasUnanswered(sample);
+  const isDown = sample.old.length === 0 && sample.wasUnanswered;
   if ((answered === 0 && !isDown) || !hasMoreErrors(unansweredAsErrors(fresh), unansweredAsErrors(old)))
     return undefined;
   const advice = fresh.retried ? '; check that the new ones listen on the target port of their Service' : '';

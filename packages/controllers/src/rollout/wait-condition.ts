@@ -51,7 +51,7 @@ export const waitForProbes: Wait = {
 
 export const waitForResponses: Wait = {
   reason: 'UnansweredRequests',
-  what: 'for responses: requests of the ingress to new replicas are refused, fail or stay unanswered',
+  what: 'for responses: requests of the ingress to new replicas are refused, fail or stay unanswered (one must succeed; to close a port, remove its route in an earlier release)',
 };
 
 export function waitForEndpoint(why: string): Wait {

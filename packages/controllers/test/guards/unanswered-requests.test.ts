@@ -162,23 +162,63 @@ test.each<[string, Ports, Ports, string[], string, string]>([
   expect(runs.map((running) => outcome(running, 40))).toEqual(expected);
 });
 
-test.each(rolledKinds)('a %s need not answer while a route leads to a port that it removes', (kind) => {
+/** The pods of v2 have answered nothing, and the requests have stopped. */
+function suspected(kind: RolledKind, spec: object = {}): RunningWorkloads {
   const running = new RunningWorkloads(kind);
-  running.create('web', { annotations: { ...monitored, 'berth.dev/deferred': 'ports' } });
-  running.traffic = (pod) => (imageOf(pod) === 'v2' ? counts(50, 0, { retried: 50 }) : healthy);
+  running.create('web', { annotations: monitored, spec });
+  running.traffic = (pod) => (imageOf(pod) === 'v2' ? counts(50, 0) : healthy);
   running.release('web', 'v2');
-  expect(outcome(running, 40)).toBe(complete);
+  running.pass(10);
+  running.traffic = () => undefined;
+  return running;
+}
+
+test.each(rolledKinds)('a %s awaits a response after its pods are replaced, but not in a new attempt', (kind) => {
+  const running = suspected(kind);
+  for (const pod of running.pods('web'))
+    if (imageOf(pod) === 'v2') running.cluster.delete('pods', `default/${pod.metadata.name}`);
+  expect(outcome(running, 40)).toBe(held);
+  for (const image of ['v1', 'v2']) {
+    running.release('web', image);
+    expect(outcome(running, 40)).toBe(`${image} complete`);
+  }
+});
+
+test.each([
+  [{}, { paused: true }, held],
+  [{}, { replicas: 2 }, held],
+  [{}, { replicas: 0 }, 'v2 UnansweredRequests'],
+  [{ strategy: { type: 'Recreate' } }, { paused: true }, 'v2 UnansweredRequests'],
+])('a Deployment with %j awaits a response after a time with %j', (own, interruption, expected) => {
+  const running = suspected('Deployment', { replicas: 1, ...own });
+  for (const change of [interruption, { paused: false, replicas: 1 }]) {
+    running.cluster.edit(running.resource, 'default/web', ({ spec }) => ({ spec: { ...spec, ...change } }));
+    running.pass(15);
+    expect(running.at('web').status?.updatedReplicas === 1 && running.pods('web').length === 1).toBe(false);
+  }
+  expect(outcome(running, 10)).toBe(expected);
+  running.traffic = () => counts(1, 1);
+  expect(outcome(running, 20)).toBe(complete);
+});
+
+test('a StatefulSet that is scaled below its only new pod gets another one, which must answer', () => {
+  const running = suspected('StatefulSet');
+  running.cluster.edit(running.resource, 'default/web', ({ spec }) => ({ spec: { ...spec, replicas: 2 } }));
+  expect(outcome(running, 40)).toBe(held);
+});
+
+test.each(rolledKinds)('a %s awaits no response once automatic rollback is off', (kind) => {
+  const running = suspected(kind);
+  running.cluster.edit(running.resource, 'default/web', ({ metadata }) => ({
+    metadata: { ...metadata, annotations: {} },
+  }));
+  expect(outcome(running, 20)).toBe(complete);
 });
 
 test.each(rolledKinds.flatMap((kind) => ['v2', 'v3'].map((image) => [kind, image] as const)))(
   'a %s that has answered no request waits through a pause, until it answers or is corrected: %s',
   (kind, image) => {
-    const running = new RunningWorkloads(kind);
-    running.create('web', { annotations: monitored });
-    running.traffic = (pod) => (imageOf(pod) === 'v2' ? counts(50, 0) : healthy);
-    running.release('web', 'v2');
-    running.pass(10);
-    running.traffic = () => undefined;
+    const running = suspected(kind);
     expect(outcome(running, 40)).toBe(held);
     if (image === 'v2') running.traffic = () => counts(1, 1);
     running.release('web', image);
