@@ -99,8 +99,11 @@ export class DeployingTool {
     const objects = manifests(this.#setup, commit);
     const query = { fieldManager: 'gitops', force: true };
     const contentType = 'application/apply-patch+yaml';
-    for (const body of objects)
+    // Helm also writes Jobs after the other workloads.
+    for (const body of objects.toSorted((one, other) => Number(one.kind === 'Job') - Number(other.kind === 'Job'))) {
+      if (body.kind === 'Job') await this.#cluster.world.runFor(500);
       await client.json({ method: 'PATCH', path: pathOfObject(body), query, contentType, body });
+    }
     const paths = objects.map(pathOfObject);
     for (const path of this.#inventory)
       if (!paths.includes(path) && (await found(client, path))) await client.json({ method: 'DELETE', path });

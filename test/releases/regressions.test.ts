@@ -24,6 +24,7 @@ const gitOps = { tool: 'gitOps' } as const;
 const cases: readonly (readonly [string, Partial<Setup>, ...Step[]])[] = [
   ['an earlier release fails its migration', { ...migrating, tool: 'stack' }, release, { do: 'failedUndo' }],
   ['an earlier release without surge fails its migration', stopFirst, release, { do: 'failedUndo' }],
+  ['an earlier release precedes its failing migration', { ...migrating, ...gitOps }, release, { do: 'failedUndo' }],
   ['a port loses the name that its Service uses', {}, { do: 'removeField', field: 'portName' }],
   [
     'a Secret changes after a rollback whose Job was pruned',

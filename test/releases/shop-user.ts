@@ -164,7 +164,11 @@ export class ShopUser {
     const { aborted, established } = this.invariants;
     const isGood = (commit: Commit): boolean =>
       established.has(commit.release) && !aborted.has(commit.release) && !isBroken(commit);
-    const good = this.#commits.findLast(isGood) ?? this.commit;
+    return this.#withBackends(this.#commits.findLast(isGood) ?? this.commit);
+  }
+
+  /** An earlier commit that deletes nothing that the serving release needs. */
+  #withBackends(good: Commit): Commit {
     const added = this.commit.backends.filter((name) => this.#setup.tool === 'gitOps' && !good.backends.includes(name));
     return { ...good, backends: [...added, ...good.backends], hasDatabase: this.commit.hasDatabase };
   }
@@ -275,10 +279,10 @@ export class ShopUser {
     if (!haveServed || this.crashes || !invariants.hasClients || images() !== commit.image || image === commit.image)
       return;
     const files = this.#commits.findLast((each) => each.release === releaseOf(spec));
-    // A stack runs the earlier migration again, which then fails before the program can.
-    if (this.#setup.tool === 'stack' && files?.migration !== undefined) {
+    // These tools run the earlier migration again, which then fails before the program can.
+    if (this.#setup.tool !== 'applySet' && files?.migration !== undefined) {
       cluster.outdatedImage = `migrate:${files.migration}`;
-      await this.#deploy(files);
+      await this.#deploy(this.#withBackends(files));
     } else {
       cluster.outdatedImage = image;
       await this.#undo();

@@ -22,11 +22,11 @@ function afterMigration(kind: RolledKind, state: string, options: object = {}) {
     if (resource === 'pods' && before === undefined)
       cluster.edit('pods', `default/${after?.metadata.name}`, ({ spec }) => ({ spec: { ...spec, schedulingGates } }));
   });
-  const servingAfterLoss = (count: number): readonly string[] => {
+  const servingAfterLoss = (count: number, seconds = 20): readonly string[] => {
     for (const { metadata } of running.pods('web').slice(0, count)) cluster.delete('pods', `default/${metadata.name}`);
     running.wait(0);
     gates.settle();
-    running.pass(20, () => gates.settle());
+    running.pass(seconds, () => gates.settle());
     return running.serving('web');
   };
   return { running, servingAfterLoss };
@@ -134,7 +134,7 @@ describe.each<[RolledKind, object]>([
     };
     serving('Complete', 'v2');
     serving('Running', 'v1');
-    return { serving, servingAfterLoss };
+    return { running, serving, servingAfterLoss };
   }
 
   test('keeps the stable one when the Job fails and is deleted', () => {
@@ -147,6 +147,23 @@ describe.each<[RolledKind, object]>([
     expect(serving('Complete')).toBe('v1,v1,v1');
     serving('Failed');
     expect(String(servingAfterLoss(3))).toBe('v1,v1,v1');
+  });
+
+  test.each([
+    ['Running', 'v2,v2,v2'],
+    ['Failed', 'v2,v2,v2'],
+    ['Complete', 'v1,v1,v1'],
+    [undefined, 'v1,v1,v1'],
+  ])('gives a missing Job time to be created: %s', (type, expected) => {
+    const { running, serving, servingAfterLoss } = returning();
+    serving('Deleted', 'v2');
+    running.release('web', 'v1');
+    servingAfterLoss(0, 2);
+    if (type !== undefined) {
+      running.cluster.create('jobs.batch', { kind: 'Job', metadata: { namespace: 'default', name: 'migrate' } });
+      serving(type);
+    }
+    expect(String(servingAfterLoss(0, 40))).toBe(expected);
   });
 
   test('can be cancelled, and then repeated despite the failure', () => {

@@ -16,7 +16,7 @@ import {
 } from '@berth/api';
 import type { AnyObject, Controller, Now, ObjectKey, Plan, View, Write, WriteRejection } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
-import { jobWaitWrites } from '../order/pod-dependency.ts';
+import { expectsJob, jobWaitWrites } from '../order/pod-dependency.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
 import { looksUnhealthy, replicaLimits } from '../replica-health.ts';
 import { awaitsRevisions } from '../revision-history.ts';
@@ -100,9 +100,10 @@ export function deploymentController(settings: NodeLossSettings): Controller {
       if (deployment === undefined || awaitsRevisions(deployment)) return { writes: [] };
       const state = readDeploymentState(view, deployment);
       if (isDeleting(deployment)) return withoutRollout(state, { sized: [], cleaned: [] }, view, now);
-      const jobWaits = jobWaitWrites(allSets(state), state.serving, view);
+      const jobWaits = jobWaitWrites(allSets(state), state.serving, view, now);
       if (jobWaits.length > 0) return { writes: [...state.claims, ...jobWaits] };
-      if (awaitsWake(state, view)) return { writes: state.claims, requeueAfterMs: stepPollMs };
+      if (awaitsWake(state, view) || expectsJob(state.current, now))
+        return { writes: state.claims, requeueAfterMs: stepPollMs };
       const target = rolloutTargetOf(state);
       const ending = endingWrites(state, target, view, now);
       if (ending.length > 0) return { writes: [...state.claims, ...ending] };

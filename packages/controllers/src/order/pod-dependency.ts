@@ -2,12 +2,14 @@ import {
   type ApiObject,
   dependencyGate,
   dependencyName,
+  formatTime,
   isLastProven,
   isProven,
   type Pod,
   type PodCondition,
   type PodDependency,
   type PodTemplateSpec,
+  parseTime,
   readableDependencies,
   resources,
   revisionTemplate,
@@ -19,7 +21,7 @@ import {
   waitsForWorkloads,
 } from '@berth/api';
 import { findCondition, withCondition } from '../conditions.ts';
-import type { AnyObject, Controller, Plan, View, Write } from '../controller.ts';
+import type { AnyObject, Controller, Now, Plan, View, Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import { isReady } from '../pod-state.ts';
@@ -42,6 +44,8 @@ export const dependenciesReady = 'berth.dev/DependenciesReady';
 const cycleMarker = 'dependency cycle';
 /** The default `backoffLimit`. It stands in for a Job that retries without limit. */
 const jobRestartsMax = 6;
+/** Helm and kubectl can write a workload before its Job. */
+const jobCreationMs = 5_000;
 
 /** Removes the scheduling gate of a pod as soon as the workloads that it depends on are available. */
 export const podDependencyController: Controller = {
@@ -107,22 +111,36 @@ export function jobWaitWrites(
   revisions: readonly (AnyObject & WorkloadRevision)[],
   { current, retained, stable }: ServingRevisions<WorkloadRevision>,
   view: View,
+  now: Now,
 ): readonly Write[] {
+  const markOf = (revision: AnyObject & WorkloadRevision, before: string | undefined): string | undefined => {
+    if (isLastProven(revision)) return undefined;
+    // The gated pods of a replaced revision must not start either.
+    if (before === 'true') return retained.includes(revision) ? before : undefined;
+    if (revision !== current || revision === stable || !isProven(revision)) return undefined;
+    const [template, { namespace }] = [revisionTemplate(revision), revision.metadata];
+    const jobs = awaitedJobs(template, namespace, view);
+    if (jobs.some((job) => !hasJobFailed(job, view))) return 'true';
+    if (startDependencies(template).some((each) => each.kind === 'Job' && !find(each, namespace, view)))
+      return before ?? formatTime(now.wallMs);
+    // The missing Job may have been created, and have failed, between two reconciliations.
+    return before !== undefined && jobs.length > 0 ? 'true' : undefined;
+  };
   return revisions.flatMap((revision): readonly Write[] => {
     const { metadata } = revision;
-    const wasWaiting = metadata.annotations?.[awaitsJobAnnotation] !== undefined;
-    const isReturning = revision === current && revision !== stable && isProven(revision);
-    const jobs = isReturning ? awaitedJobs(revisionTemplate(revision), metadata.namespace, view) : [];
-    // The gated pods of a replaced revision must not start either.
-    const isWaiting =
-      !isLastProven(revision) &&
-      (wasWaiting ? retained.includes(revision) : jobs.some((job) => !hasJobFailed(job, view)));
-    if (isWaiting === wasWaiting) return [];
-    const { [awaitsJobAnnotation]: _mark, ...others } = metadata.annotations ?? {};
-    const annotations = isWaiting ? { ...others, [awaitsJobAnnotation]: 'true' } : others;
+    const { [awaitsJobAnnotation]: before, ...others } = metadata.annotations ?? {};
+    const mark = markOf(revision, before);
+    if (mark === before) return [];
+    const annotations = mark === undefined ? others : { ...others, [awaitsJobAnnotation]: mark };
     const { resource } = 'revision' in revision ? resources.controllerRevisions : resources.replicaSets;
     return [{ kind: 'update', resource, object: { ...revision, metadata: { ...metadata, annotations } } }];
   });
+}
+
+/** Whether the command that has returned to this revision may still create its Job. */
+export function expectsJob(revision: AnyObject | undefined, now: Now): boolean {
+  const sinceMs = parseTime(revision?.metadata.annotations?.[awaitsJobAnnotation] ?? '');
+  return sinceMs !== undefined && Math.abs(now.wallMs - sinceMs) <= jobCreationMs;
 }
 
 /** The status of a workload does not show that a pod has started or keeps failing, so pod changes are watched too. */

@@ -77,12 +77,12 @@ export function onlyRestarts(found: AnyObject | undefined, view: View): boolean 
   );
 }
 
-/** On an earlier revision that is current again and has waited for a run of its Job. */
+/** On a returning revision: `true` if it has met a run of its Job, or the time since which that is missing. */
 export const awaitsJobAnnotation = 'berth.dev/awaits-job';
 
 /** Whether the revision has completed a rollout, and was not released again with a new run of a Job. */
 export function hasPassedJobs(revision: AnyObject | undefined): boolean {
-  return isProven(revision) && revision?.metadata.annotations?.[awaitsJobAnnotation] === undefined;
+  return isProven(revision) && revision?.metadata.annotations?.[awaitsJobAnnotation] !== 'true';
 }
 
 /** Whether the pod's revision has passed its Jobs, has started a pod, or restarts the target of a rollback. */

@@ -25,7 +25,7 @@ import {
 } from '@berth/api';
 import type { AnyObject, Controller, Now, View, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
-import { awaitsFailedJob, jobWaitWrites, unmetDependencies } from '../order/pod-dependency.ts';
+import { awaitsFailedJob, expectsJob, jobWaitWrites, unmetDependencies } from '../order/pod-dependency.ts';
 import { hasPassedJobs } from '../order/upgrade-order.ts';
 import { controllerOf } from '../ownership.ts';
 import { type ReplicaLimits, replicaLimits } from '../replica-health.ts';
@@ -77,13 +77,14 @@ export function rolloutStateOf(
   const { history, label, serving, state, template } = rollout;
   const monitored = state.kind === 'unmonitored' ? undefined : serving.candidate;
   const [write] = [
-    ...jobWaitWrites(history.known, serving, view),
+    ...jobWaitWrites(history.known, serving, view, now),
     ...unansweredWrites(history.known, monitored, 'isUnanswered' in state ? state.isUnanswered : undefined),
   ];
   if (write !== undefined) return { ...rollout, state: { kind: 'failed', write } };
   if (state.kind === 'failed' || ('replicas' in set.spec && set.spec.replicas === 0)) return rollout;
   const { namespace } = set.metadata;
-  const hasPassed = () => state.kind === 'rollback' || hasPassedJobs(history.present);
+  const hasPassed = () =>
+    state.kind === 'rollback' || (hasPassedJobs(history.present) && !expectsJob(history.present, now));
   const unmet = unmetDependencies(template, namespace, () => undefined, view, hasPassed, 'Job');
   if (unmet.length === 0) return rollout;
   const started = new Set(pods.filter((pod) => !waitsForWorkloads(pod)).map(revisionOfPod));

@@ -234,3 +234,15 @@ test('a recreated Deployment that answers nothing is rolled back at its deadline
   running.release('web', 'v2');
   expect([outcome(running, 50), outcome(running, 40)]).toEqual(['v2 UnansweredRequests', failed]);
 });
+
+test('a pause during the monitoring period keeps the stable pod until the rollout is resumed', () => {
+  const running = new RunningWorkloads('Deployment');
+  running.create('web', { annotations: monitored, spec: { replicas: 1 } });
+  running.release('web', 'v2');
+  running.pass(2);
+  const outcomes = [true, false].map((paused) => {
+    running.cluster.edit(running.resource, 'default/web', ({ spec }) => ({ spec: { ...spec, paused } }));
+    return outcome(running, 20);
+  });
+  expect(outcomes).toEqual(['v1,v2 Paused', complete]);
+});
