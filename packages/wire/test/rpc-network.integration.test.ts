@@ -8,12 +8,14 @@ import { channelOptions, grpcNetwork, serverV1 } from '../src/index.ts';
 /** The kernel's code for the keepalive timer in `/proc/net/tcp`. */
 const keepAliveTimer = '02';
 
-function timerOfClientPort(port: number): string | undefined {
-  const local = `0100007F:${port.toString(16).toUpperCase().padStart(4, '0')}`;
+const loopback = (port = 0): string => `0100007F:${port.toString(16).toUpperCase().padStart(4, '0')}`;
+
+/** Both ports must match, because a closed connection to another server can have the same client port. */
+function timerOfClient(accepted: Socket): string | undefined {
   const rows = readFileSync('/proc/net/tcp', 'utf8').split('\n');
   return rows
     .map((row) => row.trim().split(/\s+/))
-    .find((row) => row[1] === local)?.[5]
+    .find((row) => row[1] === loopback(accepted.remotePort) && row[2] === loopback(accepted.localPort))?.[5]
     ?.split(':')[0];
 }
 
@@ -31,5 +33,5 @@ test.each([
   client.getChannel().getConnectivityState(true);
   const [socket] = (await once(server, 'connection')) as [Socket];
   onTestFinished(() => void socket.destroy());
-  await expect.poll(() => timerOfClientPort(socket.remotePort ?? 0)).toBe(keepAliveTimer);
+  await expect.poll(() => timerOfClient(socket)).toBe(keepAliveTimer);
 });
