@@ -5,6 +5,7 @@ import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { isDeepStrictEqual } from 'node:util';
 import { gzipSync } from 'node:zlib';
+import { withImage } from '@berth/api';
 import { freePorts, poll } from '@berth/testing';
 import { ApiClient } from '../packages/cli/src/client/api-client.ts';
 import { loadKubeconfig } from '../packages/cli/src/client/kubeconfig.ts';
@@ -59,6 +60,14 @@ async function storedObjects(client) {
   return objects;
 }
 
+/** The record of the Deployment's image. It has the namespace's UID, so data-fixture.yaml cannot contain it. */
+async function writeImageRecord(client) {
+  const { metadata } = await client.json({ path: '/api/v1/namespaces/shop' });
+  const image = { image: 'berth.local/shop/web:1', architecture: 'amd64', contentId: '1'.repeat(64) };
+  const body = withImage(undefined, { ...image, namespaceUid: metadata.uid, sizeBytes: 1024 });
+  await client.json({ method: 'POST', path: '/apis/berth.dev/v1/namespaces/shop/loadedimages', body });
+}
+
 /** Writes the objects of data-fixture.yaml, and returns all objects as they are in the saved snapshot. */
 async function writeObjects(launcher, kubeconfig, snapshot) {
   const berth = (...args) => run(launcher, args, { KUBECONFIG: kubeconfig });
@@ -74,6 +83,7 @@ async function writeObjects(launcher, kubeconfig, snapshot) {
   berth('scale', 'statefulset/db', '--replicas=2', '-n', 'shop');
   using client = new ApiClient(loadKubeconfig(kubeconfig));
   await client.json({ method: 'DELETE', path: '/api/v1/namespaces/shop/configmaps/settings' });
+  await writeImageRecord(client);
   const { after } = await poll({
     what: 'the controllers leave the objects unchanged',
     async attempt() {

@@ -58,7 +58,7 @@ spec:
     spec:
       containers:
         - name: web
-          image: example.com/web:1
+          image: berth.local/shop/web:1
           ports: [{ name: http, containerPort: 8080 }]
           readinessProbe: { httpGet: { path: /ready, port: http } }
 ---
@@ -130,7 +130,20 @@ spec:
       template:
         spec:
           restartPolicy: Never
-          containers: [{ name: report, image: example.com/report:1 }]
+          hostnameOverride: report.example.com
+          schedulingGroup: { podGroupName: report }
+          securityContext: { supplementalGroupsPolicy: Strict }
+          containers:
+            - name: report
+              image: example.com/report:1
+              restartPolicy: Never
+              restartPolicyRules: [{ action: Restart, exitCodes: { operator: In, values: [42] } }]
+---
+apiVersion: scheduling.k8s.io/v1beta1
+kind: PodGroup
+metadata: { name: report, namespace: shop }
+spec:
+  schedulingPolicy: { gang: { minCount: 1 } }
 ---
 apiVersion: berth.dev/v1
 kind: Entrance

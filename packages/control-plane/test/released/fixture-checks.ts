@@ -58,7 +58,8 @@ export function fixtureChecks(fixture: string): void {
     const client = await ApiClient.admin(server);
     const compared = objects.filter(({ kind }) => ![...unservedKinds, ...derivedKinds].includes(kind));
     expect(compared.length).toBeGreaterThan(30);
-    for (const { status: _status, metadata, ...content } of compared) {
+    // The placement of a LoadedImage is its status.
+    for (const { status: _status, placement: _placement, metadata, ...content } of compared) {
       const path = pathOf({ ...content, metadata });
       // The rules of the default roles grow with each release, and this server has a new CA.
       const kept = content.kind === 'ClusterRole' || caConfigMaps.includes(metadata.name) ? {} : content;
