@@ -117,6 +117,33 @@ test('many long problems of one namespace give a short message and a small recor
   expect(leader.sees(2, [...many, job('a', 'failed', 'blog')])).toEqual(one('blog/a'));
 });
 
+const unavailable = (namespace: string, count: number, message = '') =>
+  Array.from({ length: count }, (_, at) =>
+    healthProblem('WorkloadUnavailable', { ...web, namespace, name: `w${at}` }, message),
+  );
+
+test('namespaces take turns in a full message, at the beginning and at the end of their problems', () => {
+  const leader = new Leader();
+  const crowd = [...unavailable('a', 25), ...unavailable('b', 25)];
+  const [begun] = leader.sees(2, [...crowd, ...unavailable('shop', 2), job('late', 'failed', 'blog')]);
+  const [ended] = leader.sees(2, []);
+  for (const text of [begun, ended]) expect(text).toMatch(/shop\/w0.*shop\/w1.*blog\/late.*And \d+ more/s);
+  expect(begun).not.toMatch(/^Warning.*^Critical/ms);
+});
+
+test('after the first problem of each namespace, critical problems get the room before warnings', () => {
+  const jobs = Array.from({ length: 20 }, (_, at) => job(`j${at}`, 'x'.repeat(300), 'blog'));
+  const [text = ''] = new Leader().sees(2, [...jobs, ...unavailable('shop', 12, 'x'.repeat(300))]);
+  expect(text.match(/^Warning/gm)).toHaveLength(1);
+});
+
+test('critical problems of the cluster do not wait for the turns of namespaces', () => {
+  const disks = ['n1', 'n2'].map((name) => healthProblem('ServerDiskLow', { kind: 'Server', name }, ''));
+  const teams = Array.from({ length: 40 }, (_, at) => job('a', 'failed', `team-${at}`));
+  const [text] = new Leader().sees(2, [...disks.map((each) => ({ ...each, severity: 'Critical' as const })), ...teams]);
+  expect(text).toMatch(/server n1.*server n2/s);
+});
+
 test("a user's text cannot add a line, a mention or a link", () => {
   const leader = new Leader();
   leader.format = 'slack';

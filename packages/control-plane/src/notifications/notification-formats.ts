@@ -42,6 +42,10 @@ export function printable(problem: HealthProblem): HealthProblem {
   return { ...problem, subject: named, message: line(message), action: line(action) };
 }
 
+export function bySeverity(a: Alert, b: Alert): number {
+  return Number(b.problem.severity === 'Critical') - Number(a.problem.severity === 'Critical');
+}
+
 export function payloadOf(format: NotificationSettings['format'], message: Notification, clusterId: string): Payload {
   const json = (value: object): Payload => ({ contentType: 'application/json', body: JSON.stringify(value) });
   const formats: Record<typeof format, () => Payload> = {
@@ -60,18 +64,21 @@ function titleOf({ count, kind }: Notification, clusterId: string): string {
 
 function textOf(notification: Notification, clusterId: string): string {
   const { alerts, atMs, count, kind, open } = notification;
-  const lines = [`${titleOf(notification, clusterId)} (${formatTime(atMs)})`];
-  for (const { action, code, message, severity, subject } of alerts.map(({ problem }) => problem)) {
+  const title = `${titleOf(notification, clusterId)} (${formatTime(atMs)})`;
+  const fitting: (Alert & { readonly text: string })[] = [];
+  for (const alert of alerts) {
+    const { action, code, message, severity, subject } = alert.problem;
     const about = `${code}, ${subjectText(subject)}`;
     const texts = {
       begun: `${severity} ${about}: ${message}\n    ${action}`,
       ended: `Resolved ${about}`,
       test: message,
     };
-    if (Buffer.byteLength(lines.join('\n') + texts[kind]) > textBytesMax) break;
-    lines.push(texts[kind]);
+    if (Buffer.byteLength([title, ...fitting.map(({ text }) => text)].join('\n') + texts[kind]) > textBytesMax) break;
+    fitting.push({ ...alert, text: texts[kind] });
   }
-  const omitted = count - (lines.length - 1);
+  const lines = [title, ...fitting.toSorted(bySeverity).map(({ text }) => text)];
+  const omitted = count - fitting.length;
   if (omitted > 0) lines.push(`And ${omitted} more. Run "berth status -o wide".`);
   if (open.length > 0) lines.push('Other problems that began at the same time continue. Run "berth status".');
   return lines.join('\n');

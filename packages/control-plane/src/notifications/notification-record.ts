@@ -1,5 +1,5 @@
 import { type HealthProblem, subjectText } from '@berth/api';
-import { type Alert, type Notification, printable } from './notification-formats.ts';
+import { type Alert, bySeverity, type Notification, printable } from './notification-formats.ts';
 import type { Observation } from './problem-observation.ts';
 
 /** Durations are counted in checks, so neither a clock correction nor a time without a leader counts as observed. */
@@ -174,5 +174,23 @@ function alertOf({ key, problem, startMs }: Alert): Alert {
 }
 
 function listed(alerts: readonly Entry[], open: readonly Entry[]): Pick<Notification, 'alerts' | 'open'> {
-  return { alerts: alerts.slice(0, alertsMax).map(alertOf), open: open.slice(0, alertsMax).map(alertOf) };
+  const first = (entries: readonly Entry[]) => inTurns(entries).slice(0, alertsMax).map(alertOf);
+  return { alerts: first(alerts), open: first(open) };
+}
+
+/**
+ * The order in which problems get the room of a message. First come the most severe problem of each namespace and the
+ * critical ones of the cluster. The others follow by severity, and the namespaces take turns.
+ */
+function inTurns(entries: readonly Entry[]): readonly Entry[] {
+  const byNamespace = Map.groupBy(entries.toSorted(bySeverity), ({ problem }) => problem.subject.namespace);
+  return [...byNamespace]
+    .flatMap(([namespace, own]) =>
+      own.map((entry, at) => ({
+        entry,
+        turn: namespace === undefined && entry.problem.severity === 'Critical' ? 0 : at,
+      })),
+    )
+    .toSorted((a, b) => Math.sign(a.turn) - Math.sign(b.turn) || bySeverity(a.entry, b.entry) || a.turn - b.turn)
+    .map(({ entry }) => entry);
 }
