@@ -3,6 +3,8 @@ import {
   isSameLocation,
   localVolumeLocation,
   type PersistentVolume,
+  type PersistentVolumeClaim,
+  provisionedName,
   type VolumeDirectory,
   volumeCopiesOf,
   volumeHistoryOf,
@@ -53,4 +55,19 @@ export function knownDirectories(volumes: readonly PersistentVolume[]): Readonly
     ].flat(),
   );
   return new Set(locations.map(({ directory, nodeName }) => `${nodeName}/${directory}`));
+}
+
+/**
+ * The UID of the claim that the directory was made for, if the given claim only has the same name as its last one.
+ * Undefined also if the directory's name has no UID, as with the copies of an adopted volume.
+ */
+export function namesakeUid(
+  { claim, directory }: VolumeDirectory,
+  { metadata: { name, namespace, uid }, spec }: PersistentVolumeClaim,
+): string | undefined {
+  const volumeName = provisionedName(directory);
+  // A retained volume keeps its name when a new claim is bound to it.
+  if (claim !== `${namespace}/${name}` || volumeName === spec?.volumeName) return undefined;
+  const madeFor = volumeName?.slice('pvc-'.length);
+  return madeFor === uid ? undefined : madeFor;
 }

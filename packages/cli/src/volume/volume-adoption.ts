@@ -25,6 +25,7 @@ import {
   ifStatus,
   itemsOf,
   knownDirectories,
+  namesakeUid,
   type VolumeContext,
 } from './volume-access.ts';
 
@@ -59,6 +60,11 @@ export async function adoptDirectory(context: VolumeContext, directory: string, 
   const owners = volumes.filter((each) => each !== bound || volumeHistoryOf(each).conflict === undefined);
   if (knownDirectories(owners).has(`${flags.node}/${directory}`))
     throw new Error(`${directory} on ${flags.node} is not orphaned: it belongs to a volume`);
+  const otherUid = existing && namesakeUid(orphan, existing);
+  if (otherUid !== undefined)
+    terminal.error(
+      `Warning: ${directory} was made for another claim (UID ${otherUid}) than the present ${orphan.claim}, so its data may belong to another team`,
+    );
   if (bound !== undefined && flags.replace) return await switchVolume(context, bound, node, directory);
   if (existing?.spec?.volumeName !== undefined)
     throw new Error(

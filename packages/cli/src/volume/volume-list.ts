@@ -21,7 +21,14 @@ import {
 import { messageOf } from '@berth/world';
 import { type ListFlags, printJson } from '../terminal/list-output.ts';
 import { formatTable } from '../terminal/table.ts';
-import { directoriesOf, ifStatus, itemsOf, knownDirectories, type VolumeContext } from './volume-access.ts';
+import {
+  directoriesOf,
+  ifStatus,
+  itemsOf,
+  knownDirectories,
+  namesakeUid,
+  type VolumeContext,
+} from './volume-access.ts';
 
 /** A field is undefined if it does not apply, or the user may not read it. */
 interface VolumeRow {
@@ -76,7 +83,9 @@ export async function listVolumes(context: VolumeContext, flags: ListFlags): Pro
       !known.has(`${node}/${directory}`) && (namespace === undefined || claim?.startsWith(`${namespace}/`)),
   );
   if (flags.output === 'json') printJson(terminal, { volumes, orphans });
-  else for (const line of [...volumeTable(volumes, world.clock.wallMs()), ...orphanTable(orphans)]) terminal.line(line);
+  else
+    for (const line of [...volumeTable(volumes, world.clock.wallMs()), ...orphanTable(orphans, claims)])
+      terminal.line(line);
   return 0;
 }
 
@@ -162,8 +171,10 @@ function volumeTable(rows: readonly VolumeRow[], nowMs: number): readonly string
   ]);
 }
 
-function orphanTable(orphans: readonly NodeDirectory[]): readonly string[] {
+function orphanTable(orphans: readonly NodeDirectory[], claims: readonly PersistentVolumeClaim[]): readonly string[] {
   if (orphans.length === 0) return [];
+  const origin = (orphan: VolumeDirectory): string =>
+    claims.some((claim) => namesakeUid(orphan, claim) !== undefined) ? 'made for another claim of this name' : '';
   const table = formatTable([
     ['ORPHANED DIRECTORY', 'NODE', 'USED', 'LAST CLAIM', 'NOTE'],
     ...orphans.map(({ claim = '-', directory, node, usedBytes, ...state }) => [
@@ -171,7 +182,7 @@ function orphanTable(orphans: readonly NodeDirectory[]): readonly string[] {
       node,
       usedBytes === undefined ? '-' : formatBytes(usedBytes),
       claim,
-      orphanNote(state),
+      [orphanNote(state), origin({ claim, directory })].filter(Boolean).join('; '),
     ]),
   ]);
   return ['', ...table, '', 'To use one again, run "berth volume adopt DIRECTORY --node NODE".'];

@@ -142,7 +142,7 @@ export class VolumeDisk {
       names.push(claim === '' ? name : `${name} (claim ${claim})`);
     }
     if (names.length === 0) return undefined;
-    const message = `${this.#directories.persistent} has directories without a PersistentVolume: ${someOf(names)}. They may have the latest data of a claim: adopt them with "berth volume adopt", or check their content before you delete them`;
+    const message = `${this.#directories.persistent} has directories without a PersistentVolume: ${someOf(names)}. They may have the latest data of a claim, or belong to another claim with its name: run "berth volume list", then adopt them with "berth volume adopt", or check their content before you delete them`;
     return { reason: 'DirectoryWithoutVolume', message };
   }
 

@@ -135,6 +135,9 @@ test('directories without a volume are reported with their claims, once the serv
   expect((await disk.problems()).OrphanedVolumes?.message).toContain(
     'earlier (claim shop/data-earlier), later (claim shop/data-later)',
   );
+  expect((await disk.problems()).OrphanedVolumes?.message).toContain(
+    'another claim with its name: run "berth volume list"',
+  );
 });
 
 test('a directory that another volume has adopted is kept when its first volume is deleted', async () => {
