@@ -152,6 +152,7 @@ test('a restore overwrites a newer image only with --replace', async () => {
   await restore({});
   expect(output()).toContain(`Not restored: image ${image}: another image has this name now`);
   expect(await restore({ replace: true })).toBe(0);
+  expect(output()).toMatch(/keep the present build of \S+web:1 until they restart.*kubectl rollout restart .* -n shop/);
   await untilStoredOn(['a', 'b']);
   expect(b.engine.names.get(image)).toBe(savedId);
 });
@@ -162,6 +163,7 @@ test('after the loss of all copies, the namespace and a copy of it get the image
   await untilProblem(/ImageUnavailable .*web:1: no ready .* node has it/);
   for (const into of ['copy', 'shop']) {
     expect(await restore({ into })).toBe(0);
+    expect(output()).not.toContain('keep the present build');
     await untilStoredOn(['a', 'b'], into);
     const { spec } = await admin.json<Deployment>({ path: `/apis/apps/v1/namespaces/${into}/deployments/web` });
     expect(spec.template.spec?.containers[0]?.image).toBe(`berth.local/${into}/web:1`);

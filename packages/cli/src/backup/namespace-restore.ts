@@ -96,6 +96,10 @@ export async function restoreNamespace(
   const caveats = new Map(restored.map((name) => [name, contents.caveats?.[name]]));
   for (const warning of [...restoreWarnings(caveats), ...replicaWarnings(claims, contents.caveats)])
     terminal.line(`Warning: ${warning}`);
+  for (const image of new Set(contents.replacedImages))
+    terminal.line(
+      `Warning: running containers keep the present build of ${image} until they restart. After the restore, run "kubectl rollout restart KIND/NAME -n ${into}" for each workload that uses it`,
+    );
   const isEarlier = await lacksObjectRestores(client);
   if (isEarlier) terminal.line(`Warning: ${earlierRestoreWarning}`);
   const source = () => ({

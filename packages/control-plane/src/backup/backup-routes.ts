@@ -212,7 +212,12 @@ async function contents(call: Call): Promise<unknown> {
   if (queryFlag(query, 'images') === true) return await restoreImages(request);
   const saved = await backupContents(request);
   const { images, withheld } = await imagesToRestore(request);
-  return { ...saved, images: images.map(({ spec }) => spec.image), withheld: [...saved.withheld, ...withheld] };
+  return {
+    ...saved,
+    images: images.map(({ spec }) => spec.image),
+    replacedImages: images.filter(({ overwrites }) => overwrites).map(({ spec }) => spec.image),
+    withheld: [...saved.withheld, ...withheld],
+  };
 }
 
 async function remove(call: Call): Promise<unknown> {

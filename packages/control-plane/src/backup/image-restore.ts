@@ -14,6 +14,11 @@ import type { CatalogEntry, SavedImage } from './backup-catalog.ts';
 import type { ContentsRequest } from './backup-contents.ts';
 import { missingImageText } from './backup-images.ts';
 
+interface RestorableImage extends SavedImage {
+  /** Whether another build has its name now. */
+  readonly overwrites: boolean;
+}
+
 /** The record with the saved image, which nodes then get from the backup. */
 export function restoredImage(
   before: LoadedImage | undefined,
@@ -27,12 +32,12 @@ export function restoredImage(
 /** The images that the destination lacks, under their names there, and why others are not restored. */
 export async function imagesToRestore(
   request: ContentsRequest,
-): Promise<{ readonly images: readonly SavedImage[]; readonly withheld: readonly string[] }> {
+): Promise<{ readonly images: readonly RestorableImage[]; readonly withheld: readonly string[] }> {
   const { authorize, claim, context, into, manifest, namespace, replaces, requester } = request;
   const { cache, world } = context.dependencies;
   const isOwn = (each: { readonly namespace: string }): boolean => claim === undefined && each.namespace === namespace;
   const loading = { ...nodeImages, version: 'v1', subresource: 'load', namespace: into };
-  const images: SavedImage[] = [];
+  const images: RestorableImage[] = [];
   const withheld = (manifest.missingImages ?? []).filter(isOwn).map(missingImageText);
   for (const saved of (manifest.images ?? []).filter(isOwn)) {
     const isShared = isSharedImage(saved.spec.image);
@@ -48,7 +53,7 @@ export async function imagesToRestore(
     else if (present !== undefined && !isSame && !replaces)
       withheld.push(`image ${image}: another image has this name now; --replace overwrites it`);
     else if ((await authorize(requester, { verb: 'create', path: '', resource })).allowed)
-      images.push({ ...saved, spec });
+      images.push({ ...saved, spec, overwrites: present !== undefined && !isSame });
     else withheld.push(`image ${image}: you may not create ${isShared ? 'nodes/proxy' : `nodeimages/load in ${into}`}`);
   }
   return { images, withheld };

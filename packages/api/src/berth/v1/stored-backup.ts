@@ -55,6 +55,8 @@ export interface BackupContents {
   readonly caveats?: Readonly<Record<string, CopyCaveats>>;
   /** The loaded images that a second request with `images=true` restores. Servers before 0.3.0 omit it. */
   readonly images?: readonly string[];
+  /** Those of `images` that overwrite another build with the same name. */
+  readonly replacedImages?: readonly string[];
   /** By claim: why its data is not in the backup. */
   readonly failed: Readonly<Record<string, string>>;
 }
