@@ -1,6 +1,8 @@
 import { until, untilResult } from '@berth/testing';
 import { realWorld } from '@berth/world';
 import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest';
+import { ApiClient } from '../src/client/api-client.ts';
+import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { describe as describeObjects } from '../src/commands/describe.ts';
 import { diff, diffFiles } from '../src/commands/diff.ts';
 import { get } from '../src/commands/get.ts';
@@ -93,6 +95,30 @@ test('history without arguments names the objects; an empty result says where th
   expect((await historyOutput(['deploy/web'], { limit: 1 })).err[0]).toMatch(
     /^More changes exist: use --limit 2, or --until \d+\.$/,
   );
+});
+
+test('history names the missing permission to a user who may list nothing in the namespace', async () => {
+  const post = <T>(path: string, body: object) => cluster.client.json<T>({ method: 'POST', path, body });
+  const accounts = '/api/v1/namespaces/default/serviceaccounts';
+  await post(accounts, { metadata: { name: 'guest' } });
+  const { status } = await post<{ status: { token: string } }>(`${accounts}/guest/token`, { spec: {} });
+  const access = { ...loadKubeconfig(cluster.kubeconfig), clientCertificate: undefined, clientKey: undefined };
+  using guest = new ApiClient({ ...access, token: status.token });
+  const asGuest = (options: Partial<HistoryOptions> = {}) =>
+    printed((terminal) => history(guest, terminal, [], { limit: 100, namespace: 'default', ...options }));
+  const err = [expect.stringMatching(/^You may not list any resource in namespace default/)];
+  expect(await asGuest()).toEqual({ code: 1, out: [], err });
+  expect(await asGuest({ output: 'json' })).toEqual({ code: 1, out: ['[]'], err });
+
+  const rbac = '/apis/rbac.authorization.k8s.io/v1/namespaces/default';
+  const metadata = { name: 'guest' };
+  await post(`${rbac}/roles`, {
+    metadata,
+    rules: [{ apiGroups: ['batch'], resources: ['cronjobs'], verbs: ['list'] }],
+  });
+  const subjects = [{ kind: 'ServiceAccount', name: 'guest', namespace: 'default' }];
+  await post(`${rbac}/rolebindings`, { metadata, roleRef: { kind: 'Role', name: 'guest' }, subjects });
+  expect((await asGuest()).err).toEqual([expect.stringMatching(/^No changes found for namespace default/)]);
 });
 
 test('a deletion that waits for finalizers is shown as marked for deletion', async () => {

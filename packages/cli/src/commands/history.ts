@@ -1,4 +1,4 @@
-import type { ChangeRecord } from '@berth/api';
+import { type ChangeRecord, ruleAllows, type SelfSubjectRulesReview } from '@berth/api';
 import { discover, pathOf, type ResourceInfo, selectionsOf } from '@berth/client';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
 import { localTime } from '../client/point-in-time.ts';
@@ -38,13 +38,18 @@ export async function history(
 ): Promise<number> {
   const subject = await subjectOf(client, args, options);
   const { items, more, oldest } = await changesOf(client, subject, options);
+  const isDenied = items.length === 0 && args.length === 0 && (await mayListNothing(client, subject.namespace));
+  if (isDenied)
+    terminal.error(
+      `You may not list any resource in ${subject.title}, so its changes are hidden. Ask an administrator for a role with the verb "list", such as "view".`,
+    );
   if (options.output === 'json') {
     terminal.line(JSON.stringify(items, null, 2));
     return items.length > 0 ? 0 : 1;
   }
   const since = oldest === undefined ? '' : `; the history starts at ${localTime(oldest)}`;
   if (items.length === 0) {
-    terminal.error(`No changes found for ${subject.title}${since}.`);
+    if (!isDenied) terminal.error(`No changes found for ${subject.title}${since}.`);
     return 1;
   }
   const head = ['REVISION', 'WHEN', ...(subject.isOne ? [] : ['OBJECT']), 'WHO', 'WHAT'];
@@ -59,6 +64,27 @@ export async function history(
   if (more)
     terminal.error(`More changes exist: use --limit ${options.limit * 2}, or --until ${items.at(-1)?.revision}.`);
   return 0;
+}
+
+/** The timeline omits what the user may not list, instead of refusing the request. False if the server does not tell. */
+async function mayListNothing(client: ApiClient, namespace: string | undefined): Promise<boolean> {
+  if (namespace === undefined) return false;
+  const path = '/apis/authorization.k8s.io/v1/selfsubjectrulesreviews';
+  try {
+    const { status } = await client.json<SelfSubjectRulesReview>({
+      method: 'POST',
+      path,
+      body: { spec: { namespace } },
+    });
+    const mayList = ({ group, plural }: ResourceInfo) =>
+      status?.resourceRules.some((rule) =>
+        ruleAllows(rule, { verb: 'list', path: '', resource: { group, version: '', plural } }),
+      );
+    return status !== undefined && !(await discover(client)).some((each) => each.namespaced && mayList(each));
+  } catch (error) {
+    if (error instanceof ApiFailure) return false;
+    throw error;
+  }
 }
 
 interface Subject {
