@@ -16,6 +16,7 @@ import {
   seededUid,
   sourceReference,
   withOwnerUids,
+  writeRestoration,
 } from '../src/index.ts';
 
 const core = (kind: string, fields: object): ComparedObject => ({
@@ -246,4 +247,17 @@ test.each([
 ])('only the autoscaler of a StatefulSet is restored with a warning (%s)', async (kind, note) => {
   const past = core('HorizontalPodAutoscaler', { spec: { scaleTargetRef: { kind, name: 'db' } } });
   expect((await plainRestoration(clientWith([]), { path: '', past, present: undefined })).note).toEqual(note);
+});
+
+test('a Service whose address is taken gets another one, and the outcome quotes no error', async () => {
+  const past = core('Service', { spec: { clusterIP: '10.96.0.7' } });
+  const json = async ({ body }: { readonly body: unknown }) => {
+    if (!JSON.stringify(body).includes('10.96.0.7')) return body;
+    throw new ApiFailure(422, 'Invalid', 'Service "shop" is invalid', [{ field: 'spec.clusterIPs' }]);
+  };
+  const restoration = { path: '/services/shop', past, present: undefined, desired: past };
+  const { outcome } = await writeRestoration({ json } as never, restoration, undefined);
+  expect(outcome).toBe(
+    'created again, with another address, because the original cluster IP or node port is not available',
+  );
 });

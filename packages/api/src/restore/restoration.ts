@@ -73,7 +73,7 @@ export async function writeRestoration(
       if (!(error instanceof ApiFailure) || attempt === conflictAttemptsMax) throw error;
       if (error.causes.some(({ field = '' }) => allocatedField.test(field))) {
         object = withoutAllocations(object);
-        outcome = `${outcome}, with another address: ${error.message}`;
+        outcome = `${outcome}, with another address, because the original cluster IP or node port is not available`;
         continue;
       }
       present = error.code === 409 ? await findObject(client, path) : undefined;
