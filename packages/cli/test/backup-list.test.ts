@@ -1,6 +1,6 @@
 import type { Backup, StoredBackup } from '@berth/api';
 import { expect, test } from 'vitest';
-import { printBackups } from '../src/backup/backups.ts';
+import { list, printBackups } from '../src/backup/backups.ts';
 import { recordingTerminal } from './cluster-fixture.ts';
 
 const stored: StoredBackup = {
@@ -25,4 +25,17 @@ test('berth backup list shows stored and failed backups, oldest first, as a tabl
     { name: 'manual', scope: 'Cluster', state: 'Failed', note: 'the disk is full' },
     { name: 'nightly', namespace: 'shop', state: 'Completed', volumes: 2, bytes: 2048 },
   ]);
+});
+
+test('an empty list of a namespace does not claim that no backups exist', async () => {
+  const terminal = recordingTerminal();
+  const client = { json: async () => ({ items: [] }) } as never;
+  await list(client, terminal, { namespace: 'shop', target: 'default' });
+  expect(terminal.take().out).toEqual([
+    'No backups of the namespace shop are visible to you in the target default. Those of an earlier namespace with this name, if any, are visible only to administrators.',
+  ]);
+  await list(client, terminal, { namespace: 'shop', target: 'default', output: 'json' });
+  expect(JSON.parse(terminal.take().out.join('\n'))).toEqual({ items: [] });
+  await list(client, terminal, { target: 'default' });
+  expect(terminal.take().out).toEqual(['There are no backups.']);
 });

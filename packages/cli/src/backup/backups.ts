@@ -151,6 +151,9 @@ export async function list(client: ApiClient, terminal: Terminal, flags: Selecti
     flags,
     items,
     objects.items.filter(({ spec }) => spec.target === target),
+    namespace === undefined
+      ? undefined
+      : `No backups of the namespace ${namespace} are visible to you in the target ${target}. Those of an earlier namespace with this name, if any, are visible only to administrators.`,
   );
   return 0;
 }
@@ -161,6 +164,7 @@ export function printBackups(
   { output }: OutputFlags,
   stored: readonly StoredBackup[],
   objects: readonly Backup[] = [],
+  emptyText = 'There are no backups.',
 ): void {
   const items = listedBackups(stored, objects);
   const rows = items.map(({ bytes = 0, name, namespace, note = '', scope, startedAt, state, volumes = 0 }) => [
@@ -173,7 +177,7 @@ export function printBackups(
   ]);
   const table = formatTable([['NAME', 'COVERS', 'STARTED', 'STATE', 'VOLUMES', 'SIZE', 'NOTE'], ...rows]);
   if (output === 'json') printJson(terminal, { items });
-  else for (const line of rows.length === 0 ? ['There are no backups.'] : table) terminal.line(line);
+  else for (const line of rows.length === 0 ? [emptyText] : table) terminal.line(line);
 }
 
 interface ListedBackup {
