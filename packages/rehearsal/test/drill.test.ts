@@ -1,4 +1,4 @@
-import { activeDrillFaults, type DrillStatus, isDrillFinished, isNodeReady, resources } from '@berth/api';
+import { activeDrillFaults, type DrillStatus, isDrillFinished, isNodeReady, type Kind, resources } from '@berth/api';
 import { DrillLoop, type DrillPorts } from '@berth/control-plane';
 import type { WriteContext } from '@berth/registry';
 import { beforeAll, expect, onTestFinished, test } from 'vitest';
@@ -109,6 +109,29 @@ test('a drill with every reversible fault passes, heals, and keeps its report in
   ]);
   expect(status.faults).toBeUndefined();
   expect(node('node-1').spec.unschedulable).not.toBe(true);
+});
+
+test('a node with a volume of a namespace that has not opted in is not eligible, also without a pod', async () => {
+  const { create, registry, world } = await openCluster({ runsDrills: false });
+  const add = (kind: Kind, namespace: string, name: string, spec: object) =>
+    world.run(registry.create(kind, namespace, { metadata: { name }, spec }, modelContext));
+  for (const [namespace, host] of [
+    ['shop', 'node-1'],
+    ['bank', 'node-2'],
+  ] as const) {
+    const storage = { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: '1Gi' } } };
+    await add(resources.persistentVolumeClaims, namespace, 'data', storage);
+    await add(pods, namespace, 'writer', {
+      nodeSelector: { 'kubernetes.io/hostname': host },
+      containers: [{ name: 'main', image: 'ledger:1' }],
+      volumes: [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }],
+    });
+    await world.runFor(15_000);
+    await world.run(registry.delete(pods, { namespace, name: 'writer' }, {}, modelContext));
+    await world.runFor(40_000);
+  }
+  await expect(create(drain('node-2'))).rejects.toThrow('not eligible: it stores a volume of the namespace bank');
+  await expect(create(drain('node-1'))).resolves.toBeDefined();
 });
 
 test('admission rejects a drill that a guard does not allow', async () => {

@@ -1,4 +1,4 @@
-import { type ApiObject, type Drill, isNodeReady, resources, zoneLabel } from '@berth/api';
+import { type ApiObject, type Drill, hostnameLabel, isNodeReady, isPinnedTo, resources, zoneLabel } from '@berth/api';
 import type { ObjectCache } from '@berth/registry';
 import {
   type BoundedScenario,
@@ -14,7 +14,7 @@ import {
   withinCeiling,
 } from '@berth/scenario';
 
-const { configMaps, namespaces, nodes, pods } = resources;
+const { configMaps, namespaces, nodes, persistentVolumes, pods } = resources;
 
 /**
  * The scenario of a drill within the cluster's present ceiling. Throws a `ScenarioError` if drills are off, if it goes
@@ -81,17 +81,27 @@ function namesOf(objects: readonly ApiObject[]): readonly string[] {
   return objects.map(({ metadata }) => metadata.name ?? '');
 }
 
-/** Undefined if the node is ready and all its pods, except those of DaemonSets, have opted in. */
+/** Undefined if the node is ready and all its volumes and pods, except those of DaemonSets, have opted in. */
 export function whyIneligible(cache: ObjectCache, name: string): string | undefined {
   const node = cache.of(nodes).get(name);
   if (node === undefined || !isNodeReady(node)) return `node ${name} is not eligible: it is not ready`;
-  const closed = cache
-    .of(pods)
-    .by('node', name)
-    .find((pod) => isMovable(pod) && !hasOptedIn(cache, pod.metadata.namespace ?? ''));
+  const host = node.metadata.labels?.[hostnameLabel] ?? name;
+  const closed = [
+    ...cache
+      .of(pods)
+      .by('node', name)
+      .filter(isMovable)
+      .map(({ metadata }) => ({ use: 'runs a pod', namespace: metadata.namespace })),
+    // Also without a pod, a volume could fail over and lose data, or be needed by a workload that starts.
+    ...cache
+      .of(persistentVolumes)
+      .list()
+      .filter((volume) => volume.status?.phase === 'Bound' && isPinnedTo(volume, name, host))
+      .map(({ spec }) => ({ use: 'stores a volume', namespace: spec?.claimRef?.namespace })),
+  ].find(({ namespace = '' }) => !hasOptedIn(cache, namespace));
   return (
     closed &&
-    `node ${name} is not eligible: it runs a pod of the namespace ${closed.metadata.namespace}, which lacks the label ${drillLabel}=allowed`
+    `node ${name} is not eligible: it ${closed.use} of the namespace ${closed.namespace}, which lacks the label ${drillLabel}=allowed`
   );
 }
 
