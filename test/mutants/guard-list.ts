@@ -249,6 +249,11 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       ],
     },
     {
+      name: 'workloads without pods',
+      code: { 'controllers/src/volume-copy/claimed-volume.ts': { only: ['laterStandbyUsers'] } },
+      tests: ['controllers/test/idle-workloads.test.ts'],
+    },
+    {
       name: 'moves',
       code: {
         'controllers/src/volume-copy/move-steps.ts': {

@@ -55,6 +55,8 @@ export class CopyingCluster extends FakeCluster {
   ]);
   readonly nodes: Map<string, SimulatedNode> = new Map();
   readonly claims: readonly string[];
+  /** Further fields of the next pod. While it is undefined, no pod is created. */
+  podSpec: object | undefined = {};
   /** Copies in this mode fail. */
   failing: CopyTask['mode'] | undefined;
   /** Overrides fields in the result of a copy. */
@@ -164,7 +166,7 @@ export class CopyingCluster extends FakeCluster {
   runPod(): void {
     for (const node of this.nodes.values())
       for (const uid of node.writers.keys()) {
-        const { seconds } = volumeCopiesOf(this.volume()).standby?.fence ?? {};
+        const { seconds } = volumeCopiesOf(this.volume(this.claims[0])).standby?.fence ?? {};
         const pod = this.get('pods', 'default/db');
         const isStopped = pod?.metadata.uid !== uid || pod.metadata.deletionTimestamp !== undefined;
         const isFenced =
@@ -174,13 +176,14 @@ export class CopyingCluster extends FakeCluster {
       }
     const pod = this.of(resources.pods).get('default/db');
     const volumes = this.claims.map((name) => this.volume(name));
-    const nodeName = this.nodeOf();
+    const nodeName = this.nodeOf(this.claims[0]);
     if (pod === undefined) {
+      if (this.podSpec === undefined) return;
       const ownerReferences = [{ kind: 'StatefulSet', name: 'db', uid: 'set', controller: true }];
       const mounts = this.claims.map((claimName) => ({ name: claimName, persistentVolumeClaim: { claimName } }));
       this.create('pods', {
         metadata: { name: 'db', namespace: 'default', labels: { app: 'db' }, ownerReferences },
-        spec: { containers: [], volumes: mounts },
+        spec: { containers: [], volumes: mounts, ...this.podSpec },
       });
     } else if (pod.spec.nodeName === undefined) {
       const isUsable = volumes.every(

@@ -5,6 +5,7 @@ import {
   formatTime,
   healthProblem,
   ingressMetrics,
+  localVolumeDriver,
   provenAnnotation,
   proxyStatusAnnotation,
   resources,
@@ -13,12 +14,13 @@ import {
   withConfigHash,
 } from '@berth/api';
 import { describe, expect, test } from 'vitest';
-import { condition, pod } from '../../../test/support/controllers/fixtures.ts';
+import { condition, node, pod } from '../../../test/support/controllers/fixtures.ts';
 import { Loops } from '../../../test/support/controllers/loops.ts';
 import { imageOf, type RolledKind, RunningWorkloads } from '../../../test/support/controllers/running-workloads.ts';
 import { autoscalerController } from '../src/autoscaler/autoscaler-controller.ts';
 import { sleepingWorkloadController } from '../src/autoscaler/sleeping-workload-controller.ts';
 import { podDependencyController } from '../src/order/pod-dependency.ts';
+import { claim, volume } from './claims.ts';
 
 const autoscalers = resources.horizontalPodAutoscalers.resource;
 const key = 'default/web';
@@ -140,6 +142,40 @@ test.each(['Deployment', 'StatefulSet'] as const)(
     expect(sleeper.sleep).toMatchObject({ status: 'True', reason: 'Idle' });
   },
 );
+
+describe.each(['Deployment', 'StatefulSet'] as const)('a %s with a local volume', (kind) => {
+  const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
+  const setNode = ({ cluster }: Sleeper, ready: string, unschedulable: boolean): void => {
+    cluster.edit('nodes', 'store', () => ({ spec: { unschedulable } }));
+    cluster.editStatus('nodes', 'store', { conditions: [{ type: 'Ready', status: ready }] });
+  };
+
+  test.each([
+    ['not ready', 'Unknown', false],
+    ['cordoned', 'True', true],
+  ])('does not sleep while the node of the volume is %s', (_state, ready, unschedulable) => {
+    const sleeper = new Sleeper({ kind });
+    const { cluster } = sleeper;
+    cluster.create('nodes', node('store'));
+    const { uid } = cluster.create('persistentvolumeclaims', claim('data', { volumeName: 'data' })).metadata;
+    const csi = { driver: localVolumeDriver, volumeHandle: 'data', volumeAttributes: { node: 'store' } };
+    cluster.create('persistentvolumes', volume('data', { csi, claimRef: { namespace: 'default', name: 'data', uid } }));
+    cluster.edit(`${kind.toLowerCase()}s.apps`, key, ({ spec }) => ({
+      spec: { ...spec, template: { ...spec.template, spec: { ...spec.template?.spec, volumes } } },
+    }));
+    sleeper.pass(40);
+    expect(sleeper.state).toBe('0 Idle');
+    setNode(sleeper, ready, unschedulable);
+    sleeper.pass(60);
+    expect(sleeper.state).toBe('1 VolumeNode');
+    expect(sleeper.eventMessages('SuccessfulRescale').at(-1)).toContain(
+      'the node of claim data is cordoned or not ready',
+    );
+    setNode(sleeper, 'True', false);
+    sleeper.pass(30);
+    expect(sleeper.state).toBe('0 Idle');
+  });
+});
 
 test('the load decides the other replicas, and the usage of a pod does not keep the last one', () => {
   const cpu = { type: 'Resource', resource: { name: 'memory', target: { type: 'AverageValue', averageValue: '1Gi' } } };

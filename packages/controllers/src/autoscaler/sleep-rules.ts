@@ -3,6 +3,7 @@ import {
   dependencyName,
   followsConfig,
   holdSecondsMax,
+  isNodeReady,
   type Node,
   type Pod,
   type PodDependency,
@@ -24,6 +25,8 @@ import { isActive } from '../pod-state.ts';
 import { looksUnhealthy } from '../replica-health.ts';
 import { revisionsOf } from '../revision-history.ts';
 import { isUnschedulable, waiting } from '../rollout/wait-condition.ts';
+import { firstPodOf } from '../template-pods.ts';
+import { claimedVolume, lastingClaims } from '../volume-copy/claimed-volume.ts';
 import type { StoredWakeable } from '../wakeables.ts';
 import type { AutoscalerCondition } from './autoscaler-status.ts';
 
@@ -65,7 +68,9 @@ export function needOf(
       ? { reason: 'Starting', message: 'the workload has no ready pod yet' }
       : { reason: wakeFailedReason, message: failure };
   }
-  return requestsTo(wakeable, view) ?? rolloutOf(wakeable, view) ?? dependentsOf(wakeable, view);
+  return (
+    requestsTo(wakeable, view) ?? rolloutOf(wakeable, view) ?? dependentsOf(wakeable, view) ?? volumesOf(wakeable, view)
+  );
 }
 
 function startFailure(
@@ -132,6 +137,18 @@ function dependentsOf({ workload: { kind, metadata } }: StoredWakeable, view: Vi
   const key = `${metadata.namespace}/${dependencyName({ kind, name: metadata.name } as PodDependency)}`;
   if (!view.of(resources.pods).by('dependent', key).some(isActive)) return undefined;
   return { reason: 'Dependents', message: 'other pods depend on the workload' };
+}
+
+/** A running pod could not start again. A sleeping workload wakes, so that its failure shows before a request waits. */
+function volumesOf({ workload }: StoredWakeable, view: View): AwakeReason | undefined {
+  for (const claim of lastingClaims(firstPodOf(workload, view), view)) {
+    const own = claimedVolume(claim, view);
+    const node = own && view.of(resources.nodes).get(own.location.nodeName);
+    if (own === undefined || (node !== undefined && isNodeReady(node) && node.spec.unschedulable !== true)) continue;
+    const message = `the node of claim ${own.claim.metadata.name} is cordoned or not ready`;
+    return { reason: 'VolumeNode', message };
+  }
+  return undefined;
 }
 
 /** Why an idle workload must keep its last replica for now. `servers` is the result of `View.earlierServers`. */

@@ -17,7 +17,7 @@ import {
   type Stored,
 } from '@berth/api';
 import type { View } from '../controller.ts';
-import { claimName, ordinalAfter } from '../stateful-set/stateful-claims.ts';
+import { templatePods } from '../template-pods.ts';
 
 type Objects = Pick<View, 'of'>;
 
@@ -105,17 +105,10 @@ function* claimUsers(view: Objects, claims: readonly LocalClaim[]): Iterable<Cla
     spec?.volumes?.flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? []) ?? [];
   for (const { spec, status } of view.of(resources.pods).list(namespace))
     if (status?.phase !== 'Succeeded') yield { names: namesIn(spec), nodeName: spec.nodeName };
-  for (const { spec } of view.of(resources.deployments).list(namespace)) yield { names: namesIn(spec.template.spec) };
-  for (const { metadata, spec } of view.of(resources.statefulSets).list(namespace)) {
-    const shared = namesIn(spec.template.spec);
-    const prefixes = (spec.volumeClaimTemplates ?? []).map((template) => claimName(template, metadata.name));
-    const ordinals = prefixes.flatMap((prefix) =>
-      claims.flatMap(({ claim }) => ordinalAfter(prefix, claim.metadata.name) ?? []),
-    );
-    yield { names: shared };
-    for (const ordinal of new Set(ordinals))
-      yield { names: [...prefixes.map((prefix) => `${prefix}-${ordinal}`), ...shared] };
-  }
+  const names = claims.map(({ claim }) => claim.metadata.name);
+  // A nightly dump must not lengthen the pause of the database that it reads.
+  for (const { spec, workloadKind } of templatePods(namespace ?? '', names, view))
+    if (workloadKind !== resources.cronJobs.kind) yield { names: namesIn(spec) };
 }
 
 /** Claims that share a pod are copied from one capture. */

@@ -1,4 +1,4 @@
-import { type Pod, type PodTemplateSpec, resources, type StatefulSet, type Stored } from '@berth/api';
+import { type Pod, type PodTemplateSpec, resources, type StatefulSet, type Stored, type Volume } from '@berth/api';
 import type { NewObject, View, Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { controllerReference } from '../ownership.ts';
@@ -16,6 +16,20 @@ export function ordinalOf({ metadata: { name } }: Stored<StatefulSet>, pod: Stor
   return ordinalAfter(name, pod.metadata.name);
 }
 
+export function podVolumes(
+  statefulSet: Stored<StatefulSet>,
+  ordinal: number,
+  template: PodTemplateSpec,
+): readonly Volume[] {
+  const claimed = (statefulSet.spec.volumeClaimTemplates ?? []).map((claim) => ({
+    name: claim.metadata.name ?? '',
+    persistentVolumeClaim: { claimName: claimName(claim, podName(statefulSet, ordinal)) },
+  }));
+  // A claim takes the place of a volume of the same name.
+  const own = (template.spec?.volumes ?? []).filter((volume) => !claimed.some((claim) => claim.name === volume.name));
+  return [...own, ...claimed];
+}
+
 /** Creates the pod's missing claims, then the pod. */
 export function podCreation(
   statefulSet: Stored<StatefulSet>,
@@ -27,13 +41,7 @@ export function podCreation(
   const name = podName(statefulSet, ordinal);
   const namespace = statefulSet.metadata.namespace ?? '';
   const { annotations, finalizers, labels } = template.metadata ?? {};
-  const claimed = (statefulSet.spec.volumeClaimTemplates ?? []).map((claim) => ({
-    name: claim.metadata.name ?? '',
-    persistentVolumeClaim: { claimName: claimName(claim, name) },
-  }));
-  // A claim takes the place of a volume of the same name.
-  const own = (template.spec?.volumes ?? []).filter((volume) => !claimed.some((claim) => claim.name === volume.name));
-  const volumes = [...own, ...claimed];
+  const volumes = podVolumes(statefulSet, ordinal, template);
   const pod: NewObject & { readonly spec: unknown } = {
     apiVersion: 'v1',
     kind: 'Pod',

@@ -36,6 +36,7 @@ import { isDeleting } from '../ownership.ts';
 import { isFinished } from '../pod-state.ts';
 import { statusWrites } from '../status-write.ts';
 import { remainingDelayMs } from '../stored-time.ts';
+import { type TemplatePod, templatePods } from '../template-pods.ts';
 import { isReservedFor } from '../volume/volume-matching.ts';
 
 const { nodes, persistentVolumeClaims, persistentVolumes, pods } = resources;
@@ -73,8 +74,32 @@ export function usersOf(members: readonly ClaimedVolume[], view: View): readonly
   return [...users].filter((pod) => !isFinished(pod) && pod.metadata.deletionGracePeriodSeconds !== 0);
 }
 
+/** The pods that the workloads of the claims can create. The claims are in one namespace. */
+export function laterUsersOf(members: readonly ClaimedVolume[], view: View): readonly TemplatePod[] {
+  const names = members.map(({ claim }) => claim.metadata.name);
+  return templatePods(members[0]?.claim.metadata.namespace ?? '', names, view);
+}
+
+/** A workload without pods joins only claims that can all fail over, so that it never prevents the failover of one. */
+function laterStandbyUsers(members: readonly ClaimedVolume[], view: View): readonly TemplatePod[] {
+  const mayFailOver = (claim: Claim | undefined): boolean =>
+    claim === undefined || standbyRequestOf(claim) !== undefined;
+  if (usersOf(members, view).length > 0) return [];
+  return laterUsersOf(members, view).filter((pod) => lastingClaims(pod, view).every(mayFailOver));
+}
+
+export function lastingClaims(pod: Pod, view: View): readonly (Claim | undefined)[] {
+  return podClaims(pod).flatMap(({ isEphemeral, name }) =>
+    isEphemeral ? [] : [view.of(persistentVolumeClaims).get(keyOf(pod.metadata.namespace, name))],
+  );
+}
+
 /** The volume and all that have to be on its node, because they share a pod or a volume group. Sorted by claim. */
-export function companionsOf(start: ClaimedVolume, view: View): readonly ClaimedVolume[] {
+export function companionsOf(
+  start: ClaimedVolume,
+  view: View,
+  laterUsers: typeof laterUsersOf = laterStandbyUsers,
+): readonly ClaimedVolume[] {
   const { namespace } = start.claim.metadata;
   const claims = view.of(persistentVolumeClaims);
   const found = new Map([[start.claim.metadata.name, start]]);
@@ -82,9 +107,9 @@ export function companionsOf(start: ClaimedVolume, view: View): readonly Claimed
     const group = volumePlacementOf(member.claim)?.group;
     const grouped =
       group === undefined ? [] : claims.list(namespace).filter((each) => volumePlacementOf(each)?.group === group);
-    const mounted = usersOf([member], view)
-      .flatMap(podClaims)
-      .flatMap(({ isEphemeral, name }) => (isEphemeral ? [] : [claims.get(keyOf(namespace, name))]));
+    const mounted = [...usersOf([member], view), ...laterUsers([member], view)].flatMap((pod) =>
+      lastingClaims(pod, view),
+    );
     for (const claim of [...grouped, ...mounted, ...rememberedClaims(member, view)]) {
       const other = found.has(claim?.metadata.name ?? '') ? undefined : claimedVolume(claim, view);
       if (other?.location.nodeName === start.location.nodeName && !isDeleting(other.claim))

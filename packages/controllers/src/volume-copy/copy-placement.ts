@@ -25,8 +25,9 @@ import {
 import type { View } from '../controller.ts';
 import { compareText } from '../object-key.ts';
 import { isFinished } from '../pod-state.ts';
+import type { TemplatePod } from '../template-pods.ts';
 import { classOf } from '../volume/volume-matching.ts';
-import { type ClaimedVolume, usersOf } from './claimed-volume.ts';
+import { type ClaimedVolume, laterUsersOf, usersOf } from './claimed-volume.ts';
 
 const { loadedImages, nodes, persistentVolumes, pods, storageClasses } = resources;
 
@@ -38,6 +39,7 @@ export function placementObstacle(
   node: Stored<Node>,
   members: readonly ClaimedVolume[],
   view: View,
+  later: readonly TemplatePod[] = laterUsersOf(members, view),
 ): string | undefined {
   const { labels = {}, name } = node.metadata;
   if (!isNodeReady(node)) return `node ${name} is not ready`;
@@ -48,8 +50,11 @@ export function placementObstacle(
     );
     if (terms.length > 0 && !isAllowed) return `storage class ${classOf(claim)} allows no volumes on node ${name}`;
   }
-  const users = usersOf(members, view);
-  return podObstacle(node, members, view) ?? capacityObstacle(users, node, view);
+  // The later pods need not run at the same time.
+  const [shortage] = [usersOf(members, view), ...later.map((pod) => [pod])].flatMap(
+    (users) => capacityObstacle(users, node, view) ?? [],
+  );
+  return podObstacle(node, members, later, view) ?? shortage;
 }
 
 /** Why the pods of the volumes could not start on the node of their standby copies. */
@@ -64,12 +69,21 @@ export function failoverObstacle(nodeName: string, members: readonly ClaimedVolu
     starting.every(
       ({ spec }) => spec.preemptionPolicy !== 'Never' && (spec.priority ?? 0) > (other.spec.priority ?? 0),
     );
-  return podObstacle(node, members, view) ?? capacityObstacle(starting, node, view, mayPreempt);
+  return podObstacle(node, members, [], view) ?? capacityObstacle(starting, node, view, mayPreempt);
 }
 
-function podObstacle(node: Stored<Node>, members: readonly ClaimedVolume[], view: View): string | undefined {
+function titleOf(pod: Pod | TemplatePod): string {
+  return `${'workloadKind' in pod ? pod.workloadKind.toLowerCase() : 'pod'} ${pod.metadata.name}`;
+}
+
+function podObstacle(
+  node: Stored<Node>,
+  members: readonly ClaimedVolume[],
+  later: readonly TemplatePod[],
+  view: View,
+): string | undefined {
   const { name } = node.metadata;
-  const users = usersOf(members, view);
+  const users = [...usersOf(members, view), ...later];
   if (node.spec?.unschedulable === true) return `node ${name} is cordoned`;
   const taint = node.spec?.taints?.find(
     (each) =>
@@ -82,7 +96,7 @@ function podObstacle(node: Stored<Node>, members: readonly ClaimedVolume[], view
       selectorObstacle(pod, node) ??
       antiAffinityObstacle(pod, users, node, view) ??
       missingImage(pod, node, members, view);
-    if (obstacle !== undefined) return `pod ${pod.metadata.name} cannot run on node ${name}: ${obstacle}`;
+    if (obstacle !== undefined) return `${titleOf(pod)} cannot run on node ${name}: ${obstacle}`;
   }
   return undefined;
 }
@@ -105,7 +119,7 @@ function selectorObstacle({ spec }: Pod, { metadata: { labels = {}, name } }: St
     : 'its node affinity does not match';
 }
 
-function antiAffinityObstacle(pod: Stored<Pod>, moving: readonly Pod[], node: Node, view: View): string | undefined {
+function antiAffinityObstacle(pod: Pod, moving: readonly Pod[], node: Node, view: View): string | undefined {
   for (const term of pod.spec.affinity?.podAntiAffinity?.requiredDuringSchedulingIgnoredDuringExecution ?? []) {
     const domain = node.metadata.labels?.[term.topologyKey];
     if (term.labelSelector === undefined || domain === undefined) continue;
@@ -122,7 +136,7 @@ function antiAffinityObstacle(pod: Stored<Pod>, moving: readonly Pod[], node: No
 }
 
 function capacityObstacle(
-  users: readonly Stored<Pod>[],
+  users: readonly Pod[],
   node: Stored<Node>,
   view: View,
   mayPreempt?: (pod: Pod) => boolean,
@@ -144,7 +158,7 @@ function capacityObstacle(
   for (const resource of new Set(users.flatMap(({ spec }) => [...podAmounts(spec, 'requests').keys()]))) {
     const needed = requested(users, resource);
     if (needed > 0n && needed + requested(present, resource) > (allocatable.get(resource)?.nanos ?? 0n))
-      return `node ${node.metadata.name} has too little free ${resource} for pod ${users[0]?.metadata.name}`;
+      return `node ${node.metadata.name} has too little free ${resource} for ${users.map(titleOf)[0]}`;
   }
   return undefined;
 }
@@ -155,6 +169,12 @@ export function supportsCaptures(node: Node): boolean {
   return supports(agentVersion(node), 'captures');
 }
 
+interface ChoiceOptions {
+  readonly preferredZone?: string | undefined;
+  /** The data can stay where it is. Otherwise a node on which only the later pods cannot run is better than none. */
+  readonly isOptional?: boolean;
+}
+
 /**
  * The candidate without an obstacle that has no replica of the pods, is in the preferred zone, supports captures, and has
  * the least data.
@@ -163,7 +183,7 @@ export function chooseNode(
   candidates: readonly Stored<Node>[],
   members: readonly ClaimedVolume[],
   view: View,
-  preferredZone?: string,
+  { isOptional = false, preferredZone }: ChoiceOptions = {},
 ): NodeChoice {
   const load = new Map<string, number>();
   for (const volume of view.of(persistentVolumes).list()) {
@@ -184,10 +204,12 @@ export function chooseNode(
       compareText(a.metadata.name, b.metadata.name),
   );
   let first: string | undefined;
-  for (const node of ranked) {
-    const obstacle = placementObstacle(node, members, view);
-    if (obstacle === undefined) return { nodeName: node.metadata.name };
-    first ??= obstacle;
-  }
+  const all = laterUsersOf(members, view);
+  for (const later of isOptional || all.length === 0 ? [all] : [all, []])
+    for (const node of ranked) {
+      const obstacle = placementObstacle(node, members, view, later);
+      if (obstacle === undefined) return { nodeName: node.metadata.name };
+      first ??= obstacle;
+    }
   return { obstacle: first ?? 'there is no other node' };
 }

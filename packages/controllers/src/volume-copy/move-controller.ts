@@ -24,6 +24,7 @@ import {
   conditionWrites,
   copiesWrite,
   isReady,
+  laterUsersOf,
   newAttempt,
   newDirectory,
   requestRemoval,
@@ -166,7 +167,7 @@ function nextStep(
   now: Now,
 ): MoveStep {
   const { name } = own.claim.metadata;
-  const companions = companionsOf(own, view);
+  const companions = companionsOf(own, view, laterUsersOf);
   if (companions.some(({ copies }) => copies.standby?.isFailingOver === true))
     return waiting('a failover is in progress');
   const other = companions.find(({ copies }) => (copies.move?.claim ?? name) !== name)?.copies.move?.claim;
@@ -203,6 +204,6 @@ function targetOf(
     .of(nodes)
     .list()
     .filter((node) => node !== source);
-  const choice = chooseNode(others, members, view, source && zoneOfNode(source));
+  const choice = chooseNode(others, members, view, { preferredZone: source && zoneOfNode(source), isOptional: true });
   return 'obstacle' in choice && current !== undefined ? { nodeName: current } : choice;
 }
