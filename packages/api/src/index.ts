@@ -473,6 +473,7 @@ export {
   type CopyLocation,
   historyLock,
   isSameLocation,
+  volumeHistoryAnnotation,
   volumeHistoryOf,
   withVolumeHistory,
 } from './core/v1/volume-history.ts';

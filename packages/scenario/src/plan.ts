@@ -1,7 +1,7 @@
 import { Field } from './field-reader.ts';
 import { readScenario, scenarioFields } from './parse-scenario.ts';
 import type { Finding, Report } from './report.ts';
-import { comparisonKinds, type Scenario } from './scenario.ts';
+import { type Check, comparisonKinds, type Scenario } from './scenario.ts';
 
 /** A scenario to run on forks. This is the body of `POST /berth/v1/plan`. */
 export interface PlanRequest extends Scenario {
@@ -84,6 +84,8 @@ export interface PlanRun extends Report {
   readonly notSimulated: readonly string[];
   /** What no check has judged. This and the next fields are absent in the results of earlier servers. */
   readonly notJudged?: readonly string[];
+  /** The checks that depend on objects that the user may not list. They are not in `checks`, and not in the grade. */
+  readonly unjudgedChecks?: readonly Check[];
   /** Consequences that are probably intended. */
   readonly notes?: readonly string[];
   /** The findings that the request accepts. They do not affect the grade. */

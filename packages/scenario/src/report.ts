@@ -16,6 +16,8 @@ export interface WorkloadResult extends OutageSummary {
   readonly peak?: number;
   /** In a plan: it has the same figures without the steps. */
   readonly isUnrelated?: true;
+  /** In a plan: its figures mean nothing, because its pods need objects that the user may not list. */
+  readonly isUnjudged?: true;
   /** Why pods are missing at the end. Pods that cannot be scheduled are in `pending`. */
   readonly causes: readonly string[];
   /** The pods that cannot be scheduled at the end, by the scheduler's message. */

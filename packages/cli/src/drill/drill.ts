@@ -1,14 +1,6 @@
 import type { Drill } from '@berth/api';
 import { runPlan } from '@berth/rehearsal';
-import {
-  durationText,
-  effectText,
-  parseDrill,
-  type Report,
-  runScenario,
-  type Scenario,
-  secretNamespacesOf,
-} from '@berth/scenario';
+import { durationText, effectText, parseDrill, runScenario, type Scenario, secretNamespacesOf } from '@berth/scenario';
 import { messageOf } from '@berth/world';
 import { ApiClient, ApiFailure, failureLine } from '../client/api-client.ts';
 import { loadKubeconfig } from '../client/kubeconfig.ts';
@@ -17,7 +9,15 @@ import { type DevContext, stateOf } from '../dev/dev-cluster.ts';
 import { clusterSource, type PlanContext } from '../plan/fork-source.ts';
 import type { Terminal } from '../terminal/terminal.ts';
 import { createDrill, DrillAborted, followDrill } from './cluster-drill.ts';
-import { type DrillResult, type DrillTarget, drillExitCodes, drillLines, exitCodeOf } from './drill-result.ts';
+import {
+  type DrillReport,
+  type DrillResult,
+  type DrillTarget,
+  drillExitCodes,
+  drillLines,
+  exitCodeOf,
+  gradeOf,
+} from './drill-result.ts';
 import { LocalDriver } from './local-driver.ts';
 
 export interface DrillFlags {
@@ -94,7 +94,7 @@ async function drillCluster(
   if (isSimulated) throw new Error('forks and simulated clusters do not run Drill objects: use --on fork');
   await createDrill(client, file.object, { isDryRun: true });
   const predicted = await predict(terminal, client, file.scenario);
-  if (exitCodeOf(predicted) !== drillExitCodes.passed && flags.force !== true) {
+  if (exitCodeOf(predicted) === drillExitCodes.failed && flags.force !== true) {
     print(terminal, file, { ...flags, on: 'fork' }, { predicted });
     throw new Error('the drill is predicted to fail, so it was not started; --force starts it anyway');
   }
@@ -106,7 +106,7 @@ async function drillCluster(
   return print(terminal, file, flags, { predicted, measured });
 }
 
-async function predict(terminal: Terminal, client: ApiClient, scenario: Scenario): Promise<Report> {
+async function predict(terminal: Terminal, client: ApiClient, scenario: Scenario): Promise<DrillReport> {
   const { namespace } = client;
   const request = { ...scenario, namespace, eachZone: false, seeds: 1, strict: false, upgrade: false, isDrill: true };
   using cleanup = new DisposableStack();
@@ -115,8 +115,11 @@ async function predict(terminal: Terminal, client: ApiClient, scenario: Scenario
   const { runs, source: forked } = await runPlan(source, request);
   const [run] = runs;
   if (run === undefined) throw new Error('the plan has no result');
-  terminal.error(`Predicted on a fork of ${client.server} at revision ${forked.revision}: grade ${run.grade}.`);
+  terminal.error(
+    `Predicted on a fork of ${client.server} at revision ${forked.revision}: grade ${gradeOf(run) ?? 'none'}.`,
+  );
   for (const text of run.notSimulated) terminal.error(`Not simulated: ${text}.`);
+  for (const text of run.unjudgedChecks?.length ? (run.notJudged ?? []) : []) terminal.error(`Not judged: ${text}.`);
   return run;
 }
 
@@ -151,7 +154,8 @@ function print(
   reports: Pick<DrillResult, 'predicted' | 'measured'>,
 ): number {
   const decisive = reports.measured ?? reports.predicted;
-  const result: DrillResult = { name, on, grade: decisive.grade, ...reports };
+  const grade = gradeOf(decisive);
+  const result: DrillResult = { name, on, ...(grade && { grade }), ...reports };
   if (output === 'json') terminal.line(JSON.stringify(result, undefined, 2));
   else for (const line of drillLines(terminal, result)) terminal.line(line);
   return exitCodeOf(decisive);

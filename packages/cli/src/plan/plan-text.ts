@@ -103,16 +103,17 @@ function zoneSections(styles: Styles, byZone: readonly (readonly PlanRun[])[]): 
     const { effects, findings, isSettled, zone = '' } = worst[index] as PlanRun;
     const marks = findings.flatMap(({ alsoWithoutChanges }) => alsoWithoutChanges ?? []);
     const failed = marks.length === 0 ? 'FAIL' : marks.includes(false) ? 'FAIL, new' : 'FAIL, as before';
-    const outcome = !isSettled ? 'did not settle' : failuresOf(findings) > 0 ? styles.style('red', failed) : 'survives';
+    const passed = runs.every(isJudged) ? 'survives' : 'not fully judged';
+    const outcome = !isSettled ? 'did not settle' : failuresOf(findings) > 0 ? styles.style('red', failed) : passed;
     const caused = runs.flatMap((run) =>
       run.workloads.filter(({ id, isUnrelated }) => !isUnrelated && !isExisting(run, id)),
     );
     const slowest = runs.map((run) =>
       Math.max(0, ...run.workloads.filter((each) => caused.includes(each)).map(({ longestMs }) => longestMs)),
     );
-    const recovered = caused.some(({ openSinceMs }) => openSinceMs !== undefined)
-      ? 'never'
-      : `after ${range(slowest, durationText)}`;
+    const open = caused.filter(({ isUnjudged, openSinceMs }) => isUnjudged || openSinceMs !== undefined);
+    const unrecovered = open.every(({ isUnjudged }) => isUnjudged) ? 'not judged' : 'never';
+    const recovered = open.length > 0 ? unrecovered : `after ${range(slowest, durationText)}`;
     return [zone, effects.at(-1)?.detail ?? '', caused.length === 0 ? '-' : recovered, outcome];
   });
   const existing = worst.flatMap(({ findings }) => findings.filter(({ severity }) => severity === 'existing'));
@@ -130,6 +131,10 @@ function zoneSections(styles: Styles, byZone: readonly (readonly PlanRun[])[]): 
       ...listedFindings(styles, [...new Map(existing.map((each) => [each.subject, each])).values()]),
     ],
   ];
+}
+
+function isJudged({ unjudgedChecks = [] }: PlanRun): boolean {
+  return unjudgedChecks.length === 0;
 }
 
 function isExisting({ findings }: PlanRun, id: string): boolean {
@@ -200,7 +205,7 @@ function verdictLine({ runs, upgrade, verdict }: PlanResult, byZone: readonly (r
     const since = fresh === 0 ? '' : `; the changes add failures for ${fresh}`;
     if (failing > 0)
       return `The cluster does not survive the loss of ${failing} of its ${counted(byZone.length, 'zone')}${since}.`;
-    if (verdict === 'passed' && runs.every(({ accepted = [] }) => accepted.length === 0))
+    if (verdict === 'passed' && runs.every(isJudged) && runs.every(({ accepted = [] }) => accepted.length === 0))
       return 'The cluster survives the loss of any one zone.';
   }
   const failures = failuresOf(worstOf(runs).findings) + (upgrade?.unreadable.length ?? 0);
@@ -217,6 +222,7 @@ function worstOf(runs: readonly PlanRun[]): PlanRun {
 }
 
 function recoveryText(results: readonly WorkloadResult[]): string {
+  if (results.some(({ isUnjudged }) => isUnjudged)) return 'not judged';
   const recovered = results.filter(({ openSinceMs }) => openSinceMs === undefined).map(({ longestMs }) => longestMs);
   if (recovered.length === 0) return 'never';
   const never =

@@ -234,9 +234,8 @@ export async function unplaceable(
   workloads: readonly Workload[],
   admitted: ReadonlyMap<Workload, Pod>,
 ): Promise<readonly Obstacle[]> {
-  const { pods, persistentVolumes, storageClasses } = resources;
+  const { pods } = resources;
   if (fork.state.source.placement === 'none' || workloads.length === 0) return [];
-  const seesVolumes = ![persistentVolumes, storageClasses].some(({ resource }) => fork.state.withheld.has(resource));
   const trials = workloads
     .filter(({ object, template }) => object.kind !== 'Pod' && !template.spec.nodeName)
     .flatMap((workload, at) =>
@@ -252,10 +251,11 @@ export async function unplaceable(
           workload.object.kind === 'DaemonSet' ? workload.pods[0]?.spec.tolerations?.filter(isSystemTaint) : [];
         const tolerations = [...(spec.tolerations ?? []), ...(added ?? [])];
         const metadata = { ...pod.metadata, uid: `${at} ${index}` };
-        return {
-          workload,
-          pod: { ...pod, metadata, spec: { ...spec, affinity, tolerations, volumes: seesVolumes ? volumes : [] } },
-        };
+        const known = volumes.filter(
+          ({ persistentVolumeClaim: claim }) =>
+            claim === undefined || !fork.state.withheld.hidesVolume(view, workload.namespace, claim.claimName),
+        );
+        return { workload, pod: { ...pod, metadata, spec: { ...spec, affinity, tolerations, volumes: known } } };
       }),
     );
   const empty = replacing(view, { [pods.resource]: () => indexOf(pods.resource, []) });

@@ -22,6 +22,7 @@ import {
   writeReport,
 } from '@berth/control-plane';
 import type { World } from '@berth/world';
+import { isPlaceholder } from '../state/fork-state.ts';
 import type { Withheld } from '../state/withheld.ts';
 import type { ModelledImages } from './modelled-images.ts';
 import { ModelledPod, type PodHost } from './modelled-pod.ts';
@@ -151,7 +152,9 @@ export class ModelledNode implements PodHost, Disposable {
 
   obstacleOf(pod: Stored<Pod>): ReturnType<PodHost['obstacleOf']> {
     const message = this.#missingObject(pod);
-    return message ? { reason: 'CreateContainerConfigError', message } : this.#parts.images.obstacleOf(pod, this.node);
+    if (message) return { reason: 'CreateContainerConfigError', message };
+    // A placeholder has no known architecture, and the nodes that could supply an image may be withheld.
+    return isPlaceholder(this.node) ? undefined : this.#parts.images.obstacleOf(pod, this.node);
   }
 
   #missingObject(pod: Stored<Pod>): string | undefined {

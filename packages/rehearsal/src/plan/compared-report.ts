@@ -35,6 +35,8 @@ export interface FinishedRun {
   readonly request: PlanRequest;
   readonly report: Report;
   readonly writes: readonly RecordedWrite[];
+  /** The subjects whose measured findings will not be reported. */
+  readonly unknown: ReadonlySet<string>;
   /** The state before the first step, and that which the cluster settles in without the steps. */
   readonly original: ClusterState;
   readonly before: ClusterState;
@@ -103,7 +105,7 @@ export async function comparedReport(run: FinishedRun): Promise<ComparedReport> 
   const connections = { before: earlier, after: new Connections(after, earlier) };
   const failing = new Set(
     report.findings
-      .filter(({ lasting, severity }) => severity === 'failure' && lasting > 0)
+      .filter(({ lasting, severity, subject }) => severity === 'failure' && lasting > 0 && !run.unknown.has(subject))
       .map(({ subject }) => subject),
   );
   if (has('routesServed')) {

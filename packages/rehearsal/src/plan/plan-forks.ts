@@ -8,7 +8,6 @@ import {
   type PlanRun,
   type Report,
   runScenario,
-  type Scenario,
   ScenarioError,
   type Step,
   verdictOf,
@@ -27,6 +26,7 @@ import { promoteCanaries } from './canary-promotion.ts';
 import { freeCapacity, missingCapacity } from './capacity.ts';
 import { changesBeforeFaults, comparedReport, hasChanges } from './compared-report.ts';
 import { assumed, noteOutsideParts, noteUnusedAssumptions, notSimulated, rolledBack } from './model-limits.ts';
+import { hasZoneFaults, unjudgedIn, withoutUnjudged } from './unjudged-checks.ts';
 import { checkUpgrade } from './upgrade-check.ts';
 
 export interface PlanHost {
@@ -214,13 +214,11 @@ async function runOnce(fork: Fork, request: PlanRequest, forks: PlanForks): Prom
       ? { report: measured, state: new ClusterState(fork) }
       : await forks.control();
   const caused = control === undefined ? measured : withoutExistingProblems(measured, control.report);
-  const unplaced = isPlaced ? [] : caused.workloads.filter(({ pending }) => pending.length > 0);
+  const unjudged = unjudgedIn(fork, request, caused);
   const { limitsReached, ...report } = await comparedReport({
     ...{ fork, request, original, writes: driver.objects.writes, before: control?.state ?? original },
-    report: withFindings(
-      caused,
-      (request.isDrill === true ? measured : caused).findings.flatMap((each) => withoutPlacement(each, unplaced)),
-    ),
+    report: withFindings(caused, (request.isDrill === true ? measured : caused).findings),
+    unknown: unjudged.unknown,
     baseline: () => forks.baseline(),
     lose: (zone, moment) => forks.lose(zone, moment),
   });
@@ -230,26 +228,8 @@ async function runOnce(fork: Fork, request: PlanRequest, forks: PlanForks): Prom
     return text === undefined ? finding : { ...finding, advice: text };
   });
   const strict = request.strict ? [...facts.notSimulated, ...limitsReached].map(strictFinding) : [];
-  return { ...report, ...withFindings(report, [...own, ...strict, ...findings]), ...facts };
-}
-
-/** Where placement is not judged, a workload with pending pods fails only for the replicas that admission rejects. */
-function withoutPlacement(finding: Finding, unplaced: PlanRun['workloads']): readonly Finding[] {
-  const workload = unplaced.find(({ id }) => id === finding.subject);
-  if (workload === undefined) return [finding];
-  const { causes, desired, id, pending, readyAtEnd } = workload;
-  const lasting = pending.reduce((left, { count }) => left - count, desired - readyAtEnd);
-  const rejection = causes.find((cause) => cause.includes(' is forbidden: '));
-  if (finding.check !== 'recovered' || rejection === undefined || lasting <= 0) return [];
-  return [{ ...finding, lasting, message: `${id} lacks ${lasting} of ${desired} pods: ${rejection}` }];
-}
-
-function hasZoneFaults({ steps }: Scenario): boolean {
-  return steps.some(
-    (step) =>
-      step.kind === 'action' &&
-      (step.action.kind === 'cut' || (step.action.kind === 'lose' && step.action.target.kind === 'zone')),
-  );
+  const run = { ...report, ...withFindings(report, [...own, ...strict, ...findings]), ...facts };
+  return withoutUnjudged(run, unjudged, request);
 }
 
 async function writeFindings(fork: Fork, driver: ForkDriver, { mayWrite }: PlanHost): Promise<readonly Finding[]> {

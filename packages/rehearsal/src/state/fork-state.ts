@@ -75,6 +75,10 @@ class Values {
   }
 }
 
+export function isPlaceholder({ metadata }: Stored<ApiObject>): boolean {
+  return metadata.uid.startsWith('placeholder-');
+}
+
 export function forkStateOf(exported: ClusterExport): ForkState {
   const { header } = exported;
   const values = new Values(exported);

@@ -1,4 +1,4 @@
-import type { ApiObject, Kind } from '@berth/api';
+import { type ApiObject, type Kind, localVolumeDriver, namedStorageClass, resources } from '@berth/api';
 import type { ExportHeader } from '@berth/control-plane';
 import { type Controller, type KindView, nodeMaintenanceController, type Plan, type View } from '@berth/controllers';
 
@@ -24,6 +24,19 @@ export class Withheld {
     if (visible === undefined) return false;
     if (namespace !== undefined) return !visible.includes(namespace);
     return visible.length === 0 || this.#namespaces.some((each) => !visible.includes(each));
+  }
+
+  /** Whether withheld objects decide where the pods of a claim can run. An export has some of them in a reduced form. */
+  hidesVolume(view: Pick<View, 'of'>, namespace: string, claimName: string): boolean {
+    const { persistentVolumeClaims: claims, persistentVolumes: volumes, storageClasses: classes } = resources;
+    const claim = view.of(claims).get(`${namespace}/${claimName}`);
+    if (claim === undefined) return this.has(claims.resource, namespace);
+    const { volumeName } = claim.spec ?? {};
+    if (volumeName) return this.has(volumes.resource) && view.of(volumes).get(volumeName) === undefined;
+    const storageClass = view.of(classes).get(namedStorageClass(claim) ?? '');
+    if (storageClass === undefined && this.has(classes.resource)) return true;
+    // The claim may get a free volume.
+    return storageClass?.provisioner !== localVolumeDriver && this.has(volumes.resource);
   }
 
   /**

@@ -3,7 +3,7 @@ import { recordedState } from '../../text/recorded-state.ts';
 import { isFields, isText } from './json-annotation.ts';
 
 /** On a local PersistentVolume: its `VolumeHistory` as JSON. Release 0.2.0 keeps it, but does not update it. */
-const volumeHistoryAnnotation = 'folder.berth.dev/history';
+export const volumeHistoryAnnotation = 'folder.berth.dev/history';
 
 /** A directory in `<data-dir>/volumes` of a node. Every copy gets a new name, so an outdated task cannot touch another. */
 export interface CopyLocation {

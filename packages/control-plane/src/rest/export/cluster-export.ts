@@ -17,6 +17,7 @@ import { readableResources } from '../readable-resources.ts';
 import { serverVersion } from '../server-version.ts';
 import { Visibility } from '../visibility.ts';
 import { blankSecret, type ClusterExport, type ExportedValue, type ExportHeader } from './export-format.ts';
+import { reducedStorage } from './reduced-storage.ts';
 
 export interface ExportSettings extends Pick<ExportHeader, 'settings' | 'schedulers' | 'timings'> {
   readonly usage: Pick<UsageDirectory, 'get'>;
@@ -33,7 +34,7 @@ export interface ExportRequest {
 
 type Server = Pick<HandlerDependencies, 'authorize' | 'cache' | 'clusterInfo' | 'registry' | 'store' | 'world'>;
 
-const { namespaces, nodes, pods, secrets } = resources;
+const { namespaces, nodes, persistentVolumes, pods, secrets, storageClasses } = resources;
 
 /** The permission to see nodes and the total requests on each, without seeing the pods. */
 const capacityPath = '/berth/v1/export/capacity';
@@ -75,7 +76,7 @@ export async function exportCluster(
   const named = new Visibility(server, requester, 'get');
   const ownNamespaces = new Set([...readable.values()].flatMap((scope) => (scope === 'all' ? [] : scope)));
   const objects: ExportedValue[] = [];
-  const hidden = { pods: [] as KeyValue[], nodes: [] as KeyValue[] };
+  const hidden = { pods: [] as KeyValue[], nodes: [] as KeyValue[], storage: [] as KeyValue[] };
   for (const [index, kv] of stored.entries()) {
     if (index % sliceLength === sliceLength - 1) await world.timers.sleep(0);
     const { name = '', namespace = '', resource = '' } = parseStorageKey(kv.key) ?? {};
@@ -91,6 +92,7 @@ export async function exportCluster(
       objects.push(isBlanked ? { key: kv.key, modRevision: kv.modRevision, value: blankSecret(kv.value) } : kv);
     else if (resource === pods.resource) hidden.pods.push(kv);
     else if (resource === nodes.resource) hidden.nodes.push(kv);
+    else if (resource === persistentVolumes.resource || resource === storageClasses.resource) hidden.storage.push(kv);
   }
   const allows = async (path: string): Promise<boolean> =>
     (await server.authorize(requester, { verb: 'get', path }, 'cached')).allowed;
@@ -114,9 +116,12 @@ export async function exportCluster(
     ...(hasCapacity ? { reserved: await reservedBy(hidden.pods, server) } : {}),
     usage: at === undefined ? usageOf(objects, settings) : {},
   };
+  const hasNodes = hasCapacity || readable.get(nodes.resource) === 'all';
+  const hasClaims = readable.get(resources.persistentVolumeClaims.resource)?.length !== 0;
+  const storage = hasClaims ? reducedStorage({ visible: objects, hidden: hidden.storage, hasNodes }) : [];
   return {
     header,
-    objects: hasCapacity ? [...objects, ...hidden.nodes.map(capacityOnly)] : objects,
+    objects: [...objects, ...(hasCapacity ? hidden.nodes.map(capacityOnly) : []), ...storage],
     deletedPods: await deletedPods(server, visibility, moment.revision),
   };
 }

@@ -118,8 +118,10 @@ function Details({ result: { runs, source } }: { readonly result: PlanResult }):
 }
 
 function Workloads({ workloads }: { readonly workloads: readonly WorkloadResult[] }): ReactElement {
-  const recovery = ({ longestMs, openSinceMs }: WorkloadResult): string =>
-    openSinceMs !== undefined ? 'never' : longestMs === 0 ? 'no outage' : `after ${durationText(longestMs)}`;
+  const recovery = ({ isUnjudged, longestMs, openSinceMs }: WorkloadResult): string => {
+    if (isUnjudged) return 'not judged';
+    return openSinceMs !== undefined ? 'never' : longestMs === 0 ? 'no outage' : `after ${durationText(longestMs)}`;
+  };
   return (
     <Wide>
       <table>
