@@ -71,7 +71,8 @@ export const objectEndpoints: EndpointGroup = {
       id: 'exportObjects',
       method: 'GET',
       path: '/export',
-      summary: 'Streams one revision of the objects that the user may list, as JSON lines.',
+      summary:
+        "Streams one revision of the objects for the user's [fork](plan-and-fork.md#permissions-and-isolation), as JSON lines.",
       parameters: {
         at,
         withSecrets: { description: 'The namespaces whose Secrets keep their values, separated by commas.' },
