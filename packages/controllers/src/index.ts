@@ -2,7 +2,14 @@ export { targetPort } from '@berth/api';
 export { allControllers, backupControllers } from './all-controllers.ts';
 export { reconcileWithoutMetrics } from './autoscaler/autoscaler-controller.ts';
 export { firstBatch, nextBatch, verificationBatch } from './backup/backup-batches.ts';
-export { awaitedSource, claimsToBackUp, expectedVolumes, isInPlace, unfilledReason } from './backup/backup-claims.ts';
+export {
+  awaitedSource,
+  claimsToBackUp,
+  claimUsers,
+  expectedVolumes,
+  isInPlace,
+  unfilledReason,
+} from './backup/backup-claims.ts';
 export { backupTaskSource } from './backup/backup-node-tasks.ts';
 export { expiredBackups, lastGoodBackups, type RetainedCopy } from './backup/backup-retention.ts';
 export { rotationMargin, rotationOrder, seriesLengthMax } from './backup/backup-rotation.ts';

@@ -40,7 +40,19 @@ export function templatePods(namespace: string, claims: readonly string[], view:
       .of(resources.cronJobs)
       .list(namespace)
       .map((cronJob) => podOf(cronJob, cronJob.spec.jobTemplate.spec?.template)),
-  ].filter((pod) => podClaims(pod).some(({ isEphemeral, name }) => !isEphemeral && wanted.has(name)));
+  ]
+    .filter((pod) => podClaims(pod).some(({ isEphemeral, name }) => !isEphemeral && wanted.has(name)))
+    .map((pod) => admitted(pod, view));
+}
+
+/** Adds the rules for nodes that admission takes from the RuntimeClass. */
+function admitted(pod: TemplatePod, view: Objects): TemplatePod {
+  const { runtimeClassName } = pod.spec;
+  const scheduling = runtimeClassName ? view.of(resources.runtimeClasses).get(runtimeClassName)?.scheduling : undefined;
+  if (scheduling === undefined) return pod;
+  const nodeSelector = { ...pod.spec.nodeSelector, ...scheduling.nodeSelector };
+  const tolerations = [...(pod.spec.tolerations ?? []), ...(scheduling.tolerations ?? [])];
+  return { ...pod, spec: { ...pod.spec, nodeSelector, tolerations } };
 }
 
 /** The pod that a workload has with one replica. */

@@ -115,6 +115,21 @@ test('a drain names the workload for which no node is suitable, and its volumes 
   expect(bothClaims.map((name) => cluster.nodeOf(name))).toEqual(['a1', 'a1']);
 });
 
+test.each([
+  ['a policy adds to its pod', true],
+  ['its RuntimeClass has', false],
+])('a drain moves the volumes of a workload by the rules for nodes that %s', (_source, hasPod) => {
+  const scheduling = { nodeSelector: { team: 'c' }, tolerations: [{ key: 'team', operator: 'Exists' }] };
+  const cluster = withPod(hasPod ? scheduling : undefined);
+  cluster.create(resources.runtimeClasses.resource, { metadata: { name: 'pool' }, scheduling });
+  workloads.StatefulSet(cluster, hasPod ? {} : { runtimeClassName: 'pool' });
+  cluster.edit('nodes', 'c1', (node) => ({
+    metadata: { ...node.metadata, labels: { ...node.metadata.labels, team: 'c' } },
+    spec: { taints: [{ key: 'team', effect: 'NoSchedule' }] },
+  }));
+  expect([drain(cluster)?.phase, ...bothClaims.map((name) => cluster.nodeOf(name))]).toEqual(['Drained', 'c1', 'c1']);
+});
+
 test('the data of a workload that could start nowhere else still gets a standby copy', () => {
   const cluster = withPod(undefined, ['data']);
   workloads.Deployment(cluster, { nodeSelector: { 'kubernetes.io/hostname': 'a1' } });

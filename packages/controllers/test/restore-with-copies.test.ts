@@ -21,6 +21,8 @@ const saved = 1_000;
 class RestoredDatabase extends CopyingCluster {
   readonly restoring = new Loops(this, [restoreController]);
   stageError: string | undefined;
+  /** Whether the backup knows that the claims share a pod. */
+  hadPod = true;
   /** Called between the report of a commit and the next plan. */
   afterCommit: () => void = () => undefined;
 
@@ -43,7 +45,7 @@ class RestoredDatabase extends CopyingCluster {
     const claims = names.map((name) => {
       const replaces = this.at('persistentvolumeclaims', `default/${name}`).metadata.uid;
       const backup = { target: 't', backup: 'b', backupUid: 'b', namespace: 'default', directory: 'd', snapshot: 's' };
-      const usedWith = this.claims.filter((other) => other !== name);
+      const usedWith = this.claims.filter((other) => this.hadPod && other !== name);
       const source = { ...backup, id: `${id}-${name}`, bytes: 1, replaces, signature: '', usedWith };
       return { name, source: JSON.stringify(source) };
     });
@@ -176,6 +178,24 @@ describe('the claims of a removed node', () => {
     }
     expect([cluster.status?.phase, cluster.places, cluster.hasRestoredData()]).toEqual(['Completed', 'a2,a2', true]);
     expect(cluster.at('pods', 'default/db').spec?.nodeName).toBe('a2');
+  });
+
+  test.each([
+    ['deployments.apps', [['data', 'wal']]],
+    ['deployments.apps', [['wal'], ['data']]],
+    ['cronjobs.batch', [['data', 'wal']]],
+  ])('stay together if only the template of one of the %s mounts them (%j)', (resource, steps) => {
+    const cluster = Object.assign(new RestoredDatabase(), { hadPod: false, podSpec: undefined });
+    const volumes = cluster.claims.map((claimName) => ({ name: claimName, persistentVolumeClaim: { claimName } }));
+    const template = { spec: { containers: [], volumes } };
+    const spec = { replicas: 0, template, jobTemplate: { spec: { template } } };
+    cluster.create(resource, { kind: 'Workload', metadata: { namespace: 'default', name: 'db' }, spec });
+    cluster.removeNode('a1');
+    for (const names of steps) {
+      cluster.restore(names);
+      cluster.pass(15);
+    }
+    expect([cluster.status?.phase, cluster.places]).toEqual(['Completed', 'a2,a2']);
   });
 
   test('keep their volumes if the files cannot be restored', () => {

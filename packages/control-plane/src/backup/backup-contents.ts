@@ -11,7 +11,7 @@ import {
   restoreFromAnnotation,
   type Secret,
 } from '@berth/api';
-import { claimsToBackUp } from '@berth/controllers';
+import { claimsToBackUp, claimUsers } from '@berth/controllers';
 import type { Requester } from '@berth/registry';
 import type { Authorize } from '../authz/access.ts';
 import { recentSecretsMs } from '../rest/read-scope.ts';
@@ -114,8 +114,12 @@ function companionsByClaim(
   ]);
   const saved = objects.filter((each): each is Pod => each.apiVersion === 'v1' && each.kind === 'Pod');
   const companions = new Map<string, readonly string[]>();
-  for (const pod of [...saved, ...cache.of(resources.pods).list(into)]) {
-    const names = podClaims(pod).flatMap(({ name }) => (withData.has(name) ? name : []));
+  const users = [
+    ...[...saved, ...cache.of(resources.pods).list(into)].map((pod) => podClaims(pod).map(({ name }) => name)),
+    ...[...claimUsers(cache, into, [...withData])].map(({ names }) => names),
+  ];
+  for (const mounted of users) {
+    const names = mounted.filter((name) => withData.has(name));
     for (const name of names) {
       const others = new Set([...(companions.get(name) ?? []), ...names.filter((other) => other !== name)]);
       if (others.size > 0) companions.set(name, [...others].slice(0, companionsMax));

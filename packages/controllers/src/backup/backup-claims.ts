@@ -99,15 +99,13 @@ interface ClaimUser {
 }
 
 /** The pods, and those that a workload can create between two captures: a pod is absent while it is replaced. */
-function* claimUsers(view: Objects, claims: readonly LocalClaim[]): Iterable<ClaimUser> {
-  const namespace = claims[0]?.claim.metadata.namespace;
+export function* claimUsers(view: Objects, namespace: string, names: readonly string[]): Iterable<ClaimUser> {
   const namesIn = (spec: PodSpec | undefined): readonly string[] =>
     spec?.volumes?.flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? []) ?? [];
   for (const { spec, status } of view.of(resources.pods).list(namespace))
     if (status?.phase !== 'Succeeded') yield { names: namesIn(spec), nodeName: spec.nodeName };
-  const names = claims.map(({ claim }) => claim.metadata.name);
   // A nightly dump must not lengthen the pause of the database that it reads.
-  for (const { spec, workloadKind } of templatePods(namespace ?? '', names, view))
+  for (const { spec, workloadKind } of templatePods(namespace, names, view))
     if (workloadKind !== resources.cronJobs.kind) yield { names: namesIn(spec) };
 }
 
@@ -115,7 +113,8 @@ function* claimUsers(view: Objects, claims: readonly LocalClaim[]): Iterable<Cla
 export function sharingPods(view: Objects, claims: readonly LocalClaim[]): readonly (readonly LocalClaim[])[] {
   const groupOf = new Map(claims.map((each) => [each.claim.metadata.name, [each]]));
   const groups = new Set(groupOf.values());
-  for (const { names, nodeName: assigned } of claimUsers(view, claims)) {
+  const namespace = claims[0]?.claim.metadata.namespace ?? '';
+  for (const { names, nodeName: assigned } of claimUsers(view, namespace, [...groupOf.keys()])) {
     const named = [...new Set(names.map((name) => groupOf.get(name)))].filter((group) => group !== undefined);
     // A pod that waits for its node can start between two captures.
     const node = assigned ?? named[0]?.[0]?.nodeName;

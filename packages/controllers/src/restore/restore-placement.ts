@@ -8,6 +8,7 @@ import {
   copiesWrite,
   isConnected,
   keepsRecords,
+  laterUsersOf,
   relocated,
 } from '../volume-copy/claimed-volume.ts';
 import { chooseNode, type NodeChoice } from '../volume-copy/copy-placement.ts';
@@ -97,7 +98,7 @@ function groupOf(start: Member, members: readonly Member[], view: View): readonl
   for (const [name, own] of found) {
     const names = [
       ...companionsOf(own, view).map(({ claim }) => claim.metadata.name),
-      ...podsOf([own], view).flatMap(({ spec }) =>
+      ...[...podsOf([own], view), ...laterUsersOf([own], view)].flatMap(({ spec }) =>
         (spec.volumes ?? []).flatMap(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName ?? []),
       ),
       ...(members.find((member) => member.name === name)?.source.usedWith ?? []),

@@ -24,6 +24,7 @@ import {
 } from '@berth/api';
 import type { View } from '../controller.ts';
 import { compareText } from '../object-key.ts';
+import { workloadOf } from '../order/pod-workload.ts';
 import { isFinished } from '../pod-state.ts';
 import type { TemplatePod } from '../template-pods.ts';
 import { classOf } from '../volume/volume-matching.ts';
@@ -39,7 +40,7 @@ export function placementObstacle(
   node: Stored<Node>,
   members: readonly ClaimedVolume[],
   view: View,
-  later: readonly TemplatePod[] = laterUsersOf(members, view),
+  later: readonly TemplatePod[] = idleUsersOf(members, view),
 ): string | undefined {
   const { labels = {}, name } = node.metadata;
   if (!isNodeReady(node)) return `node ${name} is not ready`;
@@ -55,6 +56,14 @@ export function placementObstacle(
     (users) => capacityObstacle(users, node, view) ?? [],
   );
   return podObstacle(node, members, later, view) ?? shortage;
+}
+
+/** A workload that has a pod is judged by that pod, which also has what policies and webhooks add to its template. */
+function idleUsersOf(members: readonly ClaimedVolume[], view: View): readonly TemplatePod[] {
+  const active = usersOf(members, view).map((pod) => workloadOf(pod, view));
+  return laterUsersOf(members, view).filter(
+    ({ metadata, workloadKind }) => !active.some((each) => each?.kind === workloadKind && each.name === metadata.name),
+  );
 }
 
 /** Why the pods of the volumes could not start on the node of their standby copies. */
@@ -204,7 +213,7 @@ export function chooseNode(
       compareText(a.metadata.name, b.metadata.name),
   );
   let first: string | undefined;
-  const all = laterUsersOf(members, view);
+  const all = idleUsersOf(members, view);
   for (const later of isOptional || all.length === 0 ? [all] : [all, []])
     for (const node of ranked) {
       const obstacle = placementObstacle(node, members, view, later);
