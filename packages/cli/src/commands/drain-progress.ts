@@ -36,6 +36,7 @@ export async function followDrain(context: VolumeContext, drain: FollowedDrain):
   const moved = new Set<string>();
   let running = drain.pods.filter(isRunning);
   let isCordoned = false;
+  let shown: string | undefined;
   for (let endMs = world.clock.monotonicMs() + timeoutMs; ; await world.timers.sleep(pollIntervalMs)) {
     const status = await drainStatus(client, nodeName);
     const { claims = [], message, phase, pods = [] } = status;
@@ -60,9 +61,12 @@ export async function followDrain(context: VolumeContext, drain: FollowedDrain):
     const denied = pods.find(({ state }) => state === 'Denied');
     if (denied !== undefined)
       await stop(new Error(`${nodeName} is cordoned but ${outcome}: ${titleOf(denied)}: ${denied.message}`));
+    const isCopying = phase === 'Draining' && pods.length + claims.length === 0;
+    if (isCopying && message !== undefined && message !== shown) terminal.line(message);
+    shown = isCopying ? message : undefined;
     if (world.clock.monotonicMs() <= endMs) continue;
     const why = isCordoned
-      ? `${nodeName} is cordoned but ${outcome}, because it still has ${pods.length + claims.length === 0 ? 'images to copy' : 'pods'} after ${timeoutSeconds} s: ${message}`
+      ? `${nodeName} is cordoned but ${outcome}, because it still has ${isCopying ? 'data to copy' : 'pods'} after ${timeoutSeconds} s: ${message}`
       : `the drain of ${nodeName} has not begun after ${timeoutSeconds} s: check with "berth upgrade status" that all servers run this release`;
     await stop(new Error(why));
   }

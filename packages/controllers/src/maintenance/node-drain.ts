@@ -15,7 +15,7 @@ import type { Now, Plan, View, Write, WriteRejection } from '../controller.ts';
 import { controllerOf } from '../ownership.ts';
 import { isWithdrawn } from '../public-zone.ts';
 import { evictions, isItemOf } from './drain-evictions.ts';
-import { moves } from './drain-moves.ts';
+import { awaitedStandby, moves } from './drain-moves.ts';
 import { isAdmitted, type Maintenance, type Progress, progressWrites } from './maintenance-state.ts';
 
 /** Claims and volumes are polled, and rejected evictions become due again. */
@@ -49,7 +49,8 @@ export function drainPlan(maintenance: Maintenance, view: View, now: Now): Plan 
     .of(resources.loadedImages)
     .list()
     .flatMap((each) => awaitedCopy(each, view.of(resources.nodes).list(), nodeName) ?? []);
-  if (moved.kind === 'done' && pods.length === 0 && image === undefined) {
+  const copy = image ?? (pods.length === 0 ? awaitedStandby(nodeName, view) : undefined);
+  if (moved.kind === 'done' && pods.length === 0 && copy === undefined) {
     // The clock of an earlier leader may have been ahead.
     const isCached =
       Math.abs(now.wallMs - (parseTime(drainingSince(node) ?? '') ?? Number.NEGATIVE_INFINITY)) < dnsExpiryMs &&
@@ -58,7 +59,7 @@ export function drainPlan(maintenance: Maintenance, view: View, now: Now): Plan 
     const message = "waiting for the node's addresses to expire in DNS caches";
     return { ...report({ phase: 'Draining', message, claims }), requeueAfterMs: recheckMs };
   }
-  const { message, writes } = moved.kind === 'moving' ? moved : { message: summaryOf(pods, image), writes: [] };
+  const { message, writes } = moved.kind === 'moving' ? moved : { message: summaryOf(pods, copy), writes: [] };
   // A move is requested before the status says so. Otherwise an interruption would look like its cancellation.
   const status = progressWrites(maintenance, { phase: 'Draining', message, pods, claims }, now);
   return { writes: [...writes, ...status, ...evicted.writes], requeueAfterMs: recheckMs };
@@ -85,8 +86,8 @@ export function rejectionWrites(maintenance: Maintenance, rejection: WriteReject
   return progressWrites(maintenance, { phase, message: summaryOf(pods), pods, claims }, now);
 }
 
-function summaryOf(pods: readonly DrainItem[], image?: string): string {
+function summaryOf(pods: readonly DrainItem[], copy?: string): string {
   const blocked = pods.find(({ message }) => message !== undefined);
   if (blocked !== undefined) return `${blocked.namespace}/${blocked.name}: ${blocked.message}`;
-  return image ?? `${pods.length} ${pods.length === 1 ? 'pod is' : 'pods are'} still terminating`;
+  return copy ?? `${pods.length} ${pods.length === 1 ? 'pod is' : 'pods are'} still terminating`;
 }

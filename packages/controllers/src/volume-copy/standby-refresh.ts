@@ -2,16 +2,27 @@ import {
   awaitsRestore,
   type CopyAttempt,
   directoryCreatedAnnotation,
+  drainingSince,
   type FoundCopy,
   hasSucceeded,
   refreshTarget,
+  resources,
   sameValue,
   standbyLocations,
+  volumeLock,
   withRefreshAttempt,
 } from '@berth/api';
 import type { Now, View, Write } from '../controller.ts';
 import { remainingDelayMs } from '../stored-time.ts';
-import { copiesWrite, isReady, newAttempt, newDirectory, sourceObstacle, uniqueSuffix } from './claimed-volume.ts';
+import {
+  copiesWrite,
+  isReady,
+  newAttempt,
+  newDirectory,
+  sourceObstacle,
+  uniqueSuffix,
+  usersOf,
+} from './claimed-volume.ts';
 import {
   hasLostCopy,
   predatesRestore,
@@ -118,6 +129,7 @@ function promotion(
     generation: attempt.refresh.id,
     ...(inconsistency && { inconsistency }),
     ...(attempt.predatesRestore === true && { predatesRestore: true }),
+    ...(attempt.afterDrain && { afterDrain: attempt.afterDrain }),
   };
   const kept = standby.complete?.isKept ? standby.complete.directory : undefined;
   const reused = replacement || kept || standby.complete?.isLost ? undefined : standby.complete?.directory;
@@ -175,6 +187,19 @@ export function refreshObstacle(members: readonly StandbyMember[], view: View): 
   return undefined;
 }
 
+/** The start time of the drain of the group's node, once no pod uses the volumes there. */
+function stoppingDrain({ nodeName, volumes }: StandbyGroup, view: View): string | undefined {
+  const node = view.of(resources.nodes).get(nodeName);
+  const since = node && drainingSince(node);
+  return since && usersOf(volumes, view).every(({ spec }) => spec.nodeName !== nodeName) ? since : undefined;
+}
+
+/** Whether a drain has stopped the group's pods, and the complete copies may be older than their last writes. */
+export function lacksLastWrites(group: StandbyGroup, view: View): boolean {
+  const drain = stoppingDrain(group, view);
+  return drain !== undefined && refreshedMembers(group).some(({ standby }) => standby.complete?.afterDrain !== drain);
+}
+
 /** A refresh starts early enough to be complete before the previous copy is older than the shortest interval. */
 export function refreshInMs(group: StandbyGroup, view: View, now: Now): number {
   const members = refreshedMembers(group);
@@ -194,6 +219,8 @@ export function refreshInMs(group: StandbyGroup, view: View, now: Now): number {
     return remainingDelayMs(Math.max(...attempts.map(({ endedMs = 0 }) => endedMs)), delayMs, now);
   }
   if (predatesRestore(group) || members.some(hasLostCopy)) return 0;
+  // The pods of a locked volume are waiting for the last copy of its move.
+  if (lacksLastWrites(group, view) && members.every(({ volume }) => volumeLock(volume) === undefined)) return 0;
   if (!shareGeneration(members) || members.some(({ standby }) => standby.replacement ?? standby.attempt)) return 0;
   const durationMs = Math.max(...members.map(({ standby }) => standby.complete?.durationMs ?? 0));
   const leadMs = Math.max(2 * durationMs, intervalMs / 4);
@@ -212,7 +239,8 @@ export function refreshWrites(group: StandbyGroup, view: View, now: Now): readon
     id: uniqueSuffix(members[0].volume, now),
     directories: members.map(({ location }) => location.directory),
   };
+  const afterDrain = stoppingDrain(group, view);
   return standbyWrites(members, ({ standby, volume }) =>
-    withRefreshAttempt(standby, { ...newAttempt(volume, 'standby', now), refresh }),
+    withRefreshAttempt(standby, { ...newAttempt(volume, 'standby', now), refresh, ...(afterDrain && { afterDrain }) }),
   );
 }

@@ -30,6 +30,8 @@ export interface CopyAttempt {
   readonly refresh?: GroupRefresh;
   /** It began before a restore replaced the volume's data. */
   readonly predatesRestore?: boolean;
+  /** It began after the drain with this start time had stopped the volume's pods. */
+  readonly afterDrain?: string;
 }
 
 /** One refresh of the standby copies of volumes that pods use together. */
@@ -79,6 +81,8 @@ export interface StandbyCopy {
   readonly isKept?: boolean;
   /** The copy has the data that a restore has replaced since. */
   readonly predatesRestore?: boolean;
+  /** The copy has the last writes of the pods that the drain with this start time has stopped. */
+  readonly afterDrain?: string;
 }
 
 /** A question to the volume's agent: can pods use the volume on its node? */

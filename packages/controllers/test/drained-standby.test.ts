@@ -1,0 +1,105 @@
+import { resources } from '@berth/api';
+import fc from 'fast-check';
+import { expect, test } from 'vitest';
+import { Loops } from '../../../test/support/controllers/loops.ts';
+import { nodeMaintenanceController } from '../src/index.ts';
+import { CopyingCluster, nodeNames } from './copying-cluster.ts';
+
+const automatic = { 'standby-interval': '1h', 'failover-after': '30s' };
+
+/** Adds drains of the database's node to the model of standby copies. */
+class DrainedDatabase extends CopyingCluster {
+  readonly #maintenance = new Loops(this, [nodeMaintenanceController]);
+
+  constructor(annotations: Readonly<Record<string, string>>, claims: readonly string[] = ['data']) {
+    super(claims);
+    const release = { 'berth.dev/version': '0.3.0' };
+    for (const name of nodeNames)
+      this.edit('nodes', name, ({ metadata }) => ({ metadata: { ...metadata, annotations: release } }));
+    for (const name of claims) this.annotate(annotations, name);
+    this.run(8);
+  }
+
+  get status() {
+    return this.of(resources.nodeMaintenances).get('drain')?.status;
+  }
+
+  override runPod(): void {
+    const isWaiting = this.of(resources.pods).get('default/db')?.spec.nodeName === undefined;
+    if (!isWaiting || this.of(resources.nodes).get(this.nodeOf())?.spec?.unschedulable !== true) super.runPod();
+  }
+
+  beginDrain(): void {
+    const spec = { nodeName: 'a1', requester: 'User', action: 'Drain' };
+    this.create(resources.nodeMaintenances.resource, { metadata: { name: 'drain' }, spec });
+  }
+
+  /** Returns early when the node is drained. */
+  pass(seconds: number): void {
+    for (let second = 0; second < seconds; second++) {
+      this.#maintenance.wakeDue();
+      this.#maintenance.settle();
+      if (this.status?.phase === 'Drained') return;
+      this.run(1);
+    }
+  }
+}
+
+test('a node that is switched off directly after its drain loses no write in the automatic failover', () => {
+  const cases = fc.record({
+    claims: fc.constantFrom(['data'], ['data', 'wal']),
+    interval: fc.constantFrom('10s', '1h'),
+    pause: fc.constantFrom({}, { 'standby-pause': '5s' }),
+    startSeconds: fc.nat(10),
+    failingSeconds: fc.nat(8),
+    wasDrained: fc.boolean(),
+  });
+  fc.assert(
+    fc.property(cases, ({ claims, failingSeconds, interval, pause, startSeconds, wasDrained }) => {
+      const cluster = new DrainedDatabase({ ...automatic, ...pause, 'standby-interval': interval }, claims);
+      if (wasDrained) {
+        cluster.beginDrain();
+        cluster.pass(20);
+        cluster.delete(resources.nodeMaintenances.resource, 'drain');
+        cluster.pass(5);
+      }
+      cluster.run(startSeconds);
+      cluster.beginDrain();
+      cluster.failing = 'standby';
+      cluster.pass(failingSeconds);
+      cluster.failing = undefined;
+      cluster.pass(90);
+      expect(cluster.status?.phase).toBe('Drained');
+      const written = cluster.contents();
+      cluster.podSpec = undefined;
+      cluster.switchOff('a1');
+      cluster.run(40);
+      expect([cluster.nodeOf(), cluster.contents()]).toEqual(['b1', written]);
+    }),
+    { numRuns: 30 },
+  );
+});
+
+test('a drain says why the standby copy cannot get the last writes, and ends without the automatic failover', () => {
+  const cluster = new DrainedDatabase(automatic);
+  cluster.switchOff('b1');
+  cluster.beginDrain();
+  cluster.pass(20);
+  expect(cluster.status?.message).toBe(
+    'claim default/data: waiting for its standby copy to get the last writes: node b1 is not ready. To continue without them, remove berth.dev/failover-after',
+  );
+  cluster.annotate({ 'failover-after': undefined });
+  cluster.pass(5);
+  expect(cluster.status?.phase).toBe('Drained');
+});
+
+test('a drain does not wait for the copy of a node that is not ready', () => {
+  const cluster = new DrainedDatabase(automatic);
+  cluster.podSpec = undefined;
+  cluster.delete('pods', 'default/db');
+  cluster.run(3);
+  cluster.switchOff('a1');
+  cluster.beginDrain();
+  cluster.pass(3);
+  expect(cluster.status?.phase).toBe('Drained');
+});
