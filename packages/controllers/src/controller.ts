@@ -200,6 +200,8 @@ export interface NodeSession {
   readonly isUnreported?: true;
   /** The session ended together with all other sessions of its server, or before the agent had received its state. */
   readonly hasLostServer?: true;
+  /** The session ended while the agent was upgrading itself. Its pods keep running. */
+  readonly isUpgrading?: true;
 }
 
 export interface NodeAbsence {

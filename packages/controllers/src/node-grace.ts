@@ -7,6 +7,8 @@ const flappingGraceMaxMs = 30_000;
 const flappingWindowMs = 600_000;
 /** Up to this many restarts of an agent or its machine within the window count as maintenance, not flapping. */
 const ordinaryRestarts = 3;
+/** The time that an agent has for its restart in an upgrade. Its pods get DNS responses for as long. */
+export const upgradeGraceMs = 30_000;
 
 /**
  * How long a node can be without a session before it is considered lost. The period doubles each time the node was
@@ -22,5 +24,5 @@ export function nodeGraceMs(session: NodeSession, { nodeLossAfterMs }: NodeLossS
     if (isRestart) restarts += 1;
     if (!isRestart || restarts > ordinaryRestarts) graceMs = Math.min(2 * graceMs, maxMs);
   }
-  return graceMs;
+  return session.isUpgrading ? Math.max(graceMs, upgradeGraceMs) : graceMs;
 }

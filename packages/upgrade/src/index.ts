@@ -11,6 +11,7 @@ export {
   holdsSlot,
   initialUpgradeState,
   isUnfinished,
+  isUpgrading,
   type Machine,
   type MachineReport,
   type MachineTask,

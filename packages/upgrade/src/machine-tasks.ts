@@ -7,7 +7,13 @@ import type { BuildDirectory } from './build-directory.ts';
 import type { HostReboot } from './host-reboot.ts';
 import { type OwnProcess, upgradeObstacle } from './own-process.ts';
 import { isDigest, runProgram } from './package-file.ts';
-import type { MachineReport, MachineTask, TaskProgress, UpgradeTask } from './upgrade-state.ts';
+import {
+  type MachineReport,
+  type MachineTask,
+  rebootingMessage,
+  type TaskProgress,
+  type UpgradeTask,
+} from './upgrade-state.ts';
 
 export interface MachineTasksOptions {
   readonly role: 'server' | 'agent';
@@ -156,7 +162,7 @@ export class MachineTasks implements Disposable {
     if (reboot === undefined) throw new Error('the agent has no reboot command');
     const [startedId, startedBoot] = (await directory.read('reboot')).split(' ');
     if (startedId === id && startedBoot !== reboot.bootId()) return true;
-    progress('rebooting');
+    progress(rebootingMessage);
     await directory.write('reboot', `${id} ${reboot.bootId()}`);
     await reboot.begin();
     return false;

@@ -48,6 +48,15 @@ export function machineReportOf(value: unknown): MachineReport | undefined {
   };
 }
 
+/** The progress of a reboot. Every other progress belongs to an upgrade. */
+export const rebootingMessage = 'rebooting';
+
+/** Whether the process that has sent this report may restart at any time, while its machine keeps running. */
+export function isUpgrading(report: unknown): boolean {
+  const { task } = machineReportOf(report) ?? {};
+  return task?.state === 'running' && task.message !== rebootingMessage;
+}
+
 /** A server or a node, as a server observes it. */
 export interface Machine {
   /** `server/NAME` or `node/NAME`. */

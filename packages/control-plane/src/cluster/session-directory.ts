@@ -18,6 +18,7 @@ interface KnownNode {
   absences: readonly NodeAbsence[];
   isUnreported: boolean;
   hasLostServer: boolean;
+  isUpgrading: boolean;
 }
 
 /** The number of absences that are kept per node. */
@@ -30,6 +31,7 @@ const absencesMax = 32;
 export class SessionDirectory {
   readonly #clock: Clock;
   readonly #onIsolated: () => void;
+  readonly #isUpgrading: (nodeName: string) => boolean;
   readonly #nodes = new Map<string, KnownNode>();
   readonly #listeners = new Set<(nodeName: string) => void>();
   #version = 0;
@@ -37,7 +39,12 @@ export class SessionDirectory {
   #connectedSinceMs: number | undefined;
 
   /** `onIsolated` is called when agents are connected, but no server succeeds in reporting them. */
-  constructor(clock: Clock, onIsolated: () => void = () => undefined) {
+  constructor(
+    clock: Clock,
+    onIsolated: () => void = () => undefined,
+    isUpgrading: (nodeName: string) => boolean = () => false,
+  ) {
+    this.#isUpgrading = isUpgrading;
     this.#clock = clock;
     this.#onIsolated = onIsolated;
   }
@@ -46,12 +53,13 @@ export class SessionDirectory {
   get(nodeName: string): NodeSession | undefined {
     const node = this.#nodes.get(nodeName);
     if (node === undefined) return undefined;
-    const { absences, hasLostServer, isUnreported, servers, sinceMonotonicMs } = node;
+    const { absences, hasLostServer, isUnreported, isUpgrading, servers, sinceMonotonicMs } = node;
     return {
       connected: servers.size > 0,
       sinceMonotonicMs,
       ...(absences.length === 0 ? {} : { absences }),
       ...(isUnreported ? { isUnreported } : {}),
+      ...(isUpgrading ? { isUpgrading } : {}),
       ...(hasLostServer && servers.size === 0 ? { hasLostServer } : {}),
     };
   }
@@ -123,6 +131,7 @@ export class SessionDirectory {
       absences: [],
       isUnreported: false,
       hasLostServer: false,
+      isUpgrading: false,
     };
     this.#nodes.set(nodeName, node);
     return node;
@@ -150,6 +159,7 @@ export class SessionDirectory {
     else node.servers.delete(serverName);
     const isConnected = node.servers.size > 0;
     if (isConnected === wasConnected) return;
+    node.isUpgrading = !isConnected && this.#isUpgrading(nodeName);
     node.sinceMonotonicMs = this.#clock.monotonicMs();
     this.#version += 1;
     this.#count(isConnected, wasConnected === true, node.sinceMonotonicMs);

@@ -2,6 +2,7 @@ import { resources } from '@berth/api';
 import { serverTimeoutFactor } from '@berth/controllers';
 import type { ObjectCache, Registry } from '@berth/registry';
 import type { MemberAddress, Members, Store } from '@berth/store';
+import { isUpgrading, upgradeSection } from '@berth/upgrade';
 import type { World } from '@berth/world';
 import type { Logger } from 'pino';
 import type { Registry as MetricsRegistry } from 'prom-client';
@@ -123,7 +124,11 @@ export async function openGatewayCore(
   });
   const hasSession = (nodeName: string) => gateway.hasSession(nodeName);
   starting.use(startProxyStatusWriter({ cache, registry, reports: gateway.feeds.reports, hasSession, world, log }));
-  const directory = new SessionDirectory(world.clock, () => transferLeadership(options));
+  const directory = new SessionDirectory(
+    world.clock,
+    () => transferLeadership(options),
+    (nodeName) => isUpgrading(gateway.feeds.reports.get(upgradeSection, nodeName)?.report),
+  );
   const servers = starting.use(new ServerService({ store, gateway, directory, usage, world, ...scale }));
   starting.use(await openRpcListener({ ...options.listener, epoch, gateway, servers, world }));
   starting.use(

@@ -1,4 +1,5 @@
 import { type Node, resources } from '@berth/api';
+import { isUpgrading, ownBuild } from '@berth/upgrade';
 import { pino } from 'pino';
 import { expect, test } from 'vitest';
 import { SessionDirectory } from '../../src/cluster/session-directory.ts';
@@ -8,7 +9,11 @@ import { admin, LoopCluster, node } from './loop-cluster.ts';
 /** Two nodes with the leader's real session directory, and the part of the gateway that keeps a connected node `Ready`. */
 class FlappingNode implements AsyncDisposable {
   readonly cluster: LoopCluster = new LoopCluster({ directory: () => this.directory });
-  readonly directory: SessionDirectory = new SessionDirectory(this.cluster.world.clock);
+  readonly directory: SessionDirectory = new SessionDirectory(this.cluster.world.clock, undefined, () =>
+    isUpgrading({ build: ownBuild(), task: this.task }),
+  );
+  /** The progress that the agent has reported last. */
+  task: object | undefined;
   /** When n1 was set to `Unknown`, on the monotonic clock. */
   readonly losses: number[] = [];
   #session = new AbortController();
@@ -101,6 +106,29 @@ test.each([
   await using flapping = await new FlappingNode().start();
   await flapping.flap(restarts, String);
   expect(await flapping.secondsUntilLoss()).toBe(seconds);
+});
+
+test.each([
+  ['running', 'restarting', 30],
+  ['running', 'checking health', 30],
+  ['running', 'rebooting', 2],
+  ['done', '', 2],
+])('a node whose task is %s (%s) is lost after %i s', async (state, message, seconds) => {
+  await using flapping = await new FlappingNode().start();
+  flapping.task = { id: 'task', state, message };
+  expect(await flapping.secondsUntilLoss()).toBe(seconds);
+});
+
+test('a slow restart in an upgrade is no loss, and the node has the usual grace period afterwards', async () => {
+  await using flapping = await new FlappingNode().start();
+  flapping.task = { id: 'task', state: 'running', message: 'restarting' };
+  flapping.disconnect();
+  flapping.task = undefined;
+  await flapping.cluster.world.advance(25_000);
+  flapping.connect('second');
+  await flapping.cluster.world.advance(5_000);
+  expect(flapping.losses).toEqual([]);
+  expect(await flapping.secondsUntilLoss()).toBe(2);
 });
 
 test('a node whose server cannot report to the leader is marked Unknown less and less often, and is lost when it dies', async () => {
