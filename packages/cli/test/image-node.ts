@@ -18,6 +18,8 @@ export interface ImageNode extends Disposable {
   readonly engine: ImageStore;
   readonly recorded: RecordedImages;
   readonly disk: { totalBytes: number; freeBytes: number };
+  /** Ends the session. The result opens another one. */
+  disconnect(): () => void;
 }
 
 /** The agent's code for loaded images on a real session, with images in memory. It runs no pods. */
@@ -29,7 +31,7 @@ export async function joinImageNode(
   const key = generateKeyPairSync('ec', { namedCurve: 'P-256' }).privateKey.export({ type: 'pkcs8', format: 'pem' });
   const identity = await joinAt(url, { nodeName, token, privateKey: String(key) });
   const stack = new DisposableStack();
-  const agent = stack.use(new ScriptedAgent(gateway, nodeName, identity));
+  let agent = stack.use(new ScriptedAgent(gateway, nodeName, identity));
   const engine = new ImageStore();
   const state = new EarlierServerState((name, content) => sections.set(name, content));
   const sections = new NodeSections({
@@ -66,11 +68,21 @@ export async function joinImageNode(
   };
   const pages = createServer((request, response) => void serveImages(images, request, response));
   const tunnels = new TunnelHandler({ pages, identity: () => identity, find: ignore, world, log } as never);
-  agent.hello(
-    { opensStreams: true, features: { sections: [imageSection.name] } },
-    { metadata: { annotations: { 'berth.dev/version': '0.3.0' } } },
-  );
-  agent.keepAlive();
+  const greet = (): void => {
+    agent.hello(
+      { opensStreams: true, features: { sections: [imageSection.name] } },
+      { metadata: { annotations: { 'berth.dev/version': '0.3.0' } } },
+    );
+    agent.keepAlive();
+  };
+  const disconnect = () => {
+    agent[Symbol.dispose]();
+    return (): void => {
+      agent = stack.use(new ScriptedAgent(gateway, nodeName, identity));
+      greet();
+    };
+  };
+  greet();
   await agent.next('section');
   stack.use(
     world.timers.every(10, () => {
@@ -80,5 +92,5 @@ export async function joinImageNode(
       }
     }),
   );
-  return Object.assign(stack, { disk, engine, recorded });
+  return Object.assign(stack, { disconnect, disk, engine, recorded });
 }

@@ -148,6 +148,17 @@ test('an archive that breaks off is not stored, and the backup says so', async (
   for (const { engine } of [a, b]) Reflect.deleteProperty(engine, 'saveImage');
 });
 
+test('a backup gets the image although every agent restarts during its transfer', async () => {
+  for (const node of [a, b])
+    node.engine.saveImage = async () => {
+      Reflect.deleteProperty(node.engine, 'saveImage');
+      open.use(realWorld.timers.after(1_200, node.disconnect()));
+      throw new Error('the agent is stopping');
+    };
+  expect(await backUp('during-upgrade', true)).toMatch(/^Completed: .*, with 1 image$/);
+  await admin.json({ method: 'DELETE', path: storedPath('shop', 'during-upgrade') });
+});
+
 test('a restore overwrites a newer image only with --replace', async () => {
   await restore({});
   expect(output()).toContain(`Not restored: image ${image}: another image has this name now`);
