@@ -1,6 +1,7 @@
 import { createHash } from 'node:crypto';
 import { existsSync, readFileSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
+import type { Node } from '@berth/api';
 import { downloadPackage, ownBuild, packagesPath, type UpgradeStatus } from '@berth/upgrade';
 import { afterAll, expect, test } from 'vitest';
 import {
@@ -140,6 +141,24 @@ test('finalize raises the version of the data directory, and keeps earlier serve
   expect(await joinError({ clusterVersionMax: 3 })).toContain('certificateRequest');
   const earlier = { build: { ...build, clusterVersionMax: 1 }, digest, force: true };
   expect((await post('/berth/v1/upgrade/apply', earlier)).body.message).toContain('supports at most 1');
+});
+
+test('an agent that disconnects during its upgrade is not lost with one that disconnects later', async () => {
+  const readiness = async (name: string) =>
+    ((await admin.get(`/api/v1/nodes/${name}`)).body as unknown as Node).status?.conditions?.find(
+      ({ type }) => type === 'Ready',
+    )?.status;
+  const other = await joinCluster({ url: server.url, token: await token('agent'), name: 'n2' });
+  const second = running.use(new ScriptedAgent(`127.0.0.1:${own.ports[1]}`, 'n2', other));
+  second.hello();
+  second.keepAlive();
+  report({ task: { id: 'next', state: 'running', message: 'restarting' } });
+  await expect.poll(async () => JSON.stringify(await status())).toContain('restarting');
+  await expect.poll(() => readiness('n2')).toBe('True');
+  agent[Symbol.dispose]();
+  second[Symbol.dispose]();
+  await expect.poll(() => readiness('n2'), { timeout: 20_000 }).toBe('Unknown');
+  expect(await readiness('n1')).toBe('True');
 });
 
 test('a restore lowers the version of the directory, the store raises it again, and a higher one stops the server', async () => {
