@@ -36,7 +36,6 @@ export { poolCandidates } from './load-balancer/pool-candidates.ts';
 export { isBalanced, portGrantMessage } from './load-balancer/port-claims.ts';
 export { slotObstacle } from './maintenance/disruption-slots.ts';
 export { nodeMaintenanceController } from './maintenance/maintenance-controller.ts';
-export { upgradeGraceMs } from './node-grace.ts';
 export { controllerOf } from './ownership.ts';
 export { wasReadyWhenDisconnected } from './pod-disconnection.ts';
 export { clusterAddresses, nodeRanges } from './proxy/cluster-addresses.ts';

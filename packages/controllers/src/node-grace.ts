@@ -8,7 +8,7 @@ const flappingWindowMs = 600_000;
 /** Up to this many restarts of an agent or its machine within the window count as maintenance, not flapping. */
 const ordinaryRestarts = 3;
 /** The time that an agent has for its restart in an upgrade. Its pods get DNS responses for as long. */
-export const upgradeGraceMs = 30_000;
+const upgradeGraceMs = 30_000;
 
 /**
  * How long a node can be without a session before it is considered lost. The period doubles each time the node was

@@ -1,8 +1,7 @@
 import { finished } from 'node:stream/promises';
 import { imageRecordKey, imageUses, isSharedImage, type LoadedImage, resources } from '@berth/api';
-import { upgradeGraceMs } from '@berth/controllers';
-import { failureText, type World } from '@berth/world';
-import { type ReadImageBackup, UnreachableNodeError, withArchive } from '../images/agent-images.ts';
+import { failureText } from '@berth/world';
+import { type ReadImageBackup, withArchive } from '../images/agent-images.ts';
 import type { Manifest, MissingImage, SavedImage } from './backup-catalog.ts';
 import type { BackupContext } from './backup-context.ts';
 import { findTarget, type OpenedTarget } from './opened-target.ts';
@@ -11,8 +10,8 @@ import { findTarget, type OpenedTarget } from './opened-target.ts';
 const archiveFile = 'image.tar';
 /** A message names this many missing images, and counts the others. */
 const namedMax = 3;
-const failuresMax = 3;
-const reconnectMs = 1_000;
+/** An upgrade restarts one agent after another, and can interrupt the transfer from each of them. */
+const attemptsMax = 3;
 
 /** A name that the saved objects use, once for each of its records. */
 export interface UsedImage extends Omit<MissingImage, 'reason'> {
@@ -90,37 +89,19 @@ async function upload({ context, signal, target }: ImageWork, namespace: string,
   const { contentId } = saved.spec;
   const repository = target.volumes(namespace);
   await repository.untilWritable(() => undefined);
-  const prefix = await despiteRestarts(dependencies.world, signal, () => {
-    // The copies may have moved while the volumes were backed up.
-    const present = dependencies.cache.of(resources.loadedImages).get(imageRecordKey(saved.spec));
-    const image = present?.spec.contentId === contentId ? present : saved;
-    return withArchive(dependencies, image, signal, imageBackupReader(context), (archive) =>
+  // The copies may have moved while the volumes were backed up.
+  const present = dependencies.cache.of(resources.loadedImages).get(imageRecordKey(saved.spec));
+  const image = present?.spec.contentId === contentId ? present : saved;
+  const transfer = (attempt: number): Promise<string> =>
+    withArchive(dependencies, image, signal, imageBackupReader(context), (archive) =>
       repository.backupStream(archive, archiveFile, `image=${contentId}`),
+    ).catch((error: unknown) =>
+      attempt < attemptsMax && !signal.aborted ? transfer(attempt + 1) : Promise.reject(error),
     );
-  });
+  const prefix = await transfer(1);
   const found = (await repository.snapshots()).find(({ id }) => id.startsWith(prefix));
   if (found === undefined) throw new Error(`its snapshot ${prefix} is not in the target`);
   return found.id;
-}
-
-/** An upgrade restarts one agent after another, and can interrupt the transfer from each of them. */
-async function despiteRestarts<T>(
-  { clock, timers }: World,
-  signal: AbortSignal,
-  attempt: () => Promise<T>,
-): Promise<T> {
-  let endMs: number | undefined;
-  for (let failures = 0; ; ) {
-    try {
-      return await attempt();
-    } catch (error) {
-      signal.throwIfAborted();
-      const isAway = error instanceof UnreachableNodeError;
-      if (isAway) endMs ??= clock.monotonicMs() + upgradeGraceMs;
-      if (isAway && clock.monotonicMs() < (endMs ?? 0)) await timers.sleep(reconnectMs, signal);
-      else if (++failures === failuresMax) throw error;
-    }
-  }
 }
 
 export function imageBackupReader(context: BackupContext): ReadImageBackup {

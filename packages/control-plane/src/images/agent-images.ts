@@ -28,9 +28,6 @@ const bytesPerMsMin = 100;
 /** Further nodes are not asked in one attempt. */
 const sourcesMax = 3;
 
-/** A node that counts as ready had no session, for example because its agent was restarting. */
-export class UnreachableNodeError extends Error {}
-
 /** Reads the image from a node, or with `archive` stores it there. The node checks the namespace and the ID. */
 export async function transferImage(
   { outbound }: ImageAgents,
@@ -39,9 +36,7 @@ export async function transferImage(
   signal: AbortSignal,
   archive?: Readable,
 ): Promise<IncomingMessage> {
-  const connection = await outbound
-    .connectToTarget({ port: 0, route: { kind: 'node', nodeName, podUid: '' } }, signal)
-    .catch((cause: unknown) => Promise.reject(new UnreachableNodeError(messageOf(cause), { cause })));
+  const connection = await outbound.connectToTarget({ port: 0, route: { kind: 'node', nodeName, podUid: '' } }, signal);
   const query = new URLSearchParams({ uid, name, contentId, sizeBytes: String(sizeBytes) });
   const path = `/images/${recordNamespace(name)}/copy?${query}`;
   const response = exchange(connection, 'localhost', {
@@ -69,7 +64,6 @@ export async function withArchive<T>(
   const { backup } = image.copies ?? {};
   const limitMs = Math.min(2 ** 30, copyMsMin + (image.spec.sizeBytes ?? 0) / bytesPerMsMin);
   let failure = 'no ready node with an agent of 0.3.0 or later has it';
-  let wasUnreachable = false;
   for (const source of [...nodes().slice(0, sourcesMax), ...(backup ? [backup] : [])]) {
     const isNode = typeof source === 'string';
     const ended = new AbortController();
@@ -88,12 +82,11 @@ export async function withArchive<T>(
       return await use(archive, own);
     } catch (error) {
       signal.throwIfAborted();
-      wasUnreachable ||= error instanceof UnreachableNodeError;
       failure = `${messageOf(ended.signal.reason ?? error)} (from ${isNode ? source : 'the backup'})`;
     } finally {
       ended.abort();
       archive?.destroy();
     }
   }
-  throw wasUnreachable ? new UnreachableNodeError(failure) : new Error(failure);
+  throw new Error(failure);
 }
