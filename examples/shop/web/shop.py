@@ -13,6 +13,7 @@ from aiohttp import web
 
 # A connection to a machine that has lost power never closes, so every wait has a limit.
 TIMEOUT_SECONDS = 4
+CANCEL_SECONDS = 0.3
 CONNECTIONS = 5
 # About as many requests as the connections serve within the timeout. Further ones are refused at once.
 WAITING_MAX = {"primary": 100, "nearest": 1000}
@@ -42,10 +43,14 @@ class Database:
             async with self.connection() as connection:
                 try:
                     return [dict(row) for row in await connection.fetch(statement, *values, timeout=TIMEOUT_SECONDS)]
-                except DATABASE_ERRORS:
+                except DATABASE_ERRORS as error:
                     # The other connections lead to the same member, which may be lost or no longer the primary. A
                     # request that only waited too long must not close them: new ones would make the wait even longer.
                     await self.pool.expire_connections()
+                    if isinstance(error, asyncio.TimeoutError):
+                        # asyncpg cancels the statement, and would wait without a limit for the member to confirm that.
+                        await asyncio.sleep(CANCEL_SECONDS)
+                        connection.terminate()
                     raise
         except (asyncio.QueueFull, *DATABASE_ERRORS) as error:
             logging.warning("query failed: %r", error)
