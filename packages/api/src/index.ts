@@ -924,6 +924,7 @@ export type * from './networking/v1/network-policy.ts';
 export type * from './networking/v1/network-policy.ts';
 export type * from './networking/v1/service-cidr.ts';
 export type * from './node/v1/runtime-class.ts';
+export { runtimeScheduling } from './node/v1/runtime-class.ts';
 export { bodyMessages } from './openapi/body-messages.ts';
 export { type OpenApiDocument, openApiDocument } from './openapi/openapi-document.ts';
 export { applyJsonPatch } from './patch/json-patch.ts';

@@ -6,6 +6,7 @@ import {
   podClaims,
   resources,
   revisionTemplate,
+  runtimeScheduling,
   type StatefulSet,
   type Stored,
 } from '@berth/api';
@@ -50,9 +51,7 @@ function admitted(pod: TemplatePod, view: Objects): TemplatePod {
   const { runtimeClassName } = pod.spec;
   const scheduling = runtimeClassName ? view.of(resources.runtimeClasses).get(runtimeClassName)?.scheduling : undefined;
   if (scheduling === undefined) return pod;
-  const nodeSelector = { ...pod.spec.nodeSelector, ...scheduling.nodeSelector };
-  const tolerations = [...(pod.spec.tolerations ?? []), ...(scheduling.tolerations ?? [])];
-  return { ...pod, spec: { ...pod.spec, nodeSelector, tolerations } };
+  return { ...pod, spec: { ...pod.spec, ...runtimeScheduling(pod.spec, scheduling) } };
 }
 
 /** The pod that a workload has with one replica. */

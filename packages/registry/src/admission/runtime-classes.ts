@@ -1,12 +1,11 @@
 import {
   compareQuantities,
-  deepEqual,
   forbidden,
   type PodSpec,
   parseQuantity,
   type RuntimeClass,
   resources,
-  type Stored,
+  runtimeScheduling,
 } from '@berth/api';
 import { decodeStored } from '../contract/stored-object.ts';
 import { storageKey } from '../stored/resource-key.ts';
@@ -37,7 +36,7 @@ export const runtimeClasses: AdmissionStep = {
     draft['spec'] = {
       ...spec,
       ...(overhead?.podFixed === undefined ? {} : { overhead: overhead.podFixed }),
-      ...withScheduling(spec, scheduling),
+      ...runtimeScheduling(spec, scheduling),
     };
   },
 };
@@ -61,15 +60,4 @@ function selectorConflict(own: Amounts = {}, wanted: Amounts = {}): string | und
   if (found === undefined) return undefined;
   const [key, value] = found;
   return `conflict: runtimeClass.scheduling.nodeSelector[${key}] = ${value}; pod.spec.nodeSelector[${key}] = ${own[key]}`;
-}
-
-function withScheduling(
-  { nodeSelector, tolerations = [] }: PodSpec,
-  scheduling: NonNullable<Stored<RuntimeClass>['scheduling']>,
-): Pick<PodSpec, 'nodeSelector' | 'tolerations'> {
-  const added = (scheduling.tolerations ?? []).filter((one) => !tolerations.some((known) => deepEqual(known, one)));
-  return {
-    ...(scheduling.nodeSelector === undefined ? {} : { nodeSelector: { ...nodeSelector, ...scheduling.nodeSelector } }),
-    ...(added.length === 0 ? {} : { tolerations: [...tolerations, ...added] }),
-  };
 }

@@ -1,9 +1,11 @@
+import type { PodSpec } from '../../core/v1/pod-spec.ts';
 import { checkOverhead } from '../../core/v1/resource-validation.ts';
 import { type Toleration, toleration } from '../../core/v1/taint.ts';
 import { type ApiObject, apiObjectFields } from '../../kind/api-object.ts';
 import { allVerbs, type Kind, kind } from '../../kind/kind.ts';
 import { ageColumn, nameColumn, textColumn } from '../../kind/table-column.ts';
 import { checkLabels } from '../../meta/v1/object-meta-validation.ts';
+import { deepEqual } from '../../schema/deep-equal.ts';
 import { required } from '../../schema/field.ts';
 import { list, nested, quantityMap, text, textMap } from '../../schema/field-builder.ts';
 import { atomicList } from '../../schema/field-options.ts';
@@ -82,3 +84,15 @@ export const runtimeClass: Kind<RuntimeClass> = kind({
   ],
   selectableFields: {},
 });
+
+/** The fields of a pod that change when it gets the scheduling rules of its RuntimeClass. */
+export function runtimeScheduling(
+  { nodeSelector, tolerations = [] }: PodSpec,
+  scheduling: Scheduling,
+): Pick<PodSpec, 'nodeSelector' | 'tolerations'> {
+  const added = (scheduling.tolerations ?? []).filter((one) => !tolerations.some((known) => deepEqual(known, one)));
+  return {
+    ...(scheduling.nodeSelector === undefined ? {} : { nodeSelector: { ...nodeSelector, ...scheduling.nodeSelector } }),
+    ...(added.length === 0 ? {} : { tolerations: [...tolerations, ...added] }),
+  };
+}
