@@ -5,6 +5,7 @@ import { realWorld } from '@berth/world';
 import { afterAll, expect, test } from 'vitest';
 import { ApiClient } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
+import { followDrain } from '../src/commands/drain-progress.ts';
 import { cordonNode, uncordonNode } from '../src/commands/node-cordon.ts';
 import { type DrainFlags, drainNode } from '../src/commands/node-drain.ts';
 import { removeNode } from '../src/commands/node-removal.ts';
@@ -118,6 +119,24 @@ test('a drain names the snapshots that stay, and a removal needs a confirmation 
   await node();
   await removeNode(client, terminal, realWorld, 's', { drain: false, timeout: 60, yes: true });
   await expect(node()).rejects.toThrow('not found');
+});
+
+test('a drain that has moved a volume prints once what it still waits for', async () => {
+  const claims = [{ namespace: 'shop', name: 'db', state: 'Moved', message: 'the volume is on node b' }];
+  const waiting = { phase: 'Draining', claims, message: 'waiting for a copy' };
+  const statuses = [waiting, waiting, { phase: 'Drained', claims }];
+  const reporting: ApiClient = Object.assign(Object.create(client), {
+    withRetries: () => ({
+      json: async (request: { readonly path: string }) =>
+        request.path.startsWith(maintenancesPath)
+          ? { metadata: {}, spec: { action: 'Drain' }, status: statuses.shift() }
+          : client.json(request),
+    }),
+  });
+  const terminal = recordingTerminal();
+  const drain = { nodeName: 'm', pods: [], timeoutSeconds: 60, outcome: 'not drained' };
+  await followDrain({ client: reporting, terminal, world: realWorld }, drain);
+  expect(terminal.take().out).toEqual(['claim shop/db: the volume is on node b', 'waiting for a copy']);
 });
 
 test('a cordon during a maintenance outlasts it', async () => {

@@ -61,7 +61,7 @@ export async function followDrain(context: VolumeContext, drain: FollowedDrain):
     const denied = pods.find(({ state }) => state === 'Denied');
     if (denied !== undefined)
       await stop(new Error(`${nodeName} is cordoned but ${outcome}: ${titleOf(denied)}: ${denied.message}`));
-    const isCopying = phase === 'Draining' && pods.length + claims.length === 0;
+    const isCopying = phase === 'Draining' && pods.length === 0 && claims.every(({ state }) => state === 'Moved');
     if (isCopying && message !== undefined && message !== shown) terminal.line(message);
     shown = isCopying ? message : undefined;
     if (world.clock.monotonicMs() <= endMs) continue;
