@@ -128,8 +128,8 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'podRows: features[feature].podField !== undefined -> true': 'Saves time: a row without a field matches no pod.',
   },
   'controllers/src/feature-uses.ts': {
-    'servicesAtEarlierPorts: service.metadata.annotations?.[targetPortsAnnotation] !== undefined -> true':
-      'Saves time: without the annotation, both ports are equal.',
+    'servicesAtEarlierPorts: (service.metadata.annotations?.[targetPortsAnnotation] ?? service.meta -> true':
+      'Saves time: without the annotations, both ports are equal.',
   },
   'controllers/src/pod-garbage-collector.ts': {
     'beyondThreshold: excess <= 0 -> <': 'An excess of zero selects no pod.',

@@ -107,7 +107,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
           except: ['need', 'cause'],
         },
       },
-      tests: ['controllers/test/guards/standby-refresh.test.ts'],
+      tests: ['controllers/test/guards/standby-refresh.test.ts', 'controllers/test/drained-standby.test.ts'],
     },
     {
       name: 'directory records',
@@ -257,9 +257,10 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       name: 'moves',
       code: {
         'controllers/src/volume-copy/move-steps.ts': {
-          only: ['moveStep', 'lockedStep', 'commitWrites', 'runningUsers', 'unreachableNode'],
+          only: ['moveStep', 'lockedStep', 'commitWrites', 'unreachableNode'],
           except: ['verifying'],
         },
+        'controllers/src/volume-copy/claimed-volume.ts': { only: ['runningUsers'] },
       },
       tests: ['controllers/test/guards/volume-move.test.ts', 'controllers/test/volume-copy-guards.test.ts'],
     },
@@ -275,6 +276,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: [
         'controllers/test/guards/drain.test.ts',
         'controllers/test/drain-moves.test.ts',
+        'controllers/test/drained-standby.test.ts',
         'controllers/test/public-addresses.test.ts',
       ],
     },

@@ -29,9 +29,9 @@ class DrainedDatabase extends CopyingCluster {
     if (!isWaiting || this.of(resources.nodes).get(this.nodeOf())?.spec?.unschedulable !== true) super.runPod();
   }
 
-  beginDrain(): void {
-    const spec = { nodeName: 'a1', requester: 'User', action: 'Drain' };
-    this.create(resources.nodeMaintenances.resource, { metadata: { name: 'drain' }, spec });
+  beginDrain(nodeName = 'a1', name = 'drain'): void {
+    const spec = { nodeName, requester: 'User', action: 'Drain' };
+    this.create(resources.nodeMaintenances.resource, { metadata: { name }, spec });
   }
 
   /** Returns early when the node is drained. */
@@ -102,4 +102,46 @@ test('a drain does not wait for the copy of a node that is not ready', () => {
   cluster.beginDrain();
   cluster.pass(3);
   expect(cluster.status?.phase).toBe('Drained');
+});
+
+test('a drain does not wait for the copy of a volume on another drained node', () => {
+  const cluster = new DrainedDatabase(automatic);
+  cluster.switchOff('b1');
+  cluster.beginDrain('a1', 'earlier');
+  cluster.pass(5);
+  cluster.beginDrain('a2');
+  cluster.pass(5);
+  const earlier = cluster.of(resources.nodeMaintenances).get('earlier')?.status;
+  expect([earlier?.phase, cluster.status?.phase]).toEqual(['Draining', 'Drained']);
+});
+
+test('a drain does not wait for an agent of 0.2.0', () => {
+  const cluster = new DrainedDatabase(automatic);
+  const annotations = { 'berth.dev/version': '0.2.0' };
+  cluster.edit('nodes', 'a1', ({ metadata }) => ({ metadata: { ...metadata, annotations } }));
+  cluster.switchOff('b1');
+  cluster.beginDrain();
+  cluster.pass(20);
+  expect(cluster.status?.phase).toBe('Drained');
+});
+
+test('a drain suggests no remedy while the last copy runs', () => {
+  const cluster = new DrainedDatabase(automatic);
+  cluster.beginDrain();
+  const messages = Array.from({ length: 10 }, () => {
+    cluster.pass(1);
+    return cluster.status?.message;
+  });
+  expect(messages).toContain('claim default/data: waiting for its standby copy to get the last writes');
+});
+
+test('a drain reports a terminating pod before it reports the copy', () => {
+  const cluster = new DrainedDatabase(automatic);
+  const metadata = { name: 'slow', namespace: 'default', finalizers: ['example.com/slow'] };
+  cluster.create('pods', { metadata, spec: { nodeName: 'a1', containers: [{ name: 'a', image: 'a:1' }] } });
+  cluster.delete('pods', 'default/slow');
+  cluster.switchOff('b1');
+  cluster.beginDrain();
+  cluster.pass(5);
+  expect(cluster.status?.message).toBe('1 pod is still terminating');
 });

@@ -3,10 +3,8 @@ import { findCondition } from '../conditions.ts';
 import type { Now, View, Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { controllerOf, isDeleting } from '../ownership.ts';
-import { claimedVolume, isReady, keepsRecords, usersOf } from '../volume-copy/claimed-volume.ts';
+import { claimedVolume, usersOf } from '../volume-copy/claimed-volume.ts';
 import { planStop } from '../volume-copy/pod-stopping.ts';
-import { standbyGroupOf } from '../volume-copy/standby-group.ts';
-import { lacksLastWrites, refreshObstacle } from '../volume-copy/standby-refresh.ts';
 import { isItemOf } from './drain-evictions.ts';
 import type { Maintenance } from './maintenance-state.ts';
 
@@ -62,23 +60,4 @@ export function moves(maintenance: Maintenance, view: View, now: Now): Moves {
   const object = { ...claim, metadata: { ...claim.metadata, annotations } };
   const writes = [{ kind: 'update', resource: persistentVolumeClaims.resource, object }] as const;
   return { kind: 'moving', claims, message, writes };
-}
-
-/**
- * The standby copy for which a drain waits. A drained node is about to be switched off, and an automatic failover to an
- * older copy would then lose writes without any failure.
- */
-export function awaitedStandby(nodeName: string, view: View): string | undefined {
-  if (!isReady(nodeName, view) || !keepsRecords(nodeName, view)) return undefined;
-  for (const claim of view.of(persistentVolumeClaims).list()) {
-    const own = claimedVolume(claim, view);
-    if (own?.location.nodeName !== nodeName || own.copies.standby?.fence === undefined) continue;
-    const group = standbyGroupOf(own, view);
-    if (!lacksLastWrites(group, view)) continue;
-    const problem = refreshObstacle(group.members, view) ?? own.copies.standby.lastError;
-    const remedy =
-      problem === undefined ? '' : `: ${problem}. To continue without them, remove berth.dev/failover-after`;
-    return `claim ${objectKey(claim)}: waiting for its standby copy to get the last writes${remedy}`;
-  }
-  return undefined;
 }

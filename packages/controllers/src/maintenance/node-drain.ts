@@ -12,10 +12,14 @@ import {
   snapshotsOn,
 } from '@berth/api';
 import type { Now, Plan, View, Write, WriteRejection } from '../controller.ts';
+import { objectKey } from '../object-key.ts';
 import { controllerOf } from '../ownership.ts';
 import { isWithdrawn } from '../public-zone.ts';
+import { claimedVolume, isReady, keepsRecords } from '../volume-copy/claimed-volume.ts';
+import { standbyGroupOf } from '../volume-copy/standby-group.ts';
+import { lacksLastWrites, refreshObstacle } from '../volume-copy/standby-refresh.ts';
 import { evictions, isItemOf } from './drain-evictions.ts';
-import { awaitedStandby, moves } from './drain-moves.ts';
+import { moves } from './drain-moves.ts';
 import { isAdmitted, type Maintenance, type Progress, progressWrites } from './maintenance-state.ts';
 
 /** Claims and volumes are polled, and rejected evictions become due again. */
@@ -49,8 +53,9 @@ export function drainPlan(maintenance: Maintenance, view: View, now: Now): Plan 
     .of(resources.loadedImages)
     .list()
     .flatMap((each) => awaitedCopy(each, view.of(resources.nodes).list(), nodeName) ?? []);
-  const copy = image ?? (pods.length === 0 ? awaitedStandby(nodeName, view) : undefined);
-  if (moved.kind === 'done' && pods.length === 0 && copy === undefined) {
+  const isEmpty = moved.kind === 'done' && pods.length === 0;
+  const copy = image ?? (isEmpty ? awaitedStandby(nodeName, view) : undefined);
+  if (isEmpty && copy === undefined) {
     // The clock of an earlier leader may have been ahead.
     const isCached =
       Math.abs(now.wallMs - (parseTime(drainingSince(node) ?? '') ?? Number.NEGATIVE_INFINITY)) < dnsExpiryMs &&
@@ -63,6 +68,25 @@ export function drainPlan(maintenance: Maintenance, view: View, now: Now): Plan 
   // A move is requested before the status says so. Otherwise an interruption would look like its cancellation.
   const status = progressWrites(maintenance, { phase: 'Draining', message, pods, claims }, now);
   return { writes: [...writes, ...status, ...evicted.writes], requeueAfterMs: recheckMs };
+}
+
+/**
+ * The standby copy for which a drain waits. A drained node is about to be switched off, and an automatic failover to an
+ * older copy would then lose writes without any failure.
+ */
+function awaitedStandby(nodeName: string, view: View): string | undefined {
+  if (!isReady(nodeName, view) || !keepsRecords(nodeName, view)) return undefined;
+  for (const claim of view.of(resources.persistentVolumeClaims).list()) {
+    const own = claimedVolume(claim, view);
+    if (own?.location.nodeName !== nodeName || own.copies.standby?.fence === undefined) continue;
+    const group = standbyGroupOf(own, view);
+    if (!lacksLastWrites(group, view)) continue;
+    const problem = refreshObstacle(group.members, view) ?? own.copies.standby.lastError;
+    const remedy =
+      problem === undefined ? '' : `: ${problem}. To continue without them, remove berth.dev/failover-after`;
+    return `claim ${objectKey(claim)}: waiting for its standby copy to get the last writes${remedy}`;
+  }
+  return undefined;
 }
 
 function stayingSnapshots(nodeName: string, view: View): Pick<Progress, 'message' | 'snapshots'> {

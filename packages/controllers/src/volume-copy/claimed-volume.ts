@@ -74,6 +74,13 @@ export function usersOf(members: readonly ClaimedVolume[], view: View): readonly
   return [...users].filter((pod) => !isFinished(pod) && pod.metadata.deletionGracePeriodSeconds !== 0);
 }
 
+/** The users on the volumes' node. The others wait for a node, and cannot write. */
+export function runningUsers(members: readonly ClaimedVolume[], view: View): readonly Stored<Pod>[] {
+  return usersOf(members, view).filter(({ spec }) =>
+    members.some(({ location }) => location.nodeName === spec.nodeName),
+  );
+}
+
 /** The pods that the workloads of the claims can create. The claims are in one namespace. */
 export function laterUsersOf(members: readonly ClaimedVolume[], view: View): readonly TemplatePod[] {
   const names = members.map(({ claim }) => claim.metadata.name);

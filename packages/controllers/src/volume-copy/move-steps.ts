@@ -16,8 +16,8 @@ import {
   isReady,
   newAttempt,
   relocated,
+  runningUsers,
   sourceObstacle,
-  usersOf,
 } from './claimed-volume.ts';
 import { placementObstacle } from './copy-placement.ts';
 import { planStop } from './pod-stopping.ts';
@@ -136,12 +136,6 @@ export function commitWrites(members: readonly MovingVolume[], view: View, now: 
 export function afterMove({ check: _check, fence: _fence, ...standby }: VolumeStandby): VolumeStandby {
   const { attempt } = refreshTarget(standby);
   return attempt !== undefined && hasSucceeded(attempt) ? standby : withRefreshAttempt(standby, undefined);
-}
-
-function runningUsers(members: readonly MovingVolume[], view: View): ReturnType<typeof usersOf> {
-  return usersOf(members, view).filter(({ spec }) =>
-    members.some(({ location }) => location.nodeName === spec.nodeName),
-  );
 }
 
 function unreachableNode(members: readonly MovingVolume[], targetName: string, view: View): string | undefined {

@@ -19,9 +19,9 @@ import {
   isReady,
   newAttempt,
   newDirectory,
+  runningUsers,
   sourceObstacle,
   uniqueSuffix,
-  usersOf,
 } from './claimed-volume.ts';
 import {
   hasLostCopy,
@@ -191,7 +191,7 @@ export function refreshObstacle(members: readonly StandbyMember[], view: View): 
 function stoppingDrain({ nodeName, volumes }: StandbyGroup, view: View): string | undefined {
   const node = view.of(resources.nodes).get(nodeName);
   const since = node && drainingSince(node);
-  return since && usersOf(volumes, view).every(({ spec }) => spec.nodeName !== nodeName) ? since : undefined;
+  return since && runningUsers(volumes, view).length === 0 ? since : undefined;
 }
 
 /** Whether a drain has stopped the group's pods, and the complete copies may be older than their last writes. */
