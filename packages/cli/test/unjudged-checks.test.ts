@@ -41,6 +41,10 @@ test('a plan claims neither recovery nor survival for what it has not judged', (
     const result: PlanResult = { source, plannedBy: '', runs: [only], verdict: 'passed' };
     return planLines(styles, result, 'test').join('\n');
   };
-  expect(textOf(run)).toMatch(/statefulset\/b\/db .* not judged\n.*No check failed\. Checked: quorum\.$/s);
+  expect(textOf(run)).toMatch(
+    /statefulset\/b\/db .* not judged\n.*No check failed\. Checked: quorum\. Not judged: workloads\.$/s,
+  );
+  const partly = { ...run, checks: [quorum, { ...quorum, kind: 'scheduled' }] } as const;
+  expect(textOf(partly)).toMatch(/Checked: quorum\. Not judged: workloads\.$/);
   expect(textOf({ ...run, zone: 'dc-1' })).toMatch(/dc-1 +not judged +not fully judged\n.*No check failed/s);
 });

@@ -50,9 +50,11 @@ const checkedThings: Readonly<Record<Check['kind'], string>> = {
   zonesSurvivable: 'zones',
 };
 
-/** The last sentence of a plan that has passed. It names only the checks that have run. */
+/** The last sentence of a plan that has passed. It names the checks that have run, and those that could not. */
 export function passedText(runs: readonly PlanRun[]): string {
-  const things = [...new Set(runs.flatMap(({ checks }) => checks.map(({ kind }) => checkedThings[kind])))];
+  const thingsOf = (checks: readonly Check[]) => [...new Set(checks.map(({ kind }) => checkedThings[kind]))];
+  const unjudged = thingsOf(runs.flatMap(({ unjudgedChecks = [] }) => unjudgedChecks));
+  const checked = thingsOf(runs.flatMap(({ checks }) => checks)).filter((thing) => !unjudged.includes(thing));
   const most = (count: (run: PlanRun) => number): number => Math.max(0, ...runs.map(count));
   const warnings = most(({ findings }) => findings.filter(({ severity }) => severity === 'warning').length);
   const accepted = most((run) => run.accepted?.length ?? 0);
@@ -60,6 +62,8 @@ export function passedText(runs: readonly PlanRun[]): string {
     ...(warnings === 0 ? [] : [counted(warnings, 'warning')]),
     ...(accepted === 0 ? [] : [counted(accepted, 'accepted finding')]),
   ];
-  const scope = things.length === 0 ? '' : ` Checked: ${things.join(', ')}.`;
+  const listed = (title: string, things: readonly string[]): string =>
+    things.length === 0 ? '' : ` ${title}: ${things.join(', ')}.`;
+  const scope = listed('Checked', checked) + listed('Not judged', unjudged);
   return `No check failed${further.length === 0 ? '' : `, with ${further.join(' and ')}`}.${scope}`;
 }

@@ -44,12 +44,13 @@ function Summary({ plan }: { readonly plan: Plan }): ReactElement | string {
   const { runs, verdict } = plan.result;
   const count = (wanted: Finding['severity']): number =>
     runs.flatMap(({ findings }) => findings).filter(({ severity }) => severity === wanted).length;
+  const passed = runs.some(({ unjudgedChecks }) => unjudgedChecks?.length) ? 'unknown' : 'good';
   const [health, text]: readonly [Health, string] =
     verdict === 'failed'
       ? ['bad', `${counted(count('failure'), 'check')} failed.`]
       : verdict === 'notSettled'
         ? ['waiting', `The cluster did not settle within ${durationText(runs[0]?.durationMs ?? 0)}.`]
-        : [count('warning') > 0 ? 'waiting' : 'good', passedText(runs)];
+        : [count('warning') > 0 ? 'waiting' : passed, passedText(runs)];
   return (
     <>
       <Mark health={health} /> <strong>{text}</strong>
