@@ -167,6 +167,7 @@ export const equivalentMutants: Readonly<Record<string, Readonly<Record<string, 
     'hasDirectory: node === undefined -> false': 'Narrows the type: a removed node is not ready.',
   },
   'controllers/src/volume-copy/standby-refresh.ts': {
+    'promotion: attempt.afterDrain -> true': 'An undefined field is not stored.',
     'resultWrites: id === undefined -> false': 'A copy without a refresh is not promoted.',
     'consistencyOf: changed.inconsistency -> true': 'An undefined field is not stored.',
     'promotion: attempt?.refresh === undefined -> false': 'Narrows the type: both callers have found the refresh.',

@@ -103,7 +103,15 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       name: 'standby refreshes',
       code: {
         'controllers/src/volume-copy/standby-refresh.ts': {
-          only: ['attemptsOf', 'resultWrites', 'hasGoodCopy', 'consistencyOf', 'promotion'],
+          only: [
+            'attemptsOf',
+            'resultWrites',
+            'hasGoodCopy',
+            'consistencyOf',
+            'promotion',
+            'stoppingDrain',
+            'drainEndWrites',
+          ],
           except: ['need', 'cause'],
         },
       },
@@ -271,6 +279,7 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       code: {
         'controllers/src/maintenance/node-drain.ts': { except: ['stayingSnapshots', 'summaryOf'] },
         'controllers/src/maintenance/drain-evictions.ts': {},
+        'controllers/src/maintenance/node-cordon.ts': { only: ['isCordonRecorded'] },
         'controllers/src/maintenance/drain-moves.ts': { except: ['isWaiting', 'why'] },
       },
       tests: [

@@ -9,6 +9,7 @@ const automatic = { 'standby-interval': '1h', 'failover-after': '30s' };
 
 /** Adds drains of the database's node to the model of standby copies. */
 class DrainedDatabase extends CopyingCluster {
+  toleratesCordon = false;
   readonly #maintenance = new Loops(this, [nodeMaintenanceController]);
 
   constructor(annotations: Readonly<Record<string, string>>, claims: readonly string[] = ['data']) {
@@ -26,12 +27,39 @@ class DrainedDatabase extends CopyingCluster {
 
   override runPod(): void {
     const isWaiting = this.of(resources.pods).get('default/db')?.spec.nodeName === undefined;
-    if (!isWaiting || this.of(resources.nodes).get(this.nodeOf())?.spec?.unschedulable !== true) super.runPod();
+    if (!isWaiting || this.toleratesCordon || this.of(resources.nodes).get(this.nodeOf())?.spec?.unschedulable !== true)
+      super.runPod();
   }
 
   beginDrain(nodeName = 'a1', name = 'drain'): void {
     const spec = { nodeName, requester: 'User', action: 'Drain' };
     this.create(resources.nodeMaintenances.resource, { metadata: { name }, spec });
+  }
+
+  /** Changes the action as the command does, and reconciles the key at `first` before the others. */
+  setAction(action: 'Cordon' | 'Drain', first = 0): void {
+    this.edit(resources.nodeMaintenances.resource, 'drain', ({ spec }) => ({ spec: { ...spec, action } }));
+    this.#maintenance.step(first);
+    this.#maintenance.settle();
+  }
+
+  setCordon(unschedulable: boolean): void {
+    this.edit('nodes', 'a1', ({ spec }) => ({ spec: { ...spec, unschedulable } }));
+  }
+
+  /** Like `kubectl drain`, which creates no maintenance. */
+  drainDirectly(): void {
+    this.setCordon(true);
+    this.delete('pods', 'default/db');
+    this.run(10);
+  }
+
+  expectFailoverWithoutLoss(): void {
+    const written = this.contents();
+    this.podSpec = undefined;
+    this.switchOff('a1');
+    this.run(40);
+    expect([this.nodeOf(), this.contents()]).toEqual(['b1', written]);
   }
 
   /** Returns early when the node is drained. */
@@ -52,12 +80,18 @@ test('a node that is switched off directly after its drain loses no write in the
     pause: fc.constantFrom({}, { 'standby-pause': '5s' }),
     startSeconds: fc.nat(10),
     failingSeconds: fc.nat(8),
-    wasDrained: fc.boolean(),
+    earlier: fc.constantFrom('none', 'drain', 'kubectl'),
+    repeats: fc.array(fc.nat(2), { maxLength: 2 }),
   });
   fc.assert(
-    fc.property(cases, ({ claims, failingSeconds, interval, pause, startSeconds, wasDrained }) => {
+    fc.property(cases, ({ claims, earlier, failingSeconds, interval, pause, repeats, startSeconds }) => {
       const cluster = new DrainedDatabase({ ...automatic, ...pause, 'standby-interval': interval }, claims);
-      if (wasDrained) {
+      if (earlier === 'kubectl') {
+        cluster.drainDirectly();
+        cluster.setCordon(false);
+        cluster.run(2);
+      }
+      if (earlier === 'drain') {
         cluster.beginDrain();
         cluster.pass(20);
         cluster.delete(resources.nodeMaintenances.resource, 'drain');
@@ -67,17 +101,48 @@ test('a node that is switched off directly after its drain loses no write in the
       cluster.beginDrain();
       cluster.failing = 'standby';
       cluster.pass(failingSeconds);
+      for (const first of repeats) {
+        cluster.setAction('Cordon');
+        cluster.setAction('Drain', first);
+      }
       cluster.failing = undefined;
       cluster.pass(90);
       expect(cluster.status?.phase).toBe('Drained');
-      const written = cluster.contents();
-      cluster.podSpec = undefined;
-      cluster.switchOff('a1');
-      cluster.run(40);
-      expect([cluster.nodeOf(), cluster.contents()]).toEqual(['b1', written]);
+      cluster.expectFailoverWithoutLoss();
     }),
-    { numRuns: 30 },
+    { numRuns: 60 },
   );
+});
+
+test.each([1, 2])('the standby copy gets the last writes after drain %i of kubectl', (count) => {
+  const cluster = new DrainedDatabase(automatic, ['data', 'wal']);
+  for (let round = 0; round < count; round++) {
+    cluster.setCordon(false);
+    cluster.run(5);
+    cluster.drainDirectly();
+  }
+  cluster.expectFailoverWithoutLoss();
+});
+
+test('a drain makes another copy after a pod has used the volume in spite of the cordon', () => {
+  const cluster = new DrainedDatabase(automatic);
+  cluster.beginDrain('a1', 'earlier');
+  cluster.pass(20);
+  cluster.toleratesCordon = true;
+  cluster.run(5);
+  cluster.toleratesCordon = false;
+  cluster.beginDrain();
+  cluster.pass(20);
+  cluster.expectFailoverWithoutLoss();
+});
+
+test('a pod that stops on a schedulable node causes no early refresh', () => {
+  const cluster = new DrainedDatabase(automatic);
+  const before = cluster.volume();
+  cluster.podSpec = undefined;
+  cluster.delete('pods', 'default/db');
+  cluster.run(10);
+  expect(cluster.volume()).toEqual(before);
 });
 
 test('a drain says why the standby copy cannot get the last writes, and ends without the automatic failover', () => {

@@ -55,7 +55,9 @@ export async function runDrain(
     await startDrain(context.client, drain.nodeName, options);
   } catch (error) {
     if (!(error instanceof MaintenanceUnavailable)) throw error;
-    context.terminal.error(`Warning: this drain ends if you interrupt the command, because ${error.obstacle}`);
+    context.terminal.error(
+      `Warning: this drain does not wait for standby copies, and ends if you interrupt the command, because ${error.obstacle}`,
+    );
     await drainDirectly(context, drain, options);
     return undefined;
   }

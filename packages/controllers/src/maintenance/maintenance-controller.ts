@@ -2,7 +2,7 @@ import { cordonHoldersOf, type Node, type Pod, resources, type Stored, userCordo
 import type { AnyObject, Controller, ReconcileKey, View } from '../controller.ts';
 import { slotPlan } from './disruption-slots.ts';
 import { type Maintenance, maintenancesOf } from './maintenance-state.ts';
-import { cordonPlan, needsCordon } from './node-cordon.ts';
+import { cordonPlan, isCordonRecorded, needsCordon } from './node-cordon.ts';
 import { drainPlan, rejectionWrites } from './node-drain.ts';
 
 const { drills, nodeMaintenances, nodes, podDisruptionBudgets, pods } = resources;
@@ -57,9 +57,10 @@ function heldCordonKeys(node: AnyObject): readonly ReconcileKey[] {
 
 /** The maintenances that cannot continue without the writes of this key. */
 function affectedBy(key: ReconcileKey, view: View): readonly Maintenance[] {
-  const lacksCordon = ({ metadata, spec }: Maintenance): boolean => {
+  const lacksCordon = (maintenance: Maintenance): boolean => {
+    const { spec } = maintenance;
     const node = view.of(nodes).get(spec.nodeName);
-    return key === `cordon/${spec.nodeName}` && node !== undefined && !cordonHoldersOf(node).includes(metadata.uid);
+    return key === `cordon/${spec.nodeName}` && node !== undefined && !isCordonRecorded(maintenance, node);
   };
   return view
     .of(nodeMaintenances)

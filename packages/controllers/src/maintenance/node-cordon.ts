@@ -3,7 +3,9 @@ import {
   drainingSince,
   drainingSinceAnnotation,
   formatTime,
+  type Node,
   resources,
+  type Stored,
   sameValue,
   userCordonHolder,
   withCordonHolders,
@@ -15,6 +17,11 @@ const { nodes } = resources;
 
 export function needsCordon(maintenance: Maintenance): boolean {
   return isAdmitted(maintenance) && maintenance.spec.action !== 'Reserve';
+}
+
+/** Whether the node shows the maintenance's present action. Other controllers learn of a drain only from the node. */
+export function isCordonRecorded({ metadata, spec }: Maintenance, node: Stored<Node>): boolean {
+  return cordonHoldersOf(node).includes(metadata.uid) && (spec.action !== 'Drain' || drainingSince(node) !== undefined);
 }
 
 /** Keeps the node cordoned for as long as a maintenance or a user holds its cordon. */

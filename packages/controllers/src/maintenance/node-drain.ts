@@ -1,6 +1,5 @@
 import {
   awaitedCopy,
-  cordonHoldersOf,
   currentMaintenanceStatus,
   type DrainItem,
   drainingSince,
@@ -21,6 +20,7 @@ import { lacksLastWrites, refreshObstacle } from '../volume-copy/standby-refresh
 import { evictions, isItemOf } from './drain-evictions.ts';
 import { moves } from './drain-moves.ts';
 import { isAdmitted, type Maintenance, type Progress, progressWrites } from './maintenance-state.ts';
+import { isCordonRecorded } from './node-cordon.ts';
 
 /** Claims and volumes are polled, and rejected evictions become due again. */
 const recheckMs = 1_000;
@@ -40,8 +40,7 @@ export function drainPlan(maintenance: Maintenance, view: View, now: Now): Plan 
   if (!isAdmitted(maintenance) || phase === 'Drained' || phase === 'Failed') return { writes: [] };
   const report = (progress: Progress): Plan => ({ writes: progressWrites(maintenance, progress, now) });
   if (action === 'Reserve') return report({ phase: 'Reserved' });
-  if (node?.spec.unschedulable !== true || !cordonHoldersOf(node).includes(maintenance.metadata.uid))
-    return { writes: [] };
+  if (node?.spec.unschedulable !== true || !isCordonRecorded(maintenance, node)) return { writes: [] };
   if (action === 'Cordon') return report({ phase: 'Cordoned' });
   const moved = moves(maintenance, view, now);
   const { claims } = moved;

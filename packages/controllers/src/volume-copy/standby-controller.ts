@@ -37,7 +37,14 @@ import {
   standbyWrites,
 } from './standby-group.ts';
 import { discarding, placementWrites } from './standby-placement.ts';
-import { inventoryWrites, pauseSecondsOf, refreshInMs, refreshWrites, resultWrites } from './standby-refresh.ts';
+import {
+  drainEndWrites,
+  inventoryWrites,
+  pauseSecondsOf,
+  refreshInMs,
+  refreshWrites,
+  resultWrites,
+} from './standby-refresh.ts';
 import { checkWrites } from './volume-checks.ts';
 
 const { persistentVolumeClaims, persistentVolumes } = resources;
@@ -123,6 +130,7 @@ function groupWrites(group: StandbyGroup, view: View, now: Now): readonly Write[
   return firstOf(
     () => inventoryWrites(group, now),
     () => resultWrites(group, now),
+    () => drainEndWrites(group, view),
     () => placementWrites(group, view, now),
     () => standbyWrites(group.members, (member) => withSettings(member, group, view, now)),
     () => (failoverDecision(group, view, now).kind === 'start' ? failoverStart(group, view, now) : []),

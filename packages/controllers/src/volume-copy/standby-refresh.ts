@@ -187,11 +187,24 @@ export function refreshObstacle(members: readonly StandbyMember[], view: View): 
   return undefined;
 }
 
-/** The start time of the drain of the group's node, once no pod uses the volumes there. */
+/** Identifies the drain of the group's node, once no pod uses the volumes there. `kubectl drain` leaves only a cordon. */
 function stoppingDrain({ nodeName, volumes }: StandbyGroup, view: View): string | undefined {
   const node = view.of(resources.nodes).get(nodeName);
-  const since = node && drainingSince(node);
-  return since && runningUsers(volumes, view).length === 0 ? since : undefined;
+  if (node?.spec?.unschedulable !== true || runningUsers(volumes, view).length > 0) return undefined;
+  return drainingSince(node) ?? 'cordon';
+}
+
+/** As soon as a pod can write again, no earlier copy counts as having the last writes. */
+export function drainEndWrites(group: StandbyGroup, view: View): readonly Write[] {
+  if (stoppingDrain(group, view) !== undefined) return [];
+  const unmarked = <T extends { readonly afterDrain?: string }>({ afterDrain: _, ...copy }: T) => copy;
+  return standbyWrites(group.members, ({ standby }) => {
+    const [{ attempt }, { complete }] = [refreshTarget(standby), standby];
+    return {
+      ...withRefreshAttempt(standby, attempt && unmarked(attempt)),
+      ...(complete && { complete: unmarked(complete) }),
+    };
+  });
 }
 
 /** Whether a drain has stopped the group's pods, and the complete copies may be older than their last writes. */

@@ -1,4 +1,4 @@
-import { cordonHoldersAnnotation, moveFromAnnotation, resources } from '@berth/api';
+import { cordonHoldersAnnotation, drainingSinceAnnotation, moveFromAnnotation, resources } from '@berth/api';
 import { describe, expect, test } from 'vitest';
 import { readyStatus } from '../../../../test/support/controllers/fixtures.ts';
 import type { Write } from '../../src/controller.ts';
@@ -8,6 +8,7 @@ import { deleted, GivenCluster, type GivenVolume, ownedBy, type Parts, unowned }
 interface Given extends Parts {
   readonly drain?: object;
   readonly cordonHolder?: string;
+  readonly since?: string;
   readonly unschedulable?: boolean;
   readonly pods?: Readonly<Record<string, Parts>>;
   readonly volumes?: Readonly<Record<string, GivenVolume>>;
@@ -18,13 +19,14 @@ function draining({
   cordonHolder = 'm',
   drain,
   pods = { web: {} },
+  since = '2020-01-01T00:00:00Z',
   spec,
   status,
   unschedulable = true,
   volumes = {},
 }: Given) {
   const cluster = new GivenCluster();
-  const annotations = { [cordonHoldersAnnotation]: cordonHolder };
+  const annotations = { [cordonHoldersAnnotation]: cordonHolder, ...(since && { [drainingSinceAnnotation]: since }) };
   cluster.edit('nodes', 'a', ({ metadata }) => ({ metadata: { ...metadata, annotations }, spec: { unschedulable } }));
   for (const [name, pod] of Object.entries(pods)) cluster.addPod(name, pod);
   for (const [name, volume] of Object.entries(volumes)) cluster.addVolume(name, volume);
@@ -52,6 +54,8 @@ test.each<[string, Given, string | undefined]>([
   ['is not admitted', { status: { conditions: [] } }, undefined],
   ['has finished', { status: { phase: 'Drained' } }, 'Drained'],
   ['has failed', { status: { phase: 'Failed' } }, 'Failed'],
+  ['is not yet recorded on its node', { since: '' }, undefined],
+  ['has been stopped', { since: '', spec: { action: 'Cordon' } }, 'Cordoned'],
   ['has a schedulable node', { unschedulable: false }, undefined],
   ['does not hold the cordon', { cordonHolder: 'other' }, undefined],
   ['only reserves the node', { spec: { action: 'Reserve' } }, 'Reserved'],

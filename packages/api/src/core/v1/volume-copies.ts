@@ -30,7 +30,7 @@ export interface CopyAttempt {
   readonly refresh?: GroupRefresh;
   /** It began before a restore replaced the volume's data. */
   readonly predatesRestore?: boolean;
-  /** It began after the drain with this start time had stopped the volume's pods. */
+  /** It began after the drain with this start time had stopped the volume's pods. A drain by kubectl is `cordon`. */
   readonly afterDrain?: string;
 }
 
