@@ -1,4 +1,4 @@
-import { formatTime, resources } from '@berth/api';
+import { formatTime, type Kind, resources } from '@berth/api';
 import { expect, test } from 'vitest';
 import { plan, stateOf } from '../../../test/support/rehearsal/forked-state.ts';
 import { forkStateOf } from '../src/forks.ts';
@@ -66,6 +66,38 @@ test('an eviction that a policy denies is reported and repeated, and does not de
   await cluster.delete(resources.validatingAdmissionPolicyBindings, 'deny');
   expect(cluster.progress).toEqual({ a: 'Drained' });
 });
+
+test.each([
+  ['Deployment', resources.deployments, 0],
+  ['StatefulSet', resources.statefulSets, 0],
+  ['DaemonSet', resources.daemonSets, 1],
+  ['Job', resources.jobs, 1],
+] as const)(
+  'of the pods that tolerate every taint, a drained node takes only those of DaemonSets and Jobs: %s',
+  async (kind, resource, count) => {
+    const cluster = await open();
+    const labels = { app: 'tolerant' };
+    const spec = {
+      containers: barePod.spec.containers,
+      tolerations: [{ operator: 'Exists' }],
+      nodeSelector: { 'kubernetes.io/hostname': 'node-1' },
+      restartPolicy: kind === 'Job' ? 'Never' : 'Always',
+    };
+    const tolerant = () => cluster.podsOn('node-1').filter((name) => name.startsWith('tolerant'));
+    await cluster.setCordon('node-1', true);
+    await cluster.maintain('a', 'node-1');
+    const selector = kind === 'Job' ? undefined : { matchLabels: labels };
+    await cluster.create(resource as Kind, 'tolerant', {
+      spec: { selector, template: { metadata: { labels }, spec } },
+    });
+    expect(tolerant()).toHaveLength(count);
+    await cluster.delete(nodeMaintenances, 'a');
+    expect([cluster.cordoned, tolerant().length]).toEqual([['node-1'], 1]);
+    if (kind === 'Job') return;
+    await cluster.maintain('b', 'node-1');
+    expect([cluster.progress, tolerant().length]).toEqual([{ b: 'Drained' }, count]);
+  },
+);
 
 test('no pod is evicted from a node that cannot be cordoned', async () => {
   const cluster = await open();

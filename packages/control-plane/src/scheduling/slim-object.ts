@@ -1,6 +1,9 @@
 import {
   agentVersion,
   buildVersionAnnotation,
+  cordonHoldersAnnotation,
+  drainingSince,
+  drainingSinceAnnotation,
   type Namespace,
   type Node,
   type Pod,
@@ -14,8 +17,12 @@ import type { ClusterChange } from './placement-engine.ts';
 /** Only what the scheduler reads of a node goes to its thread. */
 export function slimNode(node: Node): Node {
   const { metadata, spec, status } = node;
-  const annotations =
-    missingFeatures(node).length > 0 ? { [buildVersionAnnotation]: agentVersion(node) ?? '' } : undefined;
+  const since = drainingSince(node);
+  const read = {
+    ...(missingFeatures(node).length > 0 && { [buildVersionAnnotation]: agentVersion(node) ?? '' }),
+    ...(since !== undefined && { [cordonHoldersAnnotation]: '', [drainingSinceAnnotation]: since }),
+  };
+  const annotations = Object.keys(read).length > 0 ? read : undefined;
   const allocatable = status?.allocatable ?? status?.capacity;
   return {
     apiVersion: 'v1',

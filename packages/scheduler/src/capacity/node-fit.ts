@@ -2,7 +2,7 @@ import { formatQuantity, type HostPort, type Node, type Pod, portsConflict } fro
 import type { Amounts } from '../node/node-table.ts';
 import { cpuColumn, memoryColumn, podsColumn, ResourceTable } from '../node/resource-table.ts';
 import { amountsOf } from '../pod/pod-requests.ts';
-import { toleratesCordon } from '../rule/filter/node-unschedulable.ts';
+import { toleratesCordon } from '../pod/toleration.ts';
 import { checkDevices } from './device-check.ts';
 import { type PodFootprint, podFootprint, type SharedFootprints } from './pod-footprint.ts';
 

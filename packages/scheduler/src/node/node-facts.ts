@@ -1,4 +1,4 @@
-import { agentLacks, type Feature, features, type Node, type Taint } from '@berth/api';
+import { agentLacks, drainingSince, type Feature, features, type Node, type Taint } from '@berth/api';
 
 /** The properties of a node that do not depend on its pods. */
 export interface NodeFacts {
@@ -6,6 +6,8 @@ export interface NodeFacts {
   readonly labels: Readonly<Record<string, string>>;
   readonly taints: readonly Taint[];
   readonly unschedulable: boolean;
+  /** A maintenance drains the node, or has drained it. */
+  readonly isDrained?: boolean;
   readonly missingFeatures?: readonly Feature[];
 }
 
@@ -18,6 +20,7 @@ export function nodeFacts(node: Node): NodeFacts {
     labels: node.metadata.labels ?? noLabels,
     taints: node.spec?.taints ?? noTaints,
     unschedulable: node.spec?.unschedulable === true,
+    isDrained: drainingSince(node) !== undefined,
     missingFeatures: missingFeatures(node),
   };
 }
@@ -36,6 +39,7 @@ export function labelOf(labels: Readonly<Record<string, string>>, key: string): 
 export function sameFacts(left: NodeFacts, right: NodeFacts): boolean {
   return (
     left.unschedulable === right.unschedulable &&
+    left.isDrained === right.isDrained &&
     left.missingFeatures?.join() === right.missingFeatures?.join() &&
     sameLabels(left.labels, right.labels) &&
     left.taints.length === right.taints.length &&

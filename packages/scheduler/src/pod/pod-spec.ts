@@ -40,6 +40,7 @@ export interface SpecFacts {
   readonly gangTopology: string | undefined;
   /** Names of its volume claims, in its own namespace. */
   readonly claims: readonly string[];
+  readonly avoidsDrains: boolean;
   readonly avoidedNodes: readonly string[];
 }
 
@@ -139,6 +140,7 @@ function specFacts(id: number, spec: PlacementSpec, requests: PodRequests): Omit
     antiAffinity,
     carriesTerms: affinity !== none || antiAffinity !== none,
     claims: spec.claims ?? [],
+    avoidsDrains: spec.avoidsDrains === true,
     avoidedNodes: spec.avoidedNodes ?? [],
   };
 }

@@ -14,6 +14,7 @@ import {
 } from '@berth/api';
 import { devicesAnnotation } from './device-demand.ts';
 import { gangAnnotation, gangSizeAnnotation, gangTopologyAnnotation } from './gang-spec.ts';
+import { toleratesCordon } from './toleration.ts';
 
 /** The pod annotations that a session reads. A caller that passes reduced pods must keep them. */
 const schedulingAnnotations: readonly string[] = [
@@ -49,6 +50,8 @@ export interface PlacementSpec extends Pick<PodSpec, (typeof specFields)[number]
   readonly features?: readonly Feature[];
   /** Names of volume claims, in the pod's own namespace. */
   readonly claims?: readonly string[];
+  /** It tolerates a cordon, but not a drain. */
+  readonly avoidsDrains?: true;
   /** The nodes on which its workload keeps failing. Only the caller knows the other pods' statuses, and adds this. */
   readonly avoidedNodes?: readonly string[];
 }
@@ -91,15 +94,16 @@ export interface SchedulingView {
 export function schedulingView(pod: Pod): SchedulingView {
   const { metadata, spec, status } = pod;
   const pin = pinOf(spec);
+  const owner = metadata.ownerReferences?.find(({ controller }) => controller === true);
   return {
     uid: metadata.uid ?? '',
     namespace: metadata.namespace ?? '',
     name: metadata.name ?? '',
     created: metadata.creationTimestamp ?? '',
     labels: metadata.labels ?? none,
-    owner: metadata.ownerReferences?.find(({ controller }) => controller === true)?.uid ?? '',
+    owner: owner?.uid ?? '',
     annotations: knownAnnotations(metadata.annotations),
-    placing: inStartDomain(sharedPlacementSpec(pod), pod),
+    placing: outsideDrains(inStartDomain(sharedPlacementSpec(pod), pod), owner?.kind),
     phase: phaseOf(pod),
     ...given('pin', pin),
     ...given('nodeName', spec.nodeName),
@@ -129,6 +133,15 @@ function hasFieldsOf(spec: PodSpec, other: PodSpec): boolean {
   let name: keyof PodSpec;
   if (spec !== other) for (name in other) if (name !== 'nodeName' && spec[name] !== other[name]) return false;
   return true;
+}
+
+/**
+ * The replacement of an evicted pod must not return to the drained node. A drain evicts no pod of a DaemonSet, and Jobs
+ * and pods without a controller may do the work of the maintenance.
+ */
+function outsideDrains(placing: PlacementSpec, ownerKind: string | undefined): PlacementSpec {
+  if (ownerKind === undefined || ownerKind === 'DaemonSet' || ownerKind === 'Job') return placing;
+  return toleratesCordon(placing.tolerations ?? []) ? { ...placing, avoidsDrains: true } : placing;
 }
 
 /** Adds the upgrade domain of a pod that is not bound yet to its required node affinity. */

@@ -1,5 +1,7 @@
 import { type Taint, type Toleration, tolerates } from '@berth/api';
 
+const cordon: Taint = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' };
+
 /** The first taint with one of `effects` that no toleration covers. */
 export function untolerated(
   taints: readonly Taint[],
@@ -9,4 +11,8 @@ export function untolerated(
   return taints.find(
     (taint) => effects.includes(taint.effect) && !tolerations.some((toleration) => tolerates(toleration, taint)),
   );
+}
+
+export function toleratesCordon(tolerations: readonly Toleration[]): boolean {
+  return tolerations.some((toleration) => tolerates(toleration, cordon));
 }

@@ -1,19 +1,15 @@
-import { type Taint, type Toleration, tolerates } from '@berth/api';
+import { toleratesCordon } from '../../pod/toleration.ts';
 import type { FactsFilter } from '../rule.ts';
 
-const cordon: Taint = { key: 'node.kubernetes.io/unschedulable', effect: 'NoSchedule' };
-
-/** Cordoned nodes take no pods but those that tolerate the taint that stands for it. */
+/** Cordoned nodes take no pods but those that tolerate the taint that stands for it. Drained nodes take no replicas. */
 export const nodeUnschedulable: FactsFilter = {
   name: 'NodeUnschedulable',
   scope: 'facts',
-  key: ({ spec }) => (toleratesCordon(spec.tolerations) ? 'tolerates' : ''),
-  prepare: ({ subject }) =>
-    toleratesCordon(subject.spec.tolerations)
-      ? undefined
-      : { admits: (node) => !node.unschedulable, reason: () => 'node(s) were unschedulable' },
+  key: ({ spec }) => (spec.avoidsDrains ? 'replica' : toleratesCordon(spec.tolerations) ? 'tolerates' : ''),
+  prepare({ subject: { spec } }) {
+    if (!toleratesCordon(spec.tolerations))
+      return { admits: (node) => !node.unschedulable, reason: () => 'node(s) were unschedulable' };
+    if (!spec.avoidsDrains) return undefined;
+    return { admits: (node) => !(node.unschedulable && node.isDrained), reason: () => 'node(s) were drained' };
+  },
 };
-
-export function toleratesCordon(tolerations: readonly Toleration[]): boolean {
-  return tolerations.some((toleration) => tolerates(toleration, cordon));
-}
