@@ -75,6 +75,7 @@ test('a timeout stops the evictions and keeps the node, and a second command con
     /^b is cordoned but was not removed, because it still has pods after 5 s: default\/b: .*disruption budget/,
   );
   expect([await isCordoned(), (await maintenance()).spec.action, terminal.take().out]).toEqual([true, 'Cordon', []]);
+  expect((await maintenance()).spec.drain?.forRemoval).toBe(true);
   await client.json({ method: 'DELETE', path: `${budgets}/b-1` });
   await remove(60);
   expect(terminal.take().out.slice(0, 2)).toEqual(['default/b evicted', expect.stringContaining('b was removed')]);

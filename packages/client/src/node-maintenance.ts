@@ -39,7 +39,7 @@ function drainPath(nodeName: string): string {
 export async function startDrain(
   client: JsonClient,
   nodeName: string,
-  options: Required<Pick<DrainOptions, 'moveVolumes' | 'unmanagedPods'>>,
+  options: Required<Pick<DrainOptions, 'moveVolumes' | 'unmanagedPods'>> & Pick<DrainOptions, 'forRemoval'>,
 ): Promise<void> {
   const path = drainPath(nodeName);
   const withRemedy = (error: unknown): never => {
@@ -48,7 +48,9 @@ export async function startDrain(
   };
   const earlier = await found<Stored<NodeMaintenance>>(client, path).catch(withRemedy);
   const node = await client.json<Node>({ path: `/api/v1/nodes/${encodeURIComponent(nodeName)}` });
-  const spec = { nodeName, action: 'Drain', drain: { ...options, attempt: (earlier?.spec.drain?.attempt ?? 0) + 1 } };
+  const { attempt = 0, forRemoval } = earlier?.spec.drain ?? {};
+  const drain = { ...(forRemoval && { forRemoval: false }), ...options, attempt: attempt + 1 };
+  const spec = { nodeName, action: 'Drain', drain };
   if (earlier !== undefined) {
     const wasUncordoned = node.spec.unschedulable !== true && cordonHoldersOf(node).includes(earlier.metadata.uid);
     if (!wasUncordoned) return void (await client.json({ ...mergePatch, path, body: { spec } }).catch(withRemedy));

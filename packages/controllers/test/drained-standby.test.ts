@@ -31,8 +31,8 @@ class DrainedDatabase extends CopyingCluster {
       super.runPod();
   }
 
-  beginDrain(nodeName = 'a1', name = 'drain'): void {
-    const spec = { nodeName, requester: 'User', action: 'Drain' };
+  beginDrain(nodeName = 'a1', name = 'drain', drain = {}): void {
+    const spec = { drain, nodeName, requester: 'User', action: 'Drain' };
     this.create(resources.nodeMaintenances.resource, { metadata: { name }, spec });
   }
 
@@ -143,6 +143,31 @@ test('a pod that stops on a schedulable node causes no early refresh', () => {
   cluster.delete('pods', 'default/db');
   cluster.run(10);
   expect(cluster.volume()).toEqual(before);
+});
+
+test.each([
+  ['a drain', {}, 0],
+  ['a drain for the removal, whose copy fails at first,', { forRemoval: true }, 8],
+])('a node that is removed after %s loses no write without an automatic failover', (_, drain, failingSeconds) => {
+  const cluster = new DrainedDatabase({ 'standby-interval': '1h' });
+  cluster.beginDrain('a1', 'drain', drain);
+  cluster.failing = 'standby';
+  cluster.pass(failingSeconds);
+  cluster.failing = undefined;
+  cluster.pass(30);
+  cluster.switchOff('a1');
+  cluster.delete('nodes', 'a1');
+  cluster.expectFailoverWithoutLoss();
+});
+
+test('the last copy of a drain does not wait for the retry of an earlier one', () => {
+  const cluster = new DrainedDatabase({ ...automatic, 'standby-interval': '2m', 'standby-pause': '5s' });
+  cluster.failing = 'standby';
+  cluster.run(90);
+  cluster.failing = undefined;
+  cluster.beginDrain();
+  cluster.pass(15);
+  expect(cluster.status?.phase).toBe('Drained');
 });
 
 test('a drain says why the standby copy cannot get the last writes, and ends without the automatic failover', () => {

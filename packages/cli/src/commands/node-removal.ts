@@ -29,7 +29,11 @@ export async function removeNode(
   if (drain) {
     const pods = await podsToMove(client, name);
     const followed = { nodeName: name, pods, timeoutSeconds: timeout, outcome: 'was not removed' };
-    await runDrain({ client, terminal, world }, followed, { moveVolumes: false, unmanagedPods: 'Evict' });
+    await runDrain({ client, terminal, world }, followed, {
+      moveVolumes: false,
+      unmanagedPods: 'Evict',
+      forRemoval: true,
+    });
   }
   await client.json({ method: 'POST', path: `/berth/v1/nodes/${node}/remove` });
   terminal.line(`${name} was removed: all servers now reject its agent, which stops its pods and waits to join again`);

@@ -53,7 +53,7 @@ export function drainPlan(maintenance: Maintenance, view: View, now: Now): Plan 
     .list()
     .flatMap((each) => awaitedCopy(each, view.of(resources.nodes).list(), nodeName) ?? []);
   const isEmpty = moved.kind === 'done' && pods.length === 0;
-  const copy = image ?? (isEmpty ? awaitedStandby(nodeName, view) : undefined);
+  const copy = image ?? (isEmpty ? awaitedStandby(maintenance, view) : undefined);
   if (isEmpty && copy === undefined) {
     // The clock of an earlier leader may have been ahead.
     const isCached =
@@ -70,20 +70,22 @@ export function drainPlan(maintenance: Maintenance, view: View, now: Now): Plan 
 }
 
 /**
- * The standby copy for which a drain waits. A drained node is about to be switched off, and an automatic failover to an
- * older copy would then lose writes without any failure.
+ * The standby copy for which a drain waits. A drained node is about to be switched off, and a failover to an older copy
+ * would then lose writes without any failure. A copy that fails holds the drain only if a failover will follow.
  */
-function awaitedStandby(nodeName: string, view: View): string | undefined {
+function awaitedStandby({ spec: { drain, nodeName } }: Maintenance, view: View): string | undefined {
   if (!isReady(nodeName, view) || !keepsRecords(nodeName, view)) return undefined;
   for (const claim of view.of(resources.persistentVolumeClaims).list()) {
     const own = claimedVolume(claim, view);
-    if (own?.location.nodeName !== nodeName || own.copies.standby?.fence === undefined) continue;
+    if (own?.location.nodeName !== nodeName || own.copies.standby === undefined) continue;
     const group = standbyGroupOf(own, view);
     if (!lacksLastWrites(group, view)) continue;
+    const wait = `claim ${objectKey(claim)}: waiting for its standby copy to get the last writes`;
     const problem = refreshObstacle(group.members, view) ?? own.copies.standby.lastError;
-    const remedy =
-      problem === undefined ? '' : `: ${problem}. To continue without them, remove berth.dev/failover-after`;
-    return `claim ${objectKey(claim)}: waiting for its standby copy to get the last writes${remedy}`;
+    if (problem === undefined) return wait;
+    const blocked = `${wait}: ${problem}. To continue without them`;
+    if (drain?.forRemoval === true) return `${blocked}, remove the node without --drain`;
+    if (own.copies.standby.fence !== undefined) return `${blocked}, remove berth.dev/failover-after`;
   }
   return undefined;
 }

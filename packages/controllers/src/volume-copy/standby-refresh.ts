@@ -225,6 +225,9 @@ export function refreshInMs(group: StandbyGroup, view: View, now: Now): number {
   if (members.length === 0 || isRunning || awaitsInventory || refreshObstacle(members, view) !== undefined)
     return Number.POSITIVE_INFINITY;
   const intervalMs = 1_000 * Math.min(...members.map(({ request }) => request.intervalSeconds));
+  // The pods of a locked volume are waiting for the last copy of its move.
+  const isAwaited = lacksLastWrites(group, view) && members.every(({ volume }) => volumeLock(volume) === undefined);
+  if (isAwaited && attempts.every(({ afterDrain }) => afterDrain === undefined)) return 0;
   if (attempts.length > 0) {
     const afterErrorMs = pauseSecondsOf(group) === undefined ? retryMs : Math.min(pausingRetryMs, intervalMs / 2);
     // A pause that was too short would probably be too short again. After a restore, it may have met the start of a pod.
@@ -232,8 +235,6 @@ export function refreshInMs(group: StandbyGroup, view: View, now: Now): number {
     return remainingDelayMs(Math.max(...attempts.map(({ endedMs = 0 }) => endedMs)), delayMs, now);
   }
   if (predatesRestore(group) || members.some(hasLostCopy)) return 0;
-  // The pods of a locked volume are waiting for the last copy of its move.
-  if (lacksLastWrites(group, view) && members.every(({ volume }) => volumeLock(volume) === undefined)) return 0;
   if (!shareGeneration(members) || members.some(({ standby }) => standby.replacement ?? standby.attempt)) return 0;
   const durationMs = Math.max(...members.map(({ standby }) => standby.complete?.durationMs ?? 0));
   const leadMs = Math.max(2 * durationMs, intervalMs / 4);

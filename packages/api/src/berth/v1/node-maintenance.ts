@@ -15,6 +15,7 @@ export interface DrainOptions {
   readonly moveVolumes?: boolean;
   readonly podUIDs?: readonly string[];
   readonly attempt?: number;
+  readonly forRemoval?: boolean;
 }
 
 export interface NodeMaintenanceSpec {
@@ -69,6 +70,7 @@ const drain: Message<DrainOptions> = message({
     moveVolumes: flag(3, 'The local volumes first move to other nodes, one after another.'),
     podUIDs: texts(4, 'If not empty, only these pods are evicted.', atomicList),
     attempt: int32(5, 'Increase it to repeat a drain that has finished or failed.', { min: 0 }),
+    forRemoval: flag(6, 'The node will be removed, so every standby copy must first get the last writes.'),
   },
 });
 
