@@ -25,6 +25,22 @@ const cases: readonly (readonly [string, Partial<Setup>, ...Step[]])[] = [
   ['an earlier release fails its migration', { ...migrating, tool: 'stack' }, release, { do: 'failedUndo' }],
   ['an earlier release without surge fails its migration', stopFirst, release, { do: 'failedUndo' }],
   ['an earlier release precedes its failing migration', { ...migrating, ...gitOps }, release, { do: 'failedUndo' }],
+  ['a revision whose Job was pruned is restored', migrating, release, { do: 'undo' }, restore],
+  [
+    'a revision whose Job has failed since is restored',
+    { ...migrating, tool: 'stack' },
+    badMigration,
+    { do: 'undo' },
+    restore,
+  ],
+  [
+    'a sleeping Deployment without rollback returns to a crashing revision',
+    { ...gitOps, ...followed, strategy: 'plain', sleeps: true },
+    crash,
+    { do: 'retry' },
+    sleep,
+    { do: 'undo' },
+  ],
   ['a port loses the name that its Service uses', {}, { do: 'removeField', field: 'portName' }],
   [
     'a Secret changes after a rollback whose Job was pruned',

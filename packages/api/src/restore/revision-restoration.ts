@@ -1,4 +1,5 @@
 import { restoreRevisionsAnnotation } from '../core/v1/backup-annotations.ts';
+import { readableDependencies } from '../core/v1/pod-dependencies.ts';
 import { ApiFailure, conflictAttemptsMax, noneIfForbidden } from '../json-client.ts';
 import {
   atStepStart,
@@ -84,7 +85,10 @@ export async function revisionRestoration(
   const { barred, current, stable } = roles;
   const isAsInSpec = stable === current && barred.length === 0;
   // Without pods, a revision would not be proven again, and the next one would have no steps and no rollback.
-  const needsProof = isProven(stable) && specOf(past)['replicas'] === 0;
+  const isIdle = specOf(past)['replicas'] === 0;
+  // A new revision would wait for a Job that this one has passed, and that may be gone or have failed since.
+  const isNew = present === undefined || interrupted !== undefined;
+  const needsProof = stable !== undefined && isProven(stable) && (isIdle || (isNew && dependsOnJob(stable)));
   if (stable === undefined || (isAsInSpec && !needsProof)) return unmarked;
   const now = present && interrupted === undefined ? await rolesIn(client, present) : undefined;
   if (now !== undefined && summary(now) === summary(roles)) return unmarked;
@@ -146,6 +150,10 @@ async function writeRetainedConfig(
       if (!(error instanceof ApiFailure && [403, 409].includes(error.code))) throw error;
     }
   }
+}
+
+function dependsOnJob(revision: Revision): boolean {
+  return readableDependencies(revisionTemplate(revision)).some(({ kind }) => kind === 'Job');
 }
 
 function summary({ barred, current, stable }: Roles): string {

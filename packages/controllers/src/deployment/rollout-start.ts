@@ -80,13 +80,13 @@ export function rollbackTargetWrites({ current, deployment, old }: DeploymentSta
   return isAvailable ? [provenWrite(only)] : [];
 }
 
-/** Whether the template replaces another one, and has never run or has yet to pass its monitoring. */
+/** Whether the template replaces another one, and has not run since, or has yet to pass its monitoring. */
 export function hasUntriedRevision({ current, deployment, old, serving }: ClaimedDeploymentState): boolean {
   if (old.length === 0 || deployment.spec.paused === true) return false;
   if (current === undefined || serving.restart !== undefined) return true;
-  return (
-    monitorSeconds(deployment.metadata) !== undefined && !isLastProven(current) && verdictOf(current) === undefined
-  );
+  if (verdictOf(current) !== undefined) return false;
+  const isMonitored = monitorSeconds(deployment.metadata) !== undefined;
+  return isMonitored ? !isLastProven(current) : revisionNumber(current) < highestRevision(old);
 }
 
 /** False if a user has stopped it. The mark outlasts a release that also removes the autoscaler. */
@@ -106,8 +106,9 @@ export function awaitsWake(state: ClaimedDeploymentState, view: View): boolean {
  */
 export function stableStartWrites(state: ClaimedDeploymentState, view: View): readonly Write[] {
   const { deployment } = state;
+  // The current revision gets its number last, so that it still counts as untried after an interruption.
   const start = ({ metadata }: AnyObject) =>
-    updateWrites(state, { current: 0, old: new Map([[metadata.name, specReplicasOf(deployment)]]) });
+    updateWrites(state, { current: 0, old: new Map([[metadata.name, specReplicasOf(deployment)]]) }).toReversed();
   if (state.serving.stable !== undefined && isDownForFailedJob(state, view)) return start(state.serving.stable);
   const isWoken = specReplicasOf(deployment) > 0 && total(allSets(state), specSize) === 0;
   if (!isWoken || !isRollingUpdate(deployment) || !hasUntriedRevision(state)) return [];
