@@ -181,7 +181,9 @@ test('a restarted agent fails over without trying a private address, and names t
   await expect.poll(() => sessions().at(-1)).not.toBe(first);
   expect(logs['agent']).not.toMatch(/"server":"10\.0\./);
   for (const name of ['s1', 's2', 's3']) await stops[name]?.();
-  await expect.poll(() => logs['agent']).toMatch(/"server":"198\.51\.100\.2:1444".*ECONNREFUSED/);
+  // Only the first failure of a session is logged, and the server may still have been shutting down then.
+  await expect.poll(() => logs['agent']).toMatch(/"server":"198\.51\.100\.2:1444".*cannot open a session/);
+  await expect.poll(() => logs['agent']).toContain('198.51.100.2:1444: connect ECONNREFUSED');
   await expect.poll(() => logs['agent']).toContain('10.0.2.2:6444: no response within 5 s');
 });
 
