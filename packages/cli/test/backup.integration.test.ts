@@ -313,6 +313,34 @@ test('a deleted claim that a pod still uses is backed up, and can be restored', 
   expect(await rowsIn(await nodes.directoryOf(admin, namespace, 'copy'))).toBe('only copy');
 });
 
+/** Binds the claim `p` on the node, and expects that `q` cannot go to another one. */
+async function expectOneNode(namespace: string, node: string): Promise<void> {
+  await nodes.bind(admin, node, namespace, 'p');
+  await until(async () => !('berth.dev/restore-from' in (await annotationsOf(claimPath('p', namespace)))), 100);
+  await post('/api/v1/nodes', { metadata: { name: 'other-node' }, status: { allocatable: { pods: '10' } } });
+  const pods = `/api/v1/namespaces/${namespace}/pods`;
+  const volumes = [{ name: 'v', persistentVolumeClaim: { claimName: 'q' } }];
+  const spec = { schedulerName: 'manual', containers: [{ name: 'a', image: 'a' }], volumes };
+  await post(pods, { metadata: { name: 'q' }, spec });
+  await expect(post(`${pods}/q/binding`, { metadata: { name: 'q' }, target: { name: 'other-node' } })).rejects.toThrow(
+    `claim q has to be on node ${node}`,
+  );
+}
+
+test('the claims of a workload without pods are restored on one node', async () => {
+  const namespace = 'idle';
+  await post('/api/v1/namespaces', { metadata: { name: namespace } });
+  const volumes = ['p', 'q'].map((name) => ({ name, persistentVolumeClaim: { claimName: name } }));
+  for (const { name } of volumes) await nodes.claimWithData(admin, namespace, name, name);
+  const labels = { app: 'both' };
+  const template = { metadata: { labels }, spec: { containers: [{ name: 'a', image: 'a' }], volumes } };
+  const spec = { replicas: 0, selector: { matchLabels: labels }, template };
+  await post(`/apis/apps/v1/namespaces/${namespace}/deployments`, { metadata: { name: 'both' }, spec });
+  await create(admin, terminal, realWorld, 'idle', cluster);
+  await restore(admin, 'idle', { namespace, into: 'idle-copy', wait: false });
+  await expectOneNode('idle-copy', 'old-node');
+});
+
 test('the whole cluster is restored under another name, and its claims are filled on a new node', async () => {
   await servers.stop('s1');
   await nodes.stopAgent('old-node');
@@ -334,6 +362,7 @@ test('the whole cluster is restored under another name, and its claims are fille
   await until(async () => !('berth.dev/restore-from' in (await annotationsOf(claimPath('data', 'bank')))), 100);
   const directory = await nodes.directoryOf(admin, 'bank', 'data');
   expect([await rowsIn(directory), (await stat(directory)).mode & 0o777]).toEqual(['bank 1', 0o750]);
+  await expectOneNode('idle', 'new-node');
   expect(await create(admin, terminal, realWorld, 'rehearsal', cluster)).toBe(1);
   expect(output()).toContain('the backup target default is read-only');
 });

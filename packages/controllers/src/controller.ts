@@ -384,3 +384,8 @@ export interface Controller {
    */
   rejected?(view: View, key: ReconcileKey, now: Now, rejection: WriteRejection): Plan;
 }
+
+/** The part of a view that the objects of a backup can provide too. */
+export interface PlainView {
+  of<T extends ApiObject>(kind: Kind<T>): Pick<KindView<T>, 'get' | 'list' | 'ownedBy'>;
+}

@@ -17,7 +17,7 @@ import {
   type WorkloadRevision,
 } from '@berth/api';
 import { claimDependents } from './claim.ts';
-import type { AnyObject, NewObject, View, Write } from './controller.ts';
+import type { AnyObject, NewObject, PlainView, View, Write } from './controller.ts';
 import { objectKey } from './object-key.ts';
 import { controllerOf, controllerReference } from './ownership.ts';
 
@@ -78,7 +78,7 @@ function inOrder(value: unknown): unknown {
 /** The roles of the revisions of a Deployment, StatefulSet or DaemonSet. */
 export function revisionsOf(
   workload: AnyObject & Parameters<typeof servingRevisions>[0],
-  view: Pick<View, 'of'>,
+  view: PlainView,
   pods: readonly Pod[] = [],
 ): ServingRevisions<WorkloadRevision> {
   const revisions = workload.kind === 'Deployment' ? view.of(resources.replicaSets) : view.of(controllerRevisions);

@@ -10,12 +10,12 @@ import {
   type StatefulSet,
   type Stored,
 } from '@berth/api';
-import type { AnyObject, View } from './controller.ts';
+import type { AnyObject, PlainView } from './controller.ts';
 import { revisionsOf } from './revision-history.ts';
 import { claimName, ordinalAfter } from './stateful-set/stateful-claims.ts';
 import { podVolumes } from './stateful-set/stateful-pods.ts';
 
-type Objects = Pick<View, 'of'>;
+type Objects = PlainView;
 
 /** A pod that a workload can create at any time. It has the name of the workload. */
 export interface TemplatePod extends Pod {

@@ -144,25 +144,37 @@ test.each(['Deployment', 'StatefulSet'] as const)(
 );
 
 describe.each(['Deployment', 'StatefulSet'] as const)('a %s with a local volume', (kind) => {
-  const volumes = [{ name: 'data', persistentVolumeClaim: { claimName: 'data' } }];
+  const withVolumes = (nodeByClaim: Readonly<Record<string, string>>): Sleeper => {
+    const sleeper = new Sleeper({ kind });
+    const { cluster } = sleeper;
+    const volumes = Object.entries(nodeByClaim).map(([name, nodeName]) => {
+      cluster.create('nodes', node(nodeName));
+      const { uid } = cluster.create('persistentvolumeclaims', claim(name, { volumeName: name })).metadata;
+      const csi = { driver: localVolumeDriver, volumeHandle: name, volumeAttributes: { node: nodeName } };
+      cluster.create('persistentvolumes', volume(name, { csi, claimRef: { namespace: 'default', name, uid } }));
+      return { name, persistentVolumeClaim: { claimName: name } };
+    });
+    cluster.edit(`${kind.toLowerCase()}s.apps`, key, ({ spec }) => ({
+      spec: { ...spec, template: { ...spec.template, spec: { ...spec.template?.spec, volumes } } },
+    }));
+    return sleeper;
+  };
   const setNode = ({ cluster }: Sleeper, ready: string, unschedulable: boolean): void => {
     cluster.edit('nodes', 'store', () => ({ spec: { unschedulable } }));
     cluster.editStatus('nodes', 'store', { conditions: [{ type: 'Ready', status: ready }] });
   };
 
+  test('does not sleep while its volumes are on different nodes', () => {
+    const sleeper = withVolumes({ data: 'store', wal: 'other' });
+    sleeper.pass(60);
+    expect(sleeper.state).toBe('1 VolumeNode');
+  });
+
   test.each([
     ['not ready', 'Unknown', false],
     ['cordoned', 'True', true],
   ])('does not sleep while the node of the volume is %s', (_state, ready, unschedulable) => {
-    const sleeper = new Sleeper({ kind });
-    const { cluster } = sleeper;
-    cluster.create('nodes', node('store'));
-    const { uid } = cluster.create('persistentvolumeclaims', claim('data', { volumeName: 'data' })).metadata;
-    const csi = { driver: localVolumeDriver, volumeHandle: 'data', volumeAttributes: { node: 'store' } };
-    cluster.create('persistentvolumes', volume('data', { csi, claimRef: { namespace: 'default', name: 'data', uid } }));
-    cluster.edit(`${kind.toLowerCase()}s.apps`, key, ({ spec }) => ({
-      spec: { ...spec, template: { ...spec.template, spec: { ...spec.template?.spec, volumes } } },
-    }));
+    const sleeper = withVolumes({ data: 'store' });
     sleeper.pass(40);
     expect(sleeper.state).toBe('0 Idle');
     setNode(sleeper, ready, unschedulable);

@@ -4,14 +4,18 @@ import {
   type BackupContents,
   type CopyCaveats,
   given,
+  isNodeReady,
+  type Kind,
+  type ListObjects,
   type Pod,
   podClaims,
   type RestoreSource,
   resources,
   restoreFromAnnotation,
   type Secret,
+  type Stored,
 } from '@berth/api';
-import { claimsToBackUp, claimUsers } from '@berth/controllers';
+import { claimsToBackUp, claimUsers, savedGroups } from '@berth/controllers';
 import type { Requester } from '@berth/registry';
 import type { Authorize } from '../authz/access.ts';
 import { recentSecretsMs } from '../rest/read-scope.ts';
@@ -66,11 +70,12 @@ export async function backupContents(request: ContentsRequest): Promise<BackupCo
   // A claim with another name does not take the place of the original in its pods.
   const companions = claim?.from === claim?.to ? companionsByClaim(request, saved) : undefined;
   const usedWith = (volume: SavedVolume) => companions?.get(volume.claim);
+  const placedWith = companions && placementGroups(request, saved);
   const sources = volumes.map((volume) => {
     const name = claim?.to ?? volume.claim;
     const present = request.replaces ? cache.of(resources.persistentVolumeClaims).get(`${into}/${name}`) : undefined;
     const destination = { id: world.random.uuid(), claim: name, replaces: present?.metadata.uid ?? '' };
-    const others = present && usedWith(volume);
+    const others = { usedWith: present && usedWith(volume), placedWith: placedWith?.(volume) };
     return [
       volume.claim,
       namespaceUid === undefined ? '' : signedSource(target, entry, volume, { ...destination, namespaceUid }, others),
@@ -128,6 +133,26 @@ function companionsByClaim(
   return companions;
 }
 
+/** A new claim does not follow a present one to a node on which its pods could not start. */
+function placementGroups(
+  { context, into, manifest, namespace }: ContentsRequest,
+  { objects }: SavedObjects,
+): ReturnType<typeof savedGroups> {
+  const { cache } = context.dependencies;
+  const unavailable = new Set(
+    claimsToBackUp(cache, into).flatMap(({ claim, nodeName }) => {
+      const node = cache.of(resources.nodes).get(nodeName);
+      return node !== undefined && isNodeReady(node) && node.spec.unschedulable !== true ? [] : claim.metadata.name;
+    }),
+  );
+  const list: ListObjects = <T extends ApiObject>({ apiVersion, kind }: Kind<T>) =>
+    objects.filter((each): each is Stored<T> => each.apiVersion === apiVersion && each.kind === kind);
+  return savedGroups(
+    list,
+    manifest.volumes.filter((each) => each.namespace === namespace && !unavailable.has(each.claim)),
+  );
+}
+
 function caveatsOf({ inconsistency = '', isConsistent }: SavedVolume, usedWith?: readonly string[]): CopyCaveats {
   return given({ inconsistency: isConsistent === false ? inconsistency : undefined, usedWith });
 }
@@ -138,13 +163,14 @@ export function signedSource(
   { name: backup, uid: backupUid }: CatalogEntry,
   volume: SavedVolume,
   { claim, id, namespaceUid, replaces }: Readonly<Record<'claim' | 'id' | 'namespaceUid' | 'replaces', string>>,
-  usedWith?: readonly string[],
+  { placedWith = [], usedWith }: Partial<Record<'placedWith' | 'usedWith', readonly string[] | undefined>>,
 ): string {
   const { bytes, directory, namespace, snapshot } = volume;
   const source = { id, target: target.name, backup, backupUid, namespace, snapshot, directory, bytes, replaces };
   return JSON.stringify({
     ...source,
     ...caveatsOf(volume, usedWith),
+    ...(placedWith.length > 0 && { placedWith }),
     signature: target.signature(source, namespaceUid, claim),
   } satisfies RestoreSource);
 }

@@ -15,7 +15,7 @@ import { holdsClaims } from './claim-holder.ts';
 import { claimView } from './claim-view.ts';
 import { driversChange } from './drivers-change.ts';
 import type { ClusterChange } from './placement-engine.ts';
-import { groupMembers } from './volume-groups.ts';
+import { followers } from './volume-groups.ts';
 
 const { csiNodes, persistentVolumeClaims, persistentVolumes, pods, storageClasses } = resources;
 
@@ -82,9 +82,7 @@ export class ClaimFeed {
 
   /** The first claim of a volume group that is bound decides the node of the others. */
   #membersOf(claim: Stored<PersistentVolumeClaim> | undefined): readonly Stored<PersistentVolumeClaim>[] {
-    return claim === undefined
-      ? []
-      : groupMembers(this.#cache, claim).filter(({ spec }) => spec?.volumeName === undefined);
+    return claim === undefined ? [] : followers(this.#cache, claim);
   }
 
   #claimsOf(volume: Stored<PersistentVolume> | undefined): readonly string[] {

@@ -126,8 +126,7 @@ function localVolumeConstraint(
   storageClass: StorageClass,
 ): NodeConstraint {
   const allowed = topologyOf(storageClass);
-  const placement = volumePlacementOf(claim);
-  if (placement === undefined) return { state: 'waiting', ...allowed };
+  const placement = volumePlacementOf(claim) ?? {};
   const node = requiredNode(cache, claim);
   const { requests, requirements = [] } = node === undefined ? placement : {};
   const groupCapacity = requests === undefined ? {} : { groupRequests: requests };

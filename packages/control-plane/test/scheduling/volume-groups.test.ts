@@ -9,6 +9,7 @@ import {
   pod,
   rejectionOf,
 } from '../../../../test/support/registry/registry-fixture.ts';
+import { ClaimFeed } from '../../src/scheduling/claim-feed.ts';
 import { claimView } from '../../src/scheduling/claim-view.ts';
 import { volumeBinding } from '../../src/scheduling/volume-admission.ts';
 
@@ -31,8 +32,8 @@ beforeEach(async () => {
 afterEach(() => engine[Symbol.asyncDispose]());
 
 /** A claim, and a pod of the same name that uses it. */
-async function addUser(name: string, placement: VolumePlacement): Promise<void> {
-  const annotations = { 'berth.dev/volume-placement': JSON.stringify(placement) };
+async function addUser(name: string, placement: VolumePlacement, others = {}): Promise<void> {
+  const annotations = { ...others, 'berth.dev/volume-placement': JSON.stringify(placement) };
   const spec = {
     accessModes: ['ReadWriteOnce'],
     storageClassName: 'standard',
@@ -83,4 +84,19 @@ test('a claim whose data is already on a node determines the node of its group',
   await addUser('web', { group: 'shop' });
   for (const name of ['db', 'web'])
     expect((await rejectionOf(bind(name, 'n1'))).message).toContain('has to be on node n2');
+});
+
+test('the scheduler learns the node of a restored claim when the claim that it follows is bound', async () => {
+  const texts = ['id', 'target', 'backup', 'backupUid', 'namespace', 'snapshot', 'directory', 'replaces', 'signature'];
+  const source = { ...Object.fromEntries(texts.map((key) => [key, ''])), bytes: 1, placedWith: ['db'] };
+  await addUser('db', {});
+  await addUser('wal', {}, { 'berth.dev/restore-from': JSON.stringify(source) });
+  expect((await view('wal')).nodeAffinity).toBeUndefined();
+  const feed = new ClaimFeed(engine.cache);
+  const sent = [...feed.restart()];
+  using _ = engine.cache.onChange((change) => void sent.push(...feed.follow(change)));
+  await bind('db', 'n2');
+  const claim = await view('wal');
+  expect(claim.nodeAffinity?.nodeSelectorTerms[0]?.matchFields?.[0]?.values).toEqual(['n2']);
+  expect(sent).toContainEqual({ kind: 'claim', claim });
 });

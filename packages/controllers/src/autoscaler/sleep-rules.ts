@@ -141,10 +141,12 @@ function dependentsOf({ workload: { kind, metadata } }: StoredWakeable, view: Vi
 
 /** A running pod could not start again. A sleeping workload wakes, so that its failure shows before a request waits. */
 function volumesOf({ workload }: StoredWakeable, view: View): AwakeReason | undefined {
-  for (const claim of lastingClaims(firstPodOf(workload, view), view)) {
-    const own = claimedVolume(claim, view);
-    const node = own && view.of(resources.nodes).get(own.location.nodeName);
-    if (own === undefined || (node !== undefined && isNodeReady(node) && node.spec.unschedulable !== true)) continue;
+  const volumes = lastingClaims(firstPodOf(workload, view), view).flatMap((claim) => claimedVolume(claim, view) ?? []);
+  if (new Set(volumes.map(({ location }) => location.nodeName)).size > 1)
+    return { reason: 'VolumeNode', message: 'the volumes of its claims are on different nodes' };
+  for (const own of volumes) {
+    const node = view.of(resources.nodes).get(own.location.nodeName);
+    if (node !== undefined && isNodeReady(node) && node.spec.unschedulable !== true) continue;
     const message = `the node of claim ${own.claim.metadata.name} is cordoned or not ready`;
     return { reason: 'VolumeNode', message };
   }

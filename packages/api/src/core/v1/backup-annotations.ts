@@ -112,6 +112,8 @@ export interface RestoreSource extends CopyCaveats {
   /** The UID of the claim whose present data may be replaced. Empty for a new claim. */
   readonly replaces: string;
   readonly signature: string;
+  /** The claims on whose node a new volume is created. This field is not signed. */
+  readonly placedWith?: readonly string[];
 }
 
 export function restoreSourceOf(text: string | undefined): RestoreSource | undefined {
@@ -132,7 +134,7 @@ export function restoreSourceOf(text: string | undefined): RestoreSource | undef
       typeof value['bytes'] === 'number' &&
       texts.every((key) => typeof value[key] === 'string') &&
       typeof (value['inconsistency'] ?? '') === 'string' &&
-      isListOf(value['usedWith'] ?? [], isText)
+      ['usedWith', 'placedWith'].every((key) => isListOf(value[key] ?? [], isText))
     );
   });
 }
