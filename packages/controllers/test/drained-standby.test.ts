@@ -235,3 +235,18 @@ test('a drain reports a terminating pod before it reports the copy', () => {
   cluster.pass(5);
   expect(cluster.status?.message).toBe('1 pod is still terminating');
 });
+
+test('a drain names only a claim that has a standby copy', () => {
+  const cluster = new DrainedDatabase({}, ['data', 'wal']);
+  cluster.annotate({ 'standby-interval': '1h' }, 'wal');
+  cluster.run(8);
+  cluster.switchOff('b1');
+  cluster.beginDrain('a1', 'drain', { forRemoval: true });
+  cluster.pass(10);
+  // The pending replacement keeps both claims in one group.
+  cluster.toleratesCordon = true;
+  cluster.runPod();
+  cluster.toleratesCordon = false;
+  cluster.pass(3);
+  expect(cluster.status?.message).toMatch(/^claim default\/wal: .*remove the node without --drain$/);
+});
