@@ -210,3 +210,21 @@ test('a stuck rollout without automatic rollback gets its old pods back', async 
     expect((await rolesOf('deployments/stuck')).retained.map(imageOf)).toEqual(['v1', 'v2']),
   );
 });
+
+test('a user who may not create revisions learns that the pods will wait for their Job', async () => {
+  const template = { metadata: { annotations: { 'berth.dev/depends-on': 'job/migrate' } }, spec: podSpec('v1') };
+  const past = {
+    apiVersion: 'apps/v1',
+    kind: 'Deployment',
+    metadata: { name: 'web', uid: 'past' },
+    spec: { template },
+  };
+  const metadata = { name: 'web-1', annotations: { 'berth.dev/proven': 'true' }, ownerReferences: [{ uid: 'past' }] };
+  const client = {
+    asOf: (moment: string) => admin.asOf(moment),
+    json: async <T>() => ({ status: { allowed: false } }) as T,
+  };
+  const plain = await planRestoration(admin, { path: apps('deployments/web'), past, present: undefined });
+  const { note } = await revisionRestoration(client, plain, [{ ...past, kind: 'ReplicaSet', metadata }]);
+  expect(note).toMatch(/^its pods wait until the Jobs .* may not create replicasets$/);
+});

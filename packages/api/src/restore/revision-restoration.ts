@@ -93,7 +93,8 @@ export async function revisionRestoration(
   const now = present && interrupted === undefined ? await rolesIn(client, present) : undefined;
   if (now !== undefined && summary(now) === summary(roles)) return unmarked;
   if (!(await mayCreate(client, { group: 'apps', resource, namespace: desired.metadata['namespace'] }))) {
-    if (stable === current) return unmarked;
+    const wait = `${earlierNote}its pods wait until the Jobs that they depend on exist and are complete, because you may not create ${resource}`;
+    if (stable === current) return { ...unmarked, ...(isNew && dependsOnJob(stable) && { note: wait }) };
     return {
       ...plain,
       note: `${earlierNote}it gets the template of revision ${revisionNumber(stable)}, which served at that time, because you may not create ${resource}`,
