@@ -30,10 +30,13 @@ export async function volumesOnlyOn(client: JsonClient, nodeName: string): Promi
     .map(({ metadata, spec }) => {
       const { name, namespace } = spec?.claimRef ?? {};
       const claim = name === undefined ? 'no claim' : `claim ${namespace}/${name}`;
-      const { complete, nodeName: standbyNode } = volumeCopiesOf({ metadata }).standby ?? {};
+      const { complete, lastError, nodeName: standbyNode } = volumeCopiesOf({ metadata }).standby ?? {};
       const outdated = complete?.predatesRestore === true ? ', older than a restore' : '';
+      const failure = lastError === undefined ? '' : ', whose last refresh failed';
       const standby =
-        complete === undefined ? '' : `; standby copy on ${standbyNode} from ${formatTime(complete.asOfMs)}${outdated}`;
+        complete === undefined
+          ? ''
+          : `; standby copy on ${standbyNode} from ${formatTime(complete.asOfMs)}${outdated}${failure}`;
       return `${claim} (volume ${metadata.name}, ${spec?.capacity?.['storage'] ?? 'unknown size'}${standby})`;
     });
 }

@@ -1,6 +1,6 @@
 import { resources } from '@berth/api';
 import fc from 'fast-check';
-import { expect, test } from 'vitest';
+import { describe, expect, test } from 'vitest';
 import { Loops } from '../../../test/support/controllers/loops.ts';
 import { nodeMaintenanceController } from '../src/index.ts';
 import { CopyingCluster, nodeNames } from './copying-cluster.ts';
@@ -249,4 +249,36 @@ test('a drain names only a claim that has a standby copy', () => {
   cluster.toleratesCordon = false;
   cluster.pass(3);
   expect(cluster.status?.message).toMatch(/^claim default\/wal: .*remove the node without --drain$/);
+});
+
+describe('a pod of a DaemonSet that mounts the claim', () => {
+  function drainedBeside(source: object, ...mounts: readonly object[]): DrainedDatabase {
+    const cluster = new DrainedDatabase(automatic);
+    const ownerReferences = [{ kind: 'DaemonSet', name: 'logs', uid: 'logs', controller: true }];
+    const volumes = [{ name: 'v', persistentVolumeClaim: { claimName: 'data', ...source } }];
+    const volumeMounts = [{ name: 'other' }, ...mounts.map((mount) => ({ name: 'v', ...mount }))];
+    const spec = { nodeName: 'a1', volumes, containers: [{ name: 'a', volumeMounts }] };
+    cluster.create('pods', { metadata: { name: 'logs', namespace: 'default', ownerReferences }, spec });
+    cluster.beginDrain();
+    cluster.pass(20);
+    return cluster;
+  }
+
+  test.each([
+    ['volume', { readOnly: true }, {}],
+    ['mount', {}, { readOnly: true }],
+  ])('does not prevent the last copy if its %s is read-only', (_, source, mount) => {
+    const cluster = drainedBeside(source, mount);
+    expect(cluster.status?.phase).toBe('Drained');
+    cluster.expectFailoverWithoutLoss();
+  });
+
+  test('holds the drain while it can write', () => {
+    const cluster = drainedBeside({}, { readOnly: true }, {});
+    expect(cluster.status?.message).toContain('pod logs stays on the node and can still write');
+    cluster.delete('pods', 'default/logs');
+    cluster.finishDeletion('default/logs');
+    cluster.pass(20);
+    cluster.expectFailoverWithoutLoss();
+  });
 });

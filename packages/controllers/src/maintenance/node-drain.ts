@@ -14,7 +14,7 @@ import type { Now, Plan, View, Write, WriteRejection } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { controllerOf } from '../ownership.ts';
 import { isWithdrawn } from '../public-zone.ts';
-import { claimedVolume, isReady, keepsRecords } from '../volume-copy/claimed-volume.ts';
+import { claimedVolume, isReady, keepsRecords, writersOf } from '../volume-copy/claimed-volume.ts';
 import { standbyGroupOf } from '../volume-copy/standby-group.ts';
 import { lacksLastWrites, refreshObstacle } from '../volume-copy/standby-refresh.ts';
 import { evictions, isItemOf } from './drain-evictions.ts';
@@ -79,9 +79,14 @@ function awaitedStandby({ spec: { drain, nodeName } }: Maintenance, view: View):
     const own = claimedVolume(claim, view);
     if (own?.location.nodeName !== nodeName || own.copies.standby === undefined) continue;
     const group = standbyGroupOf(own, view);
-    if (!lacksLastWrites(group, view)) continue;
-    const wait = `claim ${objectKey(claim)}: waiting for its standby copy to get the last writes`;
-    const problem = refreshObstacle(group.members, view) ?? own.copies.standby.lastError;
+    const [writer] = writersOf(group.volumes, view);
+    if (writer === undefined && !lacksLastWrites(group, view)) continue;
+    // The members of a group share their last error.
+    const titles = group.members.map((member) => `claim ${objectKey(member.claim)}`).join(' with ');
+    const wait = `${titles}: waiting for its standby copy to get the last writes`;
+    const problem = writer
+      ? `pod ${writer.metadata.name} stays on the node and can still write, so stop it`
+      : (refreshObstacle(group.members, view) ?? own.copies.standby.lastError);
     if (problem === undefined) return wait;
     const blocked = `${wait}: ${problem}. To continue without them`;
     if (drain?.forRemoval === true) return `${blocked}, remove the node without --drain`;

@@ -81,6 +81,21 @@ export function runningUsers(members: readonly ClaimedVolume[], view: View): rea
   );
 }
 
+/** The running users that do not mount these volumes read-only. */
+export function writersOf(members: readonly ClaimedVolume[], view: View): readonly Stored<Pod>[] {
+  const names = new Set(members.map(({ claim }) => claim.metadata.name));
+  return runningUsers(members, view).filter((pod) => {
+    const { containers, ephemeralContainers = [], initContainers = [] } = pod.spec;
+    const mounts = [...containers, ...initContainers, ...ephemeralContainers].flatMap(
+      (each) => each.volumeMounts ?? [],
+    );
+    return podClaims(pod).some(({ name, readOnly, volume }) => {
+      const own = mounts.filter((mount) => mount.name === volume);
+      return names.has(name) && !readOnly && (own.length === 0 || own.some((mount) => mount.readOnly !== true));
+    });
+  });
+}
+
 /** The pods that the workloads of the claims can create. The claims are in one namespace. */
 export function laterUsersOf(members: readonly ClaimedVolume[], view: View): readonly TemplatePod[] {
   const names = members.map(({ claim }) => claim.metadata.name);

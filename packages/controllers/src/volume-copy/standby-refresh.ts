@@ -19,9 +19,9 @@ import {
   isReady,
   newAttempt,
   newDirectory,
-  runningUsers,
   sourceObstacle,
   uniqueSuffix,
+  writersOf,
 } from './claimed-volume.ts';
 import {
   hasLostCopy,
@@ -187,10 +187,10 @@ export function refreshObstacle(members: readonly StandbyMember[], view: View): 
   return undefined;
 }
 
-/** Identifies the drain of the group's node, once no pod uses the volumes there. `kubectl drain` leaves only a cordon. */
+/** Identifies the drain of the group's node, once no pod can write to the volumes. `kubectl drain` leaves only a cordon. */
 function stoppingDrain({ nodeName, volumes }: StandbyGroup, view: View): string | undefined {
   const node = view.of(resources.nodes).get(nodeName);
-  if (node?.spec?.unschedulable !== true || runningUsers(volumes, view).length > 0) return undefined;
+  if (node?.spec?.unschedulable !== true || writersOf(volumes, view).length > 0) return undefined;
   return drainingSince(node) ?? 'cordon';
 }
 
