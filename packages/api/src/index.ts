@@ -370,7 +370,13 @@ export { isPinnedTo } from './core/v1/pinned-volume.ts';
 export type { Pod } from './core/v1/pod.ts';
 export { pod } from './core/v1/pod.ts';
 export type * from './core/v1/pod-affinity.ts';
-export { type Amounts, parsed as parsedAmounts, podAmounts, sumOf as sumOfAmounts } from './core/v1/pod-amounts.ts';
+export {
+  type Amounts,
+  parsed as parsedAmounts,
+  podAmounts,
+  printed as printedAmounts,
+  sumOf as sumOfAmounts,
+} from './core/v1/pod-amounts.ts';
 export { type PodClaim, podClaims, volumesUnmountedCondition } from './core/v1/pod-claims.ts';
 export {
   dependencyGate,
@@ -480,7 +486,12 @@ export {
 export type { EmptyDirVolumeSource, HostPathVolumeSource } from './core/v1/volume-local.ts';
 export type { VolumeDevice, VolumeMount } from './core/v1/volume-mount.ts';
 export type * from './core/v1/volume-network.ts';
-export { type VolumePlacement, volumePlacementAnnotation, volumePlacementOf } from './core/v1/volume-placement.ts';
+export {
+  isPlacement as isVolumePlacement,
+  type VolumePlacement,
+  volumePlacementAnnotation,
+  volumePlacementOf,
+} from './core/v1/volume-placement.ts';
 export type * from './core/v1/volume-projected.ts';
 export { customObjectSchema } from './custom/custom-object-schema.ts';
 export type * from './discovery/v1/endpoint-slice.ts';

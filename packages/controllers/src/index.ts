@@ -16,7 +16,7 @@ export { rotationMargin, rotationOrder, seriesLengthMax } from './backup/backup-
 export { targetQueueOf } from './backup/backup-slots.ts';
 export { namespacesInProgress, withVerification } from './backup/backup-status.ts';
 export { type TargetResult, type TargetTask, targetTasks, withTargetResult } from './backup/backup-target-tasks.ts';
-export { savedGroups } from './backup/saved-groups.ts';
+export { type SavedGroup, savedGroups } from './backup/saved-groups.ts';
 export { withCurrentConfiguration } from './config-rollout.ts';
 export type * from './controller.ts';
 export { everyKind } from './controller.ts';

@@ -15,7 +15,7 @@ import {
   type Secret,
   type Stored,
 } from '@berth/api';
-import { claimsToBackUp, claimUsers, savedGroups } from '@berth/controllers';
+import { claimsToBackUp, claimUsers, type SavedGroup, savedGroups } from '@berth/controllers';
 import type { Requester } from '@berth/registry';
 import type { Authorize } from '../authz/access.ts';
 import { recentSecretsMs } from '../rest/read-scope.ts';
@@ -70,12 +70,12 @@ export async function backupContents(request: ContentsRequest): Promise<BackupCo
   // A claim with another name does not take the place of the original in its pods.
   const companions = claim?.from === claim?.to ? companionsByClaim(request, saved) : undefined;
   const usedWith = (volume: SavedVolume) => companions?.get(volume.claim);
-  const placedWith = companions && placementGroups(request, saved);
+  const groupOf = companions && placementGroups(request, saved);
   const sources = volumes.map((volume) => {
     const name = claim?.to ?? volume.claim;
     const present = request.replaces ? cache.of(resources.persistentVolumeClaims).get(`${into}/${name}`) : undefined;
     const destination = { id: world.random.uuid(), claim: name, replaces: present?.metadata.uid ?? '' };
-    const others = { usedWith: present && usedWith(volume), placedWith: placedWith?.(volume) };
+    const others = { usedWith: present && usedWith(volume), ...groupOf?.(volume) };
     return [
       volume.claim,
       namespaceUid === undefined ? '' : signedSource(target, entry, volume, { ...destination, namespaceUid }, others),
@@ -163,14 +163,14 @@ export function signedSource(
   { name: backup, uid: backupUid }: CatalogEntry,
   volume: SavedVolume,
   { claim, id, namespaceUid, replaces }: Readonly<Record<'claim' | 'id' | 'namespaceUid' | 'replaces', string>>,
-  { placedWith = [], usedWith }: Partial<Record<'placedWith' | 'usedWith', readonly string[] | undefined>>,
+  { usedWith, ...group }: SavedGroup & { readonly usedWith?: readonly string[] | undefined },
 ): string {
   const { bytes, directory, namespace, snapshot } = volume;
   const source = { id, target: target.name, backup, backupUid, namespace, snapshot, directory, bytes, replaces };
   return JSON.stringify({
     ...source,
     ...caveatsOf(volume, usedWith),
-    ...(placedWith.length > 0 && { placedWith }),
+    ...group,
     signature: target.signature(source, namespaceUid, claim),
   } satisfies RestoreSource);
 }

@@ -106,7 +106,7 @@ function removeNodes(state: StateChanges, { world }: ClusterRestore): void {
 function unbindClaims(state: StateChanges, restore: ClusterRestore, targetName: string): void {
   const { entry, manifest, note, world } = restore;
   const target = restore.target.named(targetName);
-  const placedWith = savedGroups((kind) => state.list(kind), manifest.volumes);
+  const groupOf = savedGroups((kind) => state.list(kind), manifest.volumes);
   const claims = new Map(state.list(resources.persistentVolumeClaims).map((claim) => [claim.metadata.uid, claim]));
   for (const volume of state
     .list(resources.persistentVolumes)
@@ -143,7 +143,7 @@ function unbindClaims(state: StateChanges, restore: ClusterRestore, targetName: 
     const source =
       saved === undefined
         ? claim.metadata.annotations?.[restoreFromAnnotation]
-        : signedSource(target, entry, saved, destination, { placedWith: placedWith(saved) });
+        : signedSource(target, entry, saved, destination, groupOf(saved));
     const annotations = {
       ...withoutVolumeState(claim.metadata.annotations),
       ...(source && { [restoreFromAnnotation]: source }),

@@ -7,6 +7,8 @@ import {
   type PersistentVolume,
   type PersistentVolumeClaim,
   resources,
+  restoreFromAnnotation,
+  restoreSourceOf,
   type StorageClass,
   type Stored,
   volumeLock,
@@ -126,7 +128,8 @@ function localVolumeConstraint(
   storageClass: StorageClass,
 ): NodeConstraint {
   const allowed = topologyOf(storageClass);
-  const placement = volumePlacementOf(claim) ?? {};
+  const placement =
+    volumePlacementOf(claim) ?? restoreSourceOf(claim.metadata.annotations?.[restoreFromAnnotation])?.needs ?? {};
   const node = requiredNode(cache, claim);
   const { requests, requirements = [] } = node === undefined ? placement : {};
   const groupCapacity = requests === undefined ? {} : { groupRequests: requests };

@@ -32,8 +32,8 @@ beforeEach(async () => {
 afterEach(() => engine[Symbol.asyncDispose]());
 
 /** A claim, and a pod of the same name that uses it. */
-async function addUser(name: string, placement: VolumePlacement, others = {}): Promise<void> {
-  const annotations = { ...others, 'berth.dev/volume-placement': JSON.stringify(placement) };
+async function addUser(name: string, placement: VolumePlacement | undefined, others = {}): Promise<void> {
+  const annotations = { ...others, ...(placement && { 'berth.dev/volume-placement': JSON.stringify(placement) }) };
   const spec = {
     accessModes: ['ReadWriteOnce'],
     storageClassName: 'standard',
@@ -88,10 +88,12 @@ test('a claim whose data is already on a node determines the node of its group',
 
 test('the scheduler learns the node of a restored claim when the claim that it follows is bound', async () => {
   const texts = ['id', 'target', 'backup', 'backupUid', 'namespace', 'snapshot', 'directory', 'replaces', 'signature'];
-  const source = { ...Object.fromEntries(texts.map((key) => [key, ''])), bytes: 1, placedWith: ['db'] };
+  const needs = { requests: { cpu: '400m' } };
+  const source = { ...Object.fromEntries(texts.map((key) => [key, ''])), bytes: 1, placedWith: ['db'], needs };
   await addUser('db', {});
-  await addUser('wal', {}, { 'berth.dev/restore-from': JSON.stringify(source) });
-  expect((await view('wal')).nodeAffinity).toBeUndefined();
+  await addUser('wal', undefined, { 'berth.dev/restore-from': JSON.stringify(source) });
+  const { groupRequests, nodeAffinity } = await view('wal');
+  expect([groupRequests, nodeAffinity]).toEqual([needs.requests, undefined]);
   const feed = new ClaimFeed(engine.cache);
   const sent = [...feed.restart()];
   using _ = engine.cache.onChange((change) => void sent.push(...feed.follow(change)));

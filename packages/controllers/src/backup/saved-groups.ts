@@ -1,4 +1,16 @@
-import { type ApiObject, type Kind, type ListObjects, podClaims, resources } from '@berth/api';
+import {
+  type ApiObject,
+  isVolumePlacement,
+  type Kind,
+  type ListObjects,
+  type Pod,
+  podAmounts,
+  podClaims,
+  printedAmounts,
+  type RestoreSource,
+  resourceAmount,
+  resources,
+} from '@berth/api';
 import type { PlainView } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
 import { controllerOf } from '../ownership.ts';
@@ -11,6 +23,8 @@ interface SavedClaim {
   readonly node: string;
 }
 
+export type SavedGroup = Pick<RestoreSource, 'needs' | 'placedWith'>;
+
 /** A claim of a larger group follows only this many of the others, because an annotation lists them. */
 const othersMax = 50;
 
@@ -18,10 +32,7 @@ const othersMax = 50;
  * For each saved claim, the others that a pod or workload of the backup needs on the same node, directly or through a
  * third claim. Without this, the first pods of other workloads could bind them on different nodes.
  */
-export function savedGroups(
-  list: ListObjects,
-  claims: readonly SavedClaim[],
-): (claim: SavedClaim) => readonly string[] {
+export function savedGroups(list: ListObjects, claims: readonly SavedClaim[]): (claim: SavedClaim) => SavedGroup {
   const view = viewOf(list);
   const groups = new Map<string, readonly SavedClaim[]>(
     claims.map((each) => [keyOf(each.namespace, each.claim), [each]]),
@@ -39,10 +50,44 @@ export function savedGroups(
         for (const { claim } of merged) groups.set(keyOf(namespace, claim), merged);
     }
   }
-  return ({ claim, namespace }) =>
-    (groups.get(keyOf(namespace, claim)) ?? [])
-      .flatMap((each) => (each.claim === claim ? [] : each.claim))
-      .slice(0, othersMax);
+  const uses = Map.groupBy(
+    view
+      .of(resources.pods)
+      .list()
+      .filter((pod) => pod.spec.nodeName !== undefined && !isFinished(pod))
+      .flatMap((pod) => podClaims(pod).map(({ name }) => ({ name, pod }))),
+    ({ name, pod }) => keyOf(pod.metadata.namespace, name),
+  );
+  return ({ claim, namespace }) => {
+    const names = groups.get(keyOf(namespace, claim))?.map((each) => each.claim) ?? [];
+    if (names.length < 2) return {};
+    const placedWith = names.filter((name) => name !== claim).slice(0, othersMax);
+    const podsOf = (name: string) => new Set(uses.get(keyOf(namespace, name))?.map(({ pod }) => pod));
+    const running = [...new Set(names.flatMap((name) => [...podsOf(name)]))];
+    // A claim that all pods use is placed by their present spec, which a user can still correct.
+    const hasOtherPods = running.length > podsOf(claim).size;
+    return { placedWith, ...(hasOtherPods && { needs: needsOf(running) }) };
+  };
+}
+
+function needsOf(pods: readonly Pod[]): NonNullable<SavedGroup['needs']> {
+  const total = (resource: string): number =>
+    pods.reduce(
+      (sum, { spec }) => sum + resourceAmount(resource, printedAmounts(podAmounts(spec, 'requests'))[resource] ?? '0'),
+      0,
+    );
+  const all = pods.flatMap(({ spec: { affinity, nodeSelector = {} } }) => {
+    const terms = affinity?.nodeAffinity?.requiredDuringSchedulingIgnoredDuringExecution?.nodeSelectorTerms ?? [];
+    const expressions = terms.length === 1 ? (terms[0]?.matchExpressions ?? []) : [];
+    return [
+      ...Object.entries(nodeSelector).map(([key, value]) => ({ key, operator: 'In', values: [value] })),
+      ...expressions,
+    ];
+  });
+  const requirements = [...new Map(all.map((each) => [JSON.stringify(each), each])).values()].filter((each) =>
+    isVolumePlacement({ requirements: [each] }),
+  );
+  return { requests: { cpu: `${total('cpu')}m`, memory: String(total('memory')) }, requirements };
 }
 
 /** What `templatePods` reads. It finds no RuntimeClass, which would not change the claims. */
@@ -53,7 +98,7 @@ function viewOf(list: ListObjects): PlainView {
     const byOwner = Map.groupBy(objects, (object) => controllerOf(object)?.uid);
     return {
       get: () => undefined,
-      list: (namespace?: string) => byNamespace.get(namespace) ?? [],
+      list: (namespace?: string) => (namespace === undefined ? objects : (byNamespace.get(namespace) ?? [])),
       ownedBy: (uid: string) => byOwner.get(uid) ?? [],
     };
   };

@@ -1,7 +1,7 @@
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 import { recordedState } from '../../text/recorded-state.ts';
 import { isFields, isListOf, isText } from './json-annotation.ts';
-import { volumePlacementAnnotation, volumePlacementOf } from './volume-placement.ts';
+import { isPlacement, type VolumePlacement, volumePlacementAnnotation, volumePlacementOf } from './volume-placement.ts';
 
 /** On a pod, followed by a container name. */
 export const preBackupPrefix = 'pre-backup.berth.dev/';
@@ -112,8 +112,10 @@ export interface RestoreSource extends CopyCaveats {
   /** The UID of the claim whose present data may be replaced. Empty for a new claim. */
   readonly replaces: string;
   readonly signature: string;
-  /** The claims on whose node a new volume is created. This field is not signed. */
+  /** The claims on whose node a new volume is created. This field and the next are not signed. */
   readonly placedWith?: readonly string[];
+  /** What the pods of all these claims need of that node. */
+  readonly needs?: Pick<VolumePlacement, 'requests' | 'requirements'>;
 }
 
 export function restoreSourceOf(text: string | undefined): RestoreSource | undefined {
@@ -134,6 +136,7 @@ export function restoreSourceOf(text: string | undefined): RestoreSource | undef
       typeof value['bytes'] === 'number' &&
       texts.every((key) => typeof value[key] === 'string') &&
       typeof (value['inconsistency'] ?? '') === 'string' &&
+      isPlacement(value['needs'] ?? {}) &&
       ['usedWith', 'placedWith'].every((key) => isListOf(value[key] ?? [], isText))
     );
   });

@@ -27,7 +27,7 @@ export function volumePlacementError(text: string): string | undefined {
   return 'must be {"group": "NAME", "node": "NAME", "requests": {"cpu": "500m", "memory": "1Gi"}, "requirements": [{"key": "LABEL", "operator": "In", "values": ["VALUE"]}]} or a subset of these keys';
 }
 
-function isPlacement(value: unknown): value is VolumePlacement {
+export function isPlacement(value: unknown): value is VolumePlacement {
   if (!isFields(value)) return false;
   const { group = '-', node = '-', requests = {}, requirements = [], ...others } = value;
   return (
