@@ -15,6 +15,8 @@ export const reportsHost = 'reports.example.com';
 /** A member of the database, as Patroni reports it. */
 export interface Member {
   readonly name: string;
+  /** Missing until Patroni runs in the member's pod. */
+  readonly host: string | undefined;
   readonly role: string;
   readonly state: string;
 }
@@ -83,8 +85,10 @@ export class Shop implements Disposable {
     await this.#cluster.berth('backup', 'restore', backup, '-n', 'shop', '--yes');
     await this.kubectl.run('patch', 'backupschedule', 'nightly', '--type', 'merge', '-p', '{"spec":{"suspend":false}}');
     await this.#untilMembers(
-      'the database has a running primary and two other members',
-      (members) => members.length === 3 && members.some(({ role, state }) => role === 'Leader' && state === 'running'),
+      'the database has a running primary and two other members that have registered',
+      (members) =>
+        members.filter(({ host }) => host).length === 3 &&
+        members.some(({ role, state }) => role === 'Leader' && state === 'running'),
     );
     const reinit = ['patronictl', 'reinit', 'db', 'db-0', 'db-1', 'db-2', '--force', '--wait'];
     await this.kubectl.run('exec', 'db-0', '--', ...reinit);
@@ -116,8 +120,8 @@ export class Shop implements Disposable {
       poll: async () => {
         const { metadata } = await this.primary();
         const list = await this.kubectl.run('exec', `${metadata.name}`, '--', 'patronictl', 'list', '--format', 'json');
-        const rows = JSON.parse(list) as readonly Record<'Member' | 'Role' | 'State', string>[];
-        return rows.map((row) => ({ name: row.Member, role: row.Role, state: row.State }));
+        const rows = JSON.parse(list) as readonly Record<'Host' | 'Member' | 'Role' | 'State', string>[];
+        return rows.map((row) => ({ name: row.Member, host: row.Host, role: row.Role, state: row.State }));
       },
     });
   }
