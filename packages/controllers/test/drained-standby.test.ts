@@ -240,7 +240,7 @@ test('a drain names only a claim that has a standby copy', () => {
   const cluster = new DrainedDatabase({}, ['data', 'wal']);
   cluster.annotate({ 'standby-interval': '1h' }, 'wal');
   cluster.run(8);
-  cluster.switchOff('b1');
+  cluster.failing = 'standby';
   cluster.beginDrain('a1', 'drain', { forRemoval: true });
   cluster.pass(10);
   // The pending replacement keeps both claims in one group.
