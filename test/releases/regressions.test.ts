@@ -41,6 +41,23 @@ const cases: readonly (readonly [string, Partial<Setup>, ...Step[]])[] = [
     sleep,
     { do: 'undo' },
   ],
+  ['a rollout that waits for a pruned Job is restored', migrating, badMigration, release, { do: 'undo' }, restore],
+  [
+    'a rollout whose failed Job was pruned stops and starts',
+    migrating,
+    badMigration,
+    release,
+    { do: 'undo' },
+    { do: 'stopAndStart' },
+  ],
+  [
+    'a StatefulSet whose failed Job was pruned is restored',
+    { ...migrating, kind: 'StatefulSet' },
+    badMigration,
+    release,
+    { do: 'undo' },
+    restore,
+  ],
   ['a port loses the name that its Service uses', {}, { do: 'removeField', field: 'portName' }],
   [
     'a Secret changes after a rollback whose Job was pruned',

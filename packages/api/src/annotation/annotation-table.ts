@@ -179,7 +179,7 @@ const workloadRules: readonly AnnotationRule[] = [
   kept('berth.dev/stable-config-hash', workloads, 'After a rollback: restarts the stable revision.'),
   kept('berth.dev/image-digests', revisions, 'The digests to which the images of the revision are pinned.'),
   kept('berth.dev/proven', revisions, 'The revision has completed. Rollbacks return to it unless `superseded`.'),
-  kept('berth.dev/awaits-job', revisions, 'The returning revision needs its Job to succeed.'),
+  kept('berth.dev/awaits-job', revisions, 'The revision needs its Job to succeed.'),
   kept('berth.dev/unanswered', revisions, 'The revision must answer a request.'),
   state('berth.dev/deferred', workloads, 'The `routes` that a stack deploy must still change.'),
   kept('berth.dev/undone', revisions, 'The revision was rolled back, and why.'),

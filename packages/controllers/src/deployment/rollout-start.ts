@@ -134,7 +134,7 @@ function isDownForFailedJob(state: ClaimedDeploymentState, view: View): boolean 
   // Such a rollout would stop the stable revision again at once.
   if (isRollingUpdate(deployment) && maxSurge > 0 && maxUnavailable >= wanted) return false;
   return (
-    awaitsFailedJob(deployment.spec.template, deployment.metadata.namespace, view) &&
+    awaitsFailedJob(deployment.spec.template, deployment.metadata.namespace, view, state.current) &&
     !allSets(state).some((set) => set !== serving.stable && hasUngatedPod(set, view))
   );
 }

@@ -94,9 +94,20 @@ export function unmetDependencies(
   });
 }
 
-/** Whether the first pod of this template would wait for a Job that exists and keeps failing. */
-export function awaitsFailedJob(template: PodTemplateSpec, namespace: string | undefined, view: View): boolean {
-  return awaitedJobs(template, namespace, view).some((job) => hasJobFailed(job, view));
+/** Whether the first pod of this template would wait for a Job that keeps failing, or that was deleted after it failed. */
+export function awaitsFailedJob(
+  template: PodTemplateSpec,
+  namespace: string | undefined,
+  view: View,
+  revision: Pick<WorkloadRevision, 'metadata'> | undefined,
+): boolean {
+  const jobs = awaitedJobs(template, namespace, view);
+  if (jobs.length > 0) return jobs.some((job) => hasJobFailed(job, view));
+  return revision?.metadata.annotations?.[awaitsJobAnnotation] === 'failed' && lacksJob(template, namespace, view);
+}
+
+function lacksJob(template: PodTemplateSpec, namespace: string | undefined, view: View): boolean {
+  return startDependencies(template).some((each) => each.kind === 'Job' && !find(each, namespace, view));
 }
 
 function awaitedJobs(template: PodTemplateSpec, namespace: string | undefined, view: View): readonly Workload[] {
@@ -106,7 +117,10 @@ function awaitedJobs(template: PodTemplateSpec, namespace: string | undefined, v
   });
 }
 
-/** Records that a returning revision waits for a running Job, so that neither its failure nor its deletion ends the wait. */
+/**
+ * Records that a returning revision waits for a running Job, so that neither its failure nor its deletion ends the wait.
+ * A new revision records the failure of its Job, which pruning would erase.
+ */
 export function jobWaitWrites(
   revisions: readonly (AnyObject & WorkloadRevision)[],
   { current, retained, stable }: ServingRevisions<WorkloadRevision>,
@@ -117,12 +131,12 @@ export function jobWaitWrites(
     if (isLastProven(revision)) return undefined;
     // The gated pods of a replaced revision must not start either.
     if (before === 'true') return retained.includes(revision) ? before : undefined;
-    if (revision !== current || revision === stable || !isProven(revision)) return undefined;
+    if (before !== 'failed' && (revision !== current || revision === stable)) return undefined;
     const [template, { namespace }] = [revisionTemplate(revision), revision.metadata];
+    if (!isProven(revision)) return awaitsFailedJob(template, namespace, view, revision) ? 'failed' : undefined;
     const jobs = awaitedJobs(template, namespace, view);
     if (jobs.some((job) => !hasJobFailed(job, view))) return 'true';
-    if (startDependencies(template).some((each) => each.kind === 'Job' && !find(each, namespace, view)))
-      return before ?? formatTime(now.wallMs);
+    if (lacksJob(template, namespace, view)) return before ?? formatTime(now.wallMs);
     // The missing Job may have been created, and have failed, between two reconciliations.
     return before !== undefined && jobs.length > 0 ? 'true' : undefined;
   };

@@ -77,7 +77,10 @@ export function onlyRestarts(found: AnyObject | undefined, view: View): boolean 
   );
 }
 
-/** On a returning revision: `true` if it has met a run of its Job, or the time since which that is missing. */
+/**
+ * On a returning revision: `true` if it has met a run of its Job, or the time since which that is missing. On one that
+ * has never completed: `failed` if the last run has failed.
+ */
 export const awaitsJobAnnotation = 'berth.dev/awaits-job';
 
 /** Whether the revision has completed a rollout, and was not released again with a new run of a Job. */

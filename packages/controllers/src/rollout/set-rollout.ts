@@ -94,7 +94,7 @@ export function rolloutStateOf(
   if (served === undefined || revisionLabelOf(served) === label || started.has(label)) return rollout;
   const polled = { ...rollout, pollMs: dependencyPollMs };
   // The user may have stopped the set for the migration, so only a failure starts the earlier revision again.
-  if (started.size === 0 && !awaitsFailedJob(template, namespace, view)) return polled;
+  if (started.size === 0 && !awaitsFailedJob(template, namespace, view, serving.candidate)) return polled;
   // After a rollback, only the restart of the stable revision waits.
   if (state.kind === 'rollback' && served !== serving.stable) return rollout;
   const held = state.kind === 'rollback' ? state : ({ kind: 'held', wait: waitBeforeRollout(unmet) } as const);
