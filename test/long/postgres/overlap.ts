@@ -1,7 +1,9 @@
 import { existsSync, globSync, rmSync } from 'node:fs';
+import { join } from 'node:path';
 import { setTimeout as delay } from 'node:timers/promises';
 import { type BackupStatus, inconsistencyOf } from '@berth/api';
 import { expect } from 'vitest';
+import { devDirectory } from '../../../packages/cli/src/dev/cluster-state.ts';
 import type { Cluster } from '../../system/support/cluster.ts';
 import { type DatabaseVolume, loseDirectories, type Postgres, untilAccepted } from '../../system/support/postgres.ts';
 import { until } from '../../system/support/waiting.ts';
@@ -14,6 +16,7 @@ export async function runOverlap(cluster: Cluster, postgres: Postgres, seed: num
   const plan = overlapPlan(seed);
   const has = (pattern: RegExp): boolean => plan.some(({ operation }) => pattern.test(operation));
   const before = await postgres.untilVolumes('a refresh is running', ({ standby }) => standby?.attempt !== undefined);
+  const earlierTargets = moveTargets(cluster);
   const overlap = new Overlap(cluster, postgres, before, `seed-${seed}`);
   const running = plan.map(({ afterMs, operation }) => delay(afterMs).then(overlap.operations[operation]));
   await Promise.allSettled(running);
@@ -23,8 +26,11 @@ export async function runOverlap(cluster: Cluster, postgres: Postgres, seed: num
   expect(after[1]?.node).toBe(after[0]?.node);
   expect(after[0]?.node !== before[0]?.node, 'the volumes have changed their node').toBe(has(/move|drain|failover/));
   await postgres.expectIntact(has(/failover/) ? before[0]?.standby?.complete?.asOfMs : undefined);
-  // A failover keeps the old directories for the administrator.
-  if (has(/failover/)) for (const { path } of before) rmSync(path, { recursive: true, force: true });
+  if (has(/failover/)) {
+    // A failover keeps the old directories for the administrator, and the targets of a move that it ends.
+    const ended = moveTargets(cluster).difference(new Set([...earlierTargets, ...after.map(({ path }) => path)]));
+    for (const path of [...before.map((each) => each.path), ...ended]) rmSync(path, { recursive: true, force: true });
+  }
 
   const { backup } = overlap;
   if (backup !== undefined) {
@@ -40,6 +46,10 @@ export async function runOverlap(cluster: Cluster, postgres: Postgres, seed: num
   await postgres.untilStandby(Date.now());
   expect(await cluster.kubectl.run('get', 'nodes')).not.toContain('SchedulingDisabled');
   await untilAccepted('berth status', () => cluster.berth('status'));
+}
+
+function moveTargets({ directory }: Cluster): ReadonlySet<string> {
+  return new Set(globSync(nodes.map((node) => join(devDirectory(directory).dataOf(node), 'volumes', '*-moved-*'))));
 }
 
 class Overlap {
