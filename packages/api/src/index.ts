@@ -320,6 +320,7 @@ export {
   ownNamesOf,
   prefersReadyPods,
 } from './core/v1/dns-aliases.ts';
+export { behavesAsDocker, dockerAnnotationPrefix, dockerBehaviorAnnotation } from './core/v1/docker-behavior.ts';
 export type { EndpointAddress, EndpointPort, EndpointSubset, Endpoints } from './core/v1/endpoints.ts';
 export { endpoints } from './core/v1/endpoints.ts';
 export type * from './core/v1/engine-settings.ts';

@@ -95,6 +95,7 @@ export const usedBy: Readonly<
   ownNames: [],
   destinationRules: [],
   claimLimits: [],
+  dockerBehavior: [],
 };
 
 /** The features in use that a version lacks, each with the names of its objects. */

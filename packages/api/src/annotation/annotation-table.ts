@@ -11,6 +11,7 @@ import { type AnnotationRule, anyText, integer, kept, matching, nodeLabel, oneOf
 import { applySetRules } from './apply-annotation-rules.ts';
 import { autoRollbackError } from './auto-rollback.ts';
 import { backupRules } from './backup-annotation-rules.ts';
+import { dockerRules } from './docker-annotation-rules.ts';
 import { ingressRules } from './ingress-annotation-rules.ts';
 import { removeAfterRule } from './node-removal.ts';
 import { rolloutStepRules } from './rollout-annotation-rules.ts';
@@ -168,11 +169,6 @@ const workloadRules: readonly AnnotationRule[] = [
   ...rolloutStepRules,
   option('berth.dev/follow-config', workloads, boolean, 'A change of a ConfigMap or Secret starts a rollout.'),
   option('kubernetes.io/change-cause', workloads, anyText(), 'Recorded in the rollout history.'),
-  state(
-    'berth.dev/image-facts',
-    [...workloads, 'Job'],
-    'The `VOLUME`s, ports and `HEALTHCHECK` that `berth stack deploy` found in the images.',
-  ),
   kept('berth.dev/config-seen', workloads, 'A hash of the watched ConfigMaps and Secrets.'),
   kept('berth.dev/config-sources', workloads, 'The watched ConfigMaps and Secrets.'),
   kept('berth.dev/stable-config-seen', workloads, 'After a rollback: `config-seen` for the stable revision.'),
@@ -387,6 +383,7 @@ export const annotationTable: Readonly<Record<string, readonly AnnotationRule[]>
   Workloads: workloadRules,
   Storage: storageRules,
   Backups: backupRules,
+  'Compose stacks': dockerRules,
   'Other objects': clusterRules,
 };
 

@@ -59,9 +59,9 @@ const content = Buffer.alloc(5_000_000, 'package');
 const digest = createHash('sha256').update(content).digest('hex');
 const upload = { method: 'PUT', body: content, headers: { 'content-type': 'application/octet-stream' } };
 
-test('a new cluster has the highest cluster version, and can return to 0.2.0', async () => {
+test('a new cluster has the highest cluster version, and can return to 0.3.0', async () => {
   await expect.poll(() => readServerFile().version).toBe(3);
-  const previous = { ...build, version: '0.2.0+bcc77c2', clusterVersionMax: 3 };
+  const previous = { ...build, version: '0.3.0+58e95ce', clusterVersionMax: 3 };
   const { body } = await post('/berth/v1/upgrade/plan', { build: previous });
   expect(JSON.stringify(body)).toContain('is older than');
   expect(JSON.stringify(body)).not.toMatch(/cluster version|lacks|apart/);
