@@ -1,11 +1,10 @@
 import { chmod } from 'node:fs/promises';
 import { delimiter, dirname } from 'node:path';
-import type { ConfigMap, Deployment, ImageInspection, InspectedImage, Job, Pod, Secret } from '@berth/api';
+import type { ConfigMap, Deployment, Job, Pod, Secret } from '@berth/api';
 import { dnsAliasesAnnotation, type Ingress, type Service, targetPortsAnnotation } from '@berth/api';
 import { serviceLabel } from '@berth/compose';
 import { realWorld } from '@berth/world';
 import { afterAll, afterEach, beforeAll, expect, test, vi } from 'vitest';
-import { ApiClient, type ApiRequest } from '../src/client/api-client.ts';
 import { loadKubeconfig } from '../src/client/kubeconfig.ts';
 import { type DeployOptions, deploy } from '../src/stack/deploy.ts';
 import { areLocal } from '../src/stack/local-plan.ts';
@@ -15,30 +14,9 @@ import { readStack } from '../src/stack/stack-project.ts';
 import { removeStack } from '../src/stack/stack-removal.ts';
 import { restartStack } from '../src/stack/stack-restart.ts';
 import { scaleStack } from '../src/stack/stack-scaling.ts';
+import { ClientWithImages } from './client-with-images.ts';
 import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
 import { fakeNodes, type PodState } from './fake-nodes.ts';
-
-/** Responds in place of the agent of node n1, on which every pod appears to run. */
-class ClientWithImages extends ApiClient {
-  readonly images = new Map<string, InspectedImage>();
-  readonly inspections: ImageInspection[] = [];
-
-  override withRetries(): ApiClient {
-    return this;
-  }
-
-  override async text(wanted: ApiRequest): Promise<string> {
-    if (wanted.path.endsWith('/nodeimages'))
-      return JSON.stringify({ items: [{ name: 'n1', address: '', ready: true, schedulable: true }] });
-    if (wanted.path.endsWith('/nodeimages/n1/inspect')) {
-      const inspection = wanted.body as ImageInspection;
-      this.inspections.push(inspection);
-      return JSON.stringify(this.images.get(inspection.name) ?? { id: inspection.name, digests: [], volumes: [] });
-    }
-    const text = await super.text(wanted);
-    return wanted.path.endsWith('/pods') ? text.replaceAll('"containers":', '"nodeName":"n1","containers":') : text;
-  }
-}
 
 let cluster: ClusterFixture;
 let client: ClientWithImages;

@@ -6,7 +6,7 @@ export type { ExpectedObject } from './convert/expected-objects.ts';
 export { objectName, serviceLabel, stackLabel } from './convert/object-parts.ts';
 export { type ServiceImage, type Stack, type StackService, stackOf } from './convert/stack.ts';
 export type { DirectoryCopy, Handover } from './convert/stack-storage.ts';
-export type { Condition, Dependency } from './convert/start-order.ts';
+export { type Condition, type Dependency, inStartOrder } from './convert/start-order.ts';
 export type { RouterResult } from './convert/traefik-stack.ts';
 export { type Workload, withPodAnnotations, withTemplate } from './convert/workloads.ts';
 export {
@@ -55,10 +55,10 @@ export { releaseExternal, stackSurplus } from './deploy/stack-pruning.ts';
 export { type LiveService, liveServiceOf, liveServices } from './deploy/stack-view.ts';
 export {
   createNamespace,
-  inStartOrder,
   missingObjects,
   objectsWithRetries,
   patchWorkload,
+  plannedRestarts,
   rejectForeignObjects,
   restartPods,
   writeStack,

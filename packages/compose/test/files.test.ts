@@ -1,8 +1,9 @@
 import { readdirSync, readFileSync, statSync } from 'node:fs';
 import { fileURLToPath } from 'node:url';
+import { behavesAsDocker, dockerAnnotationPrefix, restartAnnotationKey } from '@berth/api';
 import { expect, test } from 'vitest';
-import { convertFiles } from '../../../test/support/compose/converted.ts';
-import type { ProjectFiles } from '../src/index.ts';
+import { convert, convertFiles } from '../../../test/support/compose/converted.ts';
+import type { ProjectFiles, Workload } from '../src/index.ts';
 import { outline } from './outline.ts';
 
 const dir = fileURLToPath(new URL('files/', import.meta.url));
@@ -35,4 +36,40 @@ test.each(names)('%s', (name) => {
   const { errors, stack } = convertFiles(files, { files: [name], variables });
   expect(errors).toEqual([]);
   expect(outline(stack)).toBe(outlines.get(name));
+});
+
+/** The workloads that `stackOf` of 0.3.0 returned for these files. */
+const released = readFileSync(`${dir}workloads-0.3.0.jsonl`, 'utf8')
+  .trimEnd()
+  .split('\n')
+  .map((line): [string, readonly Workload[]] => JSON.parse(line));
+
+test.each(released)('the pods of %s differ from those of 0.3.0 only in the annotations for Docker', (name, before) => {
+  const { services } = convertFiles(files, { files: [name], variables }).stack;
+  const parts = ({ spec: { template } }: Workload) => {
+    const { annotations = {}, labels } = template.metadata ?? {};
+    return [
+      labels,
+      Object.entries(annotations).filter(([key]) => !key.startsWith(dockerAnnotationPrefix)),
+      template.spec,
+    ];
+  };
+  expect(services.filter(({ workload }) => !behavesAsDocker(workload.spec.template.metadata))).toEqual([]);
+  const guessed = services.map(({ withoutRoutes, workload }) => withoutRoutes?.(workload.spec.template) ?? workload);
+  expect(guessed.map(parts)).toEqual(before.map(parts));
+});
+
+test.each([
+  ['x-berth-host: a.test', 'Deployment'],
+  ['x-berth-host: a.test, restart: "no"', 'Deployment'],
+  ['x-berth-canary: "50%:1m"', 'Deployment'],
+  ['labels: [traefik.enable=true], restart: on-failure', 'Deployment'],
+  ['deploy: {labels: [traefik.http.services.a.loadbalancer.server.port=80]}', 'Deployment'],
+  ['labels: [traefik.enable=false, traefik.http.routers.a.rule=Host(`a.test`)]', 'script'],
+  ['labels: [traefik.http.middlewares.a.compress=true], restart: on-failure', 'Job'],
+  ['x-berth-host: a.test, deploy: {mode: replicated-job}', 'Job'],
+  ['x-berth-host: a.test}, b: {image: a, depends_on: {a: {condition: service_completed_successfully}}', 'Job'],
+])('a service with %s is a %s', (keys, form) => {
+  const { kind, spec } = convert(`services: {a: {image: a, ${keys}}}`).stack.services[0]?.workload ?? {};
+  expect(spec?.template.metadata?.annotations?.[restartAnnotationKey('a')] ? 'script' : kind).toBe(form);
 });

@@ -25,6 +25,7 @@ interface DiffFlags extends ProjectFlags {
 interface DeployFlags extends DiffFlags, WaitFlags {
   readonly dryRun: DryRun;
   readonly push: boolean;
+  readonly forceRecreate: boolean;
 }
 
 /** Connects, resolves the stack's namespace, runs `work` and uses its result as the exit code. */
@@ -84,6 +85,7 @@ function addFileCommands(stack: Command, { terminal }: ObjectCommands, withStack
   withDryRunFlag(withWaitFlags(withProjectFlags(stack.command('deploy <name>'))))
     .description('create or update a stack from Compose files and wait until it is ready')
     .option('--push', 'push locally built images to their registries', false)
+    .option('--force-recreate', 'replace the pods of unchanged services too, and run their Jobs again', false)
     .option(...noAuth)
     .action(async (name: string, flags: DeployFlags) =>
       withFiles(name, flags, async (context, read) =>

@@ -10,6 +10,7 @@ import {
   nameOf,
   objectsIn,
   objectsOfNewStack,
+  plannedRestarts,
   type ReadStack,
   rejectForeignObjects,
   releaseExternal,
@@ -32,6 +33,8 @@ export interface DeployOptions extends WaitOptions {
   readonly push: boolean;
   /** False: the user's `docker login` is not stored in the namespace. */
   readonly registryAuth?: boolean;
+  /** Replace the pods of unchanged services too. */
+  readonly forceRecreate?: boolean;
 }
 
 const rolloutOutcomes = {
@@ -78,13 +81,15 @@ export async function deploy(given: StackContext, read: ReadStack, options: Depl
 }
 
 async function dryRun(context: StackContext, read: ReadStack, options: DeployOptions): Promise<number> {
-  const { registryAuth = true } = options;
-  const plan = await planLocally(context, read, { nodes: (await knownNodes(context)) ?? [], registryAuth });
+  const { forceRecreate = false, registryAuth = true } = options;
+  const nodes = (await knownNodes(context)) ?? [];
+  const plan = await planLocally(context, read, { nodes, registryAuth, forceRecreate });
   if (plan === undefined) return exitCodes.failed;
   for (const object of objectsIn(plan)) {
     const { outcome } = await applyObject(context, manifestOf(object), options);
     if (!isVersion(object)) context.terminal.line(`${nameOf(object, context)} ${outcome} (dry run)`);
   }
+  for (const line of plannedRestarts(context, plan).values()) context.terminal.line(`${line} (dry run)`);
   for (const each of await stackSurplus(context, plan))
     context.terminal.line(`${surplusText(each, 'deleted')} (dry run)`);
   return exitCodes.ready;
@@ -92,7 +97,7 @@ async function dryRun(context: StackContext, read: ReadStack, options: DeployOpt
 
 /** Builds images, plans the deployment, and sends the required images and directories to the nodes. */
 async function prepare(context: StackContext, read: ReadStack, options: DeployOptions): Promise<StackPlan | undefined> {
-  const { push, registryAuth = true, timeoutSeconds } = options;
+  const { forceRecreate = false, push, registryAuth = true, timeoutSeconds } = options;
   const target = new NamespaceImages(context.client, context.namespace);
   const send = async (images: readonly OutgoingImage[]): Promise<void> => {
     if (images.length > 0) await sendImages(context, target, images, await target.nodes());
@@ -106,6 +111,7 @@ async function prepare(context: StackContext, read: ReadStack, options: DeployOp
     nodes: current,
     built,
     registryAuth,
+    forceRecreate,
     pullTimeoutMs: timeoutSeconds * 1_000,
   });
   await send((plan?.copies ?? []).map(outgoingCopy));

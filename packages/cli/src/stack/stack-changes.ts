@@ -8,6 +8,7 @@ import {
   nameOf,
   objectsIn,
   objectsOfNewStack,
+  plannedRestarts,
   type ReadStack,
   stackSurplus,
 } from '@berth/compose';
@@ -41,6 +42,7 @@ export async function showChanges(
     const { after, before, outcome } = await applyObject(context, manifestOf(object), { dryRun: true });
     if (outcome !== 'unchanged') show(nameOf(object, context), before, after);
   }
+  for (const line of plannedRestarts(context, plan).values()) terminal.line(line);
   const surplus = await stackSurplus(context, plan);
   for (const each of surplus) terminal.line(surplusText(each, 'will be deleted: it is not in the file'));
   return changes > 0 || surplus.some(({ action }) => action === 'prune') ? 1 : 0;

@@ -42,7 +42,7 @@ async function deployChanged(stack: string, changes: object): Promise<string> {
 test('an unchanged stack keeps its pods, and they keep their port in its first update', async () => {
   await deployRecorded('shop');
   const before = await templateIn('shop');
-  expect(await deployChanged('shop', {})).toContain('only with its next change');
+  expect(await deployChanged('shop', {})).toContain('until their next update: web.');
   expect(await templateIn('shop')).toEqual(before);
   const [pods, patiently] = ['/api/v1/namespaces/shop/pods', { timeout: 20_000 }];
   await expect.poll(() => list(pods), patiently).toHaveLength(1);

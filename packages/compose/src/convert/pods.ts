@@ -1,6 +1,7 @@
 import {
   type Container,
   checkDnsSubdomain,
+  dockerBehaviorAnnotation,
   type HostAlias,
   hostnameLengthMax,
   ownNamesAnnotation,
@@ -117,7 +118,7 @@ export function podTemplate({ main, members }: PodGroup, context: PodContext): P
   if (called.length > 0) annotations[ownNamesAnnotation] = called.join(',');
   const metadata = {
     labels: { ...labelsOf(conversion, main.name), ...networkLabels(main, conversion) },
-    ...(Object.keys(annotations).length > 0 && { annotations }),
+    annotations: { ...annotations, [dockerBehaviorAnnotation]: 'true' },
   };
   return { metadata, spec };
 }

@@ -1,4 +1,4 @@
-import { type ApiObject, deepEqual } from '@berth/api';
+import { type ApiObject, deepEqual, type PodTemplateSpec } from '@berth/api';
 import type { ComposeValue } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
 import { checkKeys, type KeyTable } from '../keys/key-support.ts';
@@ -6,6 +6,7 @@ import { configKeys, networkKeys, projectKeys, secretKeys, volumeKeys } from '..
 import { serviceKeys } from '../keys/service-keys.ts';
 import { autoscaled } from './autoscaling.ts';
 import { type BuildPlan, buildPlans } from './build-plan.ts';
+import { canaryKey } from './canary.ts';
 import { imageFactsAnnotation } from './cluster-facts.ts';
 import { contentObjects } from './contents.ts';
 import { checkDistinctNames, type ExternalObjects, externalObjects } from './expected-objects.ts';
@@ -25,9 +26,9 @@ import {
   orderAnnotations,
   podDependencies,
 } from './start-order.ts';
-import { isTraefik, type RouterResult, traefikStack } from './traefik-stack.ts';
+import { isTraefik, type RouterResult, servicesWithRoutes, traefikStack } from './traefik-stack.ts';
 import { withTrafficDistribution } from './traffic.ts';
-import { webObjects } from './web-hosts.ts';
+import { hostKey, webObjects } from './web-hosts.ts';
 import { isServer, type Workload, withPodAnnotations, workloadOf } from './workloads.ts';
 
 /** The image of one container of a service. */
@@ -47,6 +48,8 @@ export interface StackService {
   readonly images: readonly ServiceImage[];
   /** It should be running: a deploy starts it again if it is a Job that has completed. */
   readonly isServer: boolean;
+  /** The workload for a pod template if host names and routes were not taken into account. Absent if it has none. */
+  readonly withoutRoutes?: (template: PodTemplateSpec) => Workload;
 }
 
 /** A project as objects of the API. */
@@ -121,18 +124,23 @@ function convertServices(
     new Set([...waitsFor.values()].flat().flatMap(({ condition, service }) => (condition === wanted ? [service] : [])));
   const completing = awaited('service_completed_successfully');
   const context = { storage, built, awaitedHealthy: awaited('service_healthy') };
+  const routed = new Set([
+    ...servicesWithRoutes(services, conversion),
+    ...services.flatMap(({ fields, name }) => (fields.has(hostKey) || fields.has(canaryKey) ? [name] : [])),
+  ]);
+  const optionsOf = (group: PodGroup) => ({
+    isAwaited: completing.has(group.main.name),
+    routed,
+    stopsFirst: storage.stoppedFirst.has(group.main.name),
+    annotations: imageRecord(imagesOf(group, conversion), conversion),
+  });
   // All templates come first: any of them may find that a service has to hand its data over.
   const placed = groups
     .map((group) => ({ group, template: podTemplate(group, context) }))
-    .map(({ group, template }) => {
-      const { main } = group;
-      const options = {
-        isAwaited: completing.has(main.name),
-        stopsFirst: storage.stoppedFirst.has(main.name),
-        annotations: imageRecord(imagesOf(group, conversion), conversion),
-      };
-      return { service: main, workload: workloadOf(group, template, conversion, options) };
-    });
+    .map(({ group, template }) => ({
+      service: group.main,
+      workload: workloadOf(group, template, conversion, optionsOf(group)),
+    }));
   const workloads = new Map(placeWithData(placed, storage).map((workload) => [workload.metadata.name, workload]));
   const dependencies = podDependencies(groups, waitsFor);
   return groups.flatMap((group) => {
@@ -147,6 +155,10 @@ function convertServices(
       waitsFor: own,
       images: imagesOf(group, conversion),
       isServer: isServer(fields) && !completing.has(name),
+      ...([group.main, ...group.members].some((each) => routed.has(each.name)) && {
+        withoutRoutes: (template: PodTemplateSpec) =>
+          workloadOf(group, template, conversion, { ...optionsOf(group), routed: new Set() }),
+      }),
     };
   });
 }

@@ -119,3 +119,17 @@ export function podDependencies(
   }
   return new Map([...result].map(([pod, dependencies]) => [pod, [...dependencies.values()]]));
 }
+
+/** Sorts services so that each comes after its dependencies. */
+export function inStartOrder<T extends { readonly name: string; readonly waitsFor: readonly Dependency[] }>(
+  services: readonly T[],
+): readonly T[] {
+  const seen = new Set<T>();
+  const visit = (service: T): readonly T[] => {
+    if (seen.has(service)) return [];
+    seen.add(service);
+    const needed = services.filter(({ name }) => service.waitsFor.some((each) => each.service === name));
+    return [...needed.flatMap(visit), service];
+  };
+  return services.flatMap(visit);
+}

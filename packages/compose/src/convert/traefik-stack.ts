@@ -85,6 +85,12 @@ export function isTraefik({ fields }: ComposeService): boolean {
   return /(?:^|\/)traefik(?:[:@]|$)/.test(fields.text('image') ?? '');
 }
 
+/** The names of the services whose labels define a router or its backend, whichever proxy serves it. */
+export function servicesWithRoutes(services: readonly ComposeService[], conversion: Conversion): readonly string[] {
+  const { definitions } = traefikLabels(services, { ...conversion, problems: new Problems() });
+  return definitions.flatMap(({ owner, section }) => (section === 'http.middlewares' ? [] : [owner.name]));
+}
+
 function isRouter({ section }: Definition): boolean {
   return section.endsWith('.routers');
 }

@@ -38,6 +38,8 @@ const defaultDeadlineSeconds = 600;
 interface WorkloadOptions {
   /** Another service waits for it to complete. */
   readonly isAwaited: boolean;
+  /** The services that have a host name, a Traefik route or a canary. */
+  readonly routed: ReadonlySet<string>;
   /** The old pod has to stop before the new one starts, whatever the file says. */
   readonly stopsFirst: boolean;
   readonly annotations: Readonly<Record<string, string>>;
@@ -51,7 +53,8 @@ export function workloadOf(
   options: WorkloadOptions,
 ): Workload {
   const deploy = service.fields.fields('deploy');
-  const form = workloadKindOf(service.fields, options.isAwaited);
+  const isRouted = [service, ...members].some(({ name }) => options.routed.has(name));
+  const form = workloadKindOf(service.fields, { isAwaited: options.isAwaited, isRouted });
   const given = updateOf(service.fields);
   const update = options.stopsFirst ? { ...given, startsFirst: false } : given;
   const annotations = {
@@ -64,7 +67,7 @@ export function workloadOf(
   const selector = { matchLabels: labelsOf(conversion, service.name) };
   const minReady = update.readySeconds === 0 ? {} : { minReadySeconds: update.readySeconds };
   const replicas = replicasOf(service.fields);
-  const lasting = withCompletionAnnotations(template, [service, ...members]);
+  const lasting = withCompletionAnnotations(template, [service, ...members], options.routed);
   switch (form) {
     case 'DaemonSet': {
       const rollingUpdate = update.startsFirst
@@ -158,28 +161,30 @@ function strategyOf({ atOnce, startsFirst }: Update, replicas: number): Deployme
   return { type: 'RollingUpdate', rollingUpdate: { maxSurge: 0, maxUnavailable: atOnce } };
 }
 
-/**
- * Most services without `restart` are long-running servers, so they become Deployments. A service becomes a Job if
- * another one waits for its completion, if it is never restarted, or if it is restarted only on failure and does not
- * look like a server.
- */
-function workloadKindOf(fields: Fields, isAwaited: boolean): Form {
+function workloadKindOf(
+  fields: Fields,
+  { isAwaited, isRouted }: { readonly isAwaited: boolean; readonly isRouted: boolean },
+): Form {
   const deploy = fields.fields('deploy');
   const mode = deploy?.oneOf('mode', ['replicated', 'global', 'replicated-job', 'global-job']);
   if (mode === 'global-job') deploy?.error('mode', 'not supported: global-job');
   if (mode === 'global') return 'DaemonSet';
-  if (mode === 'replicated-job' || isAwaited) return 'Job';
-  const restart = restartOf(fields);
-  return restart === 'no' || (restart === 'on-failure' && !serves(fields)) ? 'Job' : 'Deployment';
+  return mode === 'replicated-job' || isAwaited || lifetimeOf(fields, { isRouted }) === 'ends' ? 'Job' : 'Deployment';
 }
 
-/** Whether the service looks like a server that others use. */
-function serves(fields: Fields): boolean {
-  return (
+/**
+ * Whether the process of a service keeps running, where the file does not say so. A service that gets requests from
+ * outside always does. Without `restart`, a server cannot be distinguished from a script until it exits.
+ */
+function lifetimeOf(fields: Fields, { isRouted }: { readonly isRouted: boolean }): 'lasts' | 'ends' | 'unknown' {
+  const restart = restartOf(fields);
+  if (isRouted || restart === 'always') return 'lasts';
+  if (restart === 'no') return 'ends';
+  const serves =
     replicasOf(fields) !== 1 ||
     fields.fields('deploy')?.has('update_config') === true ||
-    ['ports', 'expose', 'healthcheck', autoscaleKey].some((key) => fields.has(key))
-  );
+    ['ports', 'expose', 'healthcheck', autoscaleKey].some((key) => fields.has(key));
+  return serves ? 'lasts' : restart === 'on-failure' ? 'ends' : 'unknown';
 }
 
 /** Whether the service is meant to answer requests, so that it should run again after its process has exited. */
@@ -215,12 +220,15 @@ function replicasOf(fields: Fields): number {
   return fields.whole('scale') ?? fields.fields('deploy')?.whole('replicas') ?? 1;
 }
 
-/**
- * Without `restart`, a server cannot be distinguished from a script until it exits. Exit code 0 then counts as
- * completion.
- */
-function withCompletionAnnotations(template: PodTemplateSpec, services: readonly ComposeService[]): PodTemplateSpec {
-  const scripts = services.filter(({ fields }) => restartOf(fields) === undefined && !serves(fields));
+/** Exit code 0 counts as the completion of a service whose lifetime is unknown. */
+function withCompletionAnnotations(
+  template: PodTemplateSpec,
+  services: readonly ComposeService[],
+  routed: ReadonlySet<string>,
+): PodTemplateSpec {
+  const scripts = services.filter(
+    ({ fields, name }) => lifetimeOf(fields, { isRouted: routed.has(name) }) === 'unknown',
+  );
   if (scripts.length === 0) return template;
   const own = scripts.map(({ name }) => [restartAnnotationKey(objectName(name)), restartOnFailure]);
   const annotations = { ...template.metadata?.annotations, ...Object.fromEntries(own) };

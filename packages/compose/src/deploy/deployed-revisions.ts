@@ -3,27 +3,33 @@ import { noneIfForbidden } from '@berth/client';
 import { serviceLabel } from '../convert/object-parts.ts';
 import { withRevisionPorts } from '../convert/revision-ports.ts';
 import type { Stack, StackService } from '../convert/stack.ts';
-import { withUsableNames } from '../earlier-releases/pod-names.ts';
+import { withUsableHostName } from '../earlier-releases/host-names.ts';
+import { withUnchangedTemplates } from '../earlier-releases/unchanged-templates.ts';
 import type { DeployContext } from './deploy-context.ts';
 import { objectsOf, selectorOf } from './stack-objects.ts';
 import type { LiveService } from './stack-view.ts';
 
-type Plan = Pick<Stack, 'services' | 'shared'> & { readonly live: ReadonlyMap<string, LiveService> };
+type Plan = Pick<Stack, 'services' | 'shared'> & {
+  readonly live: ReadonlyMap<string, LiveService>;
+  readonly forceRecreate: boolean;
+};
 
 /** Adapts a plan with finished pod templates to the revisions in the cluster, so that these keep serving. */
 export async function withDeployedRevisions<T extends Plan>(context: DeployContext, plan: T): Promise<T> {
   const kinds = plan.live.size === 0 ? [] : [resources.services, resources.ingresses, resources.networkPolicies];
   const lists = kinds.map((kind) => objectsOf(context, kind, selectorOf(context.stack)).catch(noneIfForbidden));
   const present = (await Promise.all(lists)).flat();
-  const services: StackService[] = [];
+  const adapted: StackService[] = [];
   let { shared } = plan;
   for (const service of plan.services) {
     let { workload } = service;
     const live = plan.live.get(workload.metadata.name ?? '');
-    const deployed = live && { workload: live.workload, shared: present };
-    if (deployed) ({ shared, workload } = withRevisionPorts({ workload, shared }, deployed));
-    services.push({ ...service, workload: await withUsableNames(context, { workload, shared }, deployed) });
+    if (live) ({ shared, workload } = withRevisionPorts({ workload, shared }, { ...live, shared: present }));
+    adapted.push({ ...service, workload: await withUsableHostName(context, workload, live?.workload) });
   }
+  const services = plan.forceRecreate
+    ? adapted
+    : withUnchangedTemplates(context, { services: adapted, shared }, { workloads: plan.live, shared: present });
   return { ...plan, shared: shared.map((object) => withRunningPorts(object, present, plan)), services };
 }
 

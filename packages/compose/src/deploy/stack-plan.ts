@@ -22,6 +22,8 @@ export interface PlanOptions {
   readonly registryAuth: boolean;
   /** If absent, no images are pulled. */
   readonly pullTimeoutMs?: number;
+  /** Replaces the pods of unchanged services too. */
+  readonly forceRecreate?: boolean;
 }
 
 /** A stack as it has to be written into this cluster. */
@@ -29,6 +31,7 @@ export interface StackPlan extends Stack {
   readonly live: ReadonlyMap<string, LiveService>;
   /** The objects of the stack before this deploy. */
   readonly members: readonly StackObject[];
+  readonly forceRecreate: boolean;
 }
 
 /** A pod annotation that changes when a tag points to a different image, so that the pods are replaced. */
@@ -43,7 +46,7 @@ export async function planStack(
   read: ReadStack,
   options: PlanOptions,
 ): Promise<StackPlan | undefined> {
-  const { nodes, program, pullTimeoutMs } = options;
+  const { forceRecreate = false, nodes, program, pullTimeoutMs } = options;
   const live = await liveServices(context, read.services);
   const references = builtReferences(context, read, live, options.built);
   const names = read.services.flatMap(({ images }) => images.map(({ name }) => name));
@@ -95,7 +98,8 @@ export async function planStack(
     );
   const own = stack.shared.filter((object) => isIsolated || !isPolicy(object));
   const shared: readonly ApiObject[] = [...(auth === undefined ? [] : [auth.secret]), ...own, ...versions];
-  return withDeployedRevisions(context, { ...stack, shared, services, live, members: await stackMembers(context) });
+  const members = await stackMembers(context);
+  return withDeployedRevisions(context, { ...stack, shared, services, live, members, forceRecreate });
 }
 
 function deployedWorkloads(live: ReadonlyMap<string, LiveService>): ClusterFacts['workloads'] {

@@ -15,6 +15,7 @@ import { found, type LiveObject, pathOf, podOf, surplusText } from '@berth/clien
 import type { ExpectedObject } from '../convert/expected-objects.ts';
 import { stackLabel } from '../convert/object-parts.ts';
 import type { Stack, StackService } from '../convert/stack.ts';
+import { inStartOrder } from '../convert/start-order.ts';
 import { type Workload, withPodAnnotations } from '../convert/workloads.ts';
 import { autoscalerOf, isAutoscaler, replicasRelease } from './autoscaled-replicas.ts';
 import { contentKey, contentsOf, isVersion, plainKey } from './content-versions.ts';
@@ -196,7 +197,7 @@ async function applyWorkloads(
     terminal.line(`pod/${pod} hands ${own.map((each) => each.path).join(', ')} over to a claim when it stops`);
   }
   const isRetried = (service: StackService): boolean =>
-    unchanged.has(service.workload.metadata.name ?? '') && needsRetry(plan, service);
+    unchanged.has(service.workload.metadata.name ?? '') && restartReason(plan, service) !== undefined;
   // The slow part comes first, so that an interruption is unlikely to fall between the writes below.
   const replaced = plan.services.filter(
     (service) =>
@@ -211,50 +212,51 @@ async function applyWorkloads(
     const release = autoscalerOf(workload, plan.shared) && replicasRelease(workload, namespace);
     if (release !== undefined) await patchWorkload(context, workload, '', release);
     if (isRetried(service) && workload.kind !== 'Job') await restartPods(context, workload);
-    if (isRetried(service))
-      terminal.line(`${nameOf(workload, context)} is unchanged but was not running: it is started again`);
+    if (isRetried(service)) terminal.line(`${nameOf(workload, context)} ${restartReason(plan, service)}`);
     else if (!wait) terminal.line(`${nameOf(workload, context)} ${outcome}`);
   }
 }
 
-/** Whether a deploy starts the service again if its template is unchanged. */
-function needsRetry(plan: StackPlan, { isServer, workload }: StackService): boolean {
+/** Why a deploy starts the service again although its template is unchanged; undefined if it does not. */
+function restartReason(plan: StackPlan, { isServer, workload }: StackService): string | undefined {
   const live = plan.live.get(workload.metadata.name ?? '');
-  if (live === undefined) return false;
+  if (live === undefined) return undefined;
+  if (plan.forceRecreate) return 'is unchanged: it is recreated because of --force-recreate';
   const { isCompleted, isRolledBack, phase, rollbackReason } = serviceState(live.workload, live.pods);
   // A repeated deploy must not overrule the user who aborted the revision.
-  if (rollbackReason?.startsWith('Aborted') === true) return false;
-  return phase === 'failed' || isRolledBack || (isServer && isCompleted && workload.kind === 'Job');
+  if (rollbackReason?.startsWith('Aborted') === true) return undefined;
+  const isDown = phase === 'failed' || isRolledBack || (isServer && isCompleted && workload.kind === 'Job');
+  return isDown ? 'is unchanged but was not running: it is started again' : undefined;
 }
 
-/** The objects for `berth plan`, with the restarts of the failed services that a deploy would try again. */
-export function objectsWithRetries(context: DeployContext, plan: StackPlan): readonly ApiObject[] {
-  const services = plan.services.map((service) => {
+/** The unchanged workloads that a deploy would start again, each with the line that the deploy prints for it. */
+export function plannedRestarts(context: DeployContext, plan: StackPlan): ReadonlyMap<Workload, string> {
+  const restarts = new Map<Workload, string>();
+  for (const service of plan.services) {
     const { workload } = service;
     const live = plan.live.get(workload.metadata.name ?? '')?.workload;
     const [before, after] = [live, withLastApplied(manifestOf(workload), context.namespace)].map(
       (each) => (each && (lastApplied(each) as Partial<Workload> | undefined))?.spec?.template,
     );
-    const isRetried = needsRetry(plan, service) && deepEqual(before, after);
-    return isRetried ? { ...service, workload: withPodAnnotations(workload, restartAnnotations(context)) } : service;
-  });
+    const reason = deepEqual(before, after) ? restartReason(plan, service) : undefined;
+    if (reason !== undefined) restarts.set(workload, `${nameOf(workload, context)} ${reason}`);
+  }
+  return restarts;
+}
+
+/** The objects for `berth plan`, with the restarts of the unchanged services that a deploy would start again. */
+export function objectsWithRetries(context: DeployContext, plan: StackPlan): readonly ApiObject[] {
+  const restarts = plannedRestarts(context, plan);
+  const services = plan.services.map((service) =>
+    restarts.has(service.workload)
+      ? { ...service, workload: withPodAnnotations(service.workload, restartAnnotations(context)) }
+      : service,
+  );
   return objectsIn({ ...plan, services });
 }
 
 function restartAnnotations({ world }: DeployContext): Readonly<Record<string, string>> {
   return { 'kubectl.kubernetes.io/restartedAt': formatMicroTime(world.clock.wallMs()) };
-}
-
-/** Sorts services so that each comes after its dependencies. */
-export function inStartOrder<T extends Pick<StackService, 'name' | 'waitsFor'>>(services: readonly T[]): readonly T[] {
-  const seen = new Set<T>();
-  const visit = (service: T): readonly T[] => {
-    if (seen.has(service)) return [];
-    seen.add(service);
-    const needed = services.filter(({ name }) => service.waitsFor.some((each) => each.service === name));
-    return [...needed.flatMap(visit), service];
-  };
-  return services.flatMap(visit);
 }
 
 /** As `kubectl rollout restart` does it. A later deploy keeps the annotation. */

@@ -1,0 +1,89 @@
+import { readFileSync } from 'node:fs';
+import { behavesAsDocker } from '@berth/api';
+import { applyObject, liveServices } from '@berth/compose';
+import { realWorld as world } from '@berth/world';
+import { afterAll, beforeAll, expect, test } from 'vitest';
+import { loadKubeconfig } from '../../src/client/kubeconfig.ts';
+import { type DeployOptions, deploy } from '../../src/stack/deploy.ts';
+import { showChanges } from '../../src/stack/stack-changes.ts';
+import { readStack } from '../../src/stack/stack-project.ts';
+import { ClientWithImages } from '../client-with-images.ts';
+import { type ClusterFixture, openCluster, recordingTerminal } from '../cluster-fixture.ts';
+
+const [original = '', recorded = ''] = ['yaml', 'jsonl'].map((extension) =>
+  readFileSync(new URL(`stack-0.3.0.${extension}`, import.meta.url), 'utf8'),
+);
+
+let cluster: ClusterFixture;
+let client: ClientWithImages;
+const terminal = recordingTerminal();
+const contextOf = () => ({ client, terminal, world, stack: 'shop', namespace: 'shop' });
+
+beforeAll(async () => {
+  cluster = await openCluster();
+  client = new ClientWithImages(loadKubeconfig(cluster.kubeconfig));
+  client.images.set('with-volume', { id: 'db', digests: [], volumes: ['/var/lib/other'] });
+  await cluster.file('password.txt', 'secret');
+  await client.json({ method: 'POST', path: '/api/v1/namespaces', body: { metadata: { name: 'shop' } } });
+  for (const line of recorded.trimEnd().split('\n'))
+    await applyObject(contextOf(), JSON.parse(line), { dryRun: false });
+});
+afterAll(async () => {
+  client[Symbol.dispose]();
+  await cluster[Symbol.asyncDispose]();
+});
+
+async function read(text: string) {
+  const flags = { composeFile: [await cluster.file('compose.yaml', text)] };
+  return (await readStack('shop', flags, terminal, { hasLocalNodes: true })) ?? expect.unreachable();
+}
+
+const workloads = async () => [...(await liveServices(contextOf())).values()].map(({ workload }) => workload);
+const revisions = async () =>
+  (await workloads()).map(({ metadata, spec }) => JSON.stringify([metadata.uid, spec.template]));
+
+/** Returns the workloads whose pods are replaced, and the services that the deploy reports as left behind. */
+async function deployed(text: string, options: Partial<DeployOptions> = {}) {
+  const before = await revisions();
+  const flags = { dryRun: false, push: false, wait: false, timeoutSeconds: 60, ...options };
+  expect(await deploy(contextOf(), await read(text), flags)).toBe(0);
+  const after = await revisions();
+  const replaced = (await workloads()).filter((_, index) => !before.includes(after[index] ?? ''));
+  expect(replaced.filter(({ spec }) => !behavesAsDocker(spec.template.metadata))).toEqual([]);
+  const [, kept = ''] = /until their next update: (.*)\. .*--force-recreate/.exec(terminal.take().err.join('\n')) ?? [];
+  return {
+    replaced: replaced.map(({ kind, metadata }) => `${kind}/${metadata.name}`).sort(),
+    kept: kept.split(', ').sort().join(' '),
+  };
+}
+
+test('an unchanged stack of 0.3.0 keeps all its pods', async () => {
+  const unchanged = { replaced: [], kept: 'admin agent canary db migrate once script vpn web worker' };
+  expect(await deployed(original, { dryRun: true })).toEqual(unchanged);
+  expect(await deployed(original)).toEqual(unchanged);
+  expect([await showChanges(contextOf(), await read(original)), terminal.take().out]).toEqual([0, []]);
+});
+
+let file = original;
+
+test('a changed service gets the new behavior, and a scaled one keeps its pods', async () => {
+  file = file.replace('    init: true\n', '').replace('vpn: {', '$& scale: 2,');
+  file = file.replace('  worker:\n', '$&    environment: [A=1]\n');
+  expect(await deployed(file)).toEqual({
+    replaced: ['Deployment/web', 'Deployment/worker'],
+    kept: 'admin agent canary db migrate once script vpn',
+  });
+  expect(JSON.stringify(await workloads())).toContain('"job/admin, job/once"');
+});
+
+test('a Job with a route becomes a Deployment with its next change, and its dependents follow', async () => {
+  file = file.replace('restart: on-failure', 'restart: always');
+  expect((await deployed(file)).replaced).toEqual(['Deployment/admin', 'Deployment/worker']);
+  expect(JSON.stringify(await workloads())).toContain('"deployment/admin, job/once"');
+});
+
+test('--force-recreate replaces all pods, once', async () => {
+  const { kept, replaced } = await deployed(file, { forceRecreate: true });
+  expect([kept, replaced.length]).toEqual(['', 10]);
+  expect(await deployed(file)).toEqual({ replaced: [], kept: '' });
+});
