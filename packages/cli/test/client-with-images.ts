@@ -1,24 +1,52 @@
-import type { ImageInspection, InspectedImage } from '@berth/api';
+import { ApiFailure, type ImageInspection, type InspectedImage } from '@berth/api';
 import { ApiClient, type ApiRequest } from '../src/client/api-client.ts';
 
-/** Responds in place of the agent of node n1, on which every pod appears to run. */
+interface NodeWithImages {
+  state: 'ready' | 'not ready' | 'unreachable' | 'offline';
+  /** Absent: it has every image. */
+  readonly present?: Set<string>;
+}
+
+/** Responds in place of the agents. Every pod appears to run on n1. An `offline` node cannot reach the registry. */
 export class ClientWithImages extends ApiClient {
   readonly images: Map<string, InspectedImage> = new Map();
   readonly inspections: ImageInspection[] = [];
+  nodes: Readonly<Record<string, NodeWithImages>> = { n1: { state: 'ready' } };
+  /** The images that no registry has. */
+  readonly unpublished: Set<string> = new Set();
+
+  /** The paths of the LoadedImages that exist. */
+  readonly records: Set<string> = new Set();
 
   override withRetries(): ApiClient {
     return this;
   }
 
   override async text(wanted: ApiRequest): Promise<string> {
-    if (wanted.path.endsWith('/nodeimages'))
-      return JSON.stringify({ items: [{ name: 'n1', address: '', ready: true, schedulable: true }] });
-    if (wanted.path.endsWith('/nodeimages/n1/inspect')) {
-      const inspection = wanted.body as ImageInspection;
-      this.inspections.push(inspection);
-      return JSON.stringify(this.images.get(inspection.name) ?? { id: inspection.name, digests: [], volumes: [] });
+    if (wanted.path.endsWith('/nodeimages')) {
+      const common = { address: '192.0.2.1', schedulable: true, architecture: 'amd64' };
+      const nodes = Object.entries(this.nodes);
+      return JSON.stringify({
+        items: nodes.map(([name, { state }]) => ({ name, ready: state !== 'not ready', ...common })),
+      });
     }
+    if (this.records.has(wanted.path)) return '{}';
+    const node = this.nodes[/\/nodeimages\/(.+)\/inspect$/.exec(wanted.path)?.[1] ?? ''];
+    if (node !== undefined) return this.#inspect(node, wanted.body as ImageInspection);
     const text = await super.text(wanted);
     return wanted.path.endsWith('/pods') ? text.replaceAll('"containers":', '"nodeName":"n1","containers":') : text;
+  }
+
+  #inspect({ present, state }: NodeWithImages, inspection: ImageInspection): string {
+    const { name, pull } = inspection;
+    this.inspections.push(inspection);
+    if (state === 'unreachable') throw new ApiFailure(503, 'ServiceUnavailable', 'error trying to reach the agent');
+    if (pull === 'never' && present?.has(name) === false) return '';
+    if (pull !== 'never') {
+      if (state === 'offline') throw new ApiFailure(400, 'BadRequest', 'no route to host');
+      if (this.unpublished.has(name)) throw new ApiFailure(400, 'BadRequest', 'manifest unknown');
+      present?.add(name);
+    }
+    return JSON.stringify(this.images.get(name) ?? { id: name, digests: [], volumes: [] });
   }
 }

@@ -141,7 +141,7 @@ test("a namespace's admin deploys the Compose stack, which asks for a certificat
     '--no-wait',
   );
   // Modelled nodes cannot inspect images.
-  expect([deployed.code, deployed.stderr.replace(/.* cannot be inspected .*\n/g, '')]).toEqual([0, '']);
+  expect([deployed.code, deployed.stderr.replace(/.* no node can be asked about .*\n/g, '')]).toEqual([0, '']);
   expect(await admin.berth('apply', '-f', example('compose-stack/backup.yaml'), '-n', 'blog')).toMatchObject(
     withoutWarnings,
   );

@@ -55,7 +55,14 @@ async function built(
   nodes: readonly ImageNode[] = [],
   args: readonly string[] = [],
 ): Promise<string | undefined> {
-  const plan = { image, args, context: '.', dockerfile: undefined, environment: { TOKEN: 'from-file' } };
+  const plan = {
+    image,
+    origin: 'compose.yaml:3:5',
+    args,
+    context: '.',
+    dockerfile: undefined,
+    environment: { TOKEN: 'from-file' },
+  };
   return (await buildImages({ namespace: 'team', terminal } as unknown as StackContext, [plan], { push, nodes })).get(
     image,
   )?.reference;

@@ -249,11 +249,9 @@ test('a dry run changes nothing', async () => {
 
 test('external objects must exist, and the error shows how to create them', async () => {
   const file = 'services: {web: {image: a, secrets: [db_key]}}\nsecrets: {db_key: {external: true}}';
-  const { code, err } = await deployed('outside', file, { wait: false });
-  expect(code).toBe(1);
-  expect(err).toEqual([
+  await expect(deployed('outside', file, { wait: false })).rejects.toThrow(
     'secrets.db_key is external, and Secret db-key does not exist; create it first: kubectl -n outside create secret generic db-key --from-file=db_key=FILE',
-  ]);
+  );
 });
 
 test('an object with the same name that does not belong to the stack is not changed', async () => {

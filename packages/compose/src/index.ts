@@ -21,6 +21,14 @@ export {
 } from './deploy/content-versions.ts';
 export type { DeployContext, DeployingProgram, Login, ReadStack } from './deploy/deploy-context.ts';
 export { type ImageInspections, type InspectionRequest, inspectImages } from './deploy/image-inspection.ts';
+export {
+  type CheckedPlan,
+  checkPlan,
+  createNamespace,
+  notPrepared,
+  prepareInNamespace,
+  rejectForeignObjects,
+} from './deploy/plan-checks.ts';
 export { removals, surplusObjects, unusedContents } from './deploy/pruning-exports.ts';
 export { accountPullSecrets, type RegistryAuth, registryAuth, registryOfServer } from './deploy/registry-auth.ts';
 export { type RolledOutWorkload, rollbackOf, type ServiceState, serviceState } from './deploy/service-state.ts';
@@ -34,6 +42,7 @@ export {
   created,
   hasNamespace,
   manifestOf,
+  missingObjects,
   nameOf,
   objectsOf,
   removeObject,
@@ -54,15 +63,12 @@ export {
 export { releaseExternal, stackSurplus } from './deploy/stack-pruning.ts';
 export { type LiveService, liveServiceOf, liveServices } from './deploy/stack-view.ts';
 export {
-  createNamespace,
-  missingObjects,
-  objectsWithRetries,
+  beginDeploy,
   patchWorkload,
-  plannedRestarts,
-  rejectForeignObjects,
   restartPods,
   writeStack,
 } from './deploy/stack-writes.ts';
+export { objectsWithRetries, plannedRestarts } from './deploy/unchanged-services.ts';
 export { type Problem, Problems, problemText } from './document/problems.ts';
 export { type KeySupport, keyRows } from './keys/key-support.ts';
 export { configKeys, networkKeys, projectKeys, secretKeys, volumeKeys } from './keys/project-keys.ts';

@@ -20,10 +20,11 @@ function object(kind: string, name: string, labels: object = {}) {
 /** What a deploy of the stack `shop` does to these objects. */
 async function deployed(live: readonly ReturnType<typeof object>[], file: object = {}) {
   const released: string[] = [];
-  const json = async ({ method, path, query }: JsonRequest): Promise<unknown> => {
+  const patches: unknown[] = [];
+  const json = async ({ body, method, path, query }: JsonRequest): Promise<unknown> => {
     if (method === 'POST') return { status: { allowed: true } };
     const [plural, name = ''] = path.replace(/.*\/default\//, '').split('/');
-    if (method === 'PATCH') return released.push(name);
+    if (method === 'PATCH') return [released.push(name), patches.push(body)];
     const all = live.filter(({ kind }) => kindOfName(kind)?.plural === plural);
     if (name !== '') return all.find(({ metadata }) => metadata.name === name);
     const selector = query?.['labelSelector'];
@@ -49,7 +50,7 @@ async function deployed(live: readonly ReturnType<typeof object>[], file: object
   const removed = (await stackSurplus(context, stack)).flatMap(({ action, uid }) => (action === 'prune' ? uid : []));
   const earlier = (await removals(context, stack)).map(({ metadata }) => metadata.uid);
   expect(earlier.toSorted(), 'the export of 0.2.0').toEqual(removed.toSorted());
-  return { released, removed };
+  return { released, removed, patches };
 }
 
 const foreign = { [stackLabel]: 'other' };
@@ -72,7 +73,7 @@ test('a deploy removes what the file no longer has, except volumes, versions and
 test('an object that has become external is released and not removed', async () => {
   const live = [object('Secret', 'a'), object('ConfigMap', 'a'), object('Secret', 'b', foreign), object('Secret', 'c')];
   const external = [...['a', 'b'].map((name) => ({ kind: 'Secret', name })), { kind: 'Unknown', name: 'c' }];
-  expect(await deployed(live, { external })).toEqual({ released: ['a'], removed: ['ConfigMap/a', 'Secret/c'] });
+  expect(await deployed(live, { external })).toMatchObject({ released: ['a'], removed: ['ConfigMap/a', 'Secret/c'] });
 });
 
 const pod = { spec: { containers: [], volumes: [{ name: 'key', secret: { secretName: 'key' } }] } };
@@ -138,4 +139,14 @@ test('with start-first, a change of mode displaces neither the workload nor its 
   const part = (kind: string) => ({ ...object(kind, 'web', { [serviceLabel]: 'web' }), spec });
   const plan = { services: [{ workload: part('DaemonSet') }], live: new Map() } as unknown as StackPlan;
   expect(displacedObjects(['Deployment', 'HorizontalPodAutoscaler'].map(part) as never[], plan)).toEqual([]);
+});
+
+test.each([
+  ['shop_data', { 'berth.dev/volume-name': 'shop_data' }],
+  ['data', {}],
+  [undefined, {}],
+])('a claim that becomes external as the volume %s records the annotations %j', async (dockerName, annotations) => {
+  const kind = 'PersistentVolumeClaim';
+  const { patches } = await deployed([object(kind, 'data')], { external: [{ kind, name: 'data', dockerName }] });
+  expect(patches).toEqual([{ metadata: { labels: { [stackLabel]: null }, annotations } }]);
 });

@@ -192,7 +192,7 @@ describe('a relative directory, with nodes on other machines,', () => {
     const first = convert(files, remote);
     const { claim } = mountAt(first, 'app', '/data');
     expect(mountAt(first, 'web', '/srv')).toMatchObject({ claim, subPath: 'public', readOnly: true });
-    expect(first.stack.copies).toEqual([
+    expect(first.stack.copies).toMatchObject([
       { path: '/srv/shop/data', image: expect.stringMatching(/^berth\.local\/shop\//) },
     ]);
     expect(Object.values(settingsOf(first, 'web').seeds ?? {})).toEqual([

@@ -253,6 +253,7 @@ const storageRules: readonly AnnotationRule[] = [
   ),
   ...volumeCopyRules,
   state('berth.dev/anonymous-volume', claim, "The service and path of a stack's anonymous volume."),
+  state('berth.dev/volume-name', claim, "The name of a stack's volume in Docker, by which deploys find the claim."),
   ...snapshotRules,
   kept('folder.berth.dev/made', volume, 'The directory was created, and is never replaced by an empty one.'),
   state('pv.kubernetes.io/provisioned-by', volume, 'The provisioner that created the volume.'),

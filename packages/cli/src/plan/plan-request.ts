@@ -163,6 +163,7 @@ async function stackSteps(
   const context = { client, terminal, world, stack, namespace };
   const plan = await planLocally(context, read, { nodes: nodes ?? [], registryAuth: true });
   if (plan === undefined) throw new Error('the Compose files have errors');
+  for (const obstacle of plan.obstacles) terminal.error(`Warning: deploy would fail: ${obstacle}`);
   return [apply(objectsWithRetries(context, plan)), ...deletionSteps(terminal, await stackSurplus(context, plan))];
 }
 

@@ -1,25 +1,27 @@
 import { surplusText } from '@berth/client';
 import {
   applyObject,
-  createNamespace,
+  beginDeploy,
+  type CheckedPlan,
+  checkPlan,
+  contentKey,
   finishDeploy,
   hasNamespace,
   isVersion,
   manifestOf,
-  missingObjects,
   nameOf,
+  notPrepared,
   objectsIn,
   objectsOfNewStack,
   plannedRestarts,
+  prepareInNamespace,
   type ReadStack,
   rejectForeignObjects,
-  releaseExternal,
-  type StackPlan,
   stackSurplus,
-  writeStack,
 } from '@berth/compose';
 import { type OutgoingImage, outgoingImage, sendImages } from '../image/image-transfer.ts';
 import { NamespaceImages } from '../image/node-images.ts';
+import { confirmed } from '../terminal/confirmation.ts';
 import { outgoingCopy } from './directory-copies.ts';
 import { buildImages } from './image-builds.ts';
 import { knownNodes, planLocally } from './local-plan.ts';
@@ -46,33 +48,16 @@ const rolloutOutcomes = {
 } as const;
 
 /**
- * Deploys the stack and returns the exit code. The server validates everything first. Then all objects are written at
- * once, and the controllers start the services in order and roll back failed updates, whether or not this command
- * waits.
+ * Deploys the stack and returns the exit code. Nothing is changed until the images are on the nodes and the server has
+ * validated everything. Then all objects are written at once, and the controllers start the services in order and roll
+ * back failed updates, whether or not this command waits.
  */
 export async function deploy(given: StackContext, read: ReadStack, options: DeployOptions): Promise<number> {
-  const { terminal, world } = given;
-  const context = { ...given, client: given.client.withRetries(world) };
-  if (!(await hasNamespace(context))) {
-    if (options.dryRun) {
-      if (options.dryRun !== 'client')
-        terminal.error(
-          `the namespace ${context.namespace} does not exist yet, so the server cannot validate the objects`,
-        );
-      for (const object of objectsOfNewStack(read)) terminal.line(`${nameOf(object, context)} created (dry run)`);
-      return exitCodes.ready;
-    }
-    await createNamespace(context);
-  }
-  const missing = await missingObjects(context, read.expected);
-  for (const line of missing) terminal.error(line);
-  if (missing.length > 0) return exitCodes.failed;
-  await rejectForeignObjects(context, read);
+  const context = { ...given, client: given.client.withRetries(given.world) };
   if (options.dryRun) return await dryRun(context, read, options);
-  await releaseExternal(context, read);
-  const plan = await prepare(context, read, options);
-  if (plan === undefined) return exitCodes.failed;
-  const deferred = await writeStack(context, plan, options);
+  const checked = await prepareInNamespace(context, read, () => prepare(context, read, options));
+  if (checked === undefined) return exitCodes.failed;
+  const { deferred, plan } = await beginDeploy(context, checked, options);
   const result = options.wait
     ? await rollOut(given, plan.services, { isRelease: true, timeoutMs: options.timeoutSeconds * 1_000 })
     : undefined;
@@ -81,30 +66,43 @@ export async function deploy(given: StackContext, read: ReadStack, options: Depl
 }
 
 async function dryRun(context: StackContext, read: ReadStack, options: DeployOptions): Promise<number> {
+  const { namespace, terminal } = context;
   const { forceRecreate = false, registryAuth = true } = options;
+  if (!(await hasNamespace(context))) {
+    if (options.dryRun !== 'client')
+      terminal.error(`the namespace ${namespace} does not exist yet, so the server cannot validate the objects`);
+    for (const object of objectsOfNewStack(read)) terminal.line(`${nameOf(object, context)} created (dry run)`);
+    return exitCodes.ready;
+  }
+  await rejectForeignObjects(context, read);
   const nodes = (await knownNodes(context)) ?? [];
   const plan = await planLocally(context, read, { nodes, registryAuth, forceRecreate });
   if (plan === undefined) return exitCodes.failed;
-  for (const object of objectsIn(plan)) {
-    const { outcome } = await applyObject(context, manifestOf(object), options);
-    if (!isVersion(object)) context.terminal.line(`${nameOf(object, context)} ${outcome} (dry run)`);
+  if (plan.obstacles.length > 0) throw notPrepared(plan.obstacles);
+  const results = options.dryRun === 'client' ? undefined : (await checkPlan(context, plan)).results;
+  for (const object of objectsIn(plan).filter((each) => !isVersion(each))) {
+    const { outcome } = results?.get(contentKey(object)) ?? (await applyObject(context, manifestOf(object), options));
+    terminal.line(`${nameOf(object, context)} ${outcome} (dry run)`);
   }
-  for (const line of plannedRestarts(context, plan).values()) context.terminal.line(`${line} (dry run)`);
-  for (const each of await stackSurplus(context, plan))
-    context.terminal.line(`${surplusText(each, 'deleted')} (dry run)`);
+  for (const line of plannedRestarts(context, plan).values()) terminal.line(`${line} (dry run)`);
+  for (const each of await stackSurplus(context, plan)) terminal.line(`${surplusText(each, 'deleted')} (dry run)`);
   return exitCodes.ready;
 }
 
-/** Builds images, plans the deployment, and sends the required images and directories to the nodes. */
-async function prepare(context: StackContext, read: ReadStack, options: DeployOptions): Promise<StackPlan | undefined> {
+/** Builds images, plans and validates the deploy, and sends the required images and directories to the nodes. */
+async function prepare(
+  context: StackContext,
+  read: ReadStack,
+  options: DeployOptions,
+): Promise<CheckedPlan | undefined> {
   const { forceRecreate = false, push, registryAuth = true, timeoutSeconds } = options;
-  const target = new NamespaceImages(context.client, context.namespace);
-  const send = async (images: readonly OutgoingImage[]): Promise<void> => {
-    if (images.length > 0) await sendImages(context, target, images, await target.nodes());
-  };
   const nodes = (await knownNodes(context)) ?? [];
   const built = await buildImages(context, read.builds, { push, nodes });
-  if (!push) await send([...built.values()].map(({ image, reference }) => outgoingImage(reference, image)));
+  const sent = push ? [] : [...built.values()];
+  await send(
+    context,
+    sent.map(({ image, origin, reference }) => ({ ...outgoingImage(reference, image), origin })),
+  );
   // A build may take minutes.
   const current = built.size === 0 ? nodes : ((await knownNodes(context)) ?? []);
   const plan = await planLocally(context, read, {
@@ -114,6 +112,35 @@ async function prepare(context: StackContext, read: ReadStack, options: DeployOp
     forceRecreate,
     pullTimeoutMs: timeoutSeconds * 1_000,
   });
-  await send((plan?.copies ?? []).map(outgoingCopy));
-  return plan;
+  if (plan === undefined) return undefined;
+  const checked = await checkPlan(context, plan);
+  const { terminal } = context;
+  const asks = plan.emptyVolumes.length > 0 && terminal.isInteractive && process.stdin.isTTY === true;
+  if (asks && !(await confirmed(terminal, 'The services in the warnings above will start without their data.', false)))
+    return undefined;
+  await send(
+    context,
+    plan.copies.map((copy) => ({ ...outgoingCopy(copy), origin: copy.origin })),
+  );
+  return checked;
+}
+
+async function send(context: StackContext, images: readonly (OutgoingImage & { readonly origin: string })[]) {
+  const target = new NamespaceImages(context.client, context.namespace);
+  // Each warning about the nodes is printed once.
+  const warnings = new Set<string>();
+  const error = (text: string): void => {
+    if (!warnings.has(text)) context.terminal.error(text);
+    warnings.add(text);
+  };
+  const output = { ...context, terminal: { ...context.terminal, error } };
+  for (const image of images)
+    try {
+      await sendImages(output, target, [image], await target.nodes());
+    } catch (cause) {
+      const problem = `${image.name} cannot be sent to the nodes: ${(cause as Error).message}`;
+      throw notPrepared([`${image.origin}: ${problem}. Check the nodes with \`berth status\`, and deploy again`], {
+        cause,
+      });
+    }
 }

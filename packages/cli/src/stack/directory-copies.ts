@@ -72,7 +72,7 @@ export function measure(path: string): { readonly bytes: number; readonly digest
 }
 
 /** The files as the content of an image, with their owners and modes. */
-export function outgoingCopy({ image, path }: DirectoryCopy): OutgoingImage {
+export function outgoingCopy({ image, path }: Omit<DirectoryCopy, 'origin'>): OutgoingImage {
   const entries = entriesOf(path);
   return { name: image, sizeBytes: totalBytes(entries), content: 'files', open: () => archiveOf(entries) };
 }

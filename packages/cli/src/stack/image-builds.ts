@@ -1,6 +1,6 @@
 import { spawn } from 'node:child_process';
 import { type ImageNode, namespaceImage } from '@berth/api';
-import { type BuildPlan, repositoryOf } from '@berth/compose';
+import { type BuildPlan, notPrepared, repositoryOf } from '@berth/compose';
 import { docker, type LocalImage, localImage, shortId } from '../image/local-images.ts';
 import type { StackContext } from './stack-context.ts';
 
@@ -9,6 +9,7 @@ export interface BuiltImage {
   /** Content-addressed, so that pods are replaced only when the image changes. */
   readonly reference: string;
   readonly image: LocalImage;
+  readonly origin: BuildPlan['origin'];
 }
 
 /**
@@ -22,14 +23,20 @@ export async function buildImages(
 ): Promise<ReadonlyMap<string, BuiltImage>> {
   const built = new Map<string, BuiltImage>();
   for (const plan of plans) {
+    const failed = (action: string, remedy: string) => (cause: Error) => {
+      const problem = `${plan.origin}: the image ${plan.image} cannot be ${action}: ${cause.message}. ${remedy}`;
+      throw notPrepared([problem], { cause });
+    };
     terminal.line(`building ${plan.image}`);
-    await build({ ...plan, args: [...plan.args, ...(await platformArguments(plan, nodes, terminal))] });
+    await platformArguments(plan, nodes, terminal)
+      .then((platform) => build({ ...plan, args: [...plan.args, ...platform] }))
+      .catch(failed('built', 'Correct the error that Docker reports, and deploy again'));
     const image = await localImage(plan.image);
     const reference = push
-      ? await pushed(plan.image)
+      ? await pushed(plan.image).catch(failed('pushed', 'Check its name and your `docker login`'))
       : namespaceImage(namespace, `${repositoryOf(plan.image)}:${shortId(image.id)}`);
     if (!push) await docker('tag', '--', plan.image, reference);
-    built.set(plan.image, { reference, image });
+    built.set(plan.image, { reference, image, origin: plan.origin });
   }
   return built;
 }

@@ -40,7 +40,10 @@ export function planLocally(
       const late = new AbortController();
       using _limit = world.timers.after(timeoutMs, () => late.abort());
       return await terminalSteps(terminal, world.clock).run(`pull ${inspection.name} on ${node}`, () =>
-        images.inspect(node, inspection, late.signal),
+        images.inspect(node, inspection, late.signal).catch((cause: unknown) => {
+          if (!late.signal.aborted) throw cause;
+          throw new Error(`the pull took longer than --timeout (${timeoutMs / 1_000} s)`, { cause });
+        }),
       );
     },
     logins: (registries) => ownLogins(context, registries),

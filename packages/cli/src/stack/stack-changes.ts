@@ -31,6 +31,7 @@ export async function showChanges(
   }
   const plan = await planLocally(context, read, { nodes: (await knownNodes(context)) ?? [], registryAuth });
   if (plan === undefined) return 1;
+  for (const obstacle of plan.obstacles) terminal.error(`Warning: deploy would fail: ${obstacle}`);
   let changes = 0;
   const show = (title: string, before: LiveObject | undefined, after: LiveObject): void => {
     const [old, next] = [before, after].map((object) => (object === undefined ? undefined : comparable(object)));

@@ -2,8 +2,10 @@ import { buildVersionAnnotation, type Deployment, type EndpointSlice, type Pod, 
 import { realWorld as world } from '@berth/world';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import { applyObject } from '../../../compose/src/deploy/stack-objects.ts';
+import { loadKubeconfig } from '../../src/client/kubeconfig.ts';
 import { deploy } from '../../src/stack/deploy.ts';
 import { readStack } from '../../src/stack/stack-project.ts';
+import { ClientWithImages } from '../client-with-images.ts';
 import { type ClusterFixture, openCluster, recordingTerminal } from '../cluster-fixture.ts';
 // A Compose service, and the objects that 0.2.0 made of it.
 import recorded from './stack-0.2.0.json' with { type: 'json' };
@@ -28,14 +30,14 @@ async function deployRecorded(stack: string): Promise<void> {
 }
 
 /** Returns the warnings. */
-async function deployChanged(stack: string, changes: object): Promise<string> {
+async function deployChanged(stack: string, changes: object, client = cluster.client): Promise<string> {
   const file = await cluster.file(
     'compose.yaml',
     JSON.stringify({ services: { web: { ...recorded.web, ...changes } } }),
   );
   const read = await readStack(stack, { composeFile: [file], profile: [] }, terminal, { hasLocalNodes: true });
   const options = { dryRun: false, push: false, wait: false, timeoutSeconds: 60 };
-  expect(await deploy(contextOf(stack), read ?? expect.unreachable(), options)).toBe(0);
+  expect(await deploy({ ...contextOf(stack), client }, read ?? expect.unreachable(), options)).toBe(0);
   return terminal.take().err.join('\n');
 }
 
@@ -87,6 +89,7 @@ test.each([
 
 test('the host name stays short while an agent would ignore the full one', async () => {
   await post('/api/v1/nodes', { metadata: { name: 'old', annotations: { [buildVersionAnnotation]: '0.2.0' } } });
-  expect(await deployChanged('mixed', {})).toContain('all servers and agents are upgraded');
+  using client = new ClientWithImages(loadKubeconfig(cluster.kubeconfig));
+  expect(await deployChanged('mixed', {}, client)).toContain('all servers and agents are upgraded');
   expect((await templateIn('mixed'))?.spec).not.toHaveProperty('hostnameOverride');
 });

@@ -1,4 +1,5 @@
 import { base64Encode, namespaceImage, podTemplateHash } from '@berth/api';
+import { originText } from '../document/problems.ts';
 import { baseName, pathBelow, relativePath, resolvePath } from '../syntax/file-path.ts';
 import { deployedSeed } from './anonymous-volumes.ts';
 import { deployedVolumes, isBound } from './cluster-facts.ts';
@@ -64,7 +65,7 @@ function directoryClaim(
   if (hasFiles && cluster !== undefined) {
     const digest = files.measure?.(local).digest ?? 'latest';
     seed = { image: namespaceImage(namespace, `volumes/${claimName}:${digest}`), path: `/${copyRoot}` };
-    storage.copies.set(seed.image, { path: root, image: seed.image });
+    storage.copies.set(seed.image, { path: root, image: seed.image, origin: originText(at) });
   }
   const filling =
     cluster === undefined ? 'only `berth stack deploy` copies the files into it' : 'the files are copied into it once';
@@ -111,7 +112,7 @@ function readOnlyCopy({ at, path, readOnly }: BindMount, storage: StackStorage):
   const seed = { image: namespaceImage(namespace, `volumes/${name}:${digest}`), path: `/${copyRoot}` };
   if (cluster === undefined)
     problems.warn(at, `${local} is too large for a ConfigMap: only \`berth stack deploy\` sends it to the nodes`);
-  storage.copies.set(seed.image, { path, image: seed.image });
+  storage.copies.set(seed.image, { path, image: seed.image, origin: originText(at) });
   return { ...part, hint: 'files', identity: name, source: { emptyDir: {} }, seed };
 }
 

@@ -1,5 +1,6 @@
 import type { ComposeValue, Origin } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
+import { originText } from '../document/problems.ts';
 import { hostPath, resolvePath } from '../syntax/file-path.ts';
 import { extraHosts } from './names.ts';
 import { type ComposeService, type Conversion, imageName } from './object-parts.ts';
@@ -8,6 +9,8 @@ import { type ComposeService, type Conversion, imageName } from './object-parts.
 export interface BuildPlan {
   /** The name in the Compose file, or `STACK-SERVICE`. */
   readonly image: string;
+  /** `compose.yaml:12:5: services.web.build` */
+  readonly origin: string;
   /** The options of `docker build`. */
   readonly args: readonly string[];
   /** The content of `dockerfile_inline`, passed on standard input. */
@@ -82,7 +85,7 @@ function buildPlan(service: ComposeService, conversion: Conversion): BuildPlan |
     ...(build.flag('no_cache') === true ? ['--no-cache'] : []),
     ...(build.flag('pull') === true ? ['--pull'] : []),
   ];
-  return { image, args, dockerfile: inline, context, environment };
+  return { image, origin: originText(service.fields.at('build')), args, dockerfile: inline, context, environment };
 }
 
 function option(name: string, value: string | undefined): readonly string[] {

@@ -5,6 +5,7 @@ import {
   type PodTemplateSpec,
   type Volume,
 } from '@berth/api';
+import { type ComposeService, type Conversion, imageName, objectName } from './object-parts.ts';
 import type { Workload } from './workloads.ts';
 
 /** The settings of an image that a Compose file does not show. */
@@ -45,6 +46,34 @@ export interface ClusterFacts {
 
 /** On a workload: the `ImageFacts` of its images as JSON. A later deploy uses them when no node can inspect an image. */
 export const imageFactsAnnotation = 'berth.dev/image-facts';
+
+/** What the last deploy knew of the images of a workload, by their names in the file. */
+export function recordedImageFacts({ metadata }: Workload): ReadonlyMap<string, ImageFacts> {
+  try {
+    const all = Object.entries<ImageFacts>(JSON.parse(metadata.annotations?.[imageFactsAnnotation] ?? '{}'));
+    return new Map(all.filter(([, facts]) => Array.isArray(facts?.volumes)));
+  } catch {
+    return new Map();
+  }
+}
+
+/**
+ * The facts of a service's image. If it could not be inspected, those of the deployed image take their place, so that
+ * missing information never removes a mount, a health check or a port.
+ */
+export function imageFactsOf(service: ComposeService, conversion: Conversion): ImageFacts | undefined {
+  const { images, workloads } = conversion.cluster ?? {};
+  const inspected = images?.get(imageName(service, conversion));
+  if (inspected !== undefined) return inspected;
+  for (const { workload } of workloads?.values() ?? []) {
+    const containers = workload.spec.template.spec?.containers ?? [];
+    const own = containers.find(({ name }) => name === objectName(service.name));
+    // A built image has another name in the record, which lists the images in the order of the containers.
+    const position = [...new Set(containers.map(({ image }) => image))].indexOf(own?.image);
+    if (own !== undefined) return [...recordedImageFacts(workload).values()][position];
+  }
+  return undefined;
+}
 
 /** The volume that a container of a deployed workload mounts at a path. */
 export function mountedVolume({ workload }: DeployedWorkload, container: string, path: string): Volume | undefined {

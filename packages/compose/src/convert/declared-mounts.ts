@@ -2,8 +2,9 @@ import type { Origin } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
 import { parseBytes } from '../document/units.ts';
 import { hostPath, resolvePath } from '../syntax/file-path.ts';
+import { imageFactsOf } from './cluster-facts.ts';
 import { checkContainerPath } from './commands.ts';
-import { type ComposeService, type Conversion, imageName } from './object-parts.ts';
+import type { ComposeService, Conversion } from './object-parts.ts';
 
 interface MountBase {
   /** Absolute and normalized. */
@@ -67,7 +68,7 @@ export function declaredMounts(
     ...(shared ? [tmpfs('/dev/shm', shared, fields.at('shm_size'))] : []),
   ];
   const byTarget = new Map(given.map((mount) => [mount.target, mount]));
-  for (const path of conversion.cluster?.images.get(imageName(service, conversion))?.volumes ?? []) {
+  for (const path of imageFactsOf(service, conversion)?.volumes ?? []) {
     const target = resolvePath('/', path);
     const hasSecrets = target === '/run/secrets' && fields.list('secrets').length > 0;
     if (byTarget.has(target) || hasSecrets) continue;

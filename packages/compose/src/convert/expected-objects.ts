@@ -1,5 +1,6 @@
 import { contentOf, usedContents } from './contents.ts';
 import { type ComposeService, type Conversion, givenName, isExternal, objectName } from './object-parts.ts';
+import type { StackStorage } from './stack-storage.ts';
 
 /** An object that the file marks as `external`: the stack neither creates nor deletes it. */
 export interface ExpectedObject {
@@ -9,6 +10,8 @@ export interface ExpectedObject {
   readonly path: string;
   /** The command that creates it. */
   readonly command: string;
+  /** For a claim, the name of the volume in Docker. */
+  readonly dockerName?: string;
 }
 
 export interface ExternalObjects {
@@ -21,29 +24,25 @@ export interface ExternalObjects {
 const kinds = { configs: 'ConfigMap', secrets: 'Secret', volumes: 'PersistentVolumeClaim' } as const;
 const sections = ['configs', 'secrets', 'volumes'] as const;
 
-/** `volumes` are the names of the volumes that services mount. */
-export function externalObjects(
-  services: readonly ComposeService[],
-  volumes: ReadonlySet<string>,
-  conversion: Conversion,
-): ExternalObjects {
+export function externalObjects(services: readonly ComposeService[], storage: StackStorage): ExternalObjects {
+  const { conversion, mountedKeys, volumeClaims } = storage;
   const { namespace, project } = conversion;
   const all = sections.flatMap((section) => {
     const members = project.top.fields(section);
-    const used = section === 'volumes' ? volumes : usedContents(section, services);
+    const used = section === 'volumes' ? mountedKeys : usedContents(section, services);
     return (members?.names ?? []).flatMap((name) => {
       const member = members?.fields(name);
       if (member === undefined || !isExternal(member)) return [];
-      const own = objectName(givenName(name, member));
+      const claim = section === 'volumes' ? volumeClaims.get(name) : undefined;
+      const own = claim?.name ?? objectName(givenName(name, member));
       const type = section === 'configs' ? 'configmap' : 'secret generic';
       const action =
         section === 'volumes'
           ? 'apply -f CLAIM.yaml'
           : `create ${type} ${own} --from-file=${contentOf(section, name, conversion).key}=FILE`;
       const command = `kubectl -n ${namespace} ${action}`;
-      return [
-        { isUsed: used.has(name), object: { kind: kinds[section], name: own, path: `${section}.${name}`, command } },
-      ];
+      const object = { kind: kinds[section], name: own, path: `${section}.${name}`, command, ...claim };
+      return [{ isUsed: used.has(name), object }];
     });
   });
   return {

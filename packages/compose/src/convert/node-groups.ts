@@ -76,7 +76,8 @@ function mayBePinned({ service: { fields }, workload }: PlacedService): boolean 
   return !(isSpread && hasSeveralReplicas(fields));
 }
 
-function nodePaths({ spec: { template } }: Workload): readonly NodePath[] {
+/** The paths of the node that a workload mounts, without those of the system. */
+export function nodePaths({ spec: { template } }: Workload): readonly NodePath[] {
   const mounts = (template.spec?.containers ?? []).flatMap(({ volumeMounts = [] }) => volumeMounts);
   return (template.spec?.volumes ?? []).flatMap(({ hostPath, name }) => {
     if (hostPath === undefined || systemPath.test(hostPath.path)) return [];
@@ -101,8 +102,10 @@ function pinned({ service, workload }: PlacedService, storage: StackStorage): Wo
     problems.warn(service.fields.at('volumes'), `${found}; set \`x-berth-pin: false\` if that is intended`);
     return workload;
   }
-  const claim = claimOf(claimName, storage.conversion, { bytes: pinBytes });
-  storage.claims.set(claimName, { ...claim, spec: { ...claim.spec, storageClassName: nodeClass } });
+  storage.claims.set(
+    claimName,
+    claimOf(claimName, storage.conversion, { defaultBytes: pinBytes, className: nodeClass }),
+  );
   if (nodes[0] !== undefined) storage.claimNodes.set(claimName, nodes[0]);
   return withTemplate(workload, ({ spec, ...rest }) => {
     const volumes = [...(spec?.volumes ?? []), { name: 'node', persistentVolumeClaim: { claimName } }];

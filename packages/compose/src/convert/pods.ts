@@ -12,6 +12,7 @@ import {
 import type { Fields } from '../document/fields.ts';
 import { readEnvFile } from '../project/project-files.ts';
 import { hostPath } from '../syntax/file-path.ts';
+import { imageFactsOf } from './cluster-facts.ts';
 import { checkContainerPath, entryOf, environmentOf, lifecycleOf } from './commands.ts';
 import { contentMounts } from './contents.ts';
 import { engineAnnotations } from './engine-settings.ts';
@@ -58,7 +59,7 @@ const nameserversMax = 3;
 export function podTemplate({ main, members }: PodGroup, context: PodContext): PodTemplateSpec {
   const { awaitedHealthy, built, storage } = context;
   const { conversion } = storage;
-  const { images, pullSecret, references } = conversion.cluster ?? {};
+  const { pullSecret, references } = conversion.cluster ?? {};
   const services = [main, ...members];
   const volumes = new VolumeSet();
   const annotations: Record<string, string> = {};
@@ -85,7 +86,7 @@ export function podTemplate({ main, members }: PodGroup, context: PodContext): P
       ports: ports.length === 0 ? undefined : ports,
       resources: resourcesOf(fields),
       volumeMounts: mounts.length === 0 ? undefined : mounts,
-      ...probesOf(fields, { image: images?.get(image), isAwaited: awaitedHealthy.has(service.name) }),
+      ...probesOf(fields, { image: imageFactsOf(service, conversion), isAwaited: awaitedHealthy.has(service.name) }),
       lifecycle: lifecycleOf(fields),
       securityContext: securityOf(fields, conversion),
       stdin: fields.flag('stdin_open') === true ? true : undefined,

@@ -1,7 +1,8 @@
 import type { ConfigMap, PersistentVolumeClaim, VolumeSeed, VolumeSource } from '@berth/api';
 import { type DeclaredMount, declaredMounts } from './declared-mounts.ts';
-import type { ComposeService, Conversion } from './object-parts.ts';
+import { type ComposeService, type Conversion, isExternal } from './object-parts.ts';
 import type { PodGroup } from './pods.ts';
+import { type VolumeClaim, volumeClaims } from './volume-claims.ts';
 
 /** What a declared mount becomes in a pod. */
 export interface ResolvedMount {
@@ -23,6 +24,8 @@ export interface DirectoryCopy {
   /** Absolute. */
   readonly path: string;
   readonly image: string;
+  /** `compose.yaml:12:5: services.web.volumes[0]` */
+  readonly origin: string;
 }
 
 /** Data in a running container that its node has to save as an image when the pod stops, so that the next pod gets it in a claim. */
@@ -47,6 +50,8 @@ export class StackStorage {
   readonly handovers: Map<string, Handover> = new Map();
   /** Services whose old pod has to stop before the new one starts, because it hands data over. */
   readonly stoppedFirst: Set<string> = new Set();
+  /** By key, for the named volumes that are mounted or external. */
+  readonly volumeClaims: ReadonlyMap<string, VolumeClaim>;
   readonly #mounts = new Map<string, readonly DeclaredMount[]>();
   readonly #mains = new Map<string, ComposeService>();
 
@@ -58,6 +63,17 @@ export class StackStorage {
         this.#mains.set(service.name, main);
       }
     }
+    const declared = conversion.project.top.fields('volumes');
+    const keys = (declared?.names ?? []).filter((key) => {
+      const volume = declared?.fields(key);
+      return this.mountedKeys.has(key) || (volume !== undefined && isExternal(volume));
+    });
+    this.volumeClaims = volumeClaims(keys, conversion);
+  }
+
+  /** The keys of the named volumes that services mount. */
+  get mountedKeys(): ReadonlySet<string> {
+    return new Set(this.allMounts.flatMap((mount) => (mount.type === 'volume' ? [mount.source] : [])));
   }
 
   get allMounts(): readonly DeclaredMount[] {

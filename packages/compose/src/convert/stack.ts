@@ -1,14 +1,16 @@
 import { type ApiObject, deepEqual, type PodTemplateSpec } from '@berth/api';
 import type { ComposeValue } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
+import { originText } from '../document/problems.ts';
 import { checkKeys, type KeyTable } from '../keys/key-support.ts';
 import { configKeys, networkKeys, projectKeys, secretKeys, volumeKeys } from '../keys/project-keys.ts';
 import { serviceKeys } from '../keys/service-keys.ts';
 import { autoscaled } from './autoscaling.ts';
 import { type BuildPlan, buildPlans } from './build-plan.ts';
 import { canaryKey } from './canary.ts';
-import { imageFactsAnnotation } from './cluster-facts.ts';
+import { imageFactsAnnotation, imageFactsOf } from './cluster-facts.ts';
 import { contentObjects } from './contents.ts';
+import { warnOfEmptyVolumes } from './empty-volumes.ts';
 import { checkDistinctNames, type ExternalObjects, externalObjects } from './expected-objects.ts';
 import { nameServices } from './names.ts';
 import { networkPolicies } from './networks.ts';
@@ -38,11 +40,15 @@ export interface ServiceImage {
   readonly name: string;
   /** When a deploy has a node pull it. */
   readonly pull: 'always' | 'missing' | 'never';
+  /** `compose.yaml:12:5: services.web.image` */
+  readonly origin: string;
 }
 
 export interface StackService {
   /** The name in the Compose file. */
   readonly name: string;
+  /** `compose.yaml:12:5: services.web` */
+  readonly origin: string;
   readonly workload: Workload;
   readonly waitsFor: readonly Dependency[];
   readonly images: readonly ServiceImage[];
@@ -62,6 +68,8 @@ export interface Stack extends ExternalObjects {
   readonly builds: readonly BuildPlan[];
   readonly copies: readonly DirectoryCopy[];
   readonly handovers: readonly Handover[];
+  /** The warnings about services that get an empty volume at a path where they had data. */
+  readonly emptyVolumes: readonly string[];
   /** Values of the service label for the services of other profiles, whose objects a deploy leaves alone. */
   readonly inactive: ReadonlySet<string>;
 }
@@ -98,7 +106,6 @@ export function stackOf(given: Conversion): Stack {
   const shared = [...withTrafficDistribution(objects, services), ...autoscalers];
   if (problems.errors.length === 0)
     checkObjects(conversion, services, [...shared, ...converted.map(({ workload }) => workload)]);
-  const volumes = new Set(storage.allMounts.flatMap((mount) => (mount.type === 'volume' ? [mount.source] : [])));
   return {
     shared,
     services: converted,
@@ -106,8 +113,9 @@ export function stackOf(given: Conversion): Stack {
     builds,
     copies: [...storage.copies.values()],
     handovers: [...storage.handovers.values()],
+    emptyVolumes: warnOfEmptyVolumes(services, converted, storage),
     inactive: new Set([...project.inactive.keys()].map(objectName)),
-    ...externalObjects(services, volumes, conversion),
+    ...externalObjects(services, storage),
   };
 }
 
@@ -132,7 +140,7 @@ function convertServices(
     isAwaited: completing.has(group.main.name),
     routed,
     stopsFirst: storage.stoppedFirst.has(group.main.name),
-    annotations: imageRecord(imagesOf(group, conversion), conversion),
+    annotations: imageRecord(group, conversion),
   });
   // All templates come first: any of them may find that a service has to hand its data over.
   const placed = groups
@@ -151,6 +159,7 @@ function convertServices(
     if (workload === undefined) return [];
     return {
       name,
+      origin: originText(fields.value.at),
       workload: withPodAnnotations(workload, order),
       waitsFor: own,
       images: imagesOf(group, conversion),
@@ -187,12 +196,15 @@ function imagesOf({ main, members }: PodGroup, conversion: Conversion): readonly
     container: objectName(service.name),
     name: imageName(service, conversion),
     pull: isRefreshed(service.fields) ? 'always' : service.fields.text('pull_policy') === 'never' ? 'never' : 'missing',
+    origin: originText(service.fields.at(service.fields.has('build') ? 'build' : 'image')),
   }));
 }
 
-/** Absent until all images of the workload have been inspected. */
-function imageRecord(images: readonly ServiceImage[], { cluster }: Conversion): Readonly<Record<string, string>> {
-  const facts = images.map(({ name }) => [name, cluster?.images.get(name)] as const);
+/** Absent until something is known of all images of the workload. */
+function imageRecord({ main, members }: PodGroup, conversion: Conversion): Readonly<Record<string, string>> {
+  const facts = [main, ...members].map(
+    (each) => [imageName(each, conversion), imageFactsOf(each, conversion)] as const,
+  );
   if (facts.some(([, known]) => known === undefined)) return {};
   return { [imageFactsAnnotation]: JSON.stringify(Object.fromEntries(facts)) };
 }

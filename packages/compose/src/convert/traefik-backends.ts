@@ -1,5 +1,6 @@
 import { traefikAnnotationPrefix, traefikFlag } from '@berth/api';
-import { type ComposeService, type Conversion, imageName } from './object-parts.ts';
+import { imageFactsOf } from './cluster-facts.ts';
+import type { ComposeService, Conversion } from './object-parts.ts';
 import { knownPorts } from './ports.ts';
 import { type Definition, localName } from './traefik-labels.ts';
 
@@ -93,7 +94,7 @@ function definedBackend(
 /** Traefik takes the lowest port. Port 80 and the only port in the file come first, as in earlier versions of Berth. */
 function defaultPort(service: ComposeService, conversion: Conversion): Pick<Backend, 'differences' | 'port'> {
   const declared = knownPorts(service).flatMap(({ port, protocol }) => (protocol === 'TCP' ? port : []));
-  const all = [...declared, ...(conversion.cluster?.images.get(imageName(service, conversion))?.ports ?? [])];
+  const all = [...declared, ...(imageFactsOf(service, conversion)?.ports ?? [])];
   const [lowest] = all.sort((one, other) => one - other);
   if (lowest === undefined) return { port: 80, differences: [unknownImagePort] };
   const port = (declared.length === 1 ? declared[0] : all.find((each) => each === 80)) ?? lowest;

@@ -1,86 +1,73 @@
-import { isNfsOption, type PersistentVolumeClaim } from '@berth/api';
+import { isNfsOption, type PersistentVolumeClaim, wholeAmount } from '@berth/api';
 import type { Fields } from '../document/fields.ts';
 import { parseBytes } from '../document/units.ts';
 import { hostPath, isAbsolute } from '../syntax/file-path.ts';
-import { deployedVolumes } from './cluster-facts.ts';
+import { isBound } from './cluster-facts.ts';
 import type { NamedMount } from './declared-mounts.ts';
-import {
-  annotationsOf,
-  type Conversion,
-  givenName,
-  isExternal,
-  metadataOf,
-  objectName,
-  stackLabel,
-} from './object-parts.ts';
+import { annotationsOf, type Conversion, isExternal, metadataOf, present, stackLabel } from './object-parts.ts';
 import { bytesText } from './resources.ts';
 import type { ResolvedMount, StackStorage } from './stack-storage.ts';
+import { volumeNameAnnotation } from './volume-claims.ts';
 
 /** Compose volumes have no size, but claims need one. */
 const defaultClaimBytes = 10 * 2 ** 30;
 
 interface ClaimOptions {
+  /** The size that the file asks for. */
   readonly bytes?: number | undefined;
+  readonly defaultBytes?: number;
+  readonly className?: string;
   readonly annotations?: Readonly<Record<string, string>>;
 }
 
+/** Defaults apply only when a claim is created, and a claim with data can only grow. */
 export function claimOf(name: string, conversion: Conversion, options: ClaimOptions): PersistentVolumeClaim {
-  const { annotations = {}, bytes = defaultClaimBytes } = options;
+  const { annotations = {}, bytes, className, defaultBytes = defaultClaimBytes } = options;
+  const existing = conversion.cluster?.claims.get(name);
+  const { accessModes = ['ReadWriteOnce'], resources, storageClassName } = existing?.spec ?? {};
+  const size = resources?.requests?.['storage'];
+  const staysAsItIs = size !== undefined && (bytes === undefined || (isBound(existing) && bytes <= wholeAmount(size)));
   return {
     apiVersion: 'v1',
     kind: 'PersistentVolumeClaim',
     metadata: metadataOf(conversion, name, { annotations }),
-    spec: { accessModes: ['ReadWriteOnce'], resources: { requests: { storage: bytesText(bytes) } } },
+    spec: present({
+      accessModes,
+      resources: { requests: { storage: staysAsItIs ? size : bytesText(bytes ?? defaultBytes) } },
+      storageClassName: className && (storageClassName ?? className),
+    }),
   };
 }
 
 /** A named volume is a claim, unless its options make it an NFS mount, a path of the node or a tmpfs. */
-export function namedVolume({ at, source: name, subPath }: NamedMount, storage: StackStorage): ResolvedMount {
+export function namedVolume({ at, source: key, subPath }: NamedMount, storage: StackStorage): ResolvedMount {
   const { conversion } = storage;
-  const volume = conversion.project.top.fields('volumes')?.fields(name);
-  const base = { hint: name, subPath };
-  if (volume !== undefined && isExternal(volume))
-    return { ...base, source: { persistentVolumeClaim: { claimName: claimName(name, volume) } } };
+  const { cluster, problems, project, stack } = conversion;
+  const volume = project.top.fields('volumes')?.fields(key);
+  const base = { hint: key, subPath };
+  const { dockerName = '', name: claimName = '' } = storage.volumeClaims.get(key) ?? {};
+  const mount = { ...base, source: { persistentVolumeClaim: { claimName } } };
+  if (volume !== undefined && isExternal(volume)) return mount;
   const other = volume === undefined ? undefined : otherSource(volume, conversion);
   if (other !== undefined) {
-    const users = storage.workloadsWith((mount) => mount.type === 'volume' && mount.source === name);
+    const users = storage.workloadsWith((each) => each.type === 'volume' && each.source === key);
     if (other.source.emptyDir !== undefined && users > 1)
-      conversion.problems.warn(at, `the tmpfs volume ${name} is not shared: every pod gets its own`);
+      problems.warn(at, `the tmpfs volume ${key} is not shared: every pod gets its own`);
     return { ...base, ...other };
   }
-  const { isOwn, name: claim } = claimInCluster(name, volume, conversion);
-  if (isOwn) {
-    const annotations = annotationsOf(volume?.pairs('labels') ?? [], conversion.problems);
+  const existing = cluster?.claims.get(claimName);
+  if (existing === undefined || existing.metadata.labels?.[stackLabel] === stack) {
+    const annotations = {
+      ...annotationsOf(volume?.pairs('labels') ?? [], problems),
+      [volumeNameAnnotation]: dockerName,
+    };
     const bytes = volume?.fields('driver_opts')?.bytes('size');
-    storage.claims.set(claim, claimOf(claim, conversion, { annotations, bytes }));
+    storage.claims.set(claimName, claimOf(claimName, conversion, { annotations, bytes }));
   } else {
-    const message = `the claim ${claim} does not belong to this stack: it is used as if it had \`external: true\``;
-    conversion.problems.warn(volume?.value.at ?? at, message);
+    const message = `the claim ${claimName} does not belong to this stack: it is used as if it had \`external: true\``;
+    problems.warn(volume?.value.at ?? at, message);
   }
-  return { ...base, source: { persistentVolumeClaim: { claimName: claim } } };
-}
-
-/** As in Compose, two stacks share a volume only if the file gives it a `name`. In a shared namespace, the second stack gets `STACK-NAME`. */
-function claimInCluster(
-  name: string,
-  volume: Fields | undefined,
-  { cluster, stack }: Conversion,
-): { readonly name: string; readonly isOwn: boolean } {
-  const plain = claimName(name, volume);
-  const prefixed = objectName(`${stack}-${name}`);
-  const ownerOf = (claim: string) => cluster?.claims.get(claim)?.metadata.labels?.[stackLabel];
-  const isNamed = volume?.has('name') === true;
-  const isInUse = deployedVolumes(cluster).some(
-    ({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName === plain,
-  );
-  const isTaken = (ownerOf(plain) ?? stack) !== stack && !isInUse;
-  const hasPrefix = !isNamed && (isTaken || (ownerOf(prefixed) === stack && ownerOf(plain) !== stack && !isInUse));
-  const chosen = hasPrefix ? prefixed : plain;
-  return { name: chosen, isOwn: cluster?.claims.has(chosen) !== true || ownerOf(chosen) === stack };
-}
-
-function claimName(name: string, volume: Fields | undefined): string {
-  return objectName(givenName(name, volume));
+  return mount;
 }
 
 type OtherSource = Pick<ResolvedMount, 'source' | 'nfsOptions' | 'readOnly'>;

@@ -98,6 +98,16 @@ export function withContentVersions(
   return { versions: [...versions.values()], workloads: converted };
 }
 
+/** The workload with the versions that these external configs and secrets have now. */
+export function withExternalVersions(workload: Workload, changed: readonly ApiObject[]): Workload {
+  const entries = workload.spec.template.metadata?.annotations?.[contentsAnnotation]?.split(' ');
+  const current = entries?.map((entry) => {
+    const object = changed.find((each) => entry.startsWith(`${contentKey(each)}@`));
+    return object === undefined ? entry : `${contentKey(object)}@${object.metadata.resourceVersion}`;
+  });
+  return withPodAnnotations(workload, current === undefined ? {} : { [contentsAnnotation]: current.join(' ') });
+}
+
 function dataOf(content: Content): readonly object[] {
   return [content.data ?? {}, ('binaryData' in content ? content.binaryData : undefined) ?? {}];
 }

@@ -1,6 +1,6 @@
-import type { ImageInspection, ImageNode, InspectedImage, Pod } from '@berth/api';
-import { inParallel } from '@berth/client';
-import { type ImageFacts, imageFactsAnnotation } from '../convert/cluster-facts.ts';
+import { type ImageInspection, type ImageNode, type InspectedImage, imageNamespace, type Pod } from '@berth/api';
+import { ApiFailure, inParallel } from '@berth/client';
+import { type ImageFacts, recordedImageFacts } from '../convert/cluster-facts.ts';
 import type { ServiceImage, StackService } from '../convert/stack.ts';
 import type { DeployingProgram } from './deploy-context.ts';
 import type { LiveService } from './stack-view.ts';
@@ -26,86 +26,129 @@ export interface ImageInspections {
   readonly newer: ReadonlyMap<string, string>;
   /** Nodes that could not be queried. */
   readonly unreachableNodes: ReadonlySet<string>;
+  /** The images that no node has or could pull, also if their facts are recorded. Keyed like `images`. */
+  readonly faults: ReadonlyMap<string, ImageFault>;
+  /** Whether a node has pulled an image of this name, which shows that it is in a registry. */
+  wasPulled(name: string): boolean;
+  /** Asks one more node. With `isPulled`, it pulls the image if its policy says so. */
+  faultOn(node: string, image: ServiceImage, options: { readonly isPulled: boolean }): Promise<ImageFault | undefined>;
 }
+
+/** Why an image is not available. */
+export type ImageFault =
+  /** The cluster has no nodes or is simulated, or the user may not ask its nodes. */
+  | { readonly kind: 'unknown' }
+  /** It was not pulled, because of its policy or in a dry run. */
+  | { readonly kind: 'absent'; readonly nodes: readonly string[] }
+  | { readonly kind: 'unreachable' | 'pull'; readonly nodes: readonly string[]; readonly cause: string };
 
 const imagesAtOnce = 3;
 /** The maximum number of nodes to query for one image. */
-const nodesMax = 10;
+export const askedNodesMax = 10;
+/** A pull may fail only on some nodes, such as those with another architecture. After this many, it has failed. */
+const pullAttemptsMax = 3;
 
 /** Inspects every image on the nodes that run it, or on others, and has one of them pull it if needed. */
 export async function inspectImages(program: DeployingProgram, request: InspectionRequest): Promise<ImageInspections> {
   const inspector = new Inspector(program, request);
   const images = new Map<string, ImageFacts>();
-  const failures = new Map<string, string>();
+  const faults = new Map<string, ImageFault>();
   const newer = new Map<string, string>();
   const uses = request.services.flatMap(({ images: own, workload }) =>
     own.map((image) => ({ image, workload: workload.metadata.name ?? '' })),
   );
+  const referenced = (image: ServiceImage): ServiceImage => {
+    const reference = request.references.get(image.name);
+    return reference === undefined ? image : { ...image, name: reference, pull: 'missing' };
+  };
   await inParallel([...Map.groupBy(uses, ({ image }) => image.name)], imagesAtOnce, async ([name, same]) => {
-    const reference = request.references.get(name);
-    let failure = 'no node is ready';
-    for (const { image, workload } of same) {
+    // Pulls come first, so that a service with `pull_policy: never` finds what another one pulls.
+    for (const { image, workload } of same.toSorted((one, other) => (one.image.pull < other.image.pull ? -1 : 1))) {
       const live = request.live.get(workload);
       const pods = (live?.allPods ?? []).filter(({ metadata }) => metadata.deletionTimestamp === undefined);
-      const wanted = reference === undefined ? image : ({ ...image, name: reference, pull: 'missing' } as const);
-      const found = await inspector.find(wanted, pods).catch((error: Error) => {
-        failure = error.message;
-      });
-      const facts = found ?? recordedFacts(live, name);
-      if (facts !== undefined && (found !== undefined || !images.has(name))) {
+      const result = await inspector.find(referenced(image), pods);
+      if ('kind' in result && !faults.has(name)) faults.set(name, result);
+      const facts =
+        'kind' in result ? (images.get(name) ?? (live && recordedImageFacts(live.workload).get(name))) : result;
+      if (facts !== undefined) {
         const { healthcheck, ports, volumes } = facts;
         images.set(name, { volumes, ...(healthcheck && { healthcheck }), ...(ports && { ports }) });
       }
-      const id = inspector.newerId(wanted, pods);
+      const id = inspector.newerId(referenced(image), pods);
       if (id !== undefined) newer.set(workload, id);
     }
-    if (!images.has(name)) failures.set(name, failure);
   });
-  return { images, failures, newer, unreachableNodes: inspector.unreachableNodes };
+  return {
+    images,
+    failures: new Map([...faults].flatMap(([name, fault]) => (images.has(name) ? [] : [[name, faultText(fault)]]))),
+    newer,
+    unreachableNodes: inspector.unreachableNodes,
+    faults,
+    wasPulled: (name) => inspector.pulled.has(name),
+    faultOn: (node, image, options) => inspector.faultOn(node, referenced(image), options),
+  };
 }
 
-function recordedFacts(live: LiveService | undefined, image: string): ImageFacts | undefined {
-  const text = live?.workload.metadata.annotations?.[imageFactsAnnotation];
-  try {
-    const facts = (JSON.parse(text ?? '{}') as Readonly<Record<string, ImageFacts>>)[image];
-    return Array.isArray(facts?.volumes) ? facts : undefined;
-  } catch {
-    return undefined;
+/** Continues a sentence that begins with the image. */
+export function faultText(fault: ImageFault): string {
+  switch (fault.kind) {
+    case 'unknown':
+      return 'cannot be checked, because no node can be asked';
+    case 'absent':
+      return `is not on ${fault.nodes.join(', ')}`;
+    case 'unreachable':
+      return `cannot be checked on ${fault.nodes.join(', ')}: ${fault.cause}`;
+    case 'pull':
+      return `cannot be pulled on ${fault.nodes.join(', ')}: ${fault.cause}`;
   }
 }
 
-/** Asks each node about each image at most once. */
+/** Asks each node about each image at most once, and has it pull the image at most once. */
 class Inspector {
   readonly unreachableNodes = new Set<string>();
+  readonly pulled = new Set<string>();
   readonly #program: DeployingProgram;
   readonly #request: InspectionRequest;
+  /** By node. */
+  readonly #errors = new Map<string, Error>();
   readonly #answers = new Map<string, InspectedImage | undefined>();
-  readonly #pulled = new Set<string>();
+  readonly #pulls = new Map<string, Promise<InspectedImage | ImageFault>>();
 
   constructor(program: DeployingProgram, request: InspectionRequest) {
     this.#program = program;
     this.#request = request;
   }
 
-  /** Rejects with the reason when no node has the image or can pull it. */
-  async find({ name, pull }: ServiceImage, pods: readonly Pod[]): Promise<InspectedImage> {
+  async find(image: ServiceImage, pods: readonly Pod[]): Promise<InspectedImage | ImageFault> {
     const { nodes, pullTimeoutMs } = this.#request;
     const own = pods.flatMap(({ spec }) => spec.nodeName ?? []);
-    const others = nodes.filter(({ ready, schedulable }) => ready && schedulable).map((node) => node.name);
-    const candidates = [...new Set([...own, ...others])].slice(0, nodesMax);
+    const rank = ({ ready, schedulable }: ImageNode): number => (ready ? Number(!schedulable) : 2);
+    const others = nodes.toSorted((one, other) => rank(one) - rank(other)).map(({ name }) => name);
+    const candidates = [...new Set([...own, ...others])].slice(0, askedNodesMax);
     let found: InspectedImage | undefined;
     for (const node of candidates)
-      if (found === undefined || own.includes(node)) found = (await this.#inspect(node, name)) ?? found;
-    const node = candidates.find((each) => !this.unreachableNodes.has(each));
-    const isDue = pull === 'always' || (pull === 'missing' && found === undefined);
-    if (isDue && node !== undefined && pullTimeoutMs !== undefined && !this.#pulled.has(name)) {
-      this.#pulled.add(name);
-      found = await this.#pull(node, { name, pull, pullSecrets: this.#request.pullSecrets }, pullTimeoutMs);
+      if (found === undefined || own.includes(node)) found = (await this.#inspect(node, image.name)) ?? found;
+    const reachable = candidates.filter((node) => !this.unreachableNodes.has(node));
+    if (reachable.length === 0) return found ?? this.#unreachable(candidates);
+    if (pullTimeoutMs === undefined || !isPullDue(image, found)) return found ?? { kind: 'absent', nodes: reachable };
+    const tried = reachable.slice(0, pullAttemptsMax);
+    let cause: string | undefined;
+    for (const node of tried) {
+      const result = await this.#pull(node, image, pullTimeoutMs);
+      if (!('cause' in result)) return result;
+      cause ??= result.cause;
     }
-    if (found !== undefined) return found;
-    throw new Error(
-      candidates.length === 0 ? 'no node is ready' : node === undefined ? 'no node is reachable' : 'no node has it',
-    );
+    return { kind: 'pull', nodes: tried, cause: cause ?? '' };
+  }
+
+  async faultOn(node: string, image: ServiceImage, { isPulled }: { readonly isPulled: boolean }) {
+    const { pullTimeoutMs } = this.#request;
+    const found = await this.#inspect(node, image.name);
+    if (this.unreachableNodes.has(node)) return found ? undefined : this.#unreachable([node]);
+    if (!isPulled || pullTimeoutMs === undefined || !isPullDue(image, found))
+      return found ? undefined : ({ kind: 'absent', nodes: [node] } as const);
+    const result = await this.#pull(node, image, pullTimeoutMs);
+    return 'kind' in result ? result : undefined;
   }
 
   /** The id that the name has now on the node of a pod, if that pod runs something else under the same name. */
@@ -119,6 +162,14 @@ class Inspector {
     return undefined;
   }
 
+  /** A simulated cluster and an old agent respond with 404. */
+  #unreachable(nodes: readonly string[]): ImageFault {
+    const errors = nodes.flatMap((node) => this.#errors.get(node) ?? []);
+    const isRefused = errors.some((error) => error instanceof ApiFailure && [403, 404].includes(error.code));
+    if (isRefused || this.#request.nodes.length === 0) return { kind: 'unknown' };
+    return { kind: 'unreachable', nodes, cause: errors[0]?.message ?? 'not ready' };
+  }
+
   async #inspect(node: string, name: string): Promise<InspectedImage | undefined> {
     const key = `${node} ${name}`;
     if (this.#answers.has(key)) return this.#answers.get(key);
@@ -127,8 +178,11 @@ class Inspector {
     if (!isReady) this.unreachableNodes.add(node);
     let answer: InspectedImage | undefined;
     if (!this.unreachableNodes.has(node)) {
-      answer = await this.#program.inspectImage(node, { name, pull: 'never', pullSecrets }).catch(() => {
+      answer = await this.#program.inspectImage(node, { name, pull: 'never', pullSecrets }).catch((error: Error) => {
+        // The node has answered that the name is invalid, which a pull reports again.
+        if (error instanceof ApiFailure && error.code === 400) return undefined;
         this.unreachableNodes.add(node);
+        this.#errors.set(node, error);
         return undefined;
       });
     }
@@ -139,9 +193,25 @@ class Inspector {
     return answer;
   }
 
-  async #pull(node: string, inspection: ImageInspection, timeoutMs: number): Promise<InspectedImage | undefined> {
-    const answer = await this.#program.inspectImage(node, inspection, timeoutMs);
-    this.#answers.set(`${node} ${inspection.name}`, answer);
-    return answer;
+  #pull(node: string, { name, pull }: ServiceImage, timeoutMs: number): Promise<InspectedImage | ImageFault> {
+    const key = `${node} ${name}`;
+    const nodes = [node];
+    const pulled =
+      this.#pulls.get(key) ??
+      this.#program.inspectImage(node, { name, pull, pullSecrets: this.#request.pullSecrets }, timeoutMs).then(
+        (answer): InspectedImage | ImageFault => {
+          this.#answers.set(key, answer);
+          this.pulled.add(name);
+          return answer ?? { kind: 'absent', nodes };
+        },
+        (error: Error): ImageFault => ({ kind: 'pull', nodes, cause: error.message }),
+      );
+    this.#pulls.set(key, pulled);
+    return pulled;
   }
+}
+
+/** The images of a namespace are in no registry. */
+function isPullDue({ name, pull }: ServiceImage, found: InspectedImage | undefined): boolean {
+  return imageNamespace(name) === undefined && (pull === 'always' || (pull === 'missing' && found === undefined));
 }

@@ -1,4 +1,4 @@
-import { type ApiObject, type Kind, kindOfObject, resources } from '@berth/api';
+import { type ApiObject, type Kind, kindOfName, kindOfObject, resources } from '@berth/api';
 import {
   ApiFailure,
   type Applied,
@@ -13,7 +13,9 @@ import {
   qualifiedName,
   type ResourceInfo,
   type Target,
+  valuesAt,
 } from '@berth/client';
+import type { ExpectedObject } from '../convert/expected-objects.ts';
 import { stackLabel } from '../convert/object-parts.ts';
 import type { DeployContext } from './deploy-context.ts';
 
@@ -84,6 +86,21 @@ export async function objectsOf<T extends StackObject>(
   return items.map((item) => ({ ...item, apiVersion: kind.apiVersion, kind: kind.kind }));
 }
 
+/** A message for each of these objects that does not exist. */
+export async function missingObjects(
+  context: DeployContext,
+  expected: readonly ExpectedObject[],
+): Promise<readonly string[]> {
+  const lines: string[] = [];
+  for (const { command, kind, name, path } of expected) {
+    const known = kindOfName(kind);
+    const at = known === undefined ? undefined : pathOf(resourceOf(known), context.namespace, name);
+    if (at !== undefined && (await found(context.client, at)) === undefined)
+      lines.push(`${path} is external, and ${kind} ${name} does not exist; create it first: ${command}`);
+  }
+  return lines;
+}
+
 export function selectorOf(stack: string): string {
   return `${stackLabel}=${stack}`;
 }
@@ -103,10 +120,30 @@ export async function applyObject(
     const isFixed = error instanceof ApiFailure && error.code === 422 && /immutable|may not change/.test(error.message);
     if (!isFixed) throw error;
     const before = await found<LiveObject>(client, pathOf(target.resource, target.namespace, target.name));
-    if (options.dryRun) return { outcome: 'configured', before, after: object };
+    // Deleting a bound claim would delete its data.
+    if (object.kind === 'PersistentVolumeClaim' && valuesAt(before, 'spec.volumeName').length > 0) throw error;
+    if (options.dryRun) {
+      await checkCreation({ client, namespace }, target.resource, object);
+      return { outcome: 'configured', before, after: object };
+    }
     await removeObject({ client, world }, target);
     return { ...(await applyOne(command, world, object, target)), outcome: 'configured', before };
   }
+}
+
+/**
+ * Rejects if the server would refuse to create the object in place of its predecessor. The server validates an object
+ * before it finds that its name is taken, and a quota still counts the predecessor.
+ */
+export async function checkCreation(
+  { client, namespace }: Pick<DeployContext, 'client' | 'namespace'>,
+  resource: ResourceInfo,
+  body: object,
+): Promise<void> {
+  const query = { dryRun: 'All', fieldValidation: 'Strict' };
+  await created(client, { path: pathOf(resource, namespace), query, body }).catch((error: unknown) => {
+    if (!(error instanceof ApiFailure && error.message.includes('exceeded quota'))) throw error;
+  });
 }
 
 /** Replaces the whole object, because a last-applied annotation would duplicate all its data. */

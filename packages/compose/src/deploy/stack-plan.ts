@@ -6,11 +6,12 @@ import { withStartingReplicas } from './autoscaled-replicas.ts';
 import { type Content, isContent, withContentVersions } from './content-versions.ts';
 import type { DeployContext, DeployingProgram, ReadStack } from './deploy-context.ts';
 import { withDeployedRevisions } from './deployed-revisions.ts';
+import { imageObstacles } from './image-checks.ts';
 import { type ImageInspections, inspectImages } from './image-inspection.ts';
 import { ingressFacts } from './ingress-facts.ts';
 import { accountPullSecrets, registryAuth } from './registry-auth.ts';
 import { isPolicy, mayWritePolicies, stackMembers } from './stack-kinds.ts';
-import { objectsOf, type StackObject } from './stack-objects.ts';
+import { missingObjects, objectsOf, type StackObject } from './stack-objects.ts';
 import { type LiveService, liveServices } from './stack-view.ts';
 
 export interface PlanOptions {
@@ -32,6 +33,8 @@ export interface StackPlan extends Stack {
   /** The objects of the stack before this deploy. */
   readonly members: readonly StackObject[];
   readonly forceRecreate: boolean;
+  /** Why the stack cannot be deployed: images and external objects that are missing. */
+  readonly obstacles: readonly string[];
 }
 
 /** A pod annotation that changes when a tag points to a different image, so that the pods are replaced. */
@@ -67,7 +70,7 @@ export async function planStack(
     ...(await ingressFacts(context, read)),
     workloads: deployedWorkloads(live),
     claims: new Map(claims.map((claim) => [claim.metadata.name, claim])),
-    images: imageFacts(context, inspections, options),
+    images: imageFacts(inspections, options),
     references,
     outdatedNodes: inspections.unreachableNodes,
     ...(auth && { pullSecret: { name: auth.secret.metadata.name ?? '', images: auth.images } }),
@@ -99,7 +102,9 @@ export async function planStack(
   const own = stack.shared.filter((object) => isIsolated || !isPolicy(object));
   const shared: readonly ApiObject[] = [...(auth === undefined ? [] : [auth.secret]), ...own, ...versions];
   const members = await stackMembers(context);
-  return withDeployedRevisions(context, { ...stack, shared, services, live, members, forceRecreate });
+  const plan = await withDeployedRevisions(context, { ...stack, shared, services, live, members, forceRecreate });
+  const missing = await missingObjects(context, plan.expected);
+  return { ...plan, obstacles: [...missing, ...(await imageObstacles({ context, plan, inspections, options }))] };
 }
 
 function deployedWorkloads(live: ReadonlyMap<string, LiveService>): ClusterFacts['workloads'] {
@@ -115,21 +120,11 @@ function deployedWorkloads(live: ReadonlyMap<string, LiveService>): ClusterFacts
   return new Map(entries);
 }
 
-function imageFacts(
-  { terminal }: DeployContext,
-  { failures, images }: ImageInspections,
-  { built, pullTimeoutMs }: PlanOptions,
-): ClusterFacts['images'] {
+function imageFacts({ images }: ImageInspections, { built }: PlanOptions): ClusterFacts['images'] {
   const facts = new Map(images);
   for (const [name, { image }] of built ?? []) {
     const { healthcheck, ports, volumes } = image;
     facts.set(name, { volumes, ...(healthcheck && { healthcheck }), ...(ports && { ports }) });
-  }
-  for (const [name, why] of failures) {
-    if (!facts.has(name) && pullTimeoutMs !== undefined)
-      terminal.error(
-        `Warning: ${name} cannot be inspected (${why}); data in its VOLUMEs is not kept until a later deploy can inspect it`,
-      );
   }
   return facts;
 }

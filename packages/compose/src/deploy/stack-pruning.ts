@@ -1,7 +1,8 @@
 import { type ApiObject, kindOfName, kinds } from '@berth/api';
 import { found, pathOf, planPruning, prune, type RolloutOutcome, type Surplus, surplusText } from '@berth/client';
-import { serviceLabel, stackLabel } from '../convert/object-parts.ts';
+import { objectName, serviceLabel, stackLabel } from '../convert/object-parts.ts';
 import type { Stack } from '../convert/stack.ts';
+import { volumeNameAnnotation } from '../convert/volume-claims.ts';
 import { isVersion } from './content-versions.ts';
 import type { DeployContext } from './deploy-context.ts';
 import { nameOf, resourceOf, type StackObject, targetOfObject } from './stack-objects.ts';
@@ -51,18 +52,23 @@ export function pruneStack({ client, terminal, world }: DeployContext, surplus: 
 
 /**
  * Removes the stack label from objects that the stack created and the file now marks as external, so that `rm` keeps
- * them.
+ * them. Returns these objects as they are now.
  */
-export async function releaseExternal(context: DeployContext, { external }: Stack): Promise<void> {
+export async function releaseExternal(context: DeployContext, { external }: Stack): Promise<readonly StackObject[]> {
   const { client, namespace, stack, terminal } = context;
-  for (const { kind, name } of external) {
+  const released: StackObject[] = [];
+  for (const { dockerName, kind, name } of external) {
     const known = kindOfName(kind);
     if (known === undefined) continue;
     const path = pathOf(resourceOf(known), namespace, name);
     const object = await found<StackObject>(client, path);
     if (object?.metadata.labels?.[stackLabel] !== stack) continue;
-    const body = { metadata: { labels: { [stackLabel]: null } } };
-    await client.json({ method: 'PATCH', path, contentType: 'application/merge-patch+json', body });
+    // Without the label, nothing else would show to which stack's volume a claim of 0.3.0 belongs.
+    const needsName = dockerName !== undefined && objectName(dockerName) !== name;
+    const annotations = needsName ? { [volumeNameAnnotation]: dockerName } : {};
+    const body = { metadata: { labels: { [stackLabel]: null }, annotations } };
+    released.push(await client.json({ method: 'PATCH', path, contentType: 'application/merge-patch+json', body }));
     terminal.line(`${nameOf(object, context)} is external now: the stack will not change or delete it`);
   }
+  return released;
 }

@@ -1,45 +1,35 @@
 import {
   type ApiObject,
   autoRollbackAnnotation,
-  deepEqual,
   deferredAnnotation,
-  formatMicroTime,
   hasAutoRollback,
-  kindOfName,
-  lastApplied,
-  type PodTemplateSpec,
   volumeHandoverAnnotation,
-  withLastApplied,
 } from '@berth/api';
-import { found, type LiveObject, pathOf, podOf, surplusText } from '@berth/client';
-import type { ExpectedObject } from '../convert/expected-objects.ts';
-import { stackLabel } from '../convert/object-parts.ts';
-import type { Stack, StackService } from '../convert/stack.ts';
+import { pathOf } from '@berth/client';
+import type { StackService } from '../convert/stack.ts';
 import { inStartOrder } from '../convert/start-order.ts';
-import { type Workload, withPodAnnotations } from '../convert/workloads.ts';
+import type { Workload } from '../convert/workloads.ts';
 import { autoscalerOf, isAutoscaler, replicasRelease } from './autoscaled-replicas.ts';
-import { contentKey, contentsOf, isVersion, plainKey } from './content-versions.ts';
+import { contentKey, contentsOf, isVersion, plainKey, withExternalVersions } from './content-versions.ts';
 import type { DeployContext } from './deploy-context.ts';
 import { deferredChanges, type HeldRoute, heldRoutes, interimObjects } from './held-routes.ts';
-import { serviceState } from './service-state.ts';
-import { isRouting, managedKinds } from './stack-kinds.ts';
-import {
-  applyObject,
-  created,
-  manifestOf,
-  nameOf,
-  objectsOf,
-  removeObject,
-  resourceOf,
-  targetOfObject,
-} from './stack-objects.ts';
-import { objectsIn, type StackPlan } from './stack-plan.ts';
-import { planRemoval, pruneStack, surplusObjects } from './stack-pruning.ts';
-import { displacedObjects, earlierCopies, startsBeside, widened } from './stack-transition.ts';
+import { type CheckedPlan, checkPlan } from './plan-checks.ts';
+import { applyObject, manifestOf, nameOf, removeObject, targetOfObject } from './stack-objects.ts';
+import type { StackPlan } from './stack-plan.ts';
+import { pruneStack, releaseExternal } from './stack-pruning.ts';
+import { earlierCopies, startsBeside, widened } from './stack-transition.ts';
+import { restartAnnotations, restartReason } from './unchanged-services.ts';
 
 interface WaitOptions {
   /** Whether the caller waits for the rollout before it calls `finishDeploy`. */
   readonly wait: boolean;
+}
+
+/** A deploy whose rollout has begun. */
+export interface WrittenStack {
+  readonly plan: StackPlan;
+  /** The objects that may be written only after a successful rollout. */
+  readonly deferred: readonly ApiObject[];
 }
 
 /** Validates and writes a plan. Returns the objects that may be written only after a successful rollout. */
@@ -48,12 +38,29 @@ export async function writeStack(
   plan: StackPlan,
   options: WaitOptions,
 ): Promise<readonly ApiObject[]> {
-  const unchanged = await checkPlan(context, plan);
-  const obstacles = displacedObjects(surplusObjects(context, plan, plan.members), plan);
-  const displaced = await planRemoval(context, obstacles, 'succeeded', objectsIn(plan));
-  const kept = displaced.find(({ action, object }) => action !== 'prune' && podOf(object) !== undefined);
-  if (kept !== undefined)
-    throw new Error(`${surplusText(kept)}, but another service needs its name, volume or host port; delete it first`);
+  return await writeObjects(context, await checkPlan(context, plan), options);
+}
+
+/** Makes all changes of a deploy that precede its rollout. */
+export async function beginDeploy(
+  context: DeployContext,
+  checked: CheckedPlan,
+  options: WaitOptions,
+): Promise<WrittenStack> {
+  const released = await releaseExternal(context, checked.plan);
+  const services = checked.plan.services.map((each) => ({
+    ...each,
+    workload: withExternalVersions(each.workload, released),
+  }));
+  const plan = { ...checked.plan, services };
+  return { plan, deferred: await writeObjects(context, { ...checked, plan }, options) };
+}
+
+async function writeObjects(
+  context: DeployContext,
+  { displaced, plan, unchanged }: CheckedPlan,
+  options: WaitOptions,
+): Promise<readonly ApiObject[]> {
   for (const { name, workload } of plan.services)
     if (hasAutoRollback(workload) && plan.members.some((each) => startsBeside(workload, each)))
       context.terminal.error(`Warning: ${name}: deploy.mode changes, so failed requests cause no rollback`);
@@ -82,63 +89,6 @@ export async function recordDeferred(
     if (changes === (annotations?.[deferredAnnotation] ?? '')) continue;
     const metadata = { annotations: { [deferredAnnotation]: changes || null } };
     await patchWorkload(context, workload as Workload, '', { metadata });
-  }
-}
-
-/** Validates every object with a dry run. Returns the names of the workloads whose pod template is unchanged. */
-async function checkPlan(context: DeployContext, plan: StackPlan): Promise<ReadonlySet<string>> {
-  const templateOf = (object: LiveObject | undefined) =>
-    (object?.['spec'] as { readonly template?: PodTemplateSpec } | undefined)?.template;
-  const unchanged = new Set<string>();
-  // The server would warn that the new middlewares of a route do not exist.
-  const quiet: DeployContext = {
-    ...context,
-    client: { json: (request) => context.client.json({ ...request, ignoresWarnings: true }) },
-  };
-  for (const object of objectsIn(plan)) {
-    const { after, before } = await applyObject(isRouting(object) ? quiet : context, manifestOf(object), {
-      dryRun: true,
-    });
-    if (templateOf(before) !== undefined && deepEqual(templateOf(before), templateOf(after)))
-      unchanged.add(after.metadata.name);
-  }
-  return unchanged;
-}
-
-export async function createNamespace({ client, namespace, stack }: DeployContext): Promise<void> {
-  const metadata = { name: namespace, labels: { [stackLabel]: stack } };
-  await created(client, { path: '/api/v1/namespaces', body: { apiVersion: 'v1', kind: 'Namespace', metadata } });
-}
-
-export async function missingObjects(
-  context: DeployContext,
-  expected: readonly ExpectedObject[],
-): Promise<readonly string[]> {
-  const lines: string[] = [];
-  for (const { command, kind, name, path } of expected) {
-    const known = kindOfName(kind);
-    const at = known === undefined ? undefined : pathOf(resourceOf(known), context.namespace, name);
-    if (at !== undefined && (await found(context.client, at)) === undefined)
-      lines.push(`${path} is external, and ${kind} ${name} does not exist; create it first: ${command}`);
-  }
-  return lines;
-}
-
-/** Throws if an object with one of the stack's names exists but does not belong to the stack. */
-export async function rejectForeignObjects(context: DeployContext, stack: Stack): Promise<void> {
-  const wanted = new Set([
-    ...objectsIn(stack).map((object) => nameOf(object, context)),
-    `secret/${context.stack}-registry-auth`,
-  ]);
-  for (const kind of await managedKinds(context)) {
-    for (const object of await objectsOf(context, kind)) {
-      const owner = object.metadata.labels?.[stackLabel];
-      if (owner === context.stack || !wanted.has(nameOf(object, context))) continue;
-      const whose = owner === undefined ? 'does not belong to a stack' : `belongs to the stack ${owner}`;
-      throw new Error(
-        `${nameOf(object, context)} in the namespace ${context.namespace} ${whose}: use another namespace with -n`,
-      );
-    }
   }
 }
 
@@ -215,48 +165,6 @@ async function applyWorkloads(
     if (isRetried(service)) terminal.line(`${nameOf(workload, context)} ${restartReason(plan, service)}`);
     else if (!wait) terminal.line(`${nameOf(workload, context)} ${outcome}`);
   }
-}
-
-/** Why a deploy starts the service again although its template is unchanged; undefined if it does not. */
-function restartReason(plan: StackPlan, { isServer, workload }: StackService): string | undefined {
-  const live = plan.live.get(workload.metadata.name ?? '');
-  if (live === undefined) return undefined;
-  if (plan.forceRecreate) return 'is unchanged: it is recreated because of --force-recreate';
-  const { isCompleted, isRolledBack, phase, rollbackReason } = serviceState(live.workload, live.pods);
-  // A repeated deploy must not overrule the user who aborted the revision.
-  if (rollbackReason?.startsWith('Aborted') === true) return undefined;
-  const isDown = phase === 'failed' || isRolledBack || (isServer && isCompleted && workload.kind === 'Job');
-  return isDown ? 'is unchanged but was not running: it is started again' : undefined;
-}
-
-/** The unchanged workloads that a deploy would start again, each with the line that the deploy prints for it. */
-export function plannedRestarts(context: DeployContext, plan: StackPlan): ReadonlyMap<Workload, string> {
-  const restarts = new Map<Workload, string>();
-  for (const service of plan.services) {
-    const { workload } = service;
-    const live = plan.live.get(workload.metadata.name ?? '')?.workload;
-    const [before, after] = [live, withLastApplied(manifestOf(workload), context.namespace)].map(
-      (each) => (each && (lastApplied(each) as Partial<Workload> | undefined))?.spec?.template,
-    );
-    const reason = deepEqual(before, after) ? restartReason(plan, service) : undefined;
-    if (reason !== undefined) restarts.set(workload, `${nameOf(workload, context)} ${reason}`);
-  }
-  return restarts;
-}
-
-/** The objects for `berth plan`, with the restarts of the unchanged services that a deploy would start again. */
-export function objectsWithRetries(context: DeployContext, plan: StackPlan): readonly ApiObject[] {
-  const restarts = plannedRestarts(context, plan);
-  const services = plan.services.map((service) =>
-    restarts.has(service.workload)
-      ? { ...service, workload: withPodAnnotations(service.workload, restartAnnotations(context)) }
-      : service,
-  );
-  return objectsIn({ ...plan, services });
-}
-
-function restartAnnotations({ world }: DeployContext): Readonly<Record<string, string>> {
-  return { 'kubectl.kubernetes.io/restartedAt': formatMicroTime(world.clock.wallMs()) };
 }
 
 /** As `kubectl rollout restart` does it. A later deploy keeps the annotation. */

@@ -41,6 +41,11 @@ export function problemText({ message, path, place }: Problem): string {
   return [place, path, message].filter((part) => part !== '').join(': ');
 }
 
+/** `compose.yaml:12:5: services.web.image`, with which a message about a value begins. */
+export function originText(at: Origin): string {
+  return problemText({ place: placeOf(at), path: at.path, message: '' });
+}
+
 /** `compose.yaml:12:5` */
 export function placeOf({ source, start }: Origin): string {
   const place = source.placeOf(start);

@@ -21,11 +21,11 @@ export const networkKeys: KeyTable = {
 export const volumeKeys: KeyTable = {
   driver: supported('`local`; others are rejected'),
   driver_opts: supported(
-    '`type: nfs` with `device` and its options in `o`; `o: bind`; `type: tmpfs`, one for each pod',
+    '`size` of the claim, by default 10 GiB; `type: nfs` with `device` and its options in `o`; `o: bind`; `type: tmpfs`, one for each pod',
   ),
   external,
   labels,
-  name: asSpecified,
+  name: supported('[identifies the volume](#volumes-and-data); the default is `STACK_KEY`'),
 };
 
 export const configKeys: KeyTable = {

@@ -1,4 +1,4 @@
-import { badRequest, nodeImages, serviceUnavailable } from '@berth/api';
+import { badRequest, nodeImages, routeNotFound, serviceUnavailable } from '@berth/api';
 import { realWorld } from '@berth/world';
 import type { FastifyInstance } from 'fastify';
 import { accountAuthentication } from '../authn/account-authentication.ts';
@@ -103,9 +103,11 @@ const warningHeaderOf = (text: string): string => `299 - ${JSON.stringify(text)}
 function forkRoutes(app: FastifyInstance, { control, describe, warning }: ForkApiOptions): void {
   app.get('/berth/v1/simulation', async () => describe());
   app.post('/berth/v1/simulation', async (request) => await control(request.body));
-  // After the 503 of an unreachable agent, `berth stack deploy` would keep retrying at each node.
-  app.addHook('preHandler', async ({ routeOptions }) => {
-    if (routeOptions.url?.includes(`/${nodeImages.plural}/`) === true) throw badRequest(noContainers);
+  // After the 503 of an unreachable agent, `berth stack deploy` would keep retrying at each node. After a 404, it
+  // continues without an inspection.
+  app.addHook('preHandler', async ({ routeOptions: { url = '' } }) => {
+    if (!url.includes(`/${nodeImages.plural}/`)) return;
+    throw url.endsWith('/inspect') ? routeNotFound(noContainers) : badRequest(noContainers);
   });
   if (warning === undefined) return;
   // A handler's own warnings replace the header that every response starts with.

@@ -1,30 +1,29 @@
 import { type ApiObject, type ImageNode, type InspectedImage, nodeImages } from '@berth/api';
 import { ApiFailure, surplusText } from '@berth/client';
 import {
-  applyObject,
+  beginDeploy,
+  type CheckedPlan,
+  checkPlan,
   checkStackName,
+  contentKey,
   convertSingleFile,
-  createNamespace,
   type DeployContext,
   type DeployingProgram,
   finishDeploy,
   hasNamespace,
   isVersion,
   manifestOf,
-  missingObjects,
   objectsIn,
   objectsOfNewStack,
   objectsWithRetries,
   type Problem,
+  plannedRestarts,
   planStack,
+  prepareInNamespace,
   problemText,
   type ReadStack,
-  rejectForeignObjects,
-  releaseExternal,
   type SingleFile,
-  type StackPlan,
   stackSurplus,
-  writeStack,
 } from '@berth/compose';
 import { messageOf } from '../cluster/api-request.ts';
 import { jsonClient } from '../cluster/json-client.ts';
@@ -32,7 +31,7 @@ import { pause } from '../cluster/use-task.ts';
 import { problemOf, type TextProblem } from '../model/text-problem.ts';
 import type { AppliedStep, ObjectChange, Review } from './review.ts';
 
-/** A node pulls each new image before the deploy, to find its `VOLUME`s. After this time the deploy continues with a warning. */
+/** A node pulls each new image before the deploy, to find its `VOLUME`s. After this time the deploy fails. */
 const pullTimeoutMs = 300_000;
 
 /** The problems and the variables of a Compose file, without asking the cluster. */
@@ -93,13 +92,13 @@ class StackRun {
   }
 
   /** The checks and the plan of `berth stack deploy`. Images are pulled only if it is not a dry run. */
-  async plan({ dryRun }: { readonly dryRun: boolean }): Promise<StackPlan> {
-    const { context } = this;
+  async prepare({ dryRun }: { readonly dryRun: boolean }): Promise<CheckedPlan> {
     const read = this.read();
-    const missing = await missingObjects(context, read.expected);
-    if (missing.length > 0) throw new Error(missing.join('. '));
-    await rejectForeignObjects(context, read);
-    if (!dryRun) await releaseExternal(context, read);
+    return (await prepareInNamespace(this.context, read, () => this.#plan(read, dryRun))) ?? this.#fail();
+  }
+
+  async #plan(read: ReadStack, dryRun: boolean): Promise<CheckedPlan | undefined> {
+    const { context } = this;
     const path = `/apis/${nodeImages.group}/v1/namespaces/${encodeURIComponent(context.namespace)}/${nodeImages.plural}`;
     const { items: nodes } = await context.client
       .json<{ readonly items: readonly ImageNode[] }>({ path })
@@ -119,10 +118,13 @@ class StackRun {
         });
       },
     };
-    return (
-      (await planStack(context, read, { program, nodes, registryAuth: true, ...(!dryRun && { pullTimeoutMs }) })) ??
-      this.#fail()
-    );
+    const plan = await planStack(context, read, {
+      program,
+      nodes,
+      registryAuth: true,
+      ...(!dryRun && { pullTimeoutMs }),
+    });
+    return plan && (await checkPlan(context, plan));
   }
 
   #fail(): never {
@@ -173,11 +175,12 @@ function changesOfNewStack(run: StackRun) {
 
 async function changesInNamespace(run: StackRun) {
   const { context } = run;
-  const plan = await run.plan({ dryRun: true });
-  const objects = objectsIn(plan);
-  const changes: ObjectChange[] = [];
-  for (const object of objects.filter((each) => !isVersion(each)))
-    changes.push(changeOf(object, await applyObject(context, manifestOf(object), { dryRun: true })));
+  const { plan, results } = await run.prepare({ dryRun: true });
+  const changes = objectsIn(plan).flatMap((object) => {
+    const result = results.get(contentKey(object));
+    return result === undefined || isVersion(object) ? [] : [changeOf(object, result)];
+  });
+  for (const line of plannedRestarts(context, plan).values()) context.terminal.error(line);
   const decided = await stackSurplus(context, plan);
   for (const each of decided) if (each.action !== 'prune') context.terminal.error(surplusText(each));
   const surplus = decided.flatMap(({ action, object }) => (action === 'prune' ? [object] : []));
@@ -196,11 +199,12 @@ async function changesInNamespace(run: StackRun) {
 async function deployStack(file: SingleFile, report: (step: AppliedStep) => void): Promise<'finished'> {
   const run = new StackRun(file, report);
   const { context } = run;
-  if (!(await hasNamespace(context))) {
-    await createNamespace(context);
-    context.terminal.line(`namespace/${context.namespace} created`);
-  }
-  const plan = await run.plan({ dryRun: false });
-  await finishDeploy(context, plan, await writeStack(context, plan, { wait: false }));
+  const isNew = !(await hasNamespace(context));
+  const checked = await run.prepare({ dryRun: false });
+  if (isNew) context.terminal.line(`namespace/${context.namespace} created`);
+  // The review pulls no image, so it may not have known of a new VOLUME.
+  for (const warning of checked.plan.emptyVolumes) context.terminal.error(warning);
+  const { deferred, plan } = await beginDeploy(context, checked, { wait: false });
+  await finishDeploy(context, plan, deferred);
   return 'finished';
 }

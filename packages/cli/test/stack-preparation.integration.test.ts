@@ -1,0 +1,242 @@
+import { imageRecordKey, type PersistentVolumeClaim, type Pod, type Service } from '@berth/api';
+import { found } from '@berth/client';
+import { applyObject, liveServices } from '@berth/compose';
+import { realWorld as world } from '@berth/world';
+import { afterAll, afterEach, beforeAll, beforeEach, expect, test, vi } from 'vitest';
+import { loadKubeconfig } from '../src/client/kubeconfig.ts';
+import { type DeployOptions, deploy } from '../src/stack/deploy.ts';
+import { showChanges } from '../src/stack/stack-changes.ts';
+import { readStack } from '../src/stack/stack-project.ts';
+import { ClientWithImages } from './client-with-images.ts';
+import { type ClusterFixture, openCluster, recordingTerminal } from './cluster-fixture.ts';
+import { fakeNodes } from './fake-nodes.ts';
+
+let cluster: ClusterFixture;
+let client: ClientWithImages;
+let stack = '';
+let count = 0;
+const terminal = recordingTerminal();
+beforeAll(async () => {
+  cluster = await openCluster();
+  client = new ClientWithImages(loadKubeconfig(cluster.kubeconfig));
+  client.unpublished.add('typo').add('local');
+  client.images.set('db', { id: 'db', digests: [], volumes: ['/data'] });
+});
+beforeEach(() => {
+  stack = `stack${++count}`;
+  client.nodes = { n1: { state: 'ready', present: new Set() }, n2: { state: 'ready', present: new Set() } };
+});
+afterEach(() => void vi.unstubAllEnvs().restoreAllMocks());
+afterAll(async () => {
+  client[Symbol.dispose]();
+  await cluster[Symbol.asyncDispose]();
+});
+
+const context = () => ({ client, terminal, world, stack, namespace: stack });
+const nodeOf = (name: string) => client.nodes[name] ?? expect.unreachable();
+const pathOf = (rest: string) => `/api/v1/namespaces/${stack}${rest}`;
+const list = async <T>(path: string) => (await cluster.client.json<{ items: T[] }>({ path })).items;
+const patch = (path: string, body: object) =>
+  cluster.client.json({ method: 'PATCH', path, contentType: 'application/merge-patch+json', body });
+
+async function read(text: string) {
+  const flags = { composeFile: [await cluster.file('compose.yaml', text)] };
+  return (await readStack(stack, flags, terminal, { hasLocalNodes: true })) ?? expect.unreachable();
+}
+
+async function deployed(text: string, options: Partial<DeployOptions> = {}) {
+  terminal.take();
+  const flags = { dryRun: false, push: false, wait: false, timeoutSeconds: 60, ...options };
+  expect(await deploy(context(), await read(text), flags)).toBe(0);
+  return terminal.take();
+}
+
+/** Deploys a file, and waits until its pods exist. */
+async function running(text: string): Promise<void> {
+  await deployed(text);
+  const arePresent = async () => [...(await liveServices(context())).values()].every(({ pods }) => pods.length > 0);
+  await expect.poll(arePresent, { timeout: 20_000 }).toBe(true);
+}
+
+/** Returns the message of a deploy that fails, after checking that it has written nothing. */
+async function refused(text: string, options: Partial<DeployOptions> = {}): Promise<string> {
+  const requests = vi.spyOn(client, 'text');
+  const error = await deployed(text, options).then(() => expect.unreachable(), String);
+  const writes = requests.mock.calls.flatMap(([{ method = 'GET', path, query }]) =>
+    method === 'GET' || query?.['dryRun'] || /inspect$|reviews$/.test(path) ? [] : [`${method} ${path}`],
+  );
+  requests.mockRestore();
+  expect([writes, error]).toEqual([[], expect.stringContaining('nothing was changed')]);
+  return error;
+}
+
+const web = (keys: string, more = '') => `services:\n  web: {restart: always, ${keys}}\n${more}`;
+
+test('a failed pull ends the deploy before it changes anything', async () => {
+  const volumes = (keys: string) => `volumes: {data: {${keys}}}`;
+  await running(web('image: a, volumes: ["data:/data"]', volumes('')));
+  expect(await refused(web('image: typo, volumes: ["data:/data"]', volumes('external: true')))).toMatch(
+    /compose\.yaml:2:\d+: services\.web\.image: the image typo cannot be pulled on n1, n2: manifest unknown\. Check the name/,
+  );
+});
+
+test('a failed first deploy leaves no namespace behind', async () => {
+  await expect(deployed(web('image: typo'))).rejects.toThrow('manifest unknown');
+  vi.stubEnv('PATH', '/nonexistent');
+  await expect(deployed(web('build: .'))).rejects.toThrow(/yaml:2:\d+: services\.web\.build: .* cannot be built/);
+  expect(await refused(web('image: a, secrets: [key]', 'secrets: {key: {external: true}}'))).toContain(
+    `kubectl create namespace ${stack}`,
+  );
+  expect(await found(client, pathOf(''))).toBeUndefined();
+  await deployed(web('image: a'));
+});
+
+test('pull_policy decides whether a missing or unreachable image is an error', async () => {
+  nodeOf('n1').present?.add('local');
+  await running(web('image: a, pull_policy: always'));
+  expect(await refused(web('image: b, pull_policy: never'))).toContain('b is not on n1, n2. Correct the name');
+  expect(await refused(web('image: b, pull_policy: never'), { dryRun: true })).toContain('b is not on n1, n2');
+  expect(await showChanges(context(), await read(web('image: b, pull_policy: never')))).toBe(1);
+  expect(terminal.take().err).toEqual([expect.stringContaining('Warning: deploy would fail: ')]);
+  for (const name of ['n1', 'n2']) nodeOf(name).state = 'offline';
+  expect(await refused(web('image: a, pull_policy: always'))).toContain('no route to host');
+  nodeOf('n2').present?.add('a');
+  await deployed(web('image: a'));
+});
+
+test('every node that may get the new pod needs the image, unless the cluster copies it there', async () => {
+  const withData = (image: string) => `  db: {image: ${image}, volumes: [/data]}`;
+  await running(web('image: a', withData('a')));
+  nodeOf('n2').state = 'offline';
+  expect(await refused(web('image: b', withData('a')))).toContain('b cannot be pulled on n2: no route to host');
+  await deployed(web('image: b, deploy: {placement: {constraints: [node.hostname != n2]}}', withData('a')));
+  await deployed(web('image: a', withData('b')));
+  nodeOf('n2').state = 'ready';
+  nodeOf('n1').present?.add('local');
+  expect(await refused(web('image: local', withData('b')))).toContain('`berth image load local`');
+  const [namespace, name] = imageRecordKey({ image: 'local:latest', architecture: 'amd64' }).split('/');
+  client.records.add(`/apis/berth.dev/v1/namespaces/${namespace}/loadedimages/${name}`);
+  await deployed(web('image: local', withData('b')));
+});
+
+test('a node that is down blocks only the services that change', async () => {
+  const file = (db: string, image: string) => web(`image: ${image}`, `  db: {image: db, ${db}}`);
+  await running(file('', 'a'));
+  client.unpublished.add('db');
+  try {
+    nodeOf('n1').state = 'unreachable';
+    expect(await refused(file('', 'b'))).toContain('b cannot be checked on n1: error trying to reach the agent');
+    nodeOf('n1').state = 'not ready';
+    const { out } = await deployed(file('', 'b'));
+    expect(out).toEqual(expect.arrayContaining(['deployment.apps/web configured', 'deployment.apps/db unchanged']));
+    expect(await refused(file('init: true', 'b'))).toContain('services.db.image');
+    nodeOf('n2').state = 'not ready';
+    expect(await refused(file('', 'c'))).toContain('c cannot be checked on n1, n2: not ready');
+  } finally {
+    client.unpublished.delete('db');
+  }
+});
+
+test('an image that cannot be inspected keeps the mounts, health check and port of its predecessor', async () => {
+  const healthcheck = { test: ['CMD', 'ok'], interval: 1, timeout: 1, startPeriod: 0, startInterval: 0, retries: 1 };
+  client.images.set('full:1', { id: '1', digests: [], volumes: ['/data'], healthcheck, ports: [3000] });
+  const file = (tag: number) =>
+    web(`image: "full:${tag}", healthcheck: {retries: 2}, labels: ["traefik.http.routers.a.rule=Host(\`a.test\`)"]`);
+  const changes = async (tag: number) => {
+    await showChanges(context(), await read(file(tag)));
+    return terminal.take().out.filter((line) => /^[-+] /.test(line) && !line.includes('image-facts'));
+  };
+  await running(file(1));
+  expect(await changes(2)).toEqual(['-          image: full:1', '+          image: full:2']);
+  client.nodes = {};
+  expect((await deployed(file(2))).err).toEqual([expect.stringContaining('no node can be asked about full:2')]);
+  expect(await changes(3)).toEqual(['-          image: full:2', '+          image: full:3']);
+});
+
+test('the replacement of a Job, and the pods of an update, are validated first', async () => {
+  const file = (keys: string, job: string) => web(`image: a, ${keys}`, `  job: {image: a, restart: "no", ${job}}`);
+  await running(file('', ''));
+  await patch(pathOf(''), { metadata: { labels: { 'pod-security.kubernetes.io/enforce': 'baseline' } } });
+  expect(await refused(file('cap_add: [NET_ADMIN]', ''))).toMatch(
+    /yaml:2:\d+: services\.web: the server rejects the pods of deployment\.apps\/web: .*NET_ADMIN/,
+  );
+  expect(await refused(file('', 'privileged: true'))).toContain('services.job: the server rejects the pods of job');
+});
+
+test('a config that becomes external replaces the pods once', async () => {
+  const file = (source: string) => web('image: a, configs: [app]', `configs: {app: {${source}}}`);
+  await deployed(file('content: one'));
+  await deployed(file('external: true'));
+  expect((await deployed(file('external: true'))).out).toEqual(['deployment.apps/web unchanged']);
+});
+
+/** Binds the claims of the stack to volumes of their size. */
+async function bindClaims(): Promise<void> {
+  for (const { metadata, spec } of await list<PersistentVolumeClaim>(pathOf('/persistentvolumeclaims'))) {
+    const path = pathOf(`/persistentvolumeclaims/${metadata.name}`);
+    const volume = { accessModes: spec?.accessModes, capacity: spec?.resources?.requests, hostPath: { path: '/none' } };
+    const body = {
+      metadata: { name: `${stack}-${metadata.name}` },
+      spec: {
+        ...volume,
+        storageClassName: spec?.storageClassName,
+        claimRef: { namespace: stack, name: metadata.name },
+      },
+    };
+    await cluster.client.json({ method: 'POST', path: '/api/v1/persistentvolumes', body });
+    const phase = async () => (await cluster.client.json<PersistentVolumeClaim>({ path })).status?.phase;
+    await expect.poll(phase, { timeout: 20_000 }).toBe('Bound');
+  }
+}
+
+test('defaults apply only at creation, and a bound claim is never replaced', async () => {
+  const file = (size: string, port: number) =>
+    web(`image: a, volumes: ["data:/data"], ports: ["80", "${port}"]`, `volumes: {data: {driver_opts: {${size}}}}`);
+  const path = pathOf('/persistentvolumeclaims/data');
+  const state = async () => [
+    (await cluster.client.json<PersistentVolumeClaim>({ path })).spec?.resources?.requests?.['storage'],
+    (await cluster.client.json<Service>({ path: pathOf('/services/web-anywhere') })).spec.ports?.[0]?.nodePort,
+  ];
+  await deployed(file('', 81));
+  await bindClaims();
+  await patch(path, { spec: { resources: { requests: { storage: '50Gi' } } } });
+  await patch(`${path}/status`, { status: { capacity: { storage: '50Gi' } } });
+  const [, nodePort] = await state();
+  for (const [size, expected] of [
+    ['', '50Gi'],
+    ['size: 20g', '50Gi'],
+    ['size: 60g', '60Gi'],
+  ] as const) {
+    await deployed(file(size, 82));
+    expect(await state()).toEqual([expected, nodePort]);
+  }
+  const claim = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { name: 'data' } };
+  const spec = { accessModes: ['ReadWriteMany'], resources: { requests: { storage: '60Gi' } } };
+  await expect(applyObject(context(), { ...claim, spec } as typeof claim, { dryRun: false })).rejects.toThrow(
+    'immutable',
+  );
+});
+
+test('a claim of 0.3.0 that is marked as external under its Docker name stays mounted', async () => {
+  const file = (key: string, keys: string) =>
+    web(`image: a, volumes: ["${key}:/data"]`, `volumes: {${key}: {${keys}}}`);
+  await deployed(file('pg_data', ''));
+  await patch(pathOf('/persistentvolumeclaims/pg-data'), { metadata: { annotations: null } });
+  for (const _attempt of [1, 2]) await deployed(file('rows', `external: true, name: ${stack}_pg_data`));
+  const { spec } = (await liveServices(context())).get('web')?.workload.spec.template ?? {};
+  expect(spec?.volumes?.map(({ persistentVolumeClaim }) => persistentVolumeClaim?.claimName)).toEqual(['pg-data']);
+  expect(await refused(file('rows', 'external: true, name: other'))).toContain('other does not exist');
+});
+
+test('a completed Job runs again at each deploy only if it has bind mounts', async () => {
+  const job = (volume: string) => `{image: a, restart: "no", volumes: ["${volume}"]}`;
+  const file = `services: {migrate: ${job('./migrations:/m:ro')}, seed: ${job('/etc/localtime:/etc/localtime:ro')}}`;
+  using _nodes = fakeNodes(cluster.client, stack, () => 'done');
+  const pods = async () => (await list<Pod>(pathOf('/pods'))).map(({ metadata }) => metadata.name);
+  await deployed(file, { wait: true });
+  const before = await pods();
+  const line = 'job.batch/migrate runs again, because the files in its bind mounts may have changed';
+  expect((await deployed(file, { dryRun: true })).out).toContain(`${line} (dry run)`);
+  expect((await deployed(file, { wait: true })).out).toContain(line);
+  expect((await pods()).filter((name) => before.includes(name))).toEqual([expect.stringMatching(/^seed-/)]);
+});

@@ -1,0 +1,105 @@
+import { engineSettingsOf, type VolumeSource } from '@berth/api';
+import { originText } from '../document/problems.ts';
+import { pathBelow, resolvePath } from '../syntax/file-path.ts';
+import { isBound } from './cluster-facts.ts';
+import { nodePaths } from './node-groups.ts';
+import { type ComposeService, type Conversion, objectName } from './object-parts.ts';
+import type { StackStorage } from './stack-storage.ts';
+import { dockerNameOf } from './volume-claims.ts';
+import type { Workload } from './workloads.ts';
+
+/** A volume of a container. */
+interface Mount {
+  readonly container: string;
+  readonly path: string;
+  readonly source: VolumeSource;
+  readonly subPath: string | undefined;
+  /** The node fills it with data from elsewhere. */
+  readonly isSeeded: boolean;
+  /** It is a path of the node that the workload writes to. */
+  readonly isWrittenPath: boolean;
+}
+
+/**
+ * Warns of each service that gets an empty volume at a path where it had data, and returns the warnings. A new service
+ * may be a removed one with another name, so it is compared with the data that no service mounts any longer.
+ */
+export function warnOfEmptyVolumes(
+  services: readonly ComposeService[],
+  converted: readonly { readonly workload: Workload }[],
+  storage: StackStorage,
+): readonly string[] {
+  const { conversion } = storage;
+  const { cluster, problems, project } = conversion;
+  const before = [...(cluster?.workloads.values() ?? [])].flatMap(({ workload }) => mountsIn(workload));
+  if (before.length === 0 || problems.errors.length > 0) return [];
+  const after = converted.flatMap(({ workload }) => mountsIn(workload));
+  const remaining = new Set([...project.services.keys(), ...project.inactive.keys()].map(objectName));
+  const abandoned = before.filter(
+    (old) => !remaining.has(old.container) && !after.some((each) => placeOf(each) === placeOf(old)),
+  );
+  return services.flatMap(({ fields, name }) => {
+    const isOwn = ({ container }: Mount): boolean => container === objectName(name);
+    const predecessors = before.some(isOwn) ? before.filter(isOwn) : abandoned;
+    return predecessors.flatMap((old) => {
+      const [next] = after
+        .filter((each) => isOwn(each) && pathBelow(each.path, old.path) !== undefined)
+        .toSorted((one, other) => other.path.length - one.path.length);
+      if (next === undefined || placeOf(next) === placeOf(old) || !isEmpty(next, conversion)) return [];
+      const remedy = remedyFor(old, conversion);
+      if (remedy === undefined) return [];
+      const at = storage.mountsOf(name).find(({ target }) => target === next.path)?.at ?? fields.value.at;
+      const data = isOwn(old) ? 'Its data' : `The data of the removed service ${old.container}`;
+      const message = `${name} gets an empty volume at ${old.path}. ${data} stays in ${remedy}`;
+      problems.warn(at, message);
+      return [`${originText(at)}: ${message}`];
+    });
+  });
+}
+
+function mountsIn(workload: Workload): readonly Mount[] {
+  const { metadata = {}, spec } = workload.spec.template;
+  const written = nodePaths(workload).flatMap(({ isWritten, path }) => (isWritten ? [path] : []));
+  return (spec?.containers ?? []).flatMap(({ name: container, volumeMounts = [] }) =>
+    volumeMounts.map(({ mountPath, name, subPath }) => {
+      const source: VolumeSource = spec?.volumes?.find((volume) => volume.name === name) ?? {};
+      return {
+        container,
+        path: resolvePath('/', mountPath),
+        source,
+        subPath,
+        isSeeded: engineSettingsOf({ metadata }, container).seeds?.[name] !== undefined,
+        isWrittenPath: written.includes(source.hostPath?.path ?? ''),
+      };
+    }),
+  );
+}
+
+/** The claim or the path of the node. The two cannot be confused, because only a path has slashes. */
+function placeOf({ source }: Mount): string | undefined {
+  return source.persistentVolumeClaim?.claimName ?? source.hostPath?.path;
+}
+
+/** A path of a node on another machine cannot be checked, and counts as filled. */
+function isEmpty({ isSeeded, source }: Mount, { cluster, files, hasLocalNodes }: Conversion): boolean {
+  const { emptyDir, hostPath, persistentVolumeClaim } = source;
+  if (hostPath !== undefined) return hasLocalNodes && files.kindOf(hostPath.path) === undefined;
+  const claim = persistentVolumeClaim?.claimName;
+  return !isSeeded && (claim === undefined ? emptyDir !== undefined : !isBound(cluster?.claims.get(claim)));
+}
+
+/** Where the data of a mount is, and how to mount it again. Undefined if it has none. */
+function remedyFor(old: Mount, { cluster, files, hasLocalNodes }: Conversion): string | undefined {
+  const { hostPath, nfs, persistentVolumeClaim } = old.source;
+  const again = 'To keep using it, mount';
+  if (nfs !== undefined) return `${nfs.server}:${nfs.path}. ${again} that NFS volume again`;
+  if (hostPath !== undefined) {
+    const hasData = old.isWrittenPath && (!hasLocalNodes || files.kindOf(hostPath.path) === 'directory');
+    return hasData ? `${hostPath.path} on its node. ${again} \`${hostPath.path}:${old.path}\`` : undefined;
+  }
+  const claim = cluster?.claims.get(persistentVolumeClaim?.claimName ?? '');
+  if (!isBound(claim)) return undefined;
+  const name = claim?.metadata.name;
+  const part = old.subPath === undefined ? '' : ` and \`subpath: ${old.subPath}\``;
+  return `the claim ${name}. ${again} a volume with \`name: ${dockerNameOf(claim) ?? name}\`${part} at ${old.path}`;
+}

@@ -1,0 +1,59 @@
+import { type ApiObject, behavesAsDocker, deepEqual, formatMicroTime } from '@berth/api';
+import { appliedTemplate } from '../convert/cluster-facts.ts';
+import { nodePaths } from '../convert/node-groups.ts';
+import type { StackService } from '../convert/stack.ts';
+import { type Workload, withPodAnnotations } from '../convert/workloads.ts';
+import type { DeployContext } from './deploy-context.ts';
+import { serviceState } from './service-state.ts';
+import { nameOf } from './stack-objects.ts';
+import type { StackPlan } from './stack-plan.ts';
+
+/** Whether the last deploy wrote the pod template of `wanted`. */
+export function hasSameTemplate(wanted: Workload, live: Workload | undefined): boolean {
+  return (
+    live?.kind === wanted.kind && deepEqual(appliedTemplate(live), JSON.parse(JSON.stringify(wanted.spec.template)))
+  );
+}
+
+/** Why a deploy starts the service again although its template is unchanged; undefined if it does not. */
+export function restartReason(
+  plan: Pick<StackPlan, 'forceRecreate' | 'live'>,
+  { isServer, workload }: StackService,
+): string | undefined {
+  const live = plan.live.get(workload.metadata.name ?? '');
+  if (live === undefined) return undefined;
+  if (plan.forceRecreate) return 'is unchanged: it is recreated because of --force-recreate';
+  const { isCompleted, isRolledBack, phase, rollbackReason } = serviceState(live.workload, live.pods);
+  // A repeated deploy must not overrule the user who aborted the revision.
+  if (rollbackReason?.startsWith('Aborted') === true) return undefined;
+  const isCompletedJob = isCompleted && workload.kind === 'Job';
+  if (phase === 'failed' || isRolledBack || (isServer && isCompletedJob))
+    return 'is unchanged but was not running: it is started again';
+  const hasInputs = behavesAsDocker(workload.spec.template.metadata) && nodePaths(workload).length > 0;
+  return isCompletedJob && hasInputs ? 'runs again, because the files in its bind mounts may have changed' : undefined;
+}
+
+/** The unchanged workloads that a deploy would start again, each with the line that the deploy prints for it. */
+export function plannedRestarts(context: DeployContext, plan: StackPlan): ReadonlyMap<Workload, string> {
+  const restarts = new Map<Workload, string>();
+  for (const service of plan.services) {
+    const { workload } = service;
+    const isSame = hasSameTemplate(workload, plan.live.get(workload.metadata.name ?? '')?.workload);
+    const reason = isSame ? restartReason(plan, service) : undefined;
+    if (reason !== undefined) restarts.set(workload, `${nameOf(workload, context)} ${reason}`);
+  }
+  return restarts;
+}
+
+/** The objects for `berth plan`, with the restarts of the unchanged services that a deploy would start again. */
+export function objectsWithRetries(context: DeployContext, plan: StackPlan): readonly ApiObject[] {
+  const restarts = plannedRestarts(context, plan);
+  const workloads = plan.services.map(({ workload }) =>
+    restarts.has(workload) ? withPodAnnotations(workload, restartAnnotations(context)) : workload,
+  );
+  return [...plan.shared, ...workloads];
+}
+
+export function restartAnnotations({ world }: DeployContext): Readonly<Record<string, string>> {
+  return { 'kubectl.kubernetes.io/restartedAt': formatMicroTime(world.clock.wallMs()) };
+}
