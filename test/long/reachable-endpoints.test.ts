@@ -87,8 +87,8 @@ async function setLinks(quality: '--cut' | '--heal'): Promise<void> {
 beforeAll(async () => {
   await using directory = await mkdtempDisposable(join(tmpdir(), 'berth-reach-'));
   const file = join(directory.path, 'compose.yaml');
-  // The file /dev/shm/crash outlives the container, and keeps it from starting again.
-  const command = ['sh', '-c', 'test ! -e /dev/shm/crash && exec web'];
+  // The file /crash survives a restart in place, and keeps the container from starting again.
+  const command = ['sh', '-c', 'test ! -e /crash && exec web'];
   const healthcheck = { test: 'wget -q -O /dev/null http://127.0.0.1:8080/', interval: '5s', start_interval: '1s' };
   const services = Object.entries(deployments).map(([name, own]) => [
     name,
@@ -168,7 +168,7 @@ test('a data center that is cut off serves every request from its own pods', asy
 test('it stops using a pod that crashes meanwhile, also after a restart of its agent', async () => {
   const [crashing, ...others] = podsOf('any', from);
   const container = await containerOf(crashing);
-  await cluster.engineOf(from).run('exec', container, 'touch', '/dev/shm/crash');
+  await cluster.engineOf(from).run('exec', container, 'touch', '/crash');
   await cluster.engineOf(from).run('kill', container);
   record({ what: 'pod crashed without a server -> avoided' }, await untilServedBy('any', others));
   await cluster.killProcess(from);

@@ -321,6 +321,23 @@ export {
   prefersReadyPods,
 } from './core/v1/dns-aliases.ts';
 export { behavesAsDocker, dockerAnnotationPrefix, dockerBehaviorAnnotation } from './core/v1/docker-behavior.ts';
+export {
+  hasPendingRestart,
+  healthCheckCondition,
+  kubernetesBackoffMs,
+  pacedRestartCount,
+  podCondition,
+  repeatedCrashesCondition,
+  requestedRestartCount,
+  restartedForAnnotation,
+  restartRequestAnnotation,
+  restartRequestedReason,
+  restartsInPlace,
+  restartWithAnnotation,
+  startLimitMs,
+  startLimitReason,
+  startupWindowMs,
+} from './core/v1/docker-restarts.ts';
 export type { EndpointAddress, EndpointPort, EndpointSubset, Endpoints } from './core/v1/endpoints.ts';
 export { endpoints } from './core/v1/endpoints.ts';
 export type * from './core/v1/engine-settings.ts';

@@ -1,7 +1,13 @@
 import { expect, test } from 'vitest';
 import type { ListObjects } from '../src/health/health-problem.ts';
 import { inspectWorkloads } from '../src/health/workload-health.ts';
-import { dependencyGate } from '../src/index.ts';
+import {
+  dependencyGate,
+  formatTime,
+  healthCheckCondition,
+  repeatedCrashesCondition,
+  startLimitReason,
+} from '../src/index.ts';
 
 const metadata = { name: 'web', namespace: 'shop', uid: 'web', creationTimestamp: '1970-01-01T00:00:00Z' };
 const ownerReferences = [{ apiVersion: 'apps/v1', kind: 'StatefulSet', name: 'web', uid: 'web', controller: true }];
@@ -20,3 +26,31 @@ test.each([
   const list = ({ kind }: { readonly kind: string }) => objects[kind] ?? [];
   expect(inspectWorkloads(list as ListObjects, minutes * 60_000).problems.map(({ code }) => code)).toEqual(codes);
 });
+
+const crashLoop = { type: repeatedCrashesCondition, status: 'True', reason: startLimitReason };
+const failedCheck = { type: healthCheckCondition, status: 'False', message: 'the health check of web fails: no curl' };
+const ready = { type: 'Ready', status: 'True' };
+
+test.each([
+  {
+    conditions: [ready, crashLoop],
+    exitCode: 1,
+    seconds: 70,
+    found: 'keeps crashing: container web exited with code 1',
+  },
+  { conditions: [ready, crashLoop], exitCode: 1, seconds: 80 },
+  { conditions: [ready, crashLoop], exitCode: 0, seconds: 70 },
+  { conditions: [ready, { ...crashLoop, reason: 'Restarting' }], exitCode: 1, seconds: 70 },
+  { conditions: [{ ...failedCheck, reason: 'Unhealthy' }], exitCode: 0, seconds: 30 },
+  { conditions: [{ ...failedCheck, reason: startLimitReason }], exitCode: 0, seconds: 60, found: failedCheck.message },
+])(
+  'a running replica of a stack is reported with $found after $seconds s',
+  ({ conditions, exitCode, found, seconds }) => {
+    const terminated = { exitCode, startedAt: formatTime(0), finishedAt: formatTime(15_000) };
+    const containerStatuses = [{ name: 'web', state: { running: {} }, lastState: { terminated } }];
+    const pod = { metadata, spec: { containers: [] }, status: { phase: 'Running', conditions, containerStatuses } };
+    const list = ({ kind }: { readonly kind: string }): readonly object[] => (kind === 'Pod' ? [pod] : []);
+    const { problems } = inspectWorkloads(list as ListObjects, seconds * 1_000);
+    expect(problems.map((problem) => JSON.stringify(problem))).toEqual(found ? [expect.stringContaining(found)] : []);
+  },
+);

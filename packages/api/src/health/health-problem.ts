@@ -216,7 +216,7 @@ export const problemCodes: Readonly<Record<ProblemCode, ProblemType>> = {
     'Run "berth logs NAME --previous" and "berth describe pod NAME".',
   ),
   PodNotReady: warning(
-    'A pod has not been ready for 2 minutes, or for 20 seconds if it has a warning event and has not started.',
+    "A pod has not been ready for 2 minutes, or for 20 seconds if it has a warning event and has not started, or a stack's replica has never been healthy.",
     'Run "berth describe pod NAME" and read its events.',
   ),
   PodResumeFailed: critical(

@@ -1,7 +1,14 @@
 import { resumeFailedCondition } from '../core/v1/backup-annotations.ts';
 import type { ContainerStatus } from '../core/v1/container-status.ts';
+import {
+  healthCheckCondition,
+  repeatedCrashesCondition,
+  startLimitMs,
+  startLimitReason,
+} from '../core/v1/docker-restarts.ts';
 import type { Event } from '../core/v1/event.ts';
 import type { Pod } from '../core/v1/pod.ts';
+import type { PodCondition } from '../core/v1/pod-status.ts';
 import { parseTime } from '../text/time.ts';
 import { type HealthProblem, healthProblem, type ProblemCode, type ProblemSubject } from './health-problem.ts';
 
@@ -96,6 +103,8 @@ function podIssue(pod: Pod, lastWarning: Event | undefined, nowMs: number): PodI
     return { code: 'PodNodeLost', message: `is on node ${spec.nodeName}, which is not reachable`, since };
   const suspended = resumeIssue(pod);
   if (suspended !== undefined) return suspended;
+  const crashing = crashIssue(pod, condition(repeatedCrashesCondition), nowMs);
+  if (crashing !== undefined) return crashing;
   if (isPodReady(pod)) return undefined;
   const scheduled = condition('PodScheduled');
   if (scheduled?.reason === 'SchedulingGated') return undefined;
@@ -107,6 +116,9 @@ function podIssue(pod: Pod, lastWarning: Event | undefined, nowMs: number): PodI
     .map(waitingIssue)
     .find((issue) => issue !== undefined);
   if (failing !== undefined) return { code: 'ContainerFailing', message: `is not running: ${failing}`, since };
+  const check = condition(healthCheckCondition);
+  if (check?.message !== undefined && (check.reason === startLimitReason || ageMs(since) >= notReadyAfterMs))
+    return { code: 'PodNotReady', message: `is not ready: ${check.message}`, since };
   const isWarned = lastWarning !== undefined && status?.phase !== 'Running';
   if (ageMs(since) < (isWarned ? warnedAfterMs : notReadyAfterMs)) return undefined;
   const cause =
@@ -114,6 +126,27 @@ function podIssue(pod: Pod, lastWarning: Event | undefined, nowMs: number): PodI
       ? (condition('Ready')?.message ?? `its phase is ${status?.phase ?? 'Pending'}`)
       : `${lastWarning.reason}: ${lastWarning.message}`;
   return { code: 'PodNotReady', message: `is not ready: ${cause}`, since };
+}
+
+/**
+ * With Docker's delays, a container that keeps crashing runs most of the time. It is reported until it has run for a
+ * minute, and for twice as long as the last time.
+ */
+function crashIssue(pod: Pod, crashes: PodCondition | undefined, nowMs: number): PodIssue | undefined {
+  if (crashes?.reason !== startLimitReason) return undefined;
+  for (const { lastState, name, state } of containerStatuses(pod)) {
+    const {
+      exitCode = 0,
+      finishedAt = '',
+      reason = 'Error',
+      startedAt = '',
+    } = state?.terminated ?? lastState?.terminated ?? {};
+    const [startMs = 0, endMs = 0] = [startedAt || finishedAt, finishedAt].map((time) => parseTime(time));
+    if (exitCode === 0 || nowMs - endMs >= Math.max(startLimitMs, 2 * (endMs - startMs))) continue;
+    const message = `keeps crashing: container ${name} exited with code ${exitCode} (${reason})`;
+    return { code: 'ContainerFailing', message, since: crashes.lastTransitionTime };
+  }
+  return undefined;
 }
 
 /** A controller replaces a failed pod or fails itself, so only a pod without one is a problem. */

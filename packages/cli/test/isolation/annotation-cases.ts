@@ -62,6 +62,7 @@ export const annotationValues: Annotations = {
   'nfs.berth.dev/': 'nolock',
   'prometheus.io/path': '/www',
   'restart.berth.dev/': 'OnFailure',
+  'docker.berth.dev/restart-to': 'c=1',
   'service.beta.kubernetes.io/load-balancer-source-ranges': '0.0.0.0/0',
   'volume.beta.kubernetes.io/storage-class': 'standard',
 };

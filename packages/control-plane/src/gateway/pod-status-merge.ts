@@ -1,5 +1,13 @@
 import { isDeepStrictEqual } from 'node:util';
-import { isFinalPhase, type Pod, type PodCondition, type PodStatus, resumeFailedCondition } from '@berth/api';
+import {
+  healthCheckCondition,
+  isFinalPhase,
+  type Pod,
+  type PodCondition,
+  type PodStatus,
+  repeatedCrashesCondition,
+  resumeFailedCondition,
+} from '@berth/api';
 
 /** The conditions that the agent owns. All others belong to servers or controllers and are kept. */
 const agentConditions: ReadonlySet<string> = new Set([
@@ -10,6 +18,8 @@ const agentConditions: ReadonlySet<string> = new Set([
   'PodResizePending',
   'PodResizeInProgress',
   resumeFailedCondition,
+  repeatedCrashesCondition,
+  healthCheckCondition,
 ]);
 
 /** `status.reason` of a pod whose node is lost, as the node lifecycle controller writes it. */

@@ -1,5 +1,12 @@
 import { setImmediate } from 'node:timers/promises';
-import { ApiError, type Pod, type PodStatus, resumeFailedCondition } from '@berth/api';
+import {
+  ApiError,
+  healthCheckCondition,
+  type Pod,
+  type PodStatus,
+  repeatedCrashesCondition,
+  resumeFailedCondition,
+} from '@berth/api';
 import { realWorld } from '@berth/world';
 import { describe, expect, test } from 'vitest';
 import { mergedPodStatus } from '../../src/gateway/pod-status-merge.ts';
@@ -68,6 +75,7 @@ describe('a reported status', () => {
     const stored = [
       ...conditions('True', 'Initialized', 'Ready', 'ContainersReady', 'PodReadyToStartContainers'),
       ...conditions('True', 'PodResizePending', 'PodResizeInProgress', resumeFailedCondition),
+      ...conditions('True', repeatedCrashesCondition, healthCheckCondition),
       ...conditions('True', 'PodScheduled', 'DisruptionTarget'),
     ];
     const reported = conditions('False', 'DisruptionTarget', 'Other');

@@ -33,6 +33,10 @@ export class KernelOomLog implements Disposable {
     return this.#killed.has(containerId);
   }
 
+  delete(containerId: string): void {
+    if (this.has(containerId)) this.#killed.delete(containerId);
+  }
+
   #readNewRecords(descriptor: number): void {
     const buffer = Buffer.allocUnsafe(recordBytesMax);
     for (;;) {

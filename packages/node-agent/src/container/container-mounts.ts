@@ -14,7 +14,7 @@ import { PodStepError } from '../pod-model/pod-ports.ts';
 import type { ConfigView } from '../pod-spec/config-store.ts';
 import { expandVariables } from '../pod-spec/variable-expansion.ts';
 import { bindMount, type VolumeTools } from '../volume/bind-mount.ts';
-import { ensureFile } from '../volume/files/agent-files.ts';
+import { writeInPlace } from '../volume/files/agent-files.ts';
 import { removeTree } from '../volume/files/remove-tree.ts';
 import type { PodDirectories } from '../volume/pod-directories.ts';
 import { isMadeFromObjects, volumePath } from '../volume/pod-files.ts';
@@ -222,7 +222,7 @@ function checkSubPath(subPath: string, volume: string): string {
   return subPath;
 }
 
-/** Each run has its own file, so that it never reports the message of an earlier run. */
+/** Each run begins with an empty file, so that it never reports the message of an earlier run. */
 async function makeTerminationFile(
   directories: PodDirectories,
   uid: string,
@@ -231,7 +231,7 @@ async function makeTerminationFile(
 ): Promise<string> {
   const path = directories.terminationFile(uid, container, attempt);
   // Whatever user the program runs as must be able to write it.
-  await ensureFile(directories.own(path), 0o666);
+  await writeInPlace(directories.own(path), Buffer.alloc(0), 0o666);
   return path;
 }
 

@@ -124,7 +124,6 @@ export class DockerEngine implements Engine {
     }
   }
 
-  /** Rejects with `conflict` if the name is taken. */
   async rename(containerId: string, name: string): Promise<void> {
     await this.#call('renaming a container', () => this.#docker.work.getContainer(containerId).rename({ name }));
   }

@@ -33,7 +33,7 @@ export interface DockerLogContext {
 export async function* dockerLogs(
   context: DockerLogContext,
   containerId: string,
-  { follow, timestamps, tailLines, sinceMs }: LogRequest,
+  { follow, timestamps, tailLines, sinceMs, untilMs }: LogRequest,
   signal: AbortSignal,
 ): AsyncGenerator<LogChunk> {
   const { docker, world } = context;
@@ -43,8 +43,8 @@ export async function* dockerLogs(
     const container = docker.getContainer(containerId);
     const { path, format } = await dockerLogFile(context, containerId);
     await using files = await LogFiles.open(path, { follow, world });
-    if (tailLines !== undefined) await files.goTo(await tailPosition(files, format, tailLines));
-    const lines = new LogLines({ format, timestamps, sinceMs });
+    if (tailLines !== undefined) await files.goTo(await tailPosition(files, format, tailLines, untilMs));
+    const lines = new LogLines({ format, timestamps, sinceMs, untilMs });
     let ended = !follow;
     if (follow) {
       void untilExited(container, world, either).then(() => {

@@ -18,7 +18,10 @@ export interface Engine {
    * Returns the container ID. Rejects with `conflict` if the name is taken, and `not-found` if the image is missing.
    */
   create(spec: ContainerSpec): Promise<string>;
+  /** Also starts an exited container again, with its files and its log. */
   start(containerId: string): Promise<void>;
+  /** Rejects with `conflict` if the name is taken. */
+  rename(containerId: string, name: string): Promise<void>;
   /** Changes the limits of a running container without a restart. Rejects if the kernel does not accept them. */
   resize(containerId: string, limits: ContainerLimits): Promise<void>;
   /** The current size of the container's writable layer. */
@@ -199,6 +202,8 @@ export interface LogRequest {
   readonly tailLines?: number;
   /** Milliseconds since the Unix epoch; absent = from the start. */
   readonly sinceMs?: number;
+  /** Lines from this time on are left out, also for `tailLines`. */
+  readonly untilMs?: number;
 }
 
 export interface LogChunk {

@@ -20,19 +20,7 @@ import type {
   RegistryCredentials,
 } from './engine.ts';
 import { EngineError } from './engine-error.ts';
-
-/** How the program of an image behaves. */
-export interface FakeProgram {
-  /** Exits this long after its start. If absent, it runs until it is stopped. */
-  readonly endsAfterMs?: number;
-  readonly exitCode?: number;
-  /** Cannot be started at all. */
-  readonly startError?: string;
-  /** Ignores all signals but SIGKILL, like `sleep` as PID 1. */
-  readonly ignoresSignals?: boolean;
-  readonly output?: string;
-  exec?(command: readonly string[]): ExecResult;
-}
+import { type FakeProgram, finishedProcess } from './fake-process.ts';
 
 export interface FakeEngineOptions {
   readonly world: World;
@@ -198,6 +186,7 @@ export class FakeEngine implements Engine {
   async start(containerId: string): Promise<void> {
     await this.#begin('start');
     const container = this.#container(containerId);
+    if (container.record.state.kind === 'running') return;
     const program = this.#images.get(container.record.image) ?? {};
     this.#logCall('start', container.record);
     if (program.startError !== undefined) {
@@ -216,6 +205,12 @@ export class FakeEngine implements Engine {
     if (program.endsAfterMs === undefined) return;
     const { endsAfterMs, exitCode = 0 } = program;
     container.timer = this.#world.timers.after(endsAfterMs, () => this.end(containerId, exitCode));
+  }
+
+  async rename(containerId: string, name: string): Promise<void> {
+    await this.#begin('rename');
+    const container = this.#container(containerId);
+    container.record = { ...container.record, name };
   }
 
   async resize(containerId: string, limits: ContainerLimits): Promise<void> {
@@ -382,18 +377,3 @@ export class FakeEngine implements Engine {
 
 const imageIdOf = (name: string): string => `sha256:${Buffer.from(name).toString('hex').padEnd(64, '0').slice(0, 64)}`;
 const imageRecord = (name: string): ImageRecord => ({ id: imageIdOf(name), names: [name], sizeBytes: 1000, user: '' });
-
-/** A process that has already written all of its output and exited. */
-function finishedProcess(output: string, exitCode: number | undefined): LiveProcess {
-  return {
-    output: (async function* () {
-      yield { stream: 'stdout' as const, bytes: new TextEncoder().encode(output) };
-    })(),
-    outlivesClient: false,
-    write: () => undefined,
-    endInput: () => undefined,
-    resize: async () => undefined,
-    exitCode: async () => exitCode,
-    abandon: async () => undefined,
-  };
-}

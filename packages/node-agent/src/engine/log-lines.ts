@@ -10,6 +10,8 @@ export interface LineOptions {
   readonly timestamps: boolean;
   /** Milliseconds since the Unix epoch: lines that began before are left out. */
   readonly sinceMs: number | undefined;
+  /** Likewise, lines that began at this time or later are left out. */
+  readonly untilMs?: number | undefined;
 }
 
 interface OpenLine {
@@ -78,8 +80,10 @@ export class LogLines {
   }
 
   #begin({ time }: LogEntry): OpenLine {
-    const { timestamps, sinceMs } = this.#options;
-    const isWanted = sinceMs === undefined || Date.parse(time()) >= sinceMs;
+    const { timestamps, sinceMs, untilMs } = this.#options;
+    const isWanted =
+      (sinceMs === undefined || Date.parse(time()) >= sinceMs) &&
+      (untilMs === undefined || Date.parse(time()) < untilMs);
     return { isWanted, pieces: timestamps ? [Buffer.from(`${time()} `)] : [], bytes: 0 };
   }
 }

@@ -4,8 +4,13 @@ import type { LogEntry, LogFormat } from './log-format.ts';
 
 const chunkBytes = 64 * 1024;
 
-/** Where the last `lines` lines of a log begin; a line that Docker keeps in pieces counts once. */
-export async function tailPosition(files: LogFiles, format: LogFormat, lines: number): Promise<LogPosition> {
+/** Where the last `lines` lines before `untilMs` begin; a line that Docker keeps in pieces counts once. */
+export async function tailPosition(
+  files: LogFiles,
+  format: LogFormat,
+  lines: number,
+  untilMs?: number,
+): Promise<LogPosition> {
   let left = lines;
   let isLast = true;
   let position: LogPosition = { file: 0, offset: 0 };
@@ -13,7 +18,8 @@ export async function tailPosition(files: LogFiles, format: LogFormat, lines: nu
     if (isLast) position = { file, offset: bytes };
     for await (const { entry, offset } of entriesBackwards(handle, format, bytes)) {
       // A fragment without a line feed belongs to the next entry. At the end of the log it counts as a line.
-      if (entry !== undefined && (isLast || entry.isLineEnd)) {
+      const counts = entry !== undefined && (untilMs === undefined || Date.parse(entry.time()) < untilMs);
+      if (counts && (isLast || entry.isLineEnd)) {
         if (left === 0) return position;
         left -= 1;
         isLast = false;

@@ -154,9 +154,11 @@ export class HostPodNetwork implements PodNetwork, Disposable {
     await Promise.race([this.#ready.promise, late.promise]);
   }
 
-  /** Forgets the veths of removed sandboxes and closes their host ports. */
+  /** Forgets the veths of sandboxes that have exited or were removed, and closes their host ports. */
   containersChanged(): void {
-    const alive = new Set(this.#options.containers().map(({ id }) => vethName(id)));
+    const alive = new Set(
+      this.#options.containers().flatMap(({ id, state }) => (state.kind === 'exited' ? [] : vethName(id))),
+    );
     for (const name of this.#attached) if (!alive.has(name)) this.#attached.delete(name);
     if (this.#nodeTable.isStale) this.applyHostPorts();
   }

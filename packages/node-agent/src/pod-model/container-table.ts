@@ -23,7 +23,7 @@ export interface ContainerTableOptions {
   /** Called for containers that the engine reports as not running, but whose processes may have survived. */
   readonly onLost?: (containerIds: readonly string[]) => void;
   /** The containers that were killed for lack of memory, even if the engine has missed it. */
-  readonly oomKills?: { has(containerId: string): boolean };
+  readonly oomKills?: { has(containerId: string): boolean; delete(containerId: string): void };
 }
 
 export interface ContainerTableListener {
@@ -151,13 +151,18 @@ export class ContainerTable implements AsyncDisposable {
     this.#emitChange(known.identity.uid);
   }
 
+  /** Call before a container is started again, so that its next run does not count as killed for lack of memory too. */
+  forgetOomKill(containerId: string): void {
+    this.#options.oomKills?.delete(containerId);
+  }
+
   #put(container: ObservedContainer, query: number): void {
     if (query < (this.#lastQueries.get(container.id) ?? 0)) return;
     this.#lastQueries.set(container.id, query);
     const { uid } = container.identity;
     const known = this.#byId.get(container.id);
     if (known !== undefined) this.#noteUnstarted(known, container.state);
-    const isStopped = known?.isStopped === true && container.state.kind === 'exited';
+    const isStopped = known?.isStopped === true && container.state.kind === 'exited' && isSameRun(known, container);
     this.#byId.set(container.id, { ...container, state: this.#withOomKill(container), isStopped });
     const siblings = this.#byUid.get(uid) ?? new Set();
     this.#byUid.set(uid, siblings.add(container.id));
@@ -266,6 +271,10 @@ export class ContainerTable implements AsyncDisposable {
 /** A key that changes whenever the container starts, exits or restarts. */
 function runOf(state: ContainerRunState): string {
   return state.kind === 'created' ? state.kind : `${state.kind} ${state.startedAtMs}`;
+}
+
+function isSameRun({ state: one }: ObservedContainer, { state: other }: ObservedContainer): boolean {
+  return one.kind !== 'created' && other.kind !== 'created' && one.startedAtMs === other.startedAtMs;
 }
 
 function roleName({ identity }: ObservedContainer): string {

@@ -130,6 +130,8 @@ export interface ServedAddresses {
   readonly timeoutMs?: number;
   /** Whether any node may still send new connections to a pod's address. */
   isServed(podIp: string): boolean;
+  /** Whether any node may still take the pod at this address for ready. */
+  isServedAsReady(podIp: string): boolean;
   /** Whether all nodes have applied the state of this store revision. */
   isConfirmed(revision: number): boolean;
 }

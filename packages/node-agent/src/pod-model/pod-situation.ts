@@ -1,6 +1,8 @@
 import type { EphemeralContainer, Pod } from '@berth/api';
 import type { ContainerRole } from './container-identity.ts';
 import {
+  type ExitedMember,
+  isExitedMember,
   isMember,
   isSandbox,
   type ObservedContainer,
@@ -93,7 +95,7 @@ export function abandonedMembers(situation: PodSituation): readonly ObservedMemb
 }
 
 /**
- * The newest sandbox, if it is running. A restarted sandbox counts as gone, because its namespaces differ from those of
+ * The newest sandbox, if it is running. An externally restarted sandbox counts as gone, because its namespaces differ from those of
  * the pod's containers.
  */
 export function liveSandbox({ sandboxes, workerState }: PodSituation): ObservedSandbox | undefined {
@@ -104,4 +106,19 @@ export function liveSandbox({ sandboxes, workerState }: PodSituation): ObservedS
 
 export function isBeingDeleted(pod: Pod): boolean {
   return pod.metadata.deletionTimestamp !== undefined;
+}
+
+/** The exited runs whose termination message has not been read yet. */
+export function unreadTerminationMessages(situation: PodSituation): readonly UnreadTerminationMessage[] {
+  if (situation.goal.pod === undefined) return [];
+  return specifiedContainers(situation.goal.pod).flatMap((container) => {
+    const ended = situation.members.get(container.spec.name)?.find(isExitedMember);
+    const isRead = ended === undefined || situation.workerState.runs.get(ended.id)?.terminationMessage !== undefined;
+    return isRead ? [] : [{ container, ended }];
+  });
+}
+
+interface UnreadTerminationMessage {
+  readonly container: SpecifiedContainer;
+  readonly ended: ExitedMember;
 }

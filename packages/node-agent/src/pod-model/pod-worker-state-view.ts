@@ -15,7 +15,8 @@ export interface PodWorkerStateView {
   /** The IDs of the sandboxes whose network is known to be attached. */
   readonly attachedSandboxes: ReadonlySet<string>;
   /**
-   * When the deletion was first seen, and when the pod was last a service endpoint after that. All times are monotonic.
+   * When the deletion or a request for a restart was first seen, and when the pod was last a service endpoint after that.
+   * All times are monotonic.
    */
   readonly deletionSeenMs: number | undefined;
   readonly lastServedMs: number | undefined;
@@ -78,10 +79,14 @@ export interface RunState {
   readonly startedAtMs: number | undefined;
   /** The container was restarted externally. */
   readonly isRepeated: boolean;
+  /** Set once the agent starts the container again after this run. After a failure, it is replaced instead. */
+  readonly restart: 'begun' | 'failed' | undefined;
   readonly postStart: 'none' | 'running' | 'done' | { readonly failed: string };
   /** Undefined until the probe has a result, and always without a probe. */
   readonly startup: boolean | undefined;
   readonly readiness: boolean | undefined;
+  /** The output of the last failed startup probe, in a pod that behaves as in Docker. */
+  readonly checkOutput: string | undefined;
   /** Set to the event message once the container must be restarted. */
   readonly unhealthy: string | undefined;
   /** When it exited, on the agent's monotonic clock. Undefined while it runs. */
@@ -103,9 +108,11 @@ export const freshContainer: ContainerSyncState = { attempt: -1, image: { kind: 
 export const freshRun: RunState = {
   startedAtMs: undefined,
   isRepeated: false,
+  restart: undefined,
   postStart: 'none',
   startup: undefined,
   readiness: undefined,
+  checkOutput: undefined,
   unhealthy: undefined,
   endedAtMs: undefined,
   terminationMessage: undefined,

@@ -8,6 +8,8 @@ import {
 } from '../pod-model/observed-container.ts';
 import { currentMember, type PodSituation, type SpecifiedContainer } from '../pod-model/pod-situation.ts';
 import { freshRun, type RunState } from '../pod-model/pod-worker-state-view.ts';
+import { restartRecordOf } from '../pod-model/restart-record.ts';
+import { canRestartInPlace, isRestartRequested } from './in-place-restart.ts';
 import {
   hasSucceeded,
   isOfFormerSandbox,
@@ -16,7 +18,7 @@ import {
   restartDecision,
   restartPolicyOf,
 } from './restart-decision.ts';
-import { afterCrash, afterLostSandbox } from './restart-delay.ts';
+import { afterCrash, afterLostSandbox, dockerDelayMs, dockerDelaysMs } from './restart-delay.ts';
 
 /** After an external stop, wait this long, because `docker restart` is about to start the container itself. */
 const startedAgainWithinMs = 1000;
@@ -25,7 +27,14 @@ const startedAgainWithinMs = 1000;
 export type ContainerProgress =
   | { readonly kind: 'absent' }
   | { readonly kind: 'created'; readonly member: ObservedMember }
-  | { readonly kind: 'running'; readonly member: RunningMember; readonly run: RunState; readonly started: boolean }
+  | {
+      readonly kind: 'running';
+      readonly member: RunningMember;
+      readonly run: RunState;
+      readonly started: boolean;
+      /** It is to be restarted on request. */
+      readonly isRequested: boolean;
+    }
   /** It exited and will be restarted at `dueMs` (monotonic). */
   | {
       readonly kind: 'waiting';
@@ -35,6 +44,9 @@ export type ContainerProgress =
       /** The backoff if the next attempt also exits early. */
       readonly backoffSeconds: number;
       readonly isPodRestart?: true;
+      readonly isRequested?: true;
+      /** Set if the same container is started again. The delay is that of its `RestartRecord`. */
+      readonly inPlace?: { readonly delayMs: number };
     }
   /** It exited and will not be restarted. */
   | { readonly kind: 'finished'; readonly member: ExitedMember; readonly succeeded: boolean };
@@ -50,7 +62,13 @@ export function containerProgress(
   if (container.role === 'init' && isOfFormerSandbox(situation, member)) return { kind: 'absent' };
   if (isRunningMember(member)) {
     const run = situation.workerState.runs.get(member.id) ?? freshRun;
-    return { kind: 'running', member, run, started: hasStarted(container, run) };
+    return {
+      kind: 'running',
+      member,
+      run,
+      started: hasStarted(container, run),
+      isRequested: isRestartRequested(situation, pod, container),
+    };
   }
   if (isExitedMember(member)) return endedProgress(situation, pod, container, member, restarts);
   if (member === undefined || member.removed) return { kind: 'absent' };
@@ -71,12 +89,28 @@ function endedProgress(
     const wait = restarts.cause ? backoff(situation, restarts.cause) : { dueMs: situation.nowMs, delaySeconds: 0 };
     return { ...wait, kind: 'waiting', member, backoffSeconds, isPodRestart: true };
   }
-  return decision === 'nothing'
-    ? { kind: 'finished', member, succeeded: hasSucceeded(member) }
-    : backoff(situation, member);
+  const isInPlace = canRestartInPlace(situation, pod, container, member);
+  if (isRestartRequested(situation, pod, container)) {
+    const atOnce = { dueMs: situation.nowMs, delaySeconds: 0, backoffSeconds: 0 };
+    return { ...atOnce, kind: 'waiting', member, isRequested: true, ...(isInPlace && { inPlace: { delayMs: 0 } }) };
+  }
+  if (decision === 'nothing') return { kind: 'finished', member, succeeded: hasSucceeded(member) };
+  return (isInPlace ? dockerBackoff : backoff)(situation, member);
 }
 
-function backoff(situation: PodSituation, member: ExitedMember): Extract<ContainerProgress, { kind: 'waiting' }> {
+export type WaitingProgress = Extract<ContainerProgress, { kind: 'waiting' }>;
+
+/** As with Kubernetes' backoff, the first delay of a series is not reported as one. */
+function dockerBackoff(situation: PodSituation, member: ExitedMember): WaitingProgress {
+  const lastDelayMs = isOfFormerSandbox(situation, member) ? 0 : restartRecordOf(member).delayMs;
+  const delayMs = dockerDelayMs(member.state, lastDelayMs);
+  const endedAtMs = situation.workerState.runs.get(member.id)?.endedAtMs ?? situation.nowMs;
+  const dueMs = endedAtMs + Math.max(delayMs, member.isStopped ? startedAgainWithinMs : 0);
+  const delaySeconds = delayMs > dockerDelaysMs.first ? delayMs / 1000 : 0;
+  return { kind: 'waiting', member, dueMs, delaySeconds, backoffSeconds: 0, inPlace: { delayMs } };
+}
+
+function backoff(situation: PodSituation, member: ExitedMember): WaitingProgress {
   const hasLostSandbox = isOfFormerSandbox(situation, member);
   const { backoffSeconds } = member.identity;
   const endedAtMs = situation.workerState.runs.get(member.id)?.endedAtMs ?? situation.nowMs;
@@ -95,10 +129,11 @@ function hasStarted({ spec }: SpecifiedContainer, run: RunState): boolean {
 
 /**
  * True if the container has started and passes its readiness probe, if any, or is done on success and has succeeded.
+ * A request for a restart makes it unready, so that it leaves its services before it is stopped.
  */
 export function isReady(pod: Pod, container: SpecifiedContainer, progress: ContainerProgress): boolean {
   if (progress.kind === 'finished' && restartPolicyOf(pod, container.spec) === 'Always')
     return container.role === 'container' && progress.succeeded;
-  if (progress.kind !== 'running' || !progress.started) return false;
+  if (progress.kind !== 'running' || !progress.started || progress.isRequested) return false;
   return container.spec.readinessProbe === undefined || progress.run.readiness === true;
 }

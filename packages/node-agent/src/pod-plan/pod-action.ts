@@ -1,6 +1,7 @@
 import type { LifecycleHandler } from '@berth/api';
 import type { ContainerLimits } from '../engine/container-spec.ts';
 import type { SpecifiedContainer } from '../pod-model/pod-situation.ts';
+import type { RestartRecord } from '../pod-model/restart-record.ts';
 
 /** A step that the planner wants executed now. */
 export type PodAction =
@@ -19,6 +20,12 @@ export type PodAction =
       readonly podRestarts: number;
     }
   | { readonly kind: 'start-container'; readonly containerId: string; readonly container: SpecifiedContainer }
+  /** Starts an exited container again. */
+  | ({
+      readonly kind: 'restart-container';
+      readonly containerId: string;
+      readonly container: SpecifiedContainer;
+    } & Pick<RestartRecord, 'count' | 'delayMs'>)
   | { readonly kind: 'limit-pod'; readonly containerId: string; readonly limits: ContainerLimits }
   | {
       readonly kind: 'resize-container';
@@ -63,6 +70,7 @@ export function actionKey(action: PodAction): string {
     case 'start-sandbox':
     case 'attach-network':
     case 'start-container':
+    case 'restart-container':
     case 'limit-pod':
     case 'resize-container':
     case 'run-post-start':

@@ -1,10 +1,4 @@
-import { type ExitedMember, isExitedMember } from '../pod-model/observed-container.ts';
-import {
-  isBeingDeleted,
-  type PodSituation,
-  type SpecifiedContainer,
-  specifiedContainers,
-} from '../pod-model/pod-situation.ts';
+import { isBeingDeleted, type PodSituation, unreadTerminationMessages } from '../pod-model/pod-situation.ts';
 import { PlanDraft, type PodPlan } from './pod-action.ts';
 import { deadlineMs, podProgress } from './pod-progress.ts';
 import { planRun } from './run-plan.ts';
@@ -46,19 +40,4 @@ function planTerminationMessages(draft: PlanDraft, situation: PodSituation): voi
     const { attempt } = ended.identity;
     draft.add({ kind: 'collect-termination', containerId: ended.id, container, attempt });
   }
-}
-
-/** The exited runs whose termination message has not been read yet. */
-export function unreadTerminationMessages(situation: PodSituation): readonly UnreadTerminationMessage[] {
-  if (situation.goal.pod === undefined) return [];
-  return specifiedContainers(situation.goal.pod).flatMap((container) => {
-    const ended = situation.members.get(container.spec.name)?.find(isExitedMember);
-    const isRead = ended === undefined || situation.workerState.runs.get(ended.id)?.terminationMessage !== undefined;
-    return isRead ? [] : [{ container, ended }];
-  });
-}
-
-interface UnreadTerminationMessage {
-  readonly container: SpecifiedContainer;
-  readonly ended: ExitedMember;
 }

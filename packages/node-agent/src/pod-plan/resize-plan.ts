@@ -1,9 +1,10 @@
-import { backoffDelay, type Container, type Pod } from '@berth/api';
+import { backoffDelay, type Pod } from '@berth/api';
 import type { ContainerLimits } from '../engine/container-spec.ts';
 import type { RunningMember } from '../pod-model/observed-container.ts';
 import { liveSandbox, type PodSituation } from '../pod-model/pod-situation.ts';
 import type { Failure } from '../pod-model/pod-worker-state-view.ts';
-import { containerLimits, enforceable, podCgroupLimits } from '../pod-spec/resource-settings.ts';
+import { podCgroupLimits } from '../pod-spec/resource-settings.ts';
+import { hasSize, limitsOf, restartsForSize, sameLimits } from './container-size.ts';
 import type { PlanDraft } from './pod-action.ts';
 import type { PodProgress, TrackedContainer } from './pod-progress.ts';
 
@@ -12,38 +13,6 @@ const retryMsMax = 300_000;
 
 /** The reason of a resize that the engine accepted and did not apply. */
 export const resizeIgnored = 'ResizeIgnored';
-
-/** The limits of a running container and those that it should have, without what the engine cannot enforce. */
-function limitsOf(
-  { workerState: { unenforced = [] } }: PodSituation,
-  pod: Pod,
-  spec: Container,
-  member: RunningMember,
-): { readonly limits: ContainerLimits; readonly wanted: ContainerLimits } {
-  return {
-    limits: enforceable(member.limits, unenforced),
-    wanted: enforceable(containerLimits(pod, spec), unenforced),
-  };
-}
-
-/** Whether the engine limits a running container as its specification says. */
-export function hasSize(situation: PodSituation, pod: Pod, spec: Container, member: RunningMember): boolean {
-  const { limits, wanted } = limitsOf(situation, pod, spec, member);
-  return sameLimits(limits, wanted);
-}
-
-/** Whether the container's `resizePolicy` requires a restart for the pending resize. */
-export function restartsForSize(situation: PodSituation, pod: Pod, spec: Container, member: RunningMember): boolean {
-  const { limits, wanted } = limitsOf(situation, pod, spec, member);
-  const changed = {
-    cpu: limits.cpuShares !== wanted.cpuShares || limits.cpuQuotaMicros !== wanted.cpuQuotaMicros,
-    memory: limits.memoryBytes !== wanted.memoryBytes,
-  };
-  return (spec.resizePolicy ?? []).some(
-    ({ resourceName, restartPolicy }) =>
-      restartPolicy === 'RestartContainer' && changed[resourceName as keyof typeof changed],
-  );
-}
 
 /** Whether the running containers and the pod cgroup have their allocated resources. */
 export function isSized(situation: PodSituation, pod: Pod, { due }: PodProgress): boolean {
@@ -98,14 +67,6 @@ function unsized(
     if (restartsForSize(situation, pod, spec, progress.member)) return [];
     return [{ container, member: progress.member }];
   });
-}
-
-export function sameLimits(one: ContainerLimits, other: ContainerLimits): boolean {
-  return (
-    one.cpuShares === other.cpuShares &&
-    one.cpuQuotaMicros === other.cpuQuotaMicros &&
-    one.memoryBytes === other.memoryBytes
-  );
 }
 
 /** Limits that cover both arguments. Unknown limits count as unlimited. */

@@ -1,4 +1,4 @@
-import { type Container, isDoneOnSuccess, isFinalPhase, type Pod } from '@berth/api';
+import { behavesAsDocker, type Container, isDoneOnSuccess, isFinalPhase, type Pod } from '@berth/api';
 import { label } from '../pod-model/container-identity.ts';
 import { type ExitedMember, isExitedMember, type ObservedMember } from '../pod-model/observed-container.ts';
 import { isBeingDeleted, type PodSituation, type SpecifiedContainer } from '../pod-model/pod-situation.ts';
@@ -11,9 +11,13 @@ export function hasSucceeded({ state }: ExitedMember): boolean {
   return state.exitCode === 0 && state.startError === '';
 }
 
-export function isOfFormerSandbox({ sandboxes }: PodSituation, member: ObservedMember | undefined): boolean {
+/** Whether the container has exited, and its sandbox has since been replaced or started again in place. */
+export function isOfFormerSandbox({ goal, sandboxes }: PodSituation, member: ObservedMember | undefined): boolean {
   const [newest] = sandboxes;
-  return isExitedMember(member) && newest !== undefined && member.identity.sandboxId !== newest.id;
+  if (!isExitedMember(member) || newest === undefined) return false;
+  if (member.identity.sandboxId !== newest.id) return true;
+  if (!behavesAsDocker(goal.pod?.metadata) || newest.state.kind !== 'running') return false;
+  return (member.state.startedAtMs ?? Number.POSITIVE_INFINITY) < newest.state.startedAtMs;
 }
 
 /**

@@ -6,7 +6,7 @@ import { backoffDelay, nextBackoffDelay } from '@berth/api';
  */
 const firstSeconds = 10;
 const longestSeconds = 300;
-const resetAfterMs = 600_000;
+export const resetAfterMs = 600_000;
 
 export interface EndedRun {
   /** Absent when the program never ran. */
@@ -45,8 +45,18 @@ export function afterLostSandbox(run: EndedRun): RestartDelay {
   return { delaySeconds: Math.min(dueSeconds, firstSeconds), backoffSeconds: Math.max(dueSeconds, firstSeconds) };
 }
 
+/** The delays of Docker's restart manager. */
+export const dockerDelaysMs = { first: 100, longest: 60_000, resetAfter: 10_000 } as const;
+
+/** Docker's delay after a run. `lastDelayMs` is the delay before that run, or 0. */
+export function dockerDelayMs(run: Omit<EndedRun, 'backoffSeconds'>, lastDelayMs: number): number {
+  const { first, longest, resetAfter } = dockerDelaysMs;
+  const ranMs = run.finishedAtMs - (run.startedAtMs ?? run.finishedAtMs);
+  return lastDelayMs === 0 || ranMs >= resetAfter ? first : nextBackoffDelay(lastDelayMs, longest);
+}
+
 /**
- * The same backoff without the immediate first retry, for failures that leave no container: pulls, volumes, sandboxes.
+ * Kubernetes' backoff without the immediate first retry, for failures that leave no container: pulls, volumes, sandboxes.
  */
 export function retryDelayMs(failures: number): number {
   return backoffDelay(Math.max(0, failures - 1), firstSeconds, longestSeconds) * 1000;

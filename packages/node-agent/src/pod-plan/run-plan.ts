@@ -2,15 +2,23 @@ import { backoffDelay, type Pod, secondsToMs } from '@berth/api';
 import { matchesSpec } from '../pod-model/config-hash.ts';
 import type { ObservedMember } from '../pod-model/observed-container.ts';
 import { isRunningMember, type ObservedSandbox } from '../pod-model/observed-container.ts';
-import { abandonedMembers, liveSandbox, type PodSituation } from '../pod-model/pod-situation.ts';
+import {
+  abandonedMembers,
+  liveSandbox,
+  type PodSituation,
+  unreadTerminationMessages,
+} from '../pod-model/pod-situation.ts';
 import { freshContainer } from '../pod-model/pod-worker-state-view.ts';
 import { podCgroupLimits } from '../pod-spec/resource-settings.ts';
+import type { WaitingProgress } from './container-progress.ts';
+import { restartsForSize } from './container-size.ts';
+import { nextRestartCount, reusableSandbox } from './in-place-restart.ts';
 import type { PlanDraft } from './pod-action.ts';
 import type { PodProgress, TrackedContainer } from './pod-progress.ts';
-import { planResize, restartsForSize } from './resize-plan.ts';
+import { planResize } from './resize-plan.ts';
 import { precedesRestart } from './restart-decision.ts';
 import { retryDelayMs } from './restart-delay.ts';
-import { isStarting, planStopOf, podGraceMs } from './teardown-plan.ts';
+import { isStarting, isStillServed, planStopOf, podGraceMs } from './teardown-plan.ts';
 
 /** How long a new failure is reported as `ErrImagePull` before it becomes `ImagePullBackOff`. */
 export const freshFailureMs = 2000;
@@ -112,7 +120,7 @@ function planSandbox(draft: PlanDraft, situation: PodSituation, pod: Pod): Usabl
   return undefined;
 }
 
-/** First stops everything that ran in the old sandbox. Init containers run again in the new one. */
+/** First stops everything that ran in the old sandbox. Then that is started again, or init containers run in a new one. */
 function planNewSandbox(draft: PlanDraft, situation: PodSituation, pod: Pod): void {
   const { workerState, nowMs } = situation;
   const running = [...situation.members.values()].flat().filter(isRunningMember);
@@ -121,6 +129,15 @@ function planNewSandbox(draft: PlanDraft, situation: PodSituation, pod: Pod): vo
     planStopOf(draft, situation, pod, member, { graceMs: podGraceMs(pod), reason });
   }
   if (running.length > 0) return;
+  const kept = reusableSandbox(situation, pod);
+  if (kept !== undefined) {
+    if ([...situation.members.values()].flat().some((member) => isStarting(situation, member))) return;
+    // One that was restarted externally has lost its network.
+    if (kept.state.kind === 'running')
+      draft.add({ kind: 'signal', containerId: kept.id, signal: 'SIGKILL', final: true });
+    else draft.add({ kind: 'start-sandbox', containerId: kept.id });
+    return;
+  }
   const stale = [
     ...situation.sandboxes,
     ...[...situation.members.values()].flat().filter(({ identity }) => identity.role === 'init'),
@@ -141,13 +158,16 @@ function planContainer(
   container: TrackedContainer,
 ): void {
   const { progress } = container;
+  const attempt = nextRestartCount(situation, pod, container);
   switch (progress.kind) {
     case 'absent':
-      planCreate(draft, situation, usable, container, 0);
+      planCreate(draft, situation, usable, container, { attempt, backoffSeconds: 0 });
       return;
     case 'waiting':
       if (situation.nowMs < progress.dueMs) draft.wakeAt(progress.dueMs);
-      else planCreate(draft, situation, usable, container, progress.backoffSeconds);
+      else if (progress.inPlace !== undefined)
+        planRestart(draft, situation, usable, container, { ...progress, count: attempt, ...progress.inPlace });
+      else planCreate(draft, situation, usable, container, { attempt, backoffSeconds: progress.backoffSeconds });
       return;
     case 'created':
       planStart(draft, situation, usable, container, progress.member);
@@ -165,11 +185,10 @@ function planCreate(
   situation: PodSituation,
   usable: UsableSandbox | undefined,
   container: TrackedContainer,
-  backoffSeconds: number,
+  { attempt, backoffSeconds }: { readonly attempt: number; readonly backoffSeconds: number },
 ): void {
   const { workerState, nowMs } = situation;
   const known = workerState.containers.get(container.spec.name) ?? freshContainer;
-  const attempt = known.attempt + 1;
   if (known.image.kind === 'failed') {
     const { atMs, count } = known.image.failure;
     const dueMs = atMs + retryDelayMs(count);
@@ -183,12 +202,7 @@ function planCreate(
     draft.add({ kind: 'ensure-image', container, attempt });
     return;
   }
-  const retryMs = known.failure === undefined ? nowMs : known.failure.atMs + createRetryMs;
-  if (nowMs < retryMs) {
-    draft.wakeAt(retryMs);
-    return;
-  }
-  if (usable === undefined || (workerState.files.kind !== 'ready' && workerState.files.kind !== 'outdated')) return;
+  if (!mayCompose(draft, situation, container) || usable === undefined) return;
   draft.add({
     kind: 'create-container',
     container,
@@ -197,6 +211,31 @@ function planCreate(
     backoffSeconds,
     podRestarts: container.podRestarts,
   });
+}
+
+/** Whether the volumes are there, and the delay after a failure to prepare the container has passed. */
+function mayCompose(draft: PlanDraft, { workerState, nowMs }: PodSituation, { spec }: TrackedContainer): boolean {
+  const { failure } = workerState.containers.get(spec.name) ?? freshContainer;
+  const retryMs = failure === undefined ? nowMs : failure.atMs + createRetryMs;
+  if (nowMs < retryMs) draft.wakeAt(retryMs);
+  return nowMs >= retryMs && (workerState.files.kind === 'ready' || workerState.files.kind === 'outdated');
+}
+
+/**
+ * The engine forgets a run when the next one starts, so the exit is reported first, which needs the termination
+ * messages. A hook or signal that is still under way would hit the next run.
+ */
+function planRestart(
+  draft: PlanDraft,
+  situation: PodSituation,
+  usable: UsableSandbox | undefined,
+  container: TrackedContainer,
+  { count, delayMs, member }: Pick<WaitingProgress, 'member'> & { readonly count: number; readonly delayMs: number },
+): void {
+  if (!mayCompose(draft, situation, container) || usable?.isOpen !== true) return;
+  const isBusy = situation.workerState.busy.values().some((key) => key.endsWith(`/${member.id}`));
+  if (isBusy || unreadTerminationMessages(situation).length > 0) return;
+  draft.add({ kind: 'restart-container', containerId: member.id, container, count, delayMs });
 }
 
 function planStart(
@@ -212,7 +251,7 @@ function planStart(
   else if (usable.isOpen) draft.add({ kind: 'start-container', containerId: member.id, container });
 }
 
-/** A running container stays unless it belongs to another sandbox, has been redefined, or is unhealthy. */
+/** A running container stays unless it belongs to another sandbox, has been redefined, is unhealthy or is to be restarted. */
 function planRunning(
   draft: PlanDraft,
   situation: PodSituation,
@@ -236,6 +275,12 @@ function planRunning(
   if (restartsForSize(situation, pod, spec, member)) {
     const reason = `Container ${spec.name} resize requires restart`;
     planStopOf(draft, situation, pod, member, { graceMs, reason });
+    return;
+  }
+  if (progress.isRequested) {
+    const reason = `Container ${spec.name} is restarted on request`;
+    if (situation.workerState.stops.has(member.id) || !isStillServed(draft, situation))
+      planStopOf(draft, situation, pod, member, { graceMs, reason });
     return;
   }
   if (run.unhealthy !== undefined) {

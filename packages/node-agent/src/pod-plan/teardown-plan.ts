@@ -1,4 +1,4 @@
-import { barrierTimeoutMs, type Pod, secondsToMs } from '@berth/api';
+import { barrierTimeoutMs, behavesAsDocker, type Pod, secondsToMs } from '@berth/api';
 import { isRunningMember, type ObservedMember, type RunningMember } from '../pod-model/observed-container.ts';
 import {
   abandonedMembers,
@@ -8,6 +8,7 @@ import {
   specifiedContainers,
 } from '../pod-model/pod-situation.ts';
 import { isMounted } from '../volume/volume-mounter.ts';
+import { reusableSandbox } from './in-place-restart.ts';
 import type { PlanDraft } from './pod-action.ts';
 import { graceMsMin, planStop } from './stop-plan.ts';
 
@@ -50,7 +51,12 @@ export function planStopOf(
 
 /** The container may already be running, so removing it now would kill it without its grace period. */
 export function isStarting({ workerState }: PodSituation, { id }: ObservedMember): boolean {
-  return workerState.busy.has(`start-container/${id}`);
+  return workerState.busy.has(`start-container/${id}`) || workerState.busy.has(`restart-container/${id}`);
+}
+
+/** Whether the pod keeps its containers across a shutdown of the host, to start them again after the boot. */
+export function outlastsShutdown({ metadata, spec }: Pod): boolean {
+  return behavesAsDocker(metadata) && (spec.restartPolicy ?? 'Always') === 'Always';
 }
 
 /**
@@ -76,7 +82,11 @@ export function planTeardown(
   }
   if ([...situation.members.values()].flat().some((member) => isStarting(situation, member))) return;
   const members = erase ? [...situation.members.values()].flat() : abandonedMembers(situation);
-  const leftovers = [...situation.sandboxes, ...members].filter(({ removed }) => !removed);
+  const isShutDown = !erase && pod?.status?.reason === terminated && outlastsShutdown(pod);
+  const kept = isShutDown ? reusableSandbox(situation, pod) : undefined;
+  if (kept?.state.kind === 'running')
+    draft.add({ kind: 'signal', containerId: kept.id, signal: 'SIGKILL', final: true });
+  const leftovers = [...situation.sandboxes, ...members].filter((each) => !each.removed && each !== kept);
   for (const { id } of leftovers) draft.add({ kind: 'remove', containerId: id });
   // A step in progress may still create something.
   const settled = leftovers.length === 0 && situation.workerState.busy.size === 0;
@@ -94,7 +104,7 @@ function leftGraceMs({ goal, workerState, nowMs }: PodSituation, { id }: Observe
 }
 
 /** To avoid dropped requests, the pod leaves its services before it gets the stop signal. */
-function isStillServed(draft: PlanDraft, { goal, workerState, nowMs }: PodSituation): boolean {
+export function isStillServed(draft: PlanDraft, { goal, workerState, nowMs }: PodSituation): boolean {
   const { deletionSeenMs, lastServedMs, unservedLimitMs = barrierTimeoutMs(1) } = workerState;
   if (goal.kind === 'gone' || podGraceMs(goal.pod) === 0) return false;
   if (deletionSeenMs === undefined || lastServedMs === undefined) return false;

@@ -1,6 +1,6 @@
 import { formatTime, type Pod, type PodStatus } from '@berth/api';
 import type { PodPorts } from '../pod-model/pod-ports.ts';
-import { terminated } from '../pod-plan/teardown-plan.ts';
+import { outlastsShutdown, terminated } from '../pod-plan/teardown-plan.ts';
 
 /** How a pod is stopped for the shutdown of its host: with its own grace period, or at once. */
 export type ShutdownStep = 'stop' | 'kill';
@@ -13,7 +13,7 @@ export function isDaemonPod({ metadata }: Pod): boolean {
 
 /** Other pods keep their phase, so that they start again when the host is back. */
 export function failsOnShutdown(pod: Pod, { previous }: Pick<PodPorts, 'previous'>): boolean {
-  if (previous?.startsAfterBoot(pod) === true) return false;
+  if (outlastsShutdown(pod) || previous?.startsAfterBoot(pod) === true) return false;
   return pod.metadata.ownerReferences?.some(({ controller }) => controller) === true && !isDaemonPod(pod);
 }
 

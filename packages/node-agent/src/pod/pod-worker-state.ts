@@ -51,9 +51,9 @@ export class PodWorkerState implements PodWorkerStateView {
     this.runs.set(containerId, { ...this.run(containerId), ...change });
   }
 
-  /** Resets hooks, probes and stop progress after an external restart of a container. */
+  /** Resets hooks, probes and stop progress when a container has started again. */
   startedAgain(containerId: string, startedAtMs: number): void {
-    this.runs.set(containerId, { ...freshRun, startedAtMs, isRepeated: true });
+    this.runs.set(containerId, { ...freshRun, startedAtMs, isRepeated: this.run(containerId).restart !== 'begun' });
     this.stops.delete(containerId);
   }
 

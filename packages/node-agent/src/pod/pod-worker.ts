@@ -1,4 +1,4 @@
-import { isFinalPhase, type Pod, type PodStatus, parseTime } from '@berth/api';
+import { behavesAsDocker, isFinalPhase, type Pod, type PodStatus, parseTime } from '@berth/api';
 import { isMember, isRunningMember } from '../pod-model/observed-container.ts';
 import type { PodPorts } from '../pod-model/pod-ports.ts';
 import {
@@ -7,11 +7,16 @@ import {
   type PodGoal,
   type PodSituation,
   podSituation,
+  specifiedContainers,
+  unreadTerminationMessages,
 } from '../pod-model/pod-situation.ts';
+import { isRestartRequested } from '../pod-plan/in-place-restart.ts';
 import { actionKey, type PodAction } from '../pod-plan/pod-action.ts';
-import { isTerminating, planPod, unreadTerminationMessages } from '../pod-plan/pod-plan.ts';
+import { isTerminating, planPod } from '../pod-plan/pod-plan.ts';
 import { podProgress } from '../pod-plan/pod-progress.ts';
 import { evicted } from '../pod-plan/teardown-plan.ts';
+import type { ProbeReport } from '../probe/container-prober.ts';
+import { dockerConditions } from '../status/docker-conditions.ts';
 import { podStatus } from '../status/pod-status.ts';
 import { adoptPod } from './adoption.ts';
 import { failsOnShutdown, podInShutdown, type ShutdownStep, shutdownMessage, stoppingStatus } from './pod-shutdown.ts';
@@ -55,7 +60,8 @@ export class PodWorker implements Disposable {
   #closed = false;
   #adopted = false;
   #shutdown: ShutdownStep | undefined;
-  readonly #reportedBackoffs = new Set<string>();
+  /** By container name, the last exit whose back-off was reported. */
+  readonly #reportedBackoffs = new Map<string, string>();
 
   constructor(options: PodWorkerOptions) {
     this.#options = options;
@@ -151,7 +157,7 @@ export class PodWorker implements Disposable {
   }
 
   /** Records a probe result. `unhealthy` requests a restart. */
-  probed(containerId: string, verdict: { startup?: boolean; readiness?: boolean; unhealthy?: string }): void {
+  probed(containerId: string, verdict: ProbeReport): void {
     this.#workerState.changeRun(containerId, verdict);
     this.wake();
   }
@@ -181,18 +187,18 @@ export class PodWorker implements Disposable {
     const { clock } = ports.world;
     const time = { nowMs: clock.monotonicMs(), wallMs: clock.wallMs() };
     recordRuns(containers, this.#workerState, time);
-    this.#trackServiceTraffic();
     this.#workerState.prune((id) => ports.containers.get(id) !== undefined);
     if (this.#shutdown !== undefined && this.#goal.kind === 'assigned')
       this.#goal = { kind: 'assigned', pod: podInShutdown(this.#goal.pod, this.#shutdown) };
     const situation = podSituation(uid, this.#goal, containers, this.#workerState, time);
+    this.#trackServiceTraffic(situation);
     const plan = planPod(situation);
     if (isTerminating(situation)) this.#ending.abort();
     // A pod that a server no longer listed can be assigned again.
     else if (this.#ending.signal.aborted) this.#ending = new AbortController();
     this.#report(situation);
     onPass(situation);
-    this.#sleepUntil(plan.wakeAtMs, situation.nowMs);
+    this.#sleepUntil([plan.wakeAtMs, this.#statusChangeAtMs(situation)], situation.nowMs);
     for (const action of plan.actions) this.#begin(action);
   }
 
@@ -256,21 +262,36 @@ export class PodWorker implements Disposable {
     return { ...pod, status: { ...pod.status, ...reported } };
   }
 
-  /** Tracks whether a terminating pod still receives new connections. */
-  #trackServiceTraffic(): void {
+  #statusChangeAtMs(situation: PodSituation): number | undefined {
+    const { kind, pod } = situation.goal;
+    if (kind === 'gone' || !behavesAsDocker(pod.metadata)) return undefined;
+    return dockerConditions(situation, pod, podProgress(situation, pod), this.#status).changeAtMs;
+  }
+
+  /** Tracks whether a pod that is about to be stopped still receives new connections. */
+  #trackServiceTraffic(situation: PodSituation): void {
     const { uid, ports } = this.#options;
-    if (this.#goal.kind === 'gone' || !(isBeingDeleted(this.#goal.pod) || this.#shutdown !== undefined)) return;
+    if (this.#goal.kind === 'gone') return;
+    const { pod } = this.#goal;
+    const isRestarting = specifiedContainers(pod).some((container) => isRestartRequested(situation, pod, container));
+    if (!isRestarting && !isBeingDeleted(pod) && this.#shutdown === undefined) {
+      this.#workerState.deletionSeenMs = undefined;
+      this.#workerState.lastServedMs = undefined;
+      return;
+    }
     const nowMs = ports.world.clock.monotonicMs();
     this.#workerState.deletionSeenMs ??= nowMs;
     this.#workerState.unservedLimitMs = ports.served.timeoutMs;
     const addresses = ports.containers
       .ofPod(uid)
       .flatMap(({ identity }) => (identity.role === 'sandbox' ? [identity.podIp] : []));
-    const isServed = addresses.some((address) => address !== '' && ports.served.isServed(address));
+    // A pod that only restarts stays in the Services that also list unready pods.
+    const test = isRestarting ? 'isServedAsReady' : 'isServed';
+    const isServed = addresses.some((address) => address !== '' && ports.served[test](address));
     // A pod that has just become ready may be in an EndpointSlice that this node has not received yet.
     const isArriving =
       isNewlyReady(this.#status, ports.world.clock.wallMs()) &&
-      !ports.served.isConfirmed(Number(this.#goal.pod.metadata.resourceVersion ?? 0));
+      !ports.served.isConfirmed(Number(pod.metadata.resourceVersion ?? 0));
     if (isServed || isArriving) this.#workerState.lastServedMs = nowMs;
   }
 
@@ -286,18 +307,20 @@ export class PodWorker implements Disposable {
     if (isBeingDeleted(pod) || liveSandbox(situation) === undefined) return;
     for (const { spec, role, progress } of podProgress(situation, pod).due) {
       if (progress.kind !== 'waiting' || progress.delaySeconds === 0 || situation.nowMs >= progress.dueMs) continue;
-      if (this.#reportedBackoffs.has(progress.member.id)) continue;
-      this.#reportedBackoffs.add(progress.member.id);
+      const exit = `${progress.member.id} ${progress.member.state.finishedAtMs}`;
+      if (this.#reportedBackoffs.get(spec.name) === exit) continue;
+      this.#reportedBackoffs.set(spec.name, exit);
       const { name, namespace } = pod.metadata;
       const message = `Back-off restarting failed container ${spec.name} in pod ${name}_${namespace}(${situation.uid})`;
       this.#options.ports.events.emit(pod, { type: 'Warning', container: spec.name, role, reason: 'BackOff', message });
     }
   }
 
-  #sleepUntil(wakeAtMs: number | undefined, nowMs: number): void {
+  #sleepUntil(timesMs: readonly (number | undefined)[], nowMs: number): void {
+    const wakeAtMs = Math.min(...timesMs.filter((ms) => ms !== undefined));
     this.#timer?.[Symbol.dispose]();
     this.#timer =
-      wakeAtMs === undefined
+      wakeAtMs === Number.POSITIVE_INFINITY
         ? undefined
         : this.#options.ports.world.timers.after(Math.max(1, Math.ceil(wakeAtMs - nowMs)), () => this.wake());
   }

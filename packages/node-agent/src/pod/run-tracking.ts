@@ -1,8 +1,9 @@
 import { isMember, type ObservedContainer, type ObservedMember } from '../pod-model/observed-container.ts';
+import { lastRunOf } from '../pod-model/restart-record.ts';
 import type { PodWorkerState } from './pod-worker-state.ts';
 
 /**
- * Records the container runs that the engine reports. A changed start time means an external restart, which is counted.
+ * Records the container runs that the engine reports. A changed start time means a restart of the same container, which is counted.
  * Exits are dated on the monotonic clock. The engine's timestamp is used only once, to compute how long ago an exit
  * happened. If the wall clock was set back, the exit counts as just now, never as in the future.
  */
@@ -22,6 +23,7 @@ export function recordRuns(
         if (isNewestRun(container, containers)) countRestart(workerState, container.identity.container);
       }
     }
+    if (isMember(container)) workerState.sawAttempt(container.identity.container, lastRunOf(container).count);
     if (state.kind !== 'exited' || workerState.run(id).endedAtMs !== undefined) continue;
     workerState.changeRun(id, { endedAtMs: nowMs - Math.max(0, wallMs - state.finishedAtMs) });
   }

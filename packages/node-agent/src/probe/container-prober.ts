@@ -5,6 +5,8 @@ import type { ProbeKind, ProbeSettings } from './probe-settings.ts';
 export interface ProbeReport {
   readonly startup?: boolean;
   readonly readiness?: boolean;
+  /** The output of a failed startup probe, with `awaitsStartup`. */
+  readonly checkOutput?: string;
   /** The container has to be restarted, and why. */
   readonly unhealthy?: string;
 }
@@ -15,6 +17,8 @@ export interface ContainerProberOptions {
   readonly startedAtMs: number;
   /** Earlier results for this run, e.g. from the previous agent process. */
   readonly known: { readonly startup: boolean | undefined; readonly readiness: boolean | undefined };
+  /** As in Docker, a failing startup probe does not restart the container, and continues. */
+  readonly awaitsStartup?: boolean;
   readonly world: World;
   readonly checker: HealthChecker;
   readonly onReport: (report: ProbeReport) => void;
@@ -42,6 +46,9 @@ export interface ProbeSample {
 
 const timingsKept = 5;
 
+/** A check's output is in the pod's status, so only its end is kept, and a change is reported at most this often. */
+const checkOutput = { lengthMax: 400, everyMs: 10_000 };
+
 interface Streak {
   ok: boolean | undefined;
   count: number;
@@ -61,6 +68,7 @@ export class ContainerProber implements Disposable {
   #eagerMs: number | undefined;
   /** When that probe is due, on the monotonic clock. */
   #dueMs = Number.NEGATIVE_INFINITY;
+  #outputReportedMs = Number.NEGATIVE_INFINITY;
   #started: boolean;
   #terminating = false;
   #closed = false;
@@ -139,7 +147,10 @@ export class ContainerProber implements Disposable {
    * Readiness is probed early, so that a pod does not wait a full period. Other probes keep theirs, since failures
    * count.
    */
-  #pauseMs({ kind, periodMs, probe }: ProbeSettings, { ok }: HealthResult, beganMs: number): number {
+  #pauseMs({ failureThreshold, kind, periodMs, probe }: ProbeSettings, { ok }: HealthResult, beganMs: number): number {
+    // After its start period, a check runs at its normal interval.
+    if (kind === 'startup' && (this.#streaks.get(kind)?.count ?? 0) >= failureThreshold)
+      return this.#options.probes.find((each) => each.kind === 'liveness')?.periodMs ?? periodMs;
     if (kind !== 'readiness' || this.#eagerMs === undefined) return periodMs;
     if (ok) {
       this.#eagerMs = undefined;
@@ -164,8 +175,21 @@ export class ContainerProber implements Disposable {
     const count = streak.ok === verdict.ok ? streak.count + 1 : 1;
     this.#streaks.set(kind, { ok: verdict.ok, count });
     if (!verdict.ok) this.#options.onFailure(kind, verdict.message);
+    if (!verdict.ok && kind === 'startup' && this.#options.awaitsStartup === true) {
+      this.#reportOutput(verdict.message);
+      return true;
+    }
     if (count < (verdict.ok ? successThreshold : failureThreshold)) return true;
     return verdict.ok ? this.#succeeded(kind) : this.#failed(kind);
+  }
+
+  #reportOutput(output: string): void {
+    const nowMs = this.#options.world.clock.monotonicMs();
+    if (nowMs - this.#outputReportedMs < checkOutput.everyMs) return;
+    this.#outputReportedMs = nowMs;
+    const line = output.replaceAll(/[\s\p{Cc}]+/gu, ' ').trim();
+    const end = line.length > checkOutput.lengthMax ? `…${line.slice(-checkOutput.lengthMax).toWellFormed()}` : line;
+    this.#options.onReport({ checkOutput: end || 'no output' });
   }
 
   #succeeded(kind: ProbeKind): boolean {

@@ -1,4 +1,4 @@
-import type { Pod } from '@berth/api';
+import { behavesAsDocker, type Pod } from '@berth/api';
 import type { World } from '@berth/world';
 import type { EventSink } from '../pod-model/pod-ports.ts';
 import {
@@ -92,6 +92,7 @@ export class NodeProber implements Disposable {
       probes,
       startedAtMs,
       known: { startup: run?.startup, readiness: run?.readiness },
+      awaitsStartup: behavesAsDocker(pod.metadata),
       world,
       checker,
       onReport: (report) => onReport(uid, id, report),

@@ -11,6 +11,7 @@ import { recordLog } from '../engine/record-log.ts';
 import type { Log } from '../logging/log.ts';
 import type { DiskSpace } from '../node/host-facts.ts';
 import { isMember, type ObservedContainer, type ObservedMember } from '../pod-model/observed-container.ts';
+import { lastRunOf } from '../pod-model/restart-record.ts';
 import { lacksInodes, reserveBytes } from '../volume/space/space-limits.ts';
 import { type LogRetention, logsToRemove, retainedLogsMax } from './log-retention.ts';
 import { type NodeRun, type PodRecord, RetainedFiles, type RetainedLog } from './retained-files.ts';
@@ -165,13 +166,15 @@ export class RetainedLogs implements AsyncDisposable {
     if (this.#pods.delete(uid)) await this.#files.remove('pods', uid);
   }
 
-  #runOf({ id, identity: { attempt, container, pod, uid }, state }: ObservedMember): NodeRun | undefined {
+  #runOf(member: ObservedMember): NodeRun | undefined {
+    const { id, identity, state } = member;
+    const { container, pod, uid } = identity;
     const record = this.#pods.get(uid);
     if (record === undefined) return undefined;
     const { defaultContainer, ...shared } = record;
     const endedAtMs = (state.kind === 'exited' && state.finishedAtMs) || this.#options.world.clock.wallMs();
     const isDefault = container === defaultContainer;
-    return { ...shared, id, pod, podUid: uid, container, isDefault, restartCount: attempt, endedAtMs };
+    return { ...shared, id, pod, podUid: uid, container, isDefault, restartCount: lastRunOf(member).count, endedAtMs };
   }
 
   async #retain(member: ObservedMember, source: EngineLogFile, onHeld: () => void): Promise<void> {

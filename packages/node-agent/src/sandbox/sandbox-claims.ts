@@ -40,7 +40,7 @@ export class SandboxClaims {
     return [...this.#claims.keys()];
   }
 
-  /** The claim is visible at once. The file is not synced, because the sandbox does not survive a power loss either. */
+  /** The claim is visible at once. The file is not synced: if a power loss damages it, the pod gets a new sandbox. */
   async add(containerId: string, claim: SandboxClaim): Promise<void> {
     this.#claims.set(containerId, claim);
     await mkdir(this.#directory, { recursive: true, mode: 0o700 });

@@ -15,11 +15,14 @@ export interface EndpointDrainOptions {
 /** A removal that no pod has asked about is forgotten after this many timeouts. */
 const removalTimeouts = 2;
 
+/** The term for an endpoint whose pod is ready itself. Some Services also list pods that are not. */
+const servingTerm = (ip: string): string => `serving ${ip}`;
+
 const readyAddresses = ({ ports }: agentV1.ServiceEntry, nodeName: string): readonly string[] =>
   ports
     .flatMap(({ endpoints }) => endpoints)
     .filter(({ nodeName: node, ready, terminating }) => ready && !terminating && (node === nodeName || node === ''))
-    .map(({ ip }) => ip);
+    .flatMap(({ ip, serving }) => (serving ? [ip, servingTerm(ip)] : ip));
 
 /** Tracks which pods of this node may still get new connections from any node or proxy in the cluster. */
 export class EndpointDrain implements ServedAddresses {
@@ -39,6 +42,10 @@ export class EndpointDrain implements ServedAddresses {
     if (this.#ready.has(podIp)) return true;
     const removal = this.#removals.get(podIp);
     return removal !== undefined && !this.isConfirmed(removal.revision);
+  }
+
+  isServedAsReady(podIp: string): boolean {
+    return this.isServed(servingTerm(podIp));
   }
 
   /** Requests the confirmation if it is missing. A server of an earlier release gives none, so none is awaited. */

@@ -6,6 +6,7 @@ import {
   isFinalPhase,
   type Pod,
   type ResourceRequirements,
+  restartRequestedReason,
 } from '@berth/api';
 import { label } from '../pod-model/container-identity.ts';
 import { type ExitedMember, isExitedMember, type ObservedMember } from '../pod-model/observed-container.ts';
@@ -16,9 +17,10 @@ import {
   freshContainer,
   type RunState,
 } from '../pod-model/pod-worker-state-view.ts';
+import { lastRunOf } from '../pod-model/restart-record.ts';
 import { isReady } from '../pod-plan/container-progress.ts';
+import { hasSize } from '../pod-plan/container-size.ts';
 import type { PodOutcome, TrackedContainer } from '../pod-plan/pod-progress.ts';
-import { hasSize } from '../pod-plan/resize-plan.ts';
 import { freshFailureMs } from '../pod-plan/run-plan.ts';
 
 /**
@@ -43,7 +45,9 @@ export function containerStatus(
     progress.kind === 'waiting' && outcome.kind !== 'open'
       ? { terminated: terminatedState(progress.member, situation.workerState.runs) }
       : currentState(situation, pod, container, known);
-  const ended = lastEnded(situation, newest, state, previous);
+  // A container that was created but has not started yet does not count.
+  const restartCount = Math.max(0, previous?.restartCount ?? 0, newest?.state.kind === 'created' ? 0 : known.attempt);
+  const ended = lastEnded(situation, newest, { state, restartCount }, previous);
   return {
     ...resourceStatus(situation, pod, container, previous),
     ...(newest && securityStatus(pod, container, newest)),
@@ -52,8 +56,7 @@ export function containerStatus(
     lastState: ended === undefined ? {} : { terminated: ended },
     ready:
       container.role === 'init' && !container.sidecar ? hasSucceeded(container) : isReady(pod, container, progress),
-    // A container that was created but has not started yet does not count.
-    restartCount: Math.max(0, previous?.restartCount ?? 0, newest?.state.kind === 'created' ? 0 : known.attempt),
+    restartCount,
     image: spec.image ?? '',
     imageID: newest?.imageDigest ?? newest?.imageId ?? previous?.imageID ?? '',
     ...(newest === undefined || newest.state.kind === 'created'
@@ -170,8 +173,11 @@ function currentState(
   if (progress.kind === 'waiting') {
     if (progress.isPodRestart && situation.nowMs >= progress.dueMs && !isEnding(pod))
       return { waiting: { reason: 'RestartingAllContainers' } };
-    if (situation.nowMs >= progress.dueMs || progress.delaySeconds === 0)
-      return { terminated: terminatedState(progress.member, situation.workerState.runs) };
+    const terminated = terminatedState(progress.member, situation.workerState.runs);
+    // A container that had exited before the request keeps its own reason.
+    if (progress.isRequested && situation.workerState.stops.has(progress.member.id))
+      return { terminated: { ...terminated, reason: restartRequestedReason } };
+    if (situation.nowMs >= progress.dueMs || progress.delaySeconds === 0) return { terminated };
     const where = `${spec.name} pod=${pod.metadata.name}_${pod.metadata.namespace}(${situation.uid})`;
     const message = `back-off ${delayText(progress.delaySeconds)} restarting failed container=${where}`;
     return { waiting: { reason: 'CrashLoopBackOff', message } };
@@ -190,8 +196,9 @@ function imageWaitingReason(
   return { reason: 'ImagePullBackOff', message: `Back-off pulling image "${image}": ErrImagePull: ${failure.message}` };
 }
 
-/** As Go prints durations: `10s`, `1m20s`, `5m0s`. */
+/** As Go prints durations: `200ms`, `10s`, `1m20s`, `5m0s`. */
 function delayText(seconds: number): string {
+  if (seconds < 1) return `${Math.round(seconds * 1000)}ms`;
   return seconds < 60 ? `${seconds}s` : `${Math.floor(seconds / 60)}m${seconds % 60}s`;
 }
 
@@ -220,11 +227,17 @@ function terminationReason(state: ExitedMember['state']): string {
 function lastEnded(
   situation: PodSituation,
   newest: ObservedMember | undefined,
-  state: ContainerState,
+  { restartCount, state }: { readonly restartCount: number; readonly state: ContainerState },
   previous: ContainerStatus | undefined,
 ): ContainerStateTerminated | undefined {
   const { runs } = situation.workerState;
   if (isExitedMember(newest) && state.terminated === undefined) return terminatedState(newest, runs);
+  // Only the last status has the earlier runs of a container that was restarted in place.
+  if (newest !== undefined && lastRunOf(newest).sinceMs > 0)
+    return (
+      (previous?.restartCount === restartCount ? undefined : previous?.state?.terminated) ??
+      previous?.lastState?.terminated
+    );
   const older = situation.members
     .get(newest?.identity.container ?? '')
     ?.slice(1)

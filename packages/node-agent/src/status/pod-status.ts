@@ -3,6 +3,7 @@ import { isBeingDeleted, liveSandbox, type PodSituation, type SpecifiedContainer
 import { type PodProgress, podProgress } from '../pod-plan/pod-progress.ts';
 import { isSized } from '../pod-plan/resize-plan.ts';
 import { containerStatus, enforcedResources } from './container-status.ts';
+import { dockerConditions } from './docker-conditions.ts';
 import { podConditions } from './pod-conditions.ts';
 import { podPhase } from './pod-phase.ts';
 
@@ -42,18 +43,21 @@ export function podStatus(situation: PodSituation, pod: Pod, previous: PodStatus
     ...(generation === undefined ? {} : { observedGeneration: generation }),
     phase,
     ...podResourceStatus(situation, pod, isInForce, previous),
-    conditions: podConditions({
-      isSized: isInForce,
-      workerState: situation.workerState,
-      pod,
-      progress,
-      phase,
-      sandboxReady,
-      initStatuses,
-      mainStatuses,
-      previous: previous.conditions ?? [],
-      wallMs: situation.wallMs,
-    }),
+    conditions: [
+      ...podConditions({
+        isSized: isInForce,
+        workerState: situation.workerState,
+        pod,
+        progress,
+        phase,
+        sandboxReady,
+        initStatuses,
+        mainStatuses,
+        previous: previous.conditions ?? [],
+        wallMs: situation.wallMs,
+      }),
+      ...dockerConditions(situation, pod, progress, previous).conditions,
+    ],
     ...(outcome.kind === 'failed' && outcome.message !== undefined ? { message: outcome.message } : {}),
     ...(outcome.kind === 'failed' && outcome.reason !== undefined ? { reason: outcome.reason } : {}),
     ...addresses(situation, pod, previous, hostIps),

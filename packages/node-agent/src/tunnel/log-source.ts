@@ -1,12 +1,17 @@
 import { ApiError, badRequest, type Pod, type PodStatus } from '@berth/api';
 import { messageOf } from '@berth/world';
+import type { LogRequest } from '../engine/engine.ts';
 import type { ObservedMember } from '../pod-model/observed-container.ts';
 import { specifiedContainers } from '../pod-model/pod-situation.ts';
+import { lastRunOf, restartRecordOf } from '../pod-model/restart-record.ts';
 
 export interface LogSelector {
   readonly container: string;
   readonly previous: boolean;
 }
+
+/** A container, and the part of its log that belongs to the selected run. */
+export type LogSource = ObservedMember & { readonly range?: Pick<LogRequest, 'sinceMs' | 'untilMs'> };
 
 /**
  * Selects the container run for a log request. Throws an `ApiError` with the kubelet's message if there is none.
@@ -17,7 +22,7 @@ export function logSource(
   status: PodStatus,
   members: readonly ObservedMember[],
   request: LogSelector,
-): ObservedMember {
+): LogSource {
   const { container, previous } = request;
   const { name } = pod.metadata;
   if (!specifiedContainers(pod).some(({ spec }) => spec.name === container)) {
@@ -37,14 +42,19 @@ export function logSource(
     throw badRequest(`container "${container}" in pod "${name}" is waiting to start: ${waiting?.message ?? reason}`);
   }
   // While the container waits for a restart, `previous` means its last run.
-  const before =
-    newest?.state.kind === 'exited' && waiting !== undefined
-      ? newest
-      : ran.slice(1).find(({ state }) => state.kind === 'exited');
+  if (newest?.state.kind === 'exited' && waiting !== undefined) return lastRun(newest);
+  const { atMs, previousAtMs } = newest === undefined ? { atMs: 0, previousAtMs: 0 } : restartRecordOf(newest);
+  if (newest !== undefined && atMs > 0) return { ...newest, range: { sinceMs: previousAtMs, untilMs: atMs } };
+  const before = ran.slice(1).find(({ state }) => state.kind === 'exited');
   if (before === undefined) {
     throw badRequest(`previous terminated container "${container}" in pod "${name}" not found`);
   }
-  return before;
+  return lastRun(before);
+}
+
+function lastRun(member: ObservedMember): LogSource {
+  const { sinceMs } = lastRunOf(member);
+  return sinceMs === 0 ? member : { ...member, range: { sinceMs } };
 }
 
 /** Encodes an error as a Status. */

@@ -7,7 +7,7 @@ import { messageOf } from '../engine/engine-error.ts';
 import { firstBytes } from '../engine/log-lines.ts';
 import type { Log } from '../logging/log.ts';
 import type { ObservedMember } from '../pod-model/observed-container.ts';
-import { logSource, statusBytes } from './log-source.ts';
+import { type LogSource, logSource, statusBytes } from './log-source.ts';
 
 /** Well below gRPC's message size limit. */
 const frameBytesMax = 64 * 1024;
@@ -66,7 +66,7 @@ export async function rejectTunnel(
 function sourceOf(
   { find, members }: LogTunnelOptions,
   { podUid, container, previous }: agentV1.LogsRequest,
-): ObservedMember {
+): LogSource {
   const found = find(podUid);
   if (found?.pod === undefined) throw new ApiError('NotFound', `the pod with uid ${podUid} is not on this node`);
   return logSource(found.pod, found.status, members(podUid, container), { container, previous });
@@ -89,17 +89,22 @@ export function openLog(
   request: agentV1.LogsRequest,
   signal: AbortSignal,
 ): AsyncIterable<LogChunk> {
-  const output = options.engine.logs(sourceOf(options, request).id, engineRequest(request), signal);
+  const source = sourceOf(options, request);
+  const output = options.engine.logs(source.id, engineRequest(request, source), signal);
   return request.limitBytes === undefined ? output : firstBytes(output, request.limitBytes);
 }
 
-function engineRequest({ follow, timestamps, tailLines, sinceTime }: agentV1.LogsRequest): LogRequest {
+function engineRequest(
+  { follow, timestamps, tailLines, sinceTime }: agentV1.LogsRequest,
+  { range }: LogSource,
+): LogRequest {
   const sinceMs = sinceTime === undefined ? undefined : parseTime(sinceTime);
   return {
-    follow,
+    ...range,
+    follow: follow && range?.untilMs === undefined,
     timestamps,
     ...(tailLines === undefined ? {} : { tailLines }),
-    ...(sinceMs === undefined ? {} : { sinceMs }),
+    ...(sinceMs === undefined ? {} : { sinceMs: Math.max(sinceMs, range?.sinceMs ?? sinceMs) }),
   };
 }
 

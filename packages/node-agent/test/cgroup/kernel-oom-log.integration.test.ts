@@ -24,13 +24,15 @@ test.each([
   writeFileSync(path, '');
   using log = new KernelOomLog(path);
   await using node = new FakeNode();
-  node.oomKills = { has: () => log.has(id) };
+  node.oomKills = { has: () => log.has(id), delete: () => log.delete(id) };
   const pod = await node.run(aPod());
   expect(log.has(id)).toBe(false);
   appendFileSync(path, `${record}\n`);
   node.engine.end(node.idOf(pod, 'web'), 137);
   await node.world.advance(10);
   expect(container(node).lastState?.terminated?.reason).toBe(reason);
+  log.delete(id);
+  expect(log.has(id)).toBe(false);
 });
 
 test('a log that cannot be opened names no container', () => {

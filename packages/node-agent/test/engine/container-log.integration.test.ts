@@ -105,6 +105,13 @@ describe.each([
     expect(await read({ tailLines: tail })).toBe(wanted);
   });
 
+  test('a range selects one run, and the tail is that of the range', async () => {
+    for (const line of ['first', 'second', 'second again', 'third']) write(`${line}\n`);
+    const range = { sinceMs: Date.UTC(2026, 0, 1, 0, 0, 1), untilMs: Date.UTC(2026, 0, 1, 0, 0, 3) };
+    expect(await read(range)).toBe('second\nsecond again\n');
+    expect(await read({ ...range, tailLines: 1 })).toBe('second again\n');
+  });
+
   test('tails a log that is longer than one read', async () => {
     for (let line = 0; line < 30; line += 1) write(`${line} ${'x'.repeat(16_000)}\n`);
     expect((await read({ tailLines: 20 })).split('\n').map((line) => line.split(' ')[0])).toEqual([

@@ -1,8 +1,8 @@
 // Requires: root, docker, busybox, ip, nft, iptables, conntrack
 
-import { mkdirSync, readdirSync, writeFileSync } from 'node:fs';
+import { mkdirSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
-import type { Container, Pod, PodSpec } from '@berth/api';
+import { type Container, dockerBehaviorAnnotation, type Pod, type PodSpec } from '@berth/api';
 import { afterAll, beforeAll, expect, test } from 'vitest';
 import type { AgentOptions } from '../../src/agent-options.ts';
 import { parentCgroupName } from '../../src/cgroup/pod-cgroups.ts';
@@ -195,6 +195,57 @@ test('a restarted agent keeps a spare sandbox, unless its predecessor had begun 
   await expect.poll(spares, patience).not.toContain(claimed);
   await awaitSpares(1);
   expect(await spares()).toContain(kept);
+});
+
+test.each([
+  { kind: 'spare', spec: {} },
+  { kind: 'own', spec: ownSandbox },
+])('a pod of a stack in its $kind sandbox keeps its containers through a crash and a boot', async ({ kind, spec }) => {
+  const name = `in-place-${kind}`;
+  await awaitSpares(1);
+  const command = untilTerminated('echo run >>/runs; echo "run $(wc -l </runs) $(hostname) $(cat /mounted/file)";');
+  const volumeMounts = [{ name: 'data', mountPath: '/mounted/file', subPath: 'file' }];
+  const file = { path: 'file', fieldRef: { fieldPath: 'metadata.namespace' } };
+  const volumes = [{ name: 'data', projected: { sources: [{ downwardAPI: { items: [file] } }] } }];
+  const plain = node.pod(name, { command, volumeMounts }, { ...spec, volumes });
+  const pod = { ...plain, metadata: { ...plain.metadata, annotations: { [dockerBehaviorAnnotation]: 'true' } } };
+  await node.run(pod);
+  const [id, podIp] = [node.containerId(name), node.server.statusOf(name)?.podIP ?? ''];
+  const lines = (count: number) => Array.from({ length: count }, (_, run) => `run ${run + 1} ${name} default\n`);
+  const hasRun = async (count: number): Promise<void> => {
+    await node.server.until(`run ${count} is ready`, () => {
+      const [status] = node.server.statusOf(name)?.containerStatuses ?? [];
+      return status?.ready && status.restartCount === count - 1;
+    });
+    await expect.poll(() => logOf(pod), patience).toBe(lines(count).join(''));
+    expect([node.containerId(name), await usesSpare(pod)]).toEqual([id, kind === 'spare']);
+    expect(await node.exec(name, ['ip', 'address', 'show', 'dev', 'eth0'])).toContain(`${podIp}/`);
+  };
+  const killAll = async (): Promise<void> => {
+    for (const each of await engine.list({ 'berth.dev/node': node.name }))
+      if (each.name.includes(`_${name}_`)) await engine.signal(each.id, 'SIGKILL');
+  };
+  await hasRun(1);
+  await node.exec(name, ['sh', '-c', 'printf first >/dev/termination-log']);
+  await engine.signal(id, 'SIGKILL');
+  await hasRun(2);
+  const lastState = () => node.server.statusOf(name)?.containerStatuses?.[0]?.lastState?.terminated;
+  expect([lastState()?.message, await node.exec(name, ['cat', '/dev/termination-log'])]).toEqual(['first', '']);
+  // The engine restarts.
+  await killAll();
+  await hasRun(3);
+  expect(await node.server.logs({ podUid: pod.metadata.uid ?? '', container: 'web', previous: true })).toBe(
+    lines(2)[1],
+  );
+  // The machine boots.
+  await stop();
+  await killAll();
+  const inMemory = join(node.runtimeDir, 'pods', pod.metadata.uid ?? '');
+  machine('umount', join(inMemory, 'sub-paths/web/0/0'));
+  rmSync(inMemory, { recursive: true });
+  await boot([pod]);
+  await hasRun(4);
+  await node.delete(pod);
 });
 
 test('a build that can still be rolled back automatically keeps no spare sandboxes', async () => {

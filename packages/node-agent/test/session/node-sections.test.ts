@@ -122,3 +122,17 @@ test.each([
   drain.confirmed({ revision: 9 });
   expect(drain.isServed(ip)).toBe(false);
 });
+
+test('a pod no longer counts as ready once all nodes know that, even if its Service lists unready pods', () => {
+  const { reports, world } = open();
+  const drain = new EndpointDrain({ nodeName: 'n1', reports, world });
+  drain.welcomed({ ...agentV1.Welcome.decode(new Uint8Array()), confirmsBarriers: true });
+  const ip = '10.244.0.2';
+  for (const [version, serving] of [true, false].entries()) {
+    const services = [service([port([{ ...endpoint(ip), nodeName: 'n1', ready: true, serving }])])];
+    drain.applied(wholeUpdate({ version: version + 1, routes: [], services }));
+    expect(drain.isServedAsReady(ip)).toBe(true);
+  }
+  drain.confirmed({ revision: 2 });
+  expect([drain.isServedAsReady(ip), drain.isServed(ip)]).toEqual([false, true]);
+});

@@ -7,7 +7,7 @@ import { silentLog } from '../../src/logging/log.ts';
 import { PodManager } from '../../src/pod/pod-manager.ts';
 import { configHash } from '../../src/pod-model/config-hash.ts';
 import { containerName, identityLabels, type NodeScope } from '../../src/pod-model/container-identity.ts';
-import { ContainerTable } from '../../src/pod-model/container-table.ts';
+import { ContainerTable, type ContainerTableOptions } from '../../src/pod-model/container-table.ts';
 import type { PodEvent, PodPorts } from '../../src/pod-model/pod-ports.ts';
 import type { PodSituation } from '../../src/pod-model/pod-situation.ts';
 import { resourceSettings } from '../../src/pod-spec/resource-settings.ts';
@@ -30,13 +30,14 @@ export class FakeNode implements AsyncDisposable {
   readonly served: Set<string> = new Set();
   barrierTimeoutMs = 5_000;
   confirmedRevision: number = Number.POSITIVE_INFINITY;
-  oomKills: { has(containerId: string): boolean } = new Set();
+  oomKills: NonNullable<ContainerTableOptions['oomKills']> = new Set();
   restarts = 0;
   /** The memory usage of every container. */
   memoryBytes = 0;
   /** While set, unmounting fails with this error. */
   unmountFailure: Error | undefined;
   lastPass: PodSituation | undefined;
+  onPass: (situation: PodSituation) => void = () => undefined;
   #podManager: PodManager | undefined;
   #table: ContainerTable | undefined;
 
@@ -74,6 +75,7 @@ export class FakeNode implements AsyncDisposable {
       onGone: (uid) => this.gone.push(uid),
       onPass: (situation) => {
         this.lastPass = situation;
+        this.onPass(situation);
       },
     });
     this.#podManager = podManager;
@@ -150,6 +152,7 @@ export class FakeNode implements AsyncDisposable {
       served: {
         timeoutMs: this.barrierTimeoutMs,
         isServed: (address) => this.served.has(address),
+        isServedAsReady: (address) => this.served.has(address),
         isConfirmed: (revision) => revision <= this.confirmedRevision,
       },
       images: {

@@ -14,7 +14,8 @@ const states: Record<string, ContainerRunState> = {
 /** Runs of the container, newest first, by the names of their states. */
 function runs(...names: readonly string[]): readonly ObservedMember[] {
   return names.map(
-    (name, index) => ({ id: `${name}${index}`, state: states[name], removed: false }) as unknown as ObservedMember,
+    (name, index) =>
+      ({ id: `${name}${index}`, state: states[name], removed: false, name, identity: {} }) as unknown as ObservedMember,
   );
 }
 

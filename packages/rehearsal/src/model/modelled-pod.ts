@@ -1,4 +1,12 @@
-import { formatTime, isFinalPhase, type Pod, type PodStatus, parseTime, type Stored } from '@berth/api';
+import {
+  formatTime,
+  isFinalPhase,
+  type Pod,
+  type PodStatus,
+  parseTime,
+  requestedRestartCount,
+  type Stored,
+} from '@berth/api';
 import { controllerOf } from '@berth/scenario';
 import type { World } from '@berth/world';
 import { type PodStage, podStatusOf } from './pod-status.ts';
@@ -74,6 +82,11 @@ export class ModelledPod implements Disposable {
     this.pod = pod;
     if (pod.metadata.deletionTimestamp !== undefined && this.#termination === 'none') this.#stop();
     else if (pod.status?.reason === 'NodeLost') this.resend();
+    else if (
+      this.isRunning &&
+      pod.spec.containers.some(({ name }) => requestedRestartCount(pod, name) === this.#restarts + 1)
+    )
+      this.restart();
     else if (pod.spec.readinessGates !== undefined && this.#stage !== undefined) this.#enter(this.#stage);
   }
 

@@ -1,7 +1,10 @@
+import type { ContainerSpec } from '../../engine/container-spec.ts';
 import { EngineError, isNotFound, isUnreachable } from '../../engine/engine-error.ts';
-import { label } from '../../pod-model/container-identity.ts';
+import { label, type MemberIdentity } from '../../pod-model/container-identity.ts';
 import { isMember } from '../../pod-model/observed-container.ts';
 import { PodStepError } from '../../pod-model/pod-ports.ts';
+import type { SpecifiedContainer } from '../../pod-model/pod-situation.ts';
+import { lastRunOf, restartedName } from '../../pod-model/restart-record.ts';
 import type { PodAction } from '../../pod-plan/pod-action.ts';
 import { emitContainerEvent, failureOf, knownPod, type StepContext } from './step-context.ts';
 
@@ -24,28 +27,38 @@ export async function ensureImage(context: StepContext, step: Step<'ensure-image
   }
 }
 
-export async function createContainer(context: StepContext, step: Step<'create-container'>): Promise<void> {
-  const { ports, workerState } = context;
-  const { container, attempt, sandboxId, backoffSeconds, podRestarts } = step;
-  const { name } = container.spec;
+/** Also prepares the container's files and mounts on the host. */
+async function compose(
+  context: StepContext,
+  container: SpecifiedContainer,
+  { attempt, backoffSeconds, sandboxId }: Pick<MemberIdentity, 'attempt' | 'backoffSeconds' | 'sandboxId'>,
+): Promise<ContainerSpec> {
+  const { ports } = context;
   const pod = knownPod(context);
   const sandbox = ports.containers.get(sandboxId);
   const carried = sandbox?.identity.role === 'sandbox' ? sandbox.identity : { podIp: '', runtime: '', devices: '' };
   const { devices, podIp, runtime } = carried;
+  await ports.files.writeIdentity(pod, podIp);
+  const target = targetOf(context, container);
+  const placement = {
+    attempt,
+    sandboxId,
+    podIp,
+    runtime,
+    devices,
+    backoffSeconds,
+    openFilesMax: await ports.openFilesMax?.(sandboxId, context.ending),
+    ...(target === undefined ? {} : { targetId: target.id }),
+  };
+  return await ports.composer.container(pod, container, placement);
+}
+
+export async function createContainer(context: StepContext, step: Step<'create-container'>): Promise<void> {
+  const { ports, workerState } = context;
+  const { container, attempt, podRestarts } = step;
+  const { name } = container.spec;
   try {
-    await ports.files.writeIdentity(pod, podIp);
-    const target = targetOf(context, container);
-    const placement = {
-      attempt,
-      sandboxId,
-      podIp,
-      runtime,
-      devices,
-      backoffSeconds,
-      openFilesMax: await ports.openFilesMax?.(sandboxId, context.ending),
-      ...(target === undefined ? {} : { targetId: target.id }),
-    };
-    const spec = await ports.composer.container(pod, container, placement);
+    const spec = await compose(context, container, step);
     const labels = { ...spec.labels, [label.podRestarts]: String(podRestarts) };
     const id = await ports.engine.create({ ...spec, labels });
     workerState.changeContainer(name, { failure: undefined });
@@ -93,20 +106,28 @@ async function handleCreateError(context: StepContext, step: Step<'create-contai
     }
     if (isNotFound(error) || error.code === 'conflict') return;
   }
+  recordCreateFailure(context, container, error);
+}
+
+function recordCreateFailure(context: StepContext, container: SpecifiedContainer, error: unknown): void {
   const failure = failureOf(context, error, 'CreateContainerError');
-  workerState.createFailed(name, failure);
+  context.workerState.createFailed(container.spec.name, failure);
   emitContainerEvent(context, container, { type: 'Warning', reason: 'Failed', message: `Error: ${failure.message}` });
 }
 
-export async function startContainer(context: StepContext, step: Step<'start-container'>): Promise<void> {
-  const { ports, workerState } = context;
-  const { container, containerId } = step;
+/** Resolves with the engine's error if it has refused the start. */
+async function start(
+  context: StepContext,
+  { container, containerId }: Step<'start-container' | 'restart-container'>,
+  { isRestart }: { readonly isRestart: boolean },
+): Promise<EngineError | undefined> {
+  const { ports } = context;
   const { name } = container.spec;
   let rejection: EngineError | undefined;
   try {
     await ports.starts.run(() => ports.engine.start(containerId));
     emitContainerEvent(context, container, { type: 'Normal', reason: 'Started', message: `Started container ${name}` });
-    if ((ports.containers.get(containerId)?.identity.attempt ?? 0) > 0) ports.countRestart();
+    if (isRestart) ports.countRestart();
   } catch (error) {
     if (!(error instanceof EngineError) || isUnreachable(error)) throw error;
     rejection = error;
@@ -116,12 +137,52 @@ export async function startContainer(context: StepContext, step: Step<'start-con
   await ports.containers.refresh(containerId);
   const started = ports.containers.get(containerId);
   if (started?.state.kind === 'running') await ports.processes.enableOomGroupKill(started.state.pid);
+  return rejection;
+}
+
+export async function startContainer(context: StepContext, step: Step<'start-container'>): Promise<void> {
+  const { ports, workerState } = context;
+  const { container, containerId } = step;
+  const { name } = container.spec;
+  const isRestart = (ports.containers.get(containerId)?.identity.attempt ?? 0) > 0;
+  const rejection = await start(context, step, { isRestart });
+  const started = ports.containers.get(containerId);
   // The start failed because of the container's configuration, such as a missing file. Remove it so that it is
   // recreated.
   if (rejection === undefined || started?.state.kind !== 'created' || started.removed) return;
   workerState.createFailed(name, failureOf(context, rejection, 'RunContainerError'));
   await ports.engine.remove(containerId);
   ports.containers.forget(containerId);
+}
+
+export async function restartContainer(context: StepContext, step: Step<'restart-container'>): Promise<void> {
+  const { ports, workerState } = context;
+  const { container, containerId, count, delayMs } = step;
+  const member = ports.containers.get(containerId);
+  if (member === undefined || !isMember(member)) return;
+  try {
+    // The container has its configuration, but a boot has removed the mounts that this names.
+    await compose(context, container, member.identity);
+  } catch (error) {
+    if (isUnreachable(error)) throw error;
+    return recordCreateFailure(context, container, error);
+  }
+  workerState.changeContainer(container.spec.name, { failure: undefined });
+  const record = {
+    count,
+    delayMs,
+    atMs: Math.ceil(ports.world.clock.wallMs()),
+    previousAtMs: lastRunOf(member).sinceMs,
+  };
+  await ports.engine.rename(containerId, restartedName(member, record));
+  if (context.ending.aborted) return;
+  ports.containers.forgetOomKill(containerId);
+  if ((await start(context, step, { isRestart: true })) === undefined) return;
+  // A sandbox that has just exited is no reason to give up the container's files.
+  const { sandboxId } = member.identity;
+  await ports.containers.refresh(sandboxId);
+  if (ports.containers.get(sandboxId)?.state.kind === 'running')
+    workerState.changeRun(containerId, { restart: 'failed' });
 }
 
 export async function runPostStart(context: StepContext, step: Step<'run-post-start'>): Promise<void> {

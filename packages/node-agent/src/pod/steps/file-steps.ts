@@ -1,5 +1,7 @@
 import { messageOf } from '../../engine/engine-error.ts';
+import { isMember, type ObservedMember } from '../../pod-model/observed-container.ts';
 import { PodStepError } from '../../pod-model/pod-ports.ts';
+import { lastRunOf } from '../../pod-model/restart-record.ts';
 import type { PodAction } from '../../pod-plan/pod-action.ts';
 import { podCgroupLimits } from '../../pod-spec/resource-settings.ts';
 import { emitPodEvent, failureOf, knownPod, type StepContext } from './step-context.ts';
@@ -38,23 +40,28 @@ export async function collectTermination(context: StepContext, step: Step<'colle
   const { container, attempt, containerId } = step;
   let message = await ports.files.readTermination(uid, container.spec.name, attempt).catch(() => '');
   const ended = ports.containers.get(containerId);
-  const failed = ended?.state.kind === 'exited' && ended.state.exitCode !== 0;
+  const failed = ended?.state.kind === 'exited' && isMember(ended) && ended.state.exitCode !== 0;
   if (
     message === '' &&
     failed &&
     !ended.removed &&
     container.spec.terminationMessagePolicy === 'FallbackToLogsOnError'
   ) {
-    message = await lastLogLines(context, containerId);
+    message = await lastLogLines(context, ended);
   }
   workerState.changeRun(containerId, { terminationMessage: message });
 }
 
-async function lastLogLines({ ports }: StepContext, containerId: string): Promise<string> {
+async function lastLogLines({ ports }: StepContext, member: ObservedMember): Promise<string> {
   const chunks: Uint8Array[] = [];
-  const request = { follow: false, timestamps: false, tailLines: terminationLogLines };
+  const request = {
+    follow: false,
+    timestamps: false,
+    tailLines: terminationLogLines,
+    sinceMs: lastRunOf(member).sinceMs,
+  };
   try {
-    for await (const { bytes } of ports.engine.logs(containerId, request, new AbortController().signal))
+    for await (const { bytes } of ports.engine.logs(member.id, request, new AbortController().signal))
       chunks.push(bytes);
   } catch {
     return '';

@@ -1,7 +1,8 @@
 import { isUnreachable } from '../../engine/engine-error.ts';
 import { PodStepError } from '../../pod-model/pod-ports.ts';
+import { sameLimits } from '../../pod-plan/container-size.ts';
 import type { PodAction } from '../../pod-plan/pod-action.ts';
-import { resizeIgnored, sameLimits } from '../../pod-plan/resize-plan.ts';
+import { resizeIgnored } from '../../pod-plan/resize-plan.ts';
 import { enforceable } from '../../pod-spec/resource-settings.ts';
 import { emitContainerEvent, emitPodEvent, failureOf, type StepContext } from './step-context.ts';
 

@@ -1,5 +1,5 @@
 import type { PodAction } from '../../pod-plan/pod-action.ts';
-import { createContainer, ensureImage, runPostStart, startContainer } from './container-steps.ts';
+import { createContainer, ensureImage, restartContainer, runPostStart, startContainer } from './container-steps.ts';
 import { collectTermination, prepareFiles, releasePod, unmountVolumes } from './file-steps.ts';
 import { limitPod, resizeContainer } from './resize-steps.ts';
 import { attachNetwork, createSandbox, startSandbox } from './sandbox-steps.ts';
@@ -23,6 +23,8 @@ export function runStep(context: StepContext, action: PodAction): Promise<void> 
       return createContainer(context, action);
     case 'start-container':
       return startContainer(context, action);
+    case 'restart-container':
+      return restartContainer(context, action);
     case 'limit-pod':
       return limitPod(context, action);
     case 'resize-container':

@@ -42,7 +42,13 @@ export async function createSandbox(context: StepContext, { attempt }: Step<'cre
 }
 
 export async function startSandbox(context: StepContext, { containerId }: Step<'start-sandbox'>): Promise<void> {
-  const { ports } = context;
+  const { ports, workerState } = context;
+  if (ports.containers.get(containerId)?.state.kind === 'exited') {
+    // It gets new namespaces and, after a boot, a new cgroup.
+    workerState.changeRun(containerId, { restart: 'begun', isRepeated: false });
+    workerState.attachedSandboxes.delete(containerId);
+    workerState.podCgroupLimits = undefined;
+  }
   try {
     await ports.starts.run(() => ports.engine.start(containerId));
     await ports.containers.refresh(containerId);

@@ -65,7 +65,9 @@ function* podStatuses({ cluster, lostNodes, state }: Expectation): Messages {
         continue;
       }
       const reported = status?.containerStatuses?.find(({ name }) => name === identity.container);
-      if (reported?.restartCount !== identity.attempt || !reported.containerID?.endsWith(container.id))
+      const member = agentParts.observe(container);
+      const count = member && agentParts.isMember(member) ? agentParts.lastRunOf(member).count : undefined;
+      if (reported?.restartCount !== count || !reported?.containerID?.endsWith(container.id))
         yield `pod ${identity.pod} does not report its running container ${container.name}`;
     }
   }

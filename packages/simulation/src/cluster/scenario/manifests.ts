@@ -1,4 +1,4 @@
-import { hostnameLabel, ingressMetrics, type Kind, resources, zoneLabel } from '@berth/api';
+import { dockerBehaviorAnnotation, hostnameLabel, ingressMetrics, type Kind, resources, zoneLabel } from '@berth/api';
 import type { Database, Workload } from './scenario.ts';
 
 export interface Manifest {
@@ -125,7 +125,12 @@ function hooksOf({ database }: Workload): object | undefined {
 function specOf(workload: Workload): object {
   const { bounds, claim, deletesClaims, deletesScaledClaims, name, parallel, recreate, replicas } = workload;
   const template = {
-    metadata: { labels: { app: name, [trafficLabel]: 'on' }, annotations: hooksOf(workload) },
+    metadata: {
+      labels: { app: name, [trafficLabel]: 'on' },
+      annotations: workload.behavesAsDocker
+        ? { ...hooksOf(workload), [dockerBehaviorAnnotation]: 'true' }
+        : hooksOf(workload),
+    },
     spec: podSpec(workload),
   };
   const selected = { selector: { matchLabels: { app: name } }, template, minReadySeconds: workload.minReadySeconds };

@@ -2,6 +2,7 @@ import { plainSettings, type Scenario, type Settings, type Step, type Workload }
 
 const optionalFields = [
   ...['service', 'minAvailable', 'finalizer', 'secret', 'probe', 'initContainer', 'secondContainer', 'ignoresSigterm'],
+  'behavesAsDocker',
   ...['tolerationSeconds', 'onePerNode', 'hostPort', 'zone', 'parallel', 'deletesScaledClaims', 'claim'],
   ...['secretVersion', 'minReadySeconds', 'indexed', 'hasFlakyProbes'],
 ] as const satisfies readonly (keyof Workload)[];

@@ -87,6 +87,8 @@ export interface Workload {
   readonly initContainer?: true;
   readonly secondContainer?: true;
   readonly ignoresSigterm?: true;
+  /** Its containers restart in place, like those of a stack. */
+  readonly behavesAsDocker?: true;
   readonly tolerationSeconds?: number;
   /** Its pods tolerate an unreachable node without a limit. */
   readonly staysOnLostNode?: true;

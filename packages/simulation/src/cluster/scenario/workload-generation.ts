@@ -138,6 +138,7 @@ function drawWorkload(random: SeededRandom, settings: Settings, kind: Workload['
     ...maybe(0.2, isService ? { minReadySeconds: 2 } : { indexed: true }),
     ...maybe(0.2, { initContainer: true }),
     ...maybe(0.3, { ignoresSigterm: true }),
+    ...(kind !== 'StatefulSet' && index % 2 === 1 && { behavesAsDocker: true }),
     ...maybe(0.1, { hostPort: random.between(8080, 8081) }),
     ...maybe(0.1, { zone: zoneOf(random.between(0, settings.nodes - 1), settings) }),
   };
