@@ -1,5 +1,15 @@
 import type { ContainerStatus, ObjectMeta, Pod, Stored } from '@berth/api';
-import { monitorSeconds, parseTime } from '@berth/api';
+import {
+  hasPendingRestart,
+  healthCheckCondition,
+  kubernetesBackoffMs,
+  monitorSeconds,
+  pacedRestartCount,
+  parseTime,
+  podCondition,
+  startLimitReason,
+  startupWindowMs,
+} from '@berth/api';
 import { findCondition } from './conditions.ts';
 import type { Now, View } from './controller.ts';
 import { disconnection } from './pod-disconnection.ts';
@@ -74,10 +84,11 @@ const signalByReason: Readonly<Record<string, Signal>> = {
 const restartsMax = 1;
 
 /** Whether this pod shows a problem that can affect its rollout. */
-export function looksUnhealthy({ status }: Stored<Pod>): boolean {
-  return statusesOf(status).some(
-    ({ restartCount, state }) =>
-      restartCount > restartsMax || signalByReason[state?.waiting?.reason ?? ''] !== undefined,
+export function looksUnhealthy(pod: Stored<Pod>): boolean {
+  if (podCondition(pod, healthCheckCondition)?.reason === startLimitReason) return true;
+  return statusesOf(pod.status).some(
+    (each) =>
+      pacedRestartCount(pod, each) > restartsMax || signalByReason[each.state?.waiting?.reason ?? ''] !== undefined,
   );
 }
 
@@ -101,12 +112,14 @@ export function replicaHealth(pod: Stored<Pod>, limits: ReplicaLimits, view: Vie
   }
   const crashed = statuses.find(
     (each) =>
-      each.restartCount > restartsMax &&
+      pacedRestartCount(pod, each) > restartsMax &&
       !isSettledBefore(each, limits.restartsSinceMs ?? 0) &&
       !wasKilledBefore(each, now.wallMs - seenMs),
   );
   if (crashed !== undefined) return failing('Crash', `${name}: ${restartSummary(crashed)}`);
   if (availableInMs(pod, limits.minReadySeconds, now) === 0) return { kind: 'healthy' };
+  const unchecked = failedCheck(pod, seenMs, now);
+  if (unchecked !== undefined) return unchecked;
   const ready = readyCondition(pod);
   const changedMs = parseTime(ready?.lastTransitionTime ?? '') ?? startedMs;
   // The pod became ready in time and only has to stay ready.
@@ -114,7 +127,7 @@ export function replicaHealth(pod: Stored<Pod>, limits: ReplicaLimits, view: Vie
   // The condition is as old as the pod until the pod is first ready. Timestamps have a resolution of one second.
   if (ready?.status === 'False' && changedMs - startedMs > 1_000) {
     // A pod that was ready before gets the shorter timeout, unless its containers have restarted.
-    const hasRestarted = statuses.some((each) => !isSettledBefore(each, changedMs));
+    const hasRestarted = hasPendingRestart(pod) || statuses.some((each) => !isSettledBefore(each, changedMs));
     const timeoutMs = hasRestarted ? limits.deadlineMs : limits.monitorMs;
     const detail = `${name}: the pod was ready but is no longer ready`;
     return failingAfter(timeoutMs - Math.min(now.wallMs - changedMs, seenMs), 'LostReadiness', detail);
@@ -124,6 +137,19 @@ export function replicaHealth(pod: Stored<Pod>, limits: ReplicaLimits, view: Vie
     'NeverReady',
     `${name}: ${ready?.message ?? 'the pod does not stay ready'}`,
   );
+}
+
+/**
+ * A container that behaves as in Docker is not killed by its startup probe. It counts as failing when Kubernetes would
+ * have restarted it twice, or when a deploy gives up if that is earlier.
+ */
+function failedCheck(pod: Stored<Pod>, seenMs: number, now: Now): ReplicaHealth | undefined {
+  const { lastTransitionTime = '', message, reason, status } = podCondition(pod, healthCheckCondition) ?? {};
+  if (status !== 'False') return undefined;
+  const unhealthyMs = Math.min(seenMs, now.wallMs - (parseTime(lastTransitionTime) ?? now.wallMs));
+  const limitMs = Math.max(...pod.spec.containers.map(startupWindowMs)) + kubernetesBackoffMs;
+  const remainingMs = reason === startLimitReason ? 0 : limitMs - unhealthyMs;
+  return failingAfter(remainingMs, 'NeverReady', `${pod.metadata.name}: ${message}`);
 }
 
 /**

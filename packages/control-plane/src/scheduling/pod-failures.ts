@@ -1,4 +1,4 @@
-import { type ContainerStatus, type Pod, parseTime, resources } from '@berth/api';
+import { type ContainerStatus, type Pod, pacedRestartCount, parseTime, resources } from '@berth/api';
 import { controllerOf } from '@berth/controllers';
 import type { ObjectCache, ObjectChange } from '@berth/registry';
 import { type SchedulingView, schedulingView } from '@berth/scheduler';
@@ -149,7 +149,9 @@ function revisionOf(pod: Pod): string {
     : `${pod.metadata.namespace} ${owner} ${pod.metadata.labels?.['controller-revision-hash'] ?? ''}`;
 }
 
-function failureOf({ metadata, spec: { nodeName: node }, status }: Pod): Failure | undefined {
+function failureOf(pod: Pod): Failure | undefined {
+  const { metadata, spec, status } = pod;
+  const { nodeName: node } = spec;
   if (node === undefined || status === undefined || status.phase === 'Succeeded') return undefined;
   const { containerStatuses = [], initContainerStatuses } = status;
   const containers = initContainerStatuses ? [...initContainerStatuses, ...containerStatuses] : containerStatuses;
@@ -168,7 +170,7 @@ function failureOf({ metadata, spec: { nodeName: node }, status }: Pod): Failure
     return { node, cause: isEvicted ? 'evicted' : 'failed', atMs: Math.max(...times.map(timeOf)) };
   }
   for (const container of containers) {
-    const atMs = lastCrashMs(container);
+    const atMs = pacedRestartCount(pod, container) < repeatedFailures ? undefined : lastCrashMs(container);
     if (atMs !== undefined) return { node, cause: 'crash loop', atMs };
     if (failedStarts.has(container.state?.waiting?.reason ?? ''))
       return { node, cause: 'failed start', atMs: undefined };
@@ -176,9 +178,9 @@ function failureOf({ metadata, spec: { nodeName: node }, status }: Pod): Failure
   return undefined;
 }
 
-function lastCrashMs({ lastState, restartCount = 0, state }: ContainerStatus): number | undefined {
+function lastCrashMs({ lastState, state }: ContainerStatus): number | undefined {
   const ended = state?.terminated ?? lastState?.terminated;
-  if (restartCount < repeatedFailures || ended === undefined || ended.exitCode === 0) return undefined;
+  if (ended === undefined || ended.exitCode === 0) return undefined;
   const finishedMs = timeOf(ended.finishedAt);
   // A container that could not be started has no start time.
   return finishedMs - (timeOf(ended.startedAt) || finishedMs) < crashLoopMs ? finishedMs : undefined;

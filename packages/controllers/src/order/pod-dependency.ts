@@ -9,6 +9,7 @@ import {
   type PodCondition,
   type PodDependency,
   type PodTemplateSpec,
+  pacedRestartCount,
   parseTime,
   readableDependencies,
   resources,
@@ -170,7 +171,8 @@ function podsWaitingForStart(pod: Stored<Pod>, view: View): readonly string[] {
 /** A Job may still succeed after a failed pull or a few restarts, and earlier pods must not start beside it. */
 function hasJobFailed(job: Workload, view: View): boolean {
   const keepsFailing = (pod: Stored<Pod>): boolean =>
-    !isReady(pod) && (pod.status?.containerStatuses ?? []).some(({ restartCount }) => restartCount >= jobRestartsMax);
+    !isReady(pod) &&
+    (pod.status?.containerStatuses ?? []).some((each) => pacedRestartCount(pod, each) >= jobRestartsMax);
   return findCondition(job.status?.conditions, 'Failed')?.status === 'True' || podsOf(job, view).some(keepsFailing);
 }
 

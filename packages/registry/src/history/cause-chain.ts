@@ -1,4 +1,5 @@
 import type { ContainerStatus, Node, Pod } from '@berth/api';
+import { restartRequestedReason } from '@berth/api';
 import { type Revision, revision, type Store, StoreError, type StoreEvent, type Transaction } from '@berth/store';
 import type { CauseChain, HistoryChange, Origin } from '../contract/history.ts';
 import type { KindDirectory } from '../contract/kind-directory.ts';
@@ -116,7 +117,8 @@ function podFailure(before: Pod, { metadata, spec, status }: Pod): string | unde
   const earlier = new Map(before.status?.containerStatuses?.map((container) => [container.name, container]));
   for (const container of status?.containerStatuses ?? []) {
     const ended = newlyTerminated(earlier.get(container.name), container);
-    if (ended === undefined || (ended.exitCode === 0 && ended.reason === 'Completed')) continue;
+    if (ended === undefined || ended.reason === restartRequestedReason) continue;
+    if (ended.exitCode === 0 && ended.reason === 'Completed') continue;
     return `container ${container.name} of pod ${metadata.name} terminated${place}: ${ended.reason ?? 'Error'}, exit code ${ended.exitCode}`;
   }
   if (status?.phase !== 'Failed' || before.status?.phase === 'Failed') return undefined;
