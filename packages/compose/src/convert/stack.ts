@@ -27,6 +27,7 @@ import {
   dependenciesOf,
   orderAnnotations,
   podDependencies,
+  withRestartOrder,
 } from './start-order.ts';
 import { isTraefik, type RouterResult, servicesWithRoutes, traefikStack } from './traefik-stack.ts';
 import { withTrafficDistribution } from './traffic.ts';
@@ -160,7 +161,7 @@ function convertServices(
     return {
       name,
       origin: originText(fields.value.at),
-      workload: withPodAnnotations(workload, order),
+      workload: withPodAnnotations(withRestartOrder(workload, own), order),
       waitsFor: own,
       images: imagesOf(group, conversion),
       isServer: isServer(fields) && !completing.has(name),

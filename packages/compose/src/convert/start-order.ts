@@ -1,9 +1,9 @@
-import { dependencyAnnotations, type StartDependency } from '@berth/api';
+import { dependencyAnnotations, restartWithAnnotation, type StartDependency } from '@berth/api';
 import type { Origin } from '../document/compose-value.ts';
 import type { Problems } from '../document/problems.ts';
 import type { Project } from '../project/load-project.ts';
 import { volumesFromEntry } from './declared-mounts.ts';
-import type { ComposeService } from './object-parts.ts';
+import { type ComposeService, objectName } from './object-parts.ts';
 import type { Workload } from './workloads.ts';
 
 export type Condition = 'service_started' | 'service_healthy' | 'service_completed_successfully';
@@ -14,6 +14,8 @@ export interface Dependency {
   readonly condition: Condition;
   /** If false, the service starts even if the dependency is missing. */
   readonly isRequired: boolean;
+  /** The service is restarted after an update or a restart of the dependency. */
+  readonly restart?: true;
 }
 
 const conditions = ['service_started', 'service_healthy', 'service_completed_successfully'] as const;
@@ -41,6 +43,8 @@ export function dependenciesOf({ fields, name }: ComposeService, project: Projec
     const dependency = wanted?.fields(service);
     const condition = dependency?.oneOf('condition', conditions) ?? 'service_started';
     add(service, wanted?.at(service) ?? fields.at('depends_on'), condition, dependency?.flag('required') ?? true);
+    const added = found.get(service);
+    if (dependency?.flag('restart') === true && added !== undefined) found.set(service, { ...added, restart: true });
   }
   return [...found.values()];
 }
@@ -87,6 +91,14 @@ export function orderAnnotations(
   );
 }
 
+/** Records `depends_on.restart` outside the pod template, so that changing it replaces no pod. */
+export function withRestartOrder(workload: Workload, waitsFor: readonly Dependency[]): Workload {
+  const names = waitsFor.flatMap(({ restart, service }) => (restart ? objectName(service) : []));
+  if (names.length === 0) return workload;
+  const annotations = { ...workload.metadata.annotations, [restartWithAnnotation]: names.join(',') };
+  return { ...workload, metadata: { ...workload.metadata, annotations } };
+}
+
 /**
  * The dependencies of each pod, from those of the services in it; the strictest condition wins. Services in one pod start together, so a dependency of
  * a member that would make two pods wait for each other is dropped with a warning.
@@ -112,8 +124,11 @@ export function podDependencies(
       const strictest =
         conditions.indexOf(known.condition) > conditions.indexOf(dependency.condition) ? known : dependency;
       const isRequired = known.isRequired || dependency.isRequired;
+      const restart = known.restart ?? dependency.restart;
       if (!reaches(service, pod))
-        result.get(pod)?.set(service, { service, condition: strictest.condition, isRequired });
+        result
+          .get(pod)
+          ?.set(service, { service, condition: strictest.condition, isRequired, ...(restart && { restart }) });
       else fields.warn('depends_on', `ignored: ${name} is in the pod of ${pod}, which ${service} waits for`);
     }
   }

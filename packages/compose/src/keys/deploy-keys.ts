@@ -45,9 +45,9 @@ export const deployKeys: KeyTable = {
   }),
   restart_policy: supported('', {
     condition: supported('`none` and `on-failure` can make it a Job, see above'),
-    delay: ignored('the restart backoff grows from 10 s to 5 min'),
+    delay: ignored('the delay before a restart grows from 100 ms to 1 min'),
     max_attempts: supported('applies to Jobs'),
-    window: ignored('the restart backoff resets after 10 minutes of running'),
+    window: ignored('the delay before a restart is reset after a run of 10 s'),
   }),
   rollback_config: supported('', {
     delay: ignored(rollbackText),

@@ -97,7 +97,7 @@ export const serviceKeys: KeyTable = {
   cpus: asSpecified,
   cpuset: ignored('the node chooses the CPUs'),
   credential_spec: unsupported('Windows only'),
-  depends_on: supported('[start order](#start-order); `restart` has no effect'),
+  depends_on: supported('[start order](#start-order) and [restarts](#restarts-and-health-checks)'),
   deploy: supported('', deployKeys),
   develop: ignored('used only by `docker compose watch`'),
   device_cgroup_rules: unsupported('device cgroup rules; list the devices in `devices`'),
