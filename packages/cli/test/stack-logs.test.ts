@@ -49,6 +49,17 @@ test('--follow prints the output of a container after it restarts', async () => 
   expect(lines).toEqual(['web-1 | first', 'web-1 | second']);
 });
 
+test('--follow prints no line twice if a container has restarted in place before its status shows that', async () => {
+  const slow = async function* () {
+    yield at(1, 'first');
+    for (let turn = 0; turn < 5; turn++) await new Promise(setImmediate);
+    yield at(2, 'second');
+  };
+  const logs = [() => Readable.from(slow()), () => Readable.from([at(1, 'first'), at(2, 'second'), at(3, 'third')])];
+  const { lines } = await printed([0, ...Array<number>(20).fill(1)], logs, { follow: true });
+  expect(lines).toEqual(['web-1 | first', 'web-1 | second', 'web-1 | third']);
+});
+
 test('--follow resumes where it stopped when the connection is lost', async () => {
   const breaking = async function* () {
     yield at(1, 'first');

@@ -19,6 +19,7 @@ export {
   type VersionedContents,
   withContentVersions,
 } from './deploy/content-versions.ts';
+export { restartsWith } from './deploy/dependent-restarts.ts';
 export type { DeployContext, DeployingProgram, Login, ReadStack } from './deploy/deploy-context.ts';
 export { type ImageInspections, type InspectionRequest, inspectImages } from './deploy/image-inspection.ts';
 export {
@@ -31,6 +32,7 @@ export {
 } from './deploy/plan-checks.ts';
 export { removals, surplusObjects, unusedContents } from './deploy/pruning-exports.ts';
 export { accountPullSecrets, type RegistryAuth, registryAuth, registryOfServer } from './deploy/registry-auth.ts';
+export { canRestartInPlace, type RestartFailure, replacePods, restartInPlace } from './deploy/service-restart.ts';
 export { type RolledOutWorkload, rollbackOf, type ServiceState, serviceState } from './deploy/service-state.ts';
 export { convertSingleFile, type SingleFile } from './deploy/single-file.ts';
 export { finishDeploy, hasAppliedTemplate } from './deploy/stack-completion.ts';

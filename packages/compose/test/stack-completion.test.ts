@@ -1,4 +1,4 @@
-import { type ApiObject, canaryWaitReasons, kindOfName, withLastApplied } from '@berth/api';
+import { type ApiObject, canaryWaitReasons, kindOfName, restartWithAnnotation, withLastApplied } from '@berth/api';
 import { ApiFailure, type JsonRequest, type RolloutOutcome } from '@berth/client';
 import { expect, test } from 'vitest';
 import { serviceLabel } from '../src/convert/object-parts.ts';
@@ -72,7 +72,7 @@ async function finished({ before, deferred = [], file, left = [] }: Update, outc
   const plan = {
     members: before.filter(({ kind }) => kind !== 'Pod'),
     live: await liveServices(context),
-    services: file.filter(({ kind }) => kind === 'Deployment').map((workload) => ({ workload })),
+    services: file.filter(({ kind }) => kind === 'Deployment').map((workload) => ({ workload, waitsFor: [] })),
     shared: file.filter(({ kind }) => kind !== 'Deployment'),
     external: [],
     inactive: new Set(),
@@ -309,4 +309,17 @@ test('after a failure, a service whose routes are no longer held loses its recor
   const annotations = { ...web2.metadata.annotations, 'berth.dev/deferred': 'routes' };
   const left = [{ ...web2, metadata: { ...web2.metadata, annotations } }];
   expect((await finished({ before: [web], file: [web2], left }, 'failed')).writes).toEqual(['+deployments/web']);
+});
+
+test.each<[RolloutOutcome | undefined, keyof typeof statuses, { waitedMs: number; isWarned: boolean }]>([
+  ['succeeded', 'ready', { waitedMs: 0, isWarned: false }],
+  [undefined, 'ready', { waitedMs: 500, isWarned: false }],
+  [undefined, 'starting', { waitedMs: 60_000, isWarned: true }],
+])('with the outcome %s and a dependency that is %s, its dependent gets a record', async (outcome, state, wanted) => {
+  const annotations = { ...web.metadata.annotations, [restartWithAnnotation]: 'cache' };
+  const dependent = { ...web, metadata: { ...web.metadata, annotations } };
+  const update = { before: [cache, dependent], file: [service('cache', state, v2), dependent] };
+  const { waitedMs, warnings, writes } = await finished(update, outcome);
+  expect({ waitedMs, isWarned: warnings.includes('web is not restarted') }).toEqual(wanted);
+  expect(writes).toEqual(['+deployments/web']);
 });

@@ -25,7 +25,7 @@ const lastLines = 10;
 /** The last log lines and probe failure of a failed container, which usually show the cause. */
 export async function logTail(
   { client, namespace }: Pick<StackContext, 'client' | 'namespace'>,
-  { failingContainer }: ServiceState,
+  { failingContainer }: Pick<ServiceState, 'failingContainer'>,
 ): Promise<readonly string[]> {
   if (failingContainer === undefined) return [];
   const path = podPath(namespace, failingContainer.pod, 'log');
@@ -35,10 +35,13 @@ export async function logTail(
       accept: '*/*',
       query: { container: failingContainer.container, tailLines: lastLines, previous },
     });
-  const text = await ask(true)
+  const { checkFailure } = failingContainer;
+  // The log of a container that still waits for its check is that of the present run.
+  const text = await ask(checkFailure === undefined)
     .catch(() => ask(false))
     .catch(() => '');
-  const probeFailure = await lastProbeFailure(client, namespace, failingContainer.pod).catch(() => undefined);
+  const probeFailure =
+    checkFailure ?? (await lastProbeFailure(client, namespace, failingContainer.pod).catch(() => undefined));
   return [...text.split('\n').filter((line) => line !== ''), ...(probeFailure === undefined ? [] : [probeFailure])];
 }
 
@@ -113,7 +116,7 @@ interface Source extends Pick<EndedRun, 'container' | 'pod' | 'podUid' | 'restar
   readonly style: Style;
 }
 
-/** Prints each run of each container once. */
+/** Prints each run of each container once. The log of a container that restarts in place also has its earlier runs. */
 class LogFollower {
   /** Rejects when reading a log fails permanently. */
   readonly failed: Promise<never>;
@@ -122,7 +125,8 @@ class LogFollower {
   readonly #seen = new Set<string>();
   /** By container: the time of its last line. */
   readonly #lastPrinted = new Map<string, string>();
-  readonly #running: Promise<void>[] = [];
+  /** By container: the last of its runs, which are printed one after the other. */
+  readonly #running = new Map<string, Promise<void>>();
   readonly #fail: (error: unknown) => void;
 
   constructor(context: StackContext, options: StackLogsOptions) {
@@ -139,17 +143,20 @@ class LogFollower {
     const run = runKey(source);
     if (this.#seen.has(run)) return;
     this.#seen.add(run);
-    const printed = this.#print(source).catch((error: unknown) => {
-      const isLost = this.#options.follow === true && (isTransient(error) || !(error instanceof ApiFailure));
-      if (isLost) this.#seen.delete(run);
-      else this.#fail(error);
-    });
-    this.#running.push(printed);
+    const id = `${source.podUid}/${source.container}`;
+    const printed = (this.#running.get(id)?.then(() => this.#print(source)) ?? this.#print(source)).catch(
+      (error: unknown) => {
+        const isLost = this.#options.follow === true && (isTransient(error) || !(error instanceof ApiFailure));
+        if (isLost) this.#seen.delete(run);
+        else this.#fail(error);
+      },
+    );
+    this.#running.set(id, printed);
     await printed;
   }
 
   async ended(): Promise<number> {
-    await Promise.race([this.failed, Promise.all(this.#running)]);
+    await Promise.race([this.failed, Promise.all(this.#running.values())]);
     return 0;
   }
 

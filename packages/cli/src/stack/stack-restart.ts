@@ -1,46 +1,96 @@
-import { lastApplied } from '@berth/api';
-import type { ManifestObject } from '@berth/client';
 import {
-  applyObject,
+  canRestartInPlace,
   inStartOrder,
   type LiveService,
-  removeObject,
-  restartPods,
+  objectName,
+  type RestartFailure,
+  replacePods,
+  restartInPlace,
+  restartsWith,
   serviceState,
-  targetOfObject,
-  type Workload,
 } from '@berth/compose';
 import { awaitServices, deployedServices, followed, serviceNamed } from './deployed-services.ts';
-import type { WaitOptions } from './rollout-report.ts';
+import { rollOut } from './rollout.ts';
+import { exitCodes, reportRollout, type WaitOptions } from './rollout-report.ts';
 import type { StackContext } from './stack-context.ts';
+import { logTail } from './stack-logs.ts';
 
-/** `berth stack restart`: replaces the pods of the named services, or of all but completed Jobs, at the pace of an update. */
+/**
+ * `berth stack restart`: restarts the named services and those that restart with them, or all but completed Jobs, in
+ * start order. The replicas of a service take turns even without `wait`, so that it keeps serving.
+ */
 export async function restartStack(
   given: StackContext,
   names: readonly string[],
   options: WaitOptions,
 ): Promise<number> {
   const context = { ...given, client: given.client.withRetries(given.world) };
-  const live = await deployedServices(context);
-  const isDone = ({ pods, workload }: LiveService): boolean =>
-    workload.kind === 'Job' && serviceState(workload, pods).isCompleted;
-  const chosen =
-    names.length === 0
-      ? [...live.values()].filter((each) => !isDone(each))
-      : names.map((name) => serviceNamed(name, live, context));
-  const services = inStartOrder([...new Set(chosen)].map(followed));
-  for (const { name, workload } of services) {
-    if (workload.kind === 'Job') await runAgain(context, workload);
-    else await restartPods(context, workload);
-    context.terminal.line(`${name} restarted`);
+  const { terminal, world } = context;
+  const chosen = chosenServices(context, await deployedServices(context), names);
+  const services = inStartOrder([...chosen].map(([live, containers]) => ({ ...followed(live), live, containers })));
+  const deadlineMs = world.clock.wallMs() + options.timeoutSeconds * 1_000;
+  const leftMs = (): number => Math.max(0, deadlineMs - world.clock.wallMs());
+  const skipFrom = (index: number): void => {
+    const skipped = services.slice(index).map(({ name }) => name);
+    if (skipped.length > 0) terminal.error(`berth: not restarted: ${skipped.join(', ')}`);
+  };
+  if (services.some(({ live }) => hasContents(live)))
+    terminal.line('changed files of configs and secrets take effect with `berth stack deploy`, not with a restart');
+  let replaced: typeof services = [];
+  for (const [index, service] of services.entries()) {
+    const { containers, live, name } = service;
+    if (canRestartInPlace(live)) {
+      // New pods wait for their dependencies by themselves, but a restart in place does not.
+      if (options.wait && replaced.length > 0) {
+        const result = await rollOut(given, replaced, { timeoutMs: leftMs() });
+        if (result.outcome !== 'ready') {
+          skipFrom(index);
+          return await reportRollout(given, result, options);
+        }
+        replaced = [];
+      }
+      const failure = await restartInPlace(context, live, { containers, deadlineMs, wait: options.wait });
+      if (failure !== undefined) {
+        await reportFailure(context, name, failure);
+        skipFrom(index + 1);
+        return exitCodes[failure.outcome];
+      }
+    } else {
+      await replacePods(context, live.workload);
+      replaced = [...replaced, service];
+    }
+    terminal.line(`${name} restarted`);
   }
-  return await awaitServices(given, services, options);
+  return await awaitServices(given, services, { ...options, timeoutSeconds: Math.ceil(leftMs() / 1_000) });
 }
 
-async function runAgain(context: StackContext, job: Workload): Promise<void> {
-  const applied = lastApplied(job) as ManifestObject | undefined;
-  if (applied === undefined)
-    throw new Error(`the Job ${job.metadata.name} has lost its record of the last deploy: deploy the stack again`);
-  await removeObject(context, targetOfObject(applied, context.namespace));
-  await applyObject(context, applied, { dryRun: false });
+/** The services, each with its chosen containers if only some services of a shared pod are named. */
+function chosenServices(
+  context: StackContext,
+  live: ReadonlyMap<string, LiveService>,
+  names: readonly string[],
+): ReadonlyMap<LiveService, ReadonlySet<string> | undefined> {
+  const unfinished = [...live.values()].filter(
+    ({ pods, workload }) => workload.kind !== 'Job' || !serviceState(workload, pods).isCompleted,
+  );
+  if (names.length === 0) return new Map(unfinished.map((service) => [service, undefined]));
+  const containers = new Set(names.map(objectName));
+  const chosen = new Map<LiveService, ReadonlySet<string> | undefined>(
+    names.map((name) => [serviceNamed(name, live, context), containers]),
+  );
+  // The iteration also visits the entries that it adds.
+  for (const { workload } of chosen.keys())
+    for (const other of unfinished)
+      if (restartsWith(other.workload).includes(workload.metadata.name ?? '')) chosen.set(other, undefined);
+  return chosen;
+}
+
+function hasContents({ workload }: LiveService): boolean {
+  const { volumes = [] } = workload.spec.template.spec ?? {};
+  return volumes.some(({ configMap, projected, secret }) => (configMap ?? projected ?? secret) !== undefined);
+}
+
+async function reportFailure(context: StackContext, service: string, failure: RestartFailure): Promise<void> {
+  for (const line of await logTail(context, failure)) context.terminal.error(`${service} | ${line}`);
+  context.terminal.error(`berth: ${failure.message}; no further replica of ${service} was restarted`);
 }

@@ -1,5 +1,4 @@
 import {
-  type ContainerStatus,
   type HorizontalPodAutoscaler,
   isPodReady,
   type Job,
@@ -9,6 +8,7 @@ import {
   wakesOnRequest,
 } from '@berth/api';
 import type { Workload } from '../convert/workloads.ts';
+import { type FailingContainer, isDoneContainer, type PodProblem, podProblem } from './pod-problem.ts';
 
 /** A stack has no StatefulSet, but `berth apply --wait` follows one in the same way. */
 export type RolledOutWorkload = Workload | (StatefulSet & { readonly kind: 'StatefulSet' });
@@ -26,14 +26,10 @@ export interface ServiceState {
   /** A short status, such as `1/2 ready` or the reason for a delay. */
   readonly note: string;
   /** The container that failed or is not ready, whose logs may explain why. */
-  readonly failingContainer?: { readonly pod: string; readonly container: string };
+  readonly failingContainer?: FailingContainer;
+  /** A replica runs and has not been healthy yet. Even in the phase `failed`, it may only be slow. */
+  readonly isStarting?: true;
 }
-
-/** After this many restarts, the container is not expected to recover. */
-const restartsMax = 4;
-/** Reasons and messages of permanent failures. */
-const permanentReasons: ReadonlySet<string> = new Set(['ErrImageNeverPull', 'InvalidImageName', 'SysctlForbidden']);
-const permanentMessage = /not found|manifest unknown|denied|unauthorized|no basic auth|invalid reference/i;
 
 /** Derives the state from a workload and its newest pods. */
 export function serviceState(
@@ -42,8 +38,8 @@ export function serviceState(
   autoscaler?: HorizontalPodAutoscaler,
 ): ServiceState {
   const activePods = pods.filter(({ metadata }) => metadata.deletionTimestamp === undefined);
-  const problem =
-    hostPortConflict(workload, activePods) ?? activePods.map(podProblem).find((each) => each !== undefined);
+  const problems = activePods.flatMap((pod) => podProblem(pod) ?? []);
+  const problem = hostPortConflict(workload, activePods) ?? problems.find((each) => each.isPermanent) ?? problems[0];
   const isStarted = activePods.some(({ status }) => status?.phase === 'Running' || status?.phase === 'Succeeded');
   const rollbackReason = rollbackOf(workload);
   const count = rollbackReason === undefined ? countOf(workload, activePods) : countAfterRollback(workload, activePods);
@@ -53,7 +49,12 @@ export function serviceState(
     isCompleted: count.isCompleted || isDone,
     isRolledBack: rollbackReason !== undefined,
     ...(rollbackReason !== undefined && { rollbackReason }),
+    ...(problem?.isStarting && { isStarting: problem.isStarting }),
   };
+  if (count.failure !== undefined && problem?.isStarting) {
+    const { isPermanent: _isPermanent, note, ...failingContainer } = problem;
+    return { ...common, phase: 'failed', note: `${count.failure}: ${note}`, ...failingContainer };
+  }
   if (count.failure !== undefined)
     return { ...common, phase: 'failed', note: count.failure, ...failedContainerOf(activePods) };
   const sleep =
@@ -82,6 +83,20 @@ export function serviceState(
   };
 }
 
+/** Whether all pods run the workload's present template, and are ready. */
+export function isRolledOut(
+  live:
+    | {
+        readonly workload: RolledOutWorkload;
+        readonly pods: readonly Pod[];
+        readonly autoscaler?: HorizontalPodAutoscaler | undefined;
+      }
+    | undefined,
+): boolean {
+  const state = live && serviceState(live.workload, live.pods, live.autoscaler);
+  return state?.phase === 'ready' && !state.isRolledBack;
+}
+
 /** Only a Deployment is woken for a new revision. */
 function sleepingNote({ kind }: RolledOutWorkload, { isRolledBack }: Pick<ServiceState, 'isRolledBack'>): string {
   if (isRolledBack) return 'Sleeping, rolled back';
@@ -92,10 +107,6 @@ function sleepingNote({ kind }: RolledOutWorkload, { isRolledBack }: Pick<Servic
 function hasSucceeded(pods: readonly Pod[]): boolean {
   const containers = pods.flatMap(({ status }) => status?.containerStatuses ?? []);
   return containers.length > 0 && containers.every(isDoneContainer);
-}
-
-function isDoneContainer({ ready, state }: ContainerStatus): boolean {
-  return ready && state?.terminated?.exitCode === 0;
 }
 
 interface Count {
@@ -188,12 +199,6 @@ function countOfJob({ spec, status }: Job): Count {
   };
 }
 
-interface PodProblem {
-  readonly note: string;
-  readonly isPermanent: boolean;
-  readonly failingContainer?: { readonly pod: string; readonly container: string };
-}
-
 /** The old pods wait for a new one, and hold its host port on every node where it may run. */
 function hostPortConflict(workload: RolledOutWorkload, pods: readonly Pod[]): PodProblem | undefined {
   if (workload.kind !== 'Deployment' && workload.kind !== 'DaemonSet') return undefined;
@@ -212,55 +217,6 @@ function hostPortConflict(workload: RolledOutWorkload, pods: readonly Pod[]): Po
   const note =
     'the update cannot finish, because the old pods hold the host port on every eligible node; stop them first (`order: stop-first` or `maxUnavailable: 1`, without a canary), or publish the port on all nodes';
   return { note, isPermanent: true };
-}
-
-function podProblem({ metadata, spec, status }: Pod): PodProblem | undefined {
-  const unplaced = status?.conditions?.find((each) => each.type === 'PodScheduled' && each.status === 'False');
-  const held = status?.conditions?.find(({ type }) => type === 'berth.dev/DependenciesReady');
-  if (unplaced?.reason === 'SchedulingGated' && held?.message !== undefined)
-    return { note: held.message, isPermanent: false };
-  if (unplaced?.message !== undefined) return { note: unplaced.message, isPermanent: false };
-  // The node rejected the pod.
-  if (status?.phase === 'Failed' && status.message !== undefined)
-    return { note: status.message, isPermanent: permanentReasons.has(status.reason ?? '') };
-  const checked = new Set(spec.containers.flatMap(({ livenessProbe, name }) => (livenessProbe ? [name] : [])));
-  for (const container of [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])]) {
-    const problem = containerProblem(container, { isChecked: checked.has(container.name) });
-    if (problem !== undefined)
-      return { ...problem, failingContainer: { pod: metadata.name ?? '', container: container.name } };
-  }
-  return undefined;
-}
-
-function containerProblem(
-  container: ContainerStatus,
-  { isChecked }: { readonly isChecked: boolean },
-): PodProblem | undefined {
-  if (isDoneContainer(container)) return undefined;
-  const { lastState, name, ready, restartCount = 0, state } = container;
-  const waiting = state?.waiting;
-  const ended = state?.terminated ?? lastState?.terminated;
-  if (ended !== undefined && restartCount > 0) {
-    // A server that is stopped by a failed liveness probe also exits with code 0.
-    const how = isChecked && ended.exitCode === 0 ? 'was unhealthy or exited' : terminationText(ended);
-    const hint = !isChecked && ended.exitCode === 0 ? ' (a job has `restart: "no"`)' : '';
-    const isPermanent = restartCount >= restartsMax && !ready;
-    return { note: `${name} ${how}, ${restartCount + 1} times${hint}`, isPermanent };
-  }
-  const { reason = '' } = waiting ?? {};
-  // Strip the back-off prefix, so that the message stays the same between retries.
-  const message = (waiting?.message ?? '').replace(/^Back-off pulling image "[^"]*": (?:\w+: )?/, '');
-  if (waiting === undefined || ['', 'ContainerCreating', 'PodInitializing'].includes(reason)) return undefined;
-  const isImage = /Image/.test(reason);
-  const isPermanent = permanentReasons.has(reason) || (isImage && permanentMessage.test(message));
-  return { note: message === '' ? reason : `${isImage ? 'no image' : reason}: ${message}`, isPermanent };
-}
-
-type Termination = NonNullable<NonNullable<ContainerStatus['state']>['terminated']>;
-
-function terminationText({ exitCode, message = '', reason }: Termination): string {
-  if (reason === 'StartError') return `cannot be started: ${message}`;
-  return `exited with code ${exitCode}`;
 }
 
 function failedContainerOf(pods: readonly Pod[]): Pick<ServiceState, 'failingContainer'> {

@@ -2,9 +2,10 @@ import { type ApiObject, deepEqual, hasDeferred, lastApplied, waitsForPromotion,
 import { podOf, pruneWaitSeconds, type RolloutOutcome, valuesAt } from '@berth/client';
 import { serviceLabel } from '../convert/object-parts.ts';
 import { contentKey, isContent } from './content-versions.ts';
+import { hasDueRestarts, restartDependents } from './dependent-restarts.ts';
 import type { DeployContext } from './deploy-context.ts';
 import { deferredChanges, type HeldRoute, heldRoutes, interimObjects, referencesOf } from './held-routes.ts';
-import { serviceState } from './service-state.ts';
+import { isRolledOut, serviceState } from './service-state.ts';
 import { isPolicy, isRouting, stackMembers } from './stack-kinds.ts';
 import { manifestOf, nameOf, removeObject, type StackObject, targetOfObject } from './stack-objects.ts';
 import { objectsIn, type StackPlan } from './stack-plan.ts';
@@ -24,8 +25,8 @@ import { recordDeferred, write } from './stack-writes.ts';
 const pollIntervalMs = 500;
 
 /**
- * After a successful rollout, writes the deferred objects and prunes the stack. If the caller has not waited for the
- * `outcome`, and something depends on it, this waits for a short time.
+ * After a successful rollout, writes the deferred objects, prunes the stack and restarts the dependents of updated
+ * services. If the caller has not waited for the `outcome`, and something depends on it, this waits for a short time.
  */
 export async function finishDeploy(
   context: DeployContext,
@@ -51,12 +52,15 @@ export async function finishDeploy(
   const isOpen =
     decided.some(({ action }) => action === 'postpone') ||
     (hasStarted && ![...deferred, ...moved, ...stopped].every(isContent));
-  if (outcome === undefined && isOpen)
+  if (outcome === undefined && (isOpen || (await hasDueRestarts(context, plan))))
     return await finishDeploy(context, plan, deferred, await awaitOutcome(context, plan));
   for (const object of { succeeded: deferred, failed: moved, unknown: [] }[outcome ?? 'unknown'])
     await write(context, object);
   await pruneStack(context, decided);
-  if (outcome === 'succeeded') return await recordDeferred(context, await stackMembers(context), () => '');
+  if (outcome === 'succeeded') {
+    await recordDeferred(context, await stackMembers(context), () => '');
+    return await restartDependents(context, plan);
+  }
   const warn = (objects: readonly ApiObject[], text: string): void => {
     const names = objects.map((each) => nameOf(each, context)).join(', ');
     if (names !== '') context.terminal.error(`Warning: ${names}: ${text}`);
@@ -94,6 +98,7 @@ export async function finishDeploy(
       stopped.filter((each) => !restored.includes(each)),
       'deleted before the rollout, which has not succeeded; to go back, deploy the earlier file',
     );
+  await restartDependents(context, plan);
 }
 
 /** Writes the held routes whose earlier revisions are gone although another service is not ready. Returns the others. */
@@ -132,12 +137,6 @@ function isUpdated({ workload: { metadata, spec } }: LiveService, { live }: Stac
 
 function isEntrance({ kind }: ApiObject): boolean {
   return kind === 'Ingress' || kind === 'Service';
-}
-
-/** Whether all pods run the workload's present template, and are ready. */
-function isRolledOut(live: LiveService | undefined): boolean {
-  const state = live && serviceState(live.workload, live.pods, live.autoscaler);
-  return state?.phase === 'ready' && !state.isRolledBack;
 }
 
 /**
@@ -198,7 +197,7 @@ export function hasAppliedTemplate(stored: ApiObject, own: ApiObject): boolean {
 }
 
 async function awaitOutcome(context: DeployContext, { services }: StackPlan): Promise<RolloutOutcome> {
-  context.terminal.line(`waiting up to ${pruneWaitSeconds} s for the rollout, to remove what the file no longer has`);
+  context.terminal.line(`waiting up to ${pruneWaitSeconds} s for the rollout, to complete the deploy`);
   for (let waitedMs = 0; waitedMs < pruneWaitSeconds * 1_000; waitedMs += pollIntervalMs) {
     await context.world.timers.sleep(pollIntervalMs);
     const all = await liveServices(context, services);

@@ -1,0 +1,109 @@
+import {
+  type ContainerStatus,
+  healthCheckCondition,
+  type Pod,
+  type PodCondition,
+  podCondition,
+  repeatedCrashesCondition,
+  restartRequestedReason,
+  startLimitReason,
+} from '@berth/api';
+
+/** After this many restarts with Kubernetes' back-off, the container is not expected to recover. */
+const restartsMax = 4;
+/** Reasons and messages of permanent failures. */
+const permanentReasons: ReadonlySet<string> = new Set(['ErrImageNeverPull', 'InvalidImageName', 'SysctlForbidden']);
+const permanentMessage = /not found|manifest unknown|denied|unauthorized|no basic auth|invalid reference/i;
+
+export interface FailingContainer {
+  readonly pod: string;
+  readonly container: string;
+  /** The last failure of its health check, with the output. */
+  readonly checkFailure?: string;
+}
+
+/** Why a replica is not ready. */
+export interface PodProblem {
+  readonly note: string;
+  readonly isPermanent: boolean;
+  /** It runs and has not been healthy yet, so it may only be slow. */
+  readonly isStarting?: true;
+  readonly failingContainer?: FailingContainer;
+}
+
+export function isDoneContainer({ ready, state }: ContainerStatus): boolean {
+  return ready && state?.terminated?.exitCode === 0;
+}
+
+export function podProblem(pod: Pod): PodProblem | undefined {
+  const { metadata, spec, status } = pod;
+  const unplaced = status?.conditions?.find((each) => each.type === 'PodScheduled' && each.status === 'False');
+  const held = status?.conditions?.find(({ type }) => type === 'berth.dev/DependenciesReady');
+  if (unplaced?.reason === 'SchedulingGated' && held?.message !== undefined)
+    return { note: held.message, isPermanent: false };
+  if (unplaced?.message !== undefined) return { note: unplaced.message, isPermanent: false };
+  // The node rejected the pod.
+  if (status?.phase === 'Failed' && status.message !== undefined)
+    return { note: status.message, isPermanent: permanentReasons.has(status.reason ?? '') };
+  const check = checkProblem(pod);
+  if (check?.isPermanent === true) return check;
+  const crashes = podCondition(pod, repeatedCrashesCondition);
+  const checked = new Set(spec.containers.flatMap(({ livenessProbe, name }) => (livenessProbe ? [name] : [])));
+  for (const container of [...(status?.initContainerStatuses ?? []), ...(status?.containerStatuses ?? [])]) {
+    const problem = containerProblem(container, { isChecked: checked.has(container.name), crashes });
+    if (problem !== undefined)
+      return { ...problem, failingContainer: { pod: metadata.name ?? '', container: container.name } };
+  }
+  return check;
+}
+
+/** The note is a part of one line, and a check's output usually ends with the cause. */
+const outputLengthMax = 100;
+
+function checkProblem(pod: Pod): PodProblem | undefined {
+  const { message, reason } = podCondition(pod, healthCheckCondition) ?? {};
+  const waiting = pod.status?.containerStatuses?.find(({ started, state }) => !started && state?.running !== undefined);
+  if (message === undefined || waiting === undefined) return undefined;
+  const outputAt = message.indexOf(': ') + 2;
+  const isLong = message.length - outputAt > outputLengthMax;
+  return {
+    note: isLong ? `${message.slice(0, outputAt)}…${message.slice(-outputLengthMax)}` : message,
+    isPermanent: reason === startLimitReason,
+    isStarting: true,
+    failingContainer: { pod: pod.metadata.name ?? '', container: waiting.name, checkFailure: message },
+  };
+}
+
+function containerProblem(
+  container: ContainerStatus,
+  { crashes, isChecked }: { readonly isChecked: boolean; readonly crashes: PodCondition | undefined },
+): PodProblem | undefined {
+  if (isDoneContainer(container)) return undefined;
+  const { lastState, name, ready, restartCount = 0, state } = container;
+  const waiting = state?.waiting;
+  const ended = state?.terminated ?? lastState?.terminated;
+  // Once it runs again, a container that restarts in place has a problem only during a series of crashes.
+  const isOver =
+    ended?.reason === restartRequestedReason || (crashes?.status === 'False' && state?.running !== undefined);
+  if (ended !== undefined && restartCount > 0 && !isOver) {
+    // A server that is stopped by a failed liveness probe also exits with code 0.
+    const how = isChecked && ended.exitCode === 0 ? 'was unhealthy or exited' : terminationText(ended);
+    const hint = !isChecked && ended.exitCode === 0 ? ' (a job has `restart: "no"`)' : '';
+    const isLasting = crashes === undefined ? restartCount >= restartsMax : crashes.reason === startLimitReason;
+    return { note: `${name} ${how}, ${restartCount + 1} times${hint}`, isPermanent: isLasting && !ready };
+  }
+  const { reason = '' } = waiting ?? {};
+  // Strip the back-off prefix, so that the message stays the same between retries.
+  const message = (waiting?.message ?? '').replace(/^Back-off pulling image "[^"]*": (?:\w+: )?/, '');
+  if (waiting === undefined || ['', 'ContainerCreating', 'PodInitializing'].includes(reason)) return undefined;
+  const isImage = /Image/.test(reason);
+  const isPermanent = permanentReasons.has(reason) || (isImage && permanentMessage.test(message));
+  return { note: message === '' ? reason : `${isImage ? 'no image' : reason}: ${message}`, isPermanent };
+}
+
+type Termination = NonNullable<NonNullable<ContainerStatus['state']>['terminated']>;
+
+function terminationText({ exitCode, message = '', reason }: Termination): string {
+  if (reason === 'StartError') return `cannot be started: ${message}`;
+  return `exited with code ${exitCode}`;
+}
