@@ -313,6 +313,7 @@ export { isDoneOnSuccess, restartAnnotationKey, restartOnFailure } from './core/
 export type * from './core/v1/container-status.ts';
 export { dependencyAnnotations, type StartDependency, startDependencies } from './core/v1/dependency-conditions.ts';
 export {
+  defaultHostname,
   dnsAliasesAnnotation,
   dnsAliasesOf,
   isDnsAlias,
@@ -448,6 +449,28 @@ export { serviceAccount } from './core/v1/service-account.ts';
 export { getsNodePorts, needsHealthCheckPort } from './core/v1/service-defaults.ts';
 export type { ClientIPConfig, ServicePort, ServiceSpec, SessionAffinityConfig } from './core/v1/service-spec.ts';
 export type { LoadBalancerIngress, LoadBalancerStatus, PortStatus, ServiceStatus } from './core/v1/service-status.ts';
+export {
+  type AddressRecord,
+  addressRecordAnnotation,
+  addressRecordOf,
+  containerNameAnnotation,
+  containerNameOf,
+  hasDockerResolver,
+  hostGatewayAnnotation,
+  hostGatewayNamesOf,
+  isContainerName,
+  isOwnService,
+  isStaticAddress,
+  networkNamesAnnotation,
+  networkNamesOf,
+  replicaNumber,
+  type StackServiceName,
+  selectedStackService,
+  stackListLengthMax,
+  stackServiceOf,
+  staticAddressesAnnotation,
+  staticAddressesOf,
+} from './core/v1/stack-names.ts';
 export { type Taint, type Toleration, tolerates } from './core/v1/taint.ts';
 export {
   agentLabelsAnnotation,

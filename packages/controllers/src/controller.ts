@@ -40,8 +40,9 @@ export interface KindView<T extends ApiObject> {
    * Pods, local volumes and maintenances by their node; pods by a volume claim that they use (its key), or by their
    * `dependentKeys`; Services by their `selectorKeys`. `time` is in milliseconds since 1970: Events by the second of their
    * last occurrence, and finished pods by the minute of their creation, both without the objects that only a finalizer keeps.
+   * `address` has nodes by their pod CIDR, and EndpointSlices by the addresses that they record.
    */
-  by(index: 'claim' | 'dependent' | 'node' | 'selector' | 'time', value: string): readonly Stored<T>[];
+  by(index: 'address' | 'claim' | 'dependent' | 'node' | 'selector' | 'time', value: string): readonly Stored<T>[];
   /** The values that the index has, in no order, with the number of objects for each. */
   groups(index: 'time'): ReadonlyMap<string, { readonly size: number }>;
 }

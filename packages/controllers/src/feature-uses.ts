@@ -8,6 +8,7 @@ import {
   earlierTargetsAnnotation,
   type Feature,
   features,
+  hasDockerResolver,
   isFinalPhase,
   isNotificationSecret,
   type Kind,
@@ -96,6 +97,7 @@ export const usedBy: Readonly<
   destinationRules: [],
   claimLimits: [],
   dockerBehavior: [],
+  dockerNames: [use(resources.pods, (pod) => hasDockerResolver(pod) && !isFinalPhase(pod.status?.phase))],
 };
 
 /** The features in use that a version lacks, each with the names of its objects. */

@@ -11,7 +11,7 @@ import type { DynamicAdmission } from './admission/dynamic-admission.ts';
 import { defaultIngressClass } from './admission/ingress-classes.ts';
 import { limitRanges } from './admission/limit-ranges.ts';
 import { namespaceLifecycle } from './admission/namespace-lifecycle.ts';
-import { type NetworkRanges, nodePodCidrs, serviceAddresses } from './admission/network-allocation.ts';
+import { type NetworkRanges, nodePodCidrs, serviceAddresses, staticAddresses } from './admission/network-allocation.ts';
 import { newNodeTaint } from './admission/new-nodes.ts';
 import { pinnedImages } from './admission/pinned-images.ts';
 import { podPriority, podServiceAccount, priorityClasses } from './admission/pod-defaults.ts';
@@ -180,6 +180,7 @@ function builtInSteps(options: RegistryOptions): readonly AdmissionStep[] {
     limitRanges,
     newNodeTaint,
     nodePodCidrs(options, options.world),
+    staticAddresses(options),
     serviceAddresses(options),
     serviceEndpoints,
     portRetention,

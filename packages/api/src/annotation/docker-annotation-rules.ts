@@ -1,6 +1,29 @@
+import { isDnsAlias } from '../core/v1/dns-aliases.ts';
 import { dockerBehaviorAnnotation } from '../core/v1/docker-behavior.ts';
 import { restartedForAnnotation, restartRequestAnnotation, restartWithAnnotation } from '../core/v1/docker-restarts.ts';
-import { type AnnotationRule, matching, oneOf, state } from './annotation-rule.ts';
+import {
+  addressRecordAnnotation,
+  containerNameAnnotation,
+  hostGatewayAnnotation,
+  isContainerName,
+  isStaticAddress,
+  networkNamesAnnotation,
+  stackList,
+  stackListLengthMax,
+  staticAddressesAnnotation,
+} from '../core/v1/stack-names.ts';
+import { type AnnotationRule, type AnnotationSchema, matching, oneOf, state } from './annotation-rule.ts';
+
+function listOf(items: string, isValid: (item: string) => boolean): AnnotationSchema {
+  const description = `at most ${stackListLengthMax} ${items}, separated by commas`;
+  return { description, validate: (value) => (stackList(value, isValid) ? undefined : `must be ${description}`) };
+}
+
+function nameRule(key: string, kind: string, schema: AnnotationSchema, effect: string): AnnotationRule {
+  return { key, kinds: [kind], schema, effect, onInvalid: 'refuse', setBy: 'writer' };
+}
+
+const hostNames = listOf('lower-case host names', isDnsAlias);
 
 /** The annotations with which the objects of a stack behave as they do under Docker Compose. */
 export const dockerRules: readonly AnnotationRule[] = [
@@ -31,6 +54,30 @@ export const dockerRules: readonly AnnotationRule[] = [
     ['Deployment', 'DaemonSet', 'Job'],
     'The hashes of the pod templates of those services for which this one was last restarted.',
   ),
+  nameRule(
+    containerNameAnnotation,
+    'Service',
+    {
+      description: 'a lower-case host name, which may end in `-{n}` for the number of a replica',
+      validate: (value) =>
+        isContainerName(value) ? undefined : 'must be a lower-case host name, such as "shop-web-{n}"',
+    },
+    "The DNS name of each replica of a stack's service.",
+  ),
+  nameRule(
+    networkNamesAnnotation,
+    'Service',
+    hostNames,
+    "The names of a stack's service also resolve as `NAME.NETWORK`.",
+  ),
+  nameRule(
+    staticAddressesAnnotation,
+    'Service',
+    listOf('unicast IPv4 addresses', isStaticAddress),
+    'The pods of the stack reach its service at these addresses.',
+  ),
+  nameRule(hostGatewayAnnotation, 'Pod', hostNames, "`/etc/hosts` has the node's address under these names."),
+  state(addressRecordAnnotation, ['EndpointSlice'], "The pod addresses that belong to a stack's service."),
   state(
     'berth.dev/image-facts',
     ['Deployment', 'StatefulSet', 'DaemonSet', 'Job'],

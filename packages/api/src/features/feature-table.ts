@@ -130,6 +130,7 @@ const rows = {
   },
   claimLimits: { title: 'copies within the size of a claim', since: '0.3.0', needs: 'both', earlier: 'harmless' },
   dockerBehavior: { title: "Docker's behavior in stacks", since: '0.4.0', needs: 'both', earlier: 'harmless' },
+  dockerNames: { title: "Docker's names and addresses", since: '0.4.0', needs: 'both', earlier: 'stops serving' },
 } as const;
 
 export type Feature = keyof typeof rows;

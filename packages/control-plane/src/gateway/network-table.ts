@@ -1,7 +1,9 @@
 import { isIPv4 } from 'node:net';
 import {
+  addressRecordOf,
   balancingAddress,
   type ConfigMap,
+  containerNameOf,
   dnsAliasesOf,
   type Endpoint,
   type EndpointSlice,
@@ -9,14 +11,18 @@ import {
   endpointSplits,
   formatIpv4,
   isNameServer,
+  isOwnService,
   isPrivateRange,
   type Node,
+  networkNamesOf,
   parseIpv4,
   prefersReadyPods,
   publicAddressOf,
   regionLabel,
   type Service,
   type ServicePort,
+  selectedStackService,
+  staticAddressesOf,
   zoneLabel,
 } from '@berth/api';
 import { type agentV1, endpointOrder, routeOrder } from '@berth/wire';
@@ -120,7 +126,28 @@ export function serviceEntry(
     ...(competesForAddresses && createdAtMs > 0 ? { createdAtMs } : {}),
     ...(aliases === '' ? {} : { aliases }),
     ...(spec.publishNotReadyAddresses && prefersReadyPods(metadata) ? { prefersReady: true } : {}),
+    ...stackPart(service, slices),
   };
+}
+
+function stackPart(service: Service, slices: readonly EndpointSlice[]): Pick<agentV1.ServiceEntry, 'stack'> {
+  const { metadata, spec } = service;
+  const selected = selectedStackService(service);
+  if (selected === undefined) return {};
+  if (!isOwnService(service)) return spec.clusterIP === 'None' ? { stack: selected } : {};
+  const { addresses, starting } = addressRecordOf(slices);
+  const replicas = slices
+    .flatMap(({ endpoints = [] }) => endpoints)
+    .flatMap(({ addresses: [ip], targetRef }) => (ip && targetRef?.name ? { ip, podName: targetRef.name } : []));
+  const own = {
+    addresses: [...addresses],
+    starting: [...starting],
+    replicas: replicas.sort((a, b) => order(a.podName, b.podName)),
+    containerName: containerNameOf(metadata),
+    networks: [...networkNamesOf(metadata)],
+    staticAddresses: [...staticAddressesOf(metadata)],
+  };
+  return { stack: { ...selected, own } };
 }
 
 /** DNS still needs the addresses of a Service without ports, so they are listed under port 0. */

@@ -37,6 +37,33 @@ describe('services', () => {
     expect(table({ services: [plain, ofStack] }).services.map((each) => each.prefersReady)).toEqual([undefined, true]);
   });
 
+  test("the Service with the name of a stack's service has its addresses and replicas", () => {
+    const spec = { clusterIP: 'None', selector: { 'berth.dev/stack': 'shop', 'berth.dev/service': 'web' } };
+    const web = service('web', spec);
+    const annotations = {
+      'docker.berth.dev/container-name': 'shop-web-{n}',
+      'docker.berth.dev/networks': 'shop_default,back',
+      'docker.berth.dev/static-addresses': '172.20.0.2',
+    };
+    const own = slice('web-1', 'web', { endpoints: [{ addresses: ['10.244.0.3'], targetRef: { name: 'web-x' } }] });
+    const record = { addresses: ['10.244.0.2', '10.244.0.3'], starting: ['10.244.0.3'] };
+    const metadata = {
+      ...own.metadata,
+      labels: { ...own.metadata.labels, 'endpointslice.kubernetes.io/managed-by': 'endpointslice-controller.k8s.io' },
+      annotations: { 'docker.berth.dev/address-record': JSON.stringify(record) },
+    };
+    const { services } = table({
+      services: [service('alias', spec), { ...web, metadata: { ...web.metadata, annotations } }],
+      slices: [{ ...own, metadata }],
+    });
+    const names = { containerName: 'shop-web-{n}', networks: ['shop_default', 'back'] };
+    const replicas = [{ ip: '10.244.0.3', podName: 'web-x' }];
+    expect(services.map(({ stack }) => stack)).toEqual([
+      { stack: 'shop', service: 'web' },
+      { stack: 'shop', service: 'web', own: { ...record, ...names, replicas, staticAddresses: ['172.20.0.2'] } },
+    ]);
+  });
+
   test('each port has the endpoints of the slice port of its name', () => {
     const web = service('web', {
       clusterIP: '10.96.0.10',

@@ -1,12 +1,16 @@
 import {
+  behavesAsDocker,
   type Endpoint,
   type EndpointHints,
   type EndpointSlice,
   type EndpointSlicePort,
+  isOwnService,
+  type Node,
   type Pod,
   resources,
   type Service,
   type Stored,
+  selectedStackService,
   splitAnnotations,
   targetPort,
   zoneLabel,
@@ -15,6 +19,7 @@ import type { AnyObject, Controller, ObjectKey, Plan, View } from '../controller
 import { keyOf, objectKey, splitKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
 import { whenChanged } from '../watch-filters.ts';
+import { keepsAddresses, recordedAddresses } from './address-record.ts';
 import {
   type CanaryEndpoint,
   type CanaryEndpoints,
@@ -40,11 +45,15 @@ export const endpointSliceController: Controller = {
   watches: [
     { resource: 'services', keys: (service) => [objectKey(service)] },
     { resource: 'pods', keys: servicesOfPod },
-    { resource: 'nodes', keys: whenChanged(({ metadata }) => metadata.labels?.[zoneLabel], servicesOnNode) },
+    { resource: 'pods', keys: servicesWithAddress },
+    {
+      resource: 'nodes',
+      keys: whenChanged((node: Node) => [node.metadata.labels?.[zoneLabel], keepsAddresses(node)], servicesOnNode),
+    },
     { resource: sliceResource, keys: serviceOfSlice },
     ...canaryWatches,
   ],
-  reconcile(view, key): Plan {
+  reconcile(view, key, now): Plan {
     const existing = managedSlices(view, key);
     const service = view.of(resources.services).get(key);
     // Slices of a service that is gone are left to the garbage collector.
@@ -61,17 +70,30 @@ export const endpointSliceController: Controller = {
     }
     const pods = podsBehind(service, view);
     const canaries = canaryEndpoints(service, pods, view);
-    const annotationsOf = (endpoints: readonly Endpoint[]) =>
-      splitAnnotations(
+    const record = isOwnService(service) ? recordedAddresses(pods, existing, view, now) : undefined;
+    const annotationsOf = (endpoints: readonly Endpoint[]) => ({
+      ...record?.annotationsOf(endpoints),
+      ...splitAnnotations(
         endpoints.flatMap(({ targetRef: { name = '' } = {} }) => {
           const split = canaries.get(name)?.split;
           return split === undefined ? [] : [[name, split] as const];
         }),
-      );
-    const frame = { owner: service, labels: sliceLabels(service), ...(canaries.size > 0 && { annotationsOf }) };
-    return { writes: sliceWrites(groupsOf(service, pods, canaries, view), existing, frame) };
+      ),
+    });
+    const isAnnotated = canaries.size > 0 || record !== undefined;
+    const frame = { owner: service, labels: sliceLabels(service), ...(isAnnotated && { annotationsOf }) };
+    return {
+      writes: sliceWrites(groupsOf(service, pods, canaries, view), existing, frame),
+      ...(record?.changesInMs !== undefined && { requeueAfterMs: record.changesInMs }),
+    };
   },
 };
+
+/** The Services that have recorded the pod's address. */
+function servicesWithAddress(pod: AnyObject, view: View): readonly ObjectKey[] {
+  const address = (pod as Stored<Pod>).status?.podIP ?? '';
+  return view.of(resources.endpointSlices).by('address', address).flatMap(serviceOfSlice);
+}
 
 function serviceOfSlice(slice: AnyObject): readonly ObjectKey[] {
   const service = serviceOf(slice);
@@ -108,10 +130,14 @@ function groupsOf(
   view: View,
 ): readonly SliceGroup[] {
   const isServing = servingTest(withoutIdleCanaries(pods, canaries));
-  const found = pods.map((pod) => ({
-    endpoint: withShare(endpointOf(pod, { serving: isServing(pod) }, service, view), canaries.get(pod.metadata.name)),
-    ports: portsOf(pod, service),
-  }));
+  const staysOpen = isPublishedByStack(service) && !pods.some(isServing);
+  const found = pods.map((pod) => {
+    const state = { serving: isServing(pod), isLastResort: staysOpen && runsAsInDocker(pod) };
+    return {
+      endpoint: withShare(endpointOf(pod, state, service, view), canaries.get(pod.metadata.name)),
+      ports: portsOf(pod, service),
+    };
+  });
   const groups = ['IPv4', 'IPv6'].flatMap((family) =>
     groupByPorts(
       family,
@@ -121,6 +147,17 @@ function groupsOf(
   return groups.length > 0
     ? groups
     : [{ addressType: service.spec.ipFamilies?.[0] ?? 'IPv4', ports: [], endpoints: [] }];
+}
+
+/** In Docker, a published port stays open while the health check fails. Host names have Services of their own. */
+function isPublishedByStack(service: Stored<Service>): boolean {
+  const { type } = service.spec;
+  return (type === 'LoadBalancer' || type === 'NodePort') && selectedStackService(service) !== undefined;
+}
+
+function runsAsInDocker(pod: Stored<Pod>): boolean {
+  const runs = pod.status?.containerStatuses?.some(({ state }) => state?.running !== undefined) === true;
+  return runs && behavesAsDocker(pod.metadata) && !isDeleting(pod);
 }
 
 export function addressFamily(ip: string): 'IPv4' | 'IPv6' {
@@ -139,7 +176,7 @@ function portsOf(pod: Stored<Pod>, service: Stored<Service>): readonly EndpointS
 
 function endpointOf(
   pod: Stored<Pod>,
-  { serving }: { readonly serving: boolean },
+  { serving, isLastResort }: { readonly serving: boolean; readonly isLastResort: boolean },
   service: Stored<Service>,
   view: View,
 ): Endpoint {
@@ -147,7 +184,7 @@ function endpointOf(
   const { nodeName, hostname, subdomain } = pod.spec;
   const zone = view.of(resources.nodes).get(nodeName ?? '')?.metadata.labels?.[zoneLabel];
   const { name, namespace = '', uid } = pod.metadata;
-  const ready = service.spec.publishNotReadyAddresses === true || (serving && !terminating);
+  const ready = service.spec.publishNotReadyAddresses === true || (serving && !terminating) || isLastResort;
   const hints = ready ? hintsOf(service, { nodeName, zone }) : undefined;
   return {
     addresses: [pod.status?.podIP ?? ''],

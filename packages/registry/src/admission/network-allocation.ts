@@ -1,4 +1,13 @@
-import { type NodeSpec, resources, type Service } from '@berth/api';
+import {
+  cidrContains,
+  type NodeSpec,
+  parseCidr,
+  parseIpv4,
+  resources,
+  type Service,
+  staticAddressesAnnotation,
+  staticAddressesOf,
+} from '@berth/api';
 import type { World } from '@berth/world';
 import { ClusterIpAllocation } from '../allocation/cluster-ip-allocation.ts';
 import { defaultNodePorts, NodePortAllocation, type PortRange } from '../allocation/node-port-allocation.ts';
@@ -60,6 +69,27 @@ export function serviceAddresses(ranges: NetworkRanges): AdmissionStep {
       draft['spec'] = await allocateForService(pools, additionalOps, held, specOf(draft), errors);
     },
     release: (service, additionalOps) => releaseForService(pools, additionalOps, specOf(service)),
+  };
+}
+
+/** Such an address would take the place of the pods' gateway and name server, of a pod, or of a Service. */
+export function staticAddresses(ranges: NetworkRanges): AdmissionStep {
+  const reserved = { pod: ranges.podCidr ?? defaultPodCidr, service: ranges.serviceCidr ?? defaultServiceCidr };
+  return {
+    name: 'static-addresses',
+    appliesTo: (kind, operation) =>
+      kind.resource === resources.services.resource && (operation === 'create' || operation === 'update'),
+    async admit({ metadata }, { before }, errors) {
+      const known = before === undefined ? [] : staticAddressesOf(before.metadata);
+      for (const address of staticAddressesOf(metadata).filter((each) => !known.includes(each)))
+        for (const [name, range] of Object.entries(reserved))
+          if (cidrContains(parseCidr(range), parseIpv4(address)))
+            errors.invalid(
+              `metadata.annotations[${staticAddressesAnnotation}]`,
+              address,
+              `must be outside the cluster's ${name} range ${range}`,
+            );
+    },
   };
 }
 

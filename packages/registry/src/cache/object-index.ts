@@ -1,11 +1,13 @@
 import {
   type ApiObject,
+  addressRecordOf,
   type ClusterRoleBinding,
   dependentKeys,
   type Event,
   isFinalPhase,
   keysOfSubjects,
   localVolumeLocation,
+  type Node,
   type NodeMaintenance,
   type PersistentVolume,
   type Pod,
@@ -27,8 +29,9 @@ import { OrderedObjects } from './ordered-objects.ts';
  * `NAMESPACE/NAME`. `pod`: PodCertificateRequests by pod UID. `dependent`: pods that depend on workloads, by their
  * `dependentKeys`. `selector`: Services by their `selectorKeys`. `subject`: role bindings by subject, as `NAMESPACE/SUBJECT` for namespaced ones.
  * `time`: Events by the second of their last occurrence, and finished pods by the minute of their creation, in milliseconds.
+ * `address`: nodes by their pod CIDR, and EndpointSlices by the addresses that they record for a stack's service.
  */
-export type IndexName = 'claim' | 'dependent' | 'node' | 'pod' | 'selector' | 'subject' | 'time';
+export type IndexName = 'address' | 'claim' | 'dependent' | 'node' | 'pod' | 'selector' | 'subject' | 'time';
 
 /** For each resource, the function that returns an object's index values. */
 type FieldIndex = Readonly<Record<string, (object: ApiObject) => readonly string[]>>;
@@ -40,6 +43,11 @@ export const fieldIndexes: Readonly<Record<IndexName, FieldIndex>> = {
       localVolumeLocation(volume as PersistentVolume)?.nodeName ?? '',
     ],
     [resources.nodeMaintenances.resource]: (maintenance) => [(maintenance as NodeMaintenance).spec.nodeName],
+  },
+  address: {
+    [resources.nodes.resource]: (node) => [(node as Node).spec.podCIDR ?? ''],
+    [resources.endpointSlices.resource]: (slice) =>
+      slice.metadata.annotations === undefined ? [] : addressRecordOf([slice]).addresses,
   },
   time: {
     [resources.events.resource]: (event) => {

@@ -31,6 +31,11 @@ export function ownNamesOf({ annotations }: ObjectMeta): readonly string[] {
   return annotations?.[ownNamesAnnotation]?.split(',').filter(isDnsAlias) ?? [];
 }
 
+/** A pod's name as a host name, which has at most 63 characters. */
+export function defaultHostname(podName: string): string {
+  return podName.length <= 63 ? podName : podName.slice(0, 63).replace(/[-.]+$/, '');
+}
+
 /** A stack publishes the unready pods of a service for their peers. Other clients get them only if none is ready. */
 export function prefersReadyPods({ labels }: ObjectMeta): boolean {
   return labels?.['berth.dev/stack'] !== undefined;

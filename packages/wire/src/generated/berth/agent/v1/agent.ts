@@ -653,7 +653,41 @@ export interface ServiceEntry {
    * While an endpoint is ready, DNS gives the unready ones only to the Service's own pods, and under `tasks.NAME`. Agents
    * that do not know this field give them to every client.
    */
-  prefersReady?: boolean | undefined;
+  prefersReady?:
+    | boolean
+    | undefined;
+  /** On the Services that are names of a stack's service. Agents before 0.4.0 ignore it. */
+  stack?: StackService | undefined;
+}
+
+export interface StackService {
+  /** The values of the labels `berth.dev/stack` and `berth.dev/service` of the selected pods. */
+  stack: string;
+  service: string;
+  /** Only on the Service that has the service's own name. */
+  own?: StackReplicas | undefined;
+}
+
+export interface StackReplicas {
+  /**
+   * The pod addresses that belong to the service: those of former replicas, the longest unused first, and then those of
+   * the present ones. A node gives them to the service's new replicas, and forwards those without a ready replica.
+   */
+  addresses: string[];
+  /** The addresses of ready replicas that may not listen yet. */
+  starting: string[];
+  replicas: StackReplica[];
+  /** The name of a container in Docker, in which `{n}` stands for the number of the replica. It may be empty. */
+  containerName: string;
+  /** The names of the service's networks in Docker. */
+  networks: string[];
+  /** The pods of the stack reach the service at these addresses. */
+  staticAddresses: string[];
+}
+
+export interface StackReplica {
+  ip: string;
+  podName: string;
 }
 
 export interface ServicePort {
@@ -4979,6 +5013,7 @@ function createBaseServiceEntry(): ServiceEntry {
     createdAtMs: undefined,
     aliases: undefined,
     prefersReady: undefined,
+    stack: undefined,
   };
 }
 
@@ -5028,6 +5063,9 @@ export const ServiceEntry: MessageFns<ServiceEntry> = {
     }
     if (message.prefersReady !== undefined) {
       writer.uint32(120).bool(message.prefersReady);
+    }
+    if (message.stack !== undefined) {
+      StackService.encode(message.stack, writer.uint32(130).fork()).join();
     }
     return writer;
   },
@@ -5163,6 +5201,240 @@ export const ServiceEntry: MessageFns<ServiceEntry> = {
             }
 
             message.prefersReady = reader.bool();
+            continue;
+          }
+          case 16: {
+            if (tag !== 130) {
+              break;
+            }
+
+            message.stack = StackService.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseStackService(): StackService {
+  return { stack: "", service: "", own: undefined };
+}
+
+export const StackService: MessageFns<StackService> = {
+  encode(message: StackService, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.stack !== "") {
+      writer.uint32(10).string(message.stack);
+    }
+    if (message.service !== "") {
+      writer.uint32(18).string(message.service);
+    }
+    if (message.own !== undefined) {
+      StackReplicas.encode(message.own, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StackService {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStackService();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.stack = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.service = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.own = StackReplicas.decode(reader, reader.uint32());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseStackReplicas(): StackReplicas {
+  return { addresses: [], starting: [], replicas: [], containerName: "", networks: [], staticAddresses: [] };
+}
+
+export const StackReplicas: MessageFns<StackReplicas> = {
+  encode(message: StackReplicas, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    for (const v of message.addresses) {
+      writer.uint32(10).string(v!);
+    }
+    for (const v of message.starting) {
+      writer.uint32(18).string(v!);
+    }
+    for (const v of message.replicas) {
+      StackReplica.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.containerName !== "") {
+      writer.uint32(34).string(message.containerName);
+    }
+    for (const v of message.networks) {
+      writer.uint32(42).string(v!);
+    }
+    for (const v of message.staticAddresses) {
+      writer.uint32(50).string(v!);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StackReplicas {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStackReplicas();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.addresses.push(reader.string());
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.starting.push(reader.string());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.replicas.push(StackReplica.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.containerName = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.networks.push(reader.string());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.staticAddresses.push(reader.string());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+};
+
+function createBaseStackReplica(): StackReplica {
+  return { ip: "", podName: "" };
+}
+
+export const StackReplica: MessageFns<StackReplica> = {
+  encode(message: StackReplica, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.ip !== "") {
+      writer.uint32(10).string(message.ip);
+    }
+    if (message.podName !== "") {
+      writer.uint32(18).string(message.podName);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StackReplica {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStackReplica();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.ip = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.podName = reader.string();
             continue;
           }
         }
