@@ -3,6 +3,7 @@ import { type AgentNetworkStatus, type Cidr, overlaySection, parseCidr, poolAddr
 import { RetryLoop, type World } from '@berth/world';
 import { ClusterZone } from './dns/cluster-zone.ts';
 import { DnsServer } from './dns/dns-server.ts';
+import { type DockerClient, dockerClientOf } from './dns/docker-names.ts';
 import { nodeResponder } from './dns/node-responder.ts';
 import { hasTemporaryDnsServer, startTemporaryDnsServer, stopTemporaryDnsServer } from './dns/temporary-server.ts';
 import { dnsPort, isClusterNameServer } from './dns/upstream-servers.ts';
@@ -22,6 +23,7 @@ import { type NetworkUpdate, wholeTable } from './network/network-update.ts';
 import type { KernelTables } from './network/nft-tool.ts';
 import { NodeReach, type ReachSource } from './network/node-reach.ts';
 import { ServiceIndex } from './network/service-index.ts';
+import { type AddressedPod, StackAddresses } from './network/stack-addresses.ts';
 import type { Host } from './open-host.ts';
 import { Overlay } from './overlay/overlay.ts';
 import type { NodeScope } from './pod-model/container-identity.ts';
@@ -47,6 +49,7 @@ export interface NodeNetworkOptions extends Required<Pick<ClusterNetworkOptions,
   readonly world: World;
   readonly log: Log;
   readonly containers: () => readonly ObservedContainer[];
+  readonly podOf: (uid: string) => Pod | undefined;
   readonly events: EventSink;
   readonly previous?: PreviousRuns | undefined;
   /** Called when the kernel's rules reflect the table. */
@@ -73,6 +76,7 @@ export class NodeNetwork implements AsyncDisposable {
   readonly #firstRules = Promise.withResolvers<void>();
   readonly #dnsOpened = Promise.withResolvers<void>();
   readonly #zone: ClusterZone;
+  readonly #stacks = new StackAddresses();
   readonly #healthChecked = new ServiceIndex(({ healthCheckNodePort }) => (healthCheckNodePort ? ['all'] : []));
   #healthChecks: HealthCheckPorts | undefined;
   #setup: RetryLoop | undefined;
@@ -110,6 +114,12 @@ export class NodeNetwork implements AsyncDisposable {
       onFirewallReset,
       previous: options.previous,
       policies,
+      stacks: {
+        addressesFor: (uid) => this.#stacks.addressesFor(options.podOf(uid)),
+        isRecorded: (address) => this.#stacks.isRecorded(address),
+        staticRoutes: () =>
+          this.#stacks.hasStaticAddresses ? this.#stacks.staticRoutes(this.#runningPods(), this.#reach.current) : [],
+      },
       commands,
       nft,
       world,
@@ -145,6 +155,7 @@ export class NodeNetwork implements AsyncDisposable {
       },
       onTable: (checked) => {
         this.#zone.update(checked);
+        if (this.#stacks.update(checked)) this.pods.updateRules();
         this.ipv6.update(checked);
         this.#firstTable.resolve();
       },
@@ -243,6 +254,7 @@ export class NodeNetwork implements AsyncDisposable {
     await startTemporaryDnsServer(runtimeDir, {
       ...{ address: this.pods.gateway, port: dnsPort, nodeIp, table: wholeTable(table), reach: this.#reach.current },
       ...{ clusterDomain: identity.settings.clusterDomain, filePrefix: host.commands.filePrefix },
+      dockerClients: this.#runningPods().flatMap(({ pod, address }) => dockerClientOf(pod, address) ?? []),
     }).catch((error: unknown) => log.warn({ error: messageOf(error) }, 'pods have no DNS while the agent restarts'));
   }
 
@@ -291,6 +303,7 @@ export class NodeNetwork implements AsyncDisposable {
       world,
       zone: () => this.#zone,
       settings: () => this.cluster.current?.dns,
+      dockerClient: (address) => this.#dockerClientAt(address),
       isAgent: (ip) =>
         ip === this.pods.gateway || isClusterNameServer(ip, this.cluster.current?.routes ?? [], this.#zone),
     });
@@ -299,8 +312,24 @@ export class NodeNetwork implements AsyncDisposable {
     this.#dnsOpened.resolve();
   }
 
+  #runningPods(): readonly AddressedPod[] {
+    return this.#options.containers().flatMap(({ identity, state }) => {
+      if (identity.role !== 'sandbox' || identity.podIp === '' || state.kind !== 'running') return [];
+      const pod = this.#options.podOf(identity.uid);
+      return pod === undefined ? [] : { pod, address: identity.podIp };
+    });
+  }
+
+  #dockerClientAt(address: string): DockerClient | undefined {
+    const { containers, podOf } = this.#options;
+    const sandbox = containers().find(({ identity }) => identity.role === 'sandbox' && identity.podIp === address);
+    const pod = sandbox && podOf(sandbox.identity.uid);
+    return pod && dockerClientOf(pod, address);
+  }
+
   #reachChanged(before: Reach, after: Reach): void {
     this.#zone.reach = after;
+    if (this.#stacks.hasStaticAddresses) this.pods.updateRules();
     const { unreachableNodes: nodes, unreachableZones: zones } = after;
     if (nodes.symmetricDifference(before.unreachableNodes).size === 0) return;
     const fields = { count: nodes.size, nodes: [...nodes].slice(0, loggedNodesMax), zones: [...zones] };

@@ -112,8 +112,9 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   const config = new ConfigStore();
   const sections = new NodeSections({ reports, world, log });
   const drain = new EndpointDrain({ nodeName: scope.nodeName, reports, world });
+  const podOf = (uid: string): Pod | undefined => podManager.find(uid)?.pod;
   const network = stack.use(
-    createNetwork(context, containers, sections, (table) => {
+    createNetwork(context, { containers, sections, podOf }, (table) => {
       drain.applied(table);
       podManager.networkChanged();
     }),
@@ -170,7 +171,7 @@ export async function openNodeWork(context: NodeWorkOptions): Promise<NodeWork> 
   const { captures, suspension } = createNodeCaptures(context, {
     containers,
     storage,
-    podOf: (uid): Pod | undefined => podManager.find(uid)?.pod,
+    podOf,
     onChange: (uid): void => podManager.containersChanged(uid),
   });
   const checker = pauseAwareChecker(new HostHealthChecker(host.engine, world), suspension.gate);
@@ -333,8 +334,11 @@ function createNetwork(
     world,
     log,
   }: NodeWorkOptions,
-  containers: ContainerTable,
-  sections: NodeSections,
+  {
+    containers,
+    sections,
+    podOf,
+  }: Pick<NodeNetworkOptions, 'podOf' | 'sections'> & { readonly containers: ContainerTable },
   onChange: NodeNetworkOptions['onApplied'],
 ): NodeNetwork {
   const [nodeIp = ''] = facts.addresses;
@@ -353,6 +357,7 @@ function createNetwork(
     world,
     log,
     containers: () => containers.existing(),
+    podOf,
     events: new EventReports(reports),
     onApplied: (table) => {
       reports.networkApplied(table.version);

@@ -39,3 +39,23 @@ export function service(
     ...change,
   };
 }
+
+/** The headless Service of a service of the stack `shop`. A replica's pod is named after the end of its address. */
+export function stackService(
+  name: string,
+  endpoints: agentV1.Endpoint[],
+  own: Partial<agentV1.StackReplicas> = {},
+  change: Partial<agentV1.ServiceEntry> = {},
+): agentV1.ServiceEntry {
+  const replicas = {
+    addresses: endpoints.map(({ ip }) => ip),
+    starting: [],
+    replicas: endpoints.map(({ ip }) => ({ ip, podName: `${name}-pod${ip.split('.').at(-1)}` })),
+    containerName: `shop-${name}-{n}`,
+    networks: ['shop_default'],
+    staticAddresses: [],
+  };
+  const stack = { stack: 'shop', service: name, own: { ...replicas, ...own } };
+  const headless = { clusterIp: '', publishNotReadyAddresses: true, prefersReady: true };
+  return service([port(endpoints)], { name, ...headless, stack, ...change });
+}

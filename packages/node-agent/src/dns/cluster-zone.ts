@@ -1,4 +1,4 @@
-import { isStandby } from '@berth/api';
+import { defaultHostname, isStandby, type StackServiceName } from '@berth/api';
 import { type agentV1, entryKey } from '@berth/wire';
 import { chooseEndpoints, type Reach, splitEndpoints, unknownReach } from '../network/endpoint-choice.ts';
 import type { NetworkUpdate } from '../network/network-update.ts';
@@ -67,6 +67,28 @@ export class ClusterZone {
     return this.#index.get(`address ${address}`);
   }
 
+  /** The Services that have this name or alias, as `find` spells it. */
+  servicesNamed(name: string): readonly agentV1.ServiceEntry[] {
+    const named = (each: string) => [...this.#index.get(`service ${each}`), ...this.#index.get(`alias ${each}`)];
+    const exact = named(name);
+    return exact.length > 0 ? exact : named(name.replaceAll(innerUnderscore, '-'));
+  }
+
+  /** The Service that lists the replicas of a stack's service. */
+  ownService(namespace: string, name: StackServiceName | undefined): agentV1.ServiceEntry | undefined {
+    return name && this.#index.get(`own ${namespace}/${name.stack}/${name.service}`.toLowerCase())[0];
+  }
+
+  /** `term` is the address or default host name of a replica, or a container name without its number filled in. */
+  withReplica(namespace: string, term: string): readonly agentV1.ServiceEntry[] {
+    return this.#index.get(`replica ${namespace}/${withHyphens(term)}`);
+  }
+
+  /** Whether a stack of the namespace has a network with this name in Docker. */
+  hasNetwork(namespace: string, network: string): boolean {
+    return this.#index.has(`network ${namespace}/${withHyphens(network)}`);
+  }
+
   owns(name: string): boolean {
     return (
       name === this.domain || name.endsWith(`.${this.domain}`) || (name === nodeName && this.#nodeIp !== undefined)
@@ -89,7 +111,7 @@ export class ClusterZone {
       .at(-1);
   }
 
-  #termsOf({ aliases, clusterIp, name, namespace, ports }: agentV1.ServiceEntry): readonly string[] {
+  #termsOf({ aliases, clusterIp, name, namespace, ports, stack }: agentV1.ServiceEntry): readonly string[] {
     const parent = `${namespace}.svc.${this.domain}`;
     const named =
       clusterIp === '' ? ports.flatMap(({ endpoints }) => endpoints.filter(({ hostname }) => hostname)) : [];
@@ -98,6 +120,7 @@ export class ClusterZone {
       `namespace ${parent}`,
       ...(aliases?.split(',') ?? []).map((alias) => `alias ${alias}.${parent}`),
       ...(clusterIp === '' ? named.map(({ ip }) => ip) : [clusterIp]).map((ip) => `address ${ip}`),
+      ...stackTerms(namespace, stack),
     ].map((term) => term.toLowerCase());
   }
 
@@ -124,6 +147,22 @@ export class ClusterZone {
       ? plain()
       : undefined;
   }
+}
+
+/** The form in which container and network names are compared: the project `my_app` becomes the stack `my-app`. */
+export function withHyphens(name: string): string {
+  return name.replaceAll('_', '-');
+}
+
+function stackTerms(namespace: string, selected: agentV1.StackService | undefined): readonly string[] {
+  if (selected?.own === undefined) return [];
+  const { containerName, networks, replicas } = selected.own;
+  const names = [containerName, ...replicas.flatMap(({ ip, podName }) => [ip, defaultHostname(podName)])];
+  return [
+    `own ${namespace}/${selected.stack}/${selected.service}`,
+    ...names.map((name) => `replica ${namespace}/${withHyphens(name)}`),
+    ...networks.map((network) => `network ${namespace}/${withHyphens(network)}`),
+  ];
 }
 
 const namesOf = perEntry(

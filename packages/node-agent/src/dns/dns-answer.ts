@@ -1,5 +1,6 @@
 import type { Answer, Question } from 'dns-packet';
 import type { ClusterZone, ZoneEntry } from './cluster-zone.ts';
+import { containerNameAt, type DockerClient, findAsReplica, searchName } from './docker-names.ts';
 
 /** In seconds. Short, because endpoints change. */
 const ttl = 5;
@@ -20,23 +21,49 @@ export type DnsAnswer =
 export const dnsRcode = { noError: 0, serverFailure: 2, noSuchName: 3, notImplemented: 4, refused: 5 } as const;
 type DnsRcode = (typeof dnsRcode)[keyof typeof dnsRcode];
 
-/** `shuffle` spreads clients that take the first address over all of them. */
+/**
+ * `shuffle` spreads clients that take the first address over all of them. `client` is the client's address, unless it
+ * resolves names as in Docker.
+ */
 export function dnsAnswer(
   zone: ClusterZone,
   question: Question,
   shuffle: <T>(items: readonly T[]) => readonly T[],
-  client = '',
+  client: string | DockerClient = '',
 ): DnsAnswer {
   const asked = withTrailingDot(question.name.toLowerCase());
-  if (question.type === 'PTR') return reverseAnswer(zone, question, asked);
-  if (!zone.owns(asked)) return { kind: 'ask-others' };
+  const docker = typeof client === 'string' ? undefined : client;
+  // A replica binds to the first address of its own name.
+  const order = <T>(items: readonly T[]): readonly T[] =>
+    docker === undefined ? shuffle(items) : withFirst(shuffle(items), docker.address);
+  if (question.type === 'PTR') return reverseAnswer(zone, question, asked, docker);
+  if (!zone.owns(asked)) return searchedAnswer(zone, question, docker && searchName(zone, asked, docker), order);
   const { name } = question;
   if (asked === `dns-version.${zone.domain}`) return versionAnswer(zone, question);
-  const entry = zone.find(asked, client);
+  const entry = typeof client === 'string' ? zone.find(asked, client) : findAsReplica(zone, asked, client);
   if (entry === undefined) return noRecords(zone, dnsRcode.noSuchName);
   if (entry.alias !== undefined) return aliasAnswer(zone, question, entry.alias, shuffle);
-  const answers = recordsOf(entry, question.type, name, shuffle);
+  const answers = recordsOf(entry, question.type, name, order);
   return answers.length === 0 ? noRecords(zone, dnsRcode.noError) : own(answers);
+}
+
+function withFirst<T>(items: readonly T[], first: unknown): readonly T[] {
+  return items.toSorted((left, right) => Number(right === first) - Number(left === first));
+}
+
+/** As in Docker, other types are forwarded: a mail server's host name may have TXT records in public DNS. */
+const searchedTypes: ReadonlySet<string> = new Set(['A', 'AAAA', 'MX']);
+
+function searchedAnswer(
+  zone: ClusterZone,
+  question: Question,
+  entry: ZoneEntry | undefined,
+  shuffle: <T>(items: readonly T[]) => readonly T[],
+): DnsAnswer {
+  if (entry === undefined) return { kind: 'ask-others' };
+  if (entry.alias !== undefined) return aliasAnswer(zone, question, entry.alias, shuffle);
+  const answers = recordsOf(entry, question.type, question.name, shuffle);
+  return answers.length > 0 || searchedTypes.has(question.type) ? own(answers) : { kind: 'ask-others' };
 }
 
 function recordsOf(
@@ -70,9 +97,10 @@ function aliasAnswer(
   ]);
 }
 
-function reverseAnswer(zone: ClusterZone, question: Question, asked: string): DnsAnswer {
+function reverseAnswer(zone: ClusterZone, question: Question, asked: string, docker?: DockerClient): DnsAnswer {
   const address = /^(\d+)\.(\d+)\.(\d+)\.(\d+)\.in-addr\.arpa\.$/.exec(asked)?.slice(1).reverse().join('.');
-  const name = address === undefined ? undefined : zone.nameOf(address);
+  const name =
+    address === undefined ? undefined : ((docker && containerNameAt(zone, address, docker)) ?? zone.nameOf(address));
   if (name !== undefined) return own([{ type: 'PTR', name: question.name, ttl, data: withoutTrailingDot(name) }]);
   return zone.owns(asked) ? noRecords(zone, dnsRcode.noSuchName) : { kind: 'ask-others' };
 }

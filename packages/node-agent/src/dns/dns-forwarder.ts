@@ -21,11 +21,11 @@ export interface ForwardedQuery {
 /** Forwards a query to the upstream servers in order, and returns the first response unchanged. */
 export class DnsForwarder {
   readonly #world: World;
-  readonly #upstreams: (name: string) => Promise<readonly string[]>;
+  readonly #upstreams: (name: string, client: string) => Promise<readonly string[]>;
   readonly #slots = new SharedSlots({ shared: inFlightMax, guaranteed: inFlightPerClient });
 
   /** `upstreams` returns addresses in the format of `parseNameServer`. */
-  constructor(world: World, upstreams: (name: string) => Promise<readonly string[]>) {
+  constructor(world: World, upstreams: (name: string, client: string) => Promise<readonly string[]>) {
     this.#world = world;
     this.#upstreams = upstreams;
   }
@@ -34,7 +34,7 @@ export class DnsForwarder {
   async ask(message: Uint8Array, overTcp: boolean, query?: ForwardedQuery): Promise<Uint8Array | undefined> {
     using slot = this.#slots.take(query?.client ?? '');
     if (slot === undefined) return undefined;
-    for (const upstream of await this.#upstreams(query?.name ?? '')) {
+    for (const upstream of await this.#upstreams(query?.name ?? '', query?.client ?? '')) {
       const answer = await this.#attempt(parseNameServer(upstream), message, overTcp).catch(() => undefined);
       if (answer !== undefined) return answer;
     }

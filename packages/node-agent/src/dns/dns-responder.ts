@@ -11,6 +11,7 @@ import {
 import type { ClusterZone } from './cluster-zone.ts';
 import { dnsAnswer, dnsRcode } from './dns-answer.ts';
 import type { DnsForwarder, ForwardedQuery } from './dns-forwarder.ts';
+import type { DockerClient } from './docker-names.ts';
 import { type Edns, optRecords, readEdns, responseBytesMax, responseCodes } from './edns.ts';
 import { encodeResponse } from './response-encoding.ts';
 
@@ -21,6 +22,8 @@ interface Query extends Packet {
 export interface DnsResponderOptions {
   readonly zone: () => ClusterZone;
   readonly forwarder: DnsForwarder;
+  /** The pod with this address, if it resolves names as in Docker. */
+  readonly dockerClient?: ((address: string) => DockerClient | undefined) | undefined;
   readonly world: World;
 }
 
@@ -39,8 +42,8 @@ export class DnsResponder {
     if (query === undefined || question === undefined) return undefined;
     if (query.edns?.error !== undefined) return this.#reply(query, { rcode: responseCodes[query.edns.error] }, overTcp);
     if (query.questions?.length !== 1) return this.#reply(query, { rcode: dnsRcode.notImplemented }, overTcp);
-    const { zone, forwarder } = this.#options;
-    const answer = dnsAnswer(zone(), question, (items) => this.#shuffled(items), client);
+    const { zone, forwarder, dockerClient } = this.#options;
+    const answer = dnsAnswer(zone(), question, (items) => this.#shuffled(items), dockerClient?.(client) ?? client);
     switch (answer.kind) {
       case 'own':
         return this.#reply(query, answer, overTcp);

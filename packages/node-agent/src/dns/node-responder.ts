@@ -1,12 +1,13 @@
 import type { agentV1 } from '@berth/wire';
 import type { World } from '@berth/world';
+import { dockerResolverAddress } from '../network/pod-resolver.ts';
 import type { ClusterZone } from './cluster-zone.ts';
 import { DnsForwarder } from './dns-forwarder.ts';
-import { DnsResponder } from './dns-responder.ts';
+import { DnsResponder, type DnsResponderOptions } from './dns-responder.ts';
 import { hostNameServers } from './host-resolver.ts';
 import { configuredServers, dnsPort, parseNameServer } from './upstream-servers.ts';
 
-export interface NodeResponderOptions {
+export interface NodeResponderOptions extends Pick<DnsResponderOptions, 'dockerClient'> {
   /** The prefix of the host's files. */
   readonly filePrefix: string;
   readonly world: World;
@@ -16,16 +17,28 @@ export interface NodeResponderOptions {
   isAgent(ip: string): boolean;
 }
 
-/** Answers for the cluster's zone, and forwards other queries to the configured servers or those of the host. */
-export function nodeResponder({ filePrefix, world, zone, settings, isAgent }: NodeResponderOptions): DnsResponder {
+/**
+ * Answers for the cluster's zone, and forwards other queries to the pod's own servers, the configured ones or those of
+ * the host.
+ */
+export function nodeResponder(options: NodeResponderOptions): DnsResponder {
+  const { filePrefix, world, zone, settings, isAgent, dockerClient } = options;
   const ofHost = hostNameServers(filePrefix, world.clock);
-  const forwarder = new DnsForwarder(world, async (name) => {
+  const ofNode = async (name: string): Promise<readonly string[]> => {
     const servers = configuredServers(settings(), name) ?? (await ofHost());
     // A query must not come back to an agent, which would forward it again.
     return servers.filter((server) => {
       const { host, port } = parseNameServer(server);
       return port !== dnsPort || !isAgent(host);
     });
+  };
+  const forwarder = new DnsForwarder(world, async (name, client) => {
+    const relays = dockerClient?.(client)?.relays;
+    if (relays === undefined) return await ofNode(name);
+    const servers = relays.map(({ port, server }) =>
+      server === dockerResolverAddress || isAgent(server) ? ofNode(name) : Promise.resolve([`${client}:${port}`]),
+    );
+    return (await Promise.all(servers)).flat();
   });
-  return new DnsResponder({ zone, forwarder, world });
+  return new DnsResponder({ zone, forwarder, world, dockerClient });
 }

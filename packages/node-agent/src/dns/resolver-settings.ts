@@ -1,4 +1,5 @@
-import type { Pod, PodDNSConfigOption } from '@berth/api';
+import { hasDockerResolver, type Pod, type PodDNSConfigOption } from '@berth/api';
+import { dockerResolverAddress } from '../network/pod-resolver.ts';
 
 /** A resolver configuration (resolv.conf(5)). */
 export interface ResolverSettings {
@@ -48,8 +49,15 @@ export function formatResolverSettings({ nameservers, searches, options }: Resol
 
 /** The contents of a pod's /etc/resolv.conf, according to its `dnsPolicy` and `dnsConfig`. */
 export function podResolverSettings(pod: Pod, cluster: ClusterResolver, host: ResolverSettings): ResolverSettings {
-  const base = basicSettings(pod, cluster, host);
   const { nameservers = [], searches = [], options = [] } = pod.spec.dnsConfig ?? {};
+  // The node asks the pod's own servers. If they were listed, musl would take their denial of a service's name.
+  if (hasDockerResolver(pod))
+    return {
+      nameservers: [dockerResolverAddress],
+      searches: boundedSearches([...new Set((searches.length > 0 ? searches : host.searches).map(plainDomain))]),
+      options: mergedOptions(['ndots:0'], options),
+    };
+  const base = basicSettings(pod, cluster, host);
   return {
     nameservers: [...new Set([...base.nameservers, ...nameservers])].slice(0, nameserversMax),
     searches: boundedSearches([...new Set([...base.searches, ...searches].map(plainDomain))]),

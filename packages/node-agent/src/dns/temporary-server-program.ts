@@ -14,15 +14,17 @@ const lifetimeMs = 30_000;
 const checkIntervalMs = 100;
 
 const marker = process.argv[2] ?? '';
-const [{ address, port, clusterDomain, nodeIp, table, reach, filePrefix }] = (await once(process, 'message')) as [
-  DnsState,
-];
+const [{ address, port, clusterDomain, nodeIp, table, reach, dockerClients, filePrefix }] = (await once(
+  process,
+  'message',
+)) as [DnsState];
 const zone = new ClusterZone(clusterDomain, table, nodeIp, reach);
 const responder = nodeResponder({
   filePrefix,
   world,
   zone: () => zone,
   settings: () => table.dns,
+  dockerClient: (ip) => dockerClients.find((client) => client.address === ip),
   isAgent: (ip) => ip === address || isClusterNameServer(ip, table.routes, zone),
 });
 await DnsServer.open({ address, port, responder, world, log: processLog({ level: 'silent', nodeName: '' }) });

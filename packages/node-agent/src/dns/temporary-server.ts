@@ -4,6 +4,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 import type { agentV1 } from '@berth/wire';
 import type { Reach } from '../network/endpoint-choice.ts';
+import type { DockerClient } from './docker-names.ts';
 
 /** What the temporary server answers from. It does not follow later changes. */
 export interface DnsState {
@@ -13,6 +14,7 @@ export interface DnsState {
   readonly nodeIp: string;
   readonly table: Pick<agentV1.NetworkTable, 'dns' | 'routes' | 'services'>;
   readonly reach: Reach;
+  readonly dockerClients: readonly DockerClient[];
   /** The prefix of the host's files. */
   readonly filePrefix: string;
 }

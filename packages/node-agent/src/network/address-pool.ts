@@ -7,8 +7,10 @@ export function gatewayOf(range: Cidr): string {
 }
 
 export interface AddressPoolOptions {
-  /** Addresses that only their last pod may get. */
+  /** Addresses that only their last pod, or a replica of the same service, may get. */
   readonly held?: () => Iterable<string>;
+  /** Whether an address belongs to a stack's service. Other pods get it only if the range has no other. */
+  readonly isRecorded?: ((address: string) => boolean) | undefined;
   readonly previous?: Pick<PreviousRuns, 'addresses' | 'addressOf' | 'isOffline'> | undefined;
 }
 
@@ -36,12 +38,12 @@ export class AddressPool {
   }
 
   /**
-   * Gives a pod its previous address, or else the one that has been free the longest, because other nodes may still
-   * list a released address. Returns undefined if the range is exhausted.
+   * Gives a pod its previous address, or the first free one of `ofService`, or else the one that has been free the
+   * longest, because other nodes may still list a released address. Returns undefined if the range is exhausted.
    */
-  reserve(uid = ''): string | undefined {
+  reserve(uid = '', ofService: readonly string[] = []): string | undefined {
     const taken = numbersOf(this.#inUse()).union(this.#reserved);
-    const address = this.#previous(uid, taken) ?? this.#oldest(taken);
+    const address = this.#previous(uid, taken) ?? this.#unused(taken, ofService);
     if (address === undefined) return undefined;
     this.#allocations += 1;
     for (const each of [...taken, address]) this.#lastUse.set(each, this.#allocations);
@@ -55,17 +57,30 @@ export class AddressPool {
 
   #previous(uid: string, taken: ReadonlySet<number>): number | undefined {
     const [address = -1] = numbersOf([this.#options.previous?.addressOf(uid) ?? '']);
-    return address >= this.#first && address < this.#first + this.#count && !taken.has(address) ? address : undefined;
+    return this.#has(address) && !taken.has(address) ? address : undefined;
   }
 
-  #oldest(taken: ReadonlySet<number>): number | undefined {
-    const { held, previous } = this.#options;
+  #has(address: number): boolean {
+    return address >= this.#first && address < this.#first + this.#count;
+  }
+
+  #unused(taken: ReadonlySet<number>, ofService: readonly string[]): number | undefined {
+    const { held, isRecorded, previous } = this.#options;
     // No other node would learn of a new address, and their rules may give it to another pod.
     if (previous?.isOffline === true) return undefined;
-    const kept = numbersOf([...(held?.() ?? []), ...(previous?.addresses() ?? [])]);
+    const ofOthers = taken.union(numbersOf(previous?.addresses() ?? []));
+    const kept = ofOthers.union(numbersOf(held?.() ?? []));
+    return (
+      ofService.map(parseIpv4).find((address) => this.#has(address) && !ofOthers.has(address)) ??
+      this.#oldest((address) => !kept.has(address) && isRecorded?.(formatIpv4(address)) !== true) ??
+      this.#oldest((address) => !kept.has(address))
+    );
+  }
+
+  #oldest(isFree: (address: number) => boolean): number | undefined {
     let oldest: { readonly address: number; readonly lastUse: number } | undefined;
     for (let address = this.#first; address < this.#first + this.#count; address += 1) {
-      if (taken.has(address) || kept.has(address)) continue;
+      if (!isFree(address)) continue;
       const lastUse = this.#lastUse.get(address);
       if (lastUse === undefined) return address;
       if (oldest === undefined || lastUse < oldest.lastUse) oldest = { address, lastUse };

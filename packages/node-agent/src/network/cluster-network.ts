@@ -8,6 +8,7 @@ import { type ApiAddresses, apiServiceKey, withReachableApi } from './api-endpoi
 import { runCleanup, type StaleFlow } from './connection-tracking.ts';
 import { mapLayout } from './endpoint-maps.ts';
 import { dropInvalidChain } from './fixed-rules.ts';
+import { ForwardedFlows } from './forwarded-flows.ts';
 import { type HostState, type HostStateOptions, readHostState } from './host-state.ts';
 import { serviceTableName } from './interface-names.ts';
 import { listeningPorts } from './listening-ports.ts';
@@ -79,6 +80,7 @@ export class ClusterNetwork implements Disposable {
   /** Set while nft fails. Changes then wait for the back-off, because each attempt loads the whole table. */
   #isBackingOff = false;
   readonly #flows = new ServiceFlows();
+  readonly #forwardedFlows = new ForwardedFlows();
   readonly #cleanup: RetryLoop;
   #conflicts: ReadonlySet<string> = new Set();
   /** The ports of this machine that the current rules depend on. */
@@ -95,11 +97,7 @@ export class ClusterNetwork implements Disposable {
     const { scope, world, log } = options;
     this.#table = serviceTableName(scope.clusterId);
     this.#loop = new RetryLoop('serviceRules', () => this.#attempt(), { world, log, retryMsMax });
-    this.#cleanup = new RetryLoop('flows', () => this.#flows.cleanUp(options.commands), {
-      world,
-      log,
-      subject: 'Services',
-    });
+    this.#cleanup = new RetryLoop('flows', () => this.#cleanUpFlows(), { world, log, subject: 'Services' });
     this.#ownerFailure = new WorkStatus('serviceRules', { world, log });
     this.#ownerDelay = new WorkStatus('networkOwner', { world });
     this.#apiChanges = options.apiAddresses?.onChange(() => this.#servicesChanged([apiServiceKey]));
@@ -119,7 +117,7 @@ export class ClusterNetwork implements Disposable {
     });
     this.#subscription = options.reach.subscribe((before, after) => {
       const services = this.#wanted && this.isOwner ? concernedServices(this.#wanted, before, after) : [];
-      const keys = services.filter(({ clusterIp }) => clusterIp !== '').map(entryKey);
+      const keys = services.filter(({ clusterIp, stack }) => clusterIp !== '' || stack?.own).map(entryKey);
       if (keys.length > 0) this.#servicesChanged(keys);
     });
   }
@@ -307,9 +305,10 @@ export class ClusterNetwork implements Disposable {
       if (known === undefined) this.#checkedPorts = [];
       if (rules.areOwnersStale) this.#logConflicts(rules.assignAddresses(await this.#takenPorts(host)));
       const { current } = reach;
-      const { from, to, targets } = rules.nextStep(current);
+      const { from, to, targets, forwardings } = rules.nextStep(current);
       await nft.apply(known ? rulesetChange(this.#table, from, to) : rulesetReplacement(this.#table, to));
       this.#flows.applied(targets, stale, current);
+      this.#forwardedFlows.applied(forwardings);
     } catch (error) {
       this.#rules = undefined;
       this.#isBackingOff = true;
@@ -319,9 +318,15 @@ export class ClusterNetwork implements Disposable {
     if (known !== undefined) return;
     this.#rules = rules;
     this.#flows.forgetCleanups();
+    this.#forwardedFlows.forgetCleanups();
     // Changes may have arrived during this attempt.
     if (this.#isBackingOff) this.#loop.request();
     this.#isBackingOff = false;
+  }
+
+  async #cleanUpFlows(): Promise<void> {
+    await this.#flows.cleanUp(this.#options.commands);
+    await this.#forwardedFlows.cleanUp(this.#options.commands);
   }
 
   #haveServersChanged(): boolean {

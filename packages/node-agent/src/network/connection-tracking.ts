@@ -22,6 +22,9 @@ export function flowKey({ protocol, ip, port, state }: StaleFlow): string {
 /** The protocol, the state, and the source of the replies. */
 const listedFlow = /^(\w+) +[\d ]+(\w+ )?src=.*? src=(\S+) dst=\S+ sport=(\d+) /gm;
 
+/** The IPv4 source and destination of the first packet, and the source of the replies. */
+const listedAddresses = /^[^=]* src=([\d.]+) dst=([\d.]+) .*? src=([\d.]+) /gm;
+
 /** Few endpoints have flows on this node, and each deletion reads the kernel's whole table, so they are listed first. */
 export async function dropFlows(commands: HostCommands, flows: readonly StaleFlow[]): Promise<void> {
   // A busy node can have more flows than a listing may print. If conntrack is broken, the deletion reports it.
@@ -44,6 +47,35 @@ async function existingFlows(commands: HostCommands, flows: readonly StaleFlow[]
   for (const [, protocol, state = '', ip = '', port] of listing.matchAll(listedFlow))
     if (ips.has(ip)) for (const each of ['', state.trim()]) found.add(`${protocol} ${ip} ${port} ${each}`);
   return flows.filter((flow) => found.has(flowKey(flow)));
+}
+
+/** A flow that the client keeps using even if nothing answers: one of UDP, or an unanswered TCP handshake. */
+export interface PersistentFlow {
+  readonly source: string;
+  readonly destination: string;
+  /** The destination after NAT. */
+  readonly receiver: string;
+}
+
+const persistentKinds = [
+  ['--proto', 'udp'],
+  ['--proto', 'tcp', '--state', 'SYN_SENT'],
+] as const;
+
+/** Deletes the chosen flows on all their ports. */
+export async function dropPersistentFlows(
+  commands: HostCommands,
+  isStale: (flow: PersistentFlow) => boolean,
+): Promise<void> {
+  const filters = new Map<string, readonly string[]>();
+  for (const kind of persistentKinds) {
+    const listing = await commands.run('conntrack', ['-L', ...kind]);
+    for (const [, source = '', destination = '', receiver = ''] of listing.matchAll(listedAddresses)) {
+      const filter = [...kind, '--orig-src', source, '--orig-dst', destination, '--reply-src', receiver];
+      if (isStale({ source, destination, receiver })) filters.set(filter.join(' '), filter);
+    }
+  }
+  await deleteFlows(commands, [...filters.values()]);
 }
 
 export async function deleteFlows(commands: HostCommands, filters: readonly (readonly string[])[]): Promise<void> {

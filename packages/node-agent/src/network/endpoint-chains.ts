@@ -107,11 +107,25 @@ function balancingRules(
   return [translation(target, `numgen random mod ${modulus} map { ${choices} }:${port}`)];
 }
 
+/** Translates only the address, for all protocols. Empty without endpoints, and a single rule without `randomOf`. */
+export function anyPortRules(
+  choice: EndpointChoice<{ readonly ip: string }>,
+  randomOf?: RulesetParts['randomOf'],
+): readonly string[] {
+  const ips = choice.preferred.map(({ ip }) => ip);
+  const first = ips.slice(0, 1).map((ip) => `dnat ip to ${ip}`);
+  if (ips.length <= 1) return first;
+  const address = choice.parts === undefined ? randomOf?.(ips) : undefined;
+  if (address !== undefined) return [`dnat ip to ${address}`, ...first];
+  const { keys, modulus } = randomKeys(choice);
+  return [`dnat ip to numgen random mod ${modulus} map { ${ips.map((ip, at) => `${keys[at]} : ${ip}`).join(', ')} }`];
+}
+
 /** The random numbers that the endpoints of a canary divide among them. */
 const splitNumbers = 1_000_000;
 
 /** The random number, or the interval of them, that selects each preferred endpoint. */
-function randomKeys({ parts, preferred }: EndpointChoice<TargetEndpoint>): { keys: string[]; modulus: number } {
+function randomKeys<E>({ parts, preferred }: EndpointChoice<E>): { keys: string[]; modulus: number } {
   const widths = new Map(
     parts?.flatMap(({ fraction, preferred: own }) =>
       own.map((endpoint) => [endpoint, Math.round((splitNumbers * fraction) / own.length)] as const),

@@ -1,3 +1,4 @@
+import { parseCidr, proxyAddressOf } from '@berth/api';
 import type { Chain, NamedSet, Ruleset } from './ruleset.ts';
 import { kernelProtocols, type LocalNode } from './service-targets.ts';
 
@@ -39,6 +40,11 @@ export function fixedRules({
     balancers: map(place),
     ...(hasRouter && { 'at-router': map(place) }),
     'node-ports': map('inet_proto . inet_service'),
+    replicas: map('ipv4_addr'),
+    proxies: set(
+      'ipv4_addr',
+      localPods.map((block) => proxyAddressOf(parseCidr(block))),
+    ),
     refused: set(place),
     programs: set(place),
     hairpins: set('ipv4_addr . ipv4_addr'),
@@ -62,6 +68,8 @@ function fixedChains(serviceCidr: string | undefined): readonly [string, Chain][
     leaveToProgram,
     'ip daddr @local-nodes meta l4proto . th dport vmap @node-ports',
   ];
+  // Only for pods. Probes come from the host, and the ingress proxy chooses replicas itself.
+  const forwardToReplicas = 'ip saddr @local-pods ip saddr != @proxies ip daddr vmap @replicas';
   // A connection is translated only once, so a no-op DNAT keeps later chains from translating it.
   const keep = [...kernelProtocols.values()].map(
     (protocol) => `ip daddr @made-addresses ${protocol} dport ${nodePortRange} dnat ip to ip daddr`,
@@ -78,7 +86,7 @@ function fixedChains(serviceCidr: string | undefined): readonly [string, Chain][
       'guard',
       { hook: 'type filter hook prerouting priority -300;', rules: ['iifname != "lo" ip daddr 127.0.0.0/8 drop'] },
     ],
-    ['enter', { hook: 'type nat hook prerouting priority -110;', rules: lookUp }],
+    ['enter', { hook: 'type nat hook prerouting priority -110;', rules: [...lookUp, forwardToReplicas] }],
     ['enter-local', { hook: 'type nat hook output priority -110;', rules: lookUp }],
     // After the host ports of pods, which go first.
     ['balance', { hook: 'type nat hook prerouting priority -104;', rules: balance }],

@@ -1,8 +1,9 @@
 import type { Pod } from '@berth/api';
-import { type Cidr, formatCidr } from '@berth/api';
+import { type Cidr, formatCidr, hasDockerResolver } from '@berth/api';
 import { RetryLoop, type World } from '@berth/world';
 import { messageOf } from '../engine/engine-error.ts';
 import type { HostCommands } from '../host/host-commands.ts';
+import { belongsToContainer } from '../host/process-owner.ts';
 import type { Log } from '../logging/log.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';
 import type { ObservedContainer } from '../pod-model/observed-container.ts';
@@ -22,6 +23,8 @@ import type { KernelTables, NftTool } from './nft-tool.ts';
 import { ensureBridge, setBridgeSysctls } from './node-bridge.ts';
 import { NodeTable } from './node-table.ts';
 import { createPodInterface } from './pod-interface.ts';
+import { dnsRelaysOf, openPodResolver } from './pod-resolver.ts';
+import type { StaticRoute } from './stack-addresses.ts';
 
 /** How long a pod waits for the node to get its pod CIDR. */
 const rangeLimitMs = 10_000;
@@ -41,6 +44,12 @@ export interface HostPodNetworkOptions extends Pick<AddressPoolOptions, 'previou
   readonly onFirewallReset?: () => void;
   /** Containers of this node that exist now. */
   readonly containers: () => readonly ObservedContainer[];
+  readonly stacks?: {
+    /** The addresses of the pod's service, in the order in which it should get them. */
+    addressesFor(uid: string): readonly string[];
+    isRecorded(address: string): boolean;
+    staticRoutes(): readonly StaticRoute[];
+  };
   readonly policies?: {
     /** Resolves when the kernel has the rules of the sandbox's pod. */
     admit(sandboxId: string): Promise<void>;
@@ -67,7 +76,8 @@ export class HostPodNetwork implements PodNetwork, Disposable {
     this.#options = options;
     this.#bridge = bridgeName(options.scope);
     const { commands, nft, scope, hostPortIps: nodeIps, containers: sandboxes, world, log } = options;
-    this.#nodeTable = new NodeTable({ commands, nft, scope, nodeIps, sandboxes, world, log });
+    const staticRoutes = () => options.stacks?.staticRoutes() ?? [];
+    this.#nodeTable = new NodeTable({ commands, nft, scope, nodeIps, sandboxes, staticRoutes, world, log });
     this.#firewalld = new RetryLoop('firewall', () => this.#joinFirewalld(), { world, log, ...firewallTimes });
   }
 
@@ -83,7 +93,7 @@ export class HostPodNetwork implements PodNetwork, Disposable {
 
   /** Sets up the network for the node's pod CIDR, which never changes. If it rejects, call it again. */
   async open(range: Cidr): Promise<void> {
-    const { clusterCidr, commands, containers, policies, previous, scope } = this.#options;
+    const { clusterCidr, commands, containers, policies, previous, scope, stacks } = this.#options;
     this.#whyClosed = "the node's network is not set up: see the node's condition NetworkUnavailable";
     await this.#configureNetworkd();
     await ensureBridge(commands, this.#bridge, range);
@@ -94,14 +104,18 @@ export class HostPodNetwork implements PodNetwork, Disposable {
     this.#attached = await attachedVeths(commands, this.#bridge);
     this.#range = range;
     const inUse = () => containers().flatMap(({ identity }) => (identity.role === 'sandbox' ? [identity.podIp] : []));
-    this.#pool = new AddressPool(range, inUse, { held: () => policies?.heldAddresses() ?? [], previous });
+    this.#pool = new AddressPool(range, inUse, {
+      held: () => policies?.heldAddresses() ?? [],
+      isRecorded: (address) => stacks?.isRecorded(address) === true,
+      previous,
+    });
     this.#ready.resolve();
   }
 
   async reserve(uid: string): Promise<AddressReservation> {
     await this.#opened();
     const pool = this.#pool;
-    const podIp = pool?.reserve(uid);
+    const podIp = pool?.reserve(uid, this.#options.stacks?.addressesFor(uid));
     if (pool === undefined || podIp === undefined) {
       const range = this.#range === undefined ? '' : formatCidr(this.#range);
       throw new PodStepError('FailedCreatePodSandBox', `no IP address is available in this node's pod CIDR ${range}`);
@@ -115,9 +129,13 @@ export class HostPodNetwork implements PodNetwork, Disposable {
     sandbox: { readonly id: string; readonly pid: number; readonly podIp: string },
   ): Promise<void> {
     await this.#ready.promise;
-    const { commands, world } = this.#options;
+    const { commands, log, world } = this.#options;
     const name = vethName(sandbox.id);
-    if (this.#attached.has(name)) return;
+    // An agent of an earlier release has set up no resolver.
+    if (this.#attached.has(name))
+      return await this.#openResolver(pod, sandbox).catch((error: unknown) => {
+        log.warn({ pod: pod.metadata.name, error: messageOf(error) }, 'cannot set up 127.0.0.11 in a running pod');
+      });
     await this.#options.policies?.admit(sandbox.id);
     if (this.#nodeTable.isStale) await this.#nodeTable.apply();
     this.#reportPortConflict(pod, sandbox.podIp);
@@ -125,7 +143,19 @@ export class HostPodNetwork implements PodNetwork, Disposable {
     const { id: sandboxId, pid, podIp } = sandbox;
     const veth = { sandboxId, pid, podIp, gateway, bridge: this.#bridge, mtu: this.#mtu, sysctls: networkSysctls(pod) };
     await createPodInterface(commands, world, veth);
+    await this.#openResolver(pod, sandbox);
     this.#attached.add(name);
+  }
+
+  async #openResolver(pod: Pod, { id, pid, podIp }: Parameters<PodNetwork['attach']>[1]): Promise<void> {
+    if (!hasDockerResolver(pod) || podIp === '') return;
+    if (!(await belongsToContainer(pid, id))) throw new Error(`process ${pid} is not the sandbox`);
+    await openPodResolver(this.#options.commands, {
+      pid,
+      podIp,
+      gateway: this.gateway,
+      relays: dnsRelaysOf(pod) ?? [],
+    });
   }
 
   /** The scheduler prevents host port conflicts, but a pod that sets `nodeName` bypasses it. */
@@ -160,6 +190,11 @@ export class HostPodNetwork implements PodNetwork, Disposable {
       this.#options.containers().flatMap(({ id, state }) => (state.kind === 'exited' ? [] : vethName(id))),
     );
     for (const name of this.#attached) if (!alive.has(name)) this.#attached.delete(name);
+    this.updateRules();
+  }
+
+  /** Applies the changes of host ports and static addresses, if there are any. */
+  updateRules(): void {
     if (this.#nodeTable.isStale) this.applyHostPorts();
   }
 

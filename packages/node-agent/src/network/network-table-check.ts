@@ -55,7 +55,7 @@ export class CheckedTable implements NetworkUpdate {
     );
     const faults = this.changed.flatMap((key) => {
       const [known, received] = [this.#checked.get(key), update.services.get(key)];
-      const checked = received && checkedService(received);
+      const checked = received && checkedService(received, this.#podCidr);
       putEntry(this.#checked, key, checked);
       putEntry(this.services, key, checked?.entry);
       return added(known?.faults, checked?.faults);
@@ -92,7 +92,7 @@ function keeping(faults: string[]) {
     });
 }
 
-function checkedService(received: agentV1.ServiceEntry) {
+function checkedService(received: agentV1.ServiceEntry, podCidr: Cidr) {
   const faults: string[] = [];
   const kept = keeping(faults);
   const [entry] = kept([received], serviceName, (service) => ({
@@ -122,8 +122,32 @@ function checkedService(received: agentV1.ServiceEntry) {
         endpoints: kept(port.endpoints, () => `endpoint of ${serviceName(service)}`, checkedEndpoint),
       }),
     ),
+    ...(service.stack?.own && {
+      stack: { ...service.stack, own: checkedReplicas(service.stack.own, podCidr, serviceName(service), kept) },
+    }),
   }));
   return { received, entry, faults };
+}
+
+/** A recorded address outside the pod range would divert other traffic, and a static one inside it could be a gateway. */
+function checkedReplicas(
+  own: agentV1.StackReplicas,
+  podCidr: Cidr,
+  title: string,
+  kept: ReturnType<typeof keeping>,
+): agentV1.StackReplicas {
+  const address = (place: 'inside' | 'outside') => (text: string) => {
+    if (cidrContains(podCidr, parseIpv4(text)) !== (place === 'inside'))
+      throw new RangeError(`expected an address ${place} ${formatCidr(podCidr)}, got ${text}`);
+    return hostAddress(text);
+  };
+  const replica = (each: agentV1.StackReplica) => ({ ...each, ip: hostAddress(each.ip) });
+  return {
+    ...own,
+    addresses: kept(own.addresses, () => `address of ${title}`, address('inside')),
+    replicas: kept(own.replicas, () => `replica of ${title}`, replica),
+    staticAddresses: kept(own.staticAddresses, () => `static address of ${title}`, address('outside')),
+  };
 }
 
 function checkedEndpoint(endpoint: agentV1.Endpoint): agentV1.Endpoint {

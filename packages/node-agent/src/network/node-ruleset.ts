@@ -1,6 +1,7 @@
 import { type DestinationScope, destinationChains } from './destination-rules.ts';
 import type { HostPort } from './host-ports.ts';
 import type { Chain, NamedSet, Ruleset } from './ruleset.ts';
+import type { StaticRoute } from './stack-addresses.ts';
 
 export interface OpenedPort extends HostPort {
   readonly podIp: string;
@@ -14,14 +15,23 @@ export interface NodeRulesetInput {
    * that their ports do not collide.
    */
   readonly nodeIps: readonly string[];
+  readonly staticRoutes?: readonly StaticRoute[];
   /** Undefined until the node has its pod range. */
   readonly destinations?: DestinationScope | undefined;
 }
 
-/** The nftables table of one node: its host ports, and guards for loopback addresses and the proxies' destinations. */
-export function nodeRuleset({ bridge, openedPorts, nodeIps, destinations }: NodeRulesetInput): Ruleset {
+/**
+ * The nftables table of one node: its host ports, the static addresses of stacks, and guards for loopback addresses and
+ * the proxies' destinations.
+ */
+export function nodeRuleset(input: NodeRulesetInput): Ruleset {
+  const { bridge, openedPorts, nodeIps, destinations, staticRoutes = [] } = input;
   const lookUp = openedPorts.flatMap((port) => portRules(port, nodeIps));
-  const hairpins = new Map(openedPorts.map(({ podIp }) => [`${podIp} . ${podIp}`, '']));
+  const reachingThemselves = [
+    ...openedPorts.map(({ podIp }) => podIp),
+    ...staticRoutes.flatMap(({ replicas }) => replicas),
+  ];
+  const hairpins = new Map(reachingThemselves.map((ip) => [`${ip} . ${ip}`, '']));
   const sets = new Map<string, NamedSet>([
     ['hairpins', { kind: 'set', declaration: 'type ipv4_addr . ipv4_addr;', elements: hairpins }],
   ]);
@@ -31,7 +41,10 @@ export function nodeRuleset({ bridge, openedPorts, nodeIps, destinations }: Node
       'guard',
       { hook: 'type filter hook prerouting priority -300;', rules: [`iifname "${bridge}" ip daddr 127.0.0.0/8 drop`] },
     ],
-    ['enter', { hook: 'type nat hook prerouting priority -105;', rules: lookUp }],
+    [
+      'enter',
+      { hook: 'type nat hook prerouting priority -105;', rules: [...staticRoutes.flatMap(staticRules), ...lookUp] },
+    ],
     ['enter-local', { hook: 'type nat hook output priority -105;', rules: lookUp }],
     [
       'leave',
@@ -46,6 +59,13 @@ export function nodeRuleset({ bridge, openedPorts, nodeIps, destinations }: Node
     ...(destinations === undefined ? [] : destinationChains(destinations)),
   ]);
   return { sets, chains };
+}
+
+function staticRules({ address, clients, replicas, verdict }: StaticRoute): readonly string[] {
+  return [
+    ...replicas.map((ip) => `ip daddr ${address} ip saddr ${ip} dnat ip to ${ip}`),
+    ...(clients.length === 0 ? [] : [`ip daddr ${address} ip saddr { ${clients.join(', ')} } ${verdict}`]),
+  ];
 }
 
 function portRules(

@@ -1,14 +1,16 @@
+import { isDeepStrictEqual } from 'node:util';
 import { RetryLoop, type WorkOptions } from '@berth/world';
 import type { HostCommands } from '../host/host-commands.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';
 import type { ObservedContainer } from '../pod-model/observed-container.ts';
-import { dropFlows, runCleanup } from './connection-tracking.ts';
+import { dropFlows, dropPersistentFlows, runCleanup } from './connection-tracking.ts';
 import type { DestinationScope } from './destination-rules.ts';
 import { parseHostPorts } from './host-ports.ts';
 import { bridgeName, nodeTableName } from './interface-names.ts';
 import type { KernelTables, NftTool } from './nft-tool.ts';
 import { nodeRuleset, type OpenedPort } from './node-ruleset.ts';
 import { type Ruleset, rulesetChange, rulesetReplacement } from './ruleset.ts';
+import type { StaticRoute } from './stack-addresses.ts';
 import { dropUntranslatedFlows, type UdpPort } from './untranslated-flows.ts';
 
 export interface NodeTableOptions extends WorkOptions {
@@ -18,17 +20,25 @@ export interface NodeTableOptions extends WorkOptions {
   /** Addresses at which host ports are open; empty = all of the machine. */
   readonly nodeIps: () => readonly string[];
   readonly sandboxes: () => Iterable<ObservedContainer>;
+  readonly staticRoutes: () => readonly StaticRoute[];
 }
 
-/** Maintains this node's nftables table, which is derived from the labels of the running sandboxes. */
+/** Maintains this node's nftables table, which is derived from the running sandboxes and their stacks. */
 export class NodeTable implements Disposable {
   readonly #options: NodeTableOptions;
   readonly #name: string;
-  #applied: { readonly ruleset: Ruleset; readonly ports: readonly OpenedPort[] } | undefined;
+  #applied:
+    | {
+        readonly ruleset: Ruleset;
+        readonly ports: readonly OpenedPort[];
+        readonly staticRoutes: readonly StaticRoute[];
+      }
+    | undefined;
   /** Set after nft failed, which leaves the kernel's state unknown. */
   #isInDoubt = false;
   /** The ports at the last conntrack cleanup. */
   #cleaned: readonly OpenedPort[] = [];
+  #cleanedRoutes: readonly StaticRoute[] = [];
   readonly #cleanup: RetryLoop;
   #destinations: DestinationScope | undefined;
   #working: Promise<void> = Promise.resolve();
@@ -65,17 +75,22 @@ export class NodeTable implements Disposable {
     else if (this.isStale) await this.apply();
   }
 
-  /** True when some pod's port would have to be opened or closed. */
+  /** True when some pod's port would have to be opened or closed, or a static address would lead elsewhere. */
   get isStale(): boolean {
-    return this.#isInDoubt || JSON.stringify(this.#applied?.ports ?? []) !== JSON.stringify(this.#ports());
+    return (
+      this.#isInDoubt ||
+      JSON.stringify(this.#applied?.ports ?? []) !== JSON.stringify(this.#ports()) ||
+      !isDeepStrictEqual(this.#applied?.staticRoutes ?? [], this.#options.staticRoutes())
+    );
   }
 
   async #sync(): Promise<void> {
     const { nft, nodeIps, scope } = this.#options;
-    const ports = this.#ports();
+    const [ports, staticRoutes] = [this.#ports(), this.#options.staticRoutes()];
     const ruleset = nodeRuleset({
       bridge: bridgeName(scope),
       openedPorts: ports,
+      staticRoutes,
       nodeIps: nodeIps(),
       destinations: this.#destinations,
     });
@@ -89,15 +104,15 @@ export class NodeTable implements Disposable {
       throw error;
     });
     this.#isInDoubt = false;
-    this.#applied = { ruleset, ports };
-    if (before === undefined) this.#cleaned = [];
+    this.#applied = { ruleset, ports, staticRoutes };
+    if (before === undefined) [this.#cleaned, this.#cleanedRoutes] = [[], []];
     await runCleanup(this.#cleanup);
   }
 
   async #cleanUpFlows(): Promise<void> {
     if (this.#applied === undefined) return;
     const { commands } = this.#options;
-    const { ports } = this.#applied;
+    const { ports, staticRoutes } = this.#applied;
     await dropUntranslatedFlows(commands, udpPorts(this.#cleaned), udpPorts(ports));
     const open = new Set(ports.map((port) => JSON.stringify(port)));
     const closed = this.#cleaned.filter((port) => port.protocol === 'udp' && !open.has(JSON.stringify(port)));
@@ -106,6 +121,8 @@ export class NodeTable implements Disposable {
       closed.map(({ podIp, containerPort }) => ({ protocol: 'udp', ip: podIp, port: containerPort })),
     );
     this.#cleaned = ports;
+    await dropStaticFlows(commands, this.#cleanedRoutes, staticRoutes);
+    this.#cleanedRoutes = staticRoutes;
   }
 
   #ports(): readonly OpenedPort[] {
@@ -115,6 +132,20 @@ export class NodeTable implements Disposable {
         : [],
     );
   }
+}
+
+/** Deletes the flows to a static address that the rules would no longer send to their receiver. */
+async function dropStaticFlows(
+  commands: HostCommands,
+  before: readonly StaticRoute[],
+  after: readonly StaticRoute[],
+): Promise<void> {
+  if (isDeepStrictEqual(before, after)) return;
+  await dropPersistentFlows(commands, ({ source, destination, receiver }) => {
+    const applies = ({ address, clients }: StaticRoute): boolean => address === destination && clients.includes(source);
+    const route = after.find(applies);
+    return route === undefined ? before.some(applies) : !route.receivers.includes(receiver);
+  });
 }
 
 function udpPorts(ports: readonly OpenedPort[]): readonly UdpPort[] {

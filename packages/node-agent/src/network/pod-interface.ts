@@ -64,10 +64,14 @@ function insideScript(sysctls: Readonly<Record<string, string>>): string {
   const all = { 'net.ipv4.ip_unprivileged_port_start': '0', 'net.ipv4.ping_group_range': '0 2147483647', ...sysctls };
   // Pods have only IPv4. A tentative IPv6 address would only delay programs.
   const noIpv6 = 'printf 1 > /proc/sys/net/ipv6/conf/eth0/disable_ipv6 2>/dev/null || true';
-  const writes = Object.entries(all).map(
+  return [...sysctlCommands(all), `{ ${noIpv6}; }`, execIp].join(' && ');
+}
+
+/** The shell commands that write these settings. */
+export function sysctlCommands(sysctls: Readonly<Record<string, string>>): readonly string[] {
+  return Object.entries(sysctls).map(
     ([name, value]) => `printf %s ${quoted(value)} > ${quoted(`/proc/sys/${name.replaceAll('.', '/')}`)}`,
   );
-  return [...writes, `{ ${noIpv6}; }`, execIp].join(' && ');
 }
 
 function quoted(text: string): string {

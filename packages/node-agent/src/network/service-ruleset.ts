@@ -14,6 +14,7 @@ import {
 } from './endpoint-maps.ts';
 import { fixedRules } from './fixed-rules.ts';
 import { putEntry, type ServiceChanges } from './network-update.ts';
+import { addForwardingChain, type ReplicaForwarding, replicaForwarding } from './replica-forwarding.ts';
 import { type Chain, emptyRuleset, type NamedSet, type Ruleset } from './ruleset.ts';
 import { type ServiceTarget, targetsOf } from './service-targets.ts';
 
@@ -45,6 +46,14 @@ interface SharedElement {
 interface ServicePart extends Ruleset {
   readonly elements: readonly SharedElement[];
   readonly lists: readonly EndpointList[];
+}
+
+/** The changed parts of the table before and after, for `rulesetChange`, and what the visited Services do now. */
+interface RulesStep {
+  readonly from: Ruleset;
+  readonly to: Ruleset;
+  readonly targets: ReadonlyMap<string, readonly ServiceTarget[]>;
+  readonly forwardings: ReadonlyMap<string, ReplicaForwarding | undefined>;
 }
 
 /** The whole table, computed from nothing. */
@@ -113,24 +122,24 @@ export class ServiceRules {
     return conflicts;
   }
 
-  /**
-   * The changed parts of the table before and after, for `rulesetChange`. The first step has the whole table. `targets`
-   * has the Services that were visited.
-   */
-  nextStep(reach: Reach): { from: Ruleset; to: Ruleset; targets: ReadonlyMap<string, readonly ServiceTarget[]> } {
+  /** The first step has the whole table. */
+  nextStep(reach: Reach): RulesStep {
     const { localNodes, poolAddresses } = this.#host;
     const targets = new Map<string, readonly ServiceTarget[]>();
+    const forwardings = new Map<string, ReplicaForwarding | undefined>();
     const [before, after]: [ServicePart[], ServicePart[]] = [[], []];
     const unused: EndpointList[] = [];
     for (const key of this.#stale) {
       const [entry, known] = [this.#entry(key), this.#parts.get(key)];
       const own = entry === undefined ? [] : targetsOf(entry, localNodes, poolAddresses);
-      const part = this.#partOf(key, own, reach);
+      const forwarding = replicaForwarding(entry, localNodes, reach);
+      const part = this.#partOf(key, own, forwarding, reach);
       targets.set(key, own);
+      forwardings.set(key, forwarding);
       if (known !== undefined) before.push(known);
       after.push(part);
       unused.push(...(known?.lists.slice(part.lists.length) ?? []));
-      putEntry(this.#parts, key, own.length > 0 ? part : undefined);
+      putEntry(this.#parts, key, own.length + part.elements.length > 0 ? part : undefined);
     }
     this.#stale.clear();
     // Only now, because a packet may still meet an old rule when the kernel already has the new elements.
@@ -142,7 +151,7 @@ export class ServiceRules {
     this.#replaceShared(removed, added);
     const fixed = fixedRules({ ...this.#host, hasRouter: this.#hasRouter });
     this.#fixed = { ...fixed, sets: new Map([...fixed.sets, ...this.#maps.declarations()]) };
-    return { from, to: assembled(this.#fixed, after, winners()), targets };
+    return { from, to: assembled(this.#fixed, after, winners()), targets, forwardings };
   }
 
   #moveTo(host: RulesHost): void {
@@ -161,7 +170,12 @@ export class ServiceRules {
     return entry && withBalancerIps(entry, localNodes, nameServers);
   }
 
-  #partOf(key: string, targets: readonly ServiceTarget[], reach: Reach): ServicePart {
+  #partOf(
+    key: string,
+    targets: readonly ServiceTarget[],
+    forwarding: ReplicaForwarding | undefined,
+    reach: Reach,
+  ): ServicePart {
     const [sets, chains, lists] = [new Map<string, NamedSet>(), new Map<string, Chain>(), [] as EndpointList[]];
     const randomOf = (ips: readonly string[]): string | undefined => {
       if (this.#layout === 'anonymous' || ips.length > listLengthMax) return undefined;
@@ -178,6 +192,10 @@ export class ServiceRules {
       ),
       ...endpointElements(target, podBlocks),
     ]);
+    if (forwarding?.forwarded.length) {
+      const value = `goto ${addForwardingChain({ sets, chains, randomOf }, key, forwarding)}`;
+      elements.push(...forwarding.forwarded.map((ip) => ({ set: 'replicas', key: ip, value, rank: key })));
+    }
     return { sets, chains, lists, elements };
   }
 

@@ -1,4 +1,4 @@
-import { ownNamesOf, type Pod } from '@berth/api';
+import { defaultHostname, hostGatewayNamesOf, ownNamesOf, type Pod } from '@berth/api';
 
 /** What `hostname` prints in the pod's containers: at most 64 characters, the kernel's limit. */
 export function podHostname(pod: Pod, clusterDomain: string): string {
@@ -9,8 +9,7 @@ export function podHostname(pod: Pod, clusterDomain: string): string {
 }
 
 function shortHostname(pod: Pod): string {
-  const name = pod.spec.hostname ?? pod.metadata.name ?? '';
-  return name.length <= 63 ? name : name.slice(0, 63).replace(/[-.]+$/, '');
+  return defaultHostname(pod.spec.hostname ?? pod.metadata.name ?? '');
 }
 
 function qualifiedName(pod: Pod, clusterDomain: string): string | undefined {
@@ -20,7 +19,7 @@ function qualifiedName(pod: Pod, clusterDomain: string): string | undefined {
 }
 
 /** The pod's /etc/hosts; the first line is Kubernetes' own, since tools look for it. */
-export function hostsFile(pod: Pod, podIp: string, clusterDomain: string): string {
+export function hostsFile(pod: Pod, podIp: string, clusterDomain: string, nodeIp = ''): string {
   const short = shortHostname(pod);
   const full = pod.spec.hostnameOverride ?? qualifiedName(pod, clusterDomain) ?? short;
   const own = [...new Set([full, ...(full.startsWith(`${short}.`) ? [short] : []), ...ownNamesOf(pod.metadata)])].join(
@@ -35,25 +34,26 @@ export function hostsFile(pod: Pod, podIp: string, clusterDomain: string): strin
     'fe00::1\tip6-allnodes',
     'fe00::2\tip6-allrouters',
     ...(podIp === '' ? [] : [`${podIp}\t${own}`]),
-    ...aliasLines(pod),
+    ...aliasLines(pod, nodeIp),
     '',
   ].join('\n');
 }
 
 /** A `hostNetwork` pod gets the host's /etc/hosts. */
-export function hostNetworkHostsFile(pod: Pod, machineHosts: string, podIp = ''): string {
+export function hostNetworkHostsFile(pod: Pod, machineHosts: string, podIp = '', nodeIp = ''): string {
   const own = ownNamesOf(pod.metadata).map((name) => `${podIp}\t${name}`);
   return [
     '# Kubernetes-managed hosts file (host network).',
     machineHosts.trimEnd(),
     ...(podIp === '' ? [] : own),
-    ...aliasLines(pod),
+    ...aliasLines(pod, nodeIp),
     '',
   ].join('\n');
 }
 
-function aliasLines(pod: Pod): readonly string[] {
-  const aliases = pod.spec.hostAliases ?? [];
+function aliasLines(pod: Pod, nodeIp: string): readonly string[] {
+  const ofNode = nodeIp === '' ? [] : hostGatewayNamesOf(pod.metadata);
+  const aliases = [...(pod.spec.hostAliases ?? []), ...(ofNode.length > 0 ? [{ ip: nodeIp, hostnames: ofNode }] : [])];
   if (aliases.length === 0) return [];
   return [
     '',

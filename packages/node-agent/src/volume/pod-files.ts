@@ -100,10 +100,16 @@ export class HostPodFiles implements PodFiles {
     const uid = pod.metadata.uid ?? '';
     const { clusterDomain } = cluster();
     const resolver = podResolverSettings(pod, cluster(), await hostResolver());
+    const [nodeIp] = this.#options.sources.facts.hostIps;
     const hosts =
       pod.spec.hostNetwork === true
-        ? hostNetworkHostsFile(pod, (await readText(directories.own('/etc/hosts')).catch(() => '')) ?? '', podIp)
-        : hostsFile(pod, podIp, clusterDomain);
+        ? hostNetworkHostsFile(
+            pod,
+            (await readText(directories.own('/etc/hosts')).catch(() => '')) ?? '',
+            podIp,
+            nodeIp,
+          )
+        : hostsFile(pod, podIp, clusterDomain, nodeIp);
     const wanted = {
       hosts,
       hostname: `${podHostname(pod, clusterDomain)}\n`,

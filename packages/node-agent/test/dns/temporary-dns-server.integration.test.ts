@@ -18,7 +18,7 @@ const tableWith = (clusterIp: string) => ({
 });
 const stateAt = (port: number) => ({
   ...{ address, port, clusterDomain, nodeIp: address, filePrefix: '' },
-  ...{ table: tableWith('10.96.0.1'), reach: unknownReach },
+  ...{ table: tableWith('10.96.0.1'), reach: unknownReach, dockerClients: [] },
 });
 
 function openAgentServer(port: number, clusterIp: string): Promise<DnsServer> {

@@ -3,7 +3,7 @@ import type { Dice } from '@berth/testing';
 import type { agentV1 } from '@berth/wire';
 import { nothingMeasured } from '../../src/network/endpoint-choice.ts';
 import { serviceTableName } from '../../src/network/interface-names.ts';
-import { ChangingTable, endpoint, port, service } from '../support/network-table.ts';
+import { ChangingTable, endpoint, port, service, stackService } from '../support/network-table.ts';
 import type { ModelledHost } from './modelled-host.ts';
 
 const zones = ['a', 'b', 'c'];
@@ -54,7 +54,9 @@ function randomService(roll: Dice): agentV1.ServiceEntry {
       ...(roll(4) === 0 && { onNodes: oneOf(roll, ['all', 'private']) }),
     });
   });
+  const { stack } = stackService(serviceNames[at] as string, [], { addresses: someOf(roll, podIps) });
   return service(ports, {
+    ...(at < 3 && { stack }),
     name: serviceNames[at] as string,
     clusterIp:
       roll(3) === 0 ? '' : oneOf(roll, [`10.96.0.${at + 1}`, `10.96.0.${at + 1}`, '10.96.0.1', '10.97.0.1', 'invalid']),

@@ -2,7 +2,7 @@ import { type agentV1, entryKey } from '@berth/wire';
 import type { NetworkUpdate } from '../../src/network/network-update.ts';
 import type { Ruleset } from '../../src/network/ruleset.ts';
 
-export { endpoint, port, service } from '../../../../test/support/node-agent/network-table.ts';
+export { endpoint, port, service, stackService } from '../../../../test/support/node-agent/network-table.ts';
 
 /** A table that changes in place, as that of a session does. */
 export class ChangingTable {
@@ -26,12 +26,12 @@ export class ChangingTable {
  */
 export function withInlineEndpoints(ruleset: Ruleset): Ruleset {
   const sets = new Map([...ruleset.sets].map(([name, set]) => [name, { ...set, elements: new Map(set.elements) }]));
-  const lookup = /mod (\d+) offset (\d+) map @(\S+) : /;
-  const inline = (_: string, count: string, offset: string, name: string): string => {
+  const lookup = /mod (\d+) offset (\d+) map @(\S+)( : )?/;
+  const inline = (_: string, count: string, offset: string, name: string, hasPort?: string): string => {
     const keys = Array.from({ length: Number(count) }, (_each, at) => String(Number(offset) + at));
     const ips = keys.map((key) => sets.get(name)?.elements.get(key)).sort();
     for (const key of keys) sets.get(name)?.elements.delete(key);
-    return `mod ${count} map { ${ips.map((ip, at) => `${at} : ${ip}`).join(', ')} }:`;
+    return `mod ${count} map { ${ips.map((ip, at) => `${at} : ${ip}`).join(', ')} }${hasPort ? ':' : ''}`;
   };
   const chains = [...ruleset.chains].map(([name, chain]) => {
     const kept = chain.rules.filter((_, at) => !lookup.test(chain.rules[at - 1] ?? ''));
