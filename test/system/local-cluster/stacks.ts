@@ -81,6 +81,8 @@ export function stacks(cluster: Cluster): void {
 
   test('services resolve each other by their Compose names, and have their secrets and limits', async () => {
     expect(await inWeb('wget -q -O - http://my_db:5432')).toMatch(/^my-db-\S+ version 1\n$/);
+    expect(await inWeb('cat /etc/resolv.conf')).toContain('nameserver 127.0.0.11\n');
+    expect(await inWeb('wget -q -O - http://blog-my_db-1.blog_default:5432')).toMatch(/^my-db-/);
     expect(await inWeb('cat /run/secrets/password; ulimit -n')).toBe('swordfish4321\n');
   });
 

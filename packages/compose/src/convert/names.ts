@@ -1,6 +1,19 @@
-import { dnsAliasesAnnotation, isDnsAlias, type Service } from '@berth/api';
+import {
+  containerNameAnnotation,
+  dnsAliasesAnnotation,
+  hostGatewayAnnotation,
+  isContainerName,
+  isDnsAlias,
+  isOwnService,
+  networkNamesAnnotation,
+  replicaNumber,
+  type Service,
+  stackListLengthMax,
+  staticAddressesAnnotation,
+} from '@berth/api';
 import type { Origin } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
+import { networkNames } from './networks.ts';
 import {
   type ComposeService,
   type Conversion,
@@ -10,6 +23,7 @@ import {
   serviceObjectName,
 } from './object-parts.ts';
 import { knownPorts } from './ports.ts';
+import { staticAddresses } from './static-addresses.ts';
 
 interface Name {
   readonly text: string;
@@ -60,16 +74,57 @@ export function nameServices(
       if (other !== undefined) add(other, { text: alias, at });
     }
   }
+  for (const { fields } of services) warnOfIpv6Servers(fields);
+  const addresses = staticAddresses(services, conversion);
   const named = [...owners].map(([name, service]) => {
-    const own = name === serviceObjectName(service.name) ? [...(aliases.get(service) ?? [])] : [];
-    return withAliases(nameService(name, service, selectorOf(service), conversion), own);
+    const object = nameService(name, service, selectorOf(service), conversion);
+    if (name !== serviceObjectName(service.name)) return object;
+    return withLists(object, {
+      [dnsAliasesAnnotation]: [...(aliases.get(service) ?? [])],
+      ...(isOwnService(object) && {
+        ...dockerNames(service, conversion),
+        [staticAddressesAnnotation]: addresses.get(service) ?? [],
+      }),
+    });
   });
   return [...named, ...gatewayService(services, conversion)];
 }
 
-function withAliases(service: Service, aliases: readonly string[]): Service {
-  if (aliases.length === 0) return service;
-  return { ...service, metadata: { ...service.metadata, annotations: { [dnsAliasesAnnotation]: aliases.join(',') } } };
+/** Annotations whose values are lists. */
+type Lists = Readonly<Record<string, readonly string[]>>;
+
+function withLists(service: Service, lists: Lists): Service {
+  const entries = Object.entries(lists).flatMap(([key, items]) => (items.length > 0 ? [[key, items.join(',')]] : []));
+  if (entries.length === 0) return service;
+  return { ...service, metadata: { ...service.metadata, annotations: Object.fromEntries(entries) } };
+}
+
+/** A name that DNS cannot carry does not resolve in Docker either. */
+function dockerNames(service: ComposeService, conversion: Conversion): Lists {
+  const { fields, name } = service;
+  if (fields.text('network_mode') === 'host') return {};
+  const containerName = fields.text('container_name') || `${conversion.stack}-${name}-${replicaNumber}`;
+  return {
+    [containerNameAnnotation]: [containerName.toLowerCase()].filter(isContainerName),
+    [networkNamesAnnotation]: hostNames(networkNames(service, conversion)),
+  };
+}
+
+function hostNames(names: readonly string[]): readonly string[] {
+  return [...new Set(names.map((name) => name.toLowerCase()))].filter(isDnsAlias).slice(0, stackListLengthMax);
+}
+
+function warnOfIpv6Servers(fields: Fields): void {
+  if (fields.text('network_mode') === 'host') return;
+  for (const { at, text } of fields.texts('dns'))
+    if (text.includes(':'))
+      fields.problems.warn(at, `the name server ${text} is unreachable: pods have no IPv6 address`);
+}
+
+/** The pod annotation for the names of `host-gateway`, which the node writes into /etc/hosts. */
+export function hostGatewayNames(fields: Fields): Readonly<Record<string, string>> {
+  const names = hostNames(extraHosts(fields).flatMap(({ address, host }) => (address === hostGateway ? host : [])));
+  return names.length === 0 ? {} : { [hostGatewayAnnotation]: names.join(',') };
 }
 
 /** Every address of every host in `extra_hosts`. */
@@ -91,7 +146,9 @@ function gatewayService(services: readonly ComposeService[], conversion: Convers
   if (hosts.length === 0) return [];
   const metadata = metadataOf(conversion, serviceObjectName(`${conversion.stack.slice(0, 48)}-${hostGateway}`));
   const spec = { type: 'ExternalName', externalName: nodeName };
-  return [withAliases({ apiVersion: 'v1', kind: 'Service', metadata, spec }, [...new Set(hosts)])];
+  return [
+    withLists({ apiVersion: 'v1', kind: 'Service', metadata, spec }, { [dnsAliasesAnnotation]: [...new Set(hosts)] }),
+  ];
 }
 
 /** The names that a service gives itself, in lower case. */

@@ -14,6 +14,8 @@ import { publishedTargets } from './ports.ts';
 interface Network {
   /** Its key in the file. */
   readonly key: string;
+  /** Its name in Docker. Undefined for the default bridge, which has no DNS. */
+  readonly name: string | undefined;
   /** The label of its pods, if other stacks may join it. */
   readonly label: string | undefined;
   readonly isInternal: boolean;
@@ -24,19 +26,24 @@ const bridgeKey = ':bridge';
 
 function networksOf({ fields }: ComposeService, { project, stack }: Conversion): readonly Network[] {
   const mode = fields.text('network_mode') ?? '';
-  if (mode === 'bridge') return [{ key: bridgeKey, label: undefined, isInternal: false }];
+  if (mode === 'bridge') return [{ key: bridgeKey, name: undefined, label: undefined, isInternal: false }];
   if (mode !== '' && mode !== 'default') return [];
   const named = fields.fields('networks')?.names ?? [];
   return (named.length === 0 ? ['default'] : named).map((key) => {
     const definition = project.top.fields('networks')?.fields(key);
-    if (definition === undefined) return { key, label: undefined, isInternal: false };
+    if (definition === undefined) return { key, name: `${stack}_${key}`, label: undefined, isInternal: false };
     const external = isExternal(definition);
     // Any pod can carry a label, so a network admits other stacks only if its file says so.
     const isShared = external || Boolean(definition.text('name')) || definition.flag('attachable') === true;
     const name = givenName(external ? key : `${stack}_${key}`, definition);
     const label = isShared ? `network.berth.dev/${objectName(name)}` : undefined;
-    return { key, label, isInternal: definition.flag('internal') === true };
+    return { key, name, label, isInternal: definition.flag('internal') === true };
   });
+}
+
+/** The names that Docker gives the service's networks. */
+export function networkNames(service: ComposeService, conversion: Conversion): readonly string[] {
+  return networksOf(service, conversion).flatMap(({ name }) => name ?? []);
 }
 
 /** The pod labels by which the policies of other stacks recognize the members of shared networks. */

@@ -18,7 +18,7 @@ import { contentMounts } from './contents.ts';
 import { engineAnnotations } from './engine-settings.ts';
 import { calledNames, probesOf } from './health.ts';
 import { mountsOf } from './mounts.ts';
-import { extraHosts, hostGateway, namesOf } from './names.ts';
+import { extraHosts, hostGateway, hostGatewayNames, namesOf } from './names.ts';
 import { networkLabels } from './networks.ts';
 import {
   annotationsOf,
@@ -115,6 +115,7 @@ export function podTemplate({ main, members }: PodGroup, context: PodContext): P
     // `stopSignal` requires `os.name`.
     os: containers.some(({ lifecycle }) => lifecycle?.stopSignal !== undefined) ? { name: 'linux' } : undefined,
   });
+  Object.assign(annotations, hostGatewayNames(main.fields));
   const called = calledNames(containers, services.flatMap(namesOf));
   if (called.length > 0) annotations[ownNamesAnnotation] = called.join(',');
   const metadata = {

@@ -2,6 +2,7 @@ import { type ApiObject, type ImageNode, namespaceImage, type PersistentVolumeCl
 import type { ClusterFacts, ImageFacts } from '../convert/cluster-facts.ts';
 import type { Stack } from '../convert/stack.ts';
 import { withPodAnnotations } from '../convert/workloads.ts';
+import { addressFacts } from './address-facts.ts';
 import { withStartingReplicas } from './autoscaled-replicas.ts';
 import { type Content, isContent, withContentVersions } from './content-versions.ts';
 import type { DeployContext, DeployingProgram, ReadStack } from './deploy-context.ts';
@@ -68,6 +69,7 @@ export async function planStack(
   const claims = await objectsOf<StackObject & PersistentVolumeClaim>(context, resources.persistentVolumeClaims);
   const stack = read.convertFor({
     ...(await ingressFacts(context, read)),
+    ...(await addressFacts(context, read)),
     workloads: deployedWorkloads(live),
     claims: new Map(claims.map((claim) => [claim.metadata.name, claim])),
     images: imageFacts(inspections, options),

@@ -1,0 +1,33 @@
+import { resources, staticAddressesAnnotation, staticAddressesOf } from '@berth/api';
+import { ApiFailure, pathOf } from '@berth/client';
+import type { ClusterFacts } from '../convert/cluster-facts.ts';
+import type { Stack } from '../convert/stack.ts';
+import type { DeployContext } from './deploy-context.ts';
+import { resourceOf } from './stack-objects.ts';
+
+/** Finds the static addresses that lie in a range of the cluster. A dry run shows that to a user who cannot read the ranges. */
+export async function addressFacts(
+  context: DeployContext,
+  stack: Stack,
+): Promise<Pick<ClusterFacts, 'reservedAddresses'>> {
+  const reservedAddresses = new Map<string, string>();
+  for (const address of stack.shared.flatMap(({ metadata }) => staticAddressesOf(metadata))) {
+    const range = await rangeOf(context, address);
+    if (range !== undefined) reservedAddresses.set(address, range);
+  }
+  return { reservedAddresses };
+}
+
+async function rangeOf({ client, namespace }: DeployContext, address: string): Promise<string | undefined> {
+  const metadata = { generateName: 'trial-', annotations: { [staticAddressesAnnotation]: address } };
+  const body = { apiVersion: 'v1', kind: 'Service', metadata, spec: { clusterIP: 'None' } };
+  const path = pathOf(resourceOf(resources.services), namespace);
+  try {
+    await client.json({ method: 'POST', path, query: { dryRun: 'All' }, body, ignoresWarnings: true });
+    return undefined;
+  } catch (error) {
+    // If another rejection applies to the stack's own Services, their writes report it.
+    if (error instanceof ApiFailure) return /the cluster's \w+ range [\d./]+/.exec(error.message)?.[0];
+    throw error;
+  }
+}
