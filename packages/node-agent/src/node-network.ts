@@ -117,6 +117,10 @@ export class NodeNetwork implements AsyncDisposable {
       stacks: {
         addressesFor: (uid) => this.#stacks.addressesFor(options.podOf(uid)),
         isRecorded: (address) => this.#stacks.isRecorded(address),
+        isDeleted(uid) {
+          const pod = options.podOf(uid);
+          return pod === undefined || pod.metadata.deletionTimestamp !== undefined;
+        },
         staticRoutes: () =>
           this.#stacks.hasStaticAddresses ? this.#stacks.staticRoutes(this.#runningPods(), this.#reach.current) : [],
       },

@@ -57,6 +57,7 @@ export const annotationValues: Annotations = {
   'berth.dev/volume-handover': JSON.stringify([{ container: 'c', path: '/data', image: `berth.local/${first}/web:1` }]),
   'berth.dev/volume-placement': '{"group":"data"}',
   'container.apparmor.security.beta.kubernetes.io/': 'runtime/default',
+  'docker.berth.dev/behavior': 'true',
   'docker.berth.dev/container-name': `web.${first}`,
   'docker.berth.dev/host-gateway': [`web.${first}`, 'shop.test'].join(),
   'docker.berth.dev/networks': first,

@@ -6,7 +6,7 @@ import type { HostCommands } from '../host/host-commands.ts';
 import { belongsToContainer } from '../host/process-owner.ts';
 import type { Log } from '../logging/log.ts';
 import type { NodeScope } from '../pod-model/container-identity.ts';
-import type { ObservedContainer } from '../pod-model/observed-container.ts';
+import { isMember, isRunningMember, isSandbox, type ObservedContainer } from '../pod-model/observed-container.ts';
 import { type AddressReservation, type EventSink, type PodNetwork, PodStepError } from '../pod-model/pod-ports.ts';
 import { AddressPool, type AddressPoolOptions, gatewayOf } from './address-pool.ts';
 import { attachedVeths, reattachVeths } from './bridge-veths.ts';
@@ -28,6 +28,8 @@ import type { StaticRoute } from './stack-addresses.ts';
 
 /** How long a pod waits for the node to get its pod CIDR. */
 const rangeLimitMs = 10_000;
+/** How long a replica waits for the address of a stopped predecessor. After that it gets another one. */
+const predecessorLimitMs = 5000;
 
 export interface HostPodNetworkOptions extends Pick<AddressPoolOptions, 'previous'> {
   readonly commands: HostCommands;
@@ -48,6 +50,7 @@ export interface HostPodNetworkOptions extends Pick<AddressPoolOptions, 'previou
     /** The addresses of the pod's service, in the order in which it should get them. */
     addressesFor(uid: string): readonly string[];
     isRecorded(address: string): boolean;
+    isDeleted(uid: string): boolean;
     staticRoutes(): readonly StaticRoute[];
   };
   readonly policies?: {
@@ -71,6 +74,7 @@ export class HostPodNetwork implements PodNetwork, Disposable {
   #whyClosed = 'the node has no pod CIDR (spec.podCIDR) yet';
   /** The names of the attached veths. Read from the kernel once, then tracked in memory. */
   #attached = new Set<string>();
+  #nextChange = Promise.withResolvers<undefined>();
 
   constructor(options: HostPodNetworkOptions) {
     this.#options = options;
@@ -114,6 +118,7 @@ export class HostPodNetwork implements PodNetwork, Disposable {
 
   async reserve(uid: string): Promise<AddressReservation> {
     await this.#opened();
+    if (this.#awaitsPredecessor(uid)) await this.#predecessorRemoved(uid);
     const pool = this.#pool;
     const podIp = pool?.reserve(uid, this.#options.stacks?.addressesFor(uid));
     if (pool === undefined || podIp === undefined) {
@@ -121,6 +126,27 @@ export class HostPodNetwork implements PodNetwork, Disposable {
       throw new PodStepError('FailedCreatePodSandBox', `no IP address is available in this node's pod CIDR ${range}`);
     }
     return { podIp, [Symbol.dispose]: () => pool.release(podIp) };
+  }
+
+  /** A stop-first update creates the new pod as soon as the old one's containers have exited, before its sandbox is removed. */
+  #awaitsPredecessor(uid: string): boolean {
+    const { containers, stacks } = this.#options;
+    const addresses = stacks?.addressesFor(uid) ?? [];
+    if (addresses.length === 0) return false;
+    const all = containers();
+    const runs = (pod: string): boolean =>
+      all.filter(isMember).some((each) => each.identity.uid === pod && isRunningMember(each));
+    return all
+      .filter(isSandbox)
+      .some(
+        ({ identity }) => addresses.includes(identity.podIp) && stacks?.isDeleted(identity.uid) && !runs(identity.uid),
+      );
+  }
+
+  async #predecessorRemoved(uid: string): Promise<void> {
+    const late = Promise.withResolvers<'late'>();
+    using _limit = this.#options.world.timers.after(predecessorLimitMs, () => late.resolve('late'));
+    while (this.#awaitsPredecessor(uid)) if (await Promise.race([this.#nextChange.promise, late.promise])) return;
   }
 
   /** Never rejects for a sandbox that an earlier agent attached, because that would kill a healthy pod. */
@@ -186,6 +212,8 @@ export class HostPodNetwork implements PodNetwork, Disposable {
 
   /** Forgets the veths of sandboxes that have exited or were removed, and closes their host ports. */
   containersChanged(): void {
+    this.#nextChange.resolve(undefined);
+    this.#nextChange = Promise.withResolvers();
     const alive = new Set(
       this.#options.containers().flatMap(({ id, state }) => (state.kind === 'exited' ? [] : vethName(id))),
     );

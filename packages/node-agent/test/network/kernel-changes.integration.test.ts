@@ -31,7 +31,8 @@ test('after random changes, the kernel has the table that the model of the prope
   const changes = new RandomChanges(dice(1), host);
   const listing = async (): Promise<unknown> =>
     JSON.parse(await network.shell('node', `nft -j list table ip ${name}`), (key, value) => {
-      if (key === 'elem' || key === 'nftables') return value.map(JSON.stringify).sort();
+      if (Array.isArray(value) && (key === 'elem' || key === 'nftables'))
+        return value.map((each) => JSON.stringify(each)).sort();
       return key === 'handle' ? undefined : value;
     });
   for (let step = 1; step <= 80; step++) {

@@ -40,6 +40,8 @@ class Machine implements Disposable {
   isPortOpen = false;
   /** nft applies its change but reports a failure. */
   losesAnswer = false;
+  /** The sandbox is that of a deleted replica of the service that asks for an address. */
+  predecessor: 'running' | 'stopped' | 'removed' | undefined;
   readonly network = new HostPodNetwork({
     commands: this.commands,
     nft: { apply: (lines: readonly string[]) => this.#apply(lines) } as NftTool,
@@ -49,9 +51,18 @@ class Machine implements Disposable {
     clusterCidr: '10.244.0.0/16',
     hostPortIps: () => [],
     events: { emit: () => undefined },
+    stacks: {
+      addressesFor: () => (this.predecessor ? [sandbox.podIp] : []),
+      isRecorded: (address) => address === sandbox.podIp,
+      isDeleted: () => true,
+      staticRoutes: () => [],
+    },
     containers: () => {
+      if (this.predecessor === 'removed') return [];
       const identity = { role: 'sandbox', podIp: sandbox.podIp, hostPorts: this.hostPorts };
-      return [{ id: sandbox.id, identity, state: { kind: 'running' } } as ObservedContainer];
+      const member = { id: 'b', identity: { role: 'container' }, state: { kind: 'running' } };
+      const members = this.predecessor === 'running' ? [member] : [];
+      return [{ id: sandbox.id, identity, state: { kind: 'running' } }, ...members] as ObservedContainer[];
     },
   });
   /** Leaves this host's sysctls unchanged. */
@@ -123,4 +134,21 @@ test('a host port whose pod was deleted while it was being opened is closed by t
   await world.advance(0);
   await network.verify(new Set([nodeTableName(scope)]), new Set());
   expect(machine.isPortOpen).toBe(false);
+});
+
+test('a replica waits for the address of a stopped predecessor, but not for a running one or for more than 5 s', async () => {
+  using machine = new Machine();
+  const { network, world } = machine;
+  await network.open(range);
+  machine.predecessor = 'running';
+  expect((await network.reserve('first')).podIp).toBe('10.244.1.3');
+  machine.predecessor = 'stopped';
+  const impatient = network.reserve('second');
+  await world.advance(5000);
+  expect((await impatient).podIp).toBe('10.244.1.4');
+  const successor = network.reserve('third');
+  await world.advance(1000);
+  machine.predecessor = 'removed';
+  network.containersChanged();
+  expect((await successor).podIp).toBe(sandbox.podIp);
 });

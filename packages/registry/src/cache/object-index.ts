@@ -45,7 +45,7 @@ export const fieldIndexes: Readonly<Record<IndexName, FieldIndex>> = {
     [resources.nodeMaintenances.resource]: (maintenance) => [(maintenance as NodeMaintenance).spec.nodeName],
   },
   address: {
-    [resources.nodes.resource]: (node) => [(node as Node).spec.podCIDR ?? ''],
+    [resources.nodes.resource]: (node) => [(node as Partial<Node>).spec?.podCIDR ?? ''],
     [resources.endpointSlices.resource]: (slice) =>
       slice.metadata.annotations === undefined ? [] : addressRecordOf([slice]).addresses,
   },
