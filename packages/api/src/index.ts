@@ -323,6 +323,20 @@ export {
 } from './core/v1/dns-aliases.ts';
 export { behavesAsDocker, dockerAnnotationPrefix, dockerBehaviorAnnotation } from './core/v1/docker-behavior.ts';
 export {
+  accountIdMax,
+  anonymousVolumeAnnotation,
+  type DockerContainer,
+  type DockerContainers,
+  type DockerFile,
+  dockerContainersAnnotation,
+  dockerContainersOf,
+  type FileAttributes,
+  fileAttributesOf,
+  isReadableForAll,
+  isTmpfsOption,
+  volumeNameAnnotation,
+} from './core/v1/docker-containers.ts';
+export {
   hasPendingRestart,
   healthCheckCondition,
   kubernetesBackoffMs,

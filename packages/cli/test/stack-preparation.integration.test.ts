@@ -1,3 +1,4 @@
+import { chmod } from 'node:fs/promises';
 import { imageRecordKey, type PersistentVolumeClaim, type Pod, type Service } from '@berth/api';
 import { found } from '@berth/client';
 import { applyObject, liveServices } from '@berth/compose';
@@ -168,6 +169,16 @@ test('a config that becomes external replaces the pods once', async () => {
   await deployed(file('content: one'));
   await deployed(file('external: true'));
   expect((await deployed(file('external: true'))).out).toEqual(['deployment.apps/web unchanged']);
+});
+
+test('a checkout with another umask replaces no pod, except with --force-recreate', async () => {
+  const file = web('image: a, configs: [app]', 'configs: {app: {file: app.conf}}');
+  const path = await cluster.file('app.conf', 'one');
+  await chmod(path, 0o644);
+  await deployed(file);
+  await chmod(path, 0o664);
+  expect((await deployed(file)).out).toEqual(['deployment.apps/web unchanged']);
+  expect((await deployed(file, { forceRecreate: true })).out).toContain('deployment.apps/web configured');
 });
 
 /** Binds the claims of the stack to volumes of their size. */

@@ -1,4 +1,4 @@
-export { anonymousVolumeAnnotation } from './convert/anonymous-volumes.ts';
+export { anonymousVolumeAnnotation } from '@berth/api';
 export { copyRoot } from './convert/bind-mounts.ts';
 export type { BuildPlan } from './convert/build-plan.ts';
 export { type ClusterFacts, type ImageFacts, imageFactsAnnotation } from './convert/cluster-facts.ts';

@@ -1,4 +1,4 @@
-import { type ApiObject, type PersistentVolumeClaim, podTemplateHash } from '@berth/api';
+import { type ApiObject, type FileAttributes, type PersistentVolumeClaim, podTemplateHash } from '@berth/api';
 import {
   type ClusterFacts,
   loadProject,
@@ -23,6 +23,8 @@ export interface ConversionOptions {
   readonly profiles?: readonly string[];
   readonly envFiles?: readonly string[];
   readonly hasLocalNodes?: boolean;
+  /** Of every file. */
+  readonly attributes?: FileAttributes;
   /** Absent: as for `berth stack convert`. */
   readonly cluster?: Partial<ClusterFacts>;
 }
@@ -39,6 +41,7 @@ export function convert(
     read: (path) => (Object.hasOwn(texts, path) ? new TextEncoder().encode(texts[path]) : undefined),
     kindOf: (path) => (Object.hasOwn(texts, path) ? 'file' : list(path).length > 0 ? 'directory' : undefined),
     list,
+    attributesOf: () => options.attributes,
     measure(path) {
       const all = [texts[path] ?? '', ...list(path).map((name) => texts[`${path}/${name}`])].join('');
       return { bytes: all.length, digest: podTemplateHash(all) };

@@ -1,5 +1,6 @@
 import { isDnsAlias } from '../core/v1/dns-aliases.ts';
 import { dockerBehaviorAnnotation } from '../core/v1/docker-behavior.ts';
+import { dockerContainersAnnotation, dockerContainersError } from '../core/v1/docker-containers.ts';
 import { restartedForAnnotation, restartRequestAnnotation, restartWithAnnotation } from '../core/v1/docker-restarts.ts';
 import {
   addressRecordAnnotation,
@@ -32,6 +33,15 @@ export const dockerRules: readonly AnnotationRule[] = [
     kinds: ['Pod'],
     schema: oneOf('true'),
     effect: 'The containers restart, resolve names and get their variables as in Docker. Stacks set it.',
+    onInvalid: 'refuse',
+    setBy: 'writer',
+  },
+  {
+    key: dockerContainersAnnotation,
+    kinds: ['Pod'],
+    schema: { description: 'a JSON object', validate: dockerContainersError },
+    effect:
+      'By container name: the options of its `tmpfs` mounts, the owners and modes of its secret and config `files`, and whether it `sharesIpc`. Stacks set it.',
     onInvalid: 'refuse',
     setBy: 'writer',
   },

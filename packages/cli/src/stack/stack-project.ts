@@ -111,6 +111,10 @@ export function projectFiles(typed: Uint8Array | undefined): ProjectFiles {
       if (facts.size > fileBytesMax) throw new Error(`${path} has ${facts.size} bytes; the limit is ${fileBytesMax}`);
       return readFileSync(path);
     },
+    attributesOf(path) {
+      const facts = statSync(path, { throwIfNoEntry: false });
+      return facts && { uid: facts.uid, gid: facts.gid, mode: facts.mode & 0o777 };
+    },
     kindOf(path): FileKind | undefined {
       const facts = statSync(path, { throwIfNoEntry: false });
       if (facts === undefined) return undefined;

@@ -1,4 +1,10 @@
-import { engineSettingsOf, namespaceImage, podTemplateHash, type VolumeSeed } from '@berth/api';
+import {
+  anonymousVolumeAnnotation,
+  engineSettingsOf,
+  namespaceImage,
+  podTemplateHash,
+  type VolumeSeed,
+} from '@berth/api';
 import { baseName } from '../syntax/file-path.ts';
 import { type DeployedWorkload, imageFactsAnnotation, isBound, mountedVolume } from './cluster-facts.ts';
 import type { AnonymousMount } from './declared-mounts.ts';
@@ -6,9 +12,6 @@ import { objectName } from './object-parts.ts';
 import type { ResolvedMount, StackStorage } from './stack-storage.ts';
 import { claimOf } from './volume-sources.ts';
 import { hasSeveralReplicas } from './workloads.ts';
-
-/** On the claim of an anonymous volume: `SERVICE:PATH`. */
-export const anonymousVolumeAnnotation = 'berth.dev/anonymous-volume';
 
 /**
  * Compose passes an anonymous volume on to the next container of the service, so it becomes a claim. Replicas would each need their own, which a

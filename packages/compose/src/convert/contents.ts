@@ -23,7 +23,7 @@ interface Content {
 
 const bytesMax = 1024 * 1024;
 const defaultMode = 0o444;
-const secretsDirectory = '/run/secrets';
+export const secretsDirectory = '/run/secrets';
 
 /** One object for each config and secret that is not external. One that no service uses may lack its file or variable, as in Compose. */
 export function contentObjects(
@@ -140,13 +140,17 @@ export function contentMounts(
   return [...dir, ...single];
 }
 
-interface ContentItem {
+export interface ContentItem {
+  /** The entry of the service. */
+  readonly wanted: Fields;
+  /** The entry at the top level. */
+  readonly member: Fields | undefined;
   readonly content: Content;
   readonly target: string;
   readonly item: KeyToPath;
 }
 
-function itemsOf(section: Section, { fields }: ComposeService, conversion: Conversion): readonly ContentItem[] {
+export function itemsOf(section: Section, { fields }: ComposeService, conversion: Conversion): readonly ContentItem[] {
   const known = conversion.project.top.fields(section);
   return fields.items(section).flatMap((wanted) => {
     const source = wanted.text('source');
@@ -160,14 +164,13 @@ function itemsOf(section: Section, { fields }: ComposeService, conversion: Conve
     const isThere = section === 'secrets' && written.startsWith(`${secretsDirectory}/`);
     const target = isThere ? written.slice(secretsDirectory.length + 1) : written;
     const path = isAbsolute(target) ? baseName(target) : target;
-    return [{ content, target, item: { key: content.key, path, mode: modeOf(wanted) } }];
+    return [
+      { wanted, member: known.fields(source), content, target, item: { key: content.key, path, mode: modeOf(wanted) } },
+    ];
   });
 }
 
-/**
- * The file is always owned by root, and only the container sees it. With `uid` or `gid`, it is made readable for all
- * users.
- */
+/** In Kubernetes, the file is always owned by root. With `uid` or `gid`, it is therefore readable for all users. */
 function modeOf(wanted: Fields): number {
   const text = wanted.text('mode') ?? '';
   const mode = text === '' ? defaultMode : parseMode(text);

@@ -1,6 +1,7 @@
-import type { Origin } from '../document/compose-value.ts';
+import { isTmpfsOption } from '@berth/api';
+import type { Origin, TextValue } from '../document/compose-value.ts';
 import type { Fields } from '../document/fields.ts';
-import { parseBytes } from '../document/units.ts';
+import { parseBytes, parseMode } from '../document/units.ts';
 import { hostPath, resolvePath } from '../syntax/file-path.ts';
 import { imageFactsOf } from './cluster-facts.ts';
 import { checkContainerPath } from './commands.ts';
@@ -42,6 +43,8 @@ export interface AnonymousMount extends MountBase {
 interface TmpfsMount extends MountBase {
   readonly type: 'tmpfs';
   readonly bytes: number | undefined;
+  /** As for `mount -o`. */
+  readonly options: readonly string[];
 }
 
 /** A mount as Docker would make it, before it is decided what it becomes in the cluster. */
@@ -54,18 +57,12 @@ export function declaredMounts(
   chain: readonly string[] = [],
 ): readonly DeclaredMount[] {
   const { fields, name } = service;
-  const tmpfs = (target: string, bytes: number | undefined, at: Origin): DeclaredMount => {
-    return { type: 'tmpfs', target: resolvePath('/', target), readOnly: false, at, bytes: bytes || undefined };
-  };
   const shared = fields.bytes('shm_size');
-  const given = [
+  const given: readonly DeclaredMount[] = [
     ...inherited(service, conversion, [...chain, name]),
     ...fields.items('volumes').flatMap((item) => declaredMount(item, name, conversion)),
-    ...fields.texts('tmpfs').map(({ at, text }) => {
-      const [path = '', options = ''] = text.split(':');
-      return tmpfs(path, parseBytes(/(?:^|,)size=([^,]+)/.exec(options)?.[1] ?? ''), at);
-    }),
-    ...(shared ? [tmpfs('/dev/shm', shared, fields.at('shm_size'))] : []),
+    ...fields.texts('tmpfs').map((text) => shortTmpfs(text, conversion)),
+    ...(shared ? [{ target: '/dev/shm', readOnly: false, at: fields.at('shm_size'), ...tmpfsOf(shared, []) }] : []),
   ];
   const byTarget = new Map(given.map((mount) => [mount.target, mount]));
   for (const path of imageFactsOf(service, conversion)?.volumes ?? []) {
@@ -76,6 +73,32 @@ export function declaredMounts(
     byTarget.set(target, { type: 'anonymous', target, readOnly: false, at, owner: name, isFilled: true });
   }
   return [...byTarget.values()];
+}
+
+function tmpfsOf(
+  bytes: number | undefined,
+  options: readonly string[],
+): Pick<TmpfsMount, 'bytes' | 'options' | 'type'> {
+  return { type: 'tmpfs', bytes: bytes || undefined, options: [...options, ...(bytes ? [`size=${bytes}`] : [])] };
+}
+
+/** `PATH[:OPTIONS]`. Earlier releases ignored all options but `size`, so an unknown one causes only a warning. */
+function shortTmpfs({ at, text }: TextValue, { problems }: Conversion): DeclaredMount {
+  const [path = '', written = ''] = text.split(':');
+  const bytes = parseBytes(/(?:^|,)size=([^,]+)/.exec(written)?.[1] ?? '');
+  const options = written.split(',').filter((option) => option !== '' && !(bytes && option.startsWith('size=')));
+  const unknown = options.filter((option): boolean => !isTmpfsOption(option));
+  if (unknown.length > 0)
+    problems.warn(at, `ignored: ${unknown.join(',')}; expected options such as size=64m, mode=1777, uid=1000 or exec`);
+  return { target: resolvePath('/', path), readOnly: false, at, ...tmpfsOf(bytes, options.filter(isTmpfsOption)) };
+}
+
+function modeOption(tmpfs: Fields | undefined): readonly string[] {
+  const text = tmpfs?.text('mode') ?? '';
+  const mode = parseMode(text);
+  if (mode !== undefined && mode <= 0o7777) return mode === 0 ? [] : [`mode=${mode.toString(8)}`];
+  if (text !== '') tmpfs?.warn('mode', `ignored: expected permission bits such as 01777, got ${JSON.stringify(text)}`);
+  return [];
 }
 
 function declaredMount(item: Fields, owner: string, { directory, project }: Conversion): readonly DeclaredMount[] {
@@ -95,7 +118,7 @@ function declaredMount(item: Fields, owner: string, { directory, project }: Conv
       return [{ ...base, type, item, path, isRelative: !/^(?:\/|~(?:\/|$))/.test(source) }];
     }
     case 'tmpfs':
-      return [{ ...base, type, bytes: item.fields('tmpfs')?.bytes('size') || undefined }];
+      return [{ ...base, ...tmpfsOf(item.fields('tmpfs')?.bytes('size'), modeOption(item.fields('tmpfs'))) }];
     case 'volume': {
       const options = item.fields('volume');
       const isFilled = options?.flag('nocopy') !== true && !base.readOnly;

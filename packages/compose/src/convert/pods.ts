@@ -15,6 +15,7 @@ import { hostPath } from '../syntax/file-path.ts';
 import { imageFactsOf } from './cluster-facts.ts';
 import { checkContainerPath, entryOf, environmentOf, lifecycleOf } from './commands.ts';
 import { contentMounts } from './contents.ts';
+import { containersAnnotation } from './docker-containers.ts';
 import { engineAnnotations } from './engine-settings.ts';
 import { calledNames, probesOf } from './health.ts';
 import { mountsOf } from './mounts.ts';
@@ -116,6 +117,7 @@ export function podTemplate({ main, members }: PodGroup, context: PodContext): P
     os: containers.some(({ lifecycle }) => lifecycle?.stopSignal !== undefined) ? { name: 'linux' } : undefined,
   });
   Object.assign(annotations, hostGatewayNames(main.fields));
+  Object.assign(annotations, containersAnnotation(services, sharingIpc(services), storage));
   const called = calledNames(containers, services.flatMap(namesOf));
   if (called.length > 0) annotations[ownNamesAnnotation] = called.join(',');
   const metadata = {
@@ -199,6 +201,16 @@ function namespacesOf(fields: Fields, group: readonly ComposeService[]): Partial
     ...(network === 'host' && { hostNetwork: true, dnsPolicy: 'ClusterFirstWithHostNet' }),
     ...(ipc === 'host' && { hostIPC: true }),
   };
+}
+
+/** The services that name another one in `ipc`, and those that are named. */
+function sharingIpc(group: readonly ComposeService[]): ReadonlySet<ComposeService> {
+  return new Set(
+    group.flatMap((service) => {
+      const other = sharedService(service.fields.text('ipc') ?? '', group);
+      return other === undefined ? [] : [service, other];
+    }),
+  );
 }
 
 /** Either all containers of a pod share a PID namespace, or none does. */

@@ -1,10 +1,7 @@
-import { type PersistentVolumeClaim, podTemplateHash } from '@berth/api';
+import { type PersistentVolumeClaim, podTemplateHash, volumeNameAnnotation } from '@berth/api';
 import type { Fields } from '../document/fields.ts';
 import { deployedVolumes } from './cluster-facts.ts';
 import { type Conversion, givenName, isExternal, objectName, stackLabel } from './object-parts.ts';
-
-/** On the claim of a named volume: the name that the volume has in Docker. */
-export const volumeNameAnnotation = 'berth.dev/volume-name';
 
 /** The claim of a named volume. */
 export interface VolumeClaim {

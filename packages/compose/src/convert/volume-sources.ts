@@ -1,4 +1,4 @@
-import { isNfsOption, type PersistentVolumeClaim, wholeAmount } from '@berth/api';
+import { isNfsOption, type PersistentVolumeClaim, volumeNameAnnotation, wholeAmount } from '@berth/api';
 import type { Fields } from '../document/fields.ts';
 import { parseBytes } from '../document/units.ts';
 import { hostPath, isAbsolute } from '../syntax/file-path.ts';
@@ -7,7 +7,6 @@ import type { NamedMount } from './declared-mounts.ts';
 import { annotationsOf, type Conversion, isExternal, metadataOf, present, stackLabel } from './object-parts.ts';
 import { bytesText } from './resources.ts';
 import type { ResolvedMount, StackStorage } from './stack-storage.ts';
-import { volumeNameAnnotation } from './volume-claims.ts';
 
 /** Compose volumes have no size, but claims need one. */
 const defaultClaimBytes = 10 * 2 ** 30;

@@ -1,5 +1,6 @@
 import { type ApiObject, resources, type Service } from '@berth/api';
 import { noneIfForbidden } from '@berth/client';
+import { withDeployedOwners } from '../convert/docker-containers.ts';
 import { serviceLabel } from '../convert/object-parts.ts';
 import { withRevisionPorts } from '../convert/revision-ports.ts';
 import type { Stack, StackService } from '../convert/stack.ts';
@@ -25,6 +26,7 @@ export async function withDeployedRevisions<T extends Plan>(context: DeployConte
     let { workload } = service;
     const live = plan.live.get(workload.metadata.name ?? '');
     if (live) ({ shared, workload } = withRevisionPorts({ workload, shared }, { ...live, shared: present }));
+    if (live && !plan.forceRecreate) workload = withDeployedOwners(workload, live.workload);
     adapted.push({ ...service, workload: await withUsableHostName(context, workload, live?.workload) });
   }
   const services = plan.forceRecreate

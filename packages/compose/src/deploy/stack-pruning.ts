@@ -1,8 +1,7 @@
-import { type ApiObject, kindOfName, kinds } from '@berth/api';
+import { type ApiObject, kindOfName, kinds, volumeNameAnnotation } from '@berth/api';
 import { found, pathOf, planPruning, prune, type RolloutOutcome, type Surplus, surplusText } from '@berth/client';
 import { objectName, serviceLabel, stackLabel } from '../convert/object-parts.ts';
 import type { Stack } from '../convert/stack.ts';
-import { volumeNameAnnotation } from '../convert/volume-claims.ts';
 import { isVersion } from './content-versions.ts';
 import type { DeployContext } from './deploy-context.ts';
 import { nameOf, resourceOf, type StackObject, targetOfObject } from './stack-objects.ts';

@@ -2,6 +2,7 @@ import { buildKeys } from './build-keys.ts';
 import { deployKeys } from './deploy-keys.ts';
 import { asSpecified, ignored, type KeyTable, supported, unsupported } from './key-support.ts';
 
+const fileAttribute = supported('also applies to a [`file`](#secrets-and-configs), as in Swarm');
 const healthcheckKeys: KeyTable = {
   disable: asSpecified,
   interval: asSpecified,
@@ -38,7 +39,7 @@ const mountKeys: KeyTable = {
     subpath: asSpecified,
   }),
   tmpfs: supported('', {
-    mode: ignored('the tmpfs is writable for all users'),
+    mode: asSpecified,
     size: asSpecified,
   }),
   image: unsupported('images as volumes'),
@@ -47,9 +48,9 @@ const mountKeys: KeyTable = {
 const contentKeys: KeyTable = {
   source: asSpecified,
   target: asSpecified,
-  uid: supported('the file becomes readable for all users in the container'),
-  gid: supported('the file becomes readable for all users in the container'),
-  mode: asSpecified,
+  uid: fileAttribute,
+  gid: fileAttribute,
+  mode: fileAttribute,
 };
 
 const networkKeys: KeyTable = {
@@ -123,7 +124,7 @@ export const serviceKeys: KeyTable = {
   hostname: supported('the host name of the pods, and an additional DNS name of the service'),
   image: asSpecified,
   init: asSpecified,
-  ipc: supported('`host`, or `service:NAME` of the same pod; otherwise each pod has its own'),
+  ipc: supported('`host`, or `service:NAME` of the same pod'),
   isolation: unsupported('Windows only'),
   label_file: asSpecified,
   labels: supported('annotations of the pods'),
@@ -166,7 +167,7 @@ export const serviceKeys: KeyTable = {
   stop_signal: asSpecified,
   storage_opt: ignored('container file systems have no size limit'),
   sysctls: supported('network sysctls only: `net.*`'),
-  tmpfs: supported('only the option `size` is used'),
+  tmpfs: supported('the options `size`, `mode`, `uid`, `gid`, `nr_inodes`, `nr_blocks`, and flags such as `exec`'),
   tty: asSpecified,
   ulimits: asSpecified,
   use_api_socket: unsupported("access to the engine's socket; mount it with `volumes`"),

@@ -42,6 +42,7 @@ import {
   isAgentOwned,
   recursiveTargets,
 } from './container-mounts.ts';
+import { withDockerMounts } from './docker-mounts.ts';
 import { fileVariables } from './env-files.ts';
 import { chosenRuntime } from './runtime-choice.ts';
 import { type NodeProfiles, securityProfiles } from './security-profiles.ts';
@@ -160,7 +161,7 @@ export class ContainerSpecBuilder implements ContainerComposer {
       needsImageUser(pod, container) || settings.group !== undefined
         ? ((await engine.inspectImage(image))?.user ?? '')
         : '';
-    return await this.#restricted(pod, spec, {
+    const plain = await this.#restricted(pod, spec, {
       name: containerName(identity),
       image,
       labels: identityLabels(scope, identity),
@@ -191,6 +192,7 @@ export class ContainerSpecBuilder implements ContainerComposer {
       sysctls: {},
       log,
     });
+    return await withDockerMounts(request, pod, spec, plain);
   }
 
   /** Applies `recursiveReadOnly` and strict groups, and records the results in labels for the container's status. */

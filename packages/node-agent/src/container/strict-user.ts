@@ -44,6 +44,28 @@ export async function strictIds(
   return [uid, ...new Set(groups)];
 }
 
+/**
+ * The IDs with which Docker starts a container's process: the user, then all its groups. Undefined if the image does
+ * not know the user, in which case the container does not start.
+ */
+export async function dockerIds(
+  { engine, image, labels }: Pick<FillRequest, 'image' | 'labels'> & { readonly engine: Engine },
+  security: Pick<ContainerSecurity, 'supplementalGroups' | 'user'>,
+): Promise<readonly number[] | undefined> {
+  const [given, group] = (security.user || (await engine.inspectImage(image))?.user || '').split(':');
+  const user = given || '0';
+  const files = await accountFiles((await engine.imageFiles(image, '/etc', labels)) ?? []);
+  const rows = (file: string) => (files.get(file) ?? '').split('\n').map((line) => line.trim().split(':'));
+  const [name, , uid = user, gid = '0'] = rows('passwd').find((row) => row[isId(user) ? 2 : 0] === user) ?? [];
+  const memberships = rows('group').flatMap(([, , id = '', members = '']) =>
+    name !== undefined && members.split(',').includes(name) ? [id] : [],
+  );
+  const groups = [...(group ? [group] : [gid, ...memberships]), ...security.supplementalGroups.map(String)].map(
+    (each) => (isId(each) ? each : rows('group').find(([known]) => known === each)?.[2]),
+  );
+  return isId(uid) ? [uid, ...groups].filter(isId).map(Number) : undefined;
+}
+
 function isId(value = ''): boolean {
   return /^\d{1,10}$/.test(value);
 }

@@ -16,9 +16,11 @@ export interface ContainerSpec {
   readonly mayUseSpare?: true;
   /** The network namespace to join: the host's or another container's. */
   readonly network: NamespaceChoice;
-  readonly ipc: NamespaceChoice | { readonly kind: 'shareable' };
+  readonly ipc: NamespaceChoice | { readonly kind: 'shareable' | 'private' };
   readonly pid: NamespaceChoice | { readonly kind: 'own' };
   readonly mounts: readonly BindMount[];
+  /** Mount options by path. The engine adds its defaults, and mounts an empty tmpfs at each start. */
+  readonly tmpfs?: Readonly<Record<string, readonly string[]>>;
   readonly security: ContainerSecurity;
   readonly resources: ContainerResources;
   readonly terminal: { readonly tty: boolean; readonly stdin: boolean; readonly stdinOnce: boolean };

@@ -31,10 +31,13 @@ function hostConfig(spec: ContainerSpec): Docker.HostConfig {
   const requests = deviceRequests(spec);
   return {
     NetworkMode: namespaceMode(spec.network),
-    IpcMode: spec.ipc.kind === 'shareable' ? 'shareable' : namespaceMode(spec.ipc),
+    IpcMode: spec.ipc.kind === 'container' ? namespaceMode(spec.ipc) : spec.ipc.kind,
     PidMode: spec.pid.kind === 'own' ? '' : namespaceMode(spec.pid),
     Mounts: spec.mounts.filter((mount) => !isRelabelled(mount)).map(mountBody),
     ...(spec.mounts.some(isRelabelled) ? { Binds: spec.mounts.filter(isRelabelled).map(bindText) } : {}),
+    ...(spec.tmpfs && {
+      Tmpfs: Object.fromEntries(Object.entries(spec.tmpfs).map(([path, options]) => [path, options.join(',')])),
+    }),
     Privileged: security.privileged,
     CapAdd: [...security.addCapabilities],
     CapDrop: [...security.dropCapabilities],

@@ -1,16 +1,18 @@
-import type { Pod } from '@berth/api';
+import { behavesAsDocker, type Pod } from '@berth/api';
 import type { agentV1 } from '@berth/wire';
 
 /**
  * The service environment variables, as Kubernetes sets them: `WEB_SERVICE_HOST`, `WEB_SERVICE_PORT`,
- * `WEB_PORT_80_TCP_ADDR` and so on. Every pod gets the `kubernetes` service. It also gets the services of its namespace
- * unless `enableServiceLinks` is false.
+ * `WEB_PORT_80_TCP_ADDR` and so on. A pod gets the `kubernetes` service unless it behaves as in Docker, and the
+ * services of its namespace unless `enableServiceLinks` is false.
  */
 export function serviceEnvironment(pod: Pod, services: readonly agentV1.ServiceEntry[]): ReadonlyMap<string, string> {
   const { namespace } = pod.metadata;
   const own =
     pod.spec.enableServiceLinks === false ? [] : services.filter((service) => service.namespace === namespace);
-  const apiServer = services.filter((service) => service.namespace === 'default' && service.name === 'kubernetes');
+  const apiServer = behavesAsDocker(pod.metadata)
+    ? []
+    : services.filter((service) => service.namespace === 'default' && service.name === 'kubernetes');
   const variables = new Map<string, string>();
   for (const service of [...apiServer, ...own.sort((left, right) => (left.name < right.name ? -1 : 1))]) {
     if (service.clusterIp === '' || service.ports.length === 0) continue;

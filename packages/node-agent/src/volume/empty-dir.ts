@@ -11,13 +11,15 @@ export interface EmptyDirTarget {
   /** The path on the host. */
   readonly path: string;
   readonly group: number | undefined;
+  /** Of a directory on disk that has no group. */
+  readonly mode?: number;
 }
 
 /** Creates the volume unless it exists. Its contents are kept. */
 export async function makeEmptyDir(place: EmptyDirTarget, source: EmptyDirVolumeSource): Promise<void> {
-  const { directories, mounts, path, group } = place;
+  const { directories, mounts, path, group, mode } = place;
   const own = directories.own(path);
-  if (source.medium === undefined) return await makeOpenDirectory(own, group);
+  if (source.medium === undefined) return await makeOpenDirectory(own, group, mode);
   if (source.medium !== 'Memory')
     throw new Error(`unknown storage medium "${source.medium}": expected "Memory" or no value`);
   await makeDirectory(own);

@@ -76,7 +76,7 @@ export class LocalVolumes implements Disposable {
   }
 
   /** Creates the directory only once. If it is missing later, its data was lost, and an empty one would hide that. */
-  async open(volume: PersistentVolume): Promise<OpenedVolume> {
+  async open(volume: PersistentVolume, newMode?: number): Promise<OpenedVolume> {
     const { disk, directories, log, report } = this.#options;
     const { name = '', uid = '', annotations } = volume.metadata;
     const { directory = '' } = localVolumeLocation(volume) ?? {};
@@ -92,8 +92,8 @@ export class LocalVolumes implements Disposable {
     mounted();
     await disk.require();
     if (!wasMade) await disk.mark();
-    // The container's user must be able to write. The parent directory keeps other users out.
-    if (!wasMade) await makeOpenDirectory(own, undefined);
+    // Whatever the mode is, the parent directory keeps the other users of the machine out.
+    if (!wasMade) await makeOpenDirectory(own, undefined, newMode);
     if ((await updateRecord(directories, directory, mounted)) === undefined)
       throw new Error(
         `the directory of volume ${name} is missing: its data was in ${path}. Check whether it was removed or its disk is not mounted`,

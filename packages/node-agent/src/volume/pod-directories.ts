@@ -104,6 +104,11 @@ export class PodDirectories {
     return join(this.podInMemory(uid), 'sub-paths', container);
   }
 
+  /** A container's own copies of the files of Secrets and ConfigMaps. */
+  containerFiles(uid: string, container: string): string {
+    return join(this.podInMemory(uid), 'files', container);
+  }
+
   identityFile(uid: string, file: 'hosts' | 'hostname' | 'resolv.conf'): string {
     return join(this.podOnDisk(uid), 'etc', file);
   }

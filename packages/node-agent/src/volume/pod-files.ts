@@ -6,6 +6,7 @@ import { hasFiles, writeAtomically } from './atomic-writer.ts';
 import type { DriverMounter } from './csi/driver-mounter.ts';
 import { makeEmptyDir } from './empty-dir.ts';
 import { listNames, readStart, readText, writeInPlace } from './files/agent-files.ts';
+import { newVolumeMode } from './files/open-directory.ts';
 import { removeTree } from './files/remove-tree.ts';
 import type { VolumeAccess } from './files/volume-operations.ts';
 import { prepareHostPath } from './host-path.ts';
@@ -80,7 +81,8 @@ export class HostPodFiles implements PodFiles {
       if (payload !== undefined)
         await writeAtomically(directories.own(volumePath(directories, pod, volume)), payload, group);
       else if (volume.emptyDir !== undefined) {
-        await makeEmptyDir({ directories, mounts, path: volumePath(directories, pod, volume), group }, volume.emptyDir);
+        const path = volumePath(directories, pod, volume);
+        await makeEmptyDir({ directories, mounts, path, group, mode: newVolumeMode(pod) }, volume.emptyDir);
       } else if (isMounted(volume)) await mounter.mount(pod, volume);
       else if (volume.hostPath !== undefined)
         await prepareHostPath(this.#options, volume.name, {

@@ -14,6 +14,7 @@ import type { ConfigView } from '../pod-spec/config-store.ts';
 import { bindMount } from './bind-mount.ts';
 import type { Claimed, DriverMounter, VolumeUse } from './csi/driver-mounter.ts';
 import { makeDirectory } from './files/agent-files.ts';
+import { newVolumeMode } from './files/open-directory.ts';
 import type { VolumeAccess } from './files/volume-operations.ts';
 import { prepareHostPath } from './host-path.ts';
 import type { LocalVolumes } from './local-volumes.ts';
@@ -108,7 +109,7 @@ export class VolumeMounter {
     const { name } = use.volume;
     const { hostPath, local, nfs, volumeMode } = volume.spec ?? {};
     if (localVolumeLocation(volume) !== undefined) {
-      const { path, unlimited } = await localVolumes.open(volume);
+      const { path, unlimited } = await localVolumes.open(volume, newVolumeMode(use.pod, use.claimed?.claim));
       if (unlimited !== undefined) this.#reportUnenforcedSize(use.pod, volume, unlimited);
       return { path, isOwnable: true };
     }

@@ -301,3 +301,65 @@ test('a subPath is created if missing, can use variables, and cannot escape its 
   expect(waiting).toBe('subPath "link" of volume "v" leads out of the volume');
   await node.delete(escaping);
 });
+
+test('a pod that behaves as in Docker has its tmpfs, its files with their owners, and volumes that belong to root', async () => {
+  const secret = { apiVersion: 'v1', kind: 'Secret', metadata: { name: 'keys', namespace: 'default' } };
+  node.server.config('Secret', {
+    ...secret,
+    data: { own: btoa('1'), foreign: btoa('2'), given: btoa('3') },
+  } as ApiObject);
+  node.server.config('ConfigMap', settings({ start: '#!/bin/sh\necho started\n' }));
+  const volumes = [
+    { name: 'keys', secret: { secretName: 'keys' } },
+    { name: 'settings', configMap: { name: 'settings' } },
+    { name: 'memory', emptyDir: { medium: 'Memory' } },
+    { name: 'disk', emptyDir: {} },
+  ];
+  const volumeMounts = [
+    { name: 'keys', mountPath: '/run/secrets', readOnly: true },
+    { name: 'settings', mountPath: '/start', subPath: 'start', readOnly: true },
+    { name: 'memory', mountPath: '/cache' },
+    { name: 'disk', mountPath: '/disk' },
+  ];
+  const source = (uid: number, mode: number) => ({ uid, gid: 20, mode });
+  const files = {
+    '/run/secrets/own': { source: source(1000, 0o600) },
+    '/run/secrets/foreign': { source: source(501, 0o640) },
+    '/run/secrets/given': { uid: 7, mode: 0o400, source: source(1000, 0o644) },
+    '/start': { source: source(501, 0o755) },
+  };
+  const web = { files, tmpfs: { '/cache': ['uid=1000', 'mode=700'] } };
+  const annotations = { 'docker.berth.dev/behavior': 'true', 'docker.berth.dev/containers': JSON.stringify({ web }) };
+  const plain = node.pod(
+    'docker',
+    { command: untilTerminated(), volumeMounts, securityContext: { runAsUser: 1000 } },
+    { volumes },
+  );
+  const pod = await node.run({ ...plain, metadata: { ...plain.metadata, annotations } });
+  const shell = async (script: string) => (await node.exec('docker', ['sh', '-c', script])).trimEnd().split('\n');
+  expect(await shell('ls -A /run/secrets; /start; cat /run/secrets/foreign')).toEqual([
+    'foreign',
+    'given',
+    'own',
+    'started',
+    '2',
+  ]);
+  expect(await shell(`stat -c '%u:%g %a' ${Object.keys(files).join(' ')} /cache /disk`)).toEqual([
+    '1000:20 600',
+    '1000:20 640',
+    '7:20 400',
+    '501:20 755',
+    '1000:0 700',
+    '0:0 755',
+  ]);
+  expect(await shell('touch /cache/a /dev/shm/a; grep " /cache " /proc/mounts')).toEqual([
+    expect.stringContaining('noexec'),
+  ]);
+  await engine.signal(node.containerId('docker', 'web'), 'SIGKILL');
+  await node.server.until('it was restarted', () => {
+    const { restartCount, state } = node.server.statusOf('docker')?.containerStatuses?.[0] ?? {};
+    return state?.running && restartCount === 1;
+  });
+  expect(await shell('find /cache /dev/shm; cat /run/secrets/own')).toEqual(['/cache', '/dev/shm', '1']);
+  await node.delete(pod);
+});

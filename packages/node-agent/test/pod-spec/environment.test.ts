@@ -208,6 +208,11 @@ test('without service links only the API service gets variables', () => {
   expect(names.every((name) => name.startsWith('KUBERNETES_'))).toBe(true);
 });
 
+test('a pod that behaves as in Docker gets no variables for the API service', () => {
+  const pod = aPod({ enableServiceLinks: false }, { annotations: { 'docker.berth.dev/behavior': 'true' } });
+  expect(serviceEnvironment(pod, [entry('kubernetes', 'default', '10.96.0.1')]).size).toBe(0);
+});
+
 test('binary Secret values keep their bytes through both env and envFrom', () => {
   const config = new ConfigStore();
   const data = { text: Buffer.from('größe').toString('base64'), bytes: Buffer.from([0x80]).toString('base64') };

@@ -281,3 +281,29 @@ test.each([
   const body = dockerContainerBody(await composer.container(pod, { spec, role: 'container', sidecar: false }, place));
   expect(body.HostConfig?.Ulimits).toEqual([{ Name: 'nofile', ...limit }]);
 });
+
+test('only a pod that behaves as in Docker gets the tmpfs of the engine and its own IPC namespace', async () => {
+  const volumes = [
+    { name: 'memory', emptyDir: { medium: 'Memory' } },
+    { name: 'disk', emptyDir: {} },
+  ];
+  const volumeMounts = volumes.map(({ name }) => ({ name, mountPath: `/${name}/` }));
+  const configOf = async (behavior: string, settings: object, ofPod: Partial<PodSpec> = {}) => {
+    const web = { tmpfs: { '/memory': ['exec', 'uid=1'], '/disk': [] }, ...settings };
+    const annotations = {
+      'docker.berth.dev/behavior': behavior,
+      'docker.berth.dev/containers': JSON.stringify({ web }),
+    };
+    const {
+      IpcMode,
+      Mounts = [],
+      Tmpfs,
+    } = (await bodyOf({ volumeMounts }, { volumes, ...ofPod }, { annotations })).HostConfig ?? {};
+    return [IpcMode, Tmpfs, Mounts[0]?.Target];
+  };
+  expect(await configOf('true', {})).toEqual(['private', { '/memory': 'exec,uid=1' }, '/disk/']);
+  expect(await configOf('', {})).toEqual(['container:s', undefined, '/memory/']);
+  expect((await configOf('true', { sharesIpc: true }))[0]).toBe('container:s');
+  expect((await configOf('true', {}, { hostIPC: true }))[0]).toBe('host');
+  await expect(configOf('true', { tmpfs: { '/memory': ['bind'] } })).rejects.toThrow('only mount options of a tmpfs');
+});

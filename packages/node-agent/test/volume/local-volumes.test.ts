@@ -17,10 +17,12 @@ import { realWorld } from '@berth/world';
 import { pino } from 'pino';
 import { afterEach, beforeEach, expect, test } from 'vitest';
 import { DirectoryQuota } from '../../src/volume/directory-quota.ts';
+import { newVolumeMode } from '../../src/volume/files/open-directory.ts';
 import { directAccess } from '../../src/volume/files/volume-operations.ts';
 import { LocalVolumes } from '../../src/volume/local-volumes.ts';
 import { PodDirectories } from '../../src/volume/pod-directories.ts';
 import { VolumeDisk } from '../../src/volume/volume-disk.ts';
+import { aPod } from '../support/fake-node.ts';
 
 let dataDir: string;
 let reports: agentV1.FolderReport[];
@@ -56,6 +58,18 @@ test('a directory is created world-writable on first use, and reported to the se
   expect(path).toBe(join(dataDir, 'volumes/pvc-1'));
   expect(statSync(path).mode & 0o777).toBe(0o777);
   expect(reports).toEqual([{ name: 'v', uid: 'u', gone: false }]);
+});
+
+test('a new Docker volume is writable only for root, and an existing one keeps its mode', async () => {
+  const pod = aPod({}, { annotations: { 'docker.berth.dev/behavior': 'true' } });
+  const modeOf = async (handle: string, user: typeof pod, annotations: Readonly<Record<string, string>>) => {
+    const claim = { apiVersion: 'v1', kind: 'PersistentVolumeClaim', metadata: { annotations } };
+    return statSync((await volumes.open(volume(handle), newVolumeMode(user, claim))).path).mode & 0o777;
+  };
+  const named = { 'berth.dev/volume-name': 'shop_data' };
+  expect(await modeOf('new', pod, named)).toBe(0o755);
+  expect(await modeOf('directory', pod, {})).toBe(0o777);
+  expect([await modeOf('earlier', aPod(), named), await modeOf('earlier', pod, named)]).toEqual([0o777, 0o777]);
 });
 
 test('a missing directory that held data is not recreated', async () => {

@@ -1,6 +1,7 @@
 import { constants } from 'node:fs';
-import { chmod, mkdir, open, readdir, readFile, rename, rmdir, unlink } from 'node:fs/promises';
+import { chmod, lchown, mkdir, open, readdir, readFile, rename, rmdir, unlink } from 'node:fs/promises';
 import { dirname } from 'node:path';
+import type { FileAttributes } from '@berth/api';
 import { undefinedIfMissing } from '../../host/missing-file.ts';
 import { ignoring } from './open-path.ts';
 
@@ -36,6 +37,12 @@ export async function writeInPlace(path: string, content: Uint8Array, mode: numb
     await file.writeFile(content);
   }
   await chmod(path, mode);
+}
+
+/** Copies a file that the agent has written, to which `from` may be a link, and gives the copy an owner and a mode. */
+export async function copyWithAttributes(from: string, to: string, { gid, mode, uid }: FileAttributes): Promise<void> {
+  await writeInPlace(to, await readFile(from), mode);
+  await lchown(to, uid, gid);
 }
 
 /** The first bytes of a file that a container may have made very large. Undefined when it is missing. */
