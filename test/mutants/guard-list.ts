@@ -220,6 +220,11 @@ export const guards: Readonly<Record<string, readonly GuardGroup[]>> = {
       tests: ['node-agent/test/session/node-epoch.test.ts'],
     },
     {
+      name: 'locks of volumes',
+      code: { 'api/src/core/v1/volume-access.ts': {} },
+      tests: ['api/test/volume-access.test.ts'],
+    },
+    {
       name: 'conflicts with the records of nodes',
       code: {
         'api/src/storage/v1/directory-reports.ts': {

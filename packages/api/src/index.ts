@@ -497,6 +497,7 @@ export {
 } from './core/v1/topology-labels.ts';
 export type { TopologySpreadConstraint } from './core/v1/topology-spread.ts';
 export type { Volume, VolumeSource } from './core/v1/volume.ts';
+export { adoptionOf, conflictOf, switchReason, type VolumeAccess, volumeAccess } from './core/v1/volume-access.ts';
 export {
   isNfsOption,
   nfsOptionsKey,
@@ -525,14 +526,12 @@ export {
   type VolumeStandby,
   volumeCopiesAnnotation,
   volumeCopiesOf,
-  volumeLock,
   withRefreshAttempt,
   withStandbyInventory,
   withVolumeCopies,
 } from './core/v1/volume-copies.ts';
 export {
   type CopyLocation,
-  historyLock,
   isSameLocation,
   volumeHistoryAnnotation,
   volumeHistoryOf,
@@ -559,6 +558,7 @@ export {
   weightsVersionAnnotation,
 } from './earlier-releases/node-annotations.ts';
 export { earlierRestoreWarning, lacksObjectRestores } from './earlier-releases/object-restores.ts';
+export { historyLock, volumeLock } from './earlier-releases/volume-locks.ts';
 export { ApiError, isClientError } from './errors/api-error.ts';
 export { type FieldError, type FieldErrorKind, fieldErrorText, invalid } from './errors/field-error.ts';
 export { FieldErrorList } from './errors/field-error-list.ts';

@@ -1,4 +1,5 @@
 import {
+  conflictOf,
   copyLocations,
   isSameLocation,
   localVolumeLocation,
@@ -6,8 +7,8 @@ import {
   type PersistentVolumeClaim,
   provisionedName,
   type VolumeDirectory,
+  volumeAccess,
   volumeCopiesOf,
-  volumeHistoryOf,
 } from '@berth/api';
 import type { World } from '@berth/world';
 import { type ApiClient, ApiFailure } from '../client/api-client.ts';
@@ -50,7 +51,7 @@ export function knownDirectories(volumes: readonly PersistentVolume[]): Readonly
     [
       localVolumeLocation(volume) ?? [],
       copyLocations(volumeCopiesOf(volume)).filter(
-        (each) => !isSameLocation(each, volumeHistoryOf(volume).conflict?.newer),
+        (each) => !isSameLocation(each, conflictOf(volumeAccess(volume))?.newer),
       ),
     ].flat(),
   );

@@ -1,8 +1,8 @@
 import {
+  adoptionOf,
   agentVersion,
-  awaitsRestore,
+  conflictOf,
   directoryCreatedAnnotation,
-  historyLock,
   isSameLocation,
   localVolumeAffinity,
   localVolumeDriver,
@@ -13,9 +13,9 @@ import {
   type PersistentVolumeClaim,
   supports,
   type VolumeDirectory,
+  volumeAccess,
   volumeCopiesOf,
   volumeHistoryOf,
-  volumeLock,
   withVolumeHistory,
 } from '@berth/api';
 import {
@@ -57,7 +57,7 @@ export async function adoptDirectory(context: VolumeContext, directory: string, 
   const volumes = await itemsOf<PersistentVolume>(client, '/api/v1/persistentvolumes');
   const bound = volumes.find(({ metadata }) => metadata.name === existing?.spec?.volumeName);
   // In a conflict, the volume's own list of directories is outdated.
-  const owners = volumes.filter((each) => each !== bound || volumeHistoryOf(each).conflict === undefined);
+  const owners = volumes.filter((each) => each !== bound || conflictOf(volumeAccess(each)) === undefined);
   if (knownDirectories(owners).has(`${flags.node}/${directory}`))
     throw new Error(`${directory} on ${flags.node} is not orphaned: it belongs to a volume`);
   const otherUid = existing && namesakeUid(orphan, existing);
@@ -101,9 +101,9 @@ async function switchVolume(
   if (before === undefined) throw new Error(`volume ${name} is not a local volume: pass another name with --claim`);
   if (!supports(agentVersion(node), 'directoryRecords'))
     throw new Error(`node ${adoption.nodeName} runs an earlier release, which lacks --replace: upgrade the cluster`);
-  const activity = awaitsRestore(volume) ? 'is being restored' : volumeLock(volume);
-  if (activity !== undefined && historyLock(volume) === undefined)
-    throw new Error(`volume ${name} ${activity}: try again when that has ended`);
+  const { reason, state } = volumeAccess(volume);
+  if (state !== 'open' && state !== 'outdated')
+    throw new Error(`volume ${name} ${reason}: try again when that has ended`);
   const path = `/api/v1/persistentvolumes/${name}`;
   const body = withVolumeHistory(volume, { ...volumeHistoryOf(volume), adoption });
   let current = await client.json<PersistentVolume>({ method: 'PUT', path, body });
@@ -111,7 +111,7 @@ async function switchVolume(
     `stopping the pods of volume ${name} on ${before.nodeName}; if that node is lost, run "berth node remove ${before.nodeName}"`,
   );
   const { complete, nodeName = '' } = volumeCopiesOf(current).standby ?? {};
-  for (let waitedMs = 0; volumeHistoryOf(current).adoption !== undefined; waitedMs += pollMs) {
+  for (let waitedMs = 0; adoptionOf(volumeAccess(current)) !== undefined; waitedMs += pollMs) {
     if (waitedMs >= switchTimeoutMs)
       throw new Error(
         `the volume will switch when its pods have stopped: if their node is lost, run "berth node remove ${before.nodeName}"`,

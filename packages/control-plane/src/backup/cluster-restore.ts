@@ -1,6 +1,5 @@
 import {
   awaitsClone,
-  awaitsRestore,
   type BackupTarget,
   backupExcludeAnnotation,
   directoryCreatedAnnotation,
@@ -12,6 +11,7 @@ import {
   type PersistentVolumeClaim,
   resources,
   restoreFromAnnotation,
+  volumeAccess,
   withoutVolumeState,
 } from '@berth/api';
 import { savedGroups } from '@berth/controllers';
@@ -172,7 +172,7 @@ function isDispensable(claim: PersistentVolumeClaim, volume: PersistentVolume): 
   const { annotations, deletionTimestamp } = claim.metadata;
   const isEmpty =
     volume.metadata.annotations?.[directoryCreatedAnnotation] === undefined ||
-    awaitsRestore(volume) ||
+    volumeAccess(volume).restore !== undefined ||
     awaitsClone(volume);
   return (
     isEmpty ||

@@ -7,9 +7,9 @@ import {
   resources,
   restoreSourceOf,
   restoreTaskOf,
-  restoringAnnotation,
   type Stored,
-  volumeLock,
+  switchReason,
+  volumeAccess,
 } from '@berth/api';
 import type { BackupContext } from './backup-context.ts';
 import { isSigned } from './backup-references.ts';
@@ -38,10 +38,10 @@ export function checkRestoreTask(
     (task.kind === 'discard' || (task.kind === 'stage' && (isLost || location?.nodeName === nodeName)));
   if (!isOwn && !isReplacement) throw new Error('the volume was moved meanwhile');
   if (task.kind === 'commit') {
-    const lock = volumeLock(volume);
+    const access = volumeAccess(volume);
+    const lock = switchReason(access);
     if (lock !== undefined) throw new Error(`the volume ${lock}`);
-    if (restoreSourceOf(volume.metadata.annotations?.[restoringAnnotation])?.id !== source.id)
-      throw new Error('the volume is not locked for this restore');
+    if (restoreSourceOf(access.restore)?.id !== source.id) throw new Error('the volume is not locked for this restore');
   }
   if (task.kind !== 'stage') return;
   const target = context.open(findTarget(cache, source.target), AbortSignal.abort());

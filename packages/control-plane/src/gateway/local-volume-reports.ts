@@ -1,6 +1,6 @@
 import {
+  adoptionOf,
   awaitsClone,
-  awaitsRestore,
   copyLocations,
   directoryCreatedAnnotation,
   formatTime,
@@ -9,8 +9,8 @@ import {
   type PersistentVolume,
   resources,
   type Stored,
+  volumeAccess,
   volumeCopiesOf,
-  volumeHistoryOf,
 } from '@berth/api';
 import type { ObjectCache, Registry } from '@berth/registry';
 import type { agentV1 } from '@berth/wire';
@@ -39,7 +39,9 @@ export function nodeVolumes(cache: Pick<ObjectCache, 'of'>, nodeName: string): a
       const { name: claimName = '', namespace: claimNamespace = '' } = volume.spec?.claimRef ?? {};
       const folder = localVolumeLocation(volume)?.directory ?? '';
       const made =
-        annotations?.[directoryCreatedAnnotation] !== undefined && !awaitsRestore(volume) && !awaitsClone(volume);
+        annotations?.[directoryCreatedAnnotation] !== undefined &&
+        volumeAccess(volume).restore === undefined &&
+        !awaitsClone(volume);
       return { name, uid, folder, claimNamespace, claimName, made, removing: mustRemove(volume, nodeName) };
     });
 }
@@ -52,7 +54,7 @@ export function nodeCopies(cache: Pick<ObjectCache, 'of'>, nodeName: string): ag
     .flatMap((volume) => {
       const { name: claimName = '', namespace: claimNamespace = '' } = volume.spec?.claimRef ?? {};
       const fields = { name: volume.metadata.name, uid: '', claimNamespace, claimName, made: false, removing: false };
-      const own = [copyLocations(volumeCopiesOf(volume)), volumeHistoryOf(volume).adoption ?? []]
+      const own = [copyLocations(volumeCopiesOf(volume)), adoptionOf(volumeAccess(volume)) ?? []]
         .flat()
         .filter((copy) => copy.nodeName === nodeName);
       return own.map(({ directory }) => ({ ...fields, folder: directory }));

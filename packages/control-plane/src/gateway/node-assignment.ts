@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 import {
   type ApiObject,
+  adoptionOf,
   type ConfigReference,
   configKey,
   copyLocations,
@@ -15,8 +16,8 @@ import {
   resolveConfig,
   resources,
   type Stored,
+  volumeAccess,
   volumeCopiesOf,
-  volumeHistoryOf,
   volumeReferences,
 } from '@berth/api';
 import { type ObjectCache, objectKey } from '@berth/registry';
@@ -54,7 +55,7 @@ export function nodesOfVolume(volume: Stored<PersistentVolume> | undefined): rea
   if (volume === undefined) return [];
   const locations = [
     localVolumeLocation(volume),
-    volumeHistoryOf(volume).adoption,
+    adoptionOf(volumeAccess(volume)),
     ...copyLocations(volumeCopiesOf(volume)),
   ];
   return locations.flatMap((location) => location?.nodeName ?? []);

@@ -11,7 +11,8 @@ import {
   restoreSourceOf,
   type StorageClass,
   type Stored,
-  volumeLock,
+  switchReason,
+  volumeAccess,
   volumePlacementOf,
 } from '@berth/api';
 import {
@@ -79,7 +80,7 @@ function boundConstraint(
   excludedUid: string | undefined,
 ): NodeConstraint {
   const { name } = claim.metadata;
-  const lock = volumeLock(volume);
+  const lock = switchReason(volumeAccess(volume));
   if (lock !== undefined) return { state: 'pending', reason: `the volume of claim "${name}" ${lock}` };
   const sharing = claimSharing(claim);
   const local = localVolumeLocation(volume);

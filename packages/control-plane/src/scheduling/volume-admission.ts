@@ -16,8 +16,9 @@ import {
   resources,
   type Stored,
   selectsNode,
+  switchReason,
+  volumeAccess,
   volumeCopiesAnnotation,
-  volumeLock,
 } from '@berth/api';
 import {
   boundStatus,
@@ -118,7 +119,7 @@ class ClaimBinder {
     const { metadata } = claim;
     if (!this.#isReachable(volume.spec?.nodeAffinity?.required))
       return `volume ${volume.metadata.name} of claim ${metadata.name} is not on this node`;
-    const lock = volumeLock(volume);
+    const lock = switchReason(volumeAccess(volume));
     if (lock !== undefined) return `the volume of claim ${metadata.name} ${lock}`;
     // A move or failover that locks the volume concurrently must either see this pod or make this transaction fail.
     if (volume.metadata.annotations?.[volumeCopiesAnnotation] !== undefined)

@@ -95,7 +95,9 @@ test.each<[string, State, string, unknown]>([
 test('a claim is filled from the backup, or else from the source that it waited for', () => {
   const waiting = annotated(restoreFromAnnotation, 'earlier');
   const claimOf = (saved: string) =>
-    restored(bound(waiting.metadata, waiting), { saved }).result('persistentVolumeClaims');
+    restored(bound(waiting.metadata, annotated(restoringAnnotation, 'earlier')), { saved }).result(
+      'persistentVolumeClaims',
+    );
   expect(claimOf('x')).toMatchObject(annotated(restoreFromAnnotation, expect.stringContaining('saved-files')));
   expect(claimOf('other')).toMatchObject(waiting);
 });

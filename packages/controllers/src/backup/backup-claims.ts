@@ -1,5 +1,4 @@
 import {
-  awaitsRestore,
   type BackupVolume,
   backupExcludeAnnotation,
   directoryCreatedAnnotation,
@@ -15,6 +14,7 @@ import {
   restoreFromAnnotation,
   restoreSourceOf,
   type Stored,
+  volumeAccess,
 } from '@berth/api';
 import type { View } from '../controller.ts';
 import { templatePods } from '../template-pods.ts';
@@ -138,6 +138,6 @@ export function presentClaim(view: Objects, { claim, claimUid, namespace }: Back
 /** Whether the claim's data is in the directory that the backup reads. */
 export function isInPlace(view: Objects, volume: BackupVolume): boolean {
   const now = presentClaim(view, volume);
-  if (now === undefined || awaitsRestore(now.volume)) return false;
+  if (now === undefined || volumeAccess(now.volume).restore !== undefined) return false;
   return now.nodeName === volume.node && now.directory === volume.directory;
 }

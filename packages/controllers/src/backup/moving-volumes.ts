@@ -1,4 +1,4 @@
-import { type BackupVolume, formatTime, given, parseTime, volumeHistoryOf, volumeLock } from '@berth/api';
+import { type BackupVolume, conflictOf, formatTime, given, parseTime, switchReason, volumeAccess } from '@berth/api';
 import type { Now, View } from '../controller.ts';
 import { remainingDelayMs } from '../stored-time.ts';
 import { presentClaim } from './backup-claims.ts';
@@ -12,7 +12,7 @@ const waitMinutesMax = 30;
 /** Why no pod can use the volume now, because a move or a failover is switching it. */
 function lockOf(view: View, volume: BackupVolume): string | undefined {
   const local = presentClaim(view, volume);
-  return local && volumeLock(local.volume);
+  return local && switchReason(volumeAccess(local.volume));
 }
 
 /** A move stops the pods, which fails their hooks and their pause, and then removes the directory. */
@@ -21,7 +21,7 @@ function isInterrupted(view: View, volume: BackupVolume): boolean {
   if (local === undefined || volume.node === undefined || (volume.repeats ?? 0) >= repeatsMax) return false;
   if (local.nodeName !== volume.node || local.directory !== volume.directory) return true;
   const mayBeGood = volume.state === 'Copying' || volume.consistency === 'Consistent';
-  return !mayBeGood && volumeLock(local.volume) !== undefined;
+  return !mayBeGood && switchReason(volumeAccess(local.volume)) !== undefined;
 }
 
 /** Lets the copies of one namespace begin again if a move or a failover has interrupted them, each group as a whole. */
@@ -45,7 +45,7 @@ export function withWait(view: View, volume: BackupVolume, now: Now): BackupVolu
   if (lock === undefined) return withState(rest, 'Prepared');
   const local = presentClaim(view, volume);
   // Only an administrator ends a conflict, and the other claims must not wait for that.
-  if (local && volumeHistoryOf(local.volume).conflict) return withState(rest, 'Failed', `its volume ${lock}`);
+  if (local && conflictOf(volumeAccess(local.volume))) return withState(rest, 'Failed', `its volume ${lock}`);
   return remainingDelayMs(parseTime(waitingSince) ?? 0, waitMinutesMax * 60_000, now) > 0
     ? withState({ ...rest, waitingSince }, 'Prepared', `waiting, because its volume ${lock}`)
     : withState(rest, 'Failed', `its volume ${lock}, which did not end within ${waitMinutesMax} minutes`);

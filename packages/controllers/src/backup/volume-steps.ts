@@ -1,4 +1,4 @@
-import { awaitsRestore, type Backup, type BackupVolume, formatTime } from '@berth/api';
+import { type Backup, type BackupVolume, formatTime, volumeAccess } from '@berth/api';
 import type { Now, View } from '../controller.ts';
 import { compareAge } from '../object-key.ts';
 import { isInPlace, presentClaim, sharingPods, unfilledReason } from './backup-claims.ts';
@@ -64,7 +64,9 @@ function withNextCopy(view: View, before: readonly BackupVolume[], now: Now): re
     const local = presentClaim(view, each);
     if (local === undefined)
       return withState(each, 'Failed', unfilledReason(view, each) ?? 'it was deleted during the backup');
-    return awaitsRestore(local.volume) ? withState(each, 'Failed', 'it is being restored') : withWait(view, each, now);
+    return volumeAccess(local.volume).restore === undefined
+      ? withWait(view, each, now)
+      : withState(each, 'Failed', 'it is being restored');
   });
   // All claims wait, because those of one pod are switched one after another.
   if (volumes.some(({ state, waitingSince }) => state === 'Prepared' && waitingSince !== undefined)) return volumes;

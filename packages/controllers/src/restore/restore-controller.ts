@@ -7,6 +7,7 @@ import {
   type Restore,
   resources,
   type Stored,
+  volumeAccess,
 } from '@berth/api';
 import type { AnyObject, Controller, Now, Plan, View, Write } from '../controller.ts';
 import { compareText, keyOf, objectKey } from '../object-key.ts';
@@ -41,20 +42,20 @@ export const restoreController: Controller = {
     {
       resource: pods.resource,
       whileAny: [restores.resource],
-      keys: ({ metadata }, view) => keysOf(metadata.namespace, [], view),
+      keys: ({ metadata }, view) => keysOf(metadata.namespace, {}, view),
     },
     {
       resource: claims.resource,
       keys(claim, view) {
         const volume = claimedVolume(view.of(claims).get(objectKey(claim)), view)?.volume;
-        return keysOf(claim.metadata.namespace, [claim, volume], view);
+        return keysOf(claim.metadata.namespace, { claim, volume }, view);
       },
     },
     {
       resource: volumes.resource,
       keys(volume, view) {
         const { name = '', namespace } = (volume as PersistentVolume).spec?.claimRef ?? {};
-        return keysOf(namespace, [volume, view.of(claims).get(keyOf(namespace, name))], view);
+        return keysOf(namespace, { claim: view.of(claims).get(keyOf(namespace, name)), volume }, view);
       },
     },
   ],
@@ -75,9 +76,13 @@ export const restoreController: Controller = {
   },
 };
 
-function keysOf(namespace: string | undefined, storage: readonly (AnyObject | undefined)[], view: View): string[] {
+function keysOf(
+  namespace: string | undefined,
+  { claim, volume }: { readonly claim?: AnyObject | undefined; readonly volume?: AnyObject | undefined },
+  view: View,
+): string[] {
   if (namespace === undefined) return [];
-  const isAsked = storage.some((each) => each !== undefined && awaitsRestore(each));
+  const isAsked = (claim && awaitsRestore(claim)) || (volume && volumeAccess(volume).restore !== undefined);
   return isAsked || !view.of(restores).list(namespace).every(isRestoreFinished) ? [namespace] : [];
 }
 

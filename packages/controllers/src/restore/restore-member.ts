@@ -6,8 +6,8 @@ import {
   restoredAnnotation,
   restoreFromAnnotation,
   restoreSourceOf,
-  restoringAnnotation,
   type Stored,
+  volumeAccess,
 } from '@berth/api';
 import type { View } from '../controller.ts';
 import { keyOf, objectKey } from '../object-key.ts';
@@ -34,7 +34,7 @@ export function membersOf({ metadata, spec }: Restore, view: View): readonly Mem
 
 /** The source that the volume waits for. No pod can mount it meanwhile. */
 export function lockOf({ volume }: ClaimedVolume): string | undefined {
-  return volume.metadata.annotations?.[restoringAnnotation];
+  return volumeAccess(volume).restore;
 }
 
 export function requestOf({ claim }: ClaimedVolume): string | undefined {

@@ -3,7 +3,6 @@ import {
   awaitsRestore,
   directoryCreatedAnnotation,
   formatTime,
-  historyLock,
   parseTime,
   type Restore,
   type RestoreClaimStatus,
@@ -17,8 +16,9 @@ import {
   restoringAnnotation,
   type Stored,
   sameValue,
+  switchReason,
+  volumeAccess,
   volumeHistoryOf,
-  volumeLock,
 } from '@berth/api';
 import type { Now, Plan, View, Write } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
@@ -153,7 +153,9 @@ function prepare(run: Run): readonly Write[] {
     const claims = (restore.status?.claims ?? []).map((state) => ({ ...state, step: 'Discarding' as const }));
     return restoreStatus(restore, { phase: 'Aborting', message: failure, claims }, now);
   }
-  if (!pending.every(({ state, volume }) => state.step === 'Staged' && volumeLock(volume) === undefined))
+  if (
+    !pending.every(({ state, volume }) => state.step === 'Staged' && switchReason(volumeAccess(volume)) === undefined)
+  )
     return report(run, {});
   const unlocked = pending.filter((member) => lockOf(member) === undefined);
   if (unlocked.length > 0) return unlocked.flatMap((member) => lock(member, view));
@@ -176,7 +178,8 @@ function failureOf(run: Run): string | undefined {
   for (const member of pending) {
     // A move that has started on one volume would wait forever for another that is locked.
     // A restore that waited for an adoption would replace the data that the administrator has just chosen.
-    const moving = pending.some(hasOwnLock) ? volumeLock(member.volume) : historyLock(member.volume);
+    const access = volumeAccess(member.volume);
+    const moving = pending.some(hasOwnLock) || access.state === 'outdated' ? switchReason(access) : undefined;
     const why = errorOf(member, view) ?? replacementObstacle(member, view) ?? (moving && `its volume ${moving}`);
     if (why !== undefined) return because(member.name, why);
   }
@@ -196,7 +199,8 @@ function commit(run: Run): Plan {
   const locks = pending.filter((member) => !hasOwnLock(member)).flatMap((member) => lock(member, view));
   if (locks.length > 0) return { writes: locks };
   const isStaged = pending.every(
-    ({ state, volume }) => state.step !== 'Staging' && state.step !== 'Failed' && volumeLock(volume) === undefined,
+    ({ state, volume }) =>
+      state.step !== 'Staging' && state.step !== 'Failed' && switchReason(volumeAccess(volume)) === undefined,
   );
   const stopping = isStaged ? stopPods(run) : undefined;
   if (stopping !== undefined) return { writes: stopping };
@@ -266,10 +270,10 @@ function cleanUp(run: Run): readonly Write[] {
   const unlocks = view
     .of(resources.persistentVolumes)
     .list()
-    .filter(({ metadata, spec }) => {
-      const { name = '', namespace } = spec?.claimRef ?? {};
+    .filter((volume) => {
+      const { name = '', namespace } = volume.spec?.claimRef ?? {};
       const isOwn = namespace === restore.metadata.namespace && locking.has(name);
-      return isOwn && metadata.annotations?.[restoringAnnotation] === sources.get(name);
+      return isOwn && volumeAccess(volume).restore === sources.get(name);
     })
     .flatMap((volume) => annotateVolume({ volume }, { [restoringAnnotation]: undefined }));
   const isClean = claims.every(({ step }) => step !== 'Discarding');
@@ -321,7 +325,7 @@ function report(
   activity?: string,
 ): readonly Write[] {
   const retryOf = (member: TrackedMember) =>
-    historyLock(member.volume)
+    volumeAccess(member.volume).state === 'outdated'
       ? undefined
       : member.state.error && `the restore failed and will be tried again: ${errorOf(member, view)}`;
   const lines = members.map((member) => `${member.name}: ${retryOf(member) ?? progressOf(member)}`);
@@ -336,7 +340,7 @@ function report(
 }
 
 function progressOf({ state: { nodeName, progress, step }, volume }: TrackedMember): string {
-  const moving = volumeLock(volume);
+  const moving = switchReason(volumeAccess(volume));
   if (moving !== undefined) return `waiting, because its volume ${moving}`;
   if (step === 'Staging') return progress ?? `restoring on node ${nodeName}`;
   return step === 'Staged' ? `the files are on node ${nodeName}` : 'replacing the data';

@@ -6,10 +6,10 @@ import {
   localVolumeDriver,
   resourceAmount,
   resources,
-  restoringAnnotation,
   snapshotResources,
+  switchReason,
   type TaskOwner,
-  volumeLock,
+  volumeAccess,
 } from '@berth/api';
 import type { View } from '../controller.ts';
 import { keyOf } from '../object-key.ts';
@@ -39,7 +39,7 @@ export function claimSource(namespace: string | undefined, name: string, view: V
     return `claim ${name} does not exist in namespace ${namespace}`;
   const claimed = localClaim(namespace, name, view);
   if (claimed === undefined || awaitsClone(claimed.volume)) return `claim ${name} is not bound to a local volume`;
-  const lock = volumeLock(claimed.volume);
+  const lock = switchReason(volumeAccess(claimed.volume));
   const obstacle = lock === undefined ? sourceObstacle(claimed, view) : `its volume ${lock}`;
   if (obstacle !== undefined) return `claim ${name} cannot be copied yet: ${obstacle}`;
   return {
@@ -82,8 +82,7 @@ export function directoryReadBy(record: CloneRecord | undefined): string | undef
 export function lostSource(record: CloneRecord, source: ClaimedVolume | undefined): string | undefined {
   if (source === undefined) return 'the source claim was deleted during the copy';
   const { location, volume } = source;
-  if (volume.metadata.annotations?.[restoringAnnotation] !== undefined)
-    return 'a restore of the source claim began during the copy';
+  if (volumeAccess(volume).restore !== undefined) return 'a restore of the source claim began during the copy';
   return location.nodeName === record.nodeName && location.directory === directoryReadBy(record)
     ? undefined
     : `the source claim moved to node ${location.nodeName} during the copy`;

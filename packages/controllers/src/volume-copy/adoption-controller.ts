@@ -1,11 +1,11 @@
 import {
   copyLocations,
-  historyLock,
   isSameLocation,
   resources,
   restoredAnnotation,
   restoreSourceOf,
   restoringAnnotation,
+  volumeAccess,
   volumeHistoryOf,
   withVolumeHistory,
 } from '@berth/api';
@@ -32,11 +32,14 @@ const recheckMs = 1_000;
 export const adoptionController: Controller = {
   name: 'volume-adoption',
   watches: [
-    { resource: persistentVolumes.resource, keys: (volume) => (historyLock(volume) ? [volume.metadata.name] : []) },
+    {
+      resource: persistentVolumes.resource,
+      keys: (volume) => (volumeAccess(volume).state === 'outdated' ? [volume.metadata.name] : []),
+    },
   ],
   reconcile(view, key, now) {
     const volume = view.of(persistentVolumes).get(key);
-    if (volume === undefined || historyLock(volume) === undefined) return { writes: [] };
+    if (volume === undefined || volumeAccess(volume).state !== 'outdated') return { writes: [] };
     const own = claimedVolume(view.of(persistentVolumeClaims).get(claimKeyOf(volume)), view);
     return { writes: own?.volume === volume ? adoptionWrites(own, view, now) : [], requeueAfterMs: recheckMs };
   },
@@ -45,7 +48,7 @@ export const adoptionController: Controller = {
 function adoptionWrites(own: ClaimedVolume, view: View, now: Now): readonly Write[] {
   const { claim, copies, location, volume } = own;
   const users = usersOf([own], view).filter(({ spec }) => spec.nodeName !== undefined);
-  const why = `The pod's volume ${historyLock(volume)}`;
+  const why = `The pod's volume ${volumeAccess(volume).reason}`;
   if (users.length > 0)
     return users.filter((pod) => !isDeleting(pod)).map((pod) => podDeletion(pod, 'VolumeLocked', why));
   const { adoption, ...history } = volumeHistoryOf(volume);
@@ -68,8 +71,8 @@ function adoptionWrites(own: ClaimedVolume, view: View, now: Now): readonly Writ
 
 /** The administrator has chosen the data, so the restore that has locked the volume must not replace it. */
 function withoutRestore(volume: Volume): Volume {
-  const { [restoringAnnotation]: lock, ...others } = volume.metadata.annotations ?? {};
-  const source = restoreSourceOf(lock);
+  const { [restoringAnnotation]: _, ...others } = volume.metadata.annotations ?? {};
+  const source = restoreSourceOf(volumeAccess(volume).restore);
   const annotations = { ...others, ...(source && { [restoredAnnotation]: source.id }) };
   return { ...volume, metadata: { ...volume.metadata, annotations } };
 }

@@ -3,7 +3,6 @@ import {
   type CopyAttempt,
   directoryCreatedAnnotation,
   formatTime,
-  historyLock,
   isNodeReady,
   isSameLocation,
   type LocalVolumeLocation,
@@ -18,11 +17,11 @@ import {
   parseTime,
   podClaims,
   resources,
-  restoringAnnotation,
   type Stored,
   standbyRequestOf,
   supports,
   type VolumeCopies,
+  volumeAccess,
   volumeCopiesOf,
   volumeHistoryOf,
   volumePlacementOf,
@@ -179,9 +178,9 @@ export function isReady(nodeName: string, view: View): boolean {
 export function sourceObstacle({ location, volume }: ClaimedVolume, view: View): string | undefined {
   if (!isReady(location.nodeName, view)) return `node ${location.nodeName} is not ready`;
   const { annotations = {}, name } = volume.metadata;
-  const lock = historyLock(volume);
-  if (lock !== undefined) return `volume ${name} ${lock}`;
-  if (annotations[restoringAnnotation] !== undefined) return `volume ${name} is being restored from a backup`;
+  const { reason, restore, state } = volumeAccess(volume);
+  if (state === 'outdated') return `volume ${name} ${reason}`;
+  if (restore !== undefined) return `volume ${name} is being restored from a backup`;
   return annotations[directoryCreatedAnnotation] === undefined ? `no pod has mounted volume ${name} yet` : undefined;
 }
 

@@ -1,11 +1,4 @@
-import {
-  formatTime,
-  historyLock,
-  resources,
-  restoringAnnotation,
-  standbyLocations,
-  withRefreshAttempt,
-} from '@berth/api';
+import { formatTime, resources, standbyLocations, volumeAccess, withRefreshAttempt } from '@berth/api';
 import type { Now, View, Write } from '../controller.ts';
 import { objectKey } from '../object-key.ts';
 import { isDeleting } from '../ownership.ts';
@@ -105,8 +98,8 @@ function targetOf({ members }: StandbyGroup): string {
 
 function storedDecision(group: StandbyGroup, view: View, now: Now): FailoverDecision {
   const { nodeName, volumes } = group;
-  const [lock] = volumes.flatMap(({ volume }) => historyLock(volume) ?? []);
-  if (lock !== undefined) return reject(`the volume ${lock}`);
+  const outdated = volumes.map(({ volume }) => volumeAccess(volume)).find(({ state }) => state === 'outdated');
+  if (outdated !== undefined) return reject(`the volume ${outdated.reason}`);
   const target = targetOf(group);
   if (isReady(target, view) && group.members.some(({ standby }) => standby.inventory))
     return wait(`waiting for node ${target} to list its copies`);
@@ -134,7 +127,7 @@ function movable(nodeName: string): string {
 /** A connected node is given up only if its agent has just found that a volume cannot be used. */
 function connectedDecision(group: StandbyGroup, view: View, now: Now): FailoverDecision {
   const { nodeName, volumes } = group;
-  const restoring = volumes.find(({ volume }) => volume.metadata.annotations?.[restoringAnnotation] !== undefined);
+  const restoring = volumes.find(({ volume }) => volumeAccess(volume).restore !== undefined);
   if (restoring !== undefined)
     return reject(`claim ${claimNameOf(restoring)} is being restored from a backup: try again when that has ended`);
   const checks = recentChecks(group, now);

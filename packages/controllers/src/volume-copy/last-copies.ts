@@ -1,9 +1,9 @@
 import {
   type CopyLocation,
-  historyLock,
   isSameLocation,
   localVolumeLocation,
   resources,
+  volumeAccess,
   volumeCopiesOf,
   volumeFaultOn,
   withVolumeCopies,
@@ -25,7 +25,7 @@ export function removableCopies(volume: Volume, unused: readonly CopyLocation[],
   const { complete, nodeName = '' } = standby ?? {};
   const mayBeLost = !hasDirectory(volume, view);
   const kept = [
-    ...(complete && (mayBeLost || complete.isKept || historyLock(volume))
+    ...(complete && (mayBeLost || complete.isKept || volumeAccess(volume).state === 'outdated')
       ? [{ nodeName, directory: complete.directory }]
       : []),
     ...(move && mayBeLost ? [move.target] : []),

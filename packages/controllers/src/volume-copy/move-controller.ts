@@ -8,6 +8,7 @@ import {
   podClaims,
   resources,
   type Stored,
+  volumeAccess,
   volumeCopiesOf,
   zoneOfNode,
 } from '@berth/api';
@@ -168,7 +169,7 @@ function nextStep(
 ): MoveStep {
   const { name } = own.claim.metadata;
   const companions = companionsOf(own, view, laterUsersOf);
-  if (companions.some(({ copies }) => copies.standby?.isFailingOver === true))
+  if (companions.some(({ volume }) => volumeAccess(volume).state === 'failingOver'))
     return waiting('a failover is in progress');
   const other = companions.find(({ copies }) => (copies.move?.claim ?? name) !== name)?.copies.move?.claim;
   // Giving way keeps two requests for the same volumes from waiting for each other.

@@ -1,5 +1,4 @@
 import {
-  awaitsRestore,
   type CopyAttempt,
   directoryCreatedAnnotation,
   drainingSince,
@@ -9,7 +8,8 @@ import {
   resources,
   sameValue,
   standbyLocations,
-  volumeLock,
+  switchReason,
+  volumeAccess,
   withRefreshAttempt,
 } from '@berth/api';
 import type { Now, View, Write } from '../controller.ts';
@@ -75,7 +75,7 @@ export function resultWrites(group: StandbyGroup, now: Now): readonly Write[] {
   });
   if (remaining.length > 0) return remaining;
   // The capture may have been taken after a restore replaced only some of the directories.
-  if (members.some(({ volume }) => awaitsRestore(volume))) return [];
+  if (members.some(({ volume }) => volumeAccess(volume).restore !== undefined)) return [];
   const attempts = attemptsOf(members);
   const fail = (lastError: string) => standbyWrites(members, ({ standby }) => ({ ...standby, lastError }));
   const error = attempts.find((attempt) => attempt.error !== undefined)?.error;
@@ -226,7 +226,8 @@ export function refreshInMs(group: StandbyGroup, view: View, now: Now): number {
     return Number.POSITIVE_INFINITY;
   const intervalMs = 1_000 * Math.min(...members.map(({ request }) => request.intervalSeconds));
   // The pods of a locked volume are waiting for the last copy of its move.
-  const isAwaited = lacksLastWrites(group, view) && members.every(({ volume }) => volumeLock(volume) === undefined);
+  const isAwaited =
+    lacksLastWrites(group, view) && members.every(({ volume }) => switchReason(volumeAccess(volume)) === undefined);
   if (isAwaited && attempts.every(({ afterDrain }) => afterDrain === undefined)) return 0;
   if (attempts.length > 0) {
     const afterErrorMs = pauseSecondsOf(group) === undefined ? retryMs : Math.min(pausingRetryMs, intervalMs / 2);

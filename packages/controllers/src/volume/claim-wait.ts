@@ -1,6 +1,5 @@
 import {
   awaitsClone,
-  awaitsRestore,
   type CopyLocation,
   directoryCreatedAnnotation,
   formatTime,
@@ -12,6 +11,7 @@ import {
   type Pod,
   resources,
   type Stored,
+  volumeAccess,
   volumeCopiesOf,
   volumeFaultOn,
   volumeHistoryOf,
@@ -62,13 +62,14 @@ export function waitForNode(claim: Claim, volume: Stored<PersistentVolume>, view
 }
 
 function waitForAdoption({ metadata }: Claim, present: CopyLocation, volume: PersistentVolume): Wait | undefined {
-  const { adoption, conflict, generation } = volumeHistoryOf(volume);
-  if (conflict === undefined) return undefined;
+  const access = volumeAccess(volume);
+  if (access.state !== 'outdated' || access.conflict === undefined) return undefined;
+  const { adoption, conflict } = access;
   const command = ({ directory, nodeName }: CopyLocation): string =>
     `\`berth volume adopt ${directory} --node ${nodeName} --claim ${metadata.name} -n ${metadata.namespace} --replace\``;
   const { newer } = conflict;
   // The volume has switched again since that generation, so both directories can have writes.
-  const hasDiverged = conflict.generation < generation;
+  const hasDiverged = conflict.generation < volumeHistoryOf(volume).generation;
   const choice = !newer
     ? `start all nodes, and look for that data with \`berth volume list\`; if it is lost, ${command(present)} continues without it`
     : hasDiverged
@@ -132,7 +133,7 @@ function waitForVolumeNode(nodeName: string, volume: PersistentVolume, view: Vie
 /** Repeats what the node reports about this volume, because a team cannot read nodes. */
 function waitForDirectory(node: Stored<Node>, volume: PersistentVolume): Wait | undefined {
   const hasData = volume.metadata.annotations?.[directoryCreatedAnnotation] !== undefined;
-  if (!hasData || awaitsRestore(volume) || awaitsClone(volume)) return undefined;
+  if (!hasData || volumeAccess(volume).restore !== undefined || awaitsClone(volume)) return undefined;
   const reason = volumeFaultOn(node, localVolumeLocation(volume)?.directory ?? '');
   if (reason === undefined) return undefined;
   const { name } = node.metadata;

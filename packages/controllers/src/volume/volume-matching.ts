@@ -9,6 +9,7 @@ import {
   type PersistentVolumeClaim,
   parseQuantity,
   type Stored,
+  volumeAccess,
 } from '@berth/api';
 
 /** The class that a claim or volume names; empty for none. */
@@ -66,7 +67,7 @@ export function freeVolumes(
   return volumes.filter((volume) => {
     const { metadata, spec } = volume;
     // A claim that waits for a backup must not start with other data.
-    if (awaitsRestore(claim) && !awaitsRestore(volume)) return false;
+    if (awaitsRestore(claim) && volumeAccess(volume).restore === undefined) return false;
     const isFree = spec?.claimRef === undefined ? matchesLabels(terms, metadata.labels) : isReservedFor(volume, claim);
     return isFree && metadata.deletionTimestamp === undefined && mismatchOf(volume, claim) === undefined;
   });

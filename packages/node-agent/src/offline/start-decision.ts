@@ -1,5 +1,4 @@
 import {
-  awaitsRestore,
   isFinalPhase,
   localVolumeLocation,
   type PersistentVolume,
@@ -10,6 +9,7 @@ import {
   policySection,
   standbyRequestOf,
   tolerates,
+  volumeAccess,
   volumeCopiesOf,
 } from '@berth/api';
 import { configKey } from '../pod-spec/config-store.ts';
@@ -89,7 +89,7 @@ function claimOmission({ claim, volume }: Claimed, nodeName: string): Omission |
   const { move, standby } = volumeCopiesOf(volume);
   if (standby !== undefined || standbyRequestOf(claim) !== undefined) return 'StandbyCopy';
   if (move !== undefined) return 'VolumeCopied';
-  return awaitsRestore(volume) ? 'VolumeRestore' : undefined;
+  return volumeAccess(volume).restore === undefined ? undefined : 'VolumeRestore';
 }
 
 /** Such pods can also run twice during a partition. */

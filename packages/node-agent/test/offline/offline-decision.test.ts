@@ -65,7 +65,7 @@ test.each<[string, Omission, Generation]>([
   ['whose claim asks for one', 'StandbyCopy', claiming(localVolume(), {}, { 'berth.dev/standby-interval': '5m' })],
   ['whose volume moves', 'VolumeCopied', claiming(localVolume(), copies({ move }))],
   ['whose volume was sent', 'VolumeCopied', generationOf(replica(), [], { address, wasCopied: true })],
-  ['whose volume is restored', 'VolumeRestore', claiming(localVolume(), { 'berth.dev/restore-from': 'backup' })],
+  ['whose volume is restored', 'VolumeRestore', claiming(localVolume(), { 'berth.dev/restoring': 'backup' })],
   [
     'with a certificate',
     'PodCertificate',

@@ -142,7 +142,7 @@ export function restoreSourceOf(text: string | undefined): RestoreSource | undef
   });
 }
 
-/** Whether a claim waits for data from a backup, or a volume is being filled with it. */
+/** Whether a claim waits for data from a backup. For a volume, use `volumeAccess`. */
 export function awaitsRestore({ metadata: { annotations } }: Annotated): boolean {
   return (annotations?.[restoreFromAnnotation] ?? annotations?.[restoringAnnotation]) !== undefined;
 }

@@ -6,11 +6,10 @@ import { deepEqual } from '../../schema/deep-equal.ts';
 import { given, nested, text, time } from '../../schema/field-builder.ts';
 import { type Message, message } from '../../schema/message.ts';
 import { checkDnsSubdomain } from '../../text/name-format.ts';
-import { awaitsRestore } from './backup-annotations.ts';
 import { checkAccessAndClass, checkStorageSize, warnOfClassAnnotation } from './claim-validation.ts';
 import { namedStorageClass } from './class-choice.ts';
 import { type PersistentVolumeSpec, persistentVolumeSpec, volumeSourceOf } from './persistent-volume-spec.ts';
-import { successorCopy } from './volume-copies.ts';
+import { successorCopy, volumeAccess } from './volume-access.ts';
 
 const shortNames: Readonly<Record<string, string>> = {
   ReadWriteOnce: 'RWO',
@@ -138,7 +137,8 @@ export const persistentVolume: Kind<PersistentVolume> = kind({
 function withSuccessor(stored: PersistentVolume, { csi, nodeAffinity }: PersistentVolumeSpec): PersistentVolumeSpec {
   const { spec = {} } = stored;
   const restored = { directory: csi?.volumeHandle, nodeName: csi?.volumeAttributes?.['node'] };
-  const { directory, nodeName = '' } = successorCopy(stored) ?? (awaitsRestore(stored) ? restored : {});
+  const access = volumeAccess(stored);
+  const { directory, nodeName = '' } = successorCopy(access) ?? (access.restore === undefined ? {} : restored);
   if (directory === undefined || spec.csi === undefined || csi?.volumeHandle !== directory) return spec;
   const volumeAttributes = { ...spec.csi.volumeAttributes, node: nodeName };
   return {

@@ -1,7 +1,7 @@
 import type { ObjectMeta } from '../../meta/v1/object-meta.ts';
 import { recordedState } from '../../text/recorded-state.ts';
 import { isFields, isText } from './json-annotation.ts';
-import { type CopyLocation, historyLock, isLocation, volumeHistoryOf } from './volume-history.ts';
+import { type CopyLocation, isLocation } from './volume-history.ts';
 
 /**
  * On a local PersistentVolume: its `VolumeCopies` as JSON. The volume's spec always names the one valid copy. Both are
@@ -168,26 +168,6 @@ export function withVolumeCopies<T extends Annotated>(
     finalizers: deletionTimestamp === undefined ? [...others, volumeCopiesFinalizer] : finalizers,
   };
   return { ...volume, metadata };
-}
-
-/** Why no pod may start with the volume now, as the rest of a sentence about it. Undefined if pods may start. */
-export function volumeLock(volume: Annotated): string | undefined {
-  const { move, standby } = volumeCopiesOf(volume);
-  if (standby?.isFailingOver === true) return `is failing over to node ${standby.nodeName}`;
-  return move === undefined || move.phase === 'Copying'
-    ? historyLock(volume)
-    : `is moving to node ${move.target.nodeName}`;
-}
-
-/** The complete copy that may become the valid one now. The volume's spec can be changed only to this location. */
-export function successorCopy(volume: Annotated): CopyLocation | undefined {
-  if (historyLock(volume) !== undefined) return volumeHistoryOf(volume).adoption;
-  const { move, standby } = volumeCopiesOf(volume);
-  if (standby?.isFailingOver === true)
-    return standby.complete && { nodeName: standby.nodeName, directory: standby.complete.directory };
-  return (move?.phase === 'Verifying' || move?.phase === 'Committing') && hasSucceeded(move.attempt)
-    ? move.target
-    : undefined;
 }
 
 export function hasSucceeded({ endedMs, error }: CopyAttempt): boolean {

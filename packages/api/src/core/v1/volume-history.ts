@@ -51,13 +51,6 @@ export function withVolumeHistory<T extends Annotated>(volume: T, history: Volum
   return { ...volume, metadata: { ...volume.metadata, annotations } };
 }
 
-/** Why the volume's directory must be neither used nor copied, as the rest of a sentence about the volume. */
-export function historyLock(volume: Annotated): string | undefined {
-  const { adoption, conflict } = volumeHistoryOf(volume);
-  if (adoption !== undefined) return `is switching to the directory ${adoption.directory} on node ${adoption.nodeName}`;
-  return conflict && 'names a directory that may not have its latest data (see "berth status")';
-}
-
 export function isSameLocation(a: CopyLocation, b: CopyLocation | undefined): boolean {
   return a.nodeName === b?.nodeName && a.directory === b.directory;
 }

@@ -1,6 +1,6 @@
-import { restoringAnnotation } from '../../core/v1/backup-annotations.ts';
 import { isFields, isText } from '../../core/v1/json-annotation.ts';
 import type { PersistentVolume } from '../../core/v1/persistent-volume.ts';
+import { conflictOf, volumeAccess } from '../../core/v1/volume-access.ts';
 import { volumeCopiesOf, withRefreshAttempt, withVolumeCopies } from '../../core/v1/volume-copies.ts';
 import {
   type CopyLocation,
@@ -73,11 +73,12 @@ export function provisionedName(directory: string): string | undefined {
 export function directoryRoles(stored: PersistentVolume): readonly (CopyLocation & { readonly role: DirectoryRole })[] {
   const valid = localVolumeLocation(stored);
   if (valid === undefined) return [];
-  const { annotations, uid: volume = '' } = stored.metadata;
-  const { conflict, former = [] } = volumeHistoryOf(stored);
+  const { uid: volume = '' } = stored.metadata;
+  const { former = [] } = volumeHistoryOf(stored);
   const { complete, nodeName = '' } = volumeCopiesOf(stored).standby ?? {};
   // Replaced data starts to expire only when its replacement is in place.
-  const isSettled = annotations?.[restoringAnnotation] === undefined && conflict === undefined;
+  const access = volumeAccess(stored);
+  const isSettled = access.restore === undefined && conflictOf(access) === undefined;
   return [
     ...former.map(({ directory, generation, isReplaced = false, nodeName }) => ({
       nodeName,

@@ -12,9 +12,10 @@ import {
   resources,
   type StorageClass,
   type Stored,
+  switchReason,
+  volumeAccess,
   volumeCopiesAnnotation,
   volumeHistoryAnnotation,
-  volumeLock,
 } from '@berth/api';
 import { decodeStored, storageKey, storageRange } from '@berth/registry';
 import { revision } from '@berth/store';
@@ -45,7 +46,8 @@ export function reducedStorage({ hasNodes, hidden, visible }: StorageSource): re
     // A claim can name any volume, so the volume has to name the claim too.
     if (volume === undefined || volume.spec?.claimRef?.uid !== metadata.uid) return [];
     const local = localVolumeLocation(volume);
-    const isAtKnownNode = local !== undefined && knownNodes.has(local.nodeName) && volumeLock(volume) === undefined;
+    const isAtKnownNode =
+      local !== undefined && knownNodes.has(local.nodeName) && switchReason(volumeAccess(volume)) === undefined;
     return hasNodes || isAtKnownNode ? exported(persistentVolumes, reducedVolume(volume, { hasNodes })) : [];
   });
   const classes = decoded<StorageClass>(hidden, storageClasses);

@@ -1,12 +1,11 @@
 import {
-  awaitsRestore,
   copyStartMs,
   type DirectoryFinding,
   type DirectoryRole,
   type PersistentVolume,
   unreachable,
   validRole,
-  volumeLock,
+  volumeAccess,
 } from '@berth/api';
 
 // The agent and the simulation both decide by these functions. An undefined record means that the directory is missing.
@@ -71,8 +70,7 @@ export function mayRemove(
 
 /** Why no pod may mount the directory, as the rest of a sentence about the volume. */
 export function mountRefusal(record: DirectoryRecord | undefined, volume: PersistentVolume): string | undefined {
-  if (awaitsRestore(volume)) return 'is being restored from a backup';
-  return volumeLock(volume) ?? contradiction(record, validRole(volume));
+  return volumeAccess(volume).reason ?? contradiction(record, validRole(volume));
 }
 
 export function mountedRecord(stored: PersistentVolume): DataRecord {
